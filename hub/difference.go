@@ -53,7 +53,11 @@ func (r *restored) difference(ctx context.Context) (differences, error) {
 			d.silent = append(d.silent, c.Name)
 			continue
 		}
-		d.list = append(d.list, objectDifferences(c.Name, r.member.services.renderer.State(c.Name), applied)...)
+		state := r.member.services.renderer.WholeState
+		if slices.ContainsFunc(applied.GetObjects(), func(o *agentv1.AppliedObject) bool { return o.GetVersion() != 0 }) {
+			state = r.member.services.renderer.State
+		}
+		d.list = append(d.list, objectDifferences(c.Name, state(c.Name), applied)...)
 	}
 	datasets, _, err := r.member.senses.committed.Datasets(ctx)
 	if err != nil {
@@ -86,9 +90,9 @@ func objectDifferences(cluster string, wanted *agentv1.DesiredState, applied *ag
 		case has == nil:
 			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "placed here", InCluster: "not applied by this agent",
 				Consequence: "it is applied; an object of that name is updated if it is Tripod's"})
-		case has.GetRevision() != o.GetRevision():
+		case has.GetRevision() != o.GetRevision() || has.GetVersion() != o.GetVersion():
 			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id,
-				Hub: fmt.Sprintf("revision %d", o.GetRevision()), InCluster: fmt.Sprintf("revision %d", has.GetRevision()),
+				Hub: fmt.Sprintf("revision %d", max(o.GetRevision(), o.GetVersion())), InCluster: fmt.Sprintf("revision %d", max(has.GetRevision(), has.GetVersion())),
 				Consequence: "it is set back to what the backup says"})
 		}
 	}

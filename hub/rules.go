@@ -18,7 +18,7 @@ func (m *Member) openRules(context.Context) error {
 		return fmt.Errorf("make the client of the rules of access: %w", err)
 	}
 	m.rules, err = access.New(access.Config{
-		Server: m.apiserver.Access(), Catalog: m.services.catalog, Client: api, NamespaceLabels: m.senses.view.NamespaceLabels,
+		Server: m.apiserver.Access(), Catalog: m.services.catalog, Places: m.services.catalog.Places, Client: api, NamespaceLabels: m.senses.view.NamespaceLabels,
 		Reach: m.limits, EvidenceKey: evidence.KeyConfigMap, EvidenceOf: evidence.RunOf, Registerer: m.metrics,
 	})
 	return err

@@ -51,7 +51,7 @@ func (m *Member) openServices(context.Context) (err error) {
 	s := &m.services
 	s.leader = &leaderName{changed: make(chan struct{})}
 	api := m.apiserver.Loopback()
-	if s.catalog, err = catalog.New(catalog.Config{RESTConfig: api, Log: m.logger}); err != nil {
+	if s.catalog, err = catalog.New(catalog.Config{RESTConfig: api, Feed: m.apiserver.Feeds().Of, Log: m.logger}); err != nil {
 		return err
 	}
 	s.reports = placementcontroller.NewReports()
@@ -130,6 +130,7 @@ func (m *Member) openLeaderWork(context.Context) error {
 	}
 	placements, err := placementcontroller.New(placementcontroller.Config{
 		RESTConfig: api, Catalog: m.services.catalog, Reports: m.services.reports, Log: m.logger,
+		WriteStatus: m.apiserver.Statuses().Update, OlderMembers: func() bool { return m.store.Level() < hubstore.LevelChain },
 	})
 	if err != nil {
 		return err

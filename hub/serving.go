@@ -113,11 +113,11 @@ func (m *Member) openSessions(ctx context.Context) error {
 		Members:     m.sessionMembers,
 		Sealed:      m.seal.Sealed,
 		Lease:       m.lease,
-		Incarnation: m.store.Incarnation,
-		Leadership:  m.services.leader,
-		Identify:    m.identify,
-		Admit:       m.senses.committed.Admitted,
-		Believe:     m.apiserver.Believe,
+		Incarnation: m.store.Incarnation, Revision: m.store.Revision,
+		Leadership: m.services.leader,
+		Identify:   m.identify,
+		Admit:      m.senses.committed.Admitted,
+		Believe:    m.apiserver.Believe,
 		Heard: func(cluster string, heartbeat *agentv1.Heartbeat) {
 			m.senses.observations.Hear(cluster, heartbeat)
 			m.progress.note(cluster, heartbeat)

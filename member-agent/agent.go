@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
@@ -28,14 +29,15 @@ import (
 
 // Agent is one replica of a cluster's agent.
 type Agent struct {
-	config      Config
-	local       kubernetes.Interface
-	datasets    kubernetes.Interface // for what is asked for each dataset
-	credentials *credentials
-	enrolment   *enrolment
-	memory      *memory
-	lastGrant   *lastGrant
-	probe       *probe
+	leaseMargins prometheus.Histogram
+	config       Config
+	local        kubernetes.Interface
+	datasets     kubernetes.Interface // for what is asked for each dataset
+	credentials  *credentials
+	enrolment    *enrolment
+	memory       *memory
+	lastGrant    *lastGrant
+	probe        *probe
 
 	mu       sync.Mutex
 	sessions *session.Sessions // nil until the agent has joined, as tunnel and election are
@@ -62,7 +64,7 @@ func New(config Config) (*Agent, error) {
 	if err != nil {
 		return nil, fmt.Errorf("agent: make the datasets' client of this cluster: %w", err)
 	}
-	a := &Agent{config: config, local: client, datasets: datasets, credentials: newCredentials(guardsSettle), memory: newMemory(client, config.Namespace, config.Logger),
+	a := &Agent{leaseMargins: newLeaseMargins(), config: config, local: client, datasets: datasets, credentials: newCredentials(guardsSettle), memory: newMemory(client, config.Namespace, config.Logger),
 		lastGrant: newLastGrant(client, config.Namespace, config.Logger)}
 	a.probe = newProbe(client.CoreV1().RESTClient())
 	a.enrolment = &enrolment{
@@ -165,38 +167,32 @@ func (a *Agent) assemble(incarnation uint64, revision int64) (*assembled, error)
 	if err != nil {
 		return nil, err
 	}
+	orders, err := a.newApplier(applier.Seen{Incarnation: incarnation, Revision: revision})
+	if err != nil {
+		return nil, err
+	}
+	hall.applier, hall.margin = orders, a.leaseMargins.Observe
 	sessions, err := session.New(session.Config{
 		Members: config.Hub, Told: a.memory.told(), Addresses: func(hubs []string) { tunnels.Follow(hubs); a.setHubs(hubs) }, RememberMembers: a.memory.rememberMembers,
 		Replica: config.Replica, Version: config.Version, TLS: a.credentials.clientTLS(),
 		Incarnation: incarnation, Revision: revision, Remember: a.memory.remember,
-		Heartbeat: hall.heartbeat, Receiver: hall, Logger: log,
+		Heartbeat: hall.heartbeat, Receiver: hall, Orders: orders, Logger: log,
 		Authorities: func(said *agentv1.HubAuthorities) { a.credentials.heed(said) },
 	})
 	if err != nil {
 		return nil, err
 	}
-	hall.out = sessions
+	hall.announce = sessions.Announce
 	made := &assembled{hall: hall, sessions: sessions, tunnel: tunnels, election: election}
-	if err := a.parts(made, incarnation, revision); err != nil {
+	if err := a.parts(made); err != nil {
 		return nil, err
 	}
 	return made, nil
 }
 
-func (a *Agent) parts(made *assembled, incarnation uint64, revision int64) (err error) {
+func (a *Agent) parts(made *assembled) (err error) {
 	hall := made.hall
 	config, log := a.config, a.config.Logger
-	applying, err := applier.New(applier.Config{
-		RESTConfig: config.RESTConfig, Log: log, Send: func(status *agentv1.AppliedStatus) { hall.applied(status) },
-		Seen:    applier.Seen{Incarnation: incarnation, Revision: revision},
-		SealKey: (&sealKey{secrets: a.local.CoreV1().Secrets(config.Namespace)}).get,
-	})
-	if err != nil {
-		return err
-	}
-	hall.applier = applying
-	// The applier's word: store revisions in grants run ahead of desired state.
-	a.memory.seen = func() (uint64, int64) { seen := applying.Seen(); return seen.Incarnation, seen.Revision }
 	hall.reporter, err = reporter.New(reporter.Config{RESTConfig: config.RESTConfig, Logger: log})
 	if err != nil {
 		return err
@@ -250,7 +246,7 @@ func (a *Agent) health() *health {
 			return value(a.sessions, a.election)
 		}
 	}
-	return newHealth(a.config.HealthListen, a.ready, a.lacking,
+	return newHealth(a.config.HealthListen, a.ready, a.lacking, a.leaseMargins,
 		number(func(s *session.Sessions, _ *election) float64 { return float64(s.Connected()) }),
 		number(func(*session.Sessions, *election) float64 { return float64(a.tunnel.Connected()) }),
 		number(func(_ *session.Sessions, e *election) float64 {
@@ -298,4 +294,14 @@ func (a *Agent) lacking() string {
 	}
 	slices.Sort(parts)
 	return strings.Join(parts, "; ")
+}
+
+func (a *Agent) newApplier(seen applier.Seen) (*applier.Applier, error) {
+	made, err := applier.New(applier.Config{
+		RESTConfig: a.config.RESTConfig, Namespace: a.config.Namespace, Seen: seen, Log: a.config.Logger,
+		SealKey: (&sealKey{secrets: a.local.CoreV1().Secrets(a.config.Namespace)}).get,
+	})
+	// The applier's word: store revisions in grants run ahead of desired state.
+	a.memory.seen = func() (uint64, int64) { seen := made.Seen(); return seen.Incarnation, seen.Revision }
+	return made, err
 }

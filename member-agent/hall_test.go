@@ -15,18 +15,14 @@ import (
 type part struct {
 	active  bool
 	carried int
-	sent    []*agentv1.AgentMessage
 	hurried int
-	status  *agentv1.AppliedStatus
 }
 
-func (p *part) Run(context.Context) error         { return nil }
-func (p *part) Desired(*agentv1.DesiredState)     {}
-func (p *part) SetActive(active bool)             { p.active = active }
-func (p *part) Status() *agentv1.AppliedStatus    { return p.status }
-func (p *part) Grant(*agentv1.Grant, time.Time)   {}
-func (p *part) Broadcast(m *agentv1.AgentMessage) { p.sent = append(p.sent, m) }
-func (p *part) Hurry()                            { p.hurried++ }
+func (p *part) Run(context.Context) error       { return nil }
+func (p *part) Desired(*agentv1.DesiredState)   {}
+func (p *part) SetActive(active bool)           { p.active = active }
+func (p *part) Grant(*agentv1.Grant, time.Time) {}
+func (p *part) Hurry()                          { p.hurried++ }
 func (p *part) Carry(context.Context, *agentv1.Directive) *agentv1.DirectiveResult {
 	p.carried++
 	return &agentv1.DirectiveResult{Outcome: agentv1.Outcome_OUTCOME_DONE}
@@ -40,7 +36,7 @@ func (p *part) Subscribe(context.Context, func(*agentv1.AgentMessage) error) err
 func TestOnlyTheActiveReplicaActsAndObserves(t *testing.T) {
 	p := &part{}
 	active := false
-	h := &hall{applier: p, reporter: p, effector: p, pledges: p, out: p, active: func() bool { return active }, unobservable: func() string { return "" },
+	h := &hall{applier: p, reporter: p, effector: p, pledges: p, announce: p.Hurry, active: func() bool { return active }, unobservable: func() string { return "" },
 		progress: func([]string) *agentv1.AuthorityProgress { return nil }}
 	if beat := h.heartbeat(); beat.GetActive() || len(beat.GetDatasets()) != 0 || !beat.GetObservable() {
 		t.Errorf("the heartbeat of a passive replica is %v", beat)
@@ -58,20 +54,6 @@ func TestOnlyTheActiveReplicaActsAndObserves(t *testing.T) {
 	}
 	if result := h.Carry(t.Context(), &agentv1.Directive{Id: "r/s/2"}); result.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
 		t.Errorf("got %v", result)
-	}
-}
-
-func TestANewSessionHearsWhatWasApplied(t *testing.T) {
-	p := &part{}
-	h := &hall{applier: p, out: p}
-	h.Connected("hub-a")
-	if len(p.sent) != 0 {
-		t.Error("a passive replica has nothing to say")
-	}
-	p.status = &agentv1.AppliedStatus{Buried: []string{"a/b"}}
-	h.Connected("hub-a")
-	if len(p.sent) != 1 || p.sent[0].GetApplied().GetBuried()[0] != "a/b" {
-		t.Errorf("got %v", p.sent)
 	}
 }
 

@@ -23,13 +23,14 @@ type health struct {
 	gauges  *prometheus.Registry
 }
 
-func newHealth(listen string, ready func() error, lacking func() string, sessions, tunnels, active func() float64, leaseSeconds func() float64) *health {
+func newHealth(listen string, ready func() error, lacking func() string, margins prometheus.Collector,
+	sessions, tunnels, active func() float64, leaseSeconds func() float64) *health {
 	registry := prometheus.NewRegistry()
 	gauge := func(name, help string, value func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tripod", Subsystem: "agent", Name: name, Help: help}, value)
 	}
 	registry.MustRegister(
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), margins,
 		gauge("sessions", "Hub members with whom a session is open.", sessions),
 		gauge("tunnels", "Hub members to whom a tunnel is open.", tunnels),
 		gauge("active", "1 on the replica that carries out effects.", active),
@@ -68,4 +69,11 @@ func (h *health) run(ctx context.Context) error {
 		return fmt.Errorf("serve health: %w", err)
 	}
 	return ctx.Err()
+}
+
+func newLeaseMargins() prometheus.Histogram {
+	return prometheus.NewHistogram(prometheus.HistogramOpts{
+		Namespace: "tripod", Subsystem: "agent", Name: "lease_margin_seconds", Buckets: []float64{0, 1, 2, 3, 5, 10},
+		Help: "How much of a lease was left when the next grant came. A grant in the bucket of 0 was late.",
+	})
 }

@@ -12,8 +12,6 @@ type applying interface {
 	Run(ctx context.Context) error
 	Desired(state *agentv1.DesiredState)
 	SetActive(active bool)
-	// Status is the whole status, nil on a replica that is not active.
-	Status() *agentv1.AppliedStatus
 }
 
 // reporting is what the agent needs of member-agent/reporter.
@@ -38,12 +36,6 @@ type promising interface {
 	SetActive(active bool)
 }
 
-// broadcasting is what the parts' messages go out by.
-type broadcasting interface {
-	Broadcast(message *agentv1.AgentMessage)
-	Hurry()
-}
-
 // hall is where the sessions and the parts meet. It implements
 // session.Receiver.
 type hall struct {
@@ -53,18 +45,26 @@ type hall struct {
 	pledges  promising
 	// remember stores a grant for a later life; it does not block.
 	remember func(*agentv1.Grant)
+	// margin is told at each renewal how many seconds of the lease before it were left; deadline is that lease's end.
+	margin   func(float64)
+	deadline time.Time
 	active   func() bool
 	// unobservable is why the agent cannot see its cluster, or empty.
 	unobservable func() string
 	// progress is how far the agent and those guards have followed the hub's CAs.
 	progress func(guards []string) *agentv1.AuthorityProgress
-	out      broadcasting // set before anything runs
+	// announce tells the hub of a new part. It is set before anything runs.
+	announce func()
 }
 
 // Grant implements session.Receiver.
 func (h *hall) Grant(grant *agentv1.Grant, deadline time.Time) {
 	h.effector.Grant(grant, deadline)
 	h.remember(grant)
+	if !h.deadline.IsZero() {
+		h.margin(time.Until(h.deadline).Seconds())
+	}
+	h.deadline = deadline
 }
 
 // Desired implements session.Receiver.
@@ -85,23 +85,11 @@ func (h *hall) Stream(ctx context.Context, send func(*agentv1.AgentMessage) erro
 	return h.reporter.Subscribe(ctx, send)
 }
 
-// Connected implements session.Receiver: the new session has not heard what was
-// applied so far.
-func (h *hall) Connected(string) {
-	if status := h.applier.Status(); status != nil {
-		h.applied(status)
-	}
-}
-
-func (h *hall) applied(status *agentv1.AppliedStatus) {
-	h.out.Broadcast(&agentv1.AgentMessage{Kind: &agentv1.AgentMessage_Applied{Applied: status}})
-}
-
 // became takes this replica's new part.
 func (h *hall) became(active bool) {
 	h.pledges.SetActive(active)
 	h.applier.SetActive(active)
-	h.out.Hurry() // the hub should know now who acts
+	h.announce()
 }
 
 // heartbeat is a new one, without number.

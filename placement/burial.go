@@ -34,10 +34,31 @@ type Transition struct {
 // cluster that lost its share because it was lost is not dropped: it is in
 // Next.Left, and what it holds is left there (invariant I3).
 func (t Transition) Burials() []Burial {
-	var before, dropped []string
+	before, dropped := t.Holders()
+	selected := map[v1alpha1.TemplateReference]bool{}
+	for _, ref := range t.Templates {
+		selected[unversioned(ref)] = true
+	}
+	var out []Burial
+	for _, ref := range t.Placed {
+		switch {
+		case t.Ends:
+			out = append(out, Burial{ref, before, "the placement was deleted"})
+		case !selected[unversioned(ref)]:
+			out = append(out, Burial{ref, before, fmt.Sprintf("%s was deleted or is no longer selected", TemplateKey(ref))})
+		default:
+			out = append(out, Burial{ref, dropped, "the placement no longer selects these clusters"})
+		}
+	}
+	out = slices.DeleteFunc(out, func(b Burial) bool { return len(b.Clusters) == 0 })
+	slices.SortFunc(out, func(a, b Burial) int { return CompareReferences(a.Object, b.Object) })
+	return out
+}
+
+// Holders are the clusters that held the objects before, and those of them that are dropped, sorted.
+func (t Transition) Holders() (before, dropped []string) {
 	for _, c := range t.Clusters {
-		heldBefore := slices.Contains(t.Previous.Left, c.Name) || hasShare(t.Previous.Shares, c.Name)
-		if !heldBefore {
+		if !slices.Contains(t.Previous.Left, c.Name) && !hasShare(t.Previous.Shares, c.Name) {
 			continue
 		}
 		before = append(before, c.Name)
@@ -47,20 +68,7 @@ func (t Transition) Burials() []Burial {
 	}
 	slices.Sort(before)
 	slices.Sort(dropped)
-	var out []Burial
-	for _, ref := range t.Placed {
-		switch {
-		case t.Ends:
-			out = append(out, Burial{ref, before, "the placement was deleted"})
-		case !Contains(t.Templates, ref):
-			out = append(out, Burial{ref, before, fmt.Sprintf("%s was deleted or is no longer selected", TemplateKey(ref))})
-		default:
-			out = append(out, Burial{ref, dropped, "the placement no longer selects these clusters"})
-		}
-	}
-	out = slices.DeleteFunc(out, func(b Burial) bool { return len(b.Clusters) == 0 })
-	slices.SortFunc(out, func(a, b Burial) int { return CompareReferences(a.Object, b.Object) })
-	return out
+	return before, dropped
 }
 
 // CompareReferences orders references by kind, namespace, name and version.

@@ -17,7 +17,7 @@ const MaxReplicas = 20000
 // decisions, whatever the order of their lists.
 func Schedule(s Snapshot) Decision {
 	w := newWork(s)
-	if len(w.templates) == 0 {
+	if len(w.templates)+s.Others == 0 {
 		return w.nothingSelected()
 	}
 	if err := w.filter(); err != nil {
@@ -41,7 +41,7 @@ func Schedule(s Snapshot) Decision {
 	}
 	return Decision{
 		Shares: shares, Rejected: w.rejected, Left: w.left(shares), Reason: ReasonScheduled,
-		Message: fmt.Sprintf("%d templates in %d clusters", len(w.templates), len(shares)),
+		Message: fmt.Sprintf("%d templates in %d clusters", len(w.templates)+s.Others, len(shares)),
 	}
 }
 
@@ -147,18 +147,24 @@ func (w *work) rejectUnchosen(bs []bound, chosen []Cluster) {
 	for _, c := range chosen {
 		names[c.Name] = true
 	}
+	used, full := make([]map[string]bool, len(bs)), make([]string, len(bs))
+	for i, b := range bs {
+		used[i] = map[string]bool{}
+		for _, c := range chosen {
+			used[i][b.domain(c)] = true
+		}
+		if b.max > 0 && len(used[i]) >= b.max {
+			full[i] = fmt.Sprintf("%s allows at most %d, and %d are used", b.why, b.max, len(used[i]))
+		}
+	}
 	for _, c := range w.eligible {
 		if names[c.Name] {
 			continue
 		}
 		var reasons []string
-		for _, b := range bs {
-			used := map[string]bool{}
-			for _, o := range chosen {
-				used[b.domain(o)] = true
-			}
-			if b.max > 0 && len(used) >= b.max && !used[b.domain(c)] {
-				reasons = append(reasons, fmt.Sprintf("%s allows at most %d, and %d are used", b.why, b.max, len(used)))
+		for i, b := range bs {
+			if full[i] != "" && !used[i][b.domain(c)] {
+				reasons = append(reasons, full[i])
 			}
 		}
 		w.rejected = append(w.rejected, v1alpha1.RejectedCluster{Cluster: c.Name, Reasons: reasons})

@@ -12,8 +12,10 @@ import (
 type Snapshot struct {
 	// Placement is the policy; its status is ignored in favour of Previous.
 	Placement *v1alpha1.Placement
-	// Templates are the ones that Placement selects now.
+	// Templates are the ones that Placement selects now. Those without replicas may be
+	// left out, and counted in Others.
 	Templates []Template
+	Others    int
 	// Clusters are all clusters of the fleet, eligible or not.
 	Clusters []Cluster
 	// Previous is the committed decision, or the zero value at first.

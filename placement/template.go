@@ -2,33 +2,22 @@ package placement
 
 import (
 	"fmt"
-	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
-
-// replicaKinds have spec.replicas with a server-side default of 1.
-var replicaKinds = map[string]bool{
-	"Deployment": true, "StatefulSet": true, "ReplicaSet": true, "ReplicationController": true,
-}
 
 // TemplateFrom reads what a decision needs from a template object. Any kind
 // with an integer spec.replicas is scaled, so a user's CRD is too.
 func TemplateFrom(obj *unstructured.Unstructured) Template {
 	t := Template{Ref: ReferenceOf(obj)}
 	if n, ok, err := unstructured.NestedInt64(obj.Object, "spec", "replicas"); err == nil && ok {
-		v := int32(n)
-		t.Replicas = &v
-	} else if replicaKinds[obj.GetKind()] {
-		v := int32(1)
-		t.Replicas = &v
+		t.Replicas = new(int32(n))
 	}
 	containers, _, _ := unstructured.NestedSlice(obj.Object, "spec", "template", "spec", "containers")
 	for _, c := range containers {
@@ -86,14 +75,12 @@ func ClusterFrom(c *v1alpha1.Cluster) Cluster {
 // SameObject tells whether two references mean one object: the version of its
 // API does not matter.
 func SameObject(a, b v1alpha1.TemplateReference) bool {
-	groupA, _ := schema.ParseGroupVersion(a.APIVersion)
-	groupB, _ := schema.ParseGroupVersion(b.APIVersion)
-	return groupA.Group == groupB.Group && a.Kind == b.Kind && a.Namespace == b.Namespace && a.Name == b.Name
+	return unversioned(a) == unversioned(b)
 }
 
-// Contains tells whether refs name the object.
-func Contains(refs []v1alpha1.TemplateReference, ref v1alpha1.TemplateReference) bool {
-	return slices.ContainsFunc(refs, func(r v1alpha1.TemplateReference) bool { return SameObject(r, ref) })
+func unversioned(ref v1alpha1.TemplateReference) v1alpha1.TemplateReference {
+	ref.APIVersion = ref.GroupVersionKind().Group
+	return ref
 }
 
 // Matches tells whether a selector of the placement picks the template. Rights in

@@ -99,10 +99,21 @@ func readPlaced(ctx context.Context, api client.Client, namespace string) (whatI
 	if err := api.List(ctx, &placements, client.InNamespace(namespace)); err != nil {
 		return known, fmt.Errorf("list placements: %w; of one namespace: -n NAMESPACE", err)
 	}
+	var more v1alpha1.PlacementSliceList
+	unlisted := api.List(ctx, &more, client.InNamespace(v1alpha1.NamespaceSystem))
 	for _, p := range placements.Items {
+		placed := p.Status.Placed
+		for _, slice := range more.Items {
+			if slice.Spec.PlacementUID == p.UID {
+				placed = append(placed, slice.Spec.Placed...)
+			}
+		}
+		if unlisted != nil && len(placed) < int(p.Status.Templates) {
+			return known, fmt.Errorf("read what the large placement %s/%s places: %w; its status.leftBehind names what it has left", p.Namespace, p.Name, unlisted)
+		}
 		for _, share := range p.Status.Decisions {
-			for _, ref := range p.Status.Placed {
-				known.objects[placedObjectOf(share.Cluster, ref)] = true
+			for _, t := range placed {
+				known.objects[placedObjectOf(share.Cluster, t.TemplateReference)] = true
 			}
 		}
 	}

@@ -98,7 +98,7 @@ func judgeRequest(ctx context.Context, j *judgement, a admission.Attributes, o a
 	switch {
 	case resource.Group != v1alpha1.GroupVersion.Group:
 		return judgeTemplate(ctx, j, a, o)
-	case a.GetSubresource() != "" || resource.Resource == "tombstones":
+	case a.GetSubresource() != "" || resource.Resource == "tombstones" || resource.Resource == "placementslices":
 		judgeDecision(ctx, j, a)
 	case kinds[resource.Resource] != nil && changes(a):
 		return kinds[resource.Resource](ctx, j, a.GetOldObject(), a.GetObject())

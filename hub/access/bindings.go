@@ -84,7 +84,7 @@ func tellKeptInHub(j *judgement, p *v1alpha1.Placement, template *unstructured.U
 	}
 	text := fmt.Sprintf("a label selector picks %s %s only if it says that it is meant for clusters: `kubectl -n %s label %s %[2]s %[5]s=true`",
 		template.GetKind(), template.GetName(), p.Namespace, strings.ToLower(template.GetKind()), v1alpha1.LabelPlace)
-	if placement.Contains(p.Status.Placed, placement.ReferenceOf(template)) {
+	if j.rules.cfg.Places(p, placement.ReferenceOf(template)) {
 		j.refuse(text)
 	} else {
 		j.warn(text)

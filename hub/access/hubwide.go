@@ -21,7 +21,7 @@ func judgeCluster(ctx context.Context, j *judgement, before, after *v1alpha1.Clu
 	return nil
 }
 
-// judgeDecision guards statuses and tombstones. Agents obey them whichever namespace they name,
+// judgeDecision guards statuses, slices and tombstones. Agents obey them whichever namespace they name,
 // so a right to everything in one namespace is not enough.
 func judgeDecision(ctx context.Context, j *judgement, a admission.Attributes) {
 	if a.GetNamespace() != "" && a.GetOperation() != admission.Delete {

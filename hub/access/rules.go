@@ -49,6 +49,8 @@ type Catalog interface {
 type Config struct {
 	Server  Server
 	Catalog Catalog
+	// Places says whether a placement's decision covers a template.
+	Places func(*v1alpha1.Placement, v1alpha1.TemplateReference) bool
 	// Client reads the hub as it is now, with all rights.
 	Client dynamic.Interface
 	// NamespaceLabels are those of a cluster's namespace; false if none is known.

@@ -66,15 +66,13 @@ func judgeChange(ctx context.Context, j *judgement, p *v1alpha1.Placement, resou
 
 // judgeScale has no template, only its name.
 func judgeScale(ctx context.Context, j *judgement, p *v1alpha1.Placement, a admission.Attributes) error {
-	for _, ref := range p.Status.Placed {
-		if ref.Name != a.GetName() {
-			continue
-		}
+	for _, selector := range p.Spec.Resources {
+		ref := v1alpha1.TemplateReference{APIVersion: selector.APIVersion, Kind: selector.Kind, Namespace: p.Namespace, Name: a.GetName()}
 		resource, _, err := j.rules.resourceOf(ref.GroupVersionKind())
 		if err != nil {
 			return err
 		}
-		if resource.GroupResource() == a.GetResource().GroupResource() {
+		if resource.GroupResource() == a.GetResource().GroupResource() && j.rules.cfg.Places(p, ref) {
 			needDestinations(ctx, j, p)
 		}
 	}

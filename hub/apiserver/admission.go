@@ -16,12 +16,15 @@ const (
 	admissionRights   = "TripodRights"
 	admissionAccess   = "TripodAccess"
 	admissionDatabase = "TripodDatabase"
+	// admissionFilledIn comes after the policies and webhooks, whose changes count as declared.
+	admissionFilledIn = "TripodFilledIn"
 )
 
 // ownAdmission is their order. Rights come first: later refusals speak of what the hub has.
 var ownAdmission = []string{admissionStamp, admissionRights, admissionAccess, admissionDataset, admissionPlan, admissionRun, admissionOrder, admissionDatabase}
 
 func registerAdmission(plugins *admission.Plugins, c Config, runs *storedRuns) {
+	plugins.Register(admissionFilledIn, func(io.Reader) (admission.Interface, error) { return newFilledInNote(), nil })
 	plugins.Register(admissionStamp, func(io.Reader) (admission.Interface, error) { return newStamp(), nil })
 	plugins.Register(admissionDataset, func(io.Reader) (admission.Interface, error) { return newDatasetCheck(c.Drivers), nil })
 	plugins.Register(admissionPlan, func(io.Reader) (admission.Interface, error) { return newPlanCheck(), nil })

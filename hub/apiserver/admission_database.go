@@ -95,20 +95,42 @@ func (c *databaseCheck) keepsPlacement(ctx context.Context, object runtime.Objec
 	if err != nil {
 		return "", err
 	}
-	removed := slices.DeleteFunc(p.Status.Placed, func(t v1alpha1.TemplateReference) bool {
+	placed, err := c.placedBy(ctx, p)
+	if err != nil {
+		return "", err
+	}
+	removed := slices.DeleteFunc(placed, func(t v1alpha1.PlacedTemplate) bool {
 		return slices.ContainsFunc(list.(*v1alpha1.PlacementList).Items, func(heir v1alpha1.Placement) bool {
 			return heir.Name != p.Name && heir.DeletionTimestamp == nil && selects(&heir, t)
 		})
 	})
 	return c.objection(ctx, p.Namespace, func(d *v1alpha1.Dataset) string {
-		if !slices.ContainsFunc(removed, func(t v1alpha1.TemplateReference) bool { return runsOn(d, t.Kind, t.Name) }) {
+		if !slices.ContainsFunc(removed, func(t v1alpha1.PlacedTemplate) bool { return runsOn(d, t.Kind, t.Name) }) {
 			return ""
 		}
 		return stepsToRetire(d) + ". To leave the database running instead, set the placement's spec.whenRemoved to KeepAll first"
 	})
 }
 
-func selects(p *v1alpha1.Placement, t v1alpha1.TemplateReference) bool {
+// placedBy are the templates in a placement's status and in its slices.
+func (c *databaseCheck) placedBy(ctx context.Context, p *v1alpha1.Placement) ([]v1alpha1.PlacedTemplate, error) {
+	placed := p.Status.Placed
+	if int(p.Status.Templates) <= len(placed) {
+		return placed, nil
+	}
+	list, err := c.stored(ctx, &v1alpha1.PlacementSlice{}, v1alpha1.NamespaceSystem)
+	if err != nil {
+		return nil, err
+	}
+	for _, slice := range list.(*v1alpha1.PlacementSliceList).Items {
+		if slice.Spec.PlacementUID == p.UID {
+			placed = append(placed, slice.Spec.Placed...)
+		}
+	}
+	return placed, nil
+}
+
+func selects(p *v1alpha1.Placement, t v1alpha1.PlacedTemplate) bool {
 	return slices.ContainsFunc(p.Spec.Resources, func(r v1alpha1.ResourceSelector) bool { return r.Kind == t.Kind && r.Name == t.Name })
 }
 

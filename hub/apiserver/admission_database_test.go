@@ -35,7 +35,7 @@ func testWhatADatabaseNeeds(t *testing.T, h *hub) {
 	}
 	d, p, key := &v1alpha1.Dataset{}, &v1alpha1.Placement{}, client.ObjectKey{Namespace: "kept", Name: "db"}
 	succeeds(t, api.Get(ctx, key, p))
-	p.Status.Placed = []v1alpha1.TemplateReference{{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "kept", Name: "pg"}}
+	p.Status.Placed = []v1alpha1.PlacedTemplate{{TemplateReference: v1alpha1.TemplateReference{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "kept", Name: "pg"}}}
 	succeeds(t, h.typed(t, h.server.Loopback()).Status().Update(ctx, p))
 	stands := func(run string) {
 		succeeds(t, api.Get(ctx, key, d))

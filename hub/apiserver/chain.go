@@ -123,7 +123,7 @@ func lead(front *genericapiserver.RecommendedConfig, hooks Hooks) {
 	}
 	build := front.BuildHandlerChainFunc
 	front.BuildHandlerChainFunc = func(api http.Handler, c *genericapiserver.Config) http.Handler {
-		served := hooks.Handler(api)
+		served := hooks.Handler(newWriteGate(api, c))
 		handler := rememberHow(keepImpersonator(build(served, untraced(c))), c)
 		if hooks.Passes != nil {
 			handler = either(hooks.Passes, passageChain(served, c), handler)

@@ -120,7 +120,7 @@ func admit(o *options.Options, c Config, runs *storedRuns, installed *policies) 
 		}
 		ordered = append(ordered, name)
 	}
-	admission.RecommendedPluginOrder = ordered
+	admission.RecommendedPluginOrder = append(ordered, admissionFilledIn)
 }
 
 func keepAudit(o *options.Options, c Config) error {

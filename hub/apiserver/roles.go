@@ -82,7 +82,7 @@ var (
 // viewerRules name each kind: "*" would include the ways through the gateway.
 func viewerRules() []rbacv1.PolicyRule {
 	return []rbacv1.PolicyRule{
-		ownRule(append([]string{"clusters", "tombstones", "recoveryplans", "recoveryruns", "approvals", "members", "*/status"}, teamsKinds...), reading...),
+		ownRule(append([]string{"clusters", "tombstones", "placementslices", "recoveryplans", "recoveryruns", "approvals", "members", "*/status"}, teamsKinds...), reading...),
 	}
 }
 

@@ -1,6 +1,8 @@
 package apiserver
 
 import (
+	"slices"
+
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	genericregistry "k8s.io/apiserver/pkg/registry/generic"
@@ -9,7 +11,7 @@ import (
 )
 
 // seldomWatched are the storage options of custom resources, without a watch cache for the
-// kinds that the engine writes all the time and hardly anybody watches through the API. A
+// kinds that the hub writes all the time and hardly anybody watches through the API. A
 // cache decodes each write into maps, on every member, and keeps those of the last 75 s at
 // least: of a thousand applications that fail over 400 MB, and a third of the collector's
 // work. Who does watch one of them, or lists it, reads the store.
@@ -20,7 +22,8 @@ type seldomWatched struct {
 // GetRESTOptions implements genericregistry.RESTOptionsGetter.
 func (g seldomWatched) GetRESTOptions(resource schema.GroupResource, example runtime.Object) (genericregistry.RESTOptions, error) {
 	options, err := g.RESTOptionsGetter.GetRESTOptions(resource, example)
-	if err == nil && (resource == v1alpha1.Resource("recoveryruns") || resource == v1alpha1.Resource("datasets")) {
+	if err == nil && resource.Group == v1alpha1.GroupVersion.Group &&
+		slices.Contains([]string{"recoveryruns", "datasets", "placements", "placementslices", "tombstones"}, resource.Resource) {
 		options.Decorator = genericregistry.UndecoratedStorage
 	}
 	return options, err

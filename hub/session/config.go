@@ -75,16 +75,20 @@ type ViewSink interface {
 	Disconnected(cluster, replica string)
 }
 
-// DesiredSource streams what a cluster should run. The channel is closed when
-// ctx ends or the source gives up; the session then ends and the agent comes
-// back. The source coalesces while the receiver is slow: the session takes the
-// next value only when the last one has been sent.
+// DesiredSource streams what a cluster should run.
 type DesiredSource interface {
+	// Follow sends changes until ctx ends or send fails. send blocks while the line is full.
+	Follow(ctx context.Context, cluster string, asked *agentv1.Follow, send func(*agentv1.DesiredChanges) error) error
+	// Watch serves agents that take whole states. The channel is closed when ctx ends or the source
+	// gives up; the session then ends and the agent comes back. The source coalesces while the
+	// receiver is slow: the session takes the next value only when the last one has been sent.
 	Watch(ctx context.Context, cluster string) <-chan *agentv1.DesiredState
 }
 
 // AppliedSink takes what the active replica applied. It must not block.
 type AppliedSink interface {
+	// Outcomes is false when the replica must tell all of them anew.
+	Outcomes(cluster, replica string, told *agentv1.ObjectOutcomes) bool
 	Applied(cluster string, status *agentv1.AppliedStatus)
 }
 
@@ -113,7 +117,9 @@ type Config struct {
 	Lease lease.Config
 	// Incarnation is the hub's, read for every session.
 	Incarnation func() uint64
-	Leadership  Leadership
+	// Revision is the last one that this member has applied. Optional.
+	Revision   func() int64
+	Leadership Leadership
 	// Identify reads a certificate that TLS has verified.
 	Identify func(*x509.Certificate) (Identity, error)
 	// Sealed is true while the hub was restored from a backup and not approved:
@@ -211,3 +217,5 @@ func (discard) Apply(string, string, *agentv1.ViewDelta) {}
 func (discard) Facts(string, *agentv1.ClusterFacts)      {}
 func (discard) Disconnected(string, string)              {}
 func (discard) Applied(string, *agentv1.AppliedStatus)   {}
+
+func (discard) Outcomes(string, string, *agentv1.ObjectOutcomes) bool { return true }

@@ -20,8 +20,6 @@ type conversation struct {
 	server  *Server
 	session *agentSession
 	stream  agentv1.Sessions_SessionServer
-	// sealed is whether the hub was, at the beginning.
-	sealed  bool
 	desired <-chan *agentv1.DesiredState
 
 	// Nil while there is none.
@@ -34,7 +32,7 @@ type conversation struct {
 
 // converse moves messages both ways until the session ends.
 func (s *Server) converse(ctx context.Context, session *agentSession, stream agentv1.Sessions_SessionServer) error {
-	c := &conversation{server: s, session: session, stream: stream, sealed: s.config.Sealed()}
+	c := &conversation{server: s, session: session, stream: stream}
 	defer func() {
 		session.cancel(nil)
 		if c.passed != nil {
@@ -45,7 +43,7 @@ func (s *Server) converse(ctx context.Context, session *agentSession, stream age
 	// ends, that is after this function has returned; so their goroutines are waited for by Run, not here.
 	received := make(chan error, 1)
 	s.talkers.Go(func() { received <- s.receive(session, stream) })
-	if s.config.Desired != nil && !c.sealed {
+	if s.config.Desired != nil && !c.session.sealed && !session.bulk {
 		c.desired = s.config.Desired.Watch(ctx, session.cluster)
 	}
 	err := c.run(ctx, received)
@@ -118,7 +116,7 @@ func (c *conversation) look(now time.Time) error {
 	if err := s.admitted(c.session.id, c.session.cluster); err != nil {
 		return err
 	}
-	if c.sealed && !s.config.Sealed() {
+	if c.session.sealed && !s.config.Sealed() {
 		return status.Error(codes.Unavailable, "the restored hub was approved: dial again")
 	}
 	s.registry.mu.Lock()
@@ -162,7 +160,7 @@ func (c *conversation) send() {
 
 // pass brings a heartbeat to the leader and the grant back. A sealed hub drops it.
 func (c *conversation) pass(ctx context.Context, heartbeat *agentv1.Heartbeat) {
-	if c.sealed {
+	if c.session.sealed {
 		return
 	}
 	passed := make(chan struct{})
@@ -183,6 +181,8 @@ func (s *Server) passOn(ctx context.Context, session *agentSession, heartbeat *a
 		if err == nil {
 			if grant.GetSeq() != 0 {
 				s.metrics.grants.WithLabelValues(session.cluster).Inc()
+				grant.Behind = s.config.Revision != nil && s.config.Revision() < session.granted
+				session.granted = grant.GetRevision()
 				session.out.putGrant(grant)
 			}
 			return

@@ -53,6 +53,9 @@ type member struct {
 	listener    net.Listener
 	stop        func()
 	incarnation atomic.Uint64
+	// behind has it apply nothing; followers are the agents that take its orders now.
+	behind              atomic.Bool
+	followers, outcomes atomic.Int32
 
 	mu        sync.Mutex
 	through   map[string]int // heartbeats by the member that relayed them
@@ -112,7 +115,7 @@ func (f *fleet) serve(m *member) {
 		Name: m.name, Center: "center-" + m.name, Listener: m.listener, TLS: f.ca.server(m.name),
 		PeerTLS: func(string) *tls.Config { return f.ca.client("tripod:member:"+m.name, "tripod:members") },
 		Members: f.listed, Sealed: f.sealed.Load, Lease: times(), Incarnation: m.incarnation.Load, Leadership: f,
-		Identify: identify, Admit: f.admit, Believe: f.believe, Heard: m.hears, Leaser: m, View: m, Applied: m, Desired: f, Logger: f.log("member " + m.name),
+		Identify: identify, Admit: f.admit, Believe: f.believe, Heard: m.hears, Leaser: m, View: m, Applied: m, Desired: m, Revision: m.revision, Logger: f.log("member " + m.name),
 	})
 	if err != nil {
 		f.t.Fatal(err)
@@ -198,7 +201,8 @@ func (f *fleet) refuse(cluster string, reason error) {
 	f.refused[cluster] = reason
 }
 
-func (f *fleet) Watch(ctx context.Context, cluster string) <-chan *agentv1.DesiredState {
+func (m *member) Watch(ctx context.Context, cluster string) <-chan *agentv1.DesiredState {
+	f := m.fleet
 	f.mu.Lock()
 	source := f.desired[cluster]
 	f.mu.Unlock()
@@ -414,8 +418,6 @@ func (r *replica) Stream(ctx context.Context, send func(*agentv1.AgentMessage) e
 		}
 	}
 }
-
-func (r *replica) Connected(string) {}
 
 func (r *replica) granted() int {
 	r.mu.Lock()

@@ -19,7 +19,7 @@ func (s *Server) Session(stream agentv1.Sessions_SessionServer) error {
 		s.metrics.refused.Inc()
 		return err
 	}
-	hello, err := s.greet(stream)
+	hello, err := s.hello(stream)
 	if err != nil {
 		s.metrics.refused.Inc()
 		return err
@@ -28,12 +28,16 @@ func (s *Server) Session(stream agentv1.Sessions_SessionServer) error {
 	defer cancel(nil)
 	session := &agentSession{
 		id: id, cluster: id.Cluster, replica: hello.GetReplica(), out: newOutbox(), cancel: cancel, done: ctx.Done(),
-		beats: make(chan *agentv1.Heartbeat, 1),
+		beats: make(chan *agentv1.Heartbeat, 1), sealed: s.config.Sealed(), bulk: hello.GetBulk(),
 	}
 	if old := s.registry.add(session, time.Now()); old != nil {
 		old.cancel(errReplaced)
 	}
 	defer s.registry.remove(session)
+	// After the registration: the agent answers Welcome by opening Bulk.
+	if err := stream.Send(s.welcome(session, hello)); err != nil {
+		return err
+	}
 	log := s.config.Logger.With("cluster", session.cluster, "replica", session.replica)
 	log.Info("session opened")
 	err = s.converse(ctx, session, stream)
@@ -41,9 +45,9 @@ func (s *Server) Session(stream agentv1.Sessions_SessionServer) error {
 	return err
 }
 
-// greet exchanges Hello and Welcome. A hub that is older than what the cluster
+// hello reads the first message of a stream. A hub that is older than what the cluster
 // has seen is no hub for it (docs/safety.md#loss-of-quorum).
-func (s *Server) greet(stream agentv1.Sessions_SessionServer) (*agentv1.Hello, error) {
+func (s *Server) hello(stream agentv1.Sessions_SessionServer) (*agentv1.Hello, error) {
 	first, err := stream.Recv()
 	if err != nil {
 		return nil, err
@@ -58,14 +62,19 @@ func (s *Server) greet(stream agentv1.Sessions_SessionServer) (*agentv1.Hello, e
 			"hub member %q is of incarnation %d, the cluster has seen %d: this member was left behind by a recovery and must rejoin as new",
 			s.config.Name, incarnation, hello.GetIncarnation())
 	}
-	if s.config.Sealed() {
+	return hello, nil
+}
+
+func (s *Server) welcome(session *agentSession, hello *agentv1.Hello) *agentv1.HubMessage {
+	incarnation := s.config.Incarnation()
+	if session.sealed {
 		// The hub that was restored may be given up again in favour of another.
 		incarnation = hello.GetIncarnation()
 	}
-	return hello, stream.Send(&agentv1.HubMessage{Kind: &agentv1.HubMessage_Welcome{Welcome: &agentv1.Welcome{
+	return &agentv1.HubMessage{Kind: &agentv1.HubMessage_Welcome{Welcome: &agentv1.Welcome{
 		Member: s.config.Name, Center: s.config.Center, Incarnation: incarnation,
-		TickMillis: s.config.Lease.Tick.Milliseconds(), TtlMillis: s.config.Lease.TTL.Milliseconds(), Differences: true,
-	}}})
+		TickMillis: s.config.Lease.Tick.Milliseconds(), TtlMillis: s.config.Lease.TTL.Milliseconds(), Differences: true, Bulk: session.bulk,
+	}}}
 }
 
 func (s *Server) receive(session *agentSession, stream agentv1.Sessions_SessionServer) error {

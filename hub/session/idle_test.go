@@ -29,7 +29,7 @@ func quiet(t *testing.T, change func(*session.Config)) (f *fleet, address string
 	times.Tick, times.TTL = time.Hour, 3*time.Hour
 	config := session.Config{
 		Name: "a", Center: "a", Listener: listener, TLS: f.ca.server("a"), Lease: times, Incarnation: func() uint64 { return 1 }, Leadership: f,
-		Identify: identify, Admit: f.admit, Leaser: f.members["a"], Desired: f, Logger: slog.New(slog.DiscardHandler),
+		Identify: identify, Admit: f.admit, Leaser: f.members["a"], Desired: &member{fleet: f}, Logger: slog.New(slog.DiscardHandler),
 	}
 	if change != nil {
 		change(&config)

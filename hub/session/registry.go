@@ -25,6 +25,10 @@ type agentSession struct {
 	beats chan *agentv1.Heartbeat
 	// listener belongs to who receives from the stream.
 	listener delta.Listener
+	// sealed is whether the hub was at the beginning, and bulk whether the agent opens that stream.
+	sealed, bulk bool
+	// granted is the revision of the last grant. It belongs to the heartbeat that is under way.
+	granted int64
 
 	// Guarded by registry.mu.
 	active bool
@@ -174,6 +178,13 @@ func first(replicas map[string]*agentSession) *agentSession {
 	return best
 }
 
+// session is that of a replica, or nil.
+func (r *registry) session(cluster, replica string) *agentSession {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.sessions[cluster][replica]
+}
+
 // streams tells whether s is the one whose view counts.
 func (r *registry) streams(s *agentSession) bool {
 	r.mu.Lock()
@@ -271,16 +282,4 @@ func (s *Server) Facts(cluster string) *agentv1.ClusterFacts {
 	s.registry.mu.Lock()
 	defer s.registry.mu.Unlock()
 	return s.registry.facts[cluster]
-}
-
-// Resubscribe asks the replica that streams the view of cluster for snapshots
-// again, for a sink that has lost its state.
-func (s *Server) Resubscribe(cluster string) {
-	s.registry.mu.Lock()
-	defer s.registry.mu.Unlock()
-	for _, session := range s.registry.sessions[cluster] {
-		if session.streaming {
-			session.out.putSubscription(true)
-		}
-	}
 }

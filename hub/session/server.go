@@ -23,11 +23,11 @@ import (
 // or of desired state.
 const maxMessageBytes = 16 << 20
 
-// What one side has sent and the other has not read yet, in bytes: of a stream, and of
-// all streams of a connection.
 const (
-	streamWindow     = 4 << 20
-	connectionWindow = 8 << 20
+	// streamWindow is how many bytes of a stream may be sent and not read yet.
+	streamWindow = 4 << 20
+	// connectionWindow is how many bytes may be on the line, and so stand before a heartbeat.
+	connectionWindow = 256 << 10
 )
 
 // maxStreams bounds the calls under way on one connection, so that calls which are

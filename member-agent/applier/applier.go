@@ -4,6 +4,7 @@
 package applier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -14,7 +15,9 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/workqueue"
+	"k8s.io/utils/keymutex"
 
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -22,15 +25,16 @@ import (
 type Config struct {
 	// RESTConfig reaches the cluster's own API server.
 	RESTConfig *rest.Config
-	// Send is given the full status whenever it changed. It must not block.
-	Send func(*agentv1.AppliedStatus)
+	// Namespace is the agent's own; v1alpha1.NamespaceSystem by default.
+	Namespace string
 	// Seen is the highest the cluster has ever seen of any hub, as remembered
 	// by the agent across restarts.
 	Seen Seen
 	// SealKey returns a key that every replica of this agent has, and nobody who edits placed
 	// objects; see stamp.go. Without it anybody can make a seal.
 	SealKey func(context.Context) ([]byte, error)
-	// Resync is how often every object is compared again. 30 s by default.
+	// Resync is how often the objects are compared again of which no watch has said that they are as
+	// they were left. 30 s by default.
 	Resync time.Duration
 	// Settle is how long changes of status are gathered before they are sent.
 	// 100 ms by default.
@@ -54,9 +58,7 @@ func (c Config) withDefaults() Config {
 	if c.SealKey == nil {
 		c.SealKey = func(context.Context) ([]byte, error) { return nil, nil }
 	}
-	if c.Send == nil {
-		c.Send = func(*agentv1.AppliedStatus) {}
-	}
+	c.Namespace = cmp.Or(c.Namespace, v1alpha1.NamespaceSystem)
 	return c
 }
 
@@ -73,10 +75,13 @@ type cluster interface {
 	objects
 	// watch calls changed for each event on objects of the key's kind that carry the
 	// label. Calling it again for the same kind and label does nothing.
-	watch(key *agentv1.ObjectKey, label string, changed func(identity))
+	watch(key *agentv1.ObjectKey, label string, changed watcher)
 	// run serves the watches until ctx ends.
 	run(ctx context.Context)
 }
+
+// watcher is told an object's resource version, or none if it has gone or lost the label.
+type watcher func(id identity, version string)
 
 type objects interface {
 	// get returns a NotFound error if there is no such object, and errNoKind if
@@ -105,12 +110,14 @@ type Applier struct {
 	cluster cluster
 	consent *consent
 	queue   workqueue.TypedRateLimitingInterface[identity]
-	dirty   chan struct{}
 
 	mu       sync.Mutex
 	ledger   *ledger
 	outcomes map[identity]outcome
-	active   bool
+	// watched are the versions of ordered objects as the watches have last told them.
+	watched   map[identity]string
+	listeners map[*listener]bool
+	active    bool
 	// unseen are the objects not looked at since this replica became active.
 	unseen map[identity]bool
 	// whole is true once a complete state has come; first is when any has.
@@ -126,6 +133,8 @@ type outcome struct {
 	left   *agentv1.LeftObject
 	// version is that of the object in the cluster, if it was looked at.
 	version string
+	// applied is nil unless the object at that version is as an order wants it.
+	applied *applied
 }
 
 func (o outcome) equal(other outcome) bool {
@@ -139,10 +148,9 @@ func New(config Config) (*Applier, error) {
 		return nil, err
 	}
 	a := &Applier{
-		config: config, cluster: config.cluster, dirty: make(chan struct{}, 1),
+		config: config, cluster: config.cluster, watched: map[identity]string{}, listeners: map[*listener]bool{},
 		ledger: newLedger(config.Seen), outcomes: map[identity]outcome{},
-		queue: workqueue.NewTypedRateLimitingQueue(
-			workqueue.NewTypedItemExponentialFailureRateLimiter[identity](200*time.Millisecond, 30*time.Second)),
+		queue: newQueue(),
 	}
 	if a.cluster == nil {
 		real, err := newKube(config.RESTConfig)
@@ -151,39 +159,60 @@ func New(config Config) (*Applier, error) {
 		}
 		a.cluster = real
 	}
-	a.consent = &consent{cluster: a.cluster, changed: a.namespaceChanged}
+	a.consent = &consent{cluster: a.cluster, changed: a.namespaceChanged, locks: keymutex.NewHashed(8 * workers)}
 	return a, nil
 }
 
-// Desired takes in a state from any hub member. It is remembered also while this
+// Desired takes in a whole state from any hub member. It is remembered also while this
 // replica is not active, so that it can act at once when it becomes so.
 func (a *Applier) Desired(state *agentv1.DesiredState) {
 	a.mu.Lock()
+	defer a.mu.Unlock()
 	changed, released, accepted := a.ledger.merge(state)
-	for _, id := range released {
-		delete(a.outcomes, id)
-		delete(a.unseen, id)
-	}
-	if accepted {
-		a.heardLocked(state.GetComplete())
-	}
-	for _, id := range changed {
-		if a.outcomes[id].object == nil { // of another order; an object's stands until it was looked at
-			delete(a.outcomes, id)
-		}
-	}
-	active := a.active
-	a.mu.Unlock()
 	if !accepted {
 		a.config.Log.Warn("refused the desired state of an older incarnation",
 			"incarnation", state.GetIncarnation(), "revision", state.GetRevision())
 		return
 	}
-	if len(released) > 0 {
-		a.touch()
+	a.orderedLocked(changed, released, state.GetComplete())
+}
+
+// Buckets are the digests of the orders that followed members have sent.
+func (a *Applier) Buckets() []uint64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.ledger.copy.Sums()
+}
+
+// Change takes in changes from the member that is followed. It is false if the agent's copy is not
+// the member's afterwards.
+func (a *Applier) Change(changes *agentv1.DesiredChanges) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.ledger.copy.change(changes) {
+		return false
 	}
-	if active {
-		for _, id := range inOrder(changed) {
+	if changed, released, accepted := a.ledger.follow(changes.GetOrders()); accepted {
+		a.orderedLocked(changed, released, changes.GetOrders().GetComplete())
+	}
+	return true
+}
+
+func (a *Applier) orderedLocked(changed, released []identity, complete bool) {
+	for _, id := range released {
+		delete(a.outcomes, id)
+		delete(a.unseen, id)
+		delete(a.watched, id)
+	}
+	a.heardLocked(complete)
+	a.touchLocked(released...)
+	for _, id := range inOrder(changed) {
+		// An object's outcome stands until it was looked at again; another one is of the last order.
+		if last, known := a.outcomes[id]; known && last.object == nil {
+			delete(a.outcomes, id)
+			a.touchLocked(id)
+		}
+		if a.active {
 			a.queue.Add(id)
 		}
 	}
@@ -228,16 +257,21 @@ func (a *Applier) tellableLocked() bool {
 // it is set to false is finished.
 func (a *Applier) SetActive(active bool) {
 	a.mu.Lock()
+	defer a.mu.Unlock()
 	became := active && !a.active
-	a.active = active
-	if became {
-		a.outcomes = map[identity]outcome{}
-		a.expectLocked()
+	if a.active = active; !became {
+		return
 	}
-	a.mu.Unlock()
-	if became {
-		a.enqueueAll()
+	// A copy that was not followed for a while may name objects that the other replica has buried.
+	if a.ledger.suspend() {
+		a.whole, a.first = false, time.Time{}
 	}
+	a.outcomes = map[identity]outcome{}
+	for l := range a.listeners {
+		l.changed = nil
+	}
+	a.expectLocked()
+	a.resyncLocked()
 }
 
 // Seen is the highest incarnation and revision seen, for the agent to remember.
@@ -247,38 +281,12 @@ func (a *Applier) Seen() Seen {
 	return a.ledger.seen
 }
 
-// Status is the full status now, for a hub session that has just begun. It is
-// nil while there is nothing to tell: on a replica that is not active, or that has
-// not looked at everything since it became so.
-func (a *Applier) Status() *agentv1.AppliedStatus {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if !a.tellableLocked() {
-		return nil
-	}
-	status := &agentv1.AppliedStatus{}
-	for _, o := range a.outcomes {
-		if o.object != nil {
-			status.Objects = append(status.Objects, o.object)
-		}
-		if o.buried != "" {
-			status.Buried = append(status.Buried, o.buried)
-		}
-		if o.left != nil {
-			status.Left = append(status.Left, o.left)
-		}
-	}
-	sortStatus(status)
-	return status
-}
-
 // Run works until ctx ends. It is called once.
 func (a *Applier) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	running.Go(func() { a.cluster.run(ctx) })
 	running.Go(func() { a.resync(ctx) })
-	running.Go(func() { a.report(ctx) })
-	for range 4 {
+	for range workers {
 		running.Go(func() {
 			for a.next(ctx) {
 			}
@@ -298,70 +306,52 @@ func (a *Applier) resync(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			a.enqueueAll()
-			a.touch()
+			a.mu.Lock()
+			a.resyncLocked()
+			a.mu.Unlock()
 		}
 	}
 }
 
-func (a *Applier) enqueueAll() {
-	a.mu.Lock()
-	ids := make([]identity, 0, len(a.ledger.orders))
-	for id := range a.ledger.orders {
-		ids = append(ids, id)
+func (a *Applier) resyncLocked() {
+	var ids []identity
+	for id, o := range a.ledger.orders {
+		if a.active && !a.settledLocked(id, o) {
+			ids = append(ids, id)
+		}
 	}
-	a.mu.Unlock()
 	for _, id := range inOrder(ids) {
 		a.queue.Add(id)
 	}
+	a.touchLocked()
 }
 
-// changed is called by a watch: an object of ours changed in the cluster.
-func (a *Applier) changed(id identity) {
+// settledLocked is true when the order was applied, and the watch says that nothing has changed
+// the object since. A binding is never settled: it depends on its role, too.
+func (a *Applier) settledLocked(id identity, o order) bool {
+	last := a.outcomes[id]
+	return last.applied != nil && last.applied.order.same(o) && last.version == a.watched[id] && id.group != v1alpha1.GroupRights
+}
+
+// changed is the watcher of placed objects.
+func (a *Applier) changed(id identity, version string) {
 	a.mu.Lock()
-	_, wanted := a.ledger.orders[id]
-	a.mu.Unlock()
-	if wanted {
+	defer a.mu.Unlock()
+	if _, wanted := a.ledger.orders[id]; wanted {
+		a.watched[id] = version
 		a.queue.Add(id)
 	}
 }
 
-// namespaceChanged is called by a watch: a namespace was lent to the hub, or taken back.
-func (a *Applier) namespaceChanged(namespace identity) {
+// namespaceChanged is called when a namespace may have been lent to the hub, or taken back.
+func (a *Applier) namespaceChanged(namespace string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for id, o := range a.outcomes {
-		if id.namespace == namespace.name && !o.object.GetApplied() {
+	for id, last := range a.outcomes {
+		if id.namespace == namespace {
+			last.applied = nil
+			a.outcomes[id] = last
 			a.queue.Add(id)
-		}
-	}
-}
-
-// touch notes that the status may have changed.
-func (a *Applier) touch() {
-	select {
-	case a.dirty <- struct{}{}:
-	default:
-	}
-}
-
-// report sends the status after changes, at most once per settling time.
-func (a *Applier) report(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-a.dirty:
-		}
-		settled := time.NewTimer(a.config.Settle)
-		select {
-		case <-ctx.Done():
-			settled.Stop()
-			return
-		case <-settled.C:
-		}
-		if status := a.Status(); status != nil {
-			a.config.Send(status)
 		}
 	}
 }

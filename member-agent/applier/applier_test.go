@@ -47,7 +47,7 @@ type memory struct {
 	applied int
 	removed []string
 	refuse  map[string]error
-	changed func(identity)
+	changed watcher
 	// meanwhile happens once, after an object was looked at and before it is written.
 	meanwhile func()
 }
@@ -107,7 +107,7 @@ func (m *memory) remove(_ context.Context, obj *unstructured.Unstructured) error
 	return nil
 }
 
-func (m *memory) watch(_ *agentv1.ObjectKey, _ string, changed func(identity)) {
+func (m *memory) watch(_ *agentv1.ObjectKey, _ string, changed watcher) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.changed = changed
@@ -127,7 +127,7 @@ func (m *memory) disturb(name string, obj *unstructured.Unstructured) {
 	changed := m.changed
 	m.mu.Unlock()
 	if changed != nil {
-		changed(id)
+		changed(id, "")
 	}
 }
 
@@ -145,7 +145,7 @@ func (m *memory) names() []string {
 func (m *memory) revision(name string) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return stampOf(m.objects[identityOf(key(name))]).Revision
+	return stampOf(m.objects[identityOf(key(name))]).seen.Revision
 }
 
 func idOf(obj *unstructured.Unstructured) identity {
@@ -360,13 +360,16 @@ func TestNoStatusIsSentBeforeEverythingWasLookedAt(t *testing.T) {
 	m := newMemory()
 	var sent []int
 	synctest.Test(t, func(t *testing.T) {
-		a, err := New(Config{cluster: m, Send: func(s *agentv1.AppliedStatus) { sent = append(sent, len(s.Objects)) }})
+		a, err := New(Config{cluster: m})
 		if err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- a.Run(ctx) }()
+		go func() {
+			_ = a.TellWhole(ctx, func(s *agentv1.AppliedStatus) error { sent = append(sent, len(s.Objects)); return nil })
+		}()
 		a.SetActive(true)
 		a.Desired(partial(state(1, 9, wish("a", 8))))
 		<-time.After(time.Second)

@@ -17,8 +17,10 @@ import (
 func (a *Applier) bury(ctx context.Context, id identity, o order, fleet string) bool {
 	live, err := a.cluster.get(ctx, o.key)
 	if apierrors.IsNotFound(err) || errors.Is(err, errNoKind) {
-		a.note(id, o, outcome{buried: o.tombstone})
-		return false
+		if err = a.forgetRun(ctx, id); err == nil {
+			a.note(id, o, outcome{buried: o.tombstone})
+			return false
+		}
 	}
 	if err != nil {
 		a.config.Log.Warn("could not read the object of a tombstone", "tombstone", o.tombstone, "error", err)
@@ -41,9 +43,9 @@ func (a *Applier) bury(ctx context.Context, id identity, o order, fleet string) 
 		}
 		return !errors.Is(err, errNotLent)
 	}
-	if at := believedStamp(live, key); o.seen.Before(at) {
+	if at := believedStamp(live, key); o.before(at) {
 		a.config.Log.Warn("refused a tombstone older than the object", "tombstone", o.tombstone,
-			"revision", o.seen.Revision, "applied", at.Revision)
+			"revision", o.seen.Revision, "applied", at.seen.Revision)
 		return true
 	}
 	order := ownership.Bury

@@ -10,18 +10,17 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/keymutex"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/ownership"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// lentFor is how long a namespace that was found lent counts as lent, so that a burst of
-// objects asks for it once.
-const lentFor = time.Second
+// lentFor is how long a namespace that was found lent counts as lent, unless the watch says otherwise.
+const lentFor = 10 * time.Second
 
 var errNotLent = errors.New("the hub has no right to its namespace")
 
@@ -30,9 +29,36 @@ var errNotLent = errors.New("the hub has no right to its namespace")
 type consent struct {
 	cluster cluster
 	// changed is told of a namespace whose label has changed.
-	changed func(identity)
-	// lentAt has, by v1alpha1.HubNamespace, when it was last found lent.
-	lentAt sync.Map
+	changed func(namespace string)
+	// locks have the workers ask for a namespace once.
+	locks keymutex.KeyMutex
+	// lent has a loan by the namespace's name.
+	lent sync.Map
+}
+
+// loan says to which namespace of the hub a namespace was found lent, at which version, and when.
+type loan struct {
+	to      types.UID
+	version string
+	at      time.Time
+}
+
+// lock returns what is known of a namespace's loan.
+func (c *consent) lock(namespace string) (known loan, unlock func()) {
+	c.locks.LockKey(namespace)
+	stored, _ := c.lent.Load(namespace)
+	known, _ = stored.(loan)
+	return known, func() { _ = c.locks.UnlockKey(namespace) }
+}
+
+// watch is the watcher of namespaces.
+func (c *consent) watch(namespace identity, version string) {
+	known, unlock := c.lock(namespace.name)
+	defer unlock()
+	if version == "" || version != known.version {
+		c.lent.Delete(namespace.name)
+		c.changed(namespace.name)
+	}
 }
 
 func hubNamespace(key *agentv1.ObjectKey, uid string) v1alpha1.HubNamespace {
@@ -71,10 +97,13 @@ func (c *consent) toBury(ctx context.Context, o order) error {
 // without a label becomes the hub's through the placements that were there before the rules:
 // the author of a later placement may be the next team of that name.
 func (c *consent) enter(ctx context.Context, o order) error {
-	if at, ok := c.lentAt.Load(o.namespace); o.namespace.UID == "" || ok && time.Since(at.(time.Time)) < lentFor {
+	known, unlock := c.lock(o.namespace.Name)
+	defer unlock()
+	if o.namespace.UID == "" || known.to == o.namespace.UID && time.Since(known.at) < lentFor {
 		return nil
 	}
 	key := namespaceKey(o.namespace.Name)
+	c.cluster.watch(key, v1alpha1.LabelHubNamespace, c.watch)
 	live, err := c.cluster.get(ctx, key)
 	switch {
 	case apierrors.IsNotFound(err) && o.manifest != nil:
@@ -88,10 +117,9 @@ func (c *consent) enter(ctx context.Context, o order) error {
 		return fmt.Errorf("namespace %s: %w", o.namespace.Name, err)
 	}
 	if !o.namespace.Has(live.GetLabels()) {
-		c.cluster.watch(key, v1alpha1.LabelHubNamespace, c.changed)
 		return fmt.Errorf("%w: %s", errNotLent, o.namespace.Refusal(live.GetLabels()))
 	}
-	c.lentAt.Store(o.namespace, time.Now())
+	c.lent.Store(o.namespace.Name, loan{o.namespace.UID, live.GetResourceVersion(), time.Now()})
 	return nil
 }
 
@@ -107,9 +135,7 @@ func (c *consent) label(ctx context.Context, ours v1alpha1.HubNamespace, version
 // madePlainByAgent is true for a namespace of kube.makeNamespace that has no label yet.
 func madePlainByAgent(namespace *unstructured.Unstructured) bool {
 	_, labelled := namespace.GetLabels()[v1alpha1.LabelHubNamespace]
-	return !labelled && slices.ContainsFunc(namespace.GetManagedFields(), func(entry metav1.ManagedFieldsEntry) bool {
-		return entry.Manager == v1alpha1.FieldManager && entry.Operation == metav1.ManagedFieldsOperationUpdate
-	})
+	return !labelled && slices.ContainsFunc(namespace.GetManagedFields(), writtenByAgent)
 }
 
 // toBind refuses a binding of a role that is the cluster's own: the hub has judged the binding by

@@ -15,7 +15,8 @@ import (
 	"k8s.io/client-go/discovery"
 	discoverycache "k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/dynamic"
-	"k8s.io/client-go/dynamic/dynamicinformer"
+	"k8s.io/client-go/metadata"
+	"k8s.io/client-go/metadata/metadatainformer"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 	"k8s.io/client-go/tools/cache"
@@ -36,7 +37,7 @@ type kube struct {
 	watched map[watching]bool
 	pending []watch
 	// factories by the label that their objects carry.
-	factories map[string]dynamicinformer.DynamicSharedInformerFactory
+	factories map[string]metadatainformer.SharedInformerFactory
 	// stop ends the watches; nil until run is called.
 	stop <-chan struct{}
 }
@@ -50,12 +51,12 @@ type watching struct {
 type watch struct {
 	watching
 	kind    schema.GroupKind
-	changed func(identity)
+	changed watcher
 }
 
 func newKube(config *rest.Config) (*kube, error) {
 	config = rest.CopyConfig(config)
-	config.QPS, config.Burst = 100, 200
+	config.QPS, config.RateLimiter = -1, nil // see workers
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("make a client of the cluster: %w", err)
@@ -64,12 +65,16 @@ func newKube(config *rest.Config) (*kube, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make a discovery client of the cluster: %w", err)
 	}
+	names, err := metadata.NewForConfig(config)
+	if err != nil {
+		return nil, fmt.Errorf("make a metadata client of the cluster: %w", err)
+	}
 	k := &kube{
 		client: client, disco: disco, mapper: restmapper.NewDeferredDiscoveryRESTMapper(discoverycache.NewMemCacheClient(disco)),
-		watched: map[watching]bool{}, factories: map[string]dynamicinformer.DynamicSharedInformerFactory{},
+		watched: map[watching]bool{}, factories: map[string]metadatainformer.SharedInformerFactory{},
 	}
 	for _, label := range []string{v1alpha1.LabelManagedBy, v1alpha1.LabelAdopt, v1alpha1.LabelHubNamespace} {
-		k.factories[label] = dynamicinformer.NewFilteredDynamicSharedInformerFactory(client, 0, metav1.NamespaceAll,
+		k.factories[label] = metadatainformer.NewFilteredSharedInformerFactory(names, 0, metav1.NamespaceAll,
 			func(o *metav1.ListOptions) { o.LabelSelector = label })
 	}
 	return k, nil
@@ -150,14 +155,14 @@ func (k *kube) apply(ctx context.Context, obj *unstructured.Unstructured, trial 
 	if trial {
 		options.DryRun = []string{metav1.DryRunAll}
 	}
-	applied, err := objects.Apply(ctx, obj.GetName(), obj, options)
+	applied, err := applyOrWrite(ctx, objects, obj, options)
 	if !namespaceMissing(err, obj.GetNamespace()) {
 		return applied, err
 	}
 	if err := k.makeNamespace(ctx, obj.GetNamespace()); err != nil {
 		return nil, err
 	}
-	return objects.Apply(ctx, obj.GetName(), obj, options)
+	return applyOrWrite(ctx, objects, obj, options)
 }
 
 func namespaceMissing(err error, namespace string) bool {
@@ -194,7 +199,7 @@ func (k *kube) remove(ctx context.Context, obj *unstructured.Unstructured) error
 	})
 }
 
-func (k *kube) watch(key *agentv1.ObjectKey, label string, changed func(identity)) {
+func (k *kube) watch(key *agentv1.ObjectKey, label string, changed watcher) {
 	mapping, err := k.resource(key.GetApiVersion(), key.GetKind())
 	if err != nil {
 		return
@@ -214,33 +219,25 @@ func (k *kube) watch(key *agentv1.ObjectKey, label string, changed func(identity
 }
 
 func (k *kube) startLocked(w watch) {
-	notify := func(obj any) {
-		if gone, ok := obj.(cache.DeletedFinalStateUnknown); ok {
-			obj = gone.Obj
-		}
-		if o, err := meta.Accessor(obj); err == nil {
-			w.changed(identity{w.kind.Group, w.kind.Kind, o.GetNamespace(), o.GetName()})
+	notify := func(obj any, version string) {
+		if name, err := cache.DeletionHandlingObjectToName(obj); err == nil {
+			w.changed(identity{w.kind.Group, w.kind.Kind, name.Namespace, name.Name}, version)
 		}
 	}
+	there := func(obj any) { notify(obj, obj.(metav1.Object).GetResourceVersion()) }
 	factory := k.factories[w.label]
 	informer := factory.ForResource(w.gvr).Informer()
 	// Nothing reads the cache: a watch only says which object to look at.
 	_ = informer.SetTransform(func(obj any) (any, error) {
-		if o, ok := obj.(*unstructured.Unstructured); ok {
-			small := &unstructured.Unstructured{}
-			small.SetAPIVersion(o.GetAPIVersion())
-			small.SetKind(o.GetKind())
-			small.SetNamespace(o.GetNamespace())
-			small.SetName(o.GetName())
-			small.SetResourceVersion(o.GetResourceVersion())
-			return small, nil
+		if o, ok := obj.(*metav1.PartialObjectMetadata); ok {
+			o.ObjectMeta = metav1.ObjectMeta{Namespace: o.Namespace, Name: o.Name, ResourceVersion: o.ResourceVersion}
 		}
 		return obj, nil
 	})
 	_, _ = informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
-		AddFunc:    notify,
-		UpdateFunc: func(_, obj any) { notify(obj) },
-		DeleteFunc: notify,
+		AddFunc:    there,
+		UpdateFunc: func(_, obj any) { there(obj) },
+		DeleteFunc: func(obj any) { notify(obj, "") },
 	})
 	factory.Start(k.stop)
 }

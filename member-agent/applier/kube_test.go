@@ -58,13 +58,14 @@ func TestWithARealAPIServer(t *testing.T) {
 	config := kubeapi.Start(t)
 	client := kubernetes.NewForConfigOrDie(config)
 	sent := make(chan *agentv1.AppliedStatus, 100)
-	a, err := New(Config{RESTConfig: config, Send: func(s *agentv1.AppliedStatus) { sent <- s }})
+	a, err := New(Config{RESTConfig: config})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- a.Run(ctx) }()
+	go func() { _ = a.TellWhole(ctx, func(s *agentv1.AppliedStatus) error { sent <- s; return nil }) }()
 	defer func() {
 		cancel()
 		<-done
@@ -86,7 +87,9 @@ func TestWithARealAPIServer(t *testing.T) {
 	}
 	within(t, "the status is sent", func() bool { s := <-sent; return len(s.Objects) == 2 && s.Objects[1].Applied })
 	version := get().ResourceVersion
-	a.enqueueAll()
+	a.SetActive(false)
+	a.SetActive(true)
+	within(t, "all is looked at again", func() bool { return a.Status() != nil })
 
 	t.Run("drift of a field is repaired", func(t *testing.T) {
 		d := get()

@@ -5,9 +5,8 @@ import (
 	"cmp"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/runtime/schema"
-
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -22,8 +21,13 @@ func (i identity) String() string {
 }
 
 func identityOf(key *agentv1.ObjectKey) identity {
-	gv, _ := schema.ParseGroupVersion(key.GetApiVersion())
-	return identity{gv.Group, key.GetKind(), key.GetNamespace(), key.GetName()}
+	id := delta.IDOf(key)
+	return identity{id.Group, id.Kind, id.Namespace, id.Name}
+}
+
+// told is the identity in the protocol's terms.
+func (i identity) told() delta.ID {
+	return delta.ID{Group: i.group, Kind: i.kind, Namespace: i.namespace, Name: i.name}
 }
 
 // Seen orders what hubs say: the incarnation first, then the revision.
@@ -42,13 +46,14 @@ func (s Seen) Before(other Seen) bool {
 
 // order is the latest that any hub member said of one object.
 type order struct {
-	key  *agentv1.ObjectKey
-	seen Seen
+	key *agentv1.ObjectKey
+	stamp
 	// manifest and placement are set for an object, tombstone for a burial, and
 	// placement alone for an object that was left behind.
 	manifest  []byte
-	placement string
 	tombstone string
+	// replaces is true when an object of an earlier template of this name is to be deleted first.
+	replaces bool
 	// data is true of a burial that deletes data, too.
 	data bool
 	// namespace is the object's in the hub, without a UID if the hub has named none. judged is
@@ -66,13 +71,15 @@ type ledger struct {
 	orders map[identity]order
 	// fleet is the hub's id, once any member has told it.
 	fleet string
+	// copy is that of the member that is followed.
+	copy memberCopy
 }
 
 func newLedger(seen Seen) *ledger {
 	return &ledger{seen: seen, orders: map[identity]order{}}
 }
 
-// merge takes one state in. It returns the objects whose order changed and those
+// merge takes one whole state in. It returns the objects whose order changed and those
 // let go, and false if the state is refused as a whole.
 //
 // Members lag behind each other, so of each object the highest (incarnation,
@@ -87,54 +94,61 @@ func (l *ledger) merge(state *agentv1.DesiredState) (changed, released []identit
 	stale := at.Before(l.seen)
 	l.fleet = cmp.Or(state.GetFleet(), l.fleet)
 	named := map[identity]bool{}
-	take := func(o order) {
-		id := identityOf(o.key)
+	l.copy = memberCopy{} // the orders are no longer those of one member
+	for _, told := range delta.Orders(state) {
+		id := identityOf(told.GetKey())
 		named[id] = true
-		had, known := l.orders[id]
-		if !known && stale {
-			return
+		if _, known := l.orders[id]; (known || !stale) && l.take(orderOf(at.Incarnation, told)) {
+			changed = append(changed, id)
 		}
-		if known && (o.seen.Before(had.seen) || had.same(o)) {
-			return
-		}
-		if known && o.seen == had.seen && had.tombstone != "" {
-			return
-		}
-		l.orders[id] = o
-		changed = append(changed, id)
-	}
-	for _, o := range state.GetObjects() {
-		take(order{
-			key: o.GetKey(), seen: Seen{at.Incarnation, o.GetRevision()},
-			manifest: o.GetManifest(), placement: o.GetPlacement(),
-			namespace: hubNamespace(o.GetKey(), o.GetNamespaceUid()), judged: o.GetJudged(),
-		})
-	}
-	for _, b := range state.GetBurials() {
-		take(order{
-			key: b.GetKey(), seen: Seen{at.Incarnation, b.GetRevision()}, tombstone: b.GetTombstone(), data: b.GetData(),
-			namespace: hubNamespace(b.GetKey(), b.GetNamespaceUid()), judged: b.GetNamespaceUid() != "",
-		})
-	}
-	for _, o := range state.GetLeft() {
-		take(order{key: o.GetKey(), seen: Seen{at.Incarnation, o.GetRevision()}, placement: o.GetPlacement()})
 	}
 	if stale {
 		return changed, nil, true
 	}
 	l.seen = at
 	if state.GetComplete() {
-		for id := range l.orders {
-			if !named[id] {
-				delete(l.orders, id)
-				released = append(released, id)
-			}
-		}
+		released = l.releaseBut(func(id identity) bool { return named[id] })
 	}
 	return changed, released, true
 }
 
+// take keeps an order if it is news.
+func (l *ledger) take(o order) bool {
+	id := identityOf(o.key)
+	had, known := l.orders[id]
+	if known && (o.before(had.stamp) || had.same(o) || o.seen == had.seen && had.tombstone != "") {
+		return false
+	}
+	l.orders[id] = o
+	return true
+}
+
+func (l *ledger) releaseBut(named func(identity) bool) (released []identity) {
+	for id := range l.orders {
+		if !named(id) {
+			delete(l.orders, id)
+			released = append(released, id)
+		}
+	}
+	return released
+}
+
+func orderOf(incarnation uint64, told delta.Order) order {
+	o := order{key: told.GetKey(), stamp: stamp{seen: Seen{incarnation, told.GetRevision()}}}
+	switch t := told.(type) {
+	case *agentv1.DesiredObject:
+		o.manifest, o.placement, o.version, o.replaces = t.GetManifest(), t.GetPlacement(), t.GetVersion(), t.GetReplaces()
+		o.namespace, o.judged = hubNamespace(o.key, t.GetNamespaceUid()), t.GetJudged()
+	case *agentv1.Burial:
+		o.tombstone, o.data = t.GetTombstone(), t.GetData()
+		o.namespace, o.judged = hubNamespace(o.key, t.GetNamespaceUid()), t.GetNamespaceUid() != ""
+	case *agentv1.DesiredLeft:
+		o.placement = t.GetPlacement()
+	}
+	return o
+}
+
 func (o order) same(other order) bool {
-	return o.seen == other.seen && o.tombstone == other.tombstone && o.data == other.data &&
+	return o.stamp == other.stamp && o.replaces == other.replaces && o.tombstone == other.tombstone && o.data == other.data &&
 		o.namespace == other.namespace && o.judged == other.judged && bytes.Equal(o.manifest, other.manifest)
 }

@@ -4,101 +4,198 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/ownership"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
+// maxMessage bounds what is reported of one object.
+const maxMessage = 1024
+
+// applied is what the applier knows of an object that it has left as an order wants it.
+type applied struct {
+	order     order
+	uid       types.UID
+	managedBy string
+	// template is the UID of the object's template.
+	template string
+}
+
+// placing is one attempt to make an object as an order wants it.
+type placing struct {
+	*Applier
+	id     identity
+	order  order
+	fleet  string
+	key    []byte // of seals
+	wanted *unstructured.Unstructured
+	result *agentv1.AppliedObject
+}
+
 // place makes one object as wanted, if it is Tripod's or nobody's. It returns whether
 // to try again.
 func (a *Applier) place(ctx context.Context, id identity, o order, fleet string) bool {
-	result := &agentv1.AppliedObject{Key: o.key, Placement: o.placement, Revision: o.seen.Revision}
-	live, err := a.makeSo(ctx, id, o, fleet, result)
-	if err != nil {
-		result.Message = err.Error()
-	} else {
-		result.Applied = true
-		result.Adopted = live.GetLabels()[v1alpha1.LabelManagedBy] == v1alpha1.ManagedByAdopted
-		result.Healthy, result.Message = health(live)
-	}
+	result := &agentv1.AppliedObject{Key: o.key, Placement: o.placement, Revision: o.seen.Revision, Version: o.version}
+	p := &placing{Applier: a, id: id, order: o, fleet: fleet, wanted: &unstructured.Unstructured{}, result: result}
+	live, err := p.makeSo(ctx)
 	now := outcome{object: result}
 	if live != nil {
 		now.version = live.GetResourceVersion()
 	}
+	if err == nil && live != nil {
+		a.cluster.watch(o.key, v1alpha1.LabelManagedBy, a.changed)
+		result.Healthy, result.Message = health(live)
+		err = p.recordRun(ctx)
+	}
+	switch result.Applied = err == nil; {
+	case err != nil:
+		result.Healthy, result.Message = false, err.Error()
+	case live == nil: // it has run
+		now.applied = &applied{order: o}
+	default:
+		now.applied = &applied{o, live.GetUID(), live.GetLabels()[v1alpha1.LabelManagedBy], templateUID(live)}
+		result.Adopted = now.applied.managedBy == v1alpha1.ManagedByAdopted
+	}
+	result.Message = strings.ToValidUTF8(result.Message[:min(len(result.Message), maxMessage)], "")
 	a.note(id, o, now)
 	return err != nil
 }
 
 // makeSo returns the object as it is then, also with an error if it was left alone.
-func (a *Applier) makeSo(ctx context.Context, id identity, o order, fleet string, result *agentv1.AppliedObject) (*unstructured.Unstructured, error) {
-	wanted := &unstructured.Unstructured{}
-	if err := wanted.UnmarshalJSON(o.manifest); err != nil {
+func (p *placing) makeSo(ctx context.Context) (_ *unstructured.Unstructured, err error) {
+	if err := p.wanted.UnmarshalJSON(p.order.manifest); err != nil {
 		return nil, fmt.Errorf("read the manifest from the hub: %w", err)
 	}
-	key, err := a.config.SealKey(ctx)
-	if err == nil {
-		err = a.consent.toPlace(ctx, o, wanted, fleet)
+	if p.key, err = p.config.SealKey(ctx); err == nil {
+		err = p.consent.toPlace(ctx, p.order, p.wanted, p.fleet)
 	}
 	if err != nil {
 		return nil, err
 	}
-	sealStamp(wanted, key)
-	live, err := a.cluster.get(ctx, o.key)
+	sealStamp(p.wanted, p.key)
+	if written := p.writeUnread(ctx); written != nil {
+		return written, nil
+	}
+	live, err := p.cluster.get(ctx, p.order.key)
 	var facts *ownership.Facts
 	switch {
 	case err == nil:
-		facts = ownership.Read(live, fleet)
+		facts = ownership.Read(live, p.fleet)
+		p.wanted.SetUID(live.GetUID())
 	case !apierrors.IsNotFound(err):
-		return nil, fmt.Errorf("read %s: %w", id, err)
+		return nil, fmt.Errorf("read %s: %w", p.id, err)
 	}
-	decision := ownership.Decide(ownership.Place, facts)
-	switch decision.Act {
+	switch ownership.Decide(ownership.Place, facts).Act {
 	case ownership.Create:
-		mark(wanted, v1alpha1.ManagedByTripod, fleet)
-		wanted.SetResourceVersion(onlyCreate)
+		if ran, err := p.hasRun(ctx); ran || err != nil {
+			return nil, err
+		}
+		mark(p.wanted, v1alpha1.ManagedByTripod, p.fleet)
+		p.wanted.SetResourceVersion(onlyCreate)
 	case ownership.Apply:
-		if at := believedStamp(live, key); o.seen.Before(at) {
-			return nil, fmt.Errorf("a newer revision %d is applied already; the hub's revision %d waits until it has caught up", at.Revision, o.seen.Revision)
-		}
-		mark(wanted, facts.ManagedBy, cmp.Or(fleet, live.GetAnnotations()[v1alpha1.AnnotationFleet]))
-		if covers(live.Object, wanted.Object) {
-			a.cluster.watch(o.key, v1alpha1.LabelManagedBy, a.changed)
-			return live, nil
-		}
-		wanted.SetUID(live.GetUID())
+		return p.update(ctx, live, facts)
 	case ownership.Adopt:
-		a.config.Log.Info("adopts an object that a person has allowed", "object", id.String(), "placement", o.placement)
-		mark(wanted, v1alpha1.ManagedByAdopted, fleet)
-		wanted.SetUID(live.GetUID())
+		p.config.Log.Info("adopts an object that a person has allowed", "object", p.id.String(), "placement", p.order.placement)
+		mark(p.wanted, v1alpha1.ManagedByAdopted, p.fleet)
 	default:
-		a.cluster.watch(o.key, v1alpha1.LabelAdopt, a.changed)
-		wanted.SetUID(live.GetUID())
-		return live, a.refuse(ctx, id, o, wanted, live, facts, fleet, result)
+		p.cluster.watch(p.order.key, v1alpha1.LabelAdopt, p.changed)
+		return live, p.refuse(ctx, live, facts)
 	}
-	applied, err := a.cluster.apply(ctx, wanted, false)
+	return p.write(ctx)
+}
+
+// writeUnread saves the read where the API server can check the guess: that a new order's object is
+// not there, or that an object is still at the version at which it was Tripod's. It returns nil if
+// the object has to be read.
+func (p *placing) writeUnread(ctx context.Context) *unstructured.Unstructured {
+	p.mu.Lock()
+	last, known := p.outcomes[p.id]
+	novel, untouched := !known && p.whole && !p.unseen[p.id], last.applied != nil && last.version == p.watched[p.id]
+	p.mu.Unlock()
+	if p.order.version == 0 || p.fleet == "" || runsOnce(p.wanted) {
+		return nil
+	}
+	guess := p.wanted.DeepCopy()
+	switch {
+	case novel:
+		mark(guess, v1alpha1.ManagedByTripod, p.fleet)
+		guess.SetResourceVersion(onlyCreate)
+	case untouched && last.applied.template == templateUID(guess) && last.applied.order.before(p.order.stamp):
+		mark(guess, last.applied.managedBy, p.fleet)
+		guess.SetUID(last.applied.uid)
+		guess.SetResourceVersion(last.version)
+	default:
+		return nil
+	}
+	written, err := p.cluster.apply(ctx, guess, false)
 	if err != nil {
-		return nil, fmt.Errorf("apply %s: %w", id, err)
+		return nil
 	}
-	a.cluster.watch(o.key, v1alpha1.LabelManagedBy, a.changed)
-	return applied, nil
+	return written
+}
+
+// update changes an object that is Tripod's, unless it is newer or is as wanted.
+func (p *placing) update(ctx context.Context, live *unstructured.Unstructured, facts *ownership.Facts) (*unstructured.Unstructured, error) {
+	at := believedStamp(live, p.key)
+	if p.order.before(at) {
+		return nil, fmt.Errorf("a newer revision %d is applied already; the hub's revision %d waits until it has caught up", at.newest(), p.order.newest())
+	}
+	if p.order.replaces && at.version != 0 && templateUID(live) != templateUID(p.wanted) {
+		if err := p.removeEarlier(ctx, live, facts); err != nil {
+			return nil, err
+		}
+	}
+	mark(p.wanted, facts.ManagedBy, cmp.Or(p.fleet, live.GetAnnotations()[v1alpha1.AnnotationFleet]))
+	if covers(live.Object, p.wanted.Object) {
+		return live, nil
+	}
+	return p.write(ctx)
+}
+
+// removeEarlier deletes the object of an earlier template of this name, as that template's tombstone
+// would have. It returns nil only for an object that stays: one that holds data, or is marked to.
+func (p *placing) removeEarlier(ctx context.Context, live *unstructured.Unstructured, facts *ownership.Facts) (err error) {
+	if facts.Claims, err = p.cluster.claims(ctx, live); err != nil || ownership.Decide(ownership.Bury, facts).Act != ownership.Delete {
+		return err
+	}
+	if live.GetDeletionTimestamp() == nil {
+		if err := p.cluster.remove(ctx, live); err != nil {
+			return fmt.Errorf("delete %s of an earlier template: %w", p.id, err)
+		}
+	}
+	return fmt.Errorf("%s of an earlier template is being deleted, and is made anew when it has gone", p.id)
+}
+
+func (p *placing) write(ctx context.Context) (*unstructured.Unstructured, error) {
+	written, err := p.cluster.apply(ctx, p.wanted, false)
+	switch {
+	case apierrors.IsInvalid(err) && strings.Contains(err.Error(), "immutable"):
+		return nil, fmt.Errorf("%s cannot be changed in this way: delete its template, and make it anew. The cluster says: %w", p.id, err)
+	case err != nil:
+		return nil, fmt.Errorf("apply %s: %w", p.id, err)
+	}
+	return written, nil
 }
 
 // refuse tells people whose the object is, how a person lets the placement have it, and
 // what that would change.
-func (a *Applier) refuse(ctx context.Context, id identity, o order, wanted, live *unstructured.Unstructured, facts *ownership.Facts, fleet string, result *agentv1.AppliedObject) error {
+func (p *placing) refuse(ctx context.Context, live *unstructured.Unstructured, facts *ownership.Facts) error {
+	id, result := p.id, p.result
 	result.Holder = facts.Holder
 	if facts.Reserved {
 		return fmt.Errorf("%s is in the cluster already and not ours: give the one of the hub another name, or delete this one", id)
 	}
 	result.Permit = "true"
 	if facts.Fleet == ownership.FleetOther {
-		result.Permit = fleet
+		result.Permit = p.fleet
 	}
-	result.Change = a.trial(ctx, id, o, wanted, live)
+	result.Change = p.trial(ctx, id, p.order, p.wanted, live)
 	return fmt.Errorf("%s is in the cluster already, and is not Tripod's: %s. It is left alone until a person there says `kubectl%s label %s %s=%s`",
 		id, facts.Holder, inNamespace(id.namespace), v1alpha1.KubectlName(id.group, id.kind, id.name), v1alpha1.LabelAdopt, result.Permit)
 }

@@ -18,7 +18,8 @@ func (a *Applier) trial(ctx context.Context, id identity, o order, wanted, live 
 	a.mu.Lock()
 	last := a.outcomes[id]
 	a.mu.Unlock()
-	if change := last.object.GetChange(); change != "" && last.object.GetRevision() == o.seen.Revision && last.version == live.GetResourceVersion() {
+	if change := last.object.GetChange(); change != "" && last.object.GetRevision() == o.seen.Revision &&
+		last.object.GetVersion() == o.version && last.version == live.GetResourceVersion() {
 		return change
 	}
 	adopted, err := a.cluster.apply(ctx, wanted, true)

@@ -5,12 +5,29 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
-	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"k8s.io/client-go/util/workqueue"
+
+	"tripod.dev/tripod/syncer/fair"
 )
 
 // errNoKind: the cluster's API server does not serve the kind.
 var errNoKind = errors.New("the cluster does not serve this kind: install its CRD there, or place the CRD too")
+
+// workers is how many objects are worked on at once. Nothing else bounds the rate of requests:
+// the cluster's own flow control knows better what it can take.
+const workers = 8
+
+// newQueue lets namespaces take turns.
+func newQueue() workqueue.TypedRateLimitingInterface[identity] {
+	turns := workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[identity]{Queue: fair.New(func(id identity) string { return id.namespace })})
+	return workqueue.NewTypedRateLimitingQueueWithConfig(
+		workqueue.NewTypedItemExponentialFailureRateLimiter[identity](200*time.Millisecond, 30*time.Second),
+		workqueue.TypedRateLimitingQueueConfig[identity]{
+			DelayingQueue: workqueue.NewTypedDelayingQueueWithConfig(workqueue.TypedDelayingQueueConfig[identity]{Queue: turns}),
+		})
+}
 
 // next does one object. It returns false when the queue is shut down.
 func (a *Applier) next(ctx context.Context) bool {
@@ -21,7 +38,7 @@ func (a *Applier) next(ctx context.Context) bool {
 	defer a.queue.Done(id)
 	a.mu.Lock()
 	o, wanted := a.ledger.orders[id]
-	active, fleet := a.active, a.ledger.fleet
+	active, settled, fleet := a.active, a.settledLocked(id, o), a.ledger.fleet
 	a.mu.Unlock()
 	if !wanted || !active || ctx.Err() != nil {
 		a.queue.Forget(id)
@@ -29,6 +46,7 @@ func (a *Applier) next(ctx context.Context) bool {
 	}
 	again := false
 	switch {
+	case settled:
 	case o.tombstone != "":
 		again = a.bury(ctx, id, o, fleet)
 	case o.manifest != nil:
@@ -48,26 +66,24 @@ func (a *Applier) next(ctx context.Context) bool {
 // lookedAt notes that an object has been tried since this replica became active.
 func (a *Applier) lookedAt(id identity) {
 	a.mu.Lock()
-	last := a.unseen[id] && len(a.unseen) == 1
-	delete(a.unseen, id)
-	a.mu.Unlock()
-	if last {
-		a.touch()
+	defer a.mu.Unlock()
+	if a.unseen[id] {
+		delete(a.unseen, id)
+		a.touchLocked()
 	}
 }
 
 // note records an outcome unless a newer order has come meanwhile.
 func (a *Applier) note(id identity, o order, now outcome) {
 	a.mu.Lock()
-	current, wanted := a.ledger.orders[id]
-	changed := wanted && current.same(o) && !a.outcomes[id].equal(now)
-	if changed {
-		a.outcomes[id] = now
+	defer a.mu.Unlock()
+	if current, wanted := a.ledger.orders[id]; !wanted || !current.same(o) {
+		return
 	}
-	a.mu.Unlock()
-	if changed {
-		a.touch()
+	if !a.outcomes[id].equal(now) {
+		a.touchLocked(id)
 	}
+	a.outcomes[id] = now
 }
 
 // rank orders kinds so that what others need comes first. A wrong order costs a
@@ -89,14 +105,4 @@ func inOrder(ids []identity) []identity {
 			cmp.Compare(a.namespace, b.namespace), cmp.Compare(a.name, b.name))
 	})
 	return ids
-}
-
-func sortStatus(status *agentv1.AppliedStatus) {
-	slices.SortFunc(status.Objects, func(a, b *agentv1.AppliedObject) int {
-		return cmp.Or(cmp.Compare(a.Key.Kind, b.Key.Kind), cmp.Compare(a.Key.Namespace, b.Key.Namespace), cmp.Compare(a.Key.Name, b.Key.Name))
-	})
-	slices.Sort(status.Buried)
-	slices.SortFunc(status.Left, func(a, b *agentv1.LeftObject) int {
-		return cmp.Or(cmp.Compare(a.Key.Kind, b.Key.Kind), cmp.Compare(a.Key.Namespace, b.Key.Namespace), cmp.Compare(a.Key.Name, b.Key.Name))
-	})
 }

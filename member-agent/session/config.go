@@ -29,9 +29,18 @@ type Receiver interface {
 	Carry(ctx context.Context, directive *agentv1.Directive) *agentv1.DirectiveResult
 	// Stream sends the view to one member until ctx ends or send fails.
 	Stream(ctx context.Context, send func(*agentv1.AgentMessage) error) error
-	// Connected says that a session with a member was opened: what was
-	// broadcast before did not reach it.
-	Connected(member string)
+}
+
+// Orders is the agent's copy of its cluster's orders, and what became of them.
+type Orders interface {
+	// Buckets are the digests of the copy.
+	Buckets() []uint64
+	// Change is false if the copy is not the member's afterwards.
+	Change(changes *agentv1.DesiredChanges) bool
+	// Tell sends all outcomes and then their changes, and TellWhole all of them after each change,
+	// until ctx ends or send fails.
+	Tell(ctx context.Context, send func(*agentv1.ObjectOutcomes) error) error
+	TellWhole(ctx context.Context, send func(*agentv1.AppliedStatus) error) error
 }
 
 // Config describes an agent replica's sessions.
@@ -60,6 +69,8 @@ type Config struct {
 	// Heartbeat fills a new heartbeat; seq and replica are set afterwards.
 	Heartbeat func() *agentv1.Heartbeat
 	Receiver  Receiver
+	// Orders is optional: without it the Receiver is told whole states, and nothing is reported.
+	Orders Orders
 	// Tick is the time between heartbeats until a member has told the fleet's.
 	Tick time.Duration
 	// ConnectTimeout bounds one attempt, from dialling to Welcome.

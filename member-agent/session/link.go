@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,10 +22,11 @@ import (
 
 const (
 	maxMessageBytes = 16 << 20
-	// What the hub may have sent that has not been read yet, in bytes: on the session,
-	// which is the connection's only stream. Fixed, so that gRPC sends no pings to find
-	// it out.
-	window = 4 << 20
+	// The windows are fixed, so that gRPC sends no pings to find them out. streamWindow is how many
+	// bytes of a stream may be sent and not read yet. connectionWindow is how many may be on the
+	// line, and so stand before a grant: a quarter of a second's at 8 Mbit/s.
+	streamWindow     = 4 << 20
+	connectionWindow = 256 << 10
 	// unackedTimeout is after how long the kernel gives up a connection whose
 	// data the member does not acknowledge: about a TTL.
 	unackedTimeout = 5 * time.Second
@@ -115,8 +117,8 @@ func (l *link) once(ctx context.Context) (redial.Outcome, error) {
 			return conn, err
 		}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
-		grpc.WithStaticStreamWindowSize(window),
-		grpc.WithStaticConnWindowSize(window),
+		grpc.WithStaticStreamWindowSize(streamWindow),
+		grpc.WithStaticConnWindowSize(connectionWindow),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: unackedTimeout}),
 	)
 	if err != nil {
@@ -127,7 +129,8 @@ func (l *link) once(ctx context.Context) (redial.Outcome, error) {
 	defer cancel(nil)
 	patience := time.AfterFunc(config.ConnectTimeout, func() { cancel(errors.New("the hub member does not answer")) })
 	defer patience.Stop()
-	stream, err := agentv1.NewSessionsClient(conn).Session(ctx)
+	member := agentv1.NewSessionsClient(conn)
+	stream, err := member.Session(ctx)
 	if err != nil {
 		return failed(fmt.Errorf("dial hub member %q: %w", l.address, err))
 	}
@@ -139,13 +142,14 @@ func (l *link) once(ctx context.Context) (redial.Outcome, error) {
 		return failed(err)
 	}
 	patience.Stop()
-	return redial.Lost, l.carry(ctx, cancel, welcome, stream)
+	return redial.Lost, l.carry(ctx, cancel, member, welcome, stream)
 }
 
 func (l *link) greet(stream agentv1.Sessions_SessionClient) (*agentv1.Welcome, error) {
 	incarnation, revision := l.sessions.Seen()
 	err := stream.Send(&agentv1.AgentMessage{Kind: &agentv1.AgentMessage_Hello{Hello: &agentv1.Hello{
 		Replica: l.sessions.config.Replica, Version: l.sessions.config.Version, Incarnation: incarnation, Revision: revision,
+		Bulk: l.sessions.config.Orders != nil,
 	}}})
 	if err != nil {
 		_, err = stream.Recv() // the reason is there
@@ -167,7 +171,7 @@ func (l *link) greet(stream agentv1.Sessions_SessionClient) (*agentv1.Welcome, e
 }
 
 // carry moves messages both ways until the session ends.
-func (l *link) carry(ctx context.Context, hangUp context.CancelCauseFunc, welcome *agentv1.Welcome, stream agentv1.Sessions_SessionClient) error {
+func (l *link) carry(ctx context.Context, hangUp context.CancelCauseFunc, member agentv1.SessionsClient, welcome *agentv1.Welcome, stream agentv1.Sessions_SessionClient) error {
 	out := newOutbox(welcome.GetDifferences())
 	name := welcome.GetMember()
 	l.member.Store(&name)
@@ -179,13 +183,20 @@ func (l *link) carry(ctx context.Context, hangUp context.CancelCauseFunc, welcom
 	defer l.open.Store(false)
 	l.sessions.toldTick(time.Duration(welcome.GetTickMillis()) * time.Millisecond)
 	l.log.Info("session opened", "name", welcome.GetMember(), "center", welcome.GetCenter())
-	l.sessions.config.Receiver.Connected(welcome.GetMember())
-	l.sessions.Hurry() // a lease should not wait for the tick
 	group, ctx := errgroup.WithContext(ctx)
-	views := newViews(l.sessions.config.Receiver.Stream, out)
+	from := &source{member: name}
+	if welcome.GetBulk() {
+		from.bulk = newOutbox(false)
+		group.Go(func() error { return l.carryBulk(ctx, member, from.bulk) })
+	} else if orders := l.sessions.config.Orders; orders != nil {
+		group.Go(func() error { return tellWhole(ctx, orders, out) })
+	}
+	defer l.sessions.sources.add(from)()
+	l.sessions.Hurry() // a lease should not wait for the tick
+	views := newViews(l.sessions.config.Receiver.Stream, cmp.Or(from.bulk, out))
 	defer views.stop()
 	group.Go(func() error { return out.run(ctx, stream.Send) })
-	group.Go(func() error { return l.receive(ctx, welcome.GetMember(), stream, views) })
+	group.Go(func() error { return l.receive(ctx, from, stream, views) })
 	group.Go(func() error { // Recv ends only with the stream's own context
 		<-ctx.Done()
 		hangUp(context.Cause(ctx))
@@ -194,7 +205,7 @@ func (l *link) carry(ctx context.Context, hangUp context.CancelCauseFunc, welcom
 	return group.Wait()
 }
 
-func (l *link) receive(ctx context.Context, member string, stream agentv1.Sessions_SessionClient, views *views) error {
+func (l *link) receive(ctx context.Context, from *source, stream agentv1.Sessions_SessionClient, views *views) error {
 	for {
 		message, err := stream.Recv()
 		if err != nil {
@@ -202,12 +213,13 @@ func (l *link) receive(ctx context.Context, member string, stream agentv1.Sessio
 		}
 		switch kind := message.GetKind().(type) {
 		case *agentv1.HubMessage_Grant:
+			from.granted(kind.Grant)
 			if verdict := l.sessions.answer(kind.Grant); verdict != lease.Accepted {
 				l.log.Debug("grant not used", "verdict", verdict.String(), "seq", kind.Grant.GetSeq())
 			}
 		case *agentv1.HubMessage_Desired:
 			if l.sessions.saw(kind.Desired.GetIncarnation()) {
-				l.sessions.config.Receiver.Desired(member, kind.Desired)
+				l.sessions.sources.whole(from, kind.Desired)
 			}
 		case *agentv1.HubMessage_Directive:
 			l.direct(kind.Directive)

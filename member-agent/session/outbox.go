@@ -8,24 +8,23 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// messageBacklog is how many results and statuses may wait for one member.
+// messageBacklog is how many results may wait for one member.
 const messageBacklog = 256
 
-// outbox orders what goes out on one session: the newest heartbeat first, then
-// results and statuses, then the view, which waits for its turn.
+// outbox orders what goes out on one stream: the newest heartbeat first, then
+// results, then large messages, whose senders wait for their turn.
 type outbox struct {
 	mu        sync.Mutex
 	heartbeat *agentv1.Heartbeat
 	messages  []*agentv1.AgentMessage
-	view      *agentv1.AgentMessage
+	large     chan *agentv1.AgentMessage
 	wake      chan struct{}
-	drained   chan struct{}
 	// speaker makes differences of heartbeats; nil for a member that wants whole ones.
 	speaker *delta.Speaker
 }
 
 func newOutbox(differences bool) *outbox {
-	o := &outbox{wake: make(chan struct{}, 1), drained: make(chan struct{}, 1)}
+	o := &outbox{wake: make(chan struct{}, 1), large: make(chan *agentv1.AgentMessage)}
 	if differences {
 		o.speaker = &delta.Speaker{}
 	}
@@ -62,32 +61,14 @@ func (o *outbox) putMessage(m *agentv1.AgentMessage) {
 	signal(o.wake)
 }
 
-// putView waits until the part of the view before it has been taken.
-func (o *outbox) putView(ctx context.Context, m *agentv1.AgentMessage) error {
-	for {
-		o.mu.Lock()
-		free := o.view == nil
-		if free {
-			o.view = m
-		}
-		o.mu.Unlock()
-		if free {
-			signal(o.wake)
-			return nil
-		}
-		select {
-		case <-o.drained:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+// putLarge waits until the message is the next one to be sent.
+func (o *outbox) putLarge(ctx context.Context, m *agentv1.AgentMessage) error {
+	select {
+	case o.large <- m:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
-}
-
-// clearView drops a part of a view stream that has ended.
-func (o *outbox) clearView() {
-	o.mu.Lock()
-	o.view = nil
-	o.mu.Unlock()
 }
 
 // take returns what is to be sent next, nil when nothing waits. What it returns must be
@@ -109,11 +90,6 @@ func (o *outbox) take() *agentv1.AgentMessage {
 		m := o.messages[0]
 		o.messages = o.messages[1:]
 		return m
-	case o.view != nil:
-		m := o.view
-		o.view = nil
-		signal(o.drained)
-		return m
 	}
 	return nil
 }
@@ -128,6 +104,10 @@ func (o *outbox) run(ctx context.Context, send func(*agentv1.AgentMessage) error
 		}
 		select {
 		case <-o.wake:
+		case m := <-o.large:
+			if err := send(m); err != nil {
+				return err
+			}
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -16,10 +16,11 @@ import (
 // Sessions are an agent replica's sessions with all hub members. Its methods
 // are safe for concurrent use.
 type Sessions struct {
-	config Config
-	origin time.Time // of the monotonic clock that the lease is counted on
-	desk   *desk
-	book   *book
+	config  Config
+	origin  time.Time // of the monotonic clock that the lease is counted on
+	desk    *desk
+	book    *book
+	sources *sources
 
 	tick  chan time.Duration // the fleet's, as the last Welcome told
 	hurry chan struct{}
@@ -45,6 +46,7 @@ func New(config Config) (*Sessions, error) {
 	}
 	s.desk = newDesk(config.Receiver.Carry)
 	s.book = newBook(s)
+	s.sources = &sources{config: config, wake: make(chan struct{}, 1)}
 	return s, nil
 }
 
@@ -54,6 +56,7 @@ func (s *Sessions) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.desk.run(ctx) })
 	group.Go(func() error { return s.book.run(ctx) })
+	group.Go(func() error { return s.sources.run(ctx) })
 	group.Go(func() error { return s.beat(ctx) })
 	return group.Wait()
 }
@@ -89,11 +92,19 @@ func (s *Sessions) beat(ctx context.Context) error {
 // Hurry asks for a grant now instead of at the next tick. It never blocks.
 func (s *Sessions) Hurry() { signal(s.hurry) }
 
+// Announce tells the hub at once that this replica has become the active one, or is it no longer.
+// An active replica then compares its orders with a member's.
+func (s *Sessions) Announce() {
+	s.sources.unfollow()
+	s.Hurry()
+}
+
 // askAll numbers a heartbeat and gives it to every session. The time of asking
 // is taken before anything is handed over: what waits in a queue counts.
 func (s *Sessions) askAll() {
 	heartbeat := s.config.Heartbeat()
 	heartbeat.Replica = s.config.Replica
+	s.sources.beat(heartbeat.GetActive())
 	s.mu.Lock()
 	heartbeat.Seq = s.holder.Ask(time.Since(s.origin))
 	heartbeat.Roles = s.roles.Held()

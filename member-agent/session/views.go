@@ -28,7 +28,7 @@ func (v *views) subscribe(ctx context.Context, start bool) {
 	ctx, v.cancel = context.WithCancel(ctx)
 	v.ended.Go(func() {
 		// It ends with ctx, or with the session whose send fails.
-		_ = v.stream(ctx, func(m *agentv1.AgentMessage) error { return v.out.putView(ctx, m) })
+		_ = v.stream(ctx, func(m *agentv1.AgentMessage) error { return v.out.putLarge(ctx, m) })
 	})
 }
 
@@ -40,5 +40,4 @@ func (v *views) stop() {
 	v.cancel()
 	v.ended.Wait()
 	v.cancel = nil
-	v.out.clearView()
 }

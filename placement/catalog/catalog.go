@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,11 +18,13 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/dynamic/dynamicinformer"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -30,33 +33,12 @@ import (
 type Config struct {
 	// RESTConfig reaches the member's own API server.
 	RESTConfig *rest.Config
+	// Feed lists and watches one of Tripod's kinds below the API server. Optional.
+	Feed func(client.Object) (cache.ListerWatcher, error)
 	// Retry is how soon a kind that is not served is looked for again. 2 s by
 	// default.
 	Retry time.Duration
 	Log   *slog.Logger
-}
-
-// Topic is what an Event is about.
-type Topic int
-
-// Topics.
-const (
-	TopicPlacement Topic = iota
-	TopicCluster
-	TopicTombstone
-	TopicTemplate
-	// TopicKind: a kind is served now, or no longer.
-	TopicKind
-	TopicNamespace
-)
-
-// Event says that something changed. It carries names, not objects: who handles
-// it reads the catalog.
-type Event struct {
-	Topic Topic
-	// Kind is set for templates and kinds.
-	Kind            string
-	Namespace, Name string
 }
 
 // Catalog is safe for concurrent use. What it returns is shared: read only.
@@ -67,10 +49,13 @@ type Catalog struct {
 	placements cache.SharedIndexInformer
 	clusters   cache.SharedIndexInformer
 	tombstones cache.SharedIndexInformer
+	slices     cache.SharedIndexInformer
 	namespaces cache.SharedIndexInformer
+	own        []cache.SharedIndexInformer // all of the above
 	wake       chan struct{}
 
 	mu       sync.Mutex
+	wanted   sets.Set[schema.GroupVersionKind] // named by a placement, and not served yet
 	kinds    map[schema.GroupVersionKind]*kind
 	handlers map[int]func(Event)
 	next     int
@@ -87,7 +72,7 @@ func New(config Config) (*Catalog, error) {
 	if config.Log == nil {
 		config.Log = slog.Default()
 	}
-	client, err := dynamic.NewForConfig(config.RESTConfig)
+	api, err := dynamic.NewForConfig(config.RESTConfig)
 	if err != nil {
 		return nil, fmt.Errorf("make a client of the hub's API: %w", err)
 	}
@@ -96,86 +81,45 @@ func New(config Config) (*Catalog, error) {
 		return nil, fmt.Errorf("make a discovery client of the hub's API: %w", err)
 	}
 	c := &Catalog{
-		config: config, client: client, disco: disco, wake: make(chan struct{}, 1),
-		kinds: map[schema.GroupVersionKind]*kind{}, handlers: map[int]func(Event){},
+		config: config, client: api, disco: disco, wake: make(chan struct{}, 1),
+		wanted: sets.New[schema.GroupVersionKind](), kinds: map[schema.GroupVersionKind]*kind{}, handlers: map[int]func(Event){},
 	}
 	ours := v1alpha1.GroupVersion.WithResource
-	c.namespaces = c.informer(corev1.SchemeGroupVersion.WithResource("namespaces"), TopicNamespace, func() runtime.Object { return &corev1.Namespace{} })
-	c.placements = c.informer(ours("placements"), TopicPlacement, func() runtime.Object { return &v1alpha1.Placement{} })
-	c.clusters = c.informer(ours("clusters"), TopicCluster, func() runtime.Object { return &v1alpha1.Cluster{} })
-	c.tombstones = c.informer(ours("tombstones"), TopicTombstone, func() runtime.Object { return &v1alpha1.Tombstone{} })
+	c.namespaces = c.informer(corev1.SchemeGroupVersion.WithResource("namespaces"), &corev1.Namespace{})
+	c.placements = c.informer(ours("placements"), &v1alpha1.Placement{})
+	c.slices = c.informer(ours("placementslices"), &v1alpha1.PlacementSlice{})
+	c.clusters = c.informer(ours("clusters"), &v1alpha1.Cluster{})
+	c.tombstones = c.informer(ours("tombstones"), &v1alpha1.Tombstone{})
 	return c, nil
 }
 
 // informer watches a kind and keeps it typed.
-func (c *Catalog) informer(resource schema.GroupVersionResource, topic Topic, fresh func() runtime.Object) cache.SharedIndexInformer {
-	informer := dynamicinformer.NewFilteredDynamicInformer(c.client,
-		resource, "", 0, cache.Indexers{cache.NamespaceIndex: cache.MetaNamespaceIndexFunc}, nil).Informer()
+func (c *Catalog) informer(resource schema.GroupVersionResource, example client.Object) cache.SharedIndexInformer {
+	indexers := cache.Indexers{cache.NamespaceIndex: cache.MetaNamespaceIndexFunc, byObject: indexByObject, byPlacement: indexByPlacement}
+	informer := dynamicinformer.NewFilteredDynamicInformer(c.client, resource, "", 0, indexers, nil).Informer()
+	if c.config.Feed != nil && resource.Group == v1alpha1.GroupVersion.Group {
+		informer = cache.NewSharedIndexInformer(lateFeed(func() (cache.ListerWatcher, error) { return c.config.Feed(example) }), example, 0, indexers)
+	}
 	_ = informer.SetTransform(func(in any) (any, error) {
 		u, ok := in.(*unstructured.Unstructured)
 		if !ok {
 			return in, nil
 		}
-		out := fresh()
+		out := example.DeepCopyObject()
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, out); err != nil {
 			return nil, fmt.Errorf("read %s %s/%s: %w", resource.Resource, u.GetNamespace(), u.GetName(), err)
 		}
 		return out, nil
 	})
-	c.notify(informer, topic, "")
+	c.notify(informer)
+	c.own = append(c.own, informer)
 	return informer
-}
-
-func (c *Catalog) notify(informer cache.SharedIndexInformer, topic Topic, kind string) {
-	tell := func(obj any) {
-		key, err := cache.DeletionHandlingMetaNamespaceKeyFunc(obj)
-		if err != nil {
-			return
-		}
-		namespace, name, _ := cache.SplitMetaNamespaceKey(key)
-		if topic == TopicPlacement {
-			c.look()
-		}
-		c.emit(Event{topic, kind, namespace, name})
-	}
-	_, _ = informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
-		AddFunc:    tell,
-		UpdateFunc: func(_, obj any) { tell(obj) },
-		DeleteFunc: tell,
-	})
-}
-
-func (c *Catalog) emit(event Event) {
-	c.mu.Lock()
-	handlers := make([]func(Event), 0, len(c.handlers))
-	for _, h := range c.handlers {
-		handlers = append(handlers, h)
-	}
-	c.mu.Unlock()
-	for _, h := range handlers {
-		h(event)
-	}
-}
-
-// Subscribe calls handle for each change until stop is called. handle must not
-// block. What is there already is not told: read it.
-func (c *Catalog) Subscribe(handle func(Event)) (stop func()) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	id := c.next
-	c.next++
-	c.handlers[id] = handle
-	return func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		delete(c.handlers, id)
-	}
 }
 
 // Run keeps the catalog until ctx ends.
 func (c *Catalog) Run(ctx context.Context) error {
 	var running sync.WaitGroup
-	for _, informer := range []cache.SharedIndexInformer{c.placements, c.clusters, c.tombstones, c.namespaces} {
+	for _, informer := range c.own {
 		running.Go(func() { informer.RunWithContext(ctx) })
 	}
 	running.Go(func() { c.serveKinds(ctx) })
@@ -194,7 +138,10 @@ func (c *Catalog) Fleet() string {
 
 // WaitSynced waits for the first complete read of our own kinds.
 func (c *Catalog) WaitSynced(ctx context.Context) error {
-	if !cache.WaitForCacheSync(ctx.Done(), c.placements.HasSynced, c.clusters.HasSynced, c.tombstones.HasSynced, c.namespaces.HasSynced) {
+	synced := func() bool {
+		return !slices.ContainsFunc(c.own, func(i cache.SharedIndexInformer) bool { return !i.HasSynced() })
+	}
+	if !synced() && !cache.WaitForCacheSync(ctx.Done(), synced) {
 		return fmt.Errorf("wait for placements, clusters and tombstones: %w", ctx.Err())
 	}
 	return nil
@@ -220,8 +167,7 @@ func (c *Catalog) Namespace(name string) *corev1.Namespace {
 
 // PlacementsIn one namespace, in no order.
 func (c *Catalog) PlacementsIn(namespace string) []*v1alpha1.Placement {
-	objects, _ := c.placements.GetIndexer().ByIndex(cache.NamespaceIndex, namespace) // the index is there
-	return typed[*v1alpha1.Placement](objects)
+	return indexed[*v1alpha1.Placement](c.placements, cache.NamespaceIndex, namespace)
 }
 
 // Tombstones not carried out yet, in no order.

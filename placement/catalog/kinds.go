@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -38,62 +39,55 @@ type kind struct {
 	state    KindState
 	resource schema.GroupVersionResource
 	informer cache.SharedIndexInformer
+	synced   atomic.Bool
 	cancel   context.CancelFunc
 }
 
-// Templates of a kind in a namespace, "" for a kind that is in none. Unless the state is KindServed the list
-// says nothing about what exists.
-func (c *Catalog) Templates(gvk schema.GroupVersionKind, namespace string) ([]*unstructured.Unstructured, KindState) {
-	c.mu.Lock()
-	k := c.kinds[gvk]
-	var state KindState
-	var informer cache.SharedIndexInformer
-	if k != nil {
-		state, informer = k.state, k.informer
-	}
-	c.mu.Unlock()
-	if state != KindServed {
-		return nil, state
-	}
-	if !informer.HasSynced() {
-		return nil, KindPending
-	}
-	objs, err := informer.GetIndexer().ByIndex(cache.NamespaceIndex, namespace)
-	if err != nil {
-		return nil, KindPending
-	}
-	var out []*unstructured.Unstructured
-	for _, obj := range objs {
-		if u, ok := obj.(*unstructured.Unstructured); ok {
-			out = append(out, u)
-		}
-	}
-	return out, KindServed
+// Kind is what the catalog knows of a kind.
+func (c *Catalog) Kind(gvk schema.GroupVersionKind) KindState {
+	_, state := c.served(gvk)
+	return state
 }
 
-// Template by name, or nil; nil says nothing unless the state is KindServed.
-func (c *Catalog) Template(ref v1alpha1.TemplateReference) (*unstructured.Unstructured, KindState) {
-	all, state := c.Templates(schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind), ref.Namespace)
-	for _, obj := range all {
-		if obj.GetName() == ref.Name {
-			return obj, state
-		}
+func (c *Catalog) served(gvk schema.GroupVersionKind) (cache.SharedIndexInformer, KindState) {
+	c.mu.Lock()
+	k := c.kinds[gvk]
+	c.mu.Unlock()
+	if k == nil || k.state == KindServed && !k.synced.Load() {
+		return nil, KindPending
 	}
-	return nil, state
+	return k.informer, k.state
+}
+
+// Templates of a kind in a namespace, "" for a kind that is in none. Unless the kind is
+// KindServed the list says nothing about what exists.
+func (c *Catalog) Templates(gvk schema.GroupVersionKind, namespace string) []*unstructured.Unstructured {
+	if informer, state := c.served(gvk); state == KindServed {
+		return indexed[*unstructured.Unstructured](informer, cache.NamespaceIndex, namespace)
+	}
+	return nil
+}
+
+// Template by name, or nil, which says nothing unless the kind is KindServed.
+func (c *Catalog) Template(ref v1alpha1.TemplateReference) *unstructured.Unstructured {
+	if informer, state := c.served(ref.GroupVersionKind()); state == KindServed {
+		return named[*unstructured.Unstructured](informer, cache.NewObjectName(ref.Namespace, ref.Name).String())
+	}
+	return nil
 }
 
 // Exists asks the store, linearizably, whether a template is there. It is what
 // a tombstone for a template that went is checked with.
 func (c *Catalog) Exists(ctx context.Context, ref v1alpha1.TemplateReference) (*unstructured.Unstructured, error) {
-	resource, state, err := c.discover(schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind))
+	resource, served, err := c.Resource(ref.GroupVersionKind())
 	if err != nil {
 		return nil, err
 	}
-	if state != KindServed {
+	if !served {
 		return nil, fmt.Errorf("the hub does not serve %s %s now, so it cannot say whether %s exists", ref.APIVersion, ref.Kind, ref.Name)
 	}
 	obj, err := c.client.Resource(resource).Namespace(ref.Namespace).Get(ctx, ref.Name, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
+	if apierrors.IsNotFound(err) && !apierrors.IsUnexpectedServerError(err) { // which is that of a kind that has gone
 		return nil, nil
 	}
 	if err != nil {
@@ -115,9 +109,14 @@ func (c *Catalog) Resource(gvk schema.GroupVersionKind) (schema.GroupVersionReso
 	return resource, state == KindServed, err
 }
 
-// look asks serveKinds to compare the kinds that placements name with those
-// that are watched.
-func (c *Catalog) look() {
+// want has serveKinds watch a kind from now on.
+func (c *Catalog) want(gvk schema.GroupVersionKind) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if k := c.kinds[gvk]; c.wanted.Has(gvk) || k != nil && k.state == KindServed {
+		return
+	}
+	c.wanted.Insert(gvk)
 	select {
 	case c.wake <- struct{}{}:
 	default:
@@ -136,30 +135,13 @@ func (c *Catalog) serveKinds(ctx context.Context) {
 		case <-c.wake:
 		case <-retry.C:
 		}
-		for gvk := range c.named() {
-			c.mu.Lock()
-			k := c.kinds[gvk]
-			c.mu.Unlock()
-			if k != nil && k.state == KindServed {
-				continue
-			}
+		c.mu.Lock()
+		wanted := c.wanted.UnsortedList()
+		c.mu.Unlock()
+		for _, gvk := range wanted {
 			c.serveKind(ctx, &running, gvk)
 		}
 	}
-}
-
-// named are the kinds that a placement selects or has placed.
-func (c *Catalog) named() map[schema.GroupVersionKind]bool {
-	out := map[schema.GroupVersionKind]bool{}
-	for _, p := range c.Placements() {
-		for _, r := range p.Spec.Resources {
-			out[schema.FromAPIVersionAndKind(r.APIVersion, r.Kind)] = true
-		}
-		for _, r := range p.Status.Placed {
-			out[schema.FromAPIVersionAndKind(r.APIVersion, r.Kind)] = true
-		}
-	}
-	return out
 }
 
 func (c *Catalog) serveKind(ctx context.Context, running *sync.WaitGroup, gvk schema.GroupVersionKind) {
@@ -181,20 +163,24 @@ func (c *Catalog) serveKind(ctx context.Context, running *sync.WaitGroup, gvk sc
 			}
 			cache.DefaultWatchErrorHandler(ctx, r, err)
 		})
-		c.notify(k.informer, TopicTemplate, gvk.Kind)
+		c.notify(k.informer)
 		running.Go(func() { k.informer.RunWithContext(kindCtx) })
 		running.Go(func() {
 			if cache.WaitForCacheSync(kindCtx.Done(), k.informer.HasSynced) {
-				c.emit(Event{Topic: TopicKind, Kind: gvk.Kind})
+				k.synced.Store(true)
+				c.emit(Event{Object: gvk})
 			}
 		})
 	}
 	c.mu.Lock()
 	had := c.kinds[gvk]
 	c.kinds[gvk] = k
+	if state != KindUnknown {
+		c.wanted.Delete(gvk)
+	}
 	c.mu.Unlock()
 	if had == nil || had.state != state {
-		c.emit(Event{Topic: TopicKind, Kind: gvk.Kind})
+		c.emit(Event{Object: gvk})
 	}
 }
 
@@ -205,11 +191,12 @@ func (c *Catalog) unserved(gvk schema.GroupVersionKind, k *kind) {
 	current := c.kinds[gvk] == k
 	if current {
 		c.kinds[gvk] = &kind{state: KindUnknown}
+		c.wanted.Insert(gvk)
 	}
 	c.mu.Unlock()
 	k.cancel()
 	if current {
-		c.emit(Event{Topic: TopicKind, Kind: gvk.Kind})
+		c.emit(Event{Object: gvk})
 	}
 }
 

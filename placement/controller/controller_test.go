@@ -133,7 +133,9 @@ func TestNothingIsBuriedForLossOrIgnorance(t *testing.T) {
 			t.Errorf("no remedy in %q", c.Message)
 		}
 		h.shares("ledger", "n1=2 n2=2")
-		h.state("n1", "api", "")
+		if s := h.states.State("n1"); s.Complete || len(s.Burials) > 0 {
+			t.Errorf("the cluster may let its objects go: %v", s)
+		}
 		h.tombstones()
 	})
 	t.Run("a selector with a typo leaves all as it is", func(t *testing.T) {

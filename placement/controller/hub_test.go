@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,6 +33,12 @@ type hub struct {
 	reports *controller.Reports
 	states  *desired.Renderer
 	start   func() (stop func())
+	// writes are the leader's.
+	writes   writes
+	handOver time.Duration
+	// wholeStates is how clusters that join are told; line counts the bytes of those that are not.
+	wholeStates bool
+	line        atomic.Int64
 }
 
 func newHub(t *testing.T) *hub {
@@ -58,7 +65,7 @@ func newHub(t *testing.T) *hub {
 	h := &hub{t: t, config: config, client: c, reports: controller.NewReports(), states: states}
 	background(t, copied.Run)
 	h.start = func() func() {
-		leader, err := controller.New(controller.Config{RESTConfig: config, Catalog: copied, Reports: h.reports})
+		leader, err := controller.New(controller.Config{RESTConfig: h.writes.around(config), Catalog: copied, Reports: h.reports, HandOver: h.handOver})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -257,7 +264,7 @@ func (h *hub) report(cluster string, change ...func(*agentv1.AppliedStatus)) {
 	s := h.states.State(cluster)
 	status := &agentv1.AppliedStatus{}
 	for _, o := range s.Objects {
-		status.Objects = append(status.Objects, &agentv1.AppliedObject{Key: o.Key, Placement: o.Placement, Revision: o.Revision, Applied: true, Healthy: true})
+		status.Objects = append(status.Objects, &agentv1.AppliedObject{Key: o.Key, Placement: o.Placement, Revision: o.Revision, Version: o.Version, Applied: true, Healthy: true})
 	}
 	for _, b := range s.Burials {
 		status.Buried = append(status.Buried, b.Tombstone)

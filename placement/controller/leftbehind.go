@@ -8,12 +8,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/placement"
+	"tripod.dev/tripod/placement/catalog"
 )
 
 const (
@@ -22,31 +20,6 @@ const (
 	// maxEventMessage is what the API takes.
 	maxEventMessage = 1024
 )
-
-// marked are the templates that say themselves what becomes of their objects.
-func marked(templates []*unstructured.Unstructured) []v1alpha1.MarkedTemplate {
-	var out []v1alpha1.MarkedTemplate
-	for _, t := range templates {
-		if retention, _ := v1alpha1.RetentionOf(t.GetAnnotations()); retention != "" {
-			out = append(out, v1alpha1.MarkedTemplate{TemplateReference: placement.ReferenceOf(t), WhenRemoved: retention})
-		}
-	}
-	return out
-}
-
-// markOf is what a template says of its objects, or said while it was there.
-func markOf(p *v1alpha1.Placement, ref v1alpha1.TemplateReference, template *unstructured.Unstructured) v1alpha1.Retention {
-	if template != nil {
-		retention, _ := v1alpha1.RetentionOf(template.GetAnnotations())
-		return retention
-	}
-	for _, m := range p.Status.Marked {
-		if placement.SameObject(m.TemplateReference, ref) {
-			return m.WhenRemoved
-		}
-	}
-	return ""
-}
 
 func sameLeft(a, b v1alpha1.LeftObject) bool {
 	return a.Cluster == b.Cluster && placement.SameObject(a.Object, b.Object)
@@ -70,63 +43,54 @@ func addLeft(list, more []v1alpha1.LeftObject) []v1alpha1.LeftObject {
 
 // describeLeft drops what is placed again or no longer there from the list of what was
 // left behind, and sets the condition.
-func (c *Controller) describeLeft(p *v1alpha1.Placement) {
+func (n *namespace) describeLeft(b *book, p *v1alpha1.Placement) {
 	p.Status.LeftBehind = slices.DeleteFunc(p.Status.LeftBehind, func(o v1alpha1.LeftObject) bool {
-		return c.catalog.Cluster(o.Cluster) == nil || c.placed(p, o) || c.gone(p, o)
+		return n.catalog.Cluster(o.Cluster) == nil || n.placedAgain(b, p, o) || n.gone(p, o)
 	})
 	if len(p.Status.LeftBehind) == 0 {
 		p.Status.LeftBehind = nil
-		c.unset(p, v1alpha1.ConditionLeftBehind)
+		n.unset(p, v1alpha1.ConditionLeftBehind)
 		return
 	}
-	c.set(p, v1alpha1.ConditionLeftBehind, metav1.ConditionTrue, "NoLongerPlaced", leftMessage(p.Status.LeftBehind))
+	n.set(p, v1alpha1.ConditionLeftBehind, metav1.ConditionTrue, "NoLongerPlaced", leftMessage(p.Status.LeftBehind))
 }
 
-// placed tells whether this placement or another one has the object there again.
-func (c *Controller) placed(p *v1alpha1.Placement, left v1alpha1.LeftObject) bool {
-	has := func(s v1alpha1.PlacementStatus) bool {
-		_, share := shareOf(s.Decisions, left.Cluster)
-		return share && placement.Contains(s.Placed, left.Object)
-	}
-	return has(p.Status) || slices.ContainsFunc(c.catalog.Placements(), func(o *v1alpha1.Placement) bool {
-		return o.Namespace == p.Namespace && o.UID != p.UID && has(o.Status)
+// placedAgain tells whether any placement has the object there again; p is the next version of b's.
+func (n *namespace) placedAgain(b *book, p *v1alpha1.Placement, left v1alpha1.LeftObject) bool {
+	return slices.ContainsFunc(n.books, func(other *book) bool {
+		shares := other.p.Status.Decisions
+		if other == b {
+			shares = p.Status.Decisions
+		}
+		_, share := v1alpha1.ShareOf(shares, left.Cluster)
+		_, placed := other.placed.get(catalog.IDOf(left.Object))
+		return share && placed
 	})
 }
 
 // gone tells whether the cluster has said that the object is no longer there, or no
 // longer Tripod's. Silence says nothing.
 func (c *Controller) gone(p *v1alpha1.Placement, left v1alpha1.LeftObject) bool {
-	for _, o := range c.reports.of(left.Cluster).GetLeft() {
-		ref := v1alpha1.TemplateReference{APIVersion: o.GetKey().GetApiVersion(), Kind: o.GetKey().GetKind(), Namespace: o.GetKey().GetNamespace(), Name: o.GetKey().GetName()}
-		if o.GetPlacement() == p.Namespace+"/"+p.Name && o.GetRevision() >= p.Status.Revision && placement.SameObject(ref, left.Object) {
-			return !o.GetThere()
-		}
-	}
-	return false
+	o := c.reports.of(left.Cluster, catalog.IDOf(left.Object)).GetLeft()
+	return o.GetPlacement() == p.Namespace+"/"+p.Name && o.GetRevision() >= p.Status.Revision && !o.GetThere()
 }
 
-// stayed notes on the placement, if there still is one, that the object of a tombstone
-// was left in clusters.
-func (c *Controller) stayed(ctx context.Context, t *v1alpha1.Tombstone, left []v1alpha1.LeftObject) error {
-	namespace, name, _ := strings.Cut(t.Spec.Placement, "/")
-	p := &v1alpha1.Placement{}
-	err := c.client.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, p)
-	if client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("read placement %s of tombstone %s: %w", t.Spec.Placement, t.Name, err)
-	}
-	if err != nil {
-		p.Namespace, p.Name = namespace, name
-		c.tellLeft(ctx, p, left)
+// stayed notes on a placement, if there still is one, that objects of its tombstones were left in clusters.
+func (n *namespace) stayed(ctx context.Context, key string, left []v1alpha1.LeftObject) error {
+	i := slices.IndexFunc(n.books, func(b *book) bool { return b.key() == key && !b.ends() })
+	if i < 0 || len(left) == 0 {
+		p := &v1alpha1.Placement{}
+		p.Namespace, p.Name, _ = strings.Cut(key, "/")
+		n.tellLeft(ctx, p, left)
 		return nil
 	}
-	before := p.Status.LeftBehind
-	p.Status.LeftBehind = addLeft(before, left)
-	c.describeLeft(p)
-	if err := c.client.Status().Update(ctx, p); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("note what placement %s left behind: %w", t.Spec.Placement, err)
+	b := n.books[i]
+	if b.err != nil || b.pending() {
+		return fmt.Errorf("placement %s: %w", key, errChanging)
 	}
-	c.tellLeft(ctx, p, addedLeft(before, p.Status.LeftBehind))
-	return nil
+	p := b.p.DeepCopy()
+	p.Status.LeftBehind = addLeft(p.Status.LeftBehind, left)
+	return n.writeStatus(ctx, b, p)
 }
 
 // leftMessage names the first of what was left behind, and how to delete it.

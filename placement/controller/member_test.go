@@ -2,8 +2,10 @@ package controller_test
 
 import (
 	"context"
+	"sync"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -22,7 +24,6 @@ import (
 func (h *hub) join(name string, seen applier.Seen, config applier.Config) (leave func() applier.Seen) {
 	h.t.Helper()
 	config.Seen = seen
-	config.Send = func(s *agentv1.AppliedStatus) { h.reports.Applied(name, s) }
 	a, err := applier.New(config)
 	if err != nil {
 		h.t.Fatal(err)
@@ -30,8 +31,10 @@ func (h *hub) join(name string, seen applier.Seen, config applier.Config) (leave
 	a.SetActive(true)
 	stopApplier := background(h.t, a.Run)
 	stopSession := background(h.t, func(ctx context.Context) error {
-		for state := range h.states.Watch(ctx, name) {
-			a.Desired(state)
+		if h.wholeStates {
+			h.carryWholes(ctx, name, a)
+		} else {
+			h.carryChanges(ctx, name, a)
 		}
 		return nil
 	})
@@ -42,10 +45,40 @@ func (h *hub) join(name string, seen applier.Seen, config applier.Config) (leave
 	}
 }
 
+func (h *hub) carryWholes(ctx context.Context, name string, a *applier.Applier) {
+	var telling sync.WaitGroup
+	defer telling.Wait()
+	telling.Go(func() {
+		_ = a.TellWhole(ctx, func(s *agentv1.AppliedStatus) error { h.reports.Applied(name, s); return nil })
+	})
+	for state := range h.states.Watch(ctx, name) {
+		a.Desired(state)
+	}
+}
+
+func (h *hub) carryChanges(ctx context.Context, name string, a *applier.Applier) {
+	var telling sync.WaitGroup
+	defer telling.Wait()
+	telling.Go(func() {
+		_ = a.Tell(ctx, func(told *agentv1.ObjectOutcomes) error {
+			h.line.Add(int64(proto.Size(told)))
+			h.reports.Outcomes(name, "agent", told)
+			return nil
+		})
+	})
+	_ = h.states.Follow(ctx, name, &agentv1.Follow{Id: 1, Buckets: a.Buckets()}, func(changes *agentv1.DesiredChanges) error {
+		if h.line.Add(int64(proto.Size(changes))); !a.Change(changes) {
+			h.t.Errorf("the digests of cluster %s and of the hub differ after %v", name, changes)
+		}
+		return nil
+	})
+}
+
 // From a template in the hub to an object in a member and back to a status, over
 // two real API servers, with a disconnect during which the world changes.
 func TestAMemberFollowsTheHub(t *testing.T) {
 	h := newHub(t)
+	h.wholeStates = true // as a released agent is told
 	h.start()
 	config := kubeapi.Start(t)
 	member, err := client.New(config, client.Options{Scheme: h.client.Scheme()})

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"cmp"
+	"iter"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -13,30 +15,40 @@ import (
 // maxNeeds bounds each list.
 const maxNeeds = 64
 
+// demand is what one template asks of a cluster.
+type demand struct {
+	placement.Template
+	customKinds, storageClasses, images []string
+}
+
+// demandOf is false for a template that asks nothing.
+func demandOf(o *unstructured.Unstructured) (demand, bool) {
+	d := demand{Template: placement.TemplateFrom(o)}
+	if group := o.GroupVersionKind().Group; v1alpha1.IsCustomGroup(group) {
+		d.customKinds = []string{o.GetKind() + "." + group}
+	}
+	spec, _ := o.Object["spec"].(map[string]any)
+	find(spec, "storageClassName", &d.storageClasses)
+	find(spec["template"], "image", &d.images)
+	return d, d.Replicas != nil || len(d.customKinds)+len(d.storageClasses)+len(d.images) > 0
+}
+
 // needs is what the templates ask of a cluster, for the preflight of recoveries.
-func needs(shares []v1alpha1.PlacementDecision, objects []*unstructured.Unstructured) *v1alpha1.PlacementNeeds {
+func needs(shares []v1alpha1.PlacementDecision, demands iter.Seq[demand]) *v1alpha1.PlacementNeeds {
 	var n v1alpha1.PlacementNeeds
-	for _, o := range objects {
-		if group := o.GroupVersionKind().Group; v1alpha1.IsCustomGroup(group) {
-			n.CustomKinds = append(n.CustomKinds, o.GetKind()+"."+group)
-		}
-		find(o.Object["spec"], "storageClassName", &n.StorageClasses)
-		if template, ok, _ := unstructured.NestedMap(o.Object, "spec", "template"); ok {
-			find(template, "image", &n.Images)
-		}
+	for d := range demands {
+		n.CustomKinds = append(n.CustomKinds, d.customKinds...)
+		n.StorageClasses = append(n.StorageClasses, d.storageClasses...)
+		n.Images = append(n.Images, d.images...)
 	}
 	n.CustomKinds, n.StorageClasses, n.Images = few(n.CustomKinds), few(n.StorageClasses), few(n.Images)
 	for _, share := range shares {
 		var sum placement.Amount
-		for _, o := range objects {
-			t := placement.TemplateFrom(o)
-			replicas := t.Replicas
-			if own := placement.ReplicasFor(share, t.Ref); own != nil && replicas != nil {
-				replicas = own
-			}
-			if replicas != nil {
-				sum.MilliCPU += int64(*replicas) * t.Requests.MilliCPU
-				sum.Bytes += int64(*replicas) * t.Requests.Bytes
+		for t := range demands {
+			if t.Replicas != nil {
+				pods := int64(*cmp.Or(placement.ReplicasFor(share, t.Ref), t.Replicas))
+				sum.MilliCPU += pods * t.Requests.MilliCPU
+				sum.Bytes += pods * t.Requests.Bytes
 			}
 		}
 		n.Shares = append(n.Shares, v1alpha1.ShareRequests{Cluster: share.Cluster, Requests: v1alpha1.Resources{

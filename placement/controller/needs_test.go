@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -12,7 +13,7 @@ import (
 )
 
 func TestWhatTemplatesNeed(t *testing.T) {
-	var objects []*unstructured.Unstructured
+	var demands []demand
 	for _, text := range []string{`
 apiVersion: apps/v1
 kind: StatefulSet
@@ -25,23 +26,21 @@ apiVersion: cache.example.test/v1
 kind: Cache
 metadata: {name: c}
 spec: {size: 3}`} {
-		var object map[string]any
+		var object unstructured.Unstructured
 		if err := yaml.Unmarshal([]byte(text), &object); err != nil {
 			t.Fatal(err)
 		}
-		objects = append(objects, &unstructured.Unstructured{Object: object})
+		if d, asks := demandOf(&object); asks {
+			demands = append(demands, d)
+		}
 	}
 	three := int32(3)
-	got := needs([]v1alpha1.PlacementDecision{{Cluster: "north-1", Replicas: &three}, {Cluster: "north-2"}}, objects)
+	got := needs([]v1alpha1.PlacementDecision{{Cluster: "north-1", Replicas: &three}, {Cluster: "north-2"}}, slices.Values(demands))
 	amount := func(cpu, memory string) v1alpha1.Resources {
 		return v1alpha1.Resources{CPU: resource.MustParse(cpu), Memory: resource.MustParse(memory)}
 	}
 	want := &v1alpha1.PlacementNeeds{StorageClasses: []string{"fast"}, CustomKinds: []string{"Cache.cache.example.test"}, Images: []string{"db:1", "guard:1"},
-		Shares: []v1alpha1.ShareRequests{{Cluster: "north-1", Requests: amount("1500m", "3Gi")}, {Cluster: "north-2", Requests: amount("0", "0")}}}
-	if two := got.Shares[1].Requests; two.CPU.String() == "0" { // the strategy leaves the template's own number
-		t.Errorf("a share without a number is %v", two)
-	}
-	want.Shares[1] = got.Shares[1]
+		Shares: []v1alpha1.ShareRequests{{Cluster: "north-1", Requests: amount("1500m", "3Gi")}, {Cluster: "north-2", Requests: amount("2", "4Gi")}}}
 	if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b resource.Quantity) bool { return a.Cmp(b) == 0 })); diff != "" {
 		t.Error(diff)
 	}

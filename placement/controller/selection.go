@@ -2,15 +2,20 @@ package controller
 
 import (
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/catalog"
+	"tripod.dev/tripod/placement/render"
+	"tripod.dev/tripod/proto/agent/delta"
 )
 
 // Reasons of condition Scheduled beside those of placement.Decision.
@@ -21,149 +26,187 @@ const (
 
 // selection is what a placement selects now.
 type selection struct {
-	// objects are the templates, sorted.
-	objects []*unstructured.Unstructured
-	// conflicts name templates that an older placement has.
-	conflicts []string
-	// pending: a kind is still being read; nothing can be said yet.
-	pending bool
-	// problem, if any, forbids deciding: what was decided stands.
+	selected map[delta.ID]*unstructured.Unstructured
+	versions render.Versions
+	// demands are those of the selected templates that ask anything of a cluster.
+	demands map[delta.ID]demand
+	// conflicts name, by template, the older placement that has it.
+	conflicts map[delta.ID]string
+	// changed are the templates that no decision has looked at since they came, went or changed.
+	changed sets.Set[delta.ID]
+	// hindrance, if any, forbids deciding: what was decided stands.
+	hindrance *hindrance
+}
+
+// hindrance has no reason while a kind is still being read, and nothing can be said.
+type hindrance struct {
 	reason  placement.Reason
-	problem string
+	message string
 }
 
-func (s selection) templates() []placement.Template {
-	var out []placement.Template
-	for _, o := range s.objects {
-		out = append(out, placement.TemplateFrom(o))
+func (s *selection) pending() bool { return s.hindrance != nil && s.hindrance.reason == "" }
+
+func newSelection() selection {
+	return selection{
+		selected: map[delta.ID]*unstructured.Unstructured{}, demands: map[delta.ID]demand{},
+		conflicts: map[delta.ID]string{}, changed: sets.New[delta.ID](),
 	}
-	return out
 }
 
-func (s selection) references() []v1alpha1.TemplateReference {
-	var out []v1alpha1.TemplateReference
-	for _, o := range s.objects {
-		out = append(out, placement.ReferenceOf(o))
+// reselect has all templates assigned again that a placement has had, or may have now.
+func (n *namespace) reselect(b *book) {
+	b.reselect, b.undecided, b.tallies, b.hindrance = false, true, nil, n.hindranceOf(b)
+	maps.Copy(n.unassigned, sets.KeySet(b.selected))
+	maps.Copy(n.unassigned, sets.KeySet(b.conflicts))
+	if b.placed != nil {
+		maps.Copy(b.changed, sets.KeySet(b.placed.entries))
 	}
-	return out
-}
-
-// gather finds the templates that a placement selects. A kind that is not
-// served, or not read yet, says nothing about its templates: the whole decision
-// then stands, for an absent answer must not be taken for absent templates.
-func (c *Controller) gather(p *v1alpha1.Placement) selection {
-	var s selection
-	name := p.Namespace + "/" + p.Name
-	rivals := c.olderThan(p)
-	seen := map[schema.GroupVersionKind]bool{}
-	kinds := slices.Concat(selectedKinds(p), placedKinds(p))
-	for i, gvk := range kinds {
-		if seen[gvk] {
+	for _, s := range b.p.Spec.Resources {
+		ref := v1alpha1.TemplateReference{APIVersion: s.APIVersion, Kind: s.Kind, Namespace: n.name, Name: s.Name}
+		if v1alpha1.ClusterWideRights(ref.GroupVersionKind().Group, s.Kind) {
+			ref.Namespace = ""
+		}
+		if n.unassigned.Insert(catalog.IDOf(ref)); s.LabelSelector == nil {
 			continue
 		}
-		seen[gvk] = true
-		if gvk.Group == v1alpha1.GroupVersion.Group {
-			return selection{reason: reasonKindNotPlaceable, problem: fmt.Sprintf(
-				"placement %s selects %s, which is the hub's own: take it out of spec.resources", name, gvk.Kind)}
-		}
-		namespace := p.Namespace
-		if v1alpha1.ClusterWideRights(gvk.Group, gvk.Kind) {
-			if namespace != v1alpha1.NamespaceSystem {
-				return selection{reason: reasonKindNotPlaceable, problem: fmt.Sprintf(
-					"placement %s selects %s, which gives rights in whole clusters: only a placement in namespace %s can; take it out of spec.resources",
-					name, gvk.Kind, v1alpha1.NamespaceSystem)}
+		for _, template := range n.catalog.Templates(ref.GroupVersionKind(), ref.Namespace) {
+			if b.matches(template) {
+				n.unassigned.Insert(catalog.IDOf(placement.ReferenceOf(template)))
 			}
-			namespace = ""
 		}
-		objects, state := c.catalog.Templates(gvk, namespace)
-		switch state {
-		case catalog.KindPending:
-			return selection{pending: true}
-		case catalog.KindUnknown:
-			return selection{reason: reasonKindUnknown, problem: fmt.Sprintf(
+	}
+}
+
+// kinds are those that the placement selects or has placed.
+func (b *book) kinds() (kinds []schema.GroupVersionKind) {
+	for _, s := range b.p.Spec.Resources {
+		kinds = append(kinds, schema.FromAPIVersionAndKind(s.APIVersion, s.Kind))
+	}
+	if b.placed != nil {
+		kinds = slices.AppendSeq(kinds, maps.Keys(b.placed.kinds))
+	}
+	return kinds
+}
+
+// hindranceOf finds, above all, a kind that is not served or not read yet: an absent answer must
+// not be taken for absent templates.
+func (n *namespace) hindranceOf(b *book) *hindrance {
+	for _, gvk := range b.kinds() {
+		switch state := n.catalog.Kind(gvk); {
+		case state == catalog.KindPending:
+			return &hindrance{}
+		case b.ends():
+		case gvk.Group == v1alpha1.GroupVersion.Group:
+			return &hindrance{reasonKindNotPlaceable, fmt.Sprintf(
+				"placement %s selects %s, which is the hub's own: take it out of spec.resources", b.key(), gvk.Kind)}
+		case v1alpha1.ClusterWideRights(gvk.Group, gvk.Kind) && n.name != v1alpha1.NamespaceSystem:
+			return &hindrance{reasonKindNotPlaceable, fmt.Sprintf(
+				"placement %s selects %s, which gives rights in whole clusters: only a placement in namespace %s can; take it out of spec.resources",
+				b.key(), gvk.Kind, v1alpha1.NamespaceSystem)}
+		case state == catalog.KindUnknown:
+			return &hindrance{reasonKindUnknown, fmt.Sprintf(
 				"placement %s names %s %s, which the hub does not serve: install its CRD in the hub or correct spec.resources; what runs is left as it is",
-				name, gvk.GroupVersion(), gvk.Kind)}
-		case catalog.KindClusterScoped:
-			return selection{reason: reasonKindNotPlaceable, problem: fmt.Sprintf(
+				b.key(), gvk.GroupVersion(), gvk.Kind)}
+		case state == catalog.KindClusterScoped:
+			return &hindrance{reasonKindNotPlaceable, fmt.Sprintf(
 				"placement %s selects %s %s, whose objects are in no namespace: a placement places what is in its own; take it out of spec.resources",
-				name, gvk.GroupVersion(), gvk.Kind)}
-		}
-		if i >= len(p.Spec.Resources) {
-			continue
-		}
-		if problem := s.take(p, objects, rivals); problem != "" {
-			return selection{reason: placement.ReasonInvalid, problem: problem}
+				b.key(), gvk.GroupVersion(), gvk.Kind)}
 		}
 	}
-	slices.SortFunc(s.objects, func(a, b *unstructured.Unstructured) int {
-		return placement.CompareReferences(placement.ReferenceOf(a), placement.ReferenceOf(b))
-	})
-	slices.Sort(s.conflicts)
-	return s
-}
-
-// take adds the selected ones of one kind's templates.
-func (s *selection) take(p *v1alpha1.Placement, objects []*unstructured.Unstructured, rivals []*v1alpha1.Placement) string {
-	for _, o := range objects {
-		matches, err := placement.Matches(p, o)
-		if err != nil {
-			return fmt.Sprintf("placement %s/%s: %v: correct spec.resources", p.Namespace, p.Name, err)
-		}
-		if !matches || o.GetDeletionTimestamp() != nil {
-			continue
-		}
-		if owner := claimedBy(rivals, o); owner != nil {
-			s.conflicts = append(s.conflicts, fmt.Sprintf("%s %s (placement %s)", o.GetKind(), o.GetName(), owner.Name))
-			continue
-		}
-		s.objects = append(s.objects, o)
-	}
-	return ""
-}
-
-// claimedBy is a placement that selects the template, or nil.
-func claimedBy(rivals []*v1alpha1.Placement, obj *unstructured.Unstructured) *v1alpha1.Placement {
-	for _, rival := range rivals {
-		if matches, err := placement.Matches(rival, obj); err == nil && matches {
-			return rival
+	for _, s := range b.p.Spec.Resources {
+		if _, err := metav1.LabelSelectorAsSelector(s.LabelSelector); err != nil && !b.ends() {
+			return &hindrance{placement.ReasonInvalid, fmt.Sprintf(
+				"placement %s: read the label selector for %s: %v: correct spec.resources", b.key(), s.Kind, err)}
 		}
 	}
 	return nil
 }
 
-// olderThan are the placements which go before p when both select a template.
-func (c *Controller) olderThan(p *v1alpha1.Placement) []*v1alpha1.Placement {
-	return slices.DeleteFunc(c.neighbours(p), func(o *v1alpha1.Placement) bool {
-		if o.CreationTimestamp.Equal(&p.CreationTimestamp) {
-			return strings.Compare(o.Name, p.Name) > 0
+// assign gives a template to the oldest placement that selects it.
+func (n *namespace) assign(id delta.ID, lastWords map[types.UID]v1alpha1.Retention) {
+	owner := ""
+	for _, b := range n.books {
+		template, conflict := n.templateOf(b, id), ""
+		switch {
+		case template != nil && owner != "":
+			template, conflict = nil, owner
+		case template != nil:
+			owner = b.p.Name
+			n.observe(catalog.Revision(template))
 		}
-		return p.CreationTimestamp.Before(&o.CreationTimestamp)
-	})
-}
-
-// neighbours are the other placements of the namespace that are to stay.
-func (c *Controller) neighbours(p *v1alpha1.Placement) []*v1alpha1.Placement {
-	var out []*v1alpha1.Placement
-	for _, o := range c.catalog.Placements() {
-		if o.Namespace == p.Namespace && o.Name != p.Name && o.DeletionTimestamp == nil {
-			out = append(out, o)
+		if b.conflicts[id] != conflict {
+			if b.conflicts[id], b.undescribed = conflict, true; conflict == "" {
+				delete(b.conflicts, id)
+			}
+		}
+		b.choose(id, template)
+		// A template that is marked and then deleted at once is never decided with its mark.
+		entry, placed := b.placed.get(id)
+		if mark, deleted := lastWords[entry.UID]; placed && deleted {
+			entry.WhenRemoved = mark
+			b.placed.put(entry)
 		}
 	}
-	return out
 }
 
-func selectedKinds(p *v1alpha1.Placement) []schema.GroupVersionKind {
-	var out []schema.GroupVersionKind
-	for _, r := range p.Spec.Resources {
-		out = append(out, schema.FromAPIVersionAndKind(r.APIVersion, r.Kind))
+// templateOf is the template in the version in which a placement selects it, or nil.
+func (n *namespace) templateOf(b *book, id delta.ID) *unstructured.Unstructured {
+	for _, s := range b.p.Spec.Resources {
+		ref := v1alpha1.TemplateReference{APIVersion: s.APIVersion, Kind: s.Kind, Namespace: id.Namespace, Name: id.Name}
+		if s.LabelSelector == nil && s.Name != id.Name || catalog.IDOf(ref) != id {
+			continue
+		}
+		if template := n.catalog.Template(ref); b.matches(template) {
+			return template
+		}
 	}
-	return out
+	return nil
 }
 
-func placedKinds(p *v1alpha1.Placement) []schema.GroupVersionKind {
-	var out []schema.GroupVersionKind
-	for _, r := range p.Status.Placed {
-		out = append(out, schema.FromAPIVersionAndKind(r.APIVersion, r.Kind))
+func (b *book) matches(template *unstructured.Unstructured) bool {
+	if !alive(template) || b.ends() {
+		return false
 	}
-	return out
+	matches, _ := placement.Matches(b.p, template) // a selector that cannot be read is a hindrance
+	return matches
+}
+
+func alive(template *unstructured.Unstructured) bool {
+	return template != nil && template.GetDeletionTimestamp() == nil
+}
+
+// choose puts a template into the selection; nil takes it out.
+func (b *book) choose(id delta.ID, template *unstructured.Unstructured) {
+	had := b.selected[id]
+	if had == template {
+		return
+	}
+	if b.touch(id); had != nil {
+		b.versions.Toggle(had)
+		delete(b.selected, id)
+		delete(b.demands, id)
+	}
+	if template != nil {
+		b.versions.Toggle(template)
+		b.selected[id] = template
+		if d, asks := demandOf(template); asks {
+			b.demands[id] = d
+		}
+	}
+}
+
+// touch has the next decision look at a template.
+func (b *book) touch(id delta.ID) {
+	b.changed.Insert(id)
+	b.undecided = true
+}
+
+// unselected are the templates that are placed and no longer selected.
+func (b *book) unselected() (refs []v1alpha1.TemplateReference) {
+	for id := range b.changed {
+		if entry, placed := b.placed.get(id); placed && b.selected[id] == nil {
+			refs = append(refs, entry.TemplateReference)
+		}
+	}
+	return refs
 }

@@ -2,17 +2,18 @@ package controller
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/placement"
-	"tripod.dev/tripod/placement/podsecurity"
-	"tripod.dev/tripod/placement/render"
+	"tripod.dev/tripod/placement/catalog"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -29,7 +30,7 @@ func (c *Controller) setScheduled(p *v1alpha1.Placement, reason placement.Reason
 
 func (c *Controller) set(p *v1alpha1.Placement, kind string, status metav1.ConditionStatus, reason, message string) {
 	if len(message) > 2048 {
-		message = message[:2045] + "..."
+		message = strings.ToValidUTF8(message[:2045], "") + "..."
 	}
 	meta.SetStatusCondition(&p.Status.Conditions, metav1.Condition{
 		Type: kind, Status: status, Reason: reason, Message: message,
@@ -41,81 +42,59 @@ func (c *Controller) unset(p *v1alpha1.Placement, kind string) {
 	meta.RemoveStatusCondition(&p.Status.Conditions, kind)
 }
 
-// describe fills in what became of the decision in the clusters.
-func (c *Controller) describe(p *v1alpha1.Placement, picked selection) {
+// writeStatus fills in what became of p's decision in the clusters, and commits the status unless
+// the store has it already.
+func (n *namespace) writeStatus(ctx context.Context, b *book, p *v1alpha1.Placement) error {
 	p.Status.ObservedGeneration = p.Generation
-	if len(picked.conflicts) > 0 {
-		c.set(p, v1alpha1.ConditionConflict, metav1.ConditionTrue, "TemplateConflict",
-			"an older placement has "+strings.Join(picked.conflicts, ", ")+": select each template in one placement only")
-	} else {
-		c.unset(p, v1alpha1.ConditionConflict)
+	if b.hindrance != nil {
+		n.setScheduled(p, b.hindrance.reason, b.hindrance.message)
 	}
-	c.describeTaken(p)
-	c.describeLeft(p)
-	refused := c.refusals(p, picked)
+	n.count(b, &p.Status)
+	n.describeConflicts(b, p)
+	n.describeTaken(b, p)
+	n.describeLeft(b, p)
 	var clusters []v1alpha1.PlacementClusterStatus
 	for _, share := range p.Status.Decisions {
-		clusters = append(clusters, c.clusterStatus(p, share.Cluster, refused[share.Cluster]))
+		clusters = append(clusters, n.clusterStatus(p, share.Cluster, b.tallies[share.Cluster]))
 	}
 	p.Status.Clusters = clusters
-	p.Status.Needs = needs(p.Status.Decisions, picked.objects)
-	c.summarize(p)
-}
-
-// refusals are what cannot be rendered, by cluster.
-func (c *Controller) refusals(p *v1alpha1.Placement, picked selection) map[string][]string {
-	out := map[string][]string{}
-	for _, share := range p.Status.Decisions {
-		cluster := c.catalog.Cluster(share.Cluster)
-		if cluster == nil {
-			continue
+	n.summarize(p, int32(len(b.placed.entries)))
+	if !equality.Semantic.DeepEqual(&b.p.Status, &p.Status) {
+		if err := n.config.WriteStatus(ctx, p); err != nil {
+			return fmt.Errorf("commit the status of placement %s: %w", b.key(), err)
 		}
-		target := render.TargetOf(p, placement.ClusterFrom(cluster))
-		target.Share, target.Admit = share, podsecurity.For(p, c.catalog.Namespace(p.Namespace))
-		for _, o := range picked.objects {
-			if _, err := render.Render(o, target); err != nil {
-				out[share.Cluster] = append(out[share.Cluster], err.Error())
-			}
-		}
+		n.observe(catalog.Revision(p))
+		n.tellLeft(ctx, p, addedLeft(b.p.Status.LeftBehind, p.Status.LeftBehind))
+		b.p, n.wrote = p, true
 	}
-	return out
+	b.undescribed = false
+	return nil
 }
 
-// clusterStatus counts what a cluster has reported of this decision. Without a
-// report the last committed counts stand, with their age.
-func (c *Controller) clusterStatus(p *v1alpha1.Placement, cluster string, refused []string) v1alpha1.PlacementClusterStatus {
+func (c *Controller) describeConflicts(b *book, p *v1alpha1.Placement) {
+	var conflicts []string
+	for id, owner := range b.conflicts {
+		conflicts = append(conflicts, fmt.Sprintf("%s %s (placement %s)", id.Kind, id.Name, owner))
+	}
+	if slices.Sort(conflicts); len(conflicts) == 0 {
+		c.unset(p, v1alpha1.ConditionConflict)
+		return
+	}
+	c.set(p, v1alpha1.ConditionConflict, metav1.ConditionTrue, "TemplateConflict",
+		"an older placement has "+strings.Join(conflicts, ", ")+": select each template in one placement only")
+}
+
+// clusterStatus is a tally as people read it. Without a report the last committed counts stand,
+// with their age.
+func (c *Controller) clusterStatus(p *v1alpha1.Placement, cluster string, t *tally) v1alpha1.PlacementClusterStatus {
 	old := v1alpha1.PlacementClusterStatus{Cluster: cluster}
 	if i := slices.IndexFunc(p.Status.Clusters, func(s v1alpha1.PlacementClusterStatus) bool { return s.Cluster == cluster }); i >= 0 {
 		old = p.Status.Clusters[i]
 	}
-	report := c.reports.of(cluster)
-	if report == nil && len(refused) == 0 {
+	if !t.heard && len(t.refused) == 0 {
 		return old
 	}
-	now := v1alpha1.PlacementClusterStatus{Cluster: cluster, Failures: slices.Clone(refused)}
-	var unhealthy []string // told after what is not even applied
-	for _, o := range report.GetObjects() {
-		if o.GetPlacement() != p.Namespace+"/"+p.Name {
-			continue
-		}
-		if o.GetApplied() && o.GetRevision() >= p.Status.Revision {
-			now.Applied++
-		}
-		if o.GetApplied() && o.GetHealthy() {
-			now.Healthy++
-		}
-		if o.GetAdopted() {
-			now.Adopted++
-		}
-		if failure := describeFailure(o); failure != "" && o.GetApplied() {
-			unhealthy = append(unhealthy, failure)
-		} else if failure != "" {
-			now.Failures = append(now.Failures, failure)
-		}
-	}
-	slices.Sort(now.Failures)
-	slices.Sort(unhealthy)
-	now.Failures = append(now.Failures, unhealthy...)
+	now := v1alpha1.PlacementClusterStatus{Cluster: cluster, Applied: t.sum.applied, Healthy: t.sum.healthy, Adopted: t.sum.adopted, Failures: t.failures()}
 	now.Failures = now.Failures[:min(len(now.Failures), maxFailures)]
 	now.UpdatedAt = old.UpdatedAt
 	if now.Applied != old.Applied || now.Healthy != old.Healthy || now.Adopted != old.Adopted || !slices.Equal(now.Failures, old.Failures) || old.UpdatedAt.IsZero() {
@@ -125,9 +104,6 @@ func (c *Controller) clusterStatus(p *v1alpha1.Placement, cluster string, refuse
 }
 
 func describeFailure(o *agentv1.AppliedObject) string {
-	if o.GetApplied() && o.GetHealthy() {
-		return ""
-	}
 	if o.GetHolder() != "" {
 		return fmt.Sprintf("%s %s is not Tripod's, see condition %s", o.GetKey().GetKind(), o.GetKey().GetName(), v1alpha1.ConditionNamesTaken)
 	}
@@ -135,8 +111,7 @@ func describeFailure(o *agentv1.AppliedObject) string {
 }
 
 // summarize sets conditions Applied and Healthy from the counts.
-func (c *Controller) summarize(p *v1alpha1.Placement) {
-	want := int32(len(p.Status.Placed))
+func (c *Controller) summarize(p *v1alpha1.Placement, want int32) {
 	if want == 0 || len(p.Status.Decisions) == 0 {
 		c.set(p, v1alpha1.ConditionApplied, metav1.ConditionFalse, "NothingPlaced", "nothing is placed")
 		c.set(p, v1alpha1.ConditionHealthy, metav1.ConditionFalse, "NothingPlaced", "nothing is placed")

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,21 +10,19 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 // describeTaken sets the condition NamesTaken from what the clusters report: which
 // objects are not Tripod's, whose they are, and how a person lets the placement have
 // them.
-func (c *Controller) describeTaken(p *v1alpha1.Placement) {
+func (c *Controller) describeTaken(b *book, p *v1alpha1.Placement) {
 	const most = 8
 	var objects, commands []string
 	for _, share := range p.Status.Decisions {
 		byPermit := map[string][]string{}
-		for _, o := range c.reports.of(share.Cluster).GetObjects() {
-			if o.GetHolder() == "" || o.GetPlacement() != p.Namespace+"/"+p.Name {
-				continue
-			}
+		for _, o := range b.tallies[share.Cluster].taken() {
 			objects = append(objects, describeTaken(share.Cluster, o))
 			if permit := o.GetPermit(); permit != "" && len(objects) <= most {
 				byPermit[permit] = append(byPermit[permit], argument(o.GetKey()))
@@ -62,4 +61,11 @@ func describeTaken(cluster string, o *agentv1.AppliedObject) string {
 func argument(key *agentv1.ObjectKey) string {
 	kind := schema.FromAPIVersionAndKind(key.GetApiVersion(), key.GetKind())
 	return strings.Replace(v1alpha1.KubectlName(kind.Group, kind.Kind, key.GetName()), " ", "/", 1)
+}
+
+// taken are the objects that are somebody else's, in order.
+func (t *tally) taken() []*agentv1.AppliedObject {
+	taken := slices.DeleteFunc(slices.Collect(maps.Values(t.troubled)), func(o *agentv1.AppliedObject) bool { return o.GetHolder() == "" })
+	slices.SortFunc(taken, delta.ByKey)
+	return taken
 }

@@ -4,17 +4,13 @@
 package desired
 
 import (
-	"context"
 	"errors"
 	"log/slog"
-	"sync"
-	"time"
-
-	"google.golang.org/protobuf/proto"
-
-	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"slices"
 
 	"tripod.dev/tripod/placement/catalog"
+	"tripod.dev/tripod/proto/agent/delta"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 // Config of a Renderer.
@@ -23,9 +19,7 @@ type Config struct {
 	Catalog *catalog.Catalog
 	// Incarnation of the hub now.
 	Incarnation func() uint64
-	// Settle is how long changes are gathered. 10 ms by default.
-	Settle time.Duration
-	Log    *slog.Logger
+	Log         *slog.Logger
 }
 
 // Validate says what is missing.
@@ -40,12 +34,6 @@ func (c Config) Validate() error {
 type Renderer struct {
 	config  Config
 	catalog *catalog.Catalog
-
-	mu sync.Mutex
-	// rendered are the last renderings by placement and cluster. They are reused
-	// while nothing changed, and stand while a decision and its templates have
-	// not both arrived.
-	rendered map[slot]rendering
 }
 
 // New returns a Renderer.
@@ -53,85 +41,36 @@ func New(config Config) (*Renderer, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}
-	if config.Settle == 0 {
-		config.Settle = 10 * time.Millisecond
-	}
 	if config.Log == nil {
 		config.Log = slog.Default()
 	}
-	return &Renderer{config: config, catalog: config.Catalog, rendered: map[slot]rendering{}}, nil
+	return &Renderer{config: config, catalog: config.Catalog}, nil
 }
 
-// Watch streams what a cluster should run: the whole state at first and after
-// each change. While the receiver is slow, changes are gathered and only the
-// latest state is sent. The channel is closed when ctx ends.
-func (r *Renderer) Watch(ctx context.Context, cluster string) <-chan *agentv1.DesiredState {
-	out := make(chan *agentv1.DesiredState)
-	go func() {
-		defer close(out)
-		r.stream(ctx, cluster, out)
-	}()
-	return out
+// State is all orders of a cluster, by what this member knows now. It is complete unless an
+// order is in doubt.
+func (r *Renderer) State(cluster string) *agentv1.DesiredState { return r.ordersOf(cluster).state() }
+
+// WholeState is State as Watch tells it.
+func (r *Renderer) WholeState(cluster string) *agentv1.DesiredState {
+	o := r.ordersOf(cluster)
+	o.stamp = o.stampWhole()
+	return o.state()
 }
 
-func (r *Renderer) stream(ctx context.Context, cluster string, out chan<- *agentv1.DesiredState) {
-	if err := r.catalog.WaitSynced(ctx); err != nil {
-		return
+func (o *orders) state() *agentv1.DesiredState {
+	state := o.header()
+	for id := range o.all() {
+		order, sure := o.of(id)
+		delta.Add(state, order)
+		state.Complete = state.Complete && sure
 	}
-	dirty := make(chan struct{}, 1)
-	touch := func() {
-		select {
-		case dirty <- struct{}{}:
-		default:
-		}
-	}
-	stop := r.catalog.Subscribe(func(e catalog.Event) {
-		if e.Topic != catalog.TopicCluster || e.Name == cluster {
-			touch()
-		}
-	})
-	defer stop()
-	touch()
-	var sent, next *agentv1.DesiredState
-	for {
-		var ready chan<- *agentv1.DesiredState
-		if next != nil {
-			ready = out
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case ready <- next:
-			sent, next = next, nil
-		case <-dirty:
-			if !r.settle(ctx) {
-				return
-			}
-			if next = r.State(cluster); sameContent(sent, next) {
-				next = nil
-			}
-		}
-	}
+	return sorted(state)
 }
 
-func (r *Renderer) settle(ctx context.Context) bool {
-	timer := time.NewTimer(r.config.Settle)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
-}
-
-// sameContent tells whether the agent learns nothing from next. A newer revision
-// alone is no news, but that a state is complete is.
-func sameContent(sent, next *agentv1.DesiredState) bool {
-	if sent == nil {
-		return false
-	}
-	compared := proto.CloneOf(next)
-	compared.Revision = sent.GetRevision()
-	return proto.Equal(sent, compared)
+func sorted(state *agentv1.DesiredState) *agentv1.DesiredState {
+	slices.SortFunc(state.Objects, delta.ByKey)
+	slices.SortFunc(state.Burials, delta.ByKey)
+	slices.SortFunc(state.Left, delta.ByKey)
+	return state
 }

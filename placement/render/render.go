@@ -7,11 +7,14 @@ package render
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strconv"
+	"strings"
 
 	jsonpatch "github.com/evanphx/json-patch/v5"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"tripod.dev/tripod/hub/api/filledin"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/placement"
 )
@@ -28,6 +31,8 @@ type Target struct {
 	// Revision and Incarnation order this rendering among others of the object.
 	Revision    int64
 	Incarnation uint64
+	// Versioned stamps the template's UID and version, too.
+	Versioned bool
 	// Admit, if any, refuses manifests that may not go to the cluster.
 	Admit func(*unstructured.Unstructured) error
 }
@@ -43,14 +48,10 @@ func Render(template *unstructured.Unstructured, target Target) (*unstructured.U
 	if err := placeable(template); err != nil {
 		return nil, err
 	}
-	obj := template.DeepCopy()
-	strip(obj)
-	if n := replicas(template, target.Share); n != nil {
-		if err := unstructured.SetNestedField(obj.Object, int64(*n), "spec", "replicas"); err != nil {
-			return nil, fmt.Errorf("%s: set spec.replicas: %w", describe(template), err)
-		}
+	obj, err := override(shared(declared(template), template, target.Share), target)
+	if err != nil {
+		obj, err = overrideFilledIn(template, target)
 	}
-	obj, err := override(obj, target)
 	if err == nil && target.Admit != nil {
 		err = target.Admit(obj)
 	}
@@ -60,7 +61,7 @@ func Render(template *unstructured.Unstructured, target Target) (*unstructured.U
 	if obj.GetKind() == "StatefulSet" {
 		keepClaims(obj, target.WhenRemoved)
 	}
-	stamp(obj, target)
+	stamp(obj, template, target)
 	return obj, nil
 }
 
@@ -76,12 +77,23 @@ func keepClaims(obj *unstructured.Unstructured, policy v1alpha1.WhenRemoved) {
 	}
 }
 
-func replicas(template *unstructured.Unstructured, share v1alpha1.PlacementDecision) *int32 {
-	t := placement.TemplateFrom(template)
-	if t.Replicas == nil {
-		return nil
+// overrideFilledIn serves patches that were written against the template as the hub shows it, and
+// replace or remove a default. The spec's own defaults that they leave are removed afterwards.
+func overrideFilledIn(template *unstructured.Unstructured, target Target) (*unstructured.Unstructured, error) {
+	whole := template.DeepCopy()
+	unstructured.RemoveNestedField(whole.Object, "metadata", "annotations", filledin.Annotation)
+	obj := declared(whole)
+	if n, scaled, _ := unstructured.NestedInt64(obj.Object, "spec", "replicas"); scaled {
+		_ = unstructured.SetNestedField(obj.Object, shareOf(template, target.Share, n), "spec", "replicas") // it is there
 	}
-	return placement.ReplicasFor(share, t.Ref)
+	obj, err := override(obj, target)
+	if err == nil {
+		// A patch may have moved the elements of lists, whose defaults depend on each other.
+		filled := filledin.Of(template.GetAnnotations())
+		maps.DeleteFunc(filled, func(pointer string, _ any) bool { return strings.Count(pointer, "/") != 2 })
+		filled.RemoveFrom(obj.Object)
+	}
+	return obj, err
 }
 
 // placeable refuses templates that mean something in one cluster only.
@@ -154,7 +166,7 @@ func sameIdentity(a, b *unstructured.Unstructured) bool {
 	return placement.ReferenceOf(a) == placement.ReferenceOf(b)
 }
 
-func stamp(obj *unstructured.Unstructured, target Target) {
+func stamp(obj, template *unstructured.Unstructured, target Target) {
 	labels := obj.GetLabels()
 	if labels == nil {
 		labels = map[string]string{}
@@ -168,6 +180,10 @@ func stamp(obj *unstructured.Unstructured, target Target) {
 	annotations[v1alpha1.AnnotationPlacement] = target.Placement
 	annotations[v1alpha1.AnnotationRevision] = strconv.FormatInt(target.Revision, 10)
 	annotations[v1alpha1.AnnotationIncarnation] = strconv.FormatUint(target.Incarnation, 10)
+	if target.Versioned {
+		annotations[v1alpha1.AnnotationTemplateUID] = string(template.GetUID())
+		annotations[v1alpha1.AnnotationTemplateVersion] = template.GetResourceVersion()
+	}
 	obj.SetAnnotations(annotations)
 }
 

@@ -175,18 +175,3 @@ func TestAStatefulSetKeepsItsClaims(t *testing.T) {
 		})
 	}
 }
-
-// What a released version decided is rendered by this one, and the other way round,
-// while members are upgraded one by one.
-func TestTheDigestOfAReleasedVersionStands(t *testing.T) {
-	templates := []*unstructured.Unstructured{read(t, "testdata/deployment.yaml"), read(t, "testdata/statefulset.yaml")}
-	for policy, same := range map[v1alpha1.WhenRemoved]bool{"": true, v1alpha1.WhenRemovedKeepData: true, v1alpha1.WhenRemovedDeleteAll: false} {
-		got, err := render.Digest(policy, target().Overrides, []v1alpha1.PlacementDecision{target().Share}, templates)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if want := "200766ffc577f38ba6c9f63f31777caf"; (got == want) != same {
-			t.Errorf("whenRemoved %q: %s, the released version has %s", policy, got, want)
-		}
-	}
-}

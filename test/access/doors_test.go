@@ -56,6 +56,7 @@ var (
 		sample{"GlobalService NS/app", serving("app.NS.example.test")},
 		sample{"Application NS/app", "spec: {services: [app]}"},
 		sample{"Tombstone NS/app", "spec: {object: {apiVersion: v1, kind: ConfigMap, name: none}, clusters: [NS]}"},
+		sample{"PlacementSlice NS/app", "spec: {placement: NS/none, placementUID: none}"},
 		sample{"RecoveryPlan NS", "spec: {applications: {}}"},
 		sample{"RecoveryRun NS.run", ordering("NS", "")},
 		sample{"Approval NS", "spec: {run: NS.run, decision: Reject}"},

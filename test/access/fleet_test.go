@@ -48,6 +48,7 @@ func TestAccess(t *testing.T) {
 	t.Run("a namespace must be lent", f.namespaceMustBeLent)
 	t.Run("bindings mean what was judged", f.bindingsMeanWhatWasJudged)
 	t.Run("a forged revision holds nothing", f.forgedRevision)
+	t.Run("what is declared arrives, and no more", f.declaredArrives)
 	t.Run("a host has one namespace", f.hostHasOneNamespace)
 	t.Run("accounts have names of their own", f.accountsAreRenamed)
 	t.Run("two approvals are two people", f.approvalsArePeople)

@@ -11,9 +11,11 @@ import (
 
 func versionOf(kind string) string {
 	switch kind {
-	case "ConfigMap", "Secret", "Namespace", "ServiceAccount", "Pod":
+	case "ConfigMap", "Secret", "Namespace", "ServiceAccount", "Pod", "Service", "PersistentVolumeClaim":
 		return "v1"
-	case "Deployment":
+	case "Job":
+		return "batch/v1"
+	case "Deployment", "DaemonSet":
 		return "apps/v1"
 	case "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding":
 		return "rbac.authorization.k8s.io/v1"

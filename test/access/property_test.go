@@ -222,15 +222,21 @@ func (p *play) followed(ctx context.Context) error {
 				selected = append(selected, &template)
 			}
 		}
-		digest, _ := render.Digest(one.Spec.WhenRemoved, one.Spec.Overrides, one.Status.Decisions, selected)
-		if one.DeletionTimestamp != nil || one.Status.ObservedGeneration != one.Generation || digest != one.Status.Digest {
+		var digest render.Versions
+		for _, template := range selected {
+			digest.Toggle(template)
+		}
+		if one.DeletionTimestamp != nil || one.Status.ObservedGeneration != one.Generation || digest.String() != one.Status.Digest {
 			return fmt.Errorf("placement %s is not decided", one.Name)
 		}
 		for _, c := range one.Status.Clusters {
 			for _, template := range selected {
 				refusal := regexp.MustCompile(`\b` + template.GetName() + `: (the hub has no right|the hub has judged|it binds)`)
 				there, _ := map[string]*actor{"north-1": p.north, "south-1": p.south}[c.Cluster].read(ctx, template.GetKind()+" "+p.name+"/"+template.GetName())
-				if !slices.ContainsFunc(c.Failures, refusal.MatchString) && !strings.Contains(there, fmt.Sprintf(`revision":"%d"`, one.Status.Revision)) {
+				entry := one.Status.Placed[slices.IndexFunc(one.Status.Placed, func(e v1alpha1.PlacedTemplate) bool { return e.Name == template.GetName() })]
+				current := strings.Contains(there, fmt.Sprintf(`revision":"%d"`, one.Status.RevisionOf(entry, c.Cluster))) &&
+					strings.Contains(there, fmt.Sprintf(`-version":%q`, template.GetResourceVersion()))
+				if !current && !slices.ContainsFunc(c.Failures, refusal.MatchString) {
 					return fmt.Errorf("%s has not reached %+v", template.GetName(), c)
 				}
 			}

@@ -59,7 +59,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: PlacementSpec selects templates and clusters.
+            description: Spec selects templates and clusters.
             properties:
               clusters:
                 description: |-
@@ -67,15 +67,13 @@ spec:
                   placement's author may use.
                 properties:
                   centers:
+                    description: Centers selects the clusters in any of these centers.
                     items:
                       type: string
                     maxItems: 64
                     type: array
                   labelSelector:
-                    description: |-
-                      A label selector is a label query over a set of resources. The result of matchLabels and
-                      matchExpressions are ANDed. An empty label selector matches all objects. A null
-                      label selector matches no objects.
+                    description: LabelSelector selects clusters by their labels.
                     properties:
                       matchExpressions:
                         description: matchExpressions is a list of label selector
@@ -121,34 +119,36 @@ spec:
                     type: object
                     x-kubernetes-map-type: atomic
                   names:
+                    description: Names selects these clusters.
                     items:
                       type: string
                     maxItems: 256
                     type: array
                   regions:
+                    description: Regions selects the clusters in any of these regions.
                     items:
                       type: string
                     maxItems: 64
                     type: array
                 type: object
               overrides:
+                description: Overrides change what some clusters get, in their order.
                 items:
                   description: Override changes what some clusters get.
                   properties:
                     clusters:
-                      description: ClusterSelector selects clusters; every field that
-                        is given must match.
+                      description: Clusters selects the clusters that get the patched
+                        objects.
                       properties:
                         centers:
+                          description: Centers selects the clusters in any of these
+                            centers.
                           items:
                             type: string
                           maxItems: 64
                           type: array
                         labelSelector:
-                          description: |-
-                            A label selector is a label query over a set of resources. The result of matchLabels and
-                            matchExpressions are ANDed. An empty label selector matches all objects. A null
-                            label selector matches no objects.
+                          description: LabelSelector selects clusters by their labels.
                           properties:
                             matchExpressions:
                               description: matchExpressions is a list of label selector
@@ -194,30 +194,37 @@ spec:
                           type: object
                           x-kubernetes-map-type: atomic
                         names:
+                          description: Names selects these clusters.
                           items:
                             type: string
                           maxItems: 256
                           type: array
                         regions:
+                          description: Regions selects the clusters in any of these
+                            regions.
                           items:
                             type: string
                           maxItems: 64
                           type: array
                       type: object
                     patches:
+                      description: Patches are applied in their order.
                       items:
                         description: OverridePatch is an RFC 6902 patch of one selected
                           template.
                         properties:
                           jsonPatch:
+                            description: JSONPatch is a patch by RFC 6902.
                             items:
                               description: JSONPatchOperation is one operation of
                                 RFC 6902.
                               properties:
                                 from:
+                                  description: From is the source of a move or a copy.
                                   maxLength: 1024
                                   type: string
                                 op:
+                                  description: Op is the operation.
                                   enum:
                                   - add
                                   - remove
@@ -227,9 +234,11 @@ spec:
                                   - test
                                   type: string
                                 path:
+                                  description: Path is a JSON pointer to the field.
                                   maxLength: 1024
                                   type: string
                                 value:
+                                  description: Value is for add, replace and test.
                                   x-kubernetes-preserve-unknown-fields: true
                               required:
                               - op
@@ -239,6 +248,7 @@ spec:
                             minItems: 1
                             type: array
                           kind:
+                            description: Kind is that of the templates to patch.
                             maxLength: 63
                             type: string
                           name:
@@ -260,7 +270,7 @@ spec:
                 maxItems: 64
                 type: array
               replicas:
-                description: ReplicaPolicy says how many replicas run where.
+                description: Replicas says how many replicas run in each cluster.
                 properties:
                   by:
                     default: Weight
@@ -271,7 +281,8 @@ spec:
                     type: string
                   strategy:
                     default: Duplicate
-                    description: ReplicaStrategy is Duplicate or Divide.
+                    description: Strategy Duplicate runs the template's replicas in
+                      every cluster, Divide shares them out.
                     enum:
                     - Duplicate
                     - Divide
@@ -302,18 +313,18 @@ spec:
                   description: ResourceSelector selects templates by name or by label.
                   properties:
                     apiVersion:
+                      description: APIVersion is that of the templates, such as apps/v1.
                       maxLength: 253
                       minLength: 1
                       type: string
                     kind:
+                      description: Kind is that of the templates.
                       maxLength: 63
                       minLength: 1
                       type: string
                     labelSelector:
-                      description: |-
-                        A label selector is a label query over a set of resources. The result of matchLabels and
-                        matchExpressions are ANDed. An empty label selector matches all objects. A null
-                        label selector matches no objects.
+                      description: LabelSelector selects templates by their labels;
+                        {} selects all of the kind.
                       properties:
                         matchExpressions:
                           description: matchExpressions is a list of label selector
@@ -359,6 +370,7 @@ spec:
                       type: object
                       x-kubernetes-map-type: atomic
                     name:
+                      description: Name selects one template.
                       maxLength: 253
                       type: string
                   required:
@@ -372,20 +384,23 @@ spec:
                 minItems: 1
                 type: array
               spread:
+                description: Spread bounds how many regions, centers and clusters
+                  are used.
                 items:
                   description: SpreadConstraint bounds the number of domains used.
                   properties:
                     max:
+                      description: Max is how many domains are used at most.
                       format: int32
                       minimum: 1
                       type: integer
                     min:
+                      description: Min is how many domains are used at least.
                       format: int32
                       minimum: 1
                       type: integer
                     over:
-                      description: SpreadOver is the kind of failure domain to spread
-                        over.
+                      description: Over is the kind of failure domain.
                       enum:
                       - Region
                       - Center
@@ -430,10 +445,33 @@ spec:
             - resources
             type: object
           status:
-            description: PlacementStatus is what placement computed and what became
-              of it.
+            description: Status is what was decided, and what became of it.
             properties:
+              basis:
+                description: Basis is absent in a decision of a hub that knows no
+                  PlacementSlices.
+                properties:
+                  generation:
+                    description: Generation is that of the spec which was decided.
+                    format: int64
+                    type: integer
+                  policy:
+                    description: Policy is a digest of its overrides and whenRemoved.
+                    type: string
+                  since:
+                    additionalProperties:
+                      format: int64
+                      type: integer
+                    description: |-
+                      Since has, for each cluster with a share, the revision at which the cluster got it or
+                      Policy changed.
+                    type: object
+                required:
+                - generation
+                - policy
+                type: object
               clusters:
+                description: Clusters counts what each cluster has reported.
                 items:
                   description: PlacementClusterStatus counts objects in one cluster.
                   properties:
@@ -443,18 +481,26 @@ spec:
                       format: int32
                       type: integer
                     applied:
+                      description: Applied counts the objects that are as their templates
+                        say now.
                       format: int32
                       type: integer
                     cluster:
+                      description: Cluster has reported.
                       type: string
                     failures:
+                      description: Failures name the first objects that are not applied
+                        or not healthy.
                       items:
                         type: string
                       type: array
                     healthy:
+                      description: Healthy counts the objects that do what they are
+                        for.
                       format: int32
                       type: integer
                     updatedAt:
+                      description: UpdatedAt is when these figures last changed.
                       format: date-time
                       type: string
                   required:
@@ -464,6 +510,8 @@ spec:
                   type: object
                 type: array
               conditions:
+                description: Conditions are Scheduled, Applied and Healthy, and while
+                  they hold Conflict, NamesTaken and LeftBehind.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -523,14 +571,18 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               decisions:
+                description: Decisions are the clusters that have a share.
                 items:
                   description: |-
                     PlacementDecision gives a cluster its share. Replicas is nil where the
                     strategy leaves the template's own number.
                   properties:
                     cluster:
+                      description: Cluster has the share.
                       type: string
                     replicas:
+                      description: Replicas is the cluster's share of the only template
+                        with replicas.
                       format: int32
                       type: integer
                     templates:
@@ -546,9 +598,7 @@ spec:
                   type: object
                 type: array
               digest:
-                description: |-
-                  Digest covers the decisions, the overrides and the templates as they were
-                  when it was decided. A hub member renders only what it sees to match.
+                description: Digest covers the versions of the templates at Revision.
                 type: string
               left:
                 description: |-
@@ -573,12 +623,17 @@ spec:
                       description: Object that stayed.
                       properties:
                         apiVersion:
+                          description: APIVersion is the object's group and version.
                           type: string
                         kind:
+                          description: Kind is the object's kind.
                           type: string
                         name:
+                          description: Name is the object's name.
                           type: string
                         namespace:
+                          description: Namespace is empty for an object of the whole
+                            cluster.
                           type: string
                       required:
                       - apiVersion
@@ -595,37 +650,6 @@ spec:
                   type: object
                 maxItems: 100
                 type: array
-              marked:
-                description: |-
-                  Marked are those of them that say by an annotation what becomes of their
-                  objects when they leave.
-                items:
-                  description: MarkedTemplate is a template with a Retention of its
-                    own.
-                  properties:
-                    apiVersion:
-                      type: string
-                    kind:
-                      type: string
-                    name:
-                      type: string
-                    namespace:
-                      type: string
-                    whenRemoved:
-                      description: |-
-                        Retention says what becomes of an object in a cluster when nothing places it there
-                        any more.
-                      enum:
-                      - Keep
-                      - Delete
-                      type: string
-                  required:
-                  - apiVersion
-                  - kind
-                  - name
-                  - whenRemoved
-                  type: object
-                type: array
               needs:
                 description: Needs is what the templates ask of a cluster.
                 properties:
@@ -635,6 +659,7 @@ spec:
                       type: string
                     type: array
                   images:
+                    description: Images are those that pods name.
                     items:
                       type: string
                     type: array
@@ -646,9 +671,10 @@ spec:
                         share request.
                       properties:
                         cluster:
+                          description: Cluster has the share.
                           type: string
                         requests:
-                          description: Resources is an amount of cpu and memory.
+                          description: Requests are those of all its pods together.
                           properties:
                             cpu:
                               anyOf:
@@ -674,23 +700,50 @@ spec:
                     type: array
                 type: object
               observedGeneration:
+                description: ObservedGeneration is that of the spec which this status
+                  speaks of.
                 format: int64
                 type: integer
               placed:
                 description: |-
-                  Placed lists the templates that the decisions cover, so that the next
-                  decision knows what to bury when one leaves.
+                  Placed lists templates that the decisions cover, so that the next decision knows what
+                  to bury when one leaves: up to 100. More are in PlacementSlices.
                 items:
-                  description: TemplateReference names a template or an object made
-                    from it.
+                  description: |-
+                    PlacedTemplate is a template that a placement covers. Its content is not decided: it goes to
+                    the clusters as it changes.
                   properties:
                     apiVersion:
+                      description: APIVersion is the object's group and version.
                       type: string
                     kind:
+                      description: Kind is the object's kind.
                       type: string
                     name:
+                      description: Name is the object's name.
                       type: string
                     namespace:
+                      description: Namespace is empty for an object of the whole cluster.
+                      type: string
+                    replaces:
+                      description: |-
+                        Replaces orders the deletion of an object that an earlier template of this name has made,
+                        as a tombstone would.
+                      type: boolean
+                    since:
+                      description: |-
+                        Since is the revision of the decision that took the template in, or changed its share of
+                        replicas. The entry counts once status.revision has reached it.
+                      format: int64
+                      type: integer
+                    uid:
+                      description: UID is the template's.
+                      type: string
+                    whenRemoved:
+                      description: WhenRemoved is what the template says by an annotation.
+                      enum:
+                      - Keep
+                      - Delete
                       type: string
                   required:
                   - apiVersion
@@ -699,12 +752,15 @@ spec:
                   type: object
                 type: array
               rejected:
+                description: Rejected says why each other cluster has none.
                 items:
                   description: RejectedCluster says why a cluster gets nothing.
                   properties:
                     cluster:
+                      description: Cluster has no share.
                       type: string
                     reasons:
+                      description: Reasons are all that keep the cluster out.
                       items:
                         type: string
                       type: array
@@ -715,10 +771,13 @@ spec:
                 type: array
               revision:
                 description: |-
-                  Revision orders the decisions, in revisions of the hub's store. What is
-                  rendered from this decision carries it, and a tombstone that came before the
-                  decision is older.
+                  Revision orders the decisions, in revisions of the hub's store. It grows with each change
+                  of a template, too. A tombstone that came before the decision is older.
                 format: int64
+                type: integer
+              templates:
+                description: Templates counts them all.
+                format: int32
                 type: integer
             type: object
         required:

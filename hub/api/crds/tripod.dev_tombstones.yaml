@@ -56,9 +56,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: TombstoneSpec never changes.
+            description: Spec is the order.
             properties:
               clusters:
+                description: Clusters are those in which it is deleted.
                 items:
                   type: string
                 type: array
@@ -77,16 +78,19 @@ spec:
                 maxLength: 63
                 type: string
               object:
-                description: TemplateReference names a template or an object made
-                  from it.
+                description: Object is to be deleted.
                 properties:
                   apiVersion:
+                    description: APIVersion is the object's group and version.
                     type: string
                   kind:
+                    description: Kind is the object's kind.
                     type: string
                   name:
+                    description: Name is the object's name.
                     type: string
                   namespace:
+                    description: Namespace is empty for an object of the whole cluster.
                     type: string
                 required:
                 - apiVersion
@@ -114,10 +118,11 @@ spec:
             - message: 'a tombstone is immutable: make another'
               rule: self == oldSelf
           status:
-            description: TombstoneStatus lists the clusters where the object is surely
-              gone.
+            description: Status says which clusters have carried it out.
             properties:
               acknowledged:
+                description: Acknowledged are the clusters that have carried the order
+                  out.
                 items:
                   type: string
                 type: array

@@ -38,6 +38,13 @@ const (
 	LabelManagedBy = "tripod.dev/managed-by"
 	// AnnotationRevision is the hub revision an applied object was rendered from.
 	AnnotationRevision = "tripod.dev/revision"
+	// AnnotationTemplateUID and AnnotationTemplateVersion name the template that an applied
+	// object was rendered from, and its resource version in the hub.
+	AnnotationTemplateUID     = "tripod.dev/template-uid"
+	AnnotationTemplateVersion = "tripod.dev/template-version"
+	// AnnotationRunsOnce, set to "true" on a template of a custom kind, has its object made once in
+	// each cluster, as a Job's is, and not again when it has gone.
+	AnnotationRunsOnce = "tripod.dev/runs-once"
 	// AnnotationIncarnation is the hub incarnation an applied object came from.
 	AnnotationIncarnation = "tripod.dev/incarnation"
 	// AnnotationRetire, set to "true" on a Dataset, allows deletions that stop its database.

@@ -21,7 +21,9 @@ type Placement struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   PlacementSpec   `json:"spec"`
+	// Spec selects templates and clusters.
+	Spec PlacementSpec `json:"spec"`
+	// Status is what was decided, and what became of it.
 	Status PlacementStatus `json:"status,omitempty"`
 }
 
@@ -45,9 +47,12 @@ type PlacementSpec struct {
 	// Clusters select the candidates; empty selects every accepted cluster that the
 	// placement's author may use.
 	Clusters ClusterSelector `json:"clusters,omitempty"`
+	// Spread bounds how many regions, centers and clusters are used.
 	// +kubebuilder:validation:MaxItems=4
-	Spread   []SpreadConstraint `json:"spread,omitempty"`
-	Replicas ReplicaPolicy      `json:"replicas,omitempty"`
+	Spread []SpreadConstraint `json:"spread,omitempty"`
+	// Replicas says how many replicas run in each cluster.
+	Replicas ReplicaPolicy `json:"replicas,omitempty"`
+	// Overrides change what some clusters get, in their order.
 	// +kubebuilder:validation:MaxItems=64
 	Overrides []Override `json:"overrides,omitempty"`
 	// WhenLost says what happens to a lost cluster's share. Nothing is ever
@@ -93,25 +98,33 @@ const (
 //
 // +kubebuilder:validation:XValidation:rule="has(self.name) != has(self.labelSelector)",message="give either name or labelSelector"
 type ResourceSelector struct {
+	// APIVersion is that of the templates, such as apps/v1.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	APIVersion string `json:"apiVersion"`
+	// Kind is that of the templates.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Kind string `json:"kind"`
+	// Name selects one template.
 	// +kubebuilder:validation:MaxLength=253
-	Name          string                `json:"name,omitempty"`
+	Name string `json:"name,omitempty"`
+	// LabelSelector selects templates by their labels; {} selects all of the kind.
 	LabelSelector *metav1.LabelSelector `json:"labelSelector,omitempty"`
 }
 
 // ClusterSelector selects clusters; every field that is given must match.
 type ClusterSelector struct {
+	// Regions selects the clusters in any of these regions.
 	// +kubebuilder:validation:MaxItems=64
 	Regions []string `json:"regions,omitempty"`
+	// Centers selects the clusters in any of these centers.
 	// +kubebuilder:validation:MaxItems=64
 	Centers []string `json:"centers,omitempty"`
+	// Names selects these clusters.
 	// +kubebuilder:validation:MaxItems=256
-	Names         []string              `json:"names,omitempty"`
+	Names []string `json:"names,omitempty"`
+	// LabelSelector selects clusters by their labels.
 	LabelSelector *metav1.LabelSelector `json:"labelSelector,omitempty"`
 }
 
@@ -130,9 +143,12 @@ const (
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.max) || !has(self.min) || self.min <= self.max",message="min must not exceed max"
 type SpreadConstraint struct {
+	// Over is the kind of failure domain.
 	Over SpreadOver `json:"over"`
+	// Min is how many domains are used at least.
 	// +kubebuilder:validation:Minimum=1
 	Min int32 `json:"min,omitempty"`
+	// Max is how many domains are used at most.
 	// +kubebuilder:validation:Minimum=1
 	Max int32 `json:"max,omitempty"`
 }
@@ -161,6 +177,7 @@ const (
 
 // ReplicaPolicy says how many replicas run where.
 type ReplicaPolicy struct {
+	// Strategy Duplicate runs the template's replicas in every cluster, Divide shares them out.
 	// +kubebuilder:default=Duplicate
 	Strategy ReplicaStrategy `json:"strategy,omitempty"`
 	// By is for Divide.
@@ -178,7 +195,9 @@ type ReplicaPolicy struct {
 
 // Override changes what some clusters get.
 type Override struct {
+	// Clusters selects the clusters that get the patched objects.
 	Clusters ClusterSelector `json:"clusters"`
+	// Patches are applied in their order.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	Patches []OverridePatch `json:"patches"`
@@ -186,11 +205,13 @@ type Override struct {
 
 // OverridePatch is an RFC 6902 patch of one selected template.
 type OverridePatch struct {
+	// Kind is that of the templates to patch.
 	// +kubebuilder:validation:MaxLength=63
 	Kind string `json:"kind"`
 	// Name is empty for every selected template of the kind.
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name,omitempty"`
+	// JSONPatch is a patch by RFC 6902.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	JSONPatch []JSONPatchOperation `json:"jsonPatch"`
@@ -198,27 +219,35 @@ type OverridePatch struct {
 
 // JSONPatchOperation is one operation of RFC 6902.
 type JSONPatchOperation struct {
+	// Op is the operation.
 	// +kubebuilder:validation:Enum=add;remove;replace;move;copy;test
 	Op string `json:"op"`
+	// Path is a JSON pointer to the field.
 	// +kubebuilder:validation:MaxLength=1024
 	Path string `json:"path"`
+	// From is the source of a move or a copy.
 	// +kubebuilder:validation:MaxLength=1024
 	From string `json:"from,omitempty"`
+	// Value is for add, replace and test.
 	// +kubebuilder:pruning:PreserveUnknownFields
 	Value *apiextensionsv1.JSON `json:"value,omitempty"`
 }
 
 // PlacementStatus is what placement computed and what became of it.
 type PlacementStatus struct {
-	ObservedGeneration int64               `json:"observedGeneration,omitempty"`
-	Decisions          []PlacementDecision `json:"decisions,omitempty"`
-	Rejected           []RejectedCluster   `json:"rejected,omitempty"`
-	// Placed lists the templates that the decisions cover, so that the next
-	// decision knows what to bury when one leaves.
-	Placed []TemplateReference `json:"placed,omitempty"`
-	// Marked are those of them that say by an annotation what becomes of their
-	// objects when they leave.
-	Marked []MarkedTemplate `json:"marked,omitempty"`
+	// ObservedGeneration is that of the spec which this status speaks of.
+	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+	// Decisions are the clusters that have a share.
+	Decisions []PlacementDecision `json:"decisions,omitempty"`
+	// Rejected says why each other cluster has none.
+	Rejected []RejectedCluster `json:"rejected,omitempty"`
+	// Placed lists templates that the decisions cover, so that the next decision knows what
+	// to bury when one leaves: up to 100. More are in PlacementSlices.
+	Placed []PlacedTemplate `json:"placed,omitempty"`
+	// Templates counts them all.
+	Templates int32 `json:"templates,omitempty"`
+	// Basis is absent in a decision of a hub that knows no PlacementSlices.
+	Basis *DecisionBasis `json:"basis,omitempty"`
 	// LeftBehind are objects that this placement has placed and no longer does, and
 	// that were left in a cluster. One that is placed again, or deleted there, leaves the
 	// list. It names 100 at most; `tripodctl left-behind` finds all.
@@ -228,16 +257,16 @@ type PlacementStatus struct {
 	// they hold is not deleted; taint such a cluster with effect Evacuate to have
 	// it deleted.
 	Left []string `json:"left,omitempty"`
-	// Revision orders the decisions, in revisions of the hub's store. What is
-	// rendered from this decision carries it, and a tombstone that came before the
-	// decision is older.
+	// Revision orders the decisions, in revisions of the hub's store. It grows with each change
+	// of a template, too. A tombstone that came before the decision is older.
 	Revision int64 `json:"revision,omitempty"`
-	// Digest covers the decisions, the overrides and the templates as they were
-	// when it was decided. A hub member renders only what it sees to match.
-	Digest   string                   `json:"digest,omitempty"`
+	// Digest covers the versions of the templates at Revision.
+	Digest string `json:"digest,omitempty"`
+	// Clusters counts what each cluster has reported.
 	Clusters []PlacementClusterStatus `json:"clusters,omitempty"`
 	// Needs is what the templates ask of a cluster.
 	Needs *PlacementNeeds `json:"needs,omitempty"`
+	// Conditions are Scheduled, Applied and Healthy, and while they hold Conflict, NamesTaken and LeftBehind.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -251,19 +280,24 @@ type PlacementNeeds struct {
 	StorageClasses []string `json:"storageClasses,omitempty"`
 	// CustomKinds as KIND.GROUP.
 	CustomKinds []string `json:"customKinds,omitempty"`
-	Images      []string `json:"images,omitempty"`
+	// Images are those that pods name.
+	Images []string `json:"images,omitempty"`
 }
 
 // ShareRequests are what the pods of one cluster's share request.
 type ShareRequests struct {
-	Cluster  string    `json:"cluster"`
+	// Cluster has the share.
+	Cluster string `json:"cluster"`
+	// Requests are those of all its pods together.
 	Requests Resources `json:"requests,omitempty"`
 }
 
 // PlacementDecision gives a cluster its share. Replicas is nil where the
 // strategy leaves the template's own number.
 type PlacementDecision struct {
-	Cluster  string `json:"cluster"`
+	// Cluster has the share.
+	Cluster string `json:"cluster"`
+	// Replicas is the cluster's share of the only template with replicas.
 	Replicas *int32 `json:"replicas,omitempty"`
 	// Templates holds the shares of single templates by Kind/name, where a
 	// placement selects several with replicas.
@@ -272,27 +306,27 @@ type PlacementDecision struct {
 
 // RejectedCluster says why a cluster gets nothing.
 type RejectedCluster struct {
-	Cluster string   `json:"cluster"`
+	// Cluster has no share.
+	Cluster string `json:"cluster"`
+	// Reasons are all that keep the cluster out.
 	Reasons []string `json:"reasons"`
 }
 
 // TemplateReference names a template or an object made from it.
 type TemplateReference struct {
+	// APIVersion is the object's group and version.
 	APIVersion string `json:"apiVersion"`
-	Kind       string `json:"kind"`
-	Namespace  string `json:"namespace,omitempty"`
-	Name       string `json:"name"`
+	// Kind is the object's kind.
+	Kind string `json:"kind"`
+	// Namespace is empty for an object of the whole cluster.
+	Namespace string `json:"namespace,omitempty"`
+	// Name is the object's name.
+	Name string `json:"name"`
 }
 
 // GroupVersionKind of the template.
 func (r TemplateReference) GroupVersionKind() schema.GroupVersionKind {
 	return schema.FromAPIVersionAndKind(r.APIVersion, r.Kind)
-}
-
-// MarkedTemplate is a template with a Retention of its own.
-type MarkedTemplate struct {
-	TemplateReference `json:",inline"`
-	WhenRemoved       Retention `json:"whenRemoved"`
 }
 
 // LeftObject is an object that stayed in a cluster.
@@ -307,12 +341,17 @@ type LeftObject struct {
 
 // PlacementClusterStatus counts objects in one cluster.
 type PlacementClusterStatus struct {
-	Cluster  string   `json:"cluster"`
-	Applied  int32    `json:"applied"`
-	Healthy  int32    `json:"healthy"`
+	// Cluster has reported.
+	Cluster string `json:"cluster"`
+	// Applied counts the objects that are as their templates say now.
+	Applied int32 `json:"applied"`
+	// Healthy counts the objects that do what they are for.
+	Healthy int32 `json:"healthy"`
+	// Failures name the first objects that are not applied or not healthy.
 	Failures []string `json:"failures,omitempty"`
 	// Adopted counts the applied objects that were in the cluster before.
-	Adopted   int32       `json:"adopted,omitempty"`
+	Adopted int32 `json:"adopted,omitempty"`
+	// UpdatedAt is when these figures last changed.
 	UpdatedAt metav1.Time `json:"updatedAt,omitempty"`
 }
 
@@ -332,7 +371,9 @@ type Tombstone struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   TombstoneSpec   `json:"spec"`
+	// Spec is the order.
+	Spec TombstoneSpec `json:"spec"`
+	// Status says which clusters have carried it out.
 	Status TombstoneStatus `json:"status,omitempty"`
 }
 
@@ -349,8 +390,10 @@ type TombstoneList struct {
 //
 // +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a tombstone is immutable: make another"
 type TombstoneSpec struct {
-	Object   TemplateReference `json:"object"`
-	Clusters []string          `json:"clusters"`
+	// Object is to be deleted.
+	Object TemplateReference `json:"object"`
+	// Clusters are those in which it is deleted.
+	Clusters []string `json:"clusters"`
 	// Placement is the one that placed the object.
 	Placement string `json:"placement,omitempty"`
 	// NamespaceUID is that of the placement's namespace. With it, nothing is deleted in a
@@ -370,5 +413,6 @@ type TombstoneSpec struct {
 
 // TombstoneStatus lists the clusters where the object is surely gone.
 type TombstoneStatus struct {
+	// Acknowledged are the clusters that have carried the order out.
 	Acknowledged []string `json:"acknowledged,omitempty"`
 }

@@ -25,6 +25,7 @@ func addKnownTypes(s *runtime.Scheme) error {
 		&Cluster{}, &ClusterList{},
 		&Placement{}, &PlacementList{},
 		&Tombstone{}, &TombstoneList{},
+		&PlacementSlice{}, &PlacementSliceList{},
 		&Dataset{}, &DatasetList{},
 		&Application{}, &ApplicationList{},
 		&GlobalService{}, &GlobalServiceList{},

@@ -4,6 +4,6 @@ metadata:
   name: data
   namespace: pay
   finalizers: [kubernetes.io/pvc-protection]
-  annotations: {volume.kubernetes.io/selected-node: n-1, pv.kubernetes.io/bind-completed: "yes"}
+  annotations: {volume.kubernetes.io/selected-node: n-1, pv.kubernetes.io/bind-completed: "yes", pv.kubernetes.io/bound-by-controller: "yes"}
 spec: {volumeName: pv-1, accessModes: [ReadWriteOnce]}
 status: {phase: Bound}

@@ -3,19 +3,12 @@ kind: Service
 metadata:
   name: api
   namespace: pay
-  managedFields:
-  - manager: kubectl
-    operation: Apply
-    apiVersion: v1
-    fieldsType: FieldsV1
-    fieldsV1: {"f:spec": {"f:ports": {'k:{"port":80,"protocol":"TCP"}': {"f:port": {}, "f:nodePort": {}}, 'k:{"port":81,"protocol":"TCP"}': {"f:port": {}}}}}
+  annotations:
+    tripod.dev/filled-in: '{"/spec/sessionAffinity":"None","/spec/type":"ClusterIP","/spec/ports/1/protocol":"TCP"}'
 spec:
   type: NodePort
   clusterIP: 10.0.0.7
-  clusterIPs: [10.0.0.7]
-  ipFamilies: [IPv4]
-  ipFamilyPolicy: SingleStack
-  healthCheckNodePort: 30999
+  sessionAffinity: None
   ports:
   - {name: http, port: 80, protocol: TCP, nodePort: 30080}
-  - {name: admin, port: 81, protocol: TCP, nodePort: 31234}
+  - {name: admin, port: 81, protocol: TCP}

@@ -293,6 +293,8 @@ type AgentMessage struct {
 	//	*AgentMessage_Applied
 	//	*AgentMessage_Result
 	//	*AgentMessage_Facts
+	//	*AgentMessage_Follow
+	//	*AgentMessage_Outcomes
 	Kind          isAgentMessage_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -389,6 +391,24 @@ func (x *AgentMessage) GetFacts() *ClusterFacts {
 	return nil
 }
 
+func (x *AgentMessage) GetFollow() *Follow {
+	if x != nil {
+		if x, ok := x.Kind.(*AgentMessage_Follow); ok {
+			return x.Follow
+		}
+	}
+	return nil
+}
+
+func (x *AgentMessage) GetOutcomes() *ObjectOutcomes {
+	if x != nil {
+		if x, ok := x.Kind.(*AgentMessage_Outcomes); ok {
+			return x.Outcomes
+		}
+	}
+	return nil
+}
+
 type isAgentMessage_Kind interface {
 	isAgentMessage_Kind()
 }
@@ -417,6 +437,14 @@ type AgentMessage_Facts struct {
 	Facts *ClusterFacts `protobuf:"bytes,6,opt,name=facts,proto3,oneof"`
 }
 
+type AgentMessage_Follow struct {
+	Follow *Follow `protobuf:"bytes,7,opt,name=follow,proto3,oneof"`
+}
+
+type AgentMessage_Outcomes struct {
+	Outcomes *ObjectOutcomes `protobuf:"bytes,8,opt,name=outcomes,proto3,oneof"`
+}
+
 func (*AgentMessage_Hello) isAgentMessage_Kind() {}
 
 func (*AgentMessage_Heartbeat) isAgentMessage_Kind() {}
@@ -429,6 +457,10 @@ func (*AgentMessage_Result) isAgentMessage_Kind() {}
 
 func (*AgentMessage_Facts) isAgentMessage_Kind() {}
 
+func (*AgentMessage_Follow) isAgentMessage_Kind() {}
+
+func (*AgentMessage_Outcomes) isAgentMessage_Kind() {}
+
 type HubMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Kind:
@@ -440,6 +472,7 @@ type HubMessage struct {
 	//	*HubMessage_Subscription
 	//	*HubMessage_Members
 	//	*HubMessage_Authorities
+	//	*HubMessage_Changes
 	Kind          isHubMessage_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -545,6 +578,15 @@ func (x *HubMessage) GetAuthorities() *HubAuthorities {
 	return nil
 }
 
+func (x *HubMessage) GetChanges() *DesiredChanges {
+	if x != nil {
+		if x, ok := x.Kind.(*HubMessage_Changes); ok {
+			return x.Changes
+		}
+	}
+	return nil
+}
+
 type isHubMessage_Kind interface {
 	isHubMessage_Kind()
 }
@@ -577,6 +619,10 @@ type HubMessage_Authorities struct {
 	Authorities *HubAuthorities `protobuf:"bytes,7,opt,name=authorities,proto3,oneof"`
 }
 
+type HubMessage_Changes struct {
+	Changes *DesiredChanges `protobuf:"bytes,8,opt,name=changes,proto3,oneof"`
+}
+
 func (*HubMessage_Welcome) isHubMessage_Kind() {}
 
 func (*HubMessage_Grant) isHubMessage_Kind() {}
@@ -590,6 +636,8 @@ func (*HubMessage_Subscription) isHubMessage_Kind() {}
 func (*HubMessage_Members) isHubMessage_Kind() {}
 
 func (*HubMessage_Authorities) isHubMessage_Kind() {}
+
+func (*HubMessage_Changes) isHubMessage_Kind() {}
 
 // HubAuthorities are the CAs that the hub trusts now. It is sent after Welcome and
 // whenever they change; of two the one of the higher generation counts.
@@ -762,8 +810,10 @@ type Hello struct {
 	Replica string `protobuf:"bytes,1,opt,name=replica,proto3" json:"replica,omitempty"`
 	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	// highest incarnation and revision of the hub this cluster has ever seen.
-	Incarnation   uint64 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Revision      int64  `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	Incarnation uint64 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Revision    int64  `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	// bulk is true when the agent opens Bulk and wants no whole DesiredState.
+	Bulk          bool `protobuf:"varint,5,opt,name=bulk,proto3" json:"bulk,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -826,6 +876,13 @@ func (x *Hello) GetRevision() int64 {
 	return 0
 }
 
+func (x *Hello) GetBulk() bool {
+	if x != nil {
+		return x.Bulk
+	}
+	return false
+}
+
 type Welcome struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Member      string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
@@ -835,7 +892,9 @@ type Welcome struct {
 	TtlMillis   int64                  `protobuf:"varint,5,opt,name=ttl_millis,json=ttlMillis,proto3" json:"ttl_millis,omitempty"`
 	// differences is true when the member understands heartbeats with ages_millis and
 	// same; absent in older programs.
-	Differences   bool `protobuf:"varint,6,opt,name=differences,proto3" json:"differences,omitempty"`
+	Differences bool `protobuf:"varint,6,opt,name=differences,proto3" json:"differences,omitempty"`
+	// bulk is true when the member serves Bulk to this session.
+	Bulk          bool `protobuf:"varint,7,opt,name=bulk,proto3" json:"bulk,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -908,6 +967,13 @@ func (x *Welcome) GetTtlMillis() int64 {
 func (x *Welcome) GetDifferences() bool {
 	if x != nil {
 		return x.Differences
+	}
+	return false
+}
+
+func (x *Welcome) GetBulk() bool {
+	if x != nil {
+		return x.Bulk
 	}
 	return false
 }
@@ -1193,9 +1259,12 @@ type Grant struct {
 	Version uint64 `protobuf:"varint,7,opt,name=version,proto3" json:"version,omitempty"`
 	// since, if it is not 0, says that roles holds only those that have changed after
 	// that version, and gone those that there are no more. total is how many there are.
-	Since         uint64        `protobuf:"varint,8,opt,name=since,proto3" json:"since,omitempty"`
-	Gone          []*DatasetKey `protobuf:"bytes,9,rep,name=gone,proto3" json:"gone,omitempty"`
-	Total         uint32        `protobuf:"varint,10,opt,name=total,proto3" json:"total,omitempty"`
+	Since uint64        `protobuf:"varint,8,opt,name=since,proto3" json:"since,omitempty"`
+	Gone  []*DatasetKey `protobuf:"bytes,9,rep,name=gone,proto3" json:"gone,omitempty"`
+	Total uint32        `protobuf:"varint,10,opt,name=total,proto3" json:"total,omitempty"`
+	// behind is set by the member that passes the grant on, when it has not applied the revision
+	// of the grant before. The agent then follows another member's orders.
+	Behind        bool `protobuf:"varint,11,opt,name=behind,proto3" json:"behind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1298,6 +1367,13 @@ func (x *Grant) GetTotal() uint32 {
 		return x.Total
 	}
 	return 0
+}
+
+func (x *Grant) GetBehind() bool {
+	if x != nil {
+		return x.Behind
+	}
+	return false
 }
 
 type DatasetKey struct {
@@ -2391,6 +2467,274 @@ func (x *DesiredState) GetLeft() []*DesiredLeft {
 	return nil
 }
 
+// Follow asks one member for the cluster's orders, and then for their changes. It ends what an
+// earlier Follow on the stream has asked for.
+type Follow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// id comes back with each DesiredChanges; 0 asks for nothing.
+	Id uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	// buckets are the digests of the orders that the agent holds; see package delta.
+	Buckets       []uint64 `protobuf:"fixed64,2,rep,packed,name=buckets,proto3" json:"buckets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Follow) Reset() {
+	*x = Follow{}
+	mi := &file_agent_v1_session_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Follow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Follow) ProtoMessage() {}
+
+func (x *Follow) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Follow.ProtoReflect.Descriptor instead.
+func (*Follow) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *Follow) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Follow) GetBuckets() []uint64 {
+	if x != nil {
+		return x.Buckets
+	}
+	return nil
+}
+
+// DesiredChanges changes the agent's copy of a member's orders: reset first, then withdrawn,
+// then orders. An order that goes is let go, never turned into a deletion.
+type DesiredChanges struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Follow uint64                 `protobuf:"varint,1,opt,name=follow,proto3" json:"follow,omitempty"`
+	// reset_buckets are those whose digests differ: their orders come anew.
+	ResetBuckets []uint32     `protobuf:"varint,2,rep,packed,name=reset_buckets,json=resetBuckets,proto3" json:"reset_buckets,omitempty"`
+	Withdrawn    []*ObjectKey `protobuf:"bytes,3,rep,name=withdrawn,proto3" json:"withdrawn,omitempty"`
+	// orders that are new or changed. Its revision and complete speak of the whole copy.
+	Orders *DesiredState `protobuf:"bytes,4,opt,name=orders,proto3" json:"orders,omitempty"`
+	// digest is that of the copy afterwards. An agent that finds another one follows anew.
+	Digest        uint64 `protobuf:"fixed64,5,opt,name=digest,proto3" json:"digest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DesiredChanges) Reset() {
+	*x = DesiredChanges{}
+	mi := &file_agent_v1_session_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DesiredChanges) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DesiredChanges) ProtoMessage() {}
+
+func (x *DesiredChanges) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DesiredChanges.ProtoReflect.Descriptor instead.
+func (*DesiredChanges) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *DesiredChanges) GetFollow() uint64 {
+	if x != nil {
+		return x.Follow
+	}
+	return 0
+}
+
+func (x *DesiredChanges) GetResetBuckets() []uint32 {
+	if x != nil {
+		return x.ResetBuckets
+	}
+	return nil
+}
+
+func (x *DesiredChanges) GetWithdrawn() []*ObjectKey {
+	if x != nil {
+		return x.Withdrawn
+	}
+	return nil
+}
+
+func (x *DesiredChanges) GetOrders() *DesiredState {
+	if x != nil {
+		return x.Orders
+	}
+	return nil
+}
+
+func (x *DesiredChanges) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
+// ObjectOutcomes changes a member's copy of what became of the orders. All outcomes are told
+// from begins to whole, and after that their changes.
+type ObjectOutcomes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Begins        bool                   `protobuf:"varint,1,opt,name=begins,proto3" json:"begins,omitempty"`
+	Whole         bool                   `protobuf:"varint,2,opt,name=whole,proto3" json:"whole,omitempty"`
+	Outcomes      []*ObjectOutcome       `protobuf:"bytes,3,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ObjectOutcomes) Reset() {
+	*x = ObjectOutcomes{}
+	mi := &file_agent_v1_session_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ObjectOutcomes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ObjectOutcomes) ProtoMessage() {}
+
+func (x *ObjectOutcomes) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ObjectOutcomes.ProtoReflect.Descriptor instead.
+func (*ObjectOutcomes) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *ObjectOutcomes) GetBegins() bool {
+	if x != nil {
+		return x.Begins
+	}
+	return false
+}
+
+func (x *ObjectOutcomes) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
+}
+
+func (x *ObjectOutcomes) GetOutcomes() []*ObjectOutcome {
+	if x != nil {
+		return x.Outcomes
+	}
+	return nil
+}
+
+// ObjectOutcome has an object's part of an AppliedStatus; with the key alone there is none any more.
+type ObjectOutcome struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           *ObjectKey             `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Object        *AppliedObject         `protobuf:"bytes,2,opt,name=object,proto3" json:"object,omitempty"`
+	Buried        string                 `protobuf:"bytes,3,opt,name=buried,proto3" json:"buried,omitempty"`
+	Left          *LeftObject            `protobuf:"bytes,4,opt,name=left,proto3" json:"left,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ObjectOutcome) Reset() {
+	*x = ObjectOutcome{}
+	mi := &file_agent_v1_session_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ObjectOutcome) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ObjectOutcome) ProtoMessage() {}
+
+func (x *ObjectOutcome) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ObjectOutcome.ProtoReflect.Descriptor instead.
+func (*ObjectOutcome) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *ObjectOutcome) GetKey() *ObjectKey {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ObjectOutcome) GetObject() *AppliedObject {
+	if x != nil {
+		return x.Object
+	}
+	return nil
+}
+
+func (x *ObjectOutcome) GetBuried() string {
+	if x != nil {
+		return x.Buried
+	}
+	return ""
+}
+
+func (x *ObjectOutcome) GetLeft() *LeftObject {
+	if x != nil {
+		return x.Left
+	}
+	return nil
+}
+
 // DesiredLeft asks whether an object that was left behind is still there.
 type DesiredLeft struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2403,7 +2747,7 @@ type DesiredLeft struct {
 
 func (x *DesiredLeft) Reset() {
 	*x = DesiredLeft{}
-	mi := &file_agent_v1_session_proto_msgTypes[21]
+	mi := &file_agent_v1_session_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2415,7 +2759,7 @@ func (x *DesiredLeft) String() string {
 func (*DesiredLeft) ProtoMessage() {}
 
 func (x *DesiredLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[21]
+	mi := &file_agent_v1_session_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2428,7 +2772,7 @@ func (x *DesiredLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredLeft.ProtoReflect.Descriptor instead.
 func (*DesiredLeft) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{21}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DesiredLeft) GetKey() *ObjectKey {
@@ -2464,7 +2808,7 @@ type ObjectKey struct {
 
 func (x *ObjectKey) Reset() {
 	*x = ObjectKey{}
-	mi := &file_agent_v1_session_proto_msgTypes[22]
+	mi := &file_agent_v1_session_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2476,7 +2820,7 @@ func (x *ObjectKey) String() string {
 func (*ObjectKey) ProtoMessage() {}
 
 func (x *ObjectKey) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[22]
+	mi := &file_agent_v1_session_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2489,7 +2833,7 @@ func (x *ObjectKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectKey.ProtoReflect.Descriptor instead.
 func (*ObjectKey) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{22}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ObjectKey) GetApiVersion() string {
@@ -2532,14 +2876,20 @@ type DesiredObject struct {
 	// judged is true when the placement was written under the rules of docs/access.md. Such
 	// an object goes only into a namespace that is lent to namespace_uid, and binds no role
 	// that is the cluster's own.
-	Judged        bool `protobuf:"varint,6,opt,name=judged,proto3" json:"judged,omitempty"`
+	Judged bool `protobuf:"varint,6,opt,name=judged,proto3" json:"judged,omitempty"`
+	// version is the template's, which changes without a decision. Of two orders of one
+	// incarnation the newer one has neither a lower revision nor a lower version. 0 in a whole
+	// DesiredState.
+	Version int64 `protobuf:"varint,7,opt,name=version,proto3" json:"version,omitempty"`
+	// replaces orders that an object of another template UID be deleted first.
+	Replaces      bool `protobuf:"varint,8,opt,name=replaces,proto3" json:"replaces,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DesiredObject) Reset() {
 	*x = DesiredObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[23]
+	mi := &file_agent_v1_session_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2551,7 +2901,7 @@ func (x *DesiredObject) String() string {
 func (*DesiredObject) ProtoMessage() {}
 
 func (x *DesiredObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[23]
+	mi := &file_agent_v1_session_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2564,7 +2914,7 @@ func (x *DesiredObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredObject.ProtoReflect.Descriptor instead.
 func (*DesiredObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{23}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DesiredObject) GetKey() *ObjectKey {
@@ -2609,6 +2959,20 @@ func (x *DesiredObject) GetJudged() bool {
 	return false
 }
 
+func (x *DesiredObject) GetVersion() int64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *DesiredObject) GetReplaces() bool {
+	if x != nil {
+		return x.Replaces
+	}
+	return false
+}
+
 // Burial is a committed tombstone.
 type Burial struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -2626,7 +2990,7 @@ type Burial struct {
 
 func (x *Burial) Reset() {
 	*x = Burial{}
-	mi := &file_agent_v1_session_proto_msgTypes[24]
+	mi := &file_agent_v1_session_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2638,7 +3002,7 @@ func (x *Burial) String() string {
 func (*Burial) ProtoMessage() {}
 
 func (x *Burial) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[24]
+	mi := &file_agent_v1_session_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2651,7 +3015,7 @@ func (x *Burial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burial.ProtoReflect.Descriptor instead.
 func (*Burial) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{24}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Burial) GetTombstone() string {
@@ -2700,7 +3064,7 @@ type AppliedStatus struct {
 
 func (x *AppliedStatus) Reset() {
 	*x = AppliedStatus{}
-	mi := &file_agent_v1_session_proto_msgTypes[25]
+	mi := &file_agent_v1_session_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2712,7 +3076,7 @@ func (x *AppliedStatus) String() string {
 func (*AppliedStatus) ProtoMessage() {}
 
 func (x *AppliedStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[25]
+	mi := &file_agent_v1_session_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2725,7 +3089,7 @@ func (x *AppliedStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedStatus.ProtoReflect.Descriptor instead.
 func (*AppliedStatus) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{25}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AppliedStatus) GetObjects() []*AppliedObject {
@@ -2767,7 +3131,7 @@ type LeftObject struct {
 
 func (x *LeftObject) Reset() {
 	*x = LeftObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[26]
+	mi := &file_agent_v1_session_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2779,7 +3143,7 @@ func (x *LeftObject) String() string {
 func (*LeftObject) ProtoMessage() {}
 
 func (x *LeftObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[26]
+	mi := &file_agent_v1_session_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2792,7 +3156,7 @@ func (x *LeftObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftObject.ProtoReflect.Descriptor instead.
 func (*LeftObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{26}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LeftObject) GetKey() *ObjectKey {
@@ -2854,14 +3218,15 @@ type AppliedObject struct {
 	// placement have it; empty if nothing would.
 	Permit string `protobuf:"bytes,9,opt,name=permit,proto3" json:"permit,omitempty"`
 	// adopted is true of an object that was in the cluster before.
-	Adopted       bool `protobuf:"varint,10,opt,name=adopted,proto3" json:"adopted,omitempty"`
+	Adopted       bool  `protobuf:"varint,10,opt,name=adopted,proto3" json:"adopted,omitempty"`
+	Version       int64 `protobuf:"varint,11,opt,name=version,proto3" json:"version,omitempty"` // of the DesiredObject
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AppliedObject) Reset() {
 	*x = AppliedObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[27]
+	mi := &file_agent_v1_session_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2873,7 +3238,7 @@ func (x *AppliedObject) String() string {
 func (*AppliedObject) ProtoMessage() {}
 
 func (x *AppliedObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[27]
+	mi := &file_agent_v1_session_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2886,7 +3251,7 @@ func (x *AppliedObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedObject.ProtoReflect.Descriptor instead.
 func (*AppliedObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{27}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AppliedObject) GetKey() *ObjectKey {
@@ -2959,6 +3324,13 @@ func (x *AppliedObject) GetAdopted() bool {
 	return false
 }
 
+func (x *AppliedObject) GetVersion() int64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
 // ClusterFacts fill Cluster.status.kubernetes; sent on change.
 type ClusterFacts struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -2983,7 +3355,7 @@ type ClusterFacts struct {
 
 func (x *ClusterFacts) Reset() {
 	*x = ClusterFacts{}
-	mi := &file_agent_v1_session_proto_msgTypes[28]
+	mi := &file_agent_v1_session_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2995,7 +3367,7 @@ func (x *ClusterFacts) String() string {
 func (*ClusterFacts) ProtoMessage() {}
 
 func (x *ClusterFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[28]
+	mi := &file_agent_v1_session_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3008,7 +3380,7 @@ func (x *ClusterFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterFacts.ProtoReflect.Descriptor instead.
 func (*ClusterFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{28}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ClusterFacts) GetVersion() string {
@@ -3104,7 +3476,7 @@ type SyncedResource struct {
 
 func (x *SyncedResource) Reset() {
 	*x = SyncedResource{}
-	mi := &file_agent_v1_session_proto_msgTypes[29]
+	mi := &file_agent_v1_session_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3488,7 @@ func (x *SyncedResource) String() string {
 func (*SyncedResource) ProtoMessage() {}
 
 func (x *SyncedResource) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[29]
+	mi := &file_agent_v1_session_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3501,7 @@ func (x *SyncedResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncedResource.ProtoReflect.Descriptor instead.
 func (*SyncedResource) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{29}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SyncedResource) GetGroup() string {
@@ -3199,7 +3571,7 @@ type ViewSubscription struct {
 
 func (x *ViewSubscription) Reset() {
 	*x = ViewSubscription{}
-	mi := &file_agent_v1_session_proto_msgTypes[30]
+	mi := &file_agent_v1_session_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3211,7 +3583,7 @@ func (x *ViewSubscription) String() string {
 func (*ViewSubscription) ProtoMessage() {}
 
 func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[30]
+	mi := &file_agent_v1_session_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3224,7 +3596,7 @@ func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewSubscription.ProtoReflect.Descriptor instead.
 func (*ViewSubscription) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{30}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ViewSubscription) GetStart() bool {
@@ -3251,7 +3623,7 @@ type ViewDelta struct {
 
 func (x *ViewDelta) Reset() {
 	*x = ViewDelta{}
-	mi := &file_agent_v1_session_proto_msgTypes[31]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3263,7 +3635,7 @@ func (x *ViewDelta) String() string {
 func (*ViewDelta) ProtoMessage() {}
 
 func (x *ViewDelta) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[31]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3276,7 +3648,7 @@ func (x *ViewDelta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewDelta.ProtoReflect.Descriptor instead.
 func (*ViewDelta) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{31}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ViewDelta) GetResource() *SyncedResource {
@@ -3330,7 +3702,7 @@ type ViewObject struct {
 
 func (x *ViewObject) Reset() {
 	*x = ViewObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[32]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3342,7 +3714,7 @@ func (x *ViewObject) String() string {
 func (*ViewObject) ProtoMessage() {}
 
 func (x *ViewObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[32]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3355,7 +3727,7 @@ func (x *ViewObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewObject.ProtoReflect.Descriptor instead.
 func (*ViewObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{32}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ViewObject) GetObject() []byte {
@@ -3369,15 +3741,17 @@ var File_agent_v1_session_proto protoreflect.FileDescriptor
 
 const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
-	"\x16agent/v1/session.proto\x12\x0ftripod.agent.v1\"\xe3\x02\n" +
+	"\x16agent/v1/session.proto\x12\x0ftripod.agent.v1\"\xd5\x03\n" +
 	"\fAgentMessage\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x16.tripod.agent.v1.HelloH\x00R\x05hello\x12:\n" +
 	"\theartbeat\x18\x02 \x01(\v2\x1a.tripod.agent.v1.HeartbeatH\x00R\theartbeat\x120\n" +
 	"\x04view\x18\x03 \x01(\v2\x1a.tripod.agent.v1.ViewDeltaH\x00R\x04view\x12:\n" +
 	"\aapplied\x18\x04 \x01(\v2\x1e.tripod.agent.v1.AppliedStatusH\x00R\aapplied\x12:\n" +
 	"\x06result\x18\x05 \x01(\v2 .tripod.agent.v1.DirectiveResultH\x00R\x06result\x125\n" +
-	"\x05facts\x18\x06 \x01(\v2\x1d.tripod.agent.v1.ClusterFactsH\x00R\x05factsB\x06\n" +
-	"\x04kind\"\xb8\x03\n" +
+	"\x05facts\x18\x06 \x01(\v2\x1d.tripod.agent.v1.ClusterFactsH\x00R\x05facts\x121\n" +
+	"\x06follow\x18\a \x01(\v2\x17.tripod.agent.v1.FollowH\x00R\x06follow\x12=\n" +
+	"\boutcomes\x18\b \x01(\v2\x1f.tripod.agent.v1.ObjectOutcomesH\x00R\boutcomesB\x06\n" +
+	"\x04kind\"\xf5\x03\n" +
 	"\n" +
 	"HubMessage\x124\n" +
 	"\awelcome\x18\x01 \x01(\v2\x18.tripod.agent.v1.WelcomeH\x00R\awelcome\x12.\n" +
@@ -3386,7 +3760,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\tdirective\x18\x04 \x01(\v2\x1a.tripod.agent.v1.DirectiveH\x00R\tdirective\x12G\n" +
 	"\fsubscription\x18\x05 \x01(\v2!.tripod.agent.v1.ViewSubscriptionH\x00R\fsubscription\x127\n" +
 	"\amembers\x18\x06 \x01(\v2\x1b.tripod.agent.v1.HubMembersH\x00R\amembers\x12C\n" +
-	"\vauthorities\x18\a \x01(\v2\x1f.tripod.agent.v1.HubAuthoritiesH\x00R\vauthoritiesB\x06\n" +
+	"\vauthorities\x18\a \x01(\v2\x1f.tripod.agent.v1.HubAuthoritiesH\x00R\vauthorities\x12;\n" +
+	"\achanges\x18\b \x01(\v2\x1f.tripod.agent.v1.DesiredChangesH\x00R\achangesB\x06\n" +
 	"\x04kind\"l\n" +
 	"\x0eHubAuthorities\x12\x1e\n" +
 	"\n" +
@@ -3399,12 +3774,13 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\amembers\x18\x01 \x03(\v2\x1a.tripod.agent.v1.HubMemberR\amembers\"9\n" +
 	"\tHubMember\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\tR\aaddress\"y\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\"\x8d\x01\n" +
 	"\x05Hello\x12\x18\n" +
 	"\areplica\x18\x01 \x01(\tR\areplica\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
-	"\brevision\x18\x04 \x01(\x03R\brevision\"\xbd\x01\n" +
+	"\brevision\x18\x04 \x01(\x03R\brevision\x12\x12\n" +
+	"\x04bulk\x18\x05 \x01(\bR\x04bulk\"\xd1\x01\n" +
 	"\aWelcome\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x16\n" +
 	"\x06center\x18\x02 \x01(\tR\x06center\x12 \n" +
@@ -3413,7 +3789,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"tickMillis\x12\x1d\n" +
 	"\n" +
 	"ttl_millis\x18\x05 \x01(\x03R\tttlMillis\x12 \n" +
-	"\vdifferences\x18\x06 \x01(\bR\vdifferences\"\xbe\x03\n" +
+	"\vdifferences\x18\x06 \x01(\bR\vdifferences\x12\x12\n" +
+	"\x04bulk\x18\a \x01(\bR\x04bulk\"\xbe\x03\n" +
 	"\tHeartbeat\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
 	"\areplica\x18\x02 \x01(\tR\areplica\x12\x16\n" +
@@ -3439,7 +3816,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12\x18\n" +
-	"\apending\x18\x02 \x03(\tR\apending\"\xb3\x02\n" +
+	"\apending\x18\x02 \x03(\tR\apending\"\xcb\x02\n" +
 	"\x05Grant\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1d\n" +
 	"\n" +
@@ -3452,7 +3829,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05since\x18\b \x01(\x04R\x05since\x12/\n" +
 	"\x04gone\x18\t \x03(\v2\x1b.tripod.agent.v1.DatasetKeyR\x04gone\x12\x14\n" +
 	"\x05total\x18\n" +
-	" \x01(\rR\x05total\">\n" +
+	" \x01(\rR\x05total\x12\x16\n" +
+	"\x06behind\x18\v \x01(\bR\x06behind\">\n" +
 	"\n" +
 	"DatasetKey\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
@@ -3568,7 +3946,25 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\aburials\x18\x04 \x03(\v2\x17.tripod.agent.v1.BurialR\aburials\x12\x1a\n" +
 	"\bcomplete\x18\x05 \x01(\bR\bcomplete\x12\x14\n" +
 	"\x05fleet\x18\x06 \x01(\tR\x05fleet\x120\n" +
-	"\x04left\x18\a \x03(\v2\x1c.tripod.agent.v1.DesiredLeftR\x04left\"u\n" +
+	"\x04left\x18\a \x03(\v2\x1c.tripod.agent.v1.DesiredLeftR\x04left\"2\n" +
+	"\x06Follow\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
+	"\abuckets\x18\x02 \x03(\x06R\abuckets\"\xd6\x01\n" +
+	"\x0eDesiredChanges\x12\x16\n" +
+	"\x06follow\x18\x01 \x01(\x04R\x06follow\x12#\n" +
+	"\rreset_buckets\x18\x02 \x03(\rR\fresetBuckets\x128\n" +
+	"\twithdrawn\x18\x03 \x03(\v2\x1a.tripod.agent.v1.ObjectKeyR\twithdrawn\x125\n" +
+	"\x06orders\x18\x04 \x01(\v2\x1d.tripod.agent.v1.DesiredStateR\x06orders\x12\x16\n" +
+	"\x06digest\x18\x05 \x01(\x06R\x06digest\"z\n" +
+	"\x0eObjectOutcomes\x12\x16\n" +
+	"\x06begins\x18\x01 \x01(\bR\x06begins\x12\x14\n" +
+	"\x05whole\x18\x02 \x01(\bR\x05whole\x12:\n" +
+	"\boutcomes\x18\x03 \x03(\v2\x1e.tripod.agent.v1.ObjectOutcomeR\boutcomes\"\xbe\x01\n" +
+	"\rObjectOutcome\x12,\n" +
+	"\x03key\x18\x01 \x01(\v2\x1a.tripod.agent.v1.ObjectKeyR\x03key\x126\n" +
+	"\x06object\x18\x02 \x01(\v2\x1e.tripod.agent.v1.AppliedObjectR\x06object\x12\x16\n" +
+	"\x06buried\x18\x03 \x01(\tR\x06buried\x12/\n" +
+	"\x04left\x18\x04 \x01(\v2\x1b.tripod.agent.v1.LeftObjectR\x04left\"u\n" +
 	"\vDesiredLeft\x12,\n" +
 	"\x03key\x18\x01 \x01(\v2\x1a.tripod.agent.v1.ObjectKeyR\x03key\x12\x1c\n" +
 	"\tplacement\x18\x02 \x01(\tR\tplacement\x12\x1a\n" +
@@ -3578,14 +3974,16 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"apiVersion\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x03 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x04 \x01(\tR\x04name\"\xd0\x01\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\"\x86\x02\n" +
 	"\rDesiredObject\x12,\n" +
 	"\x03key\x18\x01 \x01(\v2\x1a.tripod.agent.v1.ObjectKeyR\x03key\x12\x1a\n" +
 	"\bmanifest\x18\x02 \x01(\fR\bmanifest\x12\x1c\n" +
 	"\tplacement\x18\x03 \x01(\tR\tplacement\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12#\n" +
 	"\rnamespace_uid\x18\x05 \x01(\tR\fnamespaceUid\x12\x16\n" +
-	"\x06judged\x18\x06 \x01(\bR\x06judged\"\xa9\x01\n" +
+	"\x06judged\x18\x06 \x01(\bR\x06judged\x12\x18\n" +
+	"\aversion\x18\a \x01(\x03R\aversion\x12\x1a\n" +
+	"\breplaces\x18\b \x01(\bR\breplaces\"\xa9\x01\n" +
 	"\x06Burial\x12\x1c\n" +
 	"\ttombstone\x18\x01 \x01(\tR\ttombstone\x12,\n" +
 	"\x03key\x18\x02 \x01(\v2\x1a.tripod.agent.v1.ObjectKeyR\x03key\x12\x1a\n" +
@@ -3603,7 +4001,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\ttombstone\x18\x03 \x01(\tR\ttombstone\x12\x14\n" +
 	"\x05there\x18\x04 \x01(\bR\x05there\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1a\n" +
-	"\brevision\x18\x06 \x01(\x03R\brevision\"\xa7\x02\n" +
+	"\brevision\x18\x06 \x01(\x03R\brevision\"\xc1\x02\n" +
 	"\rAppliedObject\x12,\n" +
 	"\x03key\x18\x01 \x01(\v2\x1a.tripod.agent.v1.ObjectKeyR\x03key\x12\x1c\n" +
 	"\tplacement\x18\x02 \x01(\tR\tplacement\x12\x1a\n" +
@@ -3615,7 +4013,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x06change\x18\b \x01(\tR\x06change\x12\x16\n" +
 	"\x06permit\x18\t \x01(\tR\x06permit\x12\x18\n" +
 	"\aadopted\x18\n" +
-	" \x01(\bR\aadopted\"\xb0\x03\n" +
+	" \x01(\bR\aadopted\x12\x18\n" +
+	"\aversion\x18\v \x01(\x03R\aversion\"\xb0\x03\n" +
 	"\fClusterFacts\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x14\n" +
 	"\x05nodes\x18\x02 \x01(\x05R\x05nodes\x12\x1f\n" +
@@ -3691,9 +4090,10 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\fOUTCOME_DONE\x10\x01\x12\x13\n" +
 	"\x0fOUTCOME_REFUSED\x10\x02\x12\x12\n" +
 	"\x0eOUTCOME_FAILED\x10\x03\x12\x17\n" +
-	"\x13OUTCOME_UNREACHABLE\x10\x042U\n" +
+	"\x13OUTCOME_UNREACHABLE\x10\x042\x9d\x01\n" +
 	"\bSessions\x12I\n" +
-	"\aSession\x12\x1d.tripod.agent.v1.AgentMessage\x1a\x1b.tripod.agent.v1.HubMessage(\x010\x01B*Z(tripod.dev/tripod/proto/agent/v1;agentv1b\x06proto3"
+	"\aSession\x12\x1d.tripod.agent.v1.AgentMessage\x1a\x1b.tripod.agent.v1.HubMessage(\x010\x01\x12F\n" +
+	"\x04Bulk\x12\x1d.tripod.agent.v1.AgentMessage\x1a\x1b.tripod.agent.v1.HubMessage(\x010\x01B*Z(tripod.dev/tripod/proto/agent/v1;agentv1b\x06proto3"
 
 var (
 	file_agent_v1_session_proto_rawDescOnce sync.Once
@@ -3708,7 +4108,7 @@ func file_agent_v1_session_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_session_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_agent_v1_session_proto_goTypes = []any{
 	(Role)(0),                  // 0: tripod.agent.v1.Role
 	(Protection)(0),            // 1: tripod.agent.v1.Protection
@@ -3735,78 +4135,93 @@ var file_agent_v1_session_proto_goTypes = []any{
 	(*Directive)(nil),          // 22: tripod.agent.v1.Directive
 	(*DirectiveResult)(nil),    // 23: tripod.agent.v1.DirectiveResult
 	(*DesiredState)(nil),       // 24: tripod.agent.v1.DesiredState
-	(*DesiredLeft)(nil),        // 25: tripod.agent.v1.DesiredLeft
-	(*ObjectKey)(nil),          // 26: tripod.agent.v1.ObjectKey
-	(*DesiredObject)(nil),      // 27: tripod.agent.v1.DesiredObject
-	(*Burial)(nil),             // 28: tripod.agent.v1.Burial
-	(*AppliedStatus)(nil),      // 29: tripod.agent.v1.AppliedStatus
-	(*LeftObject)(nil),         // 30: tripod.agent.v1.LeftObject
-	(*AppliedObject)(nil),      // 31: tripod.agent.v1.AppliedObject
-	(*ClusterFacts)(nil),       // 32: tripod.agent.v1.ClusterFacts
-	(*SyncedResource)(nil),     // 33: tripod.agent.v1.SyncedResource
-	(*ViewSubscription)(nil),   // 34: tripod.agent.v1.ViewSubscription
-	(*ViewDelta)(nil),          // 35: tripod.agent.v1.ViewDelta
-	(*ViewObject)(nil),         // 36: tripod.agent.v1.ViewObject
-	nil,                        // 37: tripod.agent.v1.RoleGrant.ParametersEntry
-	nil,                        // 38: tripod.agent.v1.DatasetObservation.SendMillisEntry
+	(*Follow)(nil),             // 25: tripod.agent.v1.Follow
+	(*DesiredChanges)(nil),     // 26: tripod.agent.v1.DesiredChanges
+	(*ObjectOutcomes)(nil),     // 27: tripod.agent.v1.ObjectOutcomes
+	(*ObjectOutcome)(nil),      // 28: tripod.agent.v1.ObjectOutcome
+	(*DesiredLeft)(nil),        // 29: tripod.agent.v1.DesiredLeft
+	(*ObjectKey)(nil),          // 30: tripod.agent.v1.ObjectKey
+	(*DesiredObject)(nil),      // 31: tripod.agent.v1.DesiredObject
+	(*Burial)(nil),             // 32: tripod.agent.v1.Burial
+	(*AppliedStatus)(nil),      // 33: tripod.agent.v1.AppliedStatus
+	(*LeftObject)(nil),         // 34: tripod.agent.v1.LeftObject
+	(*AppliedObject)(nil),      // 35: tripod.agent.v1.AppliedObject
+	(*ClusterFacts)(nil),       // 36: tripod.agent.v1.ClusterFacts
+	(*SyncedResource)(nil),     // 37: tripod.agent.v1.SyncedResource
+	(*ViewSubscription)(nil),   // 38: tripod.agent.v1.ViewSubscription
+	(*ViewDelta)(nil),          // 39: tripod.agent.v1.ViewDelta
+	(*ViewObject)(nil),         // 40: tripod.agent.v1.ViewObject
+	nil,                        // 41: tripod.agent.v1.RoleGrant.ParametersEntry
+	nil,                        // 42: tripod.agent.v1.DatasetObservation.SendMillisEntry
 }
 var file_agent_v1_session_proto_depIdxs = []int32{
 	9,  // 0: tripod.agent.v1.AgentMessage.hello:type_name -> tripod.agent.v1.Hello
 	11, // 1: tripod.agent.v1.AgentMessage.heartbeat:type_name -> tripod.agent.v1.Heartbeat
-	35, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
-	29, // 3: tripod.agent.v1.AgentMessage.applied:type_name -> tripod.agent.v1.AppliedStatus
+	39, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
+	33, // 3: tripod.agent.v1.AgentMessage.applied:type_name -> tripod.agent.v1.AppliedStatus
 	23, // 4: tripod.agent.v1.AgentMessage.result:type_name -> tripod.agent.v1.DirectiveResult
-	32, // 5: tripod.agent.v1.AgentMessage.facts:type_name -> tripod.agent.v1.ClusterFacts
-	10, // 6: tripod.agent.v1.HubMessage.welcome:type_name -> tripod.agent.v1.Welcome
-	14, // 7: tripod.agent.v1.HubMessage.grant:type_name -> tripod.agent.v1.Grant
-	24, // 8: tripod.agent.v1.HubMessage.desired:type_name -> tripod.agent.v1.DesiredState
-	22, // 9: tripod.agent.v1.HubMessage.directive:type_name -> tripod.agent.v1.Directive
-	34, // 10: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
-	7,  // 11: tripod.agent.v1.HubMessage.members:type_name -> tripod.agent.v1.HubMembers
-	6,  // 12: tripod.agent.v1.HubMessage.authorities:type_name -> tripod.agent.v1.HubAuthorities
-	8,  // 13: tripod.agent.v1.HubMembers.members:type_name -> tripod.agent.v1.HubMember
-	20, // 14: tripod.agent.v1.Heartbeat.datasets:type_name -> tripod.agent.v1.DatasetObservation
-	13, // 15: tripod.agent.v1.Heartbeat.authorities:type_name -> tripod.agent.v1.AuthorityProgress
-	12, // 16: tripod.agent.v1.Heartbeat.roles:type_name -> tripod.agent.v1.RolesHeld
-	16, // 17: tripod.agent.v1.Grant.roles:type_name -> tripod.agent.v1.RoleGrant
-	15, // 18: tripod.agent.v1.Grant.gone:type_name -> tripod.agent.v1.DatasetKey
-	15, // 19: tripod.agent.v1.RoleGrant.dataset:type_name -> tripod.agent.v1.DatasetKey
-	0,  // 20: tripod.agent.v1.RoleGrant.role:type_name -> tripod.agent.v1.Role
-	37, // 21: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
-	1,  // 22: tripod.agent.v1.RoleGrant.protection:type_name -> tripod.agent.v1.Protection
-	18, // 23: tripod.agent.v1.RoleGrant.peers:type_name -> tripod.agent.v1.DatasetPeer
-	17, // 24: tripod.agent.v1.RoleGrant.failsafe:type_name -> tripod.agent.v1.Failsafe
-	15, // 25: tripod.agent.v1.DatasetObservation.dataset:type_name -> tripod.agent.v1.DatasetKey
-	0,  // 26: tripod.agent.v1.DatasetObservation.role:type_name -> tripod.agent.v1.Role
-	19, // 27: tripod.agent.v1.DatasetObservation.answers:type_name -> tripod.agent.v1.Answers
-	21, // 28: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
-	38, // 29: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
-	15, // 30: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
-	2,  // 31: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
-	16, // 32: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
-	3,  // 33: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
-	20, // 34: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
-	27, // 35: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
-	28, // 36: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
-	25, // 37: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
-	26, // 38: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
-	26, // 39: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
-	26, // 40: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
-	31, // 41: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
-	30, // 42: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
-	26, // 43: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
-	26, // 44: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
-	33, // 45: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
-	33, // 46: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
-	36, // 47: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
-	26, // 48: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
-	4,  // 49: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
-	5,  // 50: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
-	50, // [50:51] is the sub-list for method output_type
-	49, // [49:50] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	36, // 5: tripod.agent.v1.AgentMessage.facts:type_name -> tripod.agent.v1.ClusterFacts
+	25, // 6: tripod.agent.v1.AgentMessage.follow:type_name -> tripod.agent.v1.Follow
+	27, // 7: tripod.agent.v1.AgentMessage.outcomes:type_name -> tripod.agent.v1.ObjectOutcomes
+	10, // 8: tripod.agent.v1.HubMessage.welcome:type_name -> tripod.agent.v1.Welcome
+	14, // 9: tripod.agent.v1.HubMessage.grant:type_name -> tripod.agent.v1.Grant
+	24, // 10: tripod.agent.v1.HubMessage.desired:type_name -> tripod.agent.v1.DesiredState
+	22, // 11: tripod.agent.v1.HubMessage.directive:type_name -> tripod.agent.v1.Directive
+	38, // 12: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
+	7,  // 13: tripod.agent.v1.HubMessage.members:type_name -> tripod.agent.v1.HubMembers
+	6,  // 14: tripod.agent.v1.HubMessage.authorities:type_name -> tripod.agent.v1.HubAuthorities
+	26, // 15: tripod.agent.v1.HubMessage.changes:type_name -> tripod.agent.v1.DesiredChanges
+	8,  // 16: tripod.agent.v1.HubMembers.members:type_name -> tripod.agent.v1.HubMember
+	20, // 17: tripod.agent.v1.Heartbeat.datasets:type_name -> tripod.agent.v1.DatasetObservation
+	13, // 18: tripod.agent.v1.Heartbeat.authorities:type_name -> tripod.agent.v1.AuthorityProgress
+	12, // 19: tripod.agent.v1.Heartbeat.roles:type_name -> tripod.agent.v1.RolesHeld
+	16, // 20: tripod.agent.v1.Grant.roles:type_name -> tripod.agent.v1.RoleGrant
+	15, // 21: tripod.agent.v1.Grant.gone:type_name -> tripod.agent.v1.DatasetKey
+	15, // 22: tripod.agent.v1.RoleGrant.dataset:type_name -> tripod.agent.v1.DatasetKey
+	0,  // 23: tripod.agent.v1.RoleGrant.role:type_name -> tripod.agent.v1.Role
+	41, // 24: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
+	1,  // 25: tripod.agent.v1.RoleGrant.protection:type_name -> tripod.agent.v1.Protection
+	18, // 26: tripod.agent.v1.RoleGrant.peers:type_name -> tripod.agent.v1.DatasetPeer
+	17, // 27: tripod.agent.v1.RoleGrant.failsafe:type_name -> tripod.agent.v1.Failsafe
+	15, // 28: tripod.agent.v1.DatasetObservation.dataset:type_name -> tripod.agent.v1.DatasetKey
+	0,  // 29: tripod.agent.v1.DatasetObservation.role:type_name -> tripod.agent.v1.Role
+	19, // 30: tripod.agent.v1.DatasetObservation.answers:type_name -> tripod.agent.v1.Answers
+	21, // 31: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
+	42, // 32: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
+	15, // 33: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
+	2,  // 34: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
+	16, // 35: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
+	3,  // 36: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
+	20, // 37: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
+	31, // 38: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
+	32, // 39: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
+	29, // 40: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
+	30, // 41: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
+	24, // 42: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
+	28, // 43: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
+	30, // 44: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
+	35, // 45: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
+	34, // 46: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
+	30, // 47: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
+	30, // 48: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
+	30, // 49: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
+	35, // 50: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
+	34, // 51: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
+	30, // 52: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
+	30, // 53: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
+	37, // 54: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
+	37, // 55: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
+	40, // 56: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
+	30, // 57: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
+	4,  // 58: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
+	4,  // 59: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
+	5,  // 60: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
+	5,  // 61: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
+	60, // [60:62] is the sub-list for method output_type
+	58, // [58:60] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_session_proto_init() }
@@ -3821,6 +4236,8 @@ func file_agent_v1_session_proto_init() {
 		(*AgentMessage_Applied)(nil),
 		(*AgentMessage_Result)(nil),
 		(*AgentMessage_Facts)(nil),
+		(*AgentMessage_Follow)(nil),
+		(*AgentMessage_Outcomes)(nil),
 	}
 	file_agent_v1_session_proto_msgTypes[1].OneofWrappers = []any{
 		(*HubMessage_Welcome)(nil),
@@ -3830,6 +4247,7 @@ func file_agent_v1_session_proto_init() {
 		(*HubMessage_Subscription)(nil),
 		(*HubMessage_Members)(nil),
 		(*HubMessage_Authorities)(nil),
+		(*HubMessage_Changes)(nil),
 	}
 	file_agent_v1_session_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
@@ -3838,7 +4256,7 @@ func file_agent_v1_session_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_session_proto_rawDesc), len(file_agent_v1_session_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   35,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

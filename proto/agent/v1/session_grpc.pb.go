@@ -22,6 +22,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Sessions_Session_FullMethodName = "/tripod.agent.v1.Sessions/Session"
+	Sessions_Bulk_FullMethodName    = "/tripod.agent.v1.Sessions/Bulk"
 )
 
 // SessionsClient is the client API for Sessions service.
@@ -34,6 +35,10 @@ type SessionsClient interface {
 	// Session lives as long as the connection. The agent sends Hello first; the
 	// member answers Welcome.
 	Session(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[AgentMessage, HubMessage], error)
+	// Bulk is a second stream of a session whose Hello and Welcome both say bulk. It carries
+	// all that can be large, so that none of it stands before a heartbeat or a grant: view,
+	// facts, follow, outcomes and changes. The agent sends Hello first.
+	Bulk(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[AgentMessage, HubMessage], error)
 }
 
 type sessionsClient struct {
@@ -57,6 +62,19 @@ func (c *sessionsClient) Session(ctx context.Context, opts ...grpc.CallOption) (
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Sessions_SessionClient = grpc.BidiStreamingClient[AgentMessage, HubMessage]
 
+func (c *sessionsClient) Bulk(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[AgentMessage, HubMessage], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Sessions_ServiceDesc.Streams[1], Sessions_Bulk_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[AgentMessage, HubMessage]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Sessions_BulkClient = grpc.BidiStreamingClient[AgentMessage, HubMessage]
+
 // SessionsServer is the server API for Sessions service.
 // All implementations must embed UnimplementedSessionsServer
 // for forward compatibility.
@@ -67,6 +85,10 @@ type SessionsServer interface {
 	// Session lives as long as the connection. The agent sends Hello first; the
 	// member answers Welcome.
 	Session(grpc.BidiStreamingServer[AgentMessage, HubMessage]) error
+	// Bulk is a second stream of a session whose Hello and Welcome both say bulk. It carries
+	// all that can be large, so that none of it stands before a heartbeat or a grant: view,
+	// facts, follow, outcomes and changes. The agent sends Hello first.
+	Bulk(grpc.BidiStreamingServer[AgentMessage, HubMessage]) error
 	mustEmbedUnimplementedSessionsServer()
 }
 
@@ -79,6 +101,9 @@ type UnimplementedSessionsServer struct{}
 
 func (UnimplementedSessionsServer) Session(grpc.BidiStreamingServer[AgentMessage, HubMessage]) error {
 	return status.Error(codes.Unimplemented, "method Session not implemented")
+}
+func (UnimplementedSessionsServer) Bulk(grpc.BidiStreamingServer[AgentMessage, HubMessage]) error {
+	return status.Error(codes.Unimplemented, "method Bulk not implemented")
 }
 func (UnimplementedSessionsServer) mustEmbedUnimplementedSessionsServer() {}
 func (UnimplementedSessionsServer) testEmbeddedByValue()                  {}
@@ -108,6 +133,13 @@ func _Sessions_Session_Handler(srv interface{}, stream grpc.ServerStream) error 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Sessions_SessionServer = grpc.BidiStreamingServer[AgentMessage, HubMessage]
 
+func _Sessions_Bulk_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(SessionsServer).Bulk(&grpc.GenericServerStream[AgentMessage, HubMessage]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Sessions_BulkServer = grpc.BidiStreamingServer[AgentMessage, HubMessage]
+
 // Sessions_ServiceDesc is the grpc.ServiceDesc for Sessions service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -119,6 +151,12 @@ var Sessions_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "Session",
 			Handler:       _Sessions_Session_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
+		{
+			StreamName:    "Bulk",
+			Handler:       _Sessions_Bulk_Handler,
 			ServerStreams: true,
 			ClientStreams: true,
 		},

@@ -1,0 +1,164 @@
+package controller
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"reflect"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/utils/ptr"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement"
+	"tripod.dev/tripod/placement/render"
+	"tripod.dev/tripod/proto/agent/delta"
+)
+
+func (b *book) previous() placement.Previous {
+	return placement.Previous{Shares: b.p.Status.Decisions, Left: b.p.Status.Left}
+}
+
+// schedule makes the book's next decision.
+func (n *namespace) schedule(b *book) {
+	var scaled []placement.Template
+	for _, d := range b.demands {
+		if d.Replicas != nil && b.p.Spec.Replicas.Strategy == v1alpha1.StrategyDivide {
+			scaled = append(scaled, d.Template)
+		}
+	}
+	b.next = placement.Schedule(placement.Snapshot{
+		Placement: b.p, Templates: scaled, Others: len(b.selected) - len(scaled), Clusters: n.fleet, Previous: n.inherited(b),
+	})
+}
+
+// commit writes what is out of date of one placement.
+func (n *namespace) commit(ctx context.Context, b *book) (err error) {
+	switch {
+	case b.pending():
+		return nil
+	case b.due():
+		err = n.decide(ctx, b)
+	case b.undescribed:
+		err = n.writeStatus(ctx, b, b.p.DeepCopy())
+	}
+	if err == nil && b.ends() {
+		return n.release(ctx, b)
+	}
+	return err
+}
+
+// decide commits the next decision: tombstones, slices, status.
+func (n *namespace) decide(ctx context.Context, b *book) error {
+	left, postponed, err := n.bury(ctx, b)
+	if err == nil {
+		err = n.raiseFloors(ctx, &b.p.Status, b.next.Shares)
+	}
+	if err != nil {
+		return err
+	}
+	p, revision := b.p.DeepCopy(), n.nextRevision()
+	before, s := &b.p.Status, &p.Status
+	s.Decisions, s.Rejected, s.Left = b.next.Shares, b.next.Rejected, b.next.Left
+	s.Basis, s.Digest, s.LeftBehind = basisOf(p, revision), b.versions.String(), addLeft(s.LeftBehind, left)
+	reshared := b.reshared()
+	for id := range b.changed.Difference(postponed).Union(reshared) {
+		n.enter(b, s, id, revision, reshared.Has(id))
+		n.untended.Insert(id)
+		for _, t := range b.tallies {
+			t.stale.Insert(id)
+		}
+		n.tryOut(b, id)
+	}
+	rebased := !equality.Semantic.DeepEqual(before.Basis, s.Basis)
+	if rebased || b.placed.changed() || before.Digest != s.Digest {
+		s.Revision = revision
+	}
+	if rebased {
+		maps.Copy(n.untended, sets.KeySet(n.tombstones))
+	}
+	s.Templates, s.Needs = int32(len(b.placed.entries)), needs(s.Decisions, maps.Values(b.demands))
+	n.setScheduled(p, b.next.Reason, b.next.Message)
+	b.changed, b.undecided, b.lettingGo = postponed, len(postponed) > 0, time.Time{}
+	if err = n.writeSlices(ctx, p, b.placed); err == nil {
+		err = n.writeStatus(ctx, b, p)
+	}
+	if err != nil {
+		b.placed = nil // the store knows how much of it was written
+	}
+	return err
+}
+
+// basisOf keeps the revisions of the clusters whose objects are rendered as before.
+func basisOf(p *v1alpha1.Placement, revision int64) *v1alpha1.DecisionBasis {
+	basis := &v1alpha1.DecisionBasis{Generation: p.Generation, Policy: render.Policy(&p.Spec), Since: map[string]int64{}}
+	var kept map[string]int64
+	if had := p.Status.Basis; had != nil && had.Policy == basis.Policy {
+		kept = had.Since
+	}
+	for _, share := range p.Status.Decisions {
+		basis.Since[share.Cluster] = cmp.Or(kept[share.Cluster], revision)
+	}
+	return basis
+}
+
+// reshared are the templates of which the next decision gives a cluster another number of replicas.
+func (b *book) reshared() sets.Set[delta.ID] {
+	ids := sets.New[delta.ID]()
+	for _, next := range b.next.Shares {
+		had, held := v1alpha1.ShareOf(b.p.Status.Decisions, next.Cluster)
+		if !held || reflect.DeepEqual(had, next) {
+			continue
+		}
+		for id, d := range b.demands {
+			if d.Replicas != nil && !ptr.Equal(placement.ReplicasFor(had, d.Ref), placement.ReplicasFor(next, d.Ref)) {
+				ids.Insert(id)
+			}
+		}
+	}
+	return ids
+}
+
+// enter makes a template's entry as the next status wants it. The entry gets the decision's revision
+// only if its objects are to be rendered otherwise, or are to outrank a tombstone.
+func (n *namespace) enter(b *book, next *v1alpha1.PlacementStatus, id delta.ID, revision int64, reshared bool) {
+	template := b.selected[id]
+	if template == nil {
+		b.placed.remove(id)
+		return
+	}
+	had, _ := b.placed.get(id)
+	entry := had
+	entry.TemplateReference, entry.UID = placement.ReferenceOf(template), template.GetUID()
+	if had.UID != "" && had.UID != entry.UID {
+		entry.Replaces = placement.FateOf(b.p.Spec.WhenRemoved, had.TemplateReference, had.WhenRemoved).Stays == ""
+	}
+	buried := false
+	for _, t := range n.tombstones[id] {
+		for _, cluster := range t.Spec.Clusters {
+			_, wanted := v1alpha1.ShareOf(next.Decisions, cluster)
+			entry.Replaces = entry.Replaces || wanted || had.UID != entry.UID
+			buried = buried || wanted && t.Spec.Revision >= next.RevisionOf(had, cluster)
+		}
+	}
+	if halfWritten := had.Since > b.p.Status.Revision; entry != had || reshared || buried || halfWritten {
+		entry.Since = revision
+	}
+	entry.WhenRemoved = markOf(template)
+	b.placed.put(entry)
+}
+
+// raiseFloors serves the clusters that are about to lose their share.
+func (t *term) raiseFloors(ctx context.Context, s *v1alpha1.PlacementStatus, next []v1alpha1.PlacementDecision) error {
+	for _, share := range s.Decisions {
+		if _, stays := v1alpha1.ShareOf(next, share.Cluster); stays {
+			continue
+		}
+		if err := t.raiseFloor(ctx, share.Cluster, s.Revision); err != nil {
+			return err
+		}
+	}
+	return nil
+}

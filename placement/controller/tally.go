@@ -1,0 +1,126 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement/catalog"
+	"tripod.dev/tripod/placement/podsecurity"
+	"tripod.dev/tripod/placement/render"
+	"tripod.dev/tripod/proto/agent/delta"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// tally counts what became of a placement's objects in one cluster.
+type tally struct {
+	counted map[delta.ID]counts
+	sum     counts
+	// troubled are the objects that are not applied or not healthy.
+	troubled map[delta.ID]*agentv1.AppliedObject
+	// refused says why templates cannot be rendered.
+	refused map[delta.ID]string
+	// stale are the objects that are to be counted again.
+	stale sets.Set[delta.ID]
+	// revision is that of the status at the last count.
+	revision int64
+	// heard is false until the cluster has reported.
+	heard bool
+}
+
+// counts are those of one object, or their sum. An unversioned object is reported by an agent
+// that is told whole states, and is applied only at the revision of the whole placement.
+type counts struct{ applied, healthy, adopted, unversioned int32 }
+
+func (c *counts) add(other counts, times int32) {
+	c.applied += times * other.applied
+	c.healthy += times * other.healthy
+	c.adopted += times * other.adopted
+	c.unversioned += times * other.unversioned
+}
+
+func one(yes bool) int32 {
+	if yes {
+		return 1
+	}
+	return 0
+}
+
+// count brings the tallies up to date with a status.
+func (n *namespace) count(b *book, s *v1alpha1.PlacementStatus) {
+	had, joined := b.tallies, false
+	b.tallies = map[string]*tally{}
+	for _, share := range s.Decisions {
+		t, known := had[share.Cluster]
+		if !known {
+			joined, t = true, &tally{counted: map[delta.ID]counts{}, troubled: map[delta.ID]*agentv1.AppliedObject{}, refused: map[delta.ID]string{}}
+		}
+		if heard := n.reports.heard(share.Cluster); heard != t.heard || t.sum.unversioned > 0 && t.revision != s.Revision {
+			t.heard, t.stale = heard, t.stale.Union(sets.KeySet(b.placed.entries))
+		}
+		for id := range t.stale {
+			n.recount(b, s, share.Cluster, t, id)
+		}
+		b.tallies[share.Cluster], t.stale, t.revision = t, sets.New[delta.ID](), s.Revision
+	}
+	if joined {
+		for id := range b.selected {
+			n.tryOut(b, id)
+		}
+	}
+}
+
+func (n *namespace) recount(b *book, s *v1alpha1.PlacementStatus, cluster string, t *tally, id delta.ID) {
+	t.sum.add(t.counted[id], -1)
+	delete(t.counted, id)
+	delete(t.troubled, id)
+	o := n.reports.of(cluster, id).GetObject()
+	entry, placed := b.placed.get(id)
+	if !placed || o.GetPlacement() != b.key() {
+		return
+	}
+	current := o.GetRevision() >= s.Revision
+	if template := b.selected[id]; o.GetVersion() != 0 {
+		current = o.GetRevision() >= s.RevisionOf(entry, cluster) && (template == nil || o.GetVersion() >= catalog.Revision(template))
+	}
+	now := counts{one(o.GetApplied() && current), one(o.GetApplied() && o.GetHealthy()), one(o.GetAdopted()), one(o.GetVersion() == 0)}
+	t.sum.add(now, 1)
+	if t.counted[id] = now; now.healthy == 0 {
+		t.troubled[id] = o
+	}
+}
+
+// tryOut renders a template as the members will, and notes for which clusters that fails. Without
+// overrides one rendering tells for all.
+func (n *namespace) tryOut(b *book, id delta.ID) {
+	var err error
+	template, tried := b.selected[id], false
+	for cluster, t := range b.tallies {
+		if template != nil && (!tried || len(b.p.Spec.Overrides) > 0) {
+			target := render.TargetOf(b.p, n.cluster(cluster))
+			target.Share, _ = v1alpha1.ShareOf(b.next.Shares, cluster)
+			target.Admit, tried = podsecurity.For(b.p, n.catalog.Namespace(n.name)), true
+			_, err = render.Render(template, target)
+		}
+		if delete(t.refused, id); err != nil {
+			t.refused[id] = err.Error()
+		}
+	}
+}
+
+// failures names first the objects that are not even applied.
+func (t *tally) failures() []string {
+	unapplied, unhealthy := slices.Collect(maps.Values(t.refused)), []string(nil)
+	for _, o := range t.troubled {
+		if o.GetApplied() {
+			unhealthy = append(unhealthy, describeFailure(o))
+		} else {
+			unapplied = append(unapplied, describeFailure(o))
+		}
+	}
+	slices.Sort(unapplied)
+	slices.Sort(unhealthy)
+	return slices.Concat(unapplied, unhealthy)
+}

@@ -1,0 +1,98 @@
+package render
+
+import (
+	"maps"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"tripod.dev/tripod/hub/api/filledin"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// declared is what a person wrote of a template, in a copy. The cluster fills in the rest, or
+// leaves it to the cluster's own controllers.
+func declared(template *unstructured.Unstructured) *unstructured.Unstructured {
+	content := maps.Clone(template.Object)
+	delete(content, "metadata")
+	delete(content, "status")
+	obj := &unstructured.Unstructured{Object: runtime.DeepCopyJSON(content)}
+	labels, annotations := template.GetLabels(), template.GetAnnotations()
+	filledin.Of(annotations).RemoveFrom(obj.Object)
+	obj.SetGroupVersionKind(template.GroupVersionKind())
+	obj.SetName(template.GetName())
+	obj.SetNamespace(template.GetNamespace())
+	delete(labels, v1alpha1.LabelAdopt) // a word that is said in a cluster
+	obj.SetLabels(labels)
+	stripGenerated(obj, annotations)
+	maps.DeleteFunc(annotations, func(name, _ string) bool { return slices.Contains(serverAnnotations, name) })
+	if len(annotations) > 0 {
+		obj.SetAnnotations(annotations)
+	}
+	dropServerNulls(obj.Object)
+	return obj
+}
+
+// stripGenerated removes the names that a server has made for its own copy of an object. They are
+// no defaults: the hub makes a Job's after admission, and a manifest that was exported from a
+// cluster brings that cluster's.
+func stripGenerated(obj *unstructured.Unstructured, annotations map[string]string) {
+	switch obj.GroupVersionKind().GroupKind().String() {
+	case "Job.batch":
+		if manual, _, _ := unstructured.NestedBool(obj.Object, "spec", "manualSelector"); manual {
+			return
+		}
+		unstructured.RemoveNestedField(obj.Object, "spec", "selector")
+		for _, label := range []string{"controller-uid", "job-name", "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name"} {
+			unstructured.RemoveNestedField(obj.Object, "spec", "template", "metadata", "labels", label)
+			unstructured.RemoveNestedField(obj.Object, "metadata", "labels", label)
+		}
+	case "PersistentVolumeClaim":
+		if annotations["pv.kubernetes.io/bound-by-controller"] != "" {
+			unstructured.RemoveNestedField(obj.Object, "spec", "volumeName")
+		}
+	case "ServiceAccount":
+		delete(obj.Object, "secrets")
+	}
+}
+
+// serverAnnotations are written by kubectl or by controllers about their own
+// copy of an object.
+var serverAnnotations = []string{
+	"kubectl.kubernetes.io/last-applied-configuration",
+	filledin.Annotation,
+	"deprecated.daemonset.template.generation",
+	"deployment.kubernetes.io/revision",
+	"pv.kubernetes.io/bind-completed",
+	"pv.kubernetes.io/bound-by-controller",
+	"volume.beta.kubernetes.io/storage-provisioner",
+	"volume.kubernetes.io/storage-provisioner",
+	"volume.kubernetes.io/selected-node",
+	v1alpha1.AnnotationFleet, v1alpha1.AnnotationTemplateUID, v1alpha1.AnnotationTemplateVersion, // of a template that was copied from a cluster
+}
+
+// dropServerNulls removes null creation timestamps and empty statuses of nested
+// objects (pod templates, volume claim templates).
+func dropServerNulls(value any) {
+	switch v := value.(type) {
+	case map[string]any:
+		if metadata, ok := v["metadata"].(map[string]any); ok {
+			delete(metadata, "creationTimestamp")
+		}
+		for _, child := range v {
+			dropServerNulls(child)
+		}
+		if claims, ok := v["volumeClaimTemplates"].([]any); ok {
+			for _, c := range claims {
+				if claim, ok := c.(map[string]any); ok {
+					delete(claim, "status")
+				}
+			}
+		}
+	case []any:
+		for _, child := range v {
+			dropServerNulls(child)
+		}
+	}
+}
