@@ -111,6 +111,15 @@ bench-view: build ## Measure the agent in a large cluster and the view at size, 
 	$(GO) build -o bin/bench ./test/bench
 	@bin/bench view $(BENCH)
 
+.PHONY: bench-placement
+bench-placement: build ## Measure objects through hub and agent beside direct writes, a JSON line a row; BENCH="--only burst --unit 100" chooses
+	$(GO) build -o bin/bench ./test/bench
+	@bin/bench placement $(BENCH)
+
+.PHONY: overload
+overload: deps build ## 200 writers, 200 MB over a slow line, a large deletion and a lost member: no lease may be late
+	$(GO) test ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS36' -overload 1
+
 .PHONY: bench-idle
 bench-idle: deps build ## Processor time of hub, agent and guard in a lab at rest, a JSON line a row; BENCH="--applications 500"
 	$(GO) build -o bin/bench ./test/bench

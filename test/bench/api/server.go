@@ -40,6 +40,14 @@ func (s *Server) Process() int { return s.processes[0].Process.Pid }
 // LastProcess is the id of the process that Run has started last.
 func (s *Server) LastProcess() int { return s.processes[len(s.processes)-1].Process.Pid }
 
+// Processes are the ids of all, in the order of their start.
+func (s *Server) Processes() (ids []int) {
+	for _, p := range s.processes {
+		ids = append(ids, p.Process.Pid)
+	}
+	return ids
+}
+
 // Name implements report.Bench.
 func (s *Server) Name() string { return s.name }
 

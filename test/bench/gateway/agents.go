@@ -24,7 +24,7 @@ import (
 
 	"tripod.dev/tripod/member-agent/session"
 	"tripod.dev/tripod/member-agent/tunnel"
-	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	benchapi "tripod.dev/tripod/test/bench/api"
 )
 
 // Far is what runs in a process of its own at the far end: agents' tunnels, and what
@@ -146,36 +146,13 @@ func (f *Far) connect(ctx context.Context, group *errgroup.Group, agent Agent, a
 	if !f.Sessions {
 		return nil
 	}
-	sessions, err := session.New(session.Config{Members: f.Members, Replica: "bench", Version: "bench", Logger: log, TLS: config, Dial: queue.dial, Receiver: idle{}})
+	sessions, err := session.New(session.Config{Members: f.Members, Replica: "bench", Version: "bench", Logger: log, TLS: config, Dial: queue.dial, Receiver: benchapi.IdleAgent{}})
 	if err != nil {
 		return err
 	}
 	group.Go(func() error { return sessions.Run(ctx) })
 	return nil
 }
-
-// idle is an agent with nothing to do.
-type idle struct{}
-
-// Grant implements session.Receiver.
-func (idle) Grant(*agentv1.Grant, time.Time) {}
-
-// Desired implements session.Receiver.
-func (idle) Desired(string, *agentv1.DesiredState) {}
-
-// Carry implements session.Receiver.
-func (idle) Carry(context.Context, *agentv1.Directive) *agentv1.DirectiveResult {
-	return &agentv1.DirectiveResult{Outcome: agentv1.Outcome_OUTCOME_REFUSED}
-}
-
-// Stream implements session.Receiver.
-func (idle) Stream(ctx context.Context, _ func(*agentv1.AgentMessage) error) error {
-	<-ctx.Done()
-	return ctx.Err()
-}
-
-// Connected implements session.Receiver.
-func (idle) Connected(string) {}
 
 func pool(roots []byte) *x509.CertPool {
 	p := x509.NewCertPool()

@@ -3,10 +3,7 @@ package gateway
 import (
 	"bytes"
 	"context"
-	"crypto/ecdsa"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"net/http"
@@ -111,7 +108,7 @@ func (d *doors) startHub(ctx context.Context, c Config) (err error) {
 		return err
 	}
 	d.roots = d.hub.Config.CAData
-	if d.authority, err = hubAuthority(c.Folder); err != nil {
+	if d.authority, err = api.HubAuthority(c.Folder); err != nil {
 		return err
 	}
 	for into, request := range map[*pki.Pair]pki.Request{
@@ -125,45 +122,6 @@ func (d *doors) startHub(ctx context.Context, c Config) (err error) {
 		}
 	}
 	return nil
-}
-
-// hubAuthority is the hub's own: it vouches for everybody here.
-func hubAuthority(folder string) (*pki.Authority, error) {
-	of, to := filepath.Join(api.HubData(folder), "pki"), filepath.Join(folder, "people")
-	certificate, err := os.ReadFile(filepath.Join(of, "ca.crt"))
-	if err != nil {
-		return nil, fmt.Errorf("read the hub's authority: %w", err)
-	}
-	text, err := os.ReadFile(filepath.Join(of, "ca.key"))
-	if err != nil {
-		return nil, fmt.Errorf("read the hub's authority: %w", err)
-	}
-	block, _ := pem.Decode(text)
-	if block == nil {
-		return nil, errors.New("the key of the hub's authority is not PEM")
-	}
-	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-	if err != nil {
-		return nil, fmt.Errorf("read the key of the hub's authority: %w", err)
-	}
-	elliptic, ok := key.(*ecdsa.PrivateKey)
-	if !ok {
-		return nil, fmt.Errorf("the key of the hub's authority is a %T, want an ECDSA key", key)
-	}
-	der, err := x509.MarshalECPrivateKey(elliptic)
-	if err != nil {
-		return nil, fmt.Errorf("encode the key of the hub's authority: %w", err)
-	}
-	if err := os.MkdirAll(to, 0o700); err != nil {
-		return nil, fmt.Errorf("make %s: %w", to, err)
-	}
-	files := map[string][]byte{"ca.crt": certificate, "ca.key": pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der})}
-	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(to, name), text, 0o600); err != nil {
-			return nil, fmt.Errorf("copy the hub's authority: %w", err)
-		}
-	}
-	return pki.OpenAuthority(to, "ca")
 }
 
 func (d *doors) startCluster(ctx context.Context, _ Config) (err error) {

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"tripod.dev/tripod/test/bench/api"
 	"tripod.dev/tripod/test/bench/process"
 )
 
@@ -47,7 +45,7 @@ func (f *fleet) measureAgents(ctx context.Context) error {
 		if !slices.ContainsFunc(rows, f.Wants) {
 			continue
 		}
-		command := exec.CommandContext(ctx, f.Self, "informer", peer.kind, f.kubeconfig())
+		command := exec.CommandContext(ctx, f.Self, "informer", peer.kind, f.Kubeconfig())
 		command.Stderr = f.Progress
 		var theirs cost
 		printed, err := command.Output()
@@ -70,12 +68,10 @@ func (f *fleet) startAgents(ctx context.Context) (most cost, err error) {
 	began := time.Now()
 	var pids []int
 	for _, replica := range []string{"first", "second"} {
-		err := f.cluster.Run(f.Folder, filepath.Join(f.BinDir, "tripod-agent"), "--replica="+replica, "--cluster", clusterName, "--hub", api.HubSessions,
-			"--kubeconfig", f.kubeconfig(), "--join-token-file", f.tokenFile(), "--listen-guard", "127.0.0.1:0", "--listen-health", "")
-		if err != nil {
+		if err := f.StartAgent(replica); err != nil {
 			return most, err
 		}
-		pids = append(pids, f.cluster.LastProcess())
+		pids = append(pids, f.Cluster.LastProcess())
 	}
 	err = wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, startLimit, false, func(ctx context.Context) (bool, error) {
 		whole := f.inView(ctx, "pods") >= f.Pods && f.inView(ctx, "configmaps") >= f.ConfigMaps
@@ -91,7 +87,7 @@ func (f *fleet) startAgents(ctx context.Context) (most cost, err error) {
 	if err != nil {
 		return most, fmt.Errorf("wait for the cluster in the view: %w", err)
 	}
-	hub, err := costOf(f.hub.Process())
+	hub, err := costOf(f.Hub.Process())
 	fmt.Fprintf(f.Progress, "the view is whole after %.1f s; an agent took %.0f MB and %.1f processor s, the hub %.0f MB and %.1f processor s\n",
 		time.Since(began).Seconds(), most.Megabytes, most.ProcessorSeconds, hub.Megabytes, hub.ProcessorSeconds)
 	return most, err

@@ -42,13 +42,13 @@ type lister struct {
 func (l lister) Name() string { return l.name }
 
 func (f *fleet) measureLists(ctx context.Context) error {
-	ours := lister{f.hub.Name(), runtime.ContentTypeJSON, f.view}
+	ours := lister{f.Hub.Name(), runtime.ContentTypeJSON, f.view}
 	for _, peer := range []struct{ suffix, accept string }{{"", runtime.ContentTypeJSON}, {"/protobuf", runtime.ContentTypeProtobuf}} {
 		row := report.Measured[lister]{Name: f.listRow() + peer.suffix, Unit: "ms", Better: report.Lower, Measure: f.list}
 		if !f.Wants(row.Name) {
 			continue
 		}
-		if err := row.Run(ctx, f.Plan, ours, lister{f.cluster.Name(), peer.accept, f.direct}); err != nil {
+		if err := row.Run(ctx, f.Plan, ours, lister{f.Cluster.Name(), peer.accept, f.Direct}); err != nil {
 			return err
 		}
 	}
@@ -77,7 +77,7 @@ func (f *fleet) measureEvents(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
 	inView, viewErr := arrivals(ctx, f.view)
-	inCluster, err := arrivals(ctx, f.direct)
+	inCluster, err := arrivals(ctx, f.Direct)
 	if err = errors.Join(err, viewErr); err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (f *fleet) measureEvents(ctx context.Context) error {
 		object := configMap(i)
 		object.Namespace = corev1.NamespaceDefault
 		began := time.Now()
-		if _, err := f.direct.CoreV1().ConfigMaps(object.Namespace).Create(ctx, object, metav1.CreateOptions{}); err != nil {
+		if _, err := f.Direct.CoreV1().ConfigMaps(object.Namespace).Create(ctx, object, metav1.CreateOptions{}); err != nil {
 			return fmt.Errorf("cause an event: %w", err)
 		}
 		viewed, direct := <-inView, <-inCluster
@@ -97,9 +97,9 @@ func (f *fleet) measureEvents(ctx context.Context) error {
 		added = append(added, milliseconds(viewed.Sub(direct)))
 	}
 	return errors.Join(
-		f.print(rowEventP50, "ms", percentile(ours, 50), f.cluster.Name(), percentile(theirs, 50)),
-		f.print(rowEventP99, "ms", percentile(ours, 99), f.cluster.Name(), percentile(theirs, 99)),
-		f.print(rowEventAdded, "ms", percentile(added, 99), f.cluster.Name(), percentile(theirs, 99)),
+		f.print(rowEventP50, "ms", percentile(ours, 50), f.Cluster.Name(), percentile(theirs, 50)),
+		f.print(rowEventP99, "ms", percentile(ours, 99), f.Cluster.Name(), percentile(theirs, 99)),
+		f.print(rowEventAdded, "ms", percentile(added, 99), f.Cluster.Name(), percentile(theirs, 99)),
 	)
 }
 

@@ -127,6 +127,8 @@ func runbooks() []Scenario {
 			Proofs: []Proof{always("TestS34OrdersMeetAndNamesComeAgain"), sometimes("TestS34ADrillsNameComesAgain")}},
 		{ID: "S35", Disaster: "an evacuation is ordered twice, loses its owner, and meets applications that depend on each other", Passes: "one run moves the others and names the circle; the garbage collector waits for its end",
 			Proofs: []Proof{sometimes("TestS35AnEvacuationBesideACircle")}},
+		{ID: "S36", Disaster: "200 clients write, large templates cross a slow line, a full namespace is deleted, and the hub's leader is lost", Passes: "one election; no lease late, no database stops, no name unanswered; everything arrives",
+			Proofs: []Proof{sometimes("TestS36Overload")}},
 	}
 }
 

@@ -29,7 +29,11 @@ func (f *Fleet) metrics(ctx context.Context, center string) (map[string]float64,
 	if err != nil {
 		return nil, err
 	}
-	all := map[string]float64{}
+	return parseMetrics(text)
+}
+
+func parseMetrics(text string) (all map[string]float64, err error) {
+	all = map[string]float64{}
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		end := strings.LastIndexByte(line, ' ')
@@ -37,7 +41,7 @@ func (f *Fleet) metrics(ctx context.Context, center string) (map[string]float64,
 			continue
 		}
 		if all[line[:end]], err = strconv.ParseFloat(line[end+1:], 64); err != nil {
-			return nil, fmt.Errorf("the member of %s says %q: %w", center, line, err)
+			return nil, fmt.Errorf("read the metric %q: %w", line, err)
 		}
 	}
 	return all, nil
