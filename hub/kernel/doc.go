@@ -1,0 +1,3 @@
+// Package kernel holds the system calls of a hub member that differ between Linux
+// and macOS.
+package kernel
