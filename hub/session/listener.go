@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
 	"google.golang.org/grpc/credentials"
 
+	"tripod.dev/tripod/hub/kernel"
 	"tripod.dev/tripod/proto/agent/frames"
 )
 
@@ -138,7 +138,7 @@ func setUserTimeout(conn net.Conn, timeout time.Duration) {
 		return
 	}
 	_ = raw.Control(func(fd uintptr) {
-		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(timeout.Milliseconds()))
+		_ = kernel.SetUserTimeout(fd, timeout)
 	})
 }
 

@@ -9,10 +9,10 @@ import (
 	"slices"
 
 	"github.com/hashicorp/raft"
-	"golang.org/x/sys/unix"
 
 	"tripod.dev/tripod/hub/api/backup"
 	"tripod.dev/tripod/hub/api/statement"
+	"tripod.dev/tripod/hub/kernel"
 	"tripod.dev/tripod/hub/store/admission"
 	"tripod.dev/tripod/hub/store/commandset"
 	"tripod.dev/tripod/hub/store/dbfile"
@@ -377,7 +377,7 @@ func (b *base) install(dataDir string) error {
 	kept := fmt.Sprintf("%s.before-incarnation-%d", dataDir, incarnation)
 	// In one step where the file system can, so that there is no moment without a
 	// data directory.
-	if err := unix.Renameat2(unix.AT_FDCWD, b.config.DataDir, unix.AT_FDCWD, dataDir, unix.RENAME_EXCHANGE); err == nil {
+	if err := kernel.Exchange(b.config.DataDir, dataDir); err == nil {
 		return dbfile.Replace(b.config.DataDir, kept)
 	}
 	if err := os.Rename(dataDir, kept); err != nil {

@@ -14,8 +14,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sys/unix"
 
+	"tripod.dev/tripod/hub/kernel"
 	"tripod.dev/tripod/hub/store/storeerr"
 )
 
@@ -48,7 +48,7 @@ func WithoutPanic(read func() error) (err error) {
 func inspect(path string) error {
 	// All of it is read, and in the order of keys: page by page from a disk that takes
 	// six times as long as the file at once, as etcd's backend maps it, too.
-	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second, MmapFlags: unix.MAP_POPULATE})
+	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second, MmapFlags: kernel.MapPopulate})
 	if err != nil {
 		return fmt.Errorf("open: %w", err)
 	}
