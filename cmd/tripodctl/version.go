@@ -1,0 +1,5 @@
+package main
+
+import "tripod.dev/tripod/hub/api/buildversion"
+
+func init() { version = buildversion.Complete(version) }
