@@ -71,10 +71,10 @@ func New(config Config) (*Agent, error) {
 		cluster: config.Cluster, namespace: config.Namespace, tokenFile: config.JoinTokenFile,
 		local: client, credentials: a.credentials, now: time.Now, log: config.Logger,
 		withToken: func(t jointoken.Token, ca func(*x509.Certificate)) (kubernetes.Interface, error) {
-			return hubWithToken(config.HubAPI, t, ca)
+			return hubWithToken(config, t, ca)
 		},
 		withCertificate: sync.OnceValues(func() (kubernetes.Interface, error) {
-			return hubWithCertificate(config.HubAPI, a.credentials)
+			return hubWithCertificate(config, a.credentials)
 		}),
 	}
 	return a, nil
@@ -162,7 +162,7 @@ func (a *Agent) assemble(incarnation uint64, revision int64) (*assembled, error)
 	election.renewed.Store(never)
 	hall.active = election.isActive
 	tunnels, err := tunnel.New(tunnel.Config{
-		Members: config.Hub, Replica: config.Replica, TLS: a.credentials.clientTLS(), RESTConfig: config.RESTConfig, Logger: log,
+		Dial: config.dialHub, Members: config.Hub, Replica: config.Replica, TLS: a.credentials.clientTLS(), RESTConfig: config.RESTConfig, Logger: log,
 	})
 	if err != nil {
 		return nil, err
@@ -173,7 +173,7 @@ func (a *Agent) assemble(incarnation uint64, revision int64) (*assembled, error)
 	}
 	hall.applier, hall.margin = orders, a.leaseMargins.Observe
 	sessions, err := session.New(session.Config{
-		Members: config.Hub, Told: a.memory.told(), Addresses: func(hubs []string) { tunnels.Follow(hubs); a.setHubs(hubs) }, RememberMembers: a.memory.rememberMembers,
+		Dial: config.dialHub, Members: config.Hub, Told: a.memory.told(), Addresses: func(hubs []string) { tunnels.Follow(hubs); a.setHubs(hubs) }, RememberMembers: a.memory.rememberMembers,
 		Replica: config.Replica, Version: config.Version, TLS: a.credentials.clientTLS(),
 		Incarnation: incarnation, Revision: revision, Remember: a.memory.remember,
 		Heartbeat: hall.heartbeat, Receiver: hall, Orders: orders, Logger: log,

@@ -1,6 +1,7 @@
 package memberagent
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/hub/api/endpoint"
+	"tripod.dev/tripod/member-agent/redial"
 )
 
 // Config describes one replica of a cluster's agent.
@@ -22,6 +24,8 @@ type Config struct {
 	// the usual ones.
 	Hub    []string
 	HubAPI []string
+	// HubProxy carries every connection to the hub.
+	HubProxy endpoint.Proxy
 	// JoinTokenFile holds the join token; read only while there is no identity.
 	JoinTokenFile string
 	// Namespace is where the agent runs and keeps its identity and memory.
@@ -73,6 +77,10 @@ func (c Config) WithDefaults() Config {
 		c.Logger = slog.Default()
 	}
 	return c
+}
+
+func (c Config) dialHub(ctx context.Context, member string) (net.Conn, error) {
+	return c.HubProxy.Dial(ctx, member, redial.Reach)
 }
 
 var clusterName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)

@@ -143,17 +143,17 @@ func sleep(ctx context.Context, d time.Duration) error {
 
 // hubWithToken reaches the hub as the bearer of a join token. ca is called with
 // the hub's CA, which the token pins.
-func hubWithToken(members []string, token jointoken.Token, ca func(*x509.Certificate)) (kubernetes.Interface, error) {
+func hubWithToken(config Config, token jointoken.Token, ca func(*x509.Certificate)) (kubernetes.Interface, error) {
 	return hubClient(&rest.Config{
 		BearerToken: token.Bearer(),
-		Transport:   &http.Transport{TLSClientConfig: token.TLS(endpoint.ServerName, ca), DialContext: endpoint.Dialer(members), IdleConnTimeout: time.Minute},
+		Transport:   &http.Transport{TLSClientConfig: token.TLS(endpoint.ServerName, ca), DialContext: config.HubProxy.Dialer(config.HubAPI), IdleConnTimeout: time.Minute},
 	})
 }
 
 // hubWithCertificate reaches the hub as the agent.
-func hubWithCertificate(members []string, c *credentials) (kubernetes.Interface, error) {
+func hubWithCertificate(config Config, c *credentials) (kubernetes.Interface, error) {
 	return hubClient(&rest.Config{
-		Transport: &http.Transport{TLSClientConfig: c.clientTLS(), DialContext: endpoint.Dialer(members), IdleConnTimeout: time.Minute},
+		Transport: &http.Transport{TLSClientConfig: c.clientTLS(), DialContext: config.HubProxy.Dialer(config.HubAPI), IdleConnTimeout: time.Minute},
 	})
 }
 

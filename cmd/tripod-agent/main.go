@@ -37,7 +37,7 @@ TRIPOD_JOIN_TOKEN_FILE. The agent only dials out: to every hub member's ports
 
 type flags struct {
 	cluster, hub, hubAPI, tokenFile, namespace, replica string
-	guard, health, kubeconfig, level, drivers           string
+	guard, health, kubeconfig, level, drivers, proxy    string
 }
 
 func main() {
@@ -69,6 +69,7 @@ func newCommand() *cobra.Command {
 	text(&f.cluster, "cluster", "", "this cluster's name in the hub, as the join token was made for (required)")
 	text(&f.hub, "hub", "", "every hub member, HOST or HOST:6444, separated by commas (required)")
 	text(&f.hubAPI, "hub-api", "", "every hub member's Kubernetes API, HOST:PORT; default: the hosts of --hub with port 6443")
+	text(&f.proxy, "hub-proxy", "", "http://[USER:PASSWORD@]HOST:PORT of a proxy for the connections to the hub")
 	text(&f.tokenFile, "join-token-file", "/etc/tripod/join/token", "file with the join token; read only while the agent has no certificate")
 	text(&f.namespace, "namespace", envOr("POD_NAMESPACE", "tripod-system"), "namespace of the agent, its identity and its memory")
 	text(&f.replica, "replica", envOr("POD_NAME", hostName()), "name of this replica")
@@ -114,10 +115,14 @@ func run(ctx context.Context, f flags) error {
 	if err != nil {
 		return err
 	}
+	proxy, err := endpoint.ParseProxy(f.proxy)
+	if err != nil {
+		return fmt.Errorf("--hub-proxy: %w", err)
+	}
 	// 3. The agent.
 	agent, err := memberagent.New(memberagent.Config{
 		Cluster: f.cluster, Hub: endpoint.Parse(f.hub, endpoint.RPCPort), HubAPI: endpoint.Parse(f.hubAPI, endpoint.APIPort),
-		JoinTokenFile: f.tokenFile, Namespace: f.namespace, Replica: f.replica, Version: version,
+		HubProxy: proxy, JoinTokenFile: f.tokenFile, Namespace: f.namespace, Replica: f.replica, Version: version,
 		GuardListen: f.guard, HealthListen: f.health, RESTConfig: local, Drivers: drivers, Logger: logger,
 	})
 	if err != nil {

@@ -43,11 +43,19 @@ func Parse(list, port string) []string {
 // Dialer returns a dial function that tries the members (HOST:PORT) in order,
 // whatever address it is asked for.
 func Dialer(members []string) func(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer := &net.Dialer{Timeout: Timeout}
-	return func(ctx context.Context, network, _ string) (net.Conn, error) {
+	return Proxy{}.Dialer(members)
+}
+
+// Dialer is the package's Dialer through the proxy.
+func (p Proxy) Dialer(members []string) func(ctx context.Context, network, address string) (net.Conn, error) {
+	limit := Timeout
+	if p.url != nil {
+		limit *= 3 // to the proxy, the request, and from the proxy to the member
+	}
+	return func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var failed []error
 		for _, m := range members {
-			conn, err := dialer.DialContext(ctx, network, m)
+			conn, err := p.Dial(ctx, m, limit)
 			if err == nil {
 				return conn, nil
 			}
