@@ -4,10 +4,8 @@
 package image
 
 import (
-	"archive/tar"
 	"bytes"
 	"crypto/sha256"
-	"debug/elf"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -15,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -22,6 +21,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
+
+	static "tripod.dev/tripod/deploy/image"
 )
 
 // Archive is an image in a file.
@@ -41,63 +42,13 @@ func Static(cache, reference, path string) (Archive, error) {
 	if err != nil {
 		return Archive{}, fmt.Errorf("read program of %s: %w", reference, err)
 	}
-	if err := checkStatic(program); err != nil {
-		return Archive{}, fmt.Errorf("make image %s of %s: %w", reference, path, err)
-	}
 	target := filepath.Base(path)
 	hash := sha256.New()
-	fmt.Fprintf(hash, "static 1 %s %s\n", reference, target)
+	fmt.Fprintf(hash, "static 2 %s %s\n", reference, target)
 	hash.Write(program)
 	return cached(cache, reference, hex.EncodeToString(hash.Sum(nil)), func() (v1.Image, error) {
-		layer, err := staticLayer(target, program)
-		if err != nil {
-			return nil, err
-		}
-		return assemble(layer, v1.Config{Entrypoint: []string{"/" + target}, Env: []string{"PATH=/"}, WorkingDir: "/"})
+		return static.Of(0, static.File{Path: target, Mode: 0o755, Content: program})
 	})
-}
-
-// checkStatic refuses a program that needs a loader and libraries, which its image would
-// not have.
-func checkStatic(program []byte) error {
-	file, err := elf.NewFile(bytes.NewReader(program))
-	if err != nil {
-		return fmt.Errorf("read program: %w", err)
-	}
-	for _, part := range file.Progs {
-		if part.Type == elf.PT_INTERP {
-			return errors.New("the program is linked dynamically: build it with CGO_ENABLED=0, as make build does")
-		}
-	}
-	return nil
-}
-
-func staticLayer(target string, program []byte) (v1.Layer, error) {
-	var buffer bytes.Buffer
-	archive := tar.NewWriter(&buffer)
-	entries := []struct {
-		header  tar.Header
-		content []byte
-	}{
-		{tar.Header{Name: "etc/", Typeflag: tar.TypeDir, Mode: 0o755}, nil},
-		{tar.Header{Name: "etc/passwd", Mode: 0o644}, []byte("root:x:0:0::/:\nnonroot:x:65532:65532::/:\n")},
-		{tar.Header{Name: "etc/group", Mode: 0o644}, []byte("root:x:0:\nnonroot:x:65532:\n")},
-		{tar.Header{Name: "tmp/", Typeflag: tar.TypeDir, Mode: 0o1777}, nil},
-		{tar.Header{Name: target, Mode: 0o755}, program},
-	}
-	for _, entry := range entries {
-		entry.header.Size = int64(len(entry.content))
-		if err := archive.WriteHeader(&entry.header); err != nil {
-			return nil, fmt.Errorf("write layer: %w", err)
-		}
-		if _, err := archive.Write(entry.content); err != nil {
-			return nil, fmt.Errorf("write layer: %w", err)
-		}
-	}
-	if err := archive.Close(); err != nil {
-		return nil, fmt.Errorf("write layer: %w", err)
-	}
-	return layer(buffer.Bytes())
 }
 
 func layer(content []byte) (v1.Layer, error) {
@@ -110,7 +61,7 @@ func layer(content []byte) (v1.Layer, error) {
 
 func assemble(layer v1.Layer, config v1.Config) (v1.Image, error) {
 	base, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
-		Architecture: "amd64", OS: "linux", RootFS: v1.RootFS{Type: "layers"}, Config: config,
+		Architecture: runtime.GOARCH, OS: "linux", RootFS: v1.RootFS{Type: "layers"}, Config: config,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("configure image: %w", err)
