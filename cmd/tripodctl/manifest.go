@@ -4,26 +4,28 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"io"
+	"time"
 
 	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/deploy/agent"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-func newAgentManifestCommand(door *connection) *cobra.Command {
-	var j joining
-	params := agent.Params{}
-	c := &cobra.Command{
-		Use:   "agent-manifest CLUSTER",
-		Short: "Print what puts the agent into a cluster: pipe it to kubectl apply -f -",
-		Long: `Print what puts the agent into a cluster: pipe it to kubectl apply -f -.
+const manifestHelp = `Print what puts the agent into a cluster: pipe it to kubectl apply -f -.
 
 The manifest holds a new join token, good for this cluster's name and once, and
 the addresses of every hub member as the hub knows them. It is a secret.
 
-Your nodes must be able to pull the agent's image: "make images" writes it as an
-archive, for your registry or for your nodes; name it with --image.
+Your nodes must be able to pull the agent's image: a release has it as an archive,
+and "make images" writes one. Name your registry with --registry.
+
+The hub keeps the values that you give, by flags or by --values. --upgrade prints
+the manifest of this version for a cluster that has joined: with the kept values,
+changed by those you give now, and without a token.
 
 With --agent-address the manifest also makes a Service for the agents of other
 clusters: on every node's port if PORT is one for that (30000 to 32767), else a
@@ -39,46 +41,143 @@ had it.
 
 --direct lets the hub's members pass people on without the tunnel, for a Cluster with
 spec.access.mode Direct. Its API server must believe the hub's CA, too: add
-ca.crt of a member's DATADIR/pki to what its --client-ca-file names.`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			var err error
-			params.Cluster = args[0]
-			if err = checkChoices(params); err != nil {
-				return err
-			}
-			if params.Hub, err = door.memberHosts(cmd.Context()); err != nil {
-				return err
-			}
-			token, err := j.token(cmd.Context(), door, params.Cluster)
-			if err != nil {
-				return err
-			}
-			params.Token, params.Address = token.String(), j.address
-			manifest, err := agent.Render(params)
-			if err != nil {
-				return err
-			}
-			_, err = cmd.OutOrStdout().Write(manifest)
-			return err
-		},
+ca.crt of a member's DATADIR/pki to what its --client-ca-file names.
+
+`
+
+// manifestRequest is what a person asks of agent-manifest.
+type manifestRequest struct {
+	joining
+	given                func() (agent.Values, error)
+	upgrade, reset, wait bool
+	timeout              time.Duration
+}
+
+func newAgentManifestCommand(door *connection) *cobra.Command {
+	var r manifestRequest
+	c := &cobra.Command{
+		Use:   "agent-manifest CLUSTER",
+		Short: "Print what puts the agent into a cluster: pipe it to kubectl apply -f -",
+		Long:  manifestHelp + string(agent.DefaultValues),
+		Args:  cobra.ExactArgs(1),
+		RunE:  func(cmd *cobra.Command, args []string) error { return r.run(cmd, door, args[0]) },
 	}
-	j.flags(c.Flags())
-	c.Flags().StringVar(&params.Image, "image", agent.DefaultImage, "image of the agent")
-	c.Flags().IntVar(&params.Replicas, "replicas", 2, "replicas of the agent; with 2, one may fail")
-	c.Flags().StringSliceVar(&params.Without, "without", nil, "features that the agent gets no rights for: "+strings.Join(agent.Features, ", "))
-	c.Flags().BoolVar(&params.Direct, "direct", false, "also let the hub's members pass people on by themselves, for mode Direct")
-	c.Flags().StringVar(&params.LogLevel, "log-level", "info", "debug, info, warn or error")
+	r.flags(c.Flags())
+	r.given = valueFlags(c.Flags())
+	c.Flags().BoolVar(&r.upgrade, "upgrade", false, "print the manifest for a cluster that has joined, with the values that the hub keeps")
+	c.Flags().BoolVar(&r.reset, "reset-values", false, "begin with the default values instead of the kept ones")
+	c.Flags().BoolVar(&r.wait, "wait", false, "after printing, wait until the cluster is Ready; exit code 2 if it is not in time")
+	c.Flags().DurationVar(&r.timeout, "timeout", 5*time.Minute, "how long --wait waits")
+	c.MarkFlagsMutuallyExclusive("upgrade", "rejoin")
 	return c
 }
 
-// checkChoices finds what is wrong before the hub is asked for anything: a token that is
-// made for nobody would be one more secret.
-func checkChoices(params agent.Params) error {
-	if params.Replicas < 1 {
-		return fmt.Errorf("--replicas is %d: give 2, so that one may fail", params.Replicas)
+func (r *manifestRequest) run(cmd *cobra.Command, door *connection, name string) error {
+	ctx, notes := cmd.Context(), cmd.ErrOrStderr()
+	if r.upgrade && r.wait {
+		return fmt.Errorf("a cluster stays Ready during an upgrade: leave --wait out, and run `%s` there", rolloutStatus)
 	}
-	return params.ValidateRights()
+	given, err := r.given()
+	if err != nil {
+		return err
+	}
+	api, err := door.client()
+	if err != nil {
+		return err
+	}
+	// Values first: a token that is made for nobody would be one more secret.
+	values, err := r.values(ctx, api, name, given)
+	if err != nil {
+		return err
+	}
+	manifest, err := r.render(ctx, door, api, agent.Params{Cluster: name, Version: version, Values: values})
+	if err != nil {
+		return err
+	}
+	if err := keepValues(ctx, api, name, values); err != nil {
+		fmt.Fprintf(notes, "warning: the hub has not kept these values, so give them again at the next upgrade: %v\n", err)
+	}
+	if _, err := cmd.OutOrStdout().Write(manifest); err != nil {
+		return err
+	}
+	if !r.wait {
+		r.sayNext(notes, name, given, values)
+		return nil
+	}
+	// kubectl applies nothing before its input ends.
+	if pipe, ok := cmd.OutOrStdout().(io.Closer); ok {
+		if err := pipe.Close(); err != nil {
+			return err
+		}
+	}
+	return awaitJoin(ctx, api, name, r.timeout, notes)
+}
+
+// values lays the given values over the kept ones, and checks the result.
+func (r *manifestRequest) values(ctx context.Context, api client.Client, name string, given agent.Values) (agent.Values, error) {
+	var cluster v1alpha1.Cluster
+	err := api.Get(ctx, client.ObjectKey{Name: name}, &cluster)
+	if client.IgnoreNotFound(err) != nil {
+		return nil, fmt.Errorf("get the cluster %s: %w", name, err)
+	}
+	if r.upgrade && !cluster.HasJoined() {
+		return nil, fmt.Errorf("no cluster %s has joined: leave --upgrade out to let it join; `tripodctl clusters` lists the others", name)
+	}
+	var kept agent.Values
+	if err == nil && !r.reset {
+		kept, err = keptValues(ctx, api, &cluster)
+		// Making join tokens takes no right to read Secrets.
+		if err != nil && (r.upgrade || !apierrors.IsForbidden(err)) {
+			return nil, fmt.Errorf("read the kept values of %s: %w; --reset-values does without them", name, err)
+		}
+		// Defaults would give back the rights that --without took.
+		if r.upgrade && kept == nil {
+			return nil, fmt.Errorf("the hub keeps no values of %s, which joined by Helm, kustomize or an older tripodctl: "+
+				"upgrade by Helm or kustomize, or give --reset-values with the flags that it joined with", name)
+		}
+	}
+	port, err := peerPort(r.address)
+	if err != nil {
+		return nil, err
+	}
+	values := kept.With(given).With(port)
+	return values, values.Validate()
+}
+
+// render records the cluster and its token in the hub, and fills the manifest.
+func (r *manifestRequest) render(ctx context.Context, door *connection, api client.Client, params agent.Params) (_ []byte, err error) {
+	if params.Hub, err = door.memberHosts(ctx); err != nil {
+		return nil, err
+	}
+	switch {
+	case !r.upgrade:
+		token, err := r.token(ctx, door, params.Cluster)
+		if err != nil {
+			return nil, err
+		}
+		params.Token = token.String()
+	case r.address != "":
+		cluster := &v1alpha1.Cluster{}
+		cluster.Name = params.Cluster
+		patch := client.MergeFrom(cluster.DeepCopy())
+		cluster.Spec.AgentAddress = r.address
+		if err := api.Patch(ctx, cluster, patch); err != nil {
+			return nil, fmt.Errorf("set the agent's address of %s: %w", params.Cluster, err)
+		}
+	}
+	return agent.Render(params)
+}
+
+const rolloutStatus = "kubectl -n " + agent.Namespace + " rollout status deployment/tripod-agent"
+
+func (r *manifestRequest) sayNext(notes io.Writer, name string, given, values agent.Values) {
+	if image, _ := values["image"].(string); image != "" && given["image"] == nil {
+		fmt.Fprintf(notes, "# the image stays %s: --image changes it, --registry lets it follow the version\n", image)
+	}
+	if r.upgrade && given["without"] != nil {
+		fmt.Fprintln(notes, "# applying removes no rights: for each feature left out, `kubectl delete clusterrole,clusterrolebinding tripod-agent-FEATURE`")
+	}
+	fmt.Fprintf(notes, "# next: apply the manifest to %s (`| kubectl apply -f -`), run `%s` there, then `tripodctl clusters`\n", name, rolloutStatus)
 }
 
 // memberHosts asks the hub for the host of every member, so that an agent knows them

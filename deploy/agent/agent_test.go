@@ -68,7 +68,7 @@ func TestTheManifestIsWhatKubernetesReads(t *testing.T) {
 			if diff := cmp.Diff(want, o.Spec.Template.Spec.Containers[0].Args); diff != "" {
 				t.Error(diff)
 			}
-			if *o.Spec.Replicas != 2 || o.Spec.Template.Spec.Containers[0].Image != DefaultImage {
+			if *o.Spec.Replicas != 2 || o.Spec.Template.Spec.Containers[0].Image != "tripod.dev/agent:dev" {
 				t.Errorf("got %d replicas of %s", *o.Spec.Replicas, o.Spec.Template.Spec.Containers[0].Image)
 			}
 		case *rbacv1.ClusterRole:
@@ -81,7 +81,7 @@ func TestTheManifestIsWhatKubernetesReads(t *testing.T) {
 			}
 		}
 	}
-	want := map[string]int{"Namespace": 1, "ServiceAccount": 1, "ClusterRole": 7, "ClusterRoleBinding": 7, "Role": 1, "RoleBinding": 1, "Secret": 1, "Service": 2, "PodDisruptionBudget": 1, "Deployment": 1}
+	want := map[string]int{"Namespace": 1, "ServiceAccount": 1, "ClusterRole": 7, "ClusterRoleBinding": 7, "Role": 1, "RoleBinding": 1, "Secret": 1, "ResourceQuota": 1, "Service": 2, "PodDisruptionBudget": 1, "Deployment": 1}
 	if diff := cmp.Diff(want, kinds); diff != "" {
 		t.Error(diff)
 	}
@@ -137,7 +137,7 @@ func TestTheAgentHasTheRightsOfItsFeatures(t *testing.T) {
 // TestModeDirectIsForTheGatewayAlone: the hub's members get no other right.
 func TestModeDirectIsForTheGatewayAlone(t *testing.T) {
 	for _, direct := range []bool{false, true} {
-		manifest, err := Render(Params{Cluster: "north-1", Hub: []string{"10.0.0.1"}, Token: token, Direct: direct})
+		manifest, err := Render(Params{Cluster: "north-1", Hub: []string{"10.0.0.1"}, Token: token, Values: Values{"direct": direct}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -170,7 +170,7 @@ func TestBadParamsAreRefused(t *testing.T) {
 		want   string
 	}{
 		"a token of another cluster":          {Params{Cluster: "north-2", Hub: []string{"a"}, Token: token}, `for cluster "north-1", this is "north-2"`},
-		"mode Direct without the gateway":     {Params{Cluster: "north-1", Hub: []string{"a"}, Token: token, Direct: true, Without: []string{"gateway"}}, "give one of the two"},
+		"mode Direct without the gateway":     {Params{Cluster: "north-1", Hub: []string{"a"}, Token: token, Values: Values{"direct": true}, Without: []string{"gateway"}}, "give one of the two"},
 		"half a token":                        {Params{Cluster: "north-1", Hub: []string{"a"}, Token: "north-1.abcdef"}, "malformed"},
 		"a feature that is none":              {Params{Cluster: "north-1", Hub: []string{"a"}, Token: token, Without: []string{"x"}}, `no feature "x"`},
 		"no hub":                              {Params{Cluster: "north-1", Token: token}, "no hub member"},

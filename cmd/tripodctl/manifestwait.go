@@ -1,0 +1,53 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilwait "k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// awaitJoin reports each step of a joining cluster until it is Ready, and repeats a
+// step that lasts.
+func awaitJoin(ctx context.Context, api client.Client, name string, limit time.Duration, progress io.Writer) error {
+	began := time.Now()
+	said, saidAt := "", began
+	err := utilwait.PollUntilContextTimeout(ctx, 500*time.Millisecond, limit, true, func(ctx context.Context) (bool, error) {
+		step, ready := joinStep(ctx, api, name)
+		if ctx.Err() == nil && (step != said || time.Since(saidAt) > 15*time.Second) {
+			said, saidAt = step, time.Now()
+			fmt.Fprintf(progress, "%4.0fs  %s: %s\n", time.Since(began).Seconds(), name, step)
+		}
+		return ready, nil
+	})
+	if err != nil {
+		fmt.Fprintf(progress, `%s is not Ready after %s. In that cluster, look at:
+  kubectl -n tripod-system get pods,events               # refused, not scheduled, image not pulled?
+  kubectl -n tripod-system logs deployment/tripod-agent  # hub not reached, token expired?
+`, name, time.Since(began).Round(time.Second))
+		return errNotReady
+	}
+	fmt.Fprintf(progress, "next: tripodctl kubeconfig > fleet.kubeconfig && kubectl --kubeconfig fleet.kubeconfig --context %s get nodes\n", name)
+	return nil
+}
+
+func joinStep(ctx context.Context, api client.Client, name string) (step string, ready bool) {
+	var cluster v1alpha1.Cluster
+	if err := api.Get(ctx, client.ObjectKey{Name: name}, &cluster); err != nil {
+		return "asking the hub again: " + err.Error(), false
+	}
+	switch c := meta.FindStatusCondition(cluster.Status.Conditions, v1alpha1.ConditionReady); {
+	case c == nil || !cluster.HasJoined():
+		return "waiting for the agent to start and reach the hub", false
+	case c.Status != metav1.ConditionTrue:
+		return "joined, not Ready yet: " + c.Message, false
+	}
+	return "Ready", true
+}

@@ -1,0 +1,120 @@
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: tripod-agent, namespace: tripod-system, labels: {app.kubernetes.io/name: tripod-agent}}
+---
+# What every agent needs: to see the cluster, and to keep its own things. What more
+# it may do is one role for each feature, below. Rights for further kinds of your
+# own: bind another ClusterRole to the service account, or label one
+# tripod.dev/aggregate-to-agent: "true".
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: tripod-agent, labels: {app.kubernetes.io/name: tripod-agent}}
+rules:
+# The view: everything that can be listed and watched. Values of Secrets are cut
+# before anything leaves the cluster.
+- {apiGroups: ["*"], resources: ["*"], verbs: [get, list, watch]}
+- {nonResourceURLs: [/readyz, /version, /healthz], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: tripod-agent, labels: {app.kubernetes.io/name: tripod-agent}}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: tripod-agent}
+subjects:
+- {kind: ServiceAccount, name: tripod-agent, namespace: tripod-system}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: tripod-agent, namespace: tripod-system, labels: {app.kubernetes.io/name: tripod-agent}}
+rules:
+# Its identity, its memory and its word to other agents; the election of the active replica.
+- {apiGroups: [""], resources: [configmaps, secrets], verbs: [create, update]}
+- {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create, update]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: tripod-agent, namespace: tripod-system, labels: {app.kubernetes.io/name: tripod-agent}}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: tripod-agent}
+subjects:
+- {kind: ServiceAccount, name: tripod-agent, namespace: tripod-system}
+---
+{{- range $feature := list "datasets" "placement" "roles" "clusterroles" "gateway"}}
+{{- if not (or (has $feature $.Values.without) (and (eq $feature "clusterroles") (has "roles" $.Values.without)))}}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: tripod-agent-{{$feature}}, labels: {app.kubernetes.io/name: tripod-agent}}
+rules:
+{{- if eq $feature "datasets"}}
+# The guards' certificates, beside the databases.
+- {apiGroups: [""], resources: [secrets], verbs: [create, update]}
+# A database's pod is replaced in its turn, and annotated when its passwords change.
+- {apiGroups: [""], resources: [pods], verbs: [patch, delete]}
+{{- else if eq $feature "placement"}}
+# Placed templates, by server-side apply; deletion only for a tombstone. Whoever
+# may write templates for this cluster in the hub can do in it what this role can:
+# a pod can mount any Secret of its namespace.
+- apiGroups: [""]
+  resources: [configmaps, namespaces, persistentvolumeclaims, secrets, serviceaccounts, services]
+  verbs: &write [create, patch, delete]
+- {apiGroups: [apps], resources: [controllerrevisions, daemonsets, deployments, replicasets, statefulsets], verbs: *write}
+- {apiGroups: [batch], resources: [cronjobs, jobs], verbs: *write}
+- {apiGroups: [autoscaling], resources: [horizontalpodautoscalers], verbs: *write}
+- {apiGroups: [networking.k8s.io], resources: [ingresses, networkpolicies], verbs: *write}
+- {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: *write}
+# The pod of a drill, which ends with its namespace.
+- {apiGroups: [""], resources: [pods], verbs: [create]}
+{{- else if eq $feature "roles"}}
+# Placed Roles and RoleBindings, which may hold rights that the agent has not: as
+# good as all rights in namespaces, for who may write such templates in the hub.
+- apiGroups: [rbac.authorization.k8s.io]
+  resources: [rolebindings, roles]
+  verbs: [create, patch, delete, bind, escalate]
+# A RoleBinding may name a ClusterRole.
+- {apiGroups: [rbac.authorization.k8s.io], resources: [clusterroles], verbs: [bind]}
+{{- else if eq $feature "clusterroles"}}
+# Placed ClusterRoles and ClusterRoleBindings: as good as all rights, for who may
+# place them in the hub, which takes a verb of its own there.
+- apiGroups: [rbac.authorization.k8s.io]
+  resources: [clusterrolebindings, clusterroles]
+  verbs: [create, patch, delete, bind, escalate]
+{{- else if eq $feature "gateway"}}
+# The gateway's callers: this API server judges them by their own rights. To be
+# anybody is as good as all rights, for who holds the agent's token.
+- {apiGroups: [""], resources: [users, groups, serviceaccounts], verbs: [impersonate]}
+# RBAC knows no "userextras/*": uids and every key of userextras are all that is in this group to impersonate.
+- {apiGroups: [authentication.k8s.io], resources: ["*"], verbs: [impersonate]}
+# The same for Kubernetes 1.36 and later, which remembers for ten seconds whom the agent
+# may be, and never lets it be system:masters in this way (KEP-5284). It gives nothing
+# that the rules above do not.
+- {apiGroups: [authentication.k8s.io], resources: ["*"], verbs: ["impersonate:user-info"]}
+- apiGroups: ["*"]
+  resources: ["*"]
+  verbs: [{{range $i, $verb := list "get" "list" "watch" "create" "update" "patch" "delete" "deletecollection"}}{{if $i}}, {{end}}"impersonate-on:user-info:{{$verb}}"{{end}}]
+- {nonResourceURLs: ["*"], verbs: ["impersonate-on:user-info:get"]}
+{{- end}}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: tripod-agent-{{$feature}}, labels: {app.kubernetes.io/name: tripod-agent}}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: tripod-agent-{{$feature}}}
+subjects:
+- {kind: ServiceAccount, name: tripod-agent, namespace: tripod-system}
+{{- if and $.Values.direct (eq $feature "gateway")}}
+# The hub's members themselves, by their certificates, for mode Direct.
+- {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "tripod:members"}
+{{- end}}
+---
+{{- end}}
+{{- end}}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: tripod-agent-extra, labels: {app.kubernetes.io/name: tripod-agent}}
+aggregationRule:
+  clusterRoleSelectors:
+  - matchLabels: {tripod.dev/aggregate-to-agent: "true"}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: tripod-agent-extra, labels: {app.kubernetes.io/name: tripod-agent}}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: tripod-agent-extra}
+subjects:
+- {kind: ServiceAccount, name: tripod-agent, namespace: tripod-system}

@@ -1,0 +1,41 @@
+# The values of the Helm chart and of `tripodctl agent-manifest --values`.
+
+# These four are for Helm; tripodctl asks the hub.
+cluster: ""    # the cluster's name in the hub
+hub: []        # the address of every hub member, HOST or HOST:6444
+hubAPI: []     # HOST:PORT of every member's Kubernetes API, where the port is not 6443
+joinToken: ""  # from `tripodctl join-token`; or make the Secret tripod-agent-join with the key token
+
+# The port of --agent-address, where the agents of other clusters reach this agent:
+# a node port from 30000 to 32767, else a load balancer's port. 0 makes no Service.
+peerPort: 0
+
+# The image is REGISTRY/agent:VERSION. A whole name in image replaces it, at upgrades too.
+registry: tripod.dev
+image: ""
+imagePullSecrets: []  # [{name: SECRET}], in tripod-system
+
+replicas: 2
+logLevel: info
+# Features that the agent gets no rights for: datasets, placement, roles, clusterroles, gateway.
+without: []
+# Lets the hub's members pass people on without the tunnel, for spec.access.mode Direct.
+direct: false
+# http://[USER:PASSWORD@]HOST:PORT of a proxy for the connections to the hub.
+proxy: ""
+
+architectures: [amd64, arm64]
+nodeSelector: {kubernetes.io/os: linux}
+tolerations: []  # added to the agent's own
+resources:
+  requests: {cpu: 50m, memory: 64Mi}
+  limits: {memory: 1Gi}
+priorityClassName: system-cluster-critical
+priorityQuota: true  # a ResourceQuota for the priority class, which GKE demands
+
+# The image names its user, 65532. No ID stands here, so OpenShift can assign its own.
+podSecurityContext:
+  runAsNonRoot: true
+  seccompProfile: {type: RuntimeDefault}
+# The level of Pod Security to enforce in tripod-system. The agent passes "restricted".
+podSecurity: ""

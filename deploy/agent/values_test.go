@@ -1,0 +1,65 @@
+package agent
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+func TestBadValuesAreNamed(t *testing.T) {
+	for text, want := range map[string]string{
+		"nodeselector: {a: b}":                 `unknown field "nodeselector"`,
+		"tolerations: [{kye: a}]":              "tolerations[0].kye",
+		"resources: {limits: {memory: 2 GB}}":  "value resources",
+		"resources: {requests: {memory: 2Gi}}": "raise resources.limits.memory",
+		"replicas: 0":                          "give 2",
+		"logLevel: loud":                       "value logLevel",
+		"registry: https://example.test":       "HOST/FOLDER",
+		"proxy: proxy:3128":                    "http://HOST:PORT",
+		"podSecurity: strict":                  "use restricted",
+		"replicas: 1\n---\nwithout: [gateway]": "several YAML documents",
+		"replicas: 1\nreplicas: 2":             "line 2",
+		"hello":                                "NAME: VALUE",
+	} {
+		values, err := ParseValues([]byte(text))
+		if err == nil {
+			err = values.Validate()
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+// Deleting a CRD deletes all its objects, and no template can be one of these kinds.
+func TestTheAgentCannotWriteKindsThatAreNeverPlaced(t *testing.T) {
+	never := []string{"customresourcedefinitions", "storageclasses", "priorityclasses", "ingressclasses", "resourcequotas", "limitranges", "endpoints"}
+	manifest, err := RenderChart("dev", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, object := range decode(t, manifest) {
+		if role, ok := object.(*rbacv1.ClusterRole); ok {
+			for _, rule := range role.Rules {
+				if slices.ContainsFunc(rule.Resources, func(r string) bool { return slices.Contains(never, r) }) {
+					t.Errorf("%s may %v %v", role.Name, rule.Verbs, rule.Resources)
+				}
+			}
+		}
+	}
+}
+
+func TestOneLabelFindsEveryObject(t *testing.T) {
+	manifest, err := RenderChart("dev", Values{"joinToken": token, "proxy": "http://proxy", "peerPort": 443})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, object := range decode(t, manifest) {
+		if o := object.(metav1.Object); o.GetLabels()["app.kubernetes.io/name"] != "tripod-agent" {
+			t.Errorf("%T %s has the labels %v", o, o.GetName(), o.GetLabels())
+		}
+	}
+}
