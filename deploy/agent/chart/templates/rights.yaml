@@ -44,8 +44,8 @@ kind: ClusterRole
 metadata: {name: tripod-agent-{{$feature}}, labels: {app.kubernetes.io/name: tripod-agent}}
 rules:
 {{- if eq $feature "datasets"}}
-# The guards' certificates, beside the databases.
-- {apiGroups: [""], resources: [secrets], verbs: [create, update]}
+# The guards' certificates, beside the databases, until their protection ends.
+- {apiGroups: [""], resources: [secrets], verbs: [create, update, delete]}
 # A database's pod is replaced in its turn, and annotated when its passwords change.
 - {apiGroups: [""], resources: [pods], verbs: [patch, delete]}
 {{- else if eq $feature "placement"}}
