@@ -19,12 +19,25 @@ KINE_VERSION := v0.16.4
 PACKAGES := containerd runc containernetworking-plugins iproute2 iptables nftables conntrack \
 	postgresql-15 etcd-client protobuf-compiler gcc libc6-dev xz-utils
 
+# The next release. Other builds are called by their commit.
+RELEASE_VERSION ?= 0.1.0
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+OUT ?= _release/$(RELEASE_VERSION)
+NATIVE = $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH)
+CROSS_linux/amd64 := gcc-x86-64-linux-gnu libc6-dev-amd64-cross
+CROSS_linux/arm64 := gcc-aarch64-linux-gnu libc6-dev-arm64-cross
+RELEASE_PACKAGES = gcc libc6-dev rpm pigz openssl ca-certificates $(foreach p,$(filter-out $(NATIVE),$(PLATFORMS)),$(CROSS_$(p)))
+
 # A Kubernetes built from its module does not know its version.
 KUBERNETES_VERSION := v1.36.3
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-KUBERNETES_LDFLAGS := -s -w -X k8s.io/component-base/version.gitVersion=$(KUBERNETES_VERSION) \
-	-X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=36 \
-	-X k8s.io/client-go/pkg/version.gitVersion=$(KUBERNETES_VERSION)
+VERSION := $(patsubst v%,%,$(shell git describe --tags --match 'v[0-9]*' --always --dirty 2>/dev/null || echo unknown))
+kubernetes_ldflags = -s -w -X k8s.io/component-base/version.gitVersion=$(1) \
+	-X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=$(word 2,$(subst ., ,$(1))) \
+	-X k8s.io/client-go/pkg/version.gitVersion=$(1)
+KUBERNETES_LDFLAGS := $(call kubernetes_ldflags,$(KUBERNETES_VERSION))
+OLDEST_KUBERNETES = $(shell awk '$$1 == "k8s.io/kubernetes" {print $$2}' test/multikind/oldest/go.mod)
+# Agent and guard run in pods: other systems get tripodctl and the hub.
+ON_LINUX = $(filter linux/%,$(NATIVE))
 
 .PHONY: help
 help: ## Explain every target
@@ -40,11 +53,11 @@ deps: ## Install the Debian packages that are missing
 
 .PHONY: module
 module: ## Compile the module that a guard gives its PostgreSQL to load
-	@failover/guard/postgresql/module/build.sh
+	@$(if $(ON_LINUX),failover/guard/postgresql/module/build.sh)
 
 .PHONY: programs
 programs: module ## Build the four programs into bin/ (the first time compiles Kubernetes: about 6 minutes on 2 cores)
-	$(GO) build -ldflags '-X tripod.dev/tripod/hub.Version=$(VERSION) -X main.version=$(VERSION)' -o bin/ ./cmd/...
+	$(GO) build -ldflags '-X tripod.dev/tripod/hub.Version=$(VERSION) -X main.version=$(VERSION)' -o bin/ $(if $(ON_LINUX),./cmd/...,./cmd/tripodctl ./cmd/tripod-hub)
 
 .PHONY: build
 build: programs ## Build every program into bin/, the lab's, too
@@ -60,8 +73,42 @@ clients: ## Build others' programs that tests point at the gateway (helm, a samp
 	cd test/clients && $(GO) build -o ../../bin/ tool
 
 .PHONY: images
-images: build ## Write the images of agent and guard as archives; PREFIX=registry.example/tripod names them
-	bin/multikind images $(if $(PREFIX),--prefix $(PREFIX))
+images: programs ## Write this commit's images into bin/images; PREFIX=registry.example/tripod names them
+	$(GO) run ./deploy/release -version $(VERSION) $(if $(PREFIX),-registry $(PREFIX)) images bin/images bin
+
+.PHONY: install
+install: programs ## Put the programs into PREFIX/bin and start a hub of one member on ADDRESS (127.0.0.1)
+	@FROM=bin deploy/release/install.sh try
+
+.PHONY: uninstall
+uninstall: ## Stop that hub and remove the programs; PURGE=1 removes its data too
+	@deploy/release/install.sh remove
+
+.PHONY: release
+release: ## Write archives, packages, images and charts into _release/VERSION; PLATFORMS=linux/amd64 chooses
+	@$(MAKE) --no-print-directory deps PACKAGES='$(RELEASE_PACKAGES)'
+	@deploy/release/build.sh '$(RELEASE_VERSION)' '$(OUT)' $(PLATFORMS)
+
+.PHONY: test-release
+test-release: deps build clients release ## Check a release's contents, and install, run and remove it in every way; ONLY=Helm chooses
+	@$(MAKE) --no-print-directory deps PACKAGES='skopeo procps'
+	$(GO) test ./test/install -count 1 -timeout 40m -v -run '$(ONLY)' $(SHORT) -release '$(abspath $(OUT))' -version $(RELEASE_VERSION) -platforms '$(PLATFORMS)'
+
+.PHONY: test-install
+test-install: ## The slice of test-release that CI plays: this machine's platform, one way to install
+	@$(MAKE) --no-print-directory test-release PLATFORMS=$(NATIVE) RELEASE_VERSION=0.0.0-test COMPRESSION=0 POSTGRESQL=15 SHORT=-short
+
+.PHONY: compat
+compat: deps build ## Agent, placement, gateway and switchover in a lab of the oldest supported Kubernetes
+	mkdir -p bin/oldest
+	find bin -maxdepth 1 -type f ! -name kubernode -exec ln -f -t bin/oldest {} +
+	ln -f bin/kubernode bin/oldest/kubernode-newest
+	cd test/multikind/oldest && $(GO) build -tags providerless -gcflags='all=-l -dwarf=false' \
+		-ldflags '$(call kubernetes_ldflags,$(OLDEST_KUBERNETES))' -o ../../../bin/oldest/kubernode .
+	bin/oldest/kubernode kube-apiserver --version
+	TRIPOD_KUBERNODE=$(CURDIR)/bin/oldest/kubernode $(GO) test -count 1 ./member-agent/applier ./test/install
+	TRIPOD_PROGRAMS=$(CURDIR)/bin/oldest TRIPOD_LAB_NAME=$${TRIPOD_LAB_NAME:-compat} $(GO) test ./test/multikind/scenario -count 1 -timeout 30m -v \
+		-run '^Test(Gateway|APlacementLeavesDataAndWhatIsNotItsOwn|S17PlannedSwitchover|S19Drill)$$'
 
 .PHONY: demo
 demo: deps build ## From nothing to a survived disaster; ROUNDS=5 alternates the centers
@@ -216,4 +263,4 @@ generate: ## Regenerate deepcopy, CRDs and protobuf code beside their sources
 .PHONY: clean
 clean: ## Remove the lab and what was built
 	@[ ! -x bin/multikind ] || bin/multikind down
-	rm -rf bin _demo _scenarios
+	rm -rf bin _demo _release _scenarios
