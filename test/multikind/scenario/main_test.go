@@ -90,7 +90,7 @@ func fleet(t *testing.T) *Fleet {
 	start := time.Now()
 	tell := func(line string) { fmt.Printf("%7.1fs  %s\n", time.Since(start).Seconds(), line) }
 	shared.once.Do(func() {
-		bin, err := filepath.Abs("../../../bin")
+		bin, err := filepath.Abs(cmp.Or(os.Getenv("TRIPOD_PROGRAMS"), "../../../bin"))
 		if err != nil {
 			shared.err = err
 			return
