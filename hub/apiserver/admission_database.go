@@ -1,7 +1,6 @@
 package apiserver
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,7 +70,7 @@ func (c *databaseCheck) keeps(ctx context.Context, a admission.Attributes, old m
 		return c.keepsPlacement(ctx, a.GetOldObject())
 	case "statefulsets.apps", "services", "secrets":
 		return c.objection(ctx, old.GetNamespace(), func(d *v1alpha1.Dataset) string {
-			if !runsOn(d, a.GetKind().Kind, name) {
+			if !d.RunsOn(a.GetKind().Kind, name) {
 				return ""
 			}
 			return stepsToRetire(d)
@@ -105,7 +104,7 @@ func (c *databaseCheck) keepsPlacement(ctx context.Context, object runtime.Objec
 		})
 	})
 	return c.objection(ctx, p.Namespace, func(d *v1alpha1.Dataset) string {
-		if !slices.ContainsFunc(removed, func(t v1alpha1.PlacedTemplate) bool { return runsOn(d, t.Kind, t.Name) }) {
+		if !slices.ContainsFunc(removed, func(t v1alpha1.PlacedTemplate) bool { return d.RunsOn(t.Kind, t.Name) }) {
 			return ""
 		}
 		return stepsToRetire(d) + ". To leave the database running instead, set the placement's spec.whenRemoved to KeepAll first"
@@ -161,7 +160,7 @@ func (c *databaseCheck) stored(ctx context.Context, kind client.Object, namespac
 func keepsPrimary(a admission.Attributes) (string, error) {
 	old, badOld := typedObject[v1alpha1.Dataset](a.GetOldObject())
 	next, badNext := typedObject[v1alpha1.Dataset](a.GetObject())
-	if err := errors.Join(badOld, badNext); err != nil || !inService(old) || hasMember(next, old.Status.Primary) {
+	if err := errors.Join(badOld, badNext); err != nil || !inService(old) || next.Member(old.Status.Primary) != nil {
 		return "", err
 	}
 	return stepsToLeave(old, old.Status.Primary), nil
@@ -173,33 +172,19 @@ func inService(d *v1alpha1.Dataset) bool {
 	return d.Status.Run != "" || formed && d.Annotations[v1alpha1.AnnotationRetire] != "true"
 }
 
-func hasMember(d *v1alpha1.Dataset, cluster string) bool {
-	return slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool { return m.Cluster == cluster })
-}
-
-// runsOn is true for a dataset's StatefulSet, the Service of that name, and its credentials.
-func runsOn(d *v1alpha1.Dataset, kind, name string) bool {
-	return slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool {
-		if kind == "Secret" {
-			return name == cmp.Or(m.Parameters["credentialsSecret"], d.Name+"-credentials")
-		}
-		return (kind == "StatefulSet" || kind == "Service") && name == cmp.Or(m.Parameters["statefulSet"], d.Name)
-	})
-}
-
 func stepsToRetire(d *v1alpha1.Dataset) string {
 	if d.Status.Run != "" {
 		return fmt.Sprintf("run %s moves dataset %s/%s: abort the run or let it end, `tripodctl run %[1]s` says what it waits for", d.Status.Run, d.Namespace, d.Name)
 	}
 	return fmt.Sprintf("this would stop the database of dataset %s/%s, whose primary is in %s. To stop it for good: 1. take a backup, and move its clients away; "+
-		"2. kubectl -n %[1]s annotate dset %[2]s %[4]s=true; 3. delete again", d.Namespace, d.Name, d.Status.Primary, v1alpha1.AnnotationRetire)
+		"2. kubectl -n %[1]s annotate dset %[2]s %[4]s=true; 3. delete again. To keep it running without Tripod: tripodctl remove protection %[1]s/%[2]s", d.Namespace, d.Name, d.Status.Primary, v1alpha1.AnnotationRetire)
 }
 
 // stepsToLeave is empty for a cluster without a copy of the dataset.
 func stepsToLeave(d *v1alpha1.Dataset, cluster string) string {
 	edit := fmt.Sprintf("take %s out of spec.members: kubectl -n %s edit dset %s", cluster, d.Namespace, d.Name)
 	switch {
-	case !hasMember(d, cluster):
+	case d.Member(cluster) == nil:
 		return ""
 	case d.Status.Primary == cluster:
 		return fmt.Sprintf("%s has the primary of dataset %s/%s. First: 1. tripodctl switchover %[2]s/APPLICATION, or tripodctl failover if the cluster is lost; 2. %[4]s",

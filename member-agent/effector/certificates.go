@@ -16,11 +16,12 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // GuardSecret is the name of the Secret that a database's pod mounts for its
 // guard, in the dataset's namespace.
-func GuardSecret(dataset string) string { return "tripod-guard-" + dataset }
+func GuardSecret(dataset string) string { return v1alpha1.GuardSecretPrefix + dataset }
 
 const (
 	// certifyEvery is how often a certificate that is good is looked at again.

@@ -14,6 +14,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/postgresql"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/pods"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -38,7 +39,7 @@ type care struct {
 }
 
 func statefulSet(role *agentv1.RoleGrant) types.NamespacedName {
-	return types.NamespacedName{Namespace: role.GetDataset().GetNamespace(), Name: cmp.Or(role.GetParameters()["statefulSet"], role.GetDataset().GetName())}
+	return types.NamespacedName{Namespace: role.GetDataset().GetNamespace(), Name: v1alpha1.StatefulSetOf(role.GetDataset().GetName(), role.GetParameters())}
 }
 
 func (e maintainer) maintain(ctx context.Context, s *site, d driver.Maintainer, role *agentv1.RoleGrant) {

@@ -11,21 +11,15 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 // Name of the driver in Dataset.spec.driver.
 const Name = "postgresql"
 
-// Parameters of a dataset's member.
-const (
-	// ParameterSecret names the credentials Secret in the dataset's namespace.
-	ParameterSecret = "credentialsSecret"
-	// parameterCopyRate bounds a base copy, as pg_basebackup's --max-rate.
-	parameterCopyRate = "copyRate"
-	// DefaultSecret is NAME-credentials.
-	defaultSecretSuffix = "-credentials"
-)
+// parameterCopyRate, of a dataset's member, bounds a base copy, as pg_basebackup's --max-rate.
+const parameterCopyRate = "copyRate"
 
 // options are the parameters handed to the guard as settings.
 var options = []string{"max_connections", "shared_buffers", "wal_keep_size", "max_wal_size", "max_slot_wal_keep_size", "synchronous_commit"}
@@ -277,10 +271,7 @@ func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error
 
 // SecretName is the name of a dataset's credentials Secret.
 func SecretName(d driver.Dataset) string {
-	if name := d.Parameters[ParameterSecret]; name != "" {
-		return name
-	}
-	return d.Name + defaultSecretSuffix
+	return v1alpha1.CredentialsSecretOf(d.Name, d.Parameters)
 }
 
 // isRefusal tells a final answer from one that may be tried again.
