@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/failover/driver"
@@ -48,6 +49,14 @@ type Secrets interface {
 	Secret(ctx context.Context, namespace, name string) (map[string][]byte, error)
 	// PutSecret creates or replaces one.
 	PutSecret(ctx context.Context, namespace, name string, data map[string][]byte) error
+}
+
+// GuardSecrets are the Secrets that agents have made in this cluster. Where Config.Secrets
+// implements it, those of former guards are deleted.
+type GuardSecrets interface {
+	List(ctx context.Context) ([]corev1.Secret, error)
+	// Delete fails for a Secret that has changed since List.
+	Delete(ctx context.Context, secret *corev1.Secret) error
 }
 
 // Drills are carried out by member-agent/drill.

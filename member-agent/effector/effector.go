@@ -85,6 +85,9 @@ func (e *Effector) Run(ctx context.Context) error {
 		return nil
 	})
 	group.Go(func() error { e.rounds(ctx); return nil })
+	if secrets, can := e.cfg.Secrets.(GuardSecrets); can {
+		group.Go(func() error { (&sweeper{Effector: e, secrets: secrets}).run(ctx); return nil })
+	}
 	group.Go(func() error { e.watchSockets(ctx); return nil })
 	group.Go(func() error {
 		<-ctx.Done()

@@ -9,8 +9,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/kubernetes"
 )
+
+var madeByAgent = labels.Set{"app.kubernetes.io/managed-by": "tripod-agent"}
 
 // ClusterSecrets are the Secrets of the agent's own cluster. What was read once
 // is answered from memory while the API server does not answer.
@@ -49,7 +52,7 @@ func (c *ClusterSecrets) Secret(ctx context.Context, namespace, name string) (ma
 func (c *ClusterSecrets) PutSecret(ctx context.Context, namespace, name string, data map[string][]byte) error {
 	secrets := c.client.CoreV1().Secrets(namespace)
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: namespace,
-		Labels: map[string]string{"app.kubernetes.io/managed-by": "tripod-agent"}}, Data: data}
+		Labels: maps.Clone(madeByAgent)}, Data: data}
 	_, err := secrets.Create(ctx, secret, metav1.CreateOptions{})
 	if apierrors.IsAlreadyExists(err) {
 		_, err = secrets.Update(ctx, secret, metav1.UpdateOptions{})
@@ -57,5 +60,26 @@ func (c *ClusterSecrets) PutSecret(ctx context.Context, namespace, name string, 
 	if err != nil {
 		return fmt.Errorf("write Secret %s/%s: %w", namespace, name, err)
 	}
+	return nil
+}
+
+// List implements GuardSecrets.
+func (c *ClusterSecrets) List(ctx context.Context) ([]corev1.Secret, error) {
+	list, err := c.client.CoreV1().Secrets("").List(ctx, metav1.ListOptions{LabelSelector: madeByAgent.String(), ResourceVersion: "0"})
+	if err != nil {
+		return nil, fmt.Errorf("list the guards' Secrets: %w", err)
+	}
+	return list.Items, nil
+}
+
+// Delete implements GuardSecrets.
+func (c *ClusterSecrets) Delete(ctx context.Context, secret *corev1.Secret) error {
+	err := c.client.CoreV1().Secrets(secret.Namespace).Delete(ctx, secret.Name, *metav1.NewRVDeletionPrecondition(secret.ResourceVersion))
+	if err != nil && !apierrors.IsNotFound(err) {
+		return fmt.Errorf("delete Secret %s/%s: %w", secret.Namespace, secret.Name, err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.known, key{secret.Namespace, secret.Name})
 	return nil
 }

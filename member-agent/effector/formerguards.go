@@ -1,0 +1,89 @@
+package effector
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"maps"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"tripod.dev/tripod/failover/guard"
+)
+
+// sweepRetry is the pause after a sweep that failed, mostly for want of rights.
+const sweepRetry = time.Minute
+
+// sweeper deletes the Secrets of guards whose dataset has no copy in this cluster any more. A
+// grant names every copy in every phase, and a Secret is made again when one names the copy again.
+type sweeper struct {
+	*Effector
+	secrets GuardSecrets
+	// swept are the datasets of the grant at the last sweep; nil when a sweep is due.
+	swept map[key]bool
+}
+
+func (s *sweeper) run(ctx context.Context) {
+	for {
+		pause := s.cfg.Tick
+		if err := s.sweep(ctx); err != nil && ctx.Err() == nil {
+			s.cfg.Log.Warn("Secrets of former guards stay; if a right is missing, apply the agent's manifest again", "error", err)
+			pause = sweepRetry
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// granted are the datasets with a copy here; nil unless this replica acts on a running lease.
+func (s *sweeper) granted() map[key]bool {
+	if !s.cfg.Active() || !s.grants.alive(time.Now()) {
+		return nil
+	}
+	granted := map[key]bool{}
+	for _, role := range s.grants.roles() {
+		granted[keyOf(role.GetDataset())] = true
+	}
+	return granted
+}
+
+func (s *sweeper) sweep(ctx context.Context) error {
+	if now := s.granted(); now == nil || s.swept != nil && maps.Equal(now, s.swept) {
+		s.swept = now
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, maintainTimeout)
+	defer cancel()
+	secrets, err := s.secrets.List(ctx)
+	// Asked after the list, so that no listed Secret is newer than the grant.
+	s.swept = s.granted()
+	for _, secret := range secrets {
+		if dataset, ours := s.datasetOf(&secret); ours && s.swept != nil && !s.swept[dataset] {
+			err = errors.Join(err, s.secrets.Delete(ctx, &secret))
+			site := s.site(dataset)
+			site.mu.Lock()
+			site.certified = time.Time{}
+			site.mu.Unlock()
+		}
+	}
+	if err != nil {
+		s.swept = nil
+	}
+	return err
+}
+
+// datasetOf believes the certificate: the agent of another fleet may share the cluster.
+func (s *sweeper) datasetOf(secret *corev1.Secret) (dataset key, ours bool) {
+	leaf := leafOf(secret.Data)
+	if leaf == nil {
+		return key{}, false
+	}
+	id, malformed := guard.ParseIdentity(leaf)
+	_, foreign := leaf.Verify(x509.VerifyOptions{Roots: s.cfg.Identity.Authority(), CurrentTime: leaf.NotAfter, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+	return key{id.Namespace, id.Dataset}, malformed == nil && foreign == nil &&
+		id.Cluster == s.cfg.Cluster && id.Namespace == secret.Namespace && GuardSecret(id.Dataset) == secret.Name
+}
