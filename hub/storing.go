@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/component-base/metrics/legacyregistry"
 
 	"tripod.dev/tripod/hub/fleetstate"
 	"tripod.dev/tripod/hub/identity"
@@ -70,10 +71,11 @@ func newStore(c Config, who *identity.Identity, leases *fleetstate.Leases, metri
 		return nil, nil, err
 	}
 	api, err := etcdapi.New(store, etcdapi.Config{
-		Listen: []string{c.etcdAddress()},
-		TLS:    who.ServerTLS(),
-		Roots:  who.Roots,
-		Logger: logger,
+		Listen:  []string{c.etcdAddress()},
+		TLS:     who.ServerTLS(),
+		Roots:   who.Roots,
+		Metrics: legacyregistry.Handler(),
+		Logger:  logger,
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("open the etcd API: %w", err)

@@ -23,6 +23,9 @@ func (m *Maintenance) Size() (size, used int64) {
 	return size, used
 }
 
+// Quota bounds the part in use, in bytes.
+func (m *Maintenance) Quota() int64 { return m.store.cfg.Quota }
+
 // Hashes gives the hashes by which members are compared.
 func (m *Maintenance) Hashes() mvcc.HashStorage { return m.store.machine.KV.HashStorage() }
 

@@ -230,7 +230,9 @@
 //     proposed. Both are Unavailable, and clients treat them alike.
 //   - A stream that requires a leader waits for LeaderLoss before it is refused; etcd refuses at once.
 //   - Clients may ping without a stream; etcd refuses that after two.
-//   - The status names no quota (dbSizeQuota is 0): there is none.
+//   - The quota (dbSizeQuota) bounds the bytes in use, not the file.
+//   - /health, /livez, /readyz, /version and /metrics are served over HTTP/1.1 only, and a client that offers HTTP/1.1 in its
+//     TLS handshake gets no gRPC. The store's metrics are called tripod_store_*.
 //   - Pending events of a watch with fragments are fragmented too; etcd sends those in one piece.
-//   - The only alarm is NOSPACE, of the member that is asked; it cannot be set or disarmed.
+//   - Alarms (NOSPACE, CORRUPT) cannot be raised by a client, and go by themselves with their cause.
 package clientcases

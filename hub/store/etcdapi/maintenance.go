@@ -45,6 +45,7 @@ func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.Stat
 		RaftTerm:         progress.Term,
 		DbSize:           size,
 		DbSizeInUse:      used,
+		DbSizeQuota:      s.store.Maintenance().Quota(),
 		DowngradeInfo:    &pb.DowngradeInfo{},
 		Errors:           s.store.Maintenance().Alarms(),
 	}

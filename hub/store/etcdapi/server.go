@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -64,6 +65,8 @@ type Config struct {
 	MaxTxnOps int
 	// LeaderLoss is how long a stream that requires a leader lives without one.
 	LeaderLoss time.Duration
+	// Metrics answers /metrics on the addresses with TLS; optional.
+	Metrics http.Handler
 	// Fail makes steps fail in tests; nil in production.
 	Fail   failpoint.Failpoints
 	Logger *slog.Logger
@@ -95,6 +98,8 @@ type Server struct {
 	listeners []net.Listener
 	servers   []*grpc.Server
 	leaders   *leaderStreams
+	// http has the connections that are not gRPC's.
+	http *handedOver
 }
 
 // New listens on every address. The caller must call Run, which owns closing.
@@ -103,7 +108,7 @@ func New(s *store.Store, cfg Config) (*Server, error) {
 	if len(cfg.Listen) == 0 {
 		return nil, fmt.Errorf("etcdapi: nothing to listen on: give at least one address")
 	}
-	a := &Server{cfg: cfg, store: s, leaders: newLeaderStreams(s, cfg.LeaderLoss)}
+	a := &Server{cfg: cfg, store: s, leaders: newLeaderStreams(s, cfg.LeaderLoss), http: newHandedOver()}
 	for _, address := range cfg.Listen {
 		if err := a.listen(address); err != nil {
 			a.closeListeners()
@@ -169,16 +174,15 @@ func (a *Server) newServer(secure bool) *grpc.Server {
 		c := a.cfg.TLS.Clone()
 		c.ClientAuth = tls.RequireAndVerifyClientCert
 		c.MinVersion = tls.VersionTLS12
+		c.NextProtos = []string{"http/1.1", "h2"} // the first that the client offers
 		if a.cfg.Roots != nil {
-			// credentials.NewTLS changes its own copy only: what it asks for is set here.
-			c.NextProtos = []string{"h2"}
 			c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 				now := c.Clone()
 				now.ClientCAs = a.cfg.Roots()
 				return now, nil
 			}
 		}
-		opts = append(opts, grpc.Creds(credentials.NewTLS(c)))
+		opts = append(opts, grpc.Creds(byProtocol{credentials.NewTLS(c), c, a.http}))
 	}
 	g := grpc.NewServer(opts...)
 	h := header{store: a.store}
@@ -205,7 +209,10 @@ func (a *Server) Run(ctx context.Context) error {
 		})
 	}
 	wg.Go(func() { a.leaders.run(ctx) })
+	probes := &http.Server{Handler: a.probes(), ReadHeaderTimeout: handshakeTimeout, IdleTimeout: 2 * time.Minute}
+	wg.Go(func() { _ = probes.Serve(a.http) }) // it ends only by Close
 	<-ctx.Done()
+	_ = probes.Close()
 	for _, server := range a.servers {
 		server.Stop()
 	}
@@ -273,12 +280,14 @@ func authorize(ctx context.Context, method string) error {
 		}
 		return nil
 	}
-	var subject *x509.Certificate
-	if certs := info.State.PeerCertificates; len(certs) > 0 {
-		subject = certs[0]
-	} else {
+	return authorizeCertificate(info.State.PeerCertificates, method)
+}
+
+func authorizeCertificate(chain []*x509.Certificate, method string) error {
+	if len(chain) == 0 {
 		return status.Error(codes.Unauthenticated, "no client certificate")
 	}
+	subject := chain[0]
 	organizations := subject.Subject.Organization
 	switch {
 	case slices.Contains(organizations, store.MembersOrganization):
