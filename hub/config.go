@@ -4,21 +4,25 @@ package hub
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
+	"net/netip"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/yaml"
 
 	"tripod.dev/tripod/failover/lease"
 	"tripod.dev/tripod/hub/api/endpoint"
+	"tripod.dev/tripod/hub/api/textfile"
 )
 
 // Ports of every hub member.
@@ -114,9 +118,13 @@ func (m MemberConfig) validate() error {
 	}
 	if m.Address == "" {
 		wrong = append(wrong, fmt.Errorf("%s needs an address", m.Name))
+	} else if _, err := netip.ParseAddr(m.Address); err != nil && !hostName.MatchString(m.Address) {
+		wrong = append(wrong, fmt.Errorf("address is %q: write a host name or an IP address alone, such as 192.0.2.1, without port, scheme or brackets", m.Address))
 	}
 	return errors.Join(wrong...)
 }
+
+var hostName = regexp.MustCompile(`^[\w.-]+$`)
 
 var memberName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
@@ -131,25 +139,32 @@ const (
 // LoadConfig reads a configuration file. Unknown fields are errors, so that a
 // misspelt one is not silently ignored.
 func LoadConfig(path string) (Config, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return Config{}, fmt.Errorf("read the configuration: %w; `tripod-hub --help` shows an example", err)
 	}
 	var c Config
-	if err := yaml.UnmarshalStrict(text, &c); err != nil {
+	if err := textfile.DecodeYAML(text, &c); err != nil {
 		return Config{}, fmt.Errorf("parse the configuration %s: %w", path, err)
 	}
 	c = c.withDefaults()
-	if err := c.Validate(); err != nil {
+	if err := errors.Join(c.Validate(), c.checkDataDir()); err != nil {
 		return Config{}, fmt.Errorf("check the configuration %s: %w", path, err)
 	}
 	return c, nil
 }
 
-func (c Config) withDefaults() Config {
-	if c.Profile == "" {
-		c.Profile = "LAN"
+// checkDataDir refuses a relative folder, which another working directory would find empty.
+// A member that has its data in one goes on.
+func (c Config) checkDataDir() error {
+	if _, err := os.Stat(filepath.Join(c.DataDir, "pki")); err == nil || c.DataDir == "" || filepath.IsAbs(c.DataDir) {
+		return nil
 	}
+	return fmt.Errorf("dataDir is %q, which depends on the working directory: write an absolute path, such as /var/lib/tripod", c.DataDir)
+}
+
+func (c Config) withDefaults() Config {
+	c.Profile = strings.ToUpper(cmp.Or(c.Profile, "LAN"))
 	return c
 }
 
@@ -237,7 +252,7 @@ func (c Config) leaseTiming() lease.Config {
 
 // readToken reads the secret that all members share.
 func readToken(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("read the hub token: %w; make one with `openssl rand -hex 32` and copy it to every member", err)

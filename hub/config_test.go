@@ -17,6 +17,12 @@ members:
 - {name: hub-c, region: south, center: south-1, address: 192.0.2.3}
 `
 
+func adding(line string) func(string) string { return func(s string) string { return s + line } }
+
+func replacing(old, with string) func(string) string {
+	return func(s string) string { return strings.Replace(s, old, with, 1) }
+}
+
 func TestLoadConfig(t *testing.T) {
 	tests := map[string]struct {
 		change func(string) string
@@ -25,7 +31,7 @@ func TestLoadConfig(t *testing.T) {
 		"a good file is taken": {change: func(s string) string { return s }},
 		"a misspelt field is named": {
 			change: func(s string) string { return s + "bootstrp: true\n" },
-			want:   "bootstrp",
+			want:   `line 9: unknown field "bootstrp", expected one of name, dataDir, bootstrap`,
 		},
 		"a name that is no member is refused": {
 			change: func(s string) string { return strings.Replace(s, "name: hub-a\ndata", "name: hub-x\ndata", 1) },
@@ -87,6 +93,19 @@ func TestLoadConfig(t *testing.T) {
 			change: func(s string) string { return s + "drivers: [My Shelf]\n" },
 			want:   "use lower-case letters",
 		},
+		"an address with a port":           {replacing("192.0.2.1", `"192.0.2.1:6443"`), `members[0]: address is "192.0.2.1:6443": write a host name or an IP address alone`},
+		"an IPv6 address is taken":         {replacing("192.0.2.1", `"2001:db8::1"`), ""},
+		"a misspelt field of a member":     {replacing("center: north-2", "centre: north-2"), `line 7: unknown field "members[1].centre", expected one of name, region, center`},
+		"a tab before a list item":         {replacing("- {name: hub-b", "\t- {name: hub-b"), "line 7 is indented with a tab"},
+		"a relative data folder":           {replacing("/var/lib/tripod", "data"), "write an absolute path"},
+		"a size as people say it":          {adding("storeQuota: 8 GB"), "line 9: storeQuota must be a size without a space or a B, such as 8Gi"},
+		"a time in days":                   {adding("removeDeadMembersAfter: 3d"), "line 9: removeDeadMembersAfter must be a time in h, m or s"},
+		"a number with a unit":             {adding("audit: {maxSizeMB: 100MB}"), "audit.maxSizeMB must be a whole number"},
+		"one word for a list":              {adding("drivers: shelf"), "drivers must be a list"},
+		"a comment in Latin-1":             {adding("# Z\xfcrich"), "line 9 is not UTF-8"},
+		"a second document":                {adding("---\nprofile: WAN"), "line 9 begins a second document"},
+		"a last separator is taken":        {adding("---\n"), ""},
+		"a profile in lower case is taken": {adding("profile: wan"), ""},
 		"an unknown profile is refused": {
 			change: func(s string) string { return s + "profile: MOON\n" },
 			want:   "use LAN or WAN",

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"time"
 
 	certificatesv1 "k8s.io/api/certificates/v1"
@@ -16,6 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"tripod.dev/tripod/hub/api/jointoken"
+	"tripod.dev/tripod/hub/api/textfile"
 )
 
 // IdentitySecret holds the agent's key, its certificate and the hub's CA. It is
@@ -125,13 +125,13 @@ func (e *enrolment) secret(ctx context.Context) (*corev1.Secret, error) {
 }
 
 func (e *enrolment) requestWithToken(ctx context.Context, key []byte) (certificate, authority []byte, err error) {
-	text, err := os.ReadFile(e.tokenFile)
+	text, err := textfile.Read(e.tokenFile)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the join token: %w: make one with `tripodctl join-token %s` and put it into the agent's Secret", err, e.cluster)
 	}
 	token, err := jointoken.Parse(string(text))
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, fmt.Errorf("%s: %w, or %s", e.tokenFile, err, jointoken.Remedy(e.cluster))
 	}
 	if err := token.ForCluster(e.cluster); err != nil {
 		return nil, nil, err

@@ -171,7 +171,7 @@ func TestJoiningSaysWhatIsWrong(t *testing.T) {
 		want   string
 	}{
 		"a used token":               {func(h *hub) { h.deny = "the join token for cluster \"north-1\" was used already" }, nil, "used already"},
-		"a token the hub forgot":     {func(h *hub) { h.reject = true }, nil, "tripodctl join-token north-1"},
+		"a token the hub forgot":     {func(h *hub) { h.reject = true }, nil, "`tripodctl join-token north-1`, with --rejoin"},
 		"a token of another cluster": {nil, func(h *hub) string { t := h.token; t.Cluster = "north-2"; return t.String() }, `is for cluster "north-2"`},
 		"half a token":               {nil, func(h *hub) string { return "north-1.abc" }, "malformed"},
 	} {

@@ -14,6 +14,7 @@ import (
 	"tripod.dev/tripod/hub"
 	"tripod.dev/tripod/hub/api/backup"
 	"tripod.dev/tripod/hub/api/statement"
+	"tripod.dev/tripod/hub/api/textfile"
 )
 
 const foundUsage = `tripod-hub %[1]s begins a new incarnation of the hub on this member, which must
@@ -96,13 +97,13 @@ func found(ctx context.Context, action string, args []string, out io.Writer) err
 }
 
 func carry(ctx context.Context, f hub.Founding, statementFile string, signatureFiles []string) error {
-	text, err := os.ReadFile(statementFile)
+	text, err := textfile.Read(statementFile)
 	if err != nil {
 		return fmt.Errorf("read the statement: %w", err)
 	}
 	var signatures []statement.Signature
 	for _, file := range signatureFiles {
-		content, err := os.ReadFile(file)
+		content, err := textfile.Read(file)
 		if err != nil {
 			return fmt.Errorf("read a signature: %w", err)
 		}

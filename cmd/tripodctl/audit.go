@@ -18,6 +18,7 @@ import (
 
 	"tripod.dev/tripod/failover/evidence"
 	"tripod.dev/tripod/hub/api/audittrail"
+	"tripod.dev/tripod/hub/api/textfile"
 )
 
 // auditHeads is what an audit log is compared with: `tripodctl audit heads` prints
@@ -128,7 +129,7 @@ func auditHeadsFrom(ctx context.Context, door *connection, path string) (auditHe
 	if path == "" {
 		return fetchAuditHeads(ctx, door)
 	}
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return auditHeads{}, fmt.Errorf("read the published heads: %w", err)
 	}

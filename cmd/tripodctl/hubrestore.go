@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"tripod.dev/tripod/hub/api/statement"
+	"tripod.dev/tripod/hub/api/textfile"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
@@ -159,7 +160,7 @@ run again. NAME is the one under which your key was registered.`,
 			if err != nil {
 				return err
 			}
-			text, err := os.ReadFile(args[0])
+			text, err := textfile.Read(args[0])
 			if err != nil {
 				return fmt.Errorf("read the statement: %w", err)
 			}
@@ -199,7 +200,7 @@ func makeKey(path string) error {
 }
 
 func readKey(path string) (ed25519.PrivateKey, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the key: %w", err)
 	}

@@ -126,7 +126,8 @@ func (j *joining) accept(ctx context.Context, api client.Client, name string) er
 			name, cluster.Spec.Region, cluster.Spec.Center)
 	}
 	if cluster.HasJoined() && !j.rejoin {
-		return fmt.Errorf("the name %s is taken by a cluster that has joined: choose another name, or give --rejoin if its agent lost its key", name)
+		return fmt.Errorf("the name %s is taken by a cluster that has joined: choose another name, or give --rejoin if its agent lost its key; "+
+			"to upgrade its agent: tripodctl agent-manifest %[1]s --upgrade", name)
 	}
 	if cluster.Spec.Admission == v1alpha1.AdmissionAccepted && (j.address == "" || j.address == cluster.Spec.AgentAddress) {
 		return nil

@@ -51,7 +51,7 @@ func TestAcceptCluster(t *testing.T) {
 		},
 		"a name that has joined is refused": {
 			present: cluster(true, v1alpha1.AdmissionAccepted),
-			want:    "--rejoin",
+			want:    "--rejoin if its agent lost its key; to upgrade its agent: tripodctl agent-manifest",
 		},
 		"a name that has joined may join again when asked for": {
 			present: cluster(true, v1alpha1.AdmissionAccepted),

@@ -19,7 +19,7 @@ import (
 // checks that it is good for this cluster and this request.
 func (s *Signer) token(ctx context.Context, granted grant, uid types.UID) (*corev1.Secret, error) {
 	cluster := granted.peer.Cluster
-	again := fmt.Sprintf("make another with `tripodctl join-token %s`", cluster)
+	again := jointoken.Remedy(cluster)
 	secret, err := s.kube.CoreV1().Secrets(jointoken.Namespace).Get(ctx, jointoken.SecretName(granted.tokenID), metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return nil, refuse("the join token %q for cluster %q was revoked or has expired: %s", granted.tokenID, cluster, again)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -124,13 +125,16 @@ A killed process of a pod is restarted by its kubelet, any other by multikind up
 
 func execute(which *selection) *cobra.Command {
 	command := &cobra.Command{
-		Use:   "exec CENTER COMMAND ...",
+		Use:   "exec CENTER [--] COMMAND ...",
 		Short: "Run a command inside a center, also an isolated one",
 		Args:  cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
 			l, err := lab.Open(which.stateRoot, which.name)
 			if err != nil {
 				return err
+			}
+			if len(arguments) > 2 && arguments[1] == "--" {
+				arguments = slices.Delete(arguments, 1, 2)
 			}
 			inside, err := l.Command(cmd.Context(), arguments[0], arguments[1:]...)
 			if err != nil {

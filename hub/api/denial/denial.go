@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"tripod.dev/tripod/hub/api/textfile"
 )
 
 // The Secret that holds the list. It is one only so that writing it is a right of
@@ -40,7 +42,7 @@ func Line(user, credential string) string {
 func Parse(secret *corev1.Secret) List {
 	list := List{users: map[string]bool{}, credentials: map[string]bool{}}
 	for _, key := range slices.Sorted(maps.Keys(secret.Data)) {
-		for line := range strings.Lines(string(secret.Data[key])) {
+		for line := range strings.Lines(string(textfile.Plain(secret.Data[key]))) {
 			kind, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 			switch value = strings.TrimSpace(value); {
 			case value == "":

@@ -80,16 +80,11 @@ func (t Token) String() string {
 	return strings.Join([]string{t.Cluster, t.ID, t.Secret, hex.EncodeToString(t.CAHash[:])}, ".")
 }
 
-// Parse reads a token's text. Errors name the cluster, when it can be told, and
-// never the secret.
+// Parse reads a token's text. Errors repeat nothing of it: the text may be any secret.
 func Parse(text string) (Token, error) {
 	parts := strings.Split(strings.TrimSpace(text), ".")
-	cluster := "NAME"
-	if clusterPattern.MatchString(parts[0]) {
-		cluster = parts[0]
-	}
 	bad := func(what string) (Token, error) {
-		return Token{}, fmt.Errorf("join token is malformed: %s: copy all of it (CLUSTER.ID.SECRET.CAHASH), or make another with `tripodctl join-token %s`", what, cluster)
+		return Token{}, fmt.Errorf("join token is malformed: %s: copy all of it (CLUSTER.ID.SECRET.CAHASH)", what)
 	}
 	if len(parts) != 4 {
 		return bad(fmt.Sprintf("it has %d parts, wants 4", len(parts)))
@@ -126,8 +121,12 @@ func (t Token) User() string { return UserPrefix + t.ID }
 
 // Rejected explains a 401 from the hub: it no longer knows the token.
 func (t Token) Rejected() error {
-	return fmt.Errorf("the hub does not accept the join token of cluster %q: it was used, has expired or was revoked: make another with `tripodctl join-token %s`",
-		t.Cluster, t.Cluster)
+	return fmt.Errorf("the hub does not accept the join token of cluster %q: it was used, has expired or was revoked: %s", t.Cluster, Remedy(t.Cluster))
+}
+
+// Remedy says how a cluster gets a token in the place of one that is no good.
+func Remedy(cluster string) string {
+	return fmt.Sprintf("make another with `tripodctl join-token %s`, with --rejoin if the cluster has joined before", cluster)
 }
 
 // SecretName is the name of the Secret of the token with that ID.
