@@ -27,6 +27,7 @@ func Assess(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v
 	ready, reason, message := readiness(st.Preflight, run, blocked, len(datasets))
 	st.Preflight = append(st.Preflight, advisory...)
 	assessUpToDate(s, app, datasets)
+	assessObjectives(s, app, datasets)
 	if ready {
 		if why := s.inspect().unanswered(det, app, datasets); why != nil {
 			ready, reason, message = false, why.reason, why.message

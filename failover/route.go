@@ -1,8 +1,11 @@
 package failover
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -25,14 +28,34 @@ func Route(s *Snapshot, det Detection, datasets []*v1alpha1.Dataset, g *v1alpha1
 			answers = append(answers, e.Address)
 		}
 	}
-	if st := g.Status; slices.Equal(st.Active, active) && slices.Equal(st.Answers, answers) && st.Epoch > 0 {
+	st := g.Status
+	same := slices.Equal(st.Active, active) && slices.Equal(st.Answers, answers) && st.Epoch > 0
+	if same && st.ObservedGeneration == g.Generation && meta.IsStatusConditionPresentAndEqual(st.Conditions, v1alpha1.ConditionReady, answering(g, answers).Status) {
 		return nil
 	}
 	next := g.DeepCopy()
-	next.Status.Active, next.Status.Answers = slices.Clone(active), answers
-	next.Status.Epoch = max(g.Status.Epoch+1, epoch)
+	if !same {
+		next.Status.Active, next.Status.Answers = slices.Clone(active), answers
+		next.Status.Epoch = max(g.Status.Epoch+1, epoch)
+	}
 	next.Status.ObservedGeneration = g.Generation
+	ready := answering(g, answers)
+	ready.ObservedGeneration, ready.LastTransitionTime = g.Generation, metav1.NewTime(s.Now)
+	meta.SetStatusCondition(&next.Status.Conditions, ready)
 	return next
+}
+
+// answering is the condition Ready of a name with these answers.
+func answering(g *v1alpha1.GlobalService, answers []string) metav1.Condition {
+	if len(answers) == 0 {
+		return metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: "NoEndpoint",
+			Message: "the name has no address: add the cluster of status.active to spec.endpoints"}
+	}
+	if i := slices.IndexFunc(g.Spec.Drivers, func(name string) bool { return !strings.EqualFold(name, "DNS") }); i >= 0 {
+		return metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: "UnknownDriver",
+			Message: fmt.Sprintf("only DNS switches the name: take %.63q out of spec.drivers, and switch other routes by a plan's hook", g.Spec.Drivers[i])}
+	}
+	return metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionTrue, Reason: "Routed", Message: "the name leads to status.answers"}
 }
 
 func destination(s *Snapshot, det Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) (active []string, epoch int64, decided bool) {

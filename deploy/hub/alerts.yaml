@@ -11,6 +11,13 @@ groups:
       summary: The next loss of the center of {{ $labels.namespace }}/{{ $labels.application }} would not be answered by itself.
       description: Below its table, tripodctl apps says why and names the command that changes it.
       runbook: tripodctl apps
+  - alert: TripodObjectivesNotMet
+    expr: max by (namespace, application) (tripod_application_objectives_met) == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.namespace }}/{{ $labels.application }} has missed its RTO or RPO, or has no copy within its RPO."
+      runbook: tripodctl apps
   - alert: TripodPreflightFailed
     expr: max by (namespace, application, check, target) (tripod_preflight_result) == 2
     for: 15m

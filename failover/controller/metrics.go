@@ -16,6 +16,7 @@ type metrics struct {
 	failedWrites prometheus.Counter
 	unarchived   prometheus.Gauge
 	ready        *prometheus.GaugeVec
+	objectives   *prometheus.GaugeVec
 	preflight    *prometheus.GaugeVec
 	// planReady and planPreflight are those of plans.
 	planReady     *prometheus.GaugeVec
@@ -42,6 +43,8 @@ func newMetrics() *metrics {
 			Help: "Runs whose evidence could not be moved from their journal to its ConfigMap. Told by the leader."}),
 		ready: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_application_ready",
 			Help: "1 while the next loss of the application would be answered without a person. Told by the leader."}, []string{"namespace", "application"}),
+		objectives: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_application_objectives_met",
+			Help: "1 while the application meets its RTO and RPO, 0 while it does not; absent while that is unknown. Told by the leader."}, []string{"namespace", "application"}),
 		preflight: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_preflight_result",
 			Help: "0 for a check that passed, 1 for a warning, 2 for a failure. Told by the leader."}, []string{"namespace", "application", "check", "target"}),
 		planReady: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_plan_ready",
@@ -52,7 +55,7 @@ func newMetrics() *metrics {
 }
 
 func (m *metrics) all() []prometheus.Collector {
-	return []prometheus.Collector{m.turns, m.directives, m.phases, m.classes, m.breaker, m.losses, m.failedWrites, m.unarchived, m.ready, m.preflight, m.planReady, m.planPreflight}
+	return []prometheus.Collector{m.turns, m.directives, m.phases, m.classes, m.breaker, m.losses, m.failedWrites, m.unarchived, m.ready, m.objectives, m.preflight, m.planReady, m.planPreflight}
 }
 
 // begin forgets what was told of the fleet: a follower says nothing about it.

@@ -35,6 +35,7 @@ func (r *readiness) begin() {
 	r.metrics.planReady.Reset()
 	r.metrics.planPreflight.Reset()
 	r.metrics.ready.Reset()
+	r.metrics.objectives.Reset()
 	r.metrics.preflight.Reset()
 }
 
@@ -53,12 +54,14 @@ func (r *readiness) tell(ctx context.Context, apps, changed []*v1alpha1.Applicat
 		if present[name] == nil {
 			delete(r.known, name)
 			r.metrics.ready.DeleteLabelValues(name.Namespace, name.Name)
+			r.metrics.objectives.DeleteLabelValues(name.Namespace, name.Name)
 			r.forget(name, old.checks, nil)
 		}
 	}
 	for _, next := range changed {
 		name := types.NamespacedName{Namespace: next.Namespace, Name: next.Name}
 		r.changed(ctx, "Application", name, readyOf(present[name]), readyOf(next))
+		r.tellMissed(ctx, name, present[name], next)
 	}
 }
 
@@ -144,6 +147,7 @@ func (r *readiness) measure(app *v1alpha1.Application, old map[[2]string]float64
 	if c := readyOf(app); c != nil && c.Status == metav1.ConditionTrue {
 		ready.Set(1)
 	}
+	r.measureObjectives(app)
 	worst := map[[2]string]float64{}
 	for _, c := range app.Status.Preflight {
 		k := [2]string{c.Check, c.Target}

@@ -32,6 +32,9 @@ spec:
     - jsonPath: .status.lastRun.rtoSeconds
       name: Last-RTO
       type: string
+    - jsonPath: .status.conditions[?(@.type=="ObjectivesMet")].status
+      name: Objectives-Met
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -60,17 +63,22 @@ spec:
             description: ApplicationSpec names what moves together and how.
             properties:
               datasets:
+                description: Datasets names the Datasets whose primaries move together.
                 items:
                   type: string
                 maxItems: 64
                 type: array
               dependsOn:
+                description: DependsOn names the applications that are moved and verified
+                  before this one.
                 items:
                   description: ApplicationReference names another application.
                   properties:
                     name:
+                      description: Name is the application's name.
                       type: string
                     namespace:
+                      description: Namespace is the application's namespace.
                       type: string
                   required:
                   - name
@@ -87,7 +95,8 @@ spec:
                 properties:
                   acrossRegions:
                     default: Approval
-                    description: FailoverMode is who decides.
+                    description: AcrossRegions says who decides a failover to another
+                      region.
                     enum:
                     - Automatic
                     - Approval
@@ -114,7 +123,8 @@ spec:
                     type: integer
                   withinRegion:
                     default: Automatic
-                    description: FailoverMode is who decides.
+                    description: WithinRegion says who decides a failover inside the
+                      primary's region.
                     enum:
                     - Automatic
                     - Approval
@@ -122,23 +132,31 @@ spec:
                     type: string
                 type: object
               objectives:
-                description: Objectives are what recovery is measured against.
+                description: Objectives are compared with the copies and the last
+                  move, in the condition ObjectivesMet.
                 properties:
                   rpoSeconds:
+                    description: RPOSeconds is the most that a move may lose, in seconds
+                      of writes; 0 takes a synchronous copy.
                     format: int32
                     minimum: 0
                     type: integer
                   rtoSeconds:
+                    description: RTOSeconds is the longest time without writes that
+                      a move may take.
                     format: int32
                     minimum: 1
                     type: integer
                 type: object
               placements:
+                description: Placements names the Placements whose needs the preflight
+                  checks in every target.
                 items:
                   type: string
                 maxItems: 64
                 type: array
               services:
+                description: Services names the GlobalServices that follow the application.
                 items:
                   type: string
                 maxItems: 64
@@ -149,10 +167,14 @@ spec:
               it could move.
             properties:
               active:
+                description: Active are the clusters with its primaries or, without
+                  datasets, those that its names lead to.
                 items:
                   type: string
                 type: array
               conditions:
+                description: Conditions are Available, Protected, Ready, UpToDate
+                  and ObjectivesMet.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -215,15 +237,20 @@ spec:
                 description: LastDrill sums up the latest drill.
                 properties:
                   cluster:
+                    description: Cluster has the standby that was drilled.
                     type: string
                   finishedAt:
+                    description: FinishedAt is when the drill ended.
                     format: date-time
                     type: string
                   name:
+                    description: Name is the drill's RecoveryRun.
                     type: string
                   phase:
+                    description: Phase is the phase of that run.
                     type: string
                   reason:
+                    description: Reason says in one word why the run is in its phase.
                     type: string
                   result:
                     description: Result is what each copy answered, or why there is
@@ -236,31 +263,44 @@ spec:
                 description: LastRun sums up the latest recovery run.
                 properties:
                   name:
+                    description: Name is the move's RecoveryRun.
                     type: string
                   phase:
+                    description: Phase is the phase of that run.
                     type: string
                   rpo:
+                    description: RPO says what the move has lost at most.
                     type: string
                   rtoSeconds:
+                    description: RTOSeconds is the measured time until the service
+                      was restored.
                     type: string
                 required:
                 - name
                 type: object
               observedGeneration:
+                description: ObservedGeneration is the metadata.generation that this
+                  status answers.
                 format: int64
                 type: integer
               preflight:
+                description: Preflight lists what a recovery would need, and whether
+                  each target has it.
                 items:
                   description: PreflightCheck is one named question about one target.
                   properties:
                     check:
+                      description: Check names the question, such as SyncSet or Capacity.
                       type: string
                     message:
+                      description: Message says what is wrong, and the remedy.
                       type: string
                     result:
                       description: PreflightResult is Passed, Warning or Failed.
                       type: string
                     target:
+                      description: Target is the cluster that was asked about, or
+                        the part of a plan.
                       type: string
                   required:
                   - check

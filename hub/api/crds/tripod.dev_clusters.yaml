@@ -42,7 +42,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Cluster is one member cluster in one center.
+        description: Cluster is one Kubernetes cluster in one center.
         properties:
           apiVersion:
             description: |-
@@ -76,7 +76,8 @@ spec:
                     type: string
                   mode:
                     default: Tunnel
-                    description: AccessMode is Tunnel or Direct.
+                    description: Mode Tunnel goes through the agent's session; with
+                      Direct the hub dials the server.
                     enum:
                     - Tunnel
                     - Direct
@@ -138,12 +139,14 @@ spec:
                   description: ClusterTaint keeps placements away from a cluster.
                   properties:
                     effect:
-                      description: TaintEffect is what a taint does to placements.
+                      description: Effect NoPlacement keeps new placements away; Evacuate
+                        also removes what was placed.
                       enum:
                       - NoPlacement
                       - Evacuate
                       type: string
                     key:
+                      description: Key names the taint in the placements' messages.
                       maxLength: 253
                       minLength: 1
                       type: string
@@ -167,6 +170,7 @@ spec:
                 format: int64
                 type: integer
               conditions:
+                description: Conditions are Ready, Leased, Observable and Connected.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -230,18 +234,20 @@ spec:
                   are cpu and memory.
                 properties:
                   allocatable:
-                    description: Resources is an amount of cpu and memory.
+                    description: Allocatable is what the nodes offer to pods.
                     properties:
                       cpu:
                         anyOf:
                         - type: integer
                         - type: string
+                        description: CPU is a number of processors, such as 500m.
                         pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                         x-kubernetes-int-or-string: true
                       memory:
                         anyOf:
                         - type: integer
                         - type: string
+                        description: Memory is a number of bytes, such as 2Gi.
                         pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                         x-kubernetes-int-or-string: true
                     type: object
@@ -264,24 +270,28 @@ spec:
                       type: string
                     type: array
                   nodes:
+                    description: Nodes counts the cluster's nodes.
                     format: int32
                     type: integer
                   readyNodes:
+                    description: ReadyNodes counts the nodes that are Ready.
                     format: int32
                     type: integer
                   requested:
-                    description: Resources is an amount of cpu and memory.
+                    description: Requested is what pods request of the nodes.
                     properties:
                       cpu:
                         anyOf:
                         - type: integer
                         - type: string
+                        description: CPU is a number of processors, such as 500m.
                         pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                         x-kubernetes-int-or-string: true
                       memory:
                         anyOf:
                         - type: integer
                         - type: string
+                        description: Memory is a number of bytes, such as 2Gi.
                         pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                         x-kubernetes-int-or-string: true
                     type: object
@@ -291,12 +301,15 @@ spec:
                       type: string
                     type: array
                   version:
+                    description: Version is that of the cluster's API server.
                     type: string
                 required:
                 - nodes
                 - readyNodes
                 type: object
               observedGeneration:
+                description: ObservedGeneration is the metadata.generation that this
+                  status answers.
                 format: int64
                 type: integer
               vantages:
@@ -305,8 +318,11 @@ spec:
                   description: Vantage is one hub member's view of a cluster's liveness.
                   properties:
                     center:
+                      description: Center is where the hub member runs.
                       type: string
                     connected:
+                      description: Connected is true while the hub member hears the
+                        cluster's agent.
                       type: boolean
                     lastHeard:
                       description: LastHeard is for people; decisions use monotonic
@@ -314,6 +330,7 @@ spec:
                       format: date-time
                       type: string
                     member:
+                      description: Member is the hub member's name.
                       type: string
                   required:
                   - center

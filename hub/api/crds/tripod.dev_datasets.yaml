@@ -83,12 +83,14 @@ spec:
                       maxLength: 253
                       type: string
                     cluster:
+                      description: Cluster holds the copy.
                       maxLength: 63
                       minLength: 1
                       type: string
                     link:
                       default: Synchronous
-                      description: Link is how a member receives the primary's writes.
+                      description: Link Synchronous lets the copy join the sync set;
+                        commits do not wait for an Asynchronous one.
                       enum:
                       - Synchronous
                       - Asynchronous
@@ -145,6 +147,7 @@ spec:
                   Closing until its target is the primary.
                 properties:
                   finalBytes:
+                    description: FinalBytes is FinalPosition as a number.
                     format: int64
                     type: integer
                   finalPosition:
@@ -158,6 +161,7 @@ spec:
                     maxLength: 63
                     type: string
                   targetBytes:
+                    description: TargetBytes is TargetPosition as a number.
                     format: int64
                     type: integer
                   targetPosition:
@@ -170,6 +174,8 @@ spec:
                 - target
                 type: object
               conditions:
+                description: Conditions are Available, Protected, WritesWait, UpToDate
+                  and Diverged.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -229,8 +235,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               epoch:
-                description: Epoch numbers role changes; it only grows (invariant
-                  I5).
+                description: Epoch numbers role changes; it only grows.
                 format: int64
                 type: integer
               failsafe:
@@ -259,6 +264,7 @@ spec:
                 maxLength: 63
                 type: string
               members:
+                description: Members are the last observations of the copies.
                 items:
                   description: DatasetMemberStatus is the last observation of one
                     copy.
@@ -270,6 +276,7 @@ spec:
                         type: string
                       type: array
                     cluster:
+                      description: Cluster holds the copy.
                       type: string
                     copy:
                       description: |-
@@ -295,14 +302,20 @@ spec:
                       format: date-time
                       type: string
                     lagBytes:
+                      description: LagBytes is how much of the primary's log the copy
+                        lacks; absent when unknown.
                       format: int64
                       type: integer
                     lagSeconds:
+                      description: LagSeconds is how far the copy is behind the primary;
+                        absent when unknown.
                       format: int64
                       type: integer
                     message:
+                      description: Message is the driver's remark on the state.
                       type: string
                     observedAt:
+                      description: ObservedAt is when the agent saw the copy so.
                       format: date-time
                       type: string
                     position:
@@ -310,13 +323,16 @@ spec:
                         LSN as X/Y.
                       type: string
                     role:
-                      description: Role is Primary or Replica.
+                      description: 'Role is what the hub grants the copy: Primary,
+                        Replica or None.'
                       type: string
                     state:
                       description: MemberState is what the driver observed of one
                         copy.
                       type: string
                     timeline:
+                      description: Timeline is the branch of the log that the copy
+                        is on.
                       format: int64
                       type: integer
                     waits:
@@ -329,10 +345,13 @@ spec:
                   type: object
                 type: array
               observedGeneration:
+                description: ObservedGeneration is the metadata.generation that this
+                  status answers.
                 format: int64
                 type: integer
               phase:
-                description: DatasetPhase is where a dataset's role change stands.
+                description: Phase is Steady, or Closing, Fencing or Promoting during
+                  a move; empty before the first primary.
                 type: string
               previousPrimary:
                 description: PreviousPrimary is being fenced while Phase is Fencing.

@@ -57,12 +57,14 @@ spec:
               drivers:
                 default:
                 - DNS
-                description: Drivers carry the switch out; DNS is built in.
+                description: Drivers carry the switch out. DNS is the only one; another
+                  name makes Ready False.
                 items:
                   type: string
                 maxItems: 8
                 type: array
               endpoints:
+                description: Endpoints are the addresses that the name may lead to.
                 items:
                   description: ServiceEndpoint is one place a name may lead to.
                   properties:
@@ -72,6 +74,7 @@ spec:
                       minLength: 2
                       type: string
                     cluster:
+                      description: Cluster serves this address.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -83,6 +86,8 @@ spec:
                       type: integer
                     weight:
                       default: 1
+                      description: Weight is the address's share of first places in
+                        answers, and its weight in SRV records.
                       format: int32
                       minimum: 0
                       type: integer
@@ -100,13 +105,15 @@ spec:
                 type: string
               mode:
                 default: ActiveOnly
-                description: ServiceMode is which endpoints answer.
+                description: Mode ActiveOnly leads to the active cluster, AllHealthy
+                  to every cluster that is not lost.
                 enum:
                 - ActiveOnly
                 - AllHealthy
                 type: string
               ttlSeconds:
                 default: 1
+                description: TTLSeconds is how long resolvers may keep an answer.
                 format: int32
                 maximum: 86400
                 minimum: 0
@@ -131,6 +138,8 @@ spec:
                   type: string
                 type: array
               conditions:
+                description: 'Conditions has Ready: the name has an address, and its
+                  drivers exist.'
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -190,11 +199,12 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               epoch:
-                description: Epoch of the route; an older one is refused (invariant
-                  I5).
+                description: Epoch of the route; an older one is refused.
                 format: int64
                 type: integer
               observedGeneration:
+                description: ObservedGeneration is the metadata.generation that this
+                  status answers.
                 format: int64
                 type: integer
             type: object

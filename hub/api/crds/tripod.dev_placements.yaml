@@ -680,12 +680,15 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
+                              description: CPU is a number of processors, such as
+                                500m.
                               pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                               x-kubernetes-int-or-string: true
                             memory:
                               anyOf:
                               - type: integer
                               - type: string
+                              description: Memory is a number of bytes, such as 2Gi.
                               pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                               x-kubernetes-int-or-string: true
                           type: object

@@ -111,8 +111,10 @@ spec:
                       description: ApplicationReference names another application.
                       properties:
                         name:
+                          description: Name is the application's name.
                           type: string
                         namespace:
+                          description: Namespace is the application's namespace.
                           type: string
                       required:
                       - name
@@ -234,8 +236,10 @@ spec:
                             description: ApplicationReference names another application.
                             properties:
                               name:
+                                description: Name is the application's name.
                                 type: string
                               namespace:
+                                description: Namespace is the application's namespace.
                                 type: string
                             required:
                             - name
@@ -564,8 +568,10 @@ spec:
                             description: ApplicationReference names another application.
                             properties:
                               name:
+                                description: Name is the application's name.
                                 type: string
                               namespace:
+                                description: Namespace is the application's namespace.
                                 type: string
                             required:
                             - name
@@ -673,13 +679,17 @@ spec:
                   description: PreflightCheck is one named question about one target.
                   properties:
                     check:
+                      description: Check names the question, such as SyncSet or Capacity.
                       type: string
                     message:
+                      description: Message says what is wrong, and the remedy.
                       type: string
                     result:
                       description: PreflightResult is Passed, Warning or Failed.
                       type: string
                     target:
+                      description: Target is the cluster that was asked about, or
+                        the part of a plan.
                       type: string
                   required:
                   - check

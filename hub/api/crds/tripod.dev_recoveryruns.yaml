@@ -83,8 +83,10 @@ spec:
                   From does, those that Plan selects if it is named.
                 properties:
                   name:
+                    description: Name is the application's name.
                     type: string
                   namespace:
+                    description: Namespace is the application's namespace.
                     type: string
                 required:
                 - name

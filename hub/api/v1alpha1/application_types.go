@@ -13,6 +13,7 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 // +kubebuilder:printcolumn:name="Protected",type=string,JSONPath=`.status.conditions[?(@.type=="Protected")].status`
 // +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`
 // +kubebuilder:printcolumn:name="Last-RTO",type=string,JSONPath=`.status.lastRun.rtoSeconds`
+// +kubebuilder:printcolumn:name="Objectives-Met",type=string,JSONPath=`.status.conditions[?(@.type=="ObjectivesMet")].status`
 type Application struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -32,31 +33,40 @@ type ApplicationList struct {
 
 // ApplicationSpec names what moves together and how.
 type ApplicationSpec struct {
+	// Placements names the Placements whose needs the preflight checks in every target.
 	// +kubebuilder:validation:MaxItems=64
 	Placements []string `json:"placements,omitempty"`
+	// Datasets names the Datasets whose primaries move together.
 	// +kubebuilder:validation:MaxItems=64
 	Datasets []string `json:"datasets,omitempty"`
+	// Services names the GlobalServices that follow the application.
 	// +kubebuilder:validation:MaxItems=64
 	Services []string `json:"services,omitempty"`
+	// DependsOn names the applications that are moved and verified before this one.
 	// +kubebuilder:validation:MaxItems=64
-	DependsOn  []ApplicationReference `json:"dependsOn,omitempty"`
-	Objectives Objectives             `json:"objectives,omitempty"`
+	DependsOn []ApplicationReference `json:"dependsOn,omitempty"`
+	// Objectives are compared with the copies and the last move, in the condition ObjectivesMet.
+	Objectives Objectives `json:"objectives,omitempty"`
 	// +kubebuilder:default={withinRegion: Automatic, acrossRegions: Approval}
 	Failover FailoverPolicy `json:"failover,omitempty"`
 }
 
 // ApplicationReference names another application.
 type ApplicationReference struct {
+	// Namespace is the application's namespace.
 	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
+	// Name is the application's name.
+	Name string `json:"name"`
 }
 
 // Objectives are what recovery is measured against.
 type Objectives struct {
+	// RTOSeconds is the longest time without writes that a move may take.
 	// +kubebuilder:validation:Minimum=1
 	RTOSeconds int32 `json:"rtoSeconds,omitempty"`
+	// RPOSeconds is the most that a move may lose, in seconds of writes; 0 takes a synchronous copy.
 	// +kubebuilder:validation:Minimum=0
-	RPOSeconds int32 `json:"rpoSeconds,omitempty"`
+	RPOSeconds *int32 `json:"rpoSeconds,omitempty"`
 }
 
 // FailoverMode is who decides.
@@ -75,8 +85,10 @@ const (
 
 // FailoverPolicy says who decides, and how long a place is held after a change.
 type FailoverPolicy struct {
+	// WithinRegion says who decides a failover inside the primary's region.
 	// +kubebuilder:default=Automatic
 	WithinRegion FailoverMode `json:"withinRegion,omitempty"`
+	// AcrossRegions says who decides a failover to another region.
 	// +kubebuilder:default=Approval
 	AcrossRegions FailoverMode `json:"acrossRegions,omitempty"`
 	// HoldSeconds is how long a cluster that was lost, or from which a failover
@@ -114,41 +126,57 @@ const (
 
 // PreflightCheck is one named question about one target.
 type PreflightCheck struct {
-	Check   string          `json:"check"`
-	Target  string          `json:"target,omitempty"`
-	Result  PreflightResult `json:"result"`
-	Message string          `json:"message,omitempty"`
+	// Check names the question, such as SyncSet or Capacity.
+	Check string `json:"check"`
+	// Target is the cluster that was asked about, or the part of a plan.
+	Target string          `json:"target,omitempty"`
+	Result PreflightResult `json:"result"`
+	// Message says what is wrong, and the remedy.
+	Message string `json:"message,omitempty"`
 }
 
 // ApplicationStatus is where an application runs and whether it could move.
 type ApplicationStatus struct {
-	ObservedGeneration int64    `json:"observedGeneration,omitempty"`
-	Active             []string `json:"active,omitempty"`
+	// ObservedGeneration is the metadata.generation that this status answers.
+	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+	// Active are the clusters with its primaries or, without datasets, those that its names lead to.
+	Active []string `json:"active,omitempty"`
+	// Conditions are Available, Protected, Ready, UpToDate and ObjectivesMet.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
-	Preflight  []PreflightCheck   `json:"preflight,omitempty"`
-	LastRun    *LastRun           `json:"lastRun,omitempty"`
-	LastDrill  *LastDrill         `json:"lastDrill,omitempty"`
+	// Preflight lists what a recovery would need, and whether each target has it.
+	Preflight []PreflightCheck `json:"preflight,omitempty"`
+	LastRun   *LastRun         `json:"lastRun,omitempty"`
+	LastDrill *LastDrill       `json:"lastDrill,omitempty"`
 }
 
 // LastDrill sums up the latest drill.
 type LastDrill struct {
-	Name    string `json:"name"`
-	Phase   string `json:"phase,omitempty"`
-	Reason  string `json:"reason,omitempty"`
+	// Name is the drill's RecoveryRun.
+	Name string `json:"name"`
+	// Phase is the phase of that run.
+	Phase string `json:"phase,omitempty"`
+	// Reason says in one word why the run is in its phase.
+	Reason string `json:"reason,omitempty"`
+	// Cluster has the standby that was drilled.
 	Cluster string `json:"cluster,omitempty"`
 	// Result is what each copy answered, or why there is none.
-	Result     string            `json:"result,omitempty"`
+	Result string `json:"result,omitempty"`
+	// FinishedAt is when the drill ended.
 	FinishedAt *metav1.MicroTime `json:"finishedAt,omitempty"`
 }
 
 // LastRun sums up the latest recovery run.
 type LastRun struct {
-	Name       string `json:"name"`
-	Phase      string `json:"phase,omitempty"`
+	// Name is the move's RecoveryRun.
+	Name string `json:"name"`
+	// Phase is the phase of that run.
+	Phase string `json:"phase,omitempty"`
+	// RTOSeconds is the measured time until the service was restored.
 	RTOSeconds string `json:"rtoSeconds,omitempty"`
-	RPO        string `json:"rpo,omitempty"`
+	// RPO says what the move has lost at most.
+	RPO string `json:"rpo,omitempty"`
 }
 
 // GlobalService is how clients find an application.
@@ -193,16 +221,19 @@ type GlobalServiceSpec struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Host string `json:"host"`
+	// Mode ActiveOnly leads to the active cluster, AllHealthy to every cluster that is not lost.
 	// +kubebuilder:default=ActiveOnly
 	Mode ServiceMode `json:"mode,omitempty"`
+	// TTLSeconds is how long resolvers may keep an answer.
 	// +kubebuilder:default=1
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=86400
 	TTLSeconds int32 `json:"ttlSeconds,omitempty"`
+	// Endpoints are the addresses that the name may lead to.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	Endpoints []ServiceEndpoint `json:"endpoints"`
-	// Drivers carry the switch out; DNS is built in.
+	// Drivers carry the switch out. DNS is the only one; another name makes Ready False.
 	// +kubebuilder:default={DNS}
 	// +kubebuilder:validation:MaxItems=8
 	Drivers []string `json:"drivers,omitempty"`
@@ -210,6 +241,7 @@ type GlobalServiceSpec struct {
 
 // ServiceEndpoint is one place a name may lead to.
 type ServiceEndpoint struct {
+	// Cluster serves this address.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Cluster string `json:"cluster"`
@@ -221,6 +253,7 @@ type ServiceEndpoint struct {
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=65535
 	Port int32 `json:"port,omitempty"`
+	// Weight is the address's share of first places in answers, and its weight in SRV records.
 	// +kubebuilder:default=1
 	// +kubebuilder:validation:Minimum=0
 	Weight int32 `json:"weight,omitempty"`
@@ -229,13 +262,15 @@ type ServiceEndpoint struct {
 // GlobalServiceStatus is what resolvers are told, decided by the engine. A
 // name whose route was never decided (epoch 0) has no answers in ActiveOnly.
 type GlobalServiceStatus struct {
+	// ObservedGeneration is the metadata.generation that this status answers.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// Active are the clusters the name leads to.
 	Active []string `json:"active,omitempty"`
 	// Answers are their addresses.
 	Answers []string `json:"answers,omitempty"`
-	// Epoch of the route; an older one is refused (invariant I5).
+	// Epoch of the route; an older one is refused.
 	Epoch int64 `json:"epoch,omitempty"`
+	// Conditions has Ready: the name has an address, and its drivers exist.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Cluster is one member cluster in one center.
+// Cluster is one Kubernetes cluster in one center.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -110,6 +110,7 @@ const (
 //
 // +kubebuilder:validation:XValidation:rule="self.mode == 'Tunnel' || (has(self.server) && self.server.startsWith('https://'))",message="mode Direct needs server: https://HOST:PORT"
 type ClusterAccess struct {
+	// Mode Tunnel goes through the agent's session; with Direct the hub dials the server.
 	// +kubebuilder:default=Tunnel
 	Mode AccessMode `json:"mode,omitempty"`
 	// Server is the API server's URL, for mode Direct.
@@ -131,15 +132,19 @@ const (
 
 // ClusterTaint keeps placements away from a cluster.
 type ClusterTaint struct {
+	// Key names the taint in the placements' messages.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
-	Key    string      `json:"key"`
+	Key string `json:"key"`
+	// Effect NoPlacement keeps new placements away; Evacuate also removes what was placed.
 	Effect TaintEffect `json:"effect"`
 }
 
 // ClusterStatus is what the hub knows of a cluster.
 type ClusterStatus struct {
+	// ObservedGeneration is the metadata.generation that this status answers.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+	// Conditions are Ready, Leased, Observable and Connected.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -153,20 +158,28 @@ type ClusterStatus struct {
 
 // Vantage is one hub member's view of a cluster's liveness.
 type Vantage struct {
+	// Member is the hub member's name.
 	Member string `json:"member"`
+	// Center is where the hub member runs.
 	Center string `json:"center"`
 	// LastHeard is for people; decisions use monotonic time.
 	LastHeard metav1.MicroTime `json:"lastHeard,omitempty"`
-	Connected bool             `json:"connected,omitempty"`
+	// Connected is true while the hub member hears the cluster's agent.
+	Connected bool `json:"connected,omitempty"`
 }
 
 // KubernetesStatus sums up a cluster's nodes. Quantities are cpu and memory.
 type KubernetesStatus struct {
-	Version     string    `json:"version,omitempty"`
-	Nodes       int32     `json:"nodes"`
-	ReadyNodes  int32     `json:"readyNodes"`
+	// Version is that of the cluster's API server.
+	Version string `json:"version,omitempty"`
+	// Nodes counts the cluster's nodes.
+	Nodes int32 `json:"nodes"`
+	// ReadyNodes counts the nodes that are Ready.
+	ReadyNodes int32 `json:"readyNodes"`
+	// Allocatable is what the nodes offer to pods.
 	Allocatable Resources `json:"allocatable,omitempty"`
-	Requested   Resources `json:"requested,omitempty"`
+	// Requested is what pods request of the nodes.
+	Requested Resources `json:"requested,omitempty"`
 	// StorageClasses are those that claims can name.
 	StorageClasses []string `json:"storageClasses,omitempty"`
 	// CustomKinds are the kinds served that are not Kubernetes' own, as
@@ -185,7 +198,9 @@ func IsCustomGroup(group string) bool {
 
 // Resources is an amount of cpu and memory.
 type Resources struct {
-	CPU    resource.Quantity `json:"cpu,omitempty"`
+	// CPU is a number of processors, such as 500m.
+	CPU resource.Quantity `json:"cpu,omitempty"`
+	// Memory is a number of bytes, such as 2Gi.
 	Memory resource.Quantity `json:"memory,omitempty"`
 }
 

@@ -27,6 +27,9 @@ const (
 	// ConditionUpToDate is False while a copy is made, catches up or awaits a planned
 	// restart. It is absent otherwise.
 	ConditionUpToDate = "UpToDate"
+	// ConditionObjectivesMet compares an Application's objectives with its copies and its last
+	// move. It is absent without objectives.
+	ConditionObjectivesMet = "ObjectivesMet"
 )
 
 // Labels and annotations.

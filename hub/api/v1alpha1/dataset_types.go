@@ -90,9 +90,11 @@ type DatasetSpec struct {
 
 // DatasetMember is one copy.
 type DatasetMember struct {
+	// Cluster holds the copy.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Cluster string `json:"cluster"`
+	// Link Synchronous lets the copy join the sync set; commits do not wait for an Asynchronous one.
 	// +kubebuilder:default=Synchronous
 	Link Link `json:"link,omitempty"`
 	// Address is HOST:PORT where the other members reach this copy.
@@ -126,14 +128,16 @@ const (
 
 // DatasetStatus is committed state: roles are granted from it alone.
 type DatasetStatus struct {
-	ObservedGeneration int64        `json:"observedGeneration,omitempty"`
-	Phase              DatasetPhase `json:"phase,omitempty"`
+	// ObservedGeneration is the metadata.generation that this status answers.
+	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+	// Phase is Steady, or Closing, Fencing or Promoting during a move; empty before the first primary.
+	Phase DatasetPhase `json:"phase,omitempty"`
 	// Primary is the cluster with the primary role at Epoch, or the coming
 	// one while Phase is Fencing or Promoting.
 	Primary string `json:"primary,omitempty"`
 	// PreviousPrimary is being fenced while Phase is Fencing.
 	PreviousPrimary string `json:"previousPrimary,omitempty"`
-	// Epoch numbers role changes; it only grows (invariant I5).
+	// Epoch numbers role changes; it only grows.
 	Epoch int64 `json:"epoch,omitempty"`
 	// Run is the recovery run that owns the role change under way.
 	Run string `json:"run,omitempty"`
@@ -168,8 +172,9 @@ type DatasetStatus struct {
 	// contains the sync set's, and those that are about to join it.
 	SyncTarget []string `json:"syncTarget,omitempty"`
 	// SyncGeneration counts the changes of SyncTarget.
-	SyncGeneration int64                 `json:"syncGeneration,omitempty"`
-	Members        []DatasetMemberStatus `json:"members,omitempty"`
+	SyncGeneration int64 `json:"syncGeneration,omitempty"`
+	// Members are the last observations of the copies.
+	Members []DatasetMemberStatus `json:"members,omitempty"`
 	// Failsafe is true once a grant may have let pledges keep the primary while no
 	// hub renews its lease: elapsed time alone then proves no stop of it. A role
 	// change that has proven one begins anew.
@@ -179,6 +184,7 @@ type DatasetStatus struct {
 	FormerMembers []string `json:"formerMembers,omitempty"`
 	// Rollout is set while the copies restart in turn for a planned change.
 	Rollout *Rollout `json:"rollout,omitempty"`
+	// Conditions are Available, Protected, WritesWait, UpToDate and Diverged.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -216,12 +222,14 @@ type CatchUp struct {
 	// driver's form, and FinalBytes the same as a number; 0 until it has closed.
 	// +kubebuilder:validation:MaxLength=253
 	FinalPosition string `json:"finalPosition,omitempty"`
-	FinalBytes    int64  `json:"finalBytes,omitempty"`
+	// FinalBytes is FinalPosition as a number.
+	FinalBytes int64 `json:"finalBytes,omitempty"`
 	// TargetPosition is how far the target's log reached after that. It is
 	// committed together with the epoch.
 	// +kubebuilder:validation:MaxLength=253
 	TargetPosition string `json:"targetPosition,omitempty"`
-	TargetBytes    int64  `json:"targetBytes,omitempty"`
+	// TargetBytes is TargetPosition as a number.
+	TargetBytes int64 `json:"targetBytes,omitempty"`
 }
 
 // Closed is true when the primary has stopped in order.
@@ -284,15 +292,20 @@ const (
 
 // DatasetMemberStatus is the last observation of one copy.
 type DatasetMemberStatus struct {
-	Cluster string      `json:"cluster"`
-	Role    Role        `json:"role,omitempty"`
-	State   MemberState `json:"state,omitempty"`
+	// Cluster holds the copy.
+	Cluster string `json:"cluster"`
+	// Role is what the hub grants the copy: Primary, Replica or None.
+	Role  Role        `json:"role,omitempty"`
+	State MemberState `json:"state,omitempty"`
 	// Epoch is the one that the member acts on.
 	Epoch int64 `json:"epoch,omitempty"`
 	// Position is the driver's, for instance a PostgreSQL LSN as X/Y.
-	Position   string        `json:"position,omitempty"`
-	Timeline   int64         `json:"timeline,omitempty"`
-	LagBytes   *int64        `json:"lagBytes,omitempty"`
+	Position string `json:"position,omitempty"`
+	// Timeline is the branch of the log that the copy is on.
+	Timeline int64 `json:"timeline,omitempty"`
+	// LagBytes is how much of the primary's log the copy lacks; absent when unknown.
+	LagBytes *int64 `json:"lagBytes,omitempty"`
+	// LagSeconds is how far the copy is behind the primary; absent when unknown.
 	LagSeconds *int64        `json:"lagSeconds,omitempty"`
 	Guarded    GuardCoverage `json:"guarded,omitempty"`
 	// Copy says whether the volume holds a whole copy. It is Empty when the guard
@@ -301,9 +314,11 @@ type DatasetMemberStatus struct {
 	// run, however often the cluster or the hub's leader is lost in between.
 	Copy CopyState `json:"copy,omitempty"`
 	// Acknowledges names the standbys this member waits for, when primary.
-	Acknowledges []string         `json:"acknowledges,omitempty"`
-	Message      string           `json:"message,omitempty"`
-	ObservedAt   metav1.MicroTime `json:"observedAt,omitempty,omitzero"`
+	Acknowledges []string `json:"acknowledges,omitempty"`
+	// Message is the driver's remark on the state.
+	Message string `json:"message,omitempty"`
+	// ObservedAt is when the agent saw the copy so.
+	ObservedAt metav1.MicroTime `json:"observedAt,omitempty,omitzero"`
 	// Waits says which work or fault keeps the copy from its role, with the progress or
 	// the remedy.
 	Waits string `json:"waits,omitempty"`

@@ -1,0 +1,40 @@
+package controller
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// objectivesOf is zero for an application without objectives, and for nil.
+func objectivesOf(app *v1alpha1.Application) metav1.Condition {
+	if app != nil {
+		if c := meta.FindStatusCondition(app.Status.Conditions, v1alpha1.ConditionObjectivesMet); c != nil {
+			return *c
+		}
+	}
+	return metav1.Condition{}
+}
+
+func (r *readiness) measureObjectives(app *v1alpha1.Application) {
+	switch objectivesOf(app).Status {
+	case metav1.ConditionTrue:
+		r.metrics.objectives.WithLabelValues(app.Namespace, app.Name).Set(1)
+	case metav1.ConditionFalse:
+		r.metrics.objectives.WithLabelValues(app.Namespace, app.Name).Set(0)
+	default:
+		r.metrics.objectives.DeleteLabelValues(app.Namespace, app.Name)
+	}
+}
+
+// tellMissed records an event for each new way in which an application misses its objectives.
+func (r *readiness) tellMissed(ctx context.Context, name types.NamespacedName, was, is *v1alpha1.Application) {
+	if c := objectivesOf(is); c.Status == metav1.ConditionFalse && c.Message != objectivesOf(was).Message {
+		r.announce(ctx, "Application", name, corev1.EventTypeWarning, c.Reason, c.Message)
+	}
+}

@@ -1,0 +1,74 @@
+package failover
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// assessObjectives writes the condition ObjectivesMet, which no decision reads.
+func assessObjectives(s *Snapshot, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) {
+	if app.Spec.Objectives == (v1alpha1.Objectives{}) {
+		meta.RemoveStatusCondition(&app.Status.Conditions, v1alpha1.ConditionObjectivesMet)
+		return
+	}
+	c := metav1.Condition{Type: v1alpha1.ConditionObjectivesMet, ObservedGeneration: app.Generation, LastTransitionTime: metav1.NewTime(s.Now)}
+	c.Status, c.Reason, c.Message = judgeObjectives(s, app, datasets)
+	meta.SetStatusCondition(&app.Status.Conditions, c)
+}
+
+func judgeObjectives(s *Snapshot, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) (status metav1.ConditionStatus, reason, message string) {
+	rto, rpo := app.Spec.Objectives.RTOSeconds, app.Spec.Objectives.RPOSeconds
+	for _, d := range datasets {
+		if rpo != nil && !hasCopyWithin(s, d, int64(*rpo)) {
+			return metav1.ConditionFalse, "RPOAtRisk", fmt.Sprintf("no other copy of dataset %s is within the objective of %d s: tripodctl preflight %s", d.Name, *rpo, key(app))
+		}
+	}
+	run := lastMeasuredMove(s, app)
+	switch {
+	case run == nil && rto > 0:
+		return metav1.ConditionUnknown, "NotMeasured", fmt.Sprintf("no move was measured yet: tripodctl switchover %s makes one", key(app))
+	case run == nil:
+		return metav1.ConditionTrue, "Met", "every dataset has a copy within the objective"
+	}
+	m := run.Status.Measured
+	took := cmp.Or(m.PauseSeconds, m.RTOSeconds)
+	switch {
+	case rpo != nil && lostMoreThan(&run.Status, int64(*rpo)):
+		return metav1.ConditionFalse, "RPOMissed", fmt.Sprintf("the objective is %d s, and the loss of the last move was %s: tripodctl report %s", *rpo, m.RPO, run.Name)
+	case rto > 0 && parseSeconds(took) > time.Duration(rto)*time.Second:
+		return metav1.ConditionFalse, "RTOMissed", fmt.Sprintf("the objective is %d s, and the last move took %s s: tripodctl report %s", rto, took, run.Name)
+	}
+	return metav1.ConditionTrue, "Met", fmt.Sprintf("run %s took %s s, with RPO %s", run.Name, took, m.RPO)
+}
+
+// hasCopyWithin is true when a standby is in the sync set, or lags by so many seconds at most.
+// Only the sync set promises 0.
+func hasCopyWithin(s *Snapshot, d *v1alpha1.Dataset, seconds int64) bool {
+	return slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool {
+		o, fresh := s.copies().fresh(d, m.Cluster)
+		return m.Cluster != d.Status.Primary && (inSyncSet(d, m.Cluster) || seconds > 0 && fresh && o.LagSeconds != nil && *o.LagSeconds <= seconds)
+	})
+}
+
+func lostMoreThan(st *v1alpha1.RecoveryRunStatus, seconds int64) bool {
+	return st.Loss != nil && st.Loss.Possible && slices.ContainsFunc(st.Datasets, func(d v1alpha1.RunDataset) bool {
+		return seconds == 0 || *cmp.Or(d.LossSeconds, &st.Loss.Seconds) > seconds
+	})
+}
+
+// lastMeasuredMove is the run that last restored the application's service, or nil.
+func lastMeasuredMove(s *Snapshot, app *v1alpha1.Application) (last *v1alpha1.RecoveryRun) {
+	for _, r := range s.indexed().runsOf[key(app)] {
+		if at := r.Status.Timeline.RoutedAt; at != nil && r.Status.Measured != nil && (last == nil || last.Status.Timeline.RoutedAt.Before(at)) {
+			last = r
+		}
+	}
+	return last
+}
