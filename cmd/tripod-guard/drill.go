@@ -34,7 +34,11 @@ func drillCommand() *cobra.Command {
 			if cfg.User, err = lowerUser(user); err != nil {
 				return err
 			}
-			measured, err := drill(ctx, cfg, dir, source, options)
+			var measured postgresql.Rehearsal
+			err = withCopy(ctx, cfg, dir, func(engine *postgresql.Engine, copies *postgresql.Copies) (err error) {
+				measured, err = postgresql.Rehearse(ctx, engine, copies, source, options)
+				return err
+			})
 			text, _ := json.Marshal(measured) // plain numbers
 			if err != nil {
 				text = []byte(err.Error())
@@ -55,28 +59,28 @@ func drillCommand() *cobra.Command {
 	return c
 }
 
-func drill(ctx context.Context, cfg postgresql.Config, dir, source string, options map[string]string) (postgresql.Rehearsal, error) {
-	var measured postgresql.Rehearsal
+// withCopy holds a volume while work is done on its copy, without a guard.
+func withCopy(ctx context.Context, cfg postgresql.Config, dir string, work func(*postgresql.Engine, *postgresql.Copies) error) error {
 	vol, err := volume.Open(dir)
 	if err != nil {
-		return measured, err
+		return err
 	}
 	defer vol.Close()
 	processes, err := process.NewSupervisor()
 	if err != nil {
-		return measured, err
+		return err
 	}
 	engine, copies, err := postgresql.New(cfg, vol, processes)
 	if err != nil {
-		return measured, err
+		return err
 	}
-	// The supervisor kills what is left when the drill ends, however it does.
+	// The supervisor kills what is left when the work ends, however it does.
 	supervising, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var group errgroup.Group
 	group.Go(func() error { return processes.Run(supervising) })
-	measured, err = postgresql.Rehearse(ctx, engine, copies, source, options)
+	err = work(engine, copies)
 	stop()
 	err = errors.Join(err, group.Wait())
 	engine.Wait()
-	return measured, err
+	return err
 }

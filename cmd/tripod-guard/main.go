@@ -45,7 +45,7 @@ func newCommand() *cobra.Command {
 		Use: "tripod-guard", Short: "Runs a database and can always stop it", Long: help,
 		Version: version, SilenceUsage: true, SilenceErrors: true,
 	}
-	root.AddCommand(installCommand(), runCommand(), drillCommand())
+	root.AddCommand(installCommand(), runCommand(), drillCommand(), releaseCommand())
 	return root
 }
 
@@ -65,6 +65,11 @@ func runCommand() *cobra.Command {
 			return run(ctx, f)
 		},
 	}
+	f.addTo(c)
+	return c
+}
+
+func (f *flags) addTo(c *cobra.Command) {
 	fs := c.Flags()
 	fs.StringSliceVar(&f.guard.Agents, "agents", []string{"tripod-agent-replicas.tripod-system.svc:7443"}, "HOST:PORT of every replica of the agent; names are resolved again and again")
 	fs.StringSliceVar(&f.guard.Hubs, "hubs", nil, "HOST:PORT of hub members to ask while no agent answers, beside those that the agent writes to the credentials")
@@ -78,7 +83,6 @@ func runCommand() *cobra.Command {
 	fs.StringVar(&f.engine.Programs, "programs", "/usr/lib/postgresql/15/bin", "folder of PostgreSQL's programs")
 	fs.IntVar(&f.engine.Port, "port", 5432, "port of the database")
 	fs.StringVar(&f.user, "user", "postgres", "user the database runs as when the guard is root")
-	return c
 }
 
 func run(ctx context.Context, f flags) error {

@@ -59,6 +59,17 @@ func (v *Volume) Load(m any) error {
 	return nil
 }
 
+// Peek is Load of a volume that a guard may hold.
+func Peek(dir string, m any) error { return (&Volume{dir: dir}).Load(m) }
+
+// Forget removes the guard's folder, the memory first: after a crash, a memory has all its files.
+func (v *Volume) Forget() error {
+	if err := errors.Join(os.RemoveAll(v.state()), SyncDir(v.Path("tripod"))); err != nil {
+		return err
+	}
+	return os.RemoveAll(v.Path("tripod"))
+}
+
 // Save replaces the memory; it is durable on return.
 func (v *Volume) Save(m any) error {
 	b, err := json.MarshalIndent(m, "", "  ")
