@@ -27,6 +27,7 @@ const usage = `tripod-hub runs one member of a Tripod hub.
   tripod-hub restore …     from a backup
   tripod-hub backup …      of a member that does not run
   tripod-hub found …       a new hub, although not all of its members run yet
+  tripod-hub erase …       this member's data and keys, when the hub is taken down
 
 A member needs nothing else: the store, the Kubernetes API, the gateway and the
 DNS server are in this program. FILE, the same on every member but for name,
@@ -84,6 +85,8 @@ func main() {
 		err = found(context.Background(), action, flags.Args()[1:], os.Stdout)
 	case action == "backup":
 		err = backUp(context.Background(), flags.Args()[1:], os.Stdout)
+	case action == "erase":
+		err = erase(context.Background(), flags.Args()[1:], os.Stdout)
 	case action == "found":
 		err = allowFounding(context.Background(), flags.Args()[1:])
 	case with.config == "" || action != "":

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+
+	"tripod.dev/tripod/hub"
+)
+
+// erase is `tripod-hub erase`.
+func erase(ctx context.Context, args []string, out io.Writer) error {
+	flags := flag.NewFlagSet("tripod-hub erase", flag.ContinueOnError)
+	path := flags.String("config", "", "this member's configuration file (required)")
+	confirmed := flags.Bool("yes", false, "delete; without it the files are only named")
+	flags.Usage = func() {
+		fmt.Fprint(flags.Output(), "tripod-hub erase deletes the data and keys of this member, which must not run,\nafter `tripodctl remove hub`.\n\nFlags:\n")
+		flags.PrintDefaults()
+	}
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+	if *path == "" || flags.NArg() > 0 {
+		flags.Usage()
+		return errors.New("a required flag is missing")
+	}
+	config, err := hub.LoadConfig(*path)
+	if err != nil {
+		return err
+	}
+	return hub.Erase(ctx, config, *confirmed, out)
+}

@@ -1,0 +1,275 @@
+package removal
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/failover/guard/unguarded"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// database is a dataset on its way to a plain PostgreSQL. No copy can be promoted any more before
+// the primary loses its guard, and the plain command starts on the primary's volume alone.
+type database struct {
+	hub     *Hub
+	dataset v1alpha1.Dataset
+	primary string
+	epoch   int64
+	// there is the primary's cluster, with the StatefulSet set.
+	there client.Client
+	set   appsv1.StatefulSet
+	// placement is nil for a StatefulSet that people keep in the cluster themselves.
+	placement *v1alpha1.Placement
+	plain     unguarded.Database
+}
+
+// Protection lets a dataset's primary go on without Tripod, at the cost of one restart.
+func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, error) {
+	db := &database{hub: h}
+	if err := db.read(ctx, key); err != nil {
+		return nil, err
+	}
+	if err := db.askGuard(ctx); err != nil {
+		return nil, err
+	}
+	s := &Steps{}
+	s.add(db.dropStandbys, "keep only the copy in %s in Dataset %s: no failover is possible from then on", db.primary, key)
+	if p := db.placement; p != nil {
+		var names []string
+		for _, r := range p.Spec.Resources {
+			names = append(names, r.Kind+" "+cmp.Or(r.Name, metav1.FormatLabelSelector(r.LabelSelector)))
+		}
+		s.add(db.narrowPlacement, "narrow Placement %s to %s: the other clusters lose %s (whenRemoved: %s)", p.Name, db.primary, strings.Join(names, ", "), p.Spec.WhenRemoved)
+	}
+	s.add(db.restartPlain, "restart pod %s as a plain PostgreSQL, without Tripod's roles, slots and files: clients have to connect again", db.pod().Name)
+	s.add(func(ctx context.Context) error { return db.editTemplate(ctx, dropGuard) }, "take the guard out of StatefulSet %s, without another restart", db.set.Name)
+	if err := db.leaveApplications(ctx, s); err != nil {
+		return nil, err
+	}
+	s.add(db.deleteDataset, "delete Dataset %s; the agents delete its guards' Secrets", key)
+	s.note("The standbys' volumes hold outdated copies: they are yours to delete, as is a standby that no placement removes.")
+	s.note("If Git has these objects, stop their syncing first and copy the changes there: the old StatefulSet does not start the database.")
+	return s, nil
+}
+
+func (db *database) read(ctx context.Context, key client.ObjectKey) (err error) {
+	d := &db.dataset
+	if err := db.hub.api.Get(ctx, key, d); err != nil {
+		return fmt.Errorf("%w: `kubectl --context hub get dset -A` lists the datasets", err)
+	}
+	if err := steady(d); err != nil {
+		return err
+	}
+	db.primary, db.epoch = d.Status.Primary, d.Status.Epoch
+	if d.Spec.Driver != "postgresql" || d.Member(db.primary) == nil {
+		return fmt.Errorf("dataset %s has no primary under Tripod's PostgreSQL guard: annotate it with %s=true, and delete it", key, v1alpha1.AnnotationRetire)
+	}
+	if db.there, err = newClient(db.hub.gateway(db.primary)); err != nil {
+		return err
+	}
+	key.Name = v1alpha1.StatefulSetOf(d.Name, d.Member(db.primary).Parameters)
+	if err := db.there.Get(ctx, key, &db.set); err != nil {
+		return fmt.Errorf("read the primary's StatefulSet in %s: %w", db.primary, err)
+	}
+	if by := db.set.Annotations[v1alpha1.AnnotationPlacement]; by != "" && db.set.Labels[v1alpha1.LabelManagedBy] != "" {
+		return db.readPlacement(ctx, path.Base(by))
+	}
+	return nil
+}
+
+// readPlacement refuses a placement that another database may run on.
+func (db *database) readPlacement(ctx context.Context, name string) error {
+	var p v1alpha1.Placement
+	if err := db.hub.api.Get(ctx, client.ObjectKey{Namespace: db.dataset.Namespace, Name: name}, &p); err != nil {
+		return client.IgnoreNotFound(err)
+	}
+	var datasets v1alpha1.DatasetList
+	if err := db.hub.api.List(ctx, &datasets, client.InNamespace(p.Namespace)); err != nil {
+		return err
+	}
+	for _, other := range datasets.Items {
+		if other.Name == db.dataset.Name {
+			continue
+		}
+		needed, err := db.hub.carries(ctx, &p, &other)
+		if err != nil {
+			return err
+		}
+		if needed != "" {
+			return fmt.Errorf("placement %s also places %s, without which dataset %s would stop. First give StatefulSet %s a placement of its own", p.Name, needed, other.Name, db.set.Name)
+		}
+	}
+	db.placement = &p
+	return nil
+}
+
+// askGuard finds out, before anything is changed, that the pod can be released and restarted.
+func (db *database) askGuard(ctx context.Context) error {
+	pod := db.pod()
+	if guardWith("run", db.set.Spec.Template.Spec.Containers) == nil {
+		if guardVolume(&db.set.Spec.Template.Spec) != nil || len(db.dataset.Spec.Members) > 1 {
+			return fmt.Errorf("StatefulSet %s has no container with the command `tripod-guard run`: write it so, without a shell around it", db.set.Name)
+		}
+		return nil // an earlier attempt has come so far
+	}
+	if err := errors.Join(db.there.Get(ctx, client.ObjectKeyFromObject(pod), pod), db.there.Delete(ctx, db.pod(), client.DryRunAll)); err != nil {
+		return err
+	}
+	c := guardWith("run", pod.Spec.Containers)
+	if c == nil || pod.Labels[appsv1.StatefulSetRevisionLabel] != db.set.Status.UpdateRevision {
+		return fmt.Errorf("pod %s has not run its StatefulSet's present template yet. First let the rollout end: tripodctl apps", pod.Name)
+	}
+	out, err := db.hub.exec(ctx, db.primary, client.ObjectKeyFromObject(pod), c.Name, append(releaseCommand(c, db.epoch), "--check"))
+	if err != nil {
+		return fmt.Errorf("ask the guard, which must be of this version: %w", err)
+	}
+	return json.Unmarshal(out, &db.plain)
+}
+
+func (db *database) pod() *corev1.Pod {
+	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: db.set.Namespace, Name: db.set.Name + "-0"}}
+}
+
+func (db *database) unmoved() error {
+	if st := db.dataset.Status; st.Epoch != db.epoch {
+		return fmt.Errorf("the primary has moved from %s to %s meanwhile", db.primary, st.Primary)
+	}
+	return steady(&db.dataset)
+}
+
+func (db *database) dropStandbys(ctx context.Context) error {
+	d := &db.dataset
+	if err := edit(ctx, db.hub.api, d, func() error {
+		d.Spec.Members = slices.DeleteFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool { return m.Cluster != db.primary })
+		return db.unmoved()
+	}); err != nil {
+		return err
+	}
+	if err := db.hub.awaitSyncSet(ctx, d); err != nil {
+		return err
+	}
+	return db.unmoved()
+}
+
+func (db *database) narrowPlacement(ctx context.Context) error {
+	p := db.placement
+	return edit(ctx, db.hub.api, p, func() error {
+		p.Spec.Clusters, p.Spec.Spread, p.Spec.Replicas.Survive = v1alpha1.ClusterSelector{Names: []string{db.primary}}, nil, 0
+		return nil
+	})
+}
+
+// editTemplate changes the StatefulSet where people keep it, and waits until the primary's cluster
+// has the change. No pod is replaced.
+func (db *database) editTemplate(ctx context.Context, change func(*corev1.PodSpec)) error {
+	home, set := db.there, db.set.DeepCopy()
+	if db.placement != nil {
+		home = db.hub.api
+	}
+	if err := edit(ctx, home, set, func() error {
+		set.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
+		change(&set.Spec.Template.Spec)
+		return nil
+	}); err != nil {
+		return err
+	}
+	releases := func(s *appsv1.StatefulSet) bool {
+		return guardWith("release", s.Spec.Template.Spec.InitContainers) != nil
+	}
+	return awaitObject(ctx, db.there, &db.set, db.primary+" has the changed StatefulSet (see its placement's conditions and overrides)", func() bool {
+		return db.set.Status.ObservedGeneration == db.set.Generation && releases(&db.set) == releases(set) && guardWith("run", db.set.Spec.Template.Spec.Containers) == nil
+	})
+}
+
+func (db *database) restartPlain(ctx context.Context) error {
+	if len(db.plain.Start) > 0 {
+		if err := db.editTemplate(ctx, func(pod *corev1.PodSpec) { unguard(pod, db.epoch, db.plain) }); err != nil {
+			return err
+		}
+	}
+	key := client.ObjectKeyFromObject(db.pod())
+	return await(ctx, fmt.Sprintf("the database is ready (kubectl --context %s -n %s logs %s --all-containers)", db.primary, key.Namespace, key.Name), func() (bool, error) {
+		var pod corev1.Pod
+		if err := db.there.Get(ctx, key, &pod); err != nil || pod.DeletionTimestamp != nil {
+			return false, err
+		}
+		if guardWith("run", pod.Spec.Containers) != nil {
+			return false, db.there.Delete(ctx, &pod, client.Preconditions{UID: &pod.UID})
+		}
+		return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+		}), nil
+	})
+}
+
+// leaveApplications pins the names of an application that loses its last dataset: at the next
+// loss they would move to a cluster without the database.
+func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
+	var apps v1alpha1.ApplicationList
+	var services v1alpha1.GlobalServiceList
+	name, in := db.dataset.Name, client.InNamespace(db.dataset.Namespace)
+	err := errors.Join(db.hub.api.List(ctx, &apps, in), db.hub.api.List(ctx, &services, in))
+	for _, app := range apps.Items {
+		if !slices.Contains(app.Spec.Datasets, name) {
+			continue
+		}
+		for _, g := range services.Items {
+			if len(app.Spec.Datasets) == 1 && slices.Contains(app.Spec.Services, g.Name) && g.Spec.Mode != v1alpha1.AllHealthy {
+				db.hub.dropEndpoints(s, &g, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster != db.primary })
+			}
+		}
+		s.add(func(ctx context.Context) error {
+			return edit(ctx, db.hub.api, &app, func() error {
+				app.Spec.Datasets = slices.DeleteFunc(app.Spec.Datasets, func(d string) bool { return d == name })
+				return nil
+			})
+		}, "take the dataset out of Application %s", app.Name)
+	}
+	return err
+}
+
+func (db *database) deleteDataset(ctx context.Context) error {
+	d := &db.dataset
+	if err := edit(ctx, db.hub.api, d, func() error {
+		metav1.SetMetaDataAnnotation(&d.ObjectMeta, v1alpha1.AnnotationRetire, "true")
+		return nil
+	}); err != nil {
+		return err
+	}
+	return deleteAndAwait(ctx, db.hub.api, d)
+}
+
+// carries names a template that a placement selects and a dataset runs on, or is empty.
+func (h *Hub) carries(ctx context.Context, p *v1alpha1.Placement, d *v1alpha1.Dataset) (string, error) {
+	for _, r := range p.Spec.Resources {
+		names := []string{r.Name}
+		if r.LabelSelector != nil {
+			selector, err := metav1.LabelSelectorAsSelector(r.LabelSelector)
+			if err != nil {
+				return "", err
+			}
+			list := metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{APIVersion: r.APIVersion, Kind: r.Kind + "List"}}
+			if err := h.api.List(ctx, &list, client.InNamespace(p.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
+				return "", err
+			}
+			for _, template := range list.Items {
+				names = append(names, template.Name)
+			}
+		}
+		if i := slices.IndexFunc(names, func(name string) bool { return d.RunsOn(r.Kind, name) }); i >= 0 {
+			return r.Kind + " " + names[i], nil
+		}
+	}
+	return "", nil
+}

@@ -1,0 +1,120 @@
+// Package removal holds the ways out of Tripod (docs/leaving.md). Each way reads what is there,
+// and returns a refusal or the steps. Every step may be repeated, and the object that names the
+// work goes last, so an interrupted removal is entered again.
+package removal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// Steps are the changes of one removal, in their order.
+type Steps struct {
+	steps []step
+	// notes say what stays, and what a person does next.
+	notes []string
+}
+
+type step struct {
+	says string
+	do   func(context.Context) error
+}
+
+func (s *Steps) add(do func(context.Context) error, format string, values ...any) {
+	s.steps = append(s.steps, step{fmt.Sprintf(format, values...), do})
+}
+
+func (s *Steps) note(format string, values ...any) {
+	s.notes = append(s.notes, fmt.Sprintf(format, values...))
+}
+
+// Print says what Run would do.
+func (s *Steps) Print(out io.Writer) {
+	for i := range s.steps {
+		s.printStep(out, i)
+	}
+	s.printNotes(out)
+	if len(s.steps) > 0 {
+		fmt.Fprintln(out, "Nothing was changed: add --yes.")
+	}
+}
+
+// Run says each step as it begins, and gives it limit.
+func (s *Steps) Run(ctx context.Context, out io.Writer, limit time.Duration) error {
+	for i, step := range s.steps {
+		s.printStep(out, i)
+		bounded, cancel := context.WithTimeout(ctx, limit)
+		err := step.do(bounded)
+		cancel()
+		if err != nil {
+			return fmt.Errorf("step %d failed: %w; the same command goes on from here", i+1, err)
+		}
+	}
+	s.printNotes(out)
+	return nil
+}
+
+func (s *Steps) printStep(out io.Writer, i int) {
+	fmt.Fprintf(out, "%d/%d %s\n", i+1, len(s.steps), s.steps[i].says)
+}
+
+func (s *Steps) printNotes(out io.Writer) {
+	for _, note := range s.notes {
+		fmt.Fprintln(out, note)
+	}
+}
+
+// edit patches an object as it is now.
+func edit(ctx context.Context, api client.Client, object client.Object, change func() error) error {
+	return retry.RetryOnConflict(wait.Backoff{Steps: 20, Duration: 50 * time.Millisecond, Jitter: 1}, func() error {
+		if err := api.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
+			return err
+		}
+		patch := client.MergeFromWithOptions(object.DeepCopyObject().(client.Object), client.MergeFromWithOptimisticLock{})
+		if err := change(); err != nil {
+			return err
+		}
+		return api.Patch(ctx, object, patch)
+	})
+}
+
+// await asks until met is true. An error of met is asked about again, and told at the end.
+func await(ctx context.Context, what string, met func() (bool, error)) error {
+	var last error
+	err := wait.PollUntilContextCancel(ctx, 250*time.Millisecond, true, func(context.Context) (done bool, _ error) {
+		done, last = met()
+		return done && last == nil, nil
+	})
+	if err != nil {
+		return fmt.Errorf("wait until %s: %w", what, errors.Join(last, err))
+	}
+	return nil
+}
+
+// awaitObject reads an object until met is true.
+func awaitObject(ctx context.Context, api client.Client, object client.Object, what string, met func() bool) error {
+	key := client.ObjectKeyFromObject(object)
+	return await(ctx, what, func() (bool, error) {
+		err := api.Get(ctx, key, object)
+		return err == nil && met(), err
+	})
+}
+
+// deleteAndAwait returns when the object is gone.
+func deleteAndAwait(ctx context.Context, api client.Client, object client.Object, options ...client.DeleteOption) error {
+	key := client.ObjectKeyFromObject(object)
+	if err := api.Delete(ctx, object, options...); err != nil {
+		return client.IgnoreNotFound(err)
+	}
+	return await(ctx, key.Name+" is gone", func() (bool, error) {
+		err := api.Get(ctx, key, object.DeepCopyObject().(client.Object))
+		return err != nil, client.IgnoreNotFound(err)
+	})
+}
