@@ -147,6 +147,10 @@ release-surface: programs ## Write down in test/released/RELEASE what this commi
 scenarios: deps build ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md
 	$(GO) test ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
 
+.PHONY: performance
+performance: ## Run a benchmark and write its figures into docs/performance.md; OF=bench-store
+	@set -o pipefail; $(MAKE) --no-print-directory $(or $(OF),$(error name a benchmark: make performance OF=bench-store)) | $(GO) run ./test/bench/record -commit $$(git rev-parse --short=7 HEAD)
+
 .PHONY: bench-store
 bench-store: build ## Measure the hub's store beside etcd, a JSON line a row; BENCH="--only 'put/3'" chooses
 	CGO_ENABLED=1 GOBIN=$(CURDIR)/bin $(GO) install github.com/k3s-io/kine@$(KINE_VERSION)
