@@ -45,7 +45,7 @@ func newHubMembersCommand(door *connection) *cobra.Command {
 VERSION is that of the program there, LEVEL the level of the command set that is
 in force there, and UNDERSTANDS the highest one that its program understands. The
 leader raises the level by itself when every member understands the next; from
-then on an older program is refused. See docs/hub-at-night.md, "Upgrading the hub".`,
+then on an older program is refused. See docs/upgrade.md.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAdmin(cmd, door, func(ctx context.Context, admin hubv1.AdminClient) error {
