@@ -103,6 +103,7 @@ func TestLoadConfig(t *testing.T) {
 		"a number with a unit":             {adding("audit: {maxSizeMB: 100MB}"), "audit.maxSizeMB must be a whole number"},
 		"one word for a list":              {adding("drivers: shelf"), "drivers must be a list"},
 		"a comment in Latin-1":             {adding("# Z\xfcrich"), "line 9 is not UTF-8"},
+		"a Markdown fence":                 {adding("```"), "line 9 is a Markdown fence"},
 		"a second document":                {adding("---\nprofile: WAN"), "line 9 begins a second document"},
 		"a last separator is taken":        {adding("---\n"), ""},
 		"a profile in lower case is taken": {adding("profile: wan"), ""},

@@ -86,6 +86,9 @@ func Parse(text string) (Token, error) {
 	bad := func(what string) (Token, error) {
 		return Token{}, fmt.Errorf("join token is malformed: %s: copy all of it (CLUSTER.ID.SECRET.CAHASH)", what)
 	}
+	if strings.TrimSpace(text) == "" {
+		return bad("it is empty")
+	}
 	if len(parts) != 4 {
 		return bad(fmt.Sprintf("it has %d parts, wants 4", len(parts)))
 	}

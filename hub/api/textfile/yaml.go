@@ -44,6 +44,8 @@ func badCharacter(text []byte) error {
 			return fmt.Errorf("line %d is not UTF-8: save the file as UTF-8", i+1)
 		case strings.HasPrefix(strings.TrimLeft(line, " "), "\t"):
 			return fmt.Errorf("line %d is indented with a tab: type spaces", i+1)
+		case strings.HasPrefix(line, "```"):
+			return fmt.Errorf("line %d is a Markdown fence: remove it", i+1)
 		case strings.Contains(line, "\u00a0"):
 			return fmt.Errorf("line %d has a no-break space: type a plain space", i+1)
 		}
