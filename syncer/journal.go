@@ -23,9 +23,6 @@ const (
 // Checkpoint is how far the reader came.
 func (c Cursor) Checkpoint() Checkpoint { return c.at }
 
-// Following is true once the reader was given a whole snapshot.
-func (c Cursor) Following() bool { return c.phase == phaseFollowing }
-
 // Journal is a Source of one resource: the objects in the order of their last
 // change, each once, and the latest deletions. Its size is bounded by the
 // objects and by the deletions kept, not by the readers: a reader that falls

@@ -1,7 +1,6 @@
 package pledge
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -121,6 +120,3 @@ func (c *Collector) Deadline() (deadline time.Duration, ok bool) {
 	}
 	return deadline, len(c.role.Pledgers) > 0
 }
-
-// Given are the pledgers that ever gave a pledge for this role, sorted.
-func (c *Collector) Given() []string { return slices.Sorted(maps.Keys(c.given)) }

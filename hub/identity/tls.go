@@ -11,7 +11,7 @@ import (
 
 // ServerTLS serves with the member's current certificate. A client may show a
 // certificate; if it does, it must be of the hub's CA and name a peer (see
-// ParsePeer). Who must show one is for the protocol to decide: RequirePeer. Its
+// ParsePeer). Who must show one is for the protocol to decide. Its
 // ClientCAs are those of now; a server that lives on asks Roots at each handshake.
 func (i *Identity) ServerTLS(nextProtos ...string) *tls.Config {
 	return &tls.Config{
@@ -44,7 +44,7 @@ func (i *Identity) ClientTLS(serverName string, nextProtos ...string) *tls.Confi
 // hub's CA that names one of kinds; none given means a hub member. A server is
 // recognised by its kind, not by its address: every member holds the CA, so a
 // name proves no more than the kind does. Callers that care which agent they
-// speak with ask RequirePeer.
+// speak with ask ParsePeer.
 func (i *Identity) PeerTLS(kinds ...Kind) *tls.Config {
 	if len(kinds) == 0 {
 		kinds = []Kind{KindMember}
@@ -97,20 +97,4 @@ func (i *Identity) explain(chain []*x509.Certificate, err error) error {
 	return fmt.Errorf("identity: the certificate of %q is from another hub's CA (%s; this hub's is %s): "+
 		"if it is a member of this hub, stop it, empty its data directory and start it again",
 		chain[0].Subject.CommonName, theirs, strings.Join(i.trust.Load().fingerprints(), ", "))
-}
-
-// RequirePeer says who is at the other end of a connection that ServerTLS
-// or PeerTLS accepted, and fails unless it is of one of kinds.
-func RequirePeer(state tls.ConnectionState, kinds ...Kind) (Peer, error) {
-	if len(state.PeerCertificates) == 0 {
-		return Peer{}, fmt.Errorf("identity: the peer shows no certificate of the hub's CA, wants one of %q", kinds)
-	}
-	peer, err := ParsePeer(state.PeerCertificates[0])
-	if err != nil {
-		return Peer{}, err
-	}
-	if !slices.Contains(kinds, peer.Kind) {
-		return Peer{}, fmt.Errorf("identity: the peer is %q, wants one of %q", peer.CommonName(), kinds)
-	}
-	return peer, nil
 }
