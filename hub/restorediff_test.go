@@ -12,6 +12,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
+// Without a hub every primary may have stopped, so the last epoch that a copy held must count.
 func TestDatasetDifferences(t *testing.T) {
 	key := types.NamespacedName{Namespace: "pay", Name: "ledger"}
 	dataset := &v1alpha1.Dataset{

@@ -75,6 +75,8 @@ func founding(m *storetest.Member) store.Founding {
 	return store.Founding{Config: config}
 }
 
+// Two given-up members that return together are a majority of the old hub: they must not lead
+// in the moment before they hear of the new incarnation.
 func TestASurvivorIsRecoveredAndTheOthersAreLeftBehind(t *testing.T) {
 	c := storetest.Start(t, 3, nil)
 	registerOperators(t, c.Leader())
@@ -203,6 +205,7 @@ func backUp(t *testing.T, m *storetest.Member) string {
 	return path
 }
 
+// Revisions must not count on from the backup's: copies and watchers have seen later ones.
 func TestABackupIsRestoredSealed(t *testing.T) {
 	c := storetest.Start(t, 3, nil)
 	put(t, c, c.Leader(), "before", 20)

@@ -65,6 +65,7 @@ func (p *pool) end() {
 	p.running.Wait()
 }
 
+// Commits that wait for the standby keep their connections, and the agent needs one to bring it back.
 func TestAStandbyComesBackWhileClientsHoldEveryConnection(t *testing.T) {
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()

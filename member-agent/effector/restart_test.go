@@ -77,6 +77,7 @@ func (f *fleet) letIn(name string) (took time.Duration) {
 	return time.Since(began)
 }
 
+// PostgreSQL's recovery makes every commit visible, also one that still waited for a standby.
 func TestARestartedPrimaryShowsNothingThatItsStandbyLacks(t *testing.T) {
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()

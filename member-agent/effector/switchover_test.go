@@ -57,6 +57,8 @@ func (f *fleet) takeOver(source, target string) {
 	f.t.Logf("promoted %s in %d ms", target, r.GetElapsedMillis())
 }
 
+// After a return the target has a timeline of its own, and PostgreSQL has removed the files of
+// the one before: its divergence must be counted without them.
 func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
 	f := newFleet(t, "north-1", "north-2", "south-1")
 	f.form()

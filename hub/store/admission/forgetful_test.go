@@ -430,6 +430,8 @@ func play(seed uint64, n int, trusts bool) string {
 	return f.wrong
 }
 
+// The hardest case: a follower with the first configuration alone looks like the founder of a
+// new hub to an emptied member (endsWithFirst).
 func TestNothingIsLostWhileAMajorityRemembers(t *testing.T) {
 	for _, n := range []int{3, 5} {
 		for seed := range uint64(500) {
