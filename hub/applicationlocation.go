@@ -32,19 +32,19 @@ type whereabouts struct {
 	fresh bool
 }
 
-// Standing implements gateway.Applications.
-func (w *whereabouts) Standing(ctx context.Context, namespace, name string, strict bool) (gateway.Standing, error) {
+// ApplicationState implements gateway.Applications.
+func (w *whereabouts) ApplicationState(ctx context.Context, namespace, name string, strict bool) (gateway.ApplicationState, error) {
 	if err := w.confirm(ctx, strict); err != nil {
-		return gateway.Standing{}, fmt.Errorf("this hub member cannot ask a majority of the hub where it is active: %w; ask another member, or go to /clusters/NAME", err)
+		return gateway.ApplicationState{}, fmt.Errorf("this hub member cannot ask a majority of the hub where it is active: %w; ask another member, or go to /clusters/NAME", err)
 	}
 	state, err := w.committed.Application(ctx, namespace, name)
 	if err != nil {
-		return gateway.Standing{}, fmt.Errorf("read where it is active: %w", err)
+		return gateway.ApplicationState{}, fmt.Errorf("read where it is active: %w", err)
 	}
 	if state == nil {
-		return gateway.Standing{}, gateway.ErrNoSuchApplication
+		return gateway.ApplicationState{}, gateway.ErrNoSuchApplication
 	}
-	return gateway.Standing{Application: state.Application, Datasets: state.Datasets, Services: state.Services, Serials: state.Serials}, nil
+	return gateway.ApplicationState{Application: state.Application, Datasets: state.Datasets, Services: state.Services, Serials: state.Serials}, nil
 }
 
 func (w *whereabouts) confirm(ctx context.Context, strict bool) error {

@@ -34,7 +34,7 @@ func TestAMemberThatIsCutOffDoesNotSayWhereAnApplicationIs(t *testing.T) {
 		return cut
 	}}
 	ask := func(strict bool) error {
-		_, err := w.Standing(t.Context(), "pay", "ledger", strict)
+		_, err := w.ApplicationState(t.Context(), "pay", "ledger", strict)
 		return err
 	}
 	for range 3 {

@@ -47,7 +47,7 @@ func (m *Member) followOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	own := m.identity.Plan()
+	own := m.identity.CASet()
 	switch {
 	case record.GetGeneration() < own.Generation:
 		// Restored from a backup that is older than the folder pki: what the members
@@ -59,11 +59,11 @@ func (m *Member) followOnce(ctx context.Context) error {
 	case record.GetGeneration() == own.Generation && m.identity.Complete():
 		return nil
 	}
-	plan, err := planOf(record)
+	caSet, err := caSetOf(record)
 	if err != nil {
 		return err
 	}
-	return m.identity.Follow(ctx, plan, m.identityPeers())
+	return m.identity.Follow(ctx, caSet, m.identityPeers())
 }
 
 // identityPeers are the other members, as the hub knows them now.
@@ -77,27 +77,27 @@ func (m *Member) identityPeers() []identity.PeerAddress {
 	return peers
 }
 
-// planOf reads the committed record.
-func planOf(record *raftlogv1.AuthoritiesRecord) (identity.Plan, error) {
-	plan := identity.Plan{Generation: record.GetGeneration(), Stage: identity.Stage(record.GetStage())}
+// caSetOf reads the committed record.
+func caSetOf(record *raftlogv1.AuthoritiesRecord) (identity.CASet, error) {
+	caSet := identity.CASet{Generation: record.GetGeneration(), Stage: identity.Stage(record.GetStage())}
 	var err error
-	if plan.Present, err = identity.ParseCA(record.GetPresent()); err != nil {
-		return plan, fmt.Errorf("the record of the hub's CAs: present: %w", err)
+	if caSet.Present, err = identity.ParseCA(record.GetPresent()); err != nil {
+		return caSet, fmt.Errorf("the record of the hub's CAs: present: %w", err)
 	}
 	if len(record.GetNext()) > 0 {
-		if plan.Next, err = identity.ParseCA(record.GetNext()); err != nil {
-			return plan, fmt.Errorf("the record of the hub's CAs: next: %w", err)
+		if caSet.Next, err = identity.ParseCA(record.GetNext()); err != nil {
+			return caSet, fmt.Errorf("the record of the hub's CAs: next: %w", err)
 		}
 	}
-	return plan, plan.Validate()
+	return caSet, caSet.Validate()
 }
 
-func recordOf(plan identity.Plan) *raftlogv1.AuthoritiesRecord {
+func recordOf(caSet identity.CASet) *raftlogv1.AuthoritiesRecord {
 	record := &raftlogv1.AuthoritiesRecord{
-		Generation: plan.Generation, Stage: raftlogv1.AuthorityStage(plan.Stage), Present: encodeCA(plan.Present),
+		Generation: caSet.Generation, Stage: raftlogv1.AuthorityStage(caSet.Stage), Present: encodeCA(caSet.Present),
 	}
-	if plan.Next != nil {
-		record.Next = encodeCA(plan.Next)
+	if caSet.Next != nil {
+		record.Next = encodeCA(caSet.Next)
 	}
 	return record
 }
@@ -109,7 +109,7 @@ func encodeCA(ca *x509.Certificate) []byte {
 // hubAuthorities is what agents are told.
 func (m *Member) hubAuthorities() *agentv1.HubAuthorities {
 	return &agentv1.HubAuthorities{
-		Generation: m.identity.Plan().Generation, Certificates: m.identity.RootsPEM(), Issuer: identity.Fingerprint(m.identity.Issuer()),
+		Generation: m.identity.CASet().Generation, Certificates: m.identity.RootsPEM(), Issuer: identity.Fingerprint(m.identity.Issuer()),
 	}
 }
 
@@ -124,7 +124,7 @@ func (m *Member) dialStore(ctx context.Context, network, address string) (net.Co
 // certificate of the one that is to go.
 func (m *Member) noteOldCertificates(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if m.identity.Plan().Stage >= identity.StageIssue && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
+		if m.identity.CASet().Stage >= identity.StageIssue && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
 			m.identity.ShownByPerson(r.TLS.PeerCertificates[0])
 		}
 		next.ServeHTTP(w, r)

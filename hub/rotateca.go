@@ -41,9 +41,9 @@ func (r *authorityRotation) Certificates() []byte { return r.member.identity.Roo
 // Standing implements rpc.Authority.
 func (r *authorityRotation) Standing(ctx context.Context) *hubv1.AuthorityStandingResponse {
 	m := r.member
-	plan := m.identity.Plan()
+	caSet := m.identity.CASet()
 	answer := &hubv1.AuthorityStandingResponse{
-		Generation: plan.Generation, HasNext: plan.Next != nil && m.identity.Holds(plan.Next), Agents: m.progress.list(),
+		Generation: caSet.Generation, HasNext: caSet.Next != nil && m.identity.Holds(caSet.Next), Agents: m.progress.list(),
 		Shows: []string{m.identity.IssuerOf(m.identity.Certificate().Leaf)},
 	}
 	if api := r.shownBy(ctx, net.JoinHostPort(m.config.self().Address, APIPort)); !slices.Contains(answer.GetShows(), api) {
@@ -81,32 +81,32 @@ func (r *authorityRotation) Rotate(ctx context.Context, request *hubv1.RotateAut
 		if err := r.member.store.Linearize(ctx); err != nil {
 			return nil, status.Error(codes.Unavailable, err.Error())
 		}
-		plan, err := r.plan()
+		caSet, err := r.caSet()
 		if err != nil {
 			return nil, status.Error(codes.Internal, err.Error())
 		}
 		var waits []string
 		var lost bool
-		var next identity.Plan
-		fresh := plan.Stage == identity.StageSettled && request.GetBegin() && !begun
+		var next identity.CASet
+		fresh := caSet.Stage == identity.StageSettled && request.GetBegin() && !begun
 		if !fresh {
-			waits, lost = r.await(ctx, plan, act, request, ask)
+			waits, lost = r.await(ctx, caSet, act, request, ask)
 		}
 		switch {
 		case fresh:
-			next, err = r.begin(plan)
-		case plan.Stage == identity.StageTrust && request.GetBegin() && !begun && lost:
-			next, err = r.begin(plan)
-		case plan.Stage == identity.StageSettled, len(waits) > 0, !act,
-			plan.Stage == identity.StageIssue && !request.GetFinish():
-			return r.answer(plan, waits), nil
+			next, err = r.begin(caSet)
+		case caSet.Stage == identity.StageTrust && request.GetBegin() && !begun && lost:
+			next, err = r.begin(caSet)
+		case caSet.Stage == identity.StageSettled, len(waits) > 0, !act,
+			caSet.Stage == identity.StageIssue && !request.GetFinish():
+			return r.answer(caSet, waits), nil
 		default:
-			next = plan.Advance()
+			next = caSet.Advance()
 		}
 		if err != nil {
 			return nil, status.Error(codes.Internal, err.Error())
 		}
-		if err := r.commit(ctx, plan, next); err != nil {
+		if err := r.commit(ctx, caSet, next); err != nil {
 			return nil, status.Errorf(codes.Unavailable, "%v; the command can be repeated", err)
 		}
 		begun = true
@@ -114,30 +114,30 @@ func (r *authorityRotation) Rotate(ctx context.Context, request *hubv1.RotateAut
 }
 
 // begin makes the CA that is to follow.
-func (r *authorityRotation) begin(plan identity.Plan) (identity.Plan, error) {
+func (r *authorityRotation) begin(caSet identity.CASet) (identity.CASet, error) {
 	ca, err := r.member.identity.Candidate()
 	if err != nil {
-		return plan, err
+		return caSet, err
 	}
-	return plan.Begin(ca)
+	return caSet.Begin(ca)
 }
 
-// plan is the committed one; in a hub that never changed its CA, the member's own.
-func (r *authorityRotation) plan() (identity.Plan, error) {
+// caSet is the committed one; in a hub that never changed its CA, the member's own.
+func (r *authorityRotation) caSet() (identity.CASet, error) {
 	record, err := r.member.store.Authorities().Applied()
 	if err != nil {
-		return identity.Plan{}, err
+		return identity.CASet{}, err
 	}
 	if record == nil {
-		if own := r.member.identity.Plan(); own.Generation == 0 {
+		if own := r.member.identity.CASet(); own.Generation == 0 {
 			return own, nil
 		}
-		return identity.Plan{}, errors.New("the hub has not committed yet what its members know of its CAs: try again")
+		return identity.CASet{}, errors.New("the hub has not committed yet what its members know of its CAs: try again")
 	}
-	return planOf(record)
+	return caSetOf(record)
 }
 
-func (r *authorityRotation) commit(ctx context.Context, read, next identity.Plan) error {
+func (r *authorityRotation) commit(ctx context.Context, read, next identity.CASet) error {
 	before := recordOf(read)
 	if read.Generation == 0 {
 		before = nil
@@ -149,22 +149,22 @@ func (r *authorityRotation) commit(ctx context.Context, read, next identity.Plan
 	return nil
 }
 
-func (r *authorityRotation) answer(plan identity.Plan, waits []string) *hubv1.RotateAuthorityResponse {
-	answer := &hubv1.RotateAuthorityResponse{Stage: plan.Stage.String(), Present: identity.Fingerprint(plan.Present), Waits: waits}
-	if plan.Next != nil {
-		answer.Next = identity.Fingerprint(plan.Next)
+func (r *authorityRotation) answer(caSet identity.CASet, waits []string) *hubv1.RotateAuthorityResponse {
+	answer := &hubv1.RotateAuthorityResponse{Stage: caSet.Stage.String(), Present: identity.Fingerprint(caSet.Present), Waits: waits}
+	if caSet.Next != nil {
+		answer.Next = identity.Fingerprint(caSet.Next)
 	}
 	return answer
 }
 
 // await asks until nothing is waited for, or the members that run have had time; lost
 // says that all members have answered and nobody has the key of the next CA.
-func (r *authorityRotation) await(ctx context.Context, plan identity.Plan, act bool, request *hubv1.RotateAuthorityRequest, ask rpc.AskStanding) (waits []string, lost bool) {
+func (r *authorityRotation) await(ctx context.Context, caSet identity.CASet, act bool, request *hubv1.RotateAuthorityRequest, ask rpc.AskStanding) (waits []string, lost bool) {
 	limit := time.NewTimer(memberPatience)
 	defer limit.Stop()
 	for {
 		standings, silent := r.ask(ctx, ask)
-		gate := gate{plan: plan, standings: standings, silent: silent, without: request.GetWithout(), clusters: r.clusters(ctx)}
+		gate := gate{caSet: caSet, standings: standings, silent: silent, without: request.GetWithout(), clusters: r.clusters(ctx)}
 		members := gate.members()
 		waits, lost = slices.Concat(members, gate.others()), gate.lost()
 		if len(members) == 0 || !act {

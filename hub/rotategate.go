@@ -11,10 +11,10 @@ import (
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
-// gate decides what the stage after plan's waits for. It is a pure function of what
+// gate decides what the stage after CA set's waits for. It is a pure function of what
 // was asked.
 type gate struct {
-	plan      identity.Plan
+	caSet     identity.CASet
 	standings map[string]*hubv1.AuthorityStandingResponse
 	// silent members, and why.
 	silent map[string]string
@@ -31,16 +31,16 @@ func (g gate) members() (waits []string) {
 	for _, name := range slices.Sorted(maps.Keys(g.standings)) {
 		standing := g.standings[name]
 		switch {
-		case standing.GetGeneration() < g.plan.Generation:
+		case standing.GetGeneration() < g.caSet.Generation:
 			waits = append(waits, fmt.Sprintf("member %s has not come to this stage: see its log", name))
-		case g.plan.Next != nil && !standing.GetHasNext():
+		case g.caSet.Next != nil && !standing.GetHasNext():
 			waits = append(waits, fmt.Sprintf("member %s has not got the key of the new CA: see its log", name))
 		}
-		if g.plan.Stage != identity.StageServe {
+		if g.caSet.Stage != identity.StageServe {
 			continue
 		}
 		for _, ca := range standing.GetShows() {
-			if ca != identity.Fingerprint(g.plan.Next) {
+			if ca != identity.Fingerprint(g.caSet.Next) {
 				waits = append(waits, fmt.Sprintf("member %s shows a certificate of another CA: %s", name, ca))
 			}
 		}
@@ -55,13 +55,13 @@ func (g gate) lost() bool {
 			return false
 		}
 	}
-	return len(g.silent) == 0 && g.plan.Next != nil
+	return len(g.silent) == 0 && g.caSet.Next != nil
 }
 
 // others are what still chains to the old CA in StageIssue, or does not trust the new
 // one: the members show certificates of the new one only when there is nothing left.
 func (g gate) others() (waits []string) {
-	if g.plan.Stage != identity.StageIssue {
+	if g.caSet.Stage != identity.StageIssue {
 		return nil
 	}
 	for _, cluster := range g.clusters {
@@ -91,7 +91,7 @@ func (g gate) cluster(cluster string) (waits []string) {
 		switch {
 		case !agent.GetKnown():
 			waits = append(waits, fmt.Sprintf("cluster %s: its agent %s is of a version that does not follow the hub's CA: upgrade it", cluster, name))
-		case agent.GetGeneration() < g.plan.Generation:
+		case agent.GetGeneration() < g.caSet.Generation:
 			waits = append(waits, fmt.Sprintf("cluster %s: its agent %s does not know the new CA yet", cluster, name))
 		default:
 			for _, pending := range agent.GetPending() {

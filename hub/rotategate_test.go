@@ -17,14 +17,14 @@ func TestWhatARotationOfTheCAWaitsFor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	trust, err := who.Plan().Begin(next)
+	trust, err := who.CASet().Begin(next)
 	if err != nil {
 		t.Fatal(err)
 	}
 	issue := trust.Advance()
 	serve := issue.Advance()
-	member := func(plan identity.Plan, agents ...*hubv1.AgentStanding) *hubv1.AuthorityStandingResponse {
-		return &hubv1.AuthorityStandingResponse{Generation: plan.Generation, HasNext: true, Shows: []string{identity.Fingerprint(next)}, Agents: agents}
+	member := func(caSet identity.CASet, agents ...*hubv1.AgentStanding) *hubv1.AuthorityStandingResponse {
+		return &hubv1.AuthorityStandingResponse{Generation: caSet.Generation, HasNext: true, Shows: []string{identity.Fingerprint(next)}, Agents: agents}
 	}
 	agent := func(age int64, generation uint64, pending ...string) *hubv1.AgentStanding {
 		return &hubv1.AgentStanding{Cluster: "north", Replica: "0", Known: true, Generation: generation, Pending: pending, AgeMillis: age}
@@ -40,21 +40,21 @@ func TestWhatARotationOfTheCAWaitsFor(t *testing.T) {
 		gate gate
 		want []string
 	}{
-		"all trust":                   {gate{plan: trust, standings: two(member(trust), member(trust)), clusters: []string{"north"}}, nil},
-		"one is behind":               {gate{plan: trust, standings: two(member(trust), behind)}, []string{"member b has not come"}},
-		"one lacks the key":           {gate{plan: trust, standings: two(member(trust), keyless)}, []string{"member b has not got the key"}},
-		"one is silent":               {gate{plan: trust, standings: two(member(trust), member(trust)), silent: map[string]string{"c": "does not answer"}}, []string{"member c does not answer"}},
-		"agents have followed":        {gate{plan: issue, standings: two(member(issue), member(issue, agent(0, issue.Generation))), clusters: []string{"north"}}, nil},
-		"an agent is away":            {gate{plan: issue, standings: two(member(issue), member(issue)), clusters: []string{"north"}}, []string{"cluster north: no member hears"}},
-		"and is left behind":          {gate{plan: issue, standings: two(member(issue), member(issue)), clusters: []string{"north"}, without: []string{"north"}}, nil},
-		"an agent has not heard":      {gate{plan: issue, standings: two(member(issue), member(issue, agent(0, 0))), clusters: []string{"north"}}, []string{"does not know the new CA"}},
-		"a guard is behind":           {gate{plan: issue, standings: two(member(issue), member(issue, agent(0, issue.Generation, "a guard"))), clusters: []string{"north"}}, []string{"cluster north: a guard"}},
-		"the last word counts":        {gate{plan: issue, standings: two(member(issue, agent(900, 0)), member(issue, agent(10, issue.Generation))), clusters: []string{"north"}}, nil},
-		"an old program":              {gate{plan: issue, standings: two(member(issue), member(issue, &hubv1.AgentStanding{Cluster: "north"})), clusters: []string{"north"}}, []string{"upgrade it"}},
-		"somebody comes with old":     {gate{plan: issue, standings: two(member(issue), old), clusters: []string{"north"}}, []string{"anna came with a certificate of the old CA (serial 1) at 1970-01-01T00:00:10Z"}},
-		"and is left behind, as told": {gate{plan: issue, standings: two(member(issue), old), clusters: []string{"north"}, without: []string{"anna"}}, nil},
-		"a port shows the old":        {gate{plan: serve, standings: two(member(serve), showing)}, []string{"member b shows a certificate of another CA: sha256:old"}},
-		"all serve":                   {gate{plan: serve, standings: two(member(serve), member(serve)), clusters: []string{"north"}}, nil},
+		"all trust":                   {gate{caSet: trust, standings: two(member(trust), member(trust)), clusters: []string{"north"}}, nil},
+		"one is behind":               {gate{caSet: trust, standings: two(member(trust), behind)}, []string{"member b has not come"}},
+		"one lacks the key":           {gate{caSet: trust, standings: two(member(trust), keyless)}, []string{"member b has not got the key"}},
+		"one is silent":               {gate{caSet: trust, standings: two(member(trust), member(trust)), silent: map[string]string{"c": "does not answer"}}, []string{"member c does not answer"}},
+		"agents have followed":        {gate{caSet: issue, standings: two(member(issue), member(issue, agent(0, issue.Generation))), clusters: []string{"north"}}, nil},
+		"an agent is away":            {gate{caSet: issue, standings: two(member(issue), member(issue)), clusters: []string{"north"}}, []string{"cluster north: no member hears"}},
+		"and is left behind":          {gate{caSet: issue, standings: two(member(issue), member(issue)), clusters: []string{"north"}, without: []string{"north"}}, nil},
+		"an agent has not heard":      {gate{caSet: issue, standings: two(member(issue), member(issue, agent(0, 0))), clusters: []string{"north"}}, []string{"does not know the new CA"}},
+		"a guard is behind":           {gate{caSet: issue, standings: two(member(issue), member(issue, agent(0, issue.Generation, "a guard"))), clusters: []string{"north"}}, []string{"cluster north: a guard"}},
+		"the last word counts":        {gate{caSet: issue, standings: two(member(issue, agent(900, 0)), member(issue, agent(10, issue.Generation))), clusters: []string{"north"}}, nil},
+		"an old program":              {gate{caSet: issue, standings: two(member(issue), member(issue, &hubv1.AgentStanding{Cluster: "north"})), clusters: []string{"north"}}, []string{"upgrade it"}},
+		"somebody comes with old":     {gate{caSet: issue, standings: two(member(issue), old), clusters: []string{"north"}}, []string{"anna came with a certificate of the old CA (serial 1) at 1970-01-01T00:00:10Z"}},
+		"and is left behind, as told": {gate{caSet: issue, standings: two(member(issue), old), clusters: []string{"north"}, without: []string{"anna"}}, nil},
+		"a port shows the old":        {gate{caSet: serve, standings: two(member(serve), showing)}, []string{"member b shows a certificate of another CA: sha256:old"}},
+		"all serve":                   {gate{caSet: serve, standings: two(member(serve), member(serve)), clusters: []string{"north"}}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := append(test.gate.members(), test.gate.others()...)
@@ -68,8 +68,8 @@ func TestWhatARotationOfTheCAWaitsFor(t *testing.T) {
 			}
 		})
 	}
-	if (gate{plan: trust, standings: two(member(trust), keyless)}).lost() || !(gate{plan: trust, standings: two(keyless, keyless)}).lost() ||
-		(gate{plan: trust, standings: two(keyless, keyless), silent: map[string]string{"c": ""}}).lost() {
+	if (gate{caSet: trust, standings: two(member(trust), keyless)}).lost() || !(gate{caSet: trust, standings: two(keyless, keyless)}).lost() ||
+		(gate{caSet: trust, standings: two(keyless, keyless), silent: map[string]string{"c": ""}}).lost() {
 		t.Error("a key counts as lost that somebody has or may have, or the other way round")
 	}
 }

@@ -26,7 +26,7 @@ const (
 	ClientPasswordKey = "client-password"
 )
 
-// Cluster is one member cluster that holds a copy.
+// Cluster is one cluster that holds a copy.
 type Cluster struct {
 	Name   string
 	Region string

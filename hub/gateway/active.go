@@ -10,9 +10,9 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// Standing is what committed state says of one application, at one revision.
+// ApplicationState is what committed state says of one application, at one revision.
 // Objects are shared and must not be changed.
-type Standing struct {
+type ApplicationState struct {
 	Application *v1alpha1.Application
 	// Datasets and Services are those of its spec that exist, in the spec's order.
 	Datasets []*v1alpha1.Dataset
@@ -25,11 +25,11 @@ type Standing struct {
 // Applications knows where applications are. Implementations are safe for
 // concurrent use.
 type Applications interface {
-	// Standing returns committed state that is not older than the call when
+	// ApplicationState returns committed state that is not older than the call when
 	// strict, and not older than a bound of the implementation otherwise. The
 	// error wraps ErrNoSuchApplication when there is none; any other means that
 	// this member cannot know now.
-	Standing(ctx context.Context, namespace, name string, strict bool) (Standing, error)
+	ApplicationState(ctx context.Context, namespace, name string, strict bool) (ApplicationState, error)
 }
 
 // ErrNoSuchApplication is Applications' answer for a name that is not taken.
@@ -49,7 +49,7 @@ type location struct {
 // primary of the first one, also while that is only coming: what is read is
 // then the side that will go on. Writes wait until the roles of all datasets
 // rest in that one cluster. Without datasets it is where its services lead.
-func locate(s Standing) (location, error) {
+func locate(s ApplicationState) (location, error) {
 	at, err := locateByDatasets(s)
 	if len(s.Application.Spec.Datasets) == 0 {
 		at, err = locateByServices(s)
@@ -65,7 +65,7 @@ func locate(s Standing) (location, error) {
 	return at, nil
 }
 
-func locateByDatasets(s Standing) (location, error) {
+func locateByDatasets(s ApplicationState) (location, error) {
 	var at location
 	var reasons []string
 	for i, name := range s.Application.Spec.Datasets {
@@ -95,7 +95,7 @@ func locateByDatasets(s Standing) (location, error) {
 	return at, nil
 }
 
-func locateByServices(s Standing) (location, error) {
+func locateByServices(s ApplicationState) (location, error) {
 	var active []string
 	for _, service := range s.Services {
 		for _, cluster := range service.Status.Active {

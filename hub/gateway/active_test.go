@@ -53,7 +53,7 @@ func TestWhereAnApplicationIsActive(t *testing.T) {
 			for _, d := range test.datasets {
 				app.Spec.Datasets = append(app.Spec.Datasets, d.Name)
 			}
-			got, err := locate(Standing{Application: app, Datasets: test.datasets, Services: test.services, Serials: serials})
+			got, err := locate(ApplicationState{Application: app, Datasets: test.datasets, Services: test.services, Serials: serials})
 			if test.unsure != "" {
 				if err == nil || !strings.Contains(err.Error(), test.unsure) {
 					t.Fatalf("got %+v, %v; want an error with %q", got, err, test.unsure)

@@ -102,11 +102,11 @@ func (g *Routes) locate(ctx context.Context, namespace, name string, strict bool
 	if g.config.Applications == nil {
 		return location{}, errors.New("this hub member does not know of applications")
 	}
-	standing, err := g.config.Applications.Standing(ctx, namespace, name, strict)
+	state, err := g.config.Applications.ApplicationState(ctx, namespace, name, strict)
 	if err != nil {
 		return location{}, err
 	}
-	return locate(standing)
+	return locate(state)
 }
 
 // writes: an upgraded connection carries whatever the client sends. Reviews are

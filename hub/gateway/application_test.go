@@ -129,12 +129,12 @@ func (p *pair) Dial(ctx context.Context, cluster string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", p.agents[cluster])
 }
 
-// Standing implements Applications.
-func (p *pair) Standing(_ context.Context, namespace, name string, strict bool) (Standing, error) {
+// ApplicationState implements Applications.
+func (p *pair) ApplicationState(_ context.Context, namespace, name string, strict bool) (ApplicationState, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if namespace != "pay" || name != "ledger" {
-		return Standing{}, ErrNoSuchApplication
+		return ApplicationState{}, ErrNoSuchApplication
 	}
 	if strict && p.dataset.Status.Phase != v1alpha1.DatasetSteady {
 		select {
@@ -143,7 +143,7 @@ func (p *pair) Standing(_ context.Context, namespace, name string, strict bool) 
 		}
 	}
 	app := &v1alpha1.Application{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, Spec: v1alpha1.ApplicationSpec{Datasets: []string{"db"}}}
-	return Standing{Application: app, Datasets: []*v1alpha1.Dataset{p.dataset}, Serials: map[string]uint64{"north-1": 101, "north-2": 102}}, p.gone
+	return ApplicationState{Application: app, Datasets: []*v1alpha1.Dataset{p.dataset}, Serials: map[string]uint64{"north-1": 101, "north-2": 102}}, p.gone
 }
 
 func (p *pair) set(primary string, phase v1alpha1.DatasetPhase) {

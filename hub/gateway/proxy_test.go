@@ -47,7 +47,7 @@ func accepted(name string) *v1alpha1.Cluster {
 	return &v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: v1alpha1.ClusterSpec{Admission: v1alpha1.AdmissionAccepted}}
 }
 
-// member is a member cluster behind a dialer, and the door before it.
+// member is a cluster behind a dialer, and the door before it.
 type member struct {
 	t      *testing.T
 	server *httptest.Server

@@ -14,16 +14,16 @@ import (
 // authorities are the CAs that a member trusts, with the keys that it holds. It is
 // immutable. At least one has its key.
 type authorities struct {
-	plan Plan
-	// held are those of the plan, and while the member lacks the key that it needs
-	// by the plan, the one that it goes on with.
+	caSet CASet
+	// held are those of the CA set, and while the member lacks the key that it needs
+	// by the CA set, the one that it goes on with.
 	held []*Authority
 	pool *x509.CertPool
 }
 
-// newAuthorities is the plan with the keys that are known.
-func newAuthorities(plan Plan, known ...*Authority) (*authorities, error) {
-	a := &authorities{plan: plan, pool: x509.NewCertPool()}
+// newAuthorities is the CA set with the keys that are known.
+func newAuthorities(caSet CASet, known ...*Authority) (*authorities, error) {
+	a := &authorities{caSet: caSet, pool: x509.NewCertPool()}
 	find := func(cert *x509.Certificate) *Authority {
 		for _, k := range known {
 			if k != nil && k.key != nil && k.cert.Equal(cert) {
@@ -32,7 +32,7 @@ func newAuthorities(plan Plan, known ...*Authority) (*authorities, error) {
 		}
 		return nil
 	}
-	for _, cert := range plan.trusted() {
+	for _, cert := range caSet.trusted() {
 		authority := find(cert)
 		if authority == nil {
 			authority = &Authority{cert: cert}
@@ -54,7 +54,7 @@ func newAuthorities(plan Plan, known ...*Authority) (*authorities, error) {
 
 // settledOn is a hub's one CA.
 func settledOn(authority *Authority) *authorities {
-	return &authorities{plan: Plan{Present: authority.cert}, held: []*Authority{authority}, pool: authority.Pool()}
+	return &authorities{caSet: CASet{Present: authority.cert}, held: []*Authority{authority}, pool: authority.Pool()}
 }
 
 // by is the authority of that certificate, or one that this member can sign with
@@ -72,10 +72,10 @@ func (a *authorities) by(cert *x509.Certificate) *Authority {
 	return other
 }
 
-func (a *authorities) issuer() *Authority { return a.by(a.plan.issuing()) }
-func (a *authorities) shower() *Authority { return a.by(a.plan.showing()) }
+func (a *authorities) issuer() *Authority { return a.by(a.caSet.issuing()) }
+func (a *authorities) shower() *Authority { return a.by(a.caSet.showing()) }
 
-// lacking names the CAs of the plan whose key the member has not got.
+// lacking names the CAs of the CA set whose key the member has not got.
 func (a *authorities) lacking() (missing []*x509.Certificate) {
 	for _, authority := range a.held {
 		if !authority.signs() {
@@ -120,9 +120,9 @@ type savedAuthority struct {
 }
 
 func (a *authorities) encode() ([]byte, error) {
-	saved := savedAuthorities{Generation: a.plan.Generation, Stage: a.plan.Stage, Present: encodeCertificate(a.plan.Present.Raw)}
-	if a.plan.Next != nil {
-		saved.Next = encodeCertificate(a.plan.Next.Raw)
+	saved := savedAuthorities{Generation: a.caSet.Generation, Stage: a.caSet.Stage, Present: encodeCertificate(a.caSet.Present.Raw)}
+	if a.caSet.Next != nil {
+		saved.Next = encodeCertificate(a.caSet.Next.Raw)
 	}
 	for _, authority := range a.held {
 		if !authority.signs() {
@@ -142,17 +142,17 @@ func decodeAuthorities(text []byte) (*authorities, error) {
 	if err := json.Unmarshal(text, &saved); err != nil {
 		return nil, err
 	}
-	plan := Plan{Generation: saved.Generation, Stage: saved.Stage}
+	caSet := CASet{Generation: saved.Generation, Stage: saved.Stage}
 	var err error
-	if plan.Present, err = ParseCA(saved.Present); err != nil {
+	if caSet.Present, err = ParseCA(saved.Present); err != nil {
 		return nil, fmt.Errorf("present: %w", err)
 	}
 	if len(saved.Next) > 0 {
-		if plan.Next, err = ParseCA(saved.Next); err != nil {
+		if caSet.Next, err = ParseCA(saved.Next); err != nil {
 			return nil, fmt.Errorf("next: %w", err)
 		}
 	}
-	if err := plan.Validate(); err != nil {
+	if err := caSet.Validate(); err != nil {
 		return nil, err
 	}
 	var known []*Authority
@@ -163,7 +163,7 @@ func decodeAuthorities(text []byte) (*authorities, error) {
 		}
 		known = append(known, authority)
 	}
-	return newAuthorities(plan, known...)
+	return newAuthorities(caSet, known...)
 }
 
 func (s savedAuthority) decode() (*Authority, error) {

@@ -90,7 +90,7 @@ func (b *Bundle) encode(now *authorities) (encodedBundle, error) {
 	evidenceKey, err3 := encodeKey(b.EvidenceKey)
 	var all []byte
 	var err4 error
-	if now.plan.Generation > 0 {
+	if now.caSet.Generation > 0 {
 		all, err4 = now.encode()
 	}
 	return encodedBundle{

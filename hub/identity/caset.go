@@ -30,9 +30,9 @@ func (s Stage) String() string {
 	return [...]string{"settled", "trust", "issue", "serve"}[s]
 }
 
-// Plan is which CAs the hub trusts and which of them does what. The hub commits it;
+// CASet is which CAs the hub trusts and which of them does what. The hub commits it;
 // members follow. It is immutable.
-type Plan struct {
+type CASet struct {
 	// Generation grows by one with each change.
 	Generation uint64
 	Stage      Stage
@@ -41,42 +41,42 @@ type Plan struct {
 	Next *x509.Certificate
 }
 
-// Validate says what is wrong with a plan that came from outside.
-func (p Plan) Validate() error {
+// Validate says what is wrong with a CA set that came from outside.
+func (p CASet) Validate() error {
 	switch {
 	case p.Present == nil:
-		return errors.New("identity: the plan of the CAs has no present CA")
+		return errors.New("identity: the CA set has no present CA")
 	case p.Stage < StageSettled || p.Stage > StageServe:
-		return fmt.Errorf("identity: the plan of the CAs is in %s, which this program does not know: install the one that the other members run", p.Stage)
+		return fmt.Errorf("identity: the CA set is in %s, which this program does not know: install the one that the other members run", p.Stage)
 	case (p.Stage == StageSettled) != (p.Next == nil):
-		return fmt.Errorf("identity: the plan of the CAs is in stage %s, and has a next CA: %t", p.Stage, p.Next != nil)
+		return fmt.Errorf("identity: the CA set is in stage %s, and has a next CA: %t", p.Stage, p.Next != nil)
 	}
 	return nil
 }
 
-// Begin is the plan with which a rotation to next begins. In StageTrust nothing has
+// Begin is the CA set with which a rotation to next begins. In StageTrust nothing has
 // been issued by the one that was next so far, and it may be replaced.
-func (p Plan) Begin(next *x509.Certificate) (Plan, error) {
+func (p CASet) Begin(next *x509.Certificate) (CASet, error) {
 	if p.Stage > StageTrust {
-		return Plan{}, fmt.Errorf("identity: a rotation is in stage %s: finish it first", p.Stage)
+		return CASet{}, fmt.Errorf("identity: a rotation is in stage %s: finish it first", p.Stage)
 	}
-	return Plan{Generation: p.Generation + 1, Stage: StageTrust, Present: p.Present, Next: next}, nil
+	return CASet{Generation: p.Generation + 1, Stage: StageTrust, Present: p.Present, Next: next}, nil
 }
 
-// Advance is the plan of the stage after this one. A settled one has none.
-func (p Plan) Advance() Plan {
+// Advance is the CA set of the stage after this one. A settled one has none.
+func (p CASet) Advance() CASet {
 	switch p.Stage {
 	case StageTrust, StageIssue:
-		return Plan{Generation: p.Generation + 1, Stage: p.Stage + 1, Present: p.Present, Next: p.Next}
+		return CASet{Generation: p.Generation + 1, Stage: p.Stage + 1, Present: p.Present, Next: p.Next}
 	case StageServe:
-		return Plan{Generation: p.Generation + 1, Stage: StageSettled, Present: p.Next}
+		return CASet{Generation: p.Generation + 1, Stage: StageSettled, Present: p.Next}
 	default:
 		return p
 	}
 }
 
 // issuing is the CA that signs what is asked for.
-func (p Plan) issuing() *x509.Certificate {
+func (p CASet) issuing() *x509.Certificate {
 	if p.Stage >= StageIssue {
 		return p.Next
 	}
@@ -84,7 +84,7 @@ func (p Plan) issuing() *x509.Certificate {
 }
 
 // showing is the CA of the certificates that members show.
-func (p Plan) showing() *x509.Certificate {
+func (p CASet) showing() *x509.Certificate {
 	if p.Stage == StageServe {
 		return p.Next
 	}
@@ -92,7 +92,7 @@ func (p Plan) showing() *x509.Certificate {
 }
 
 // trusted are all of them, the one that members show first.
-func (p Plan) trusted() []*x509.Certificate {
+func (p CASet) trusted() []*x509.Certificate {
 	list := []*x509.Certificate{p.showing()}
 	for _, other := range []*x509.Certificate{p.Present, p.Next} {
 		if other != nil && !other.Equal(list[0]) {

@@ -87,11 +87,11 @@ func (i *Identity) Shown(cert *x509.Certificate) {
 // ShownByPerson notes one of the CA that is to go; others tell by themselves how far
 // they have come.
 func (i *Identity) ShownByPerson(cert *x509.Certificate) {
-	plan := i.Plan()
+	caSet := i.CASet()
 	if peer, err := ParsePeer(cert); err == nil && peer.Kind != KindAdmin {
 		return
 	}
-	if plan.Stage >= StageIssue && cert.CheckSignatureFrom(plan.Present) == nil {
+	if caSet.Stage >= StageIssue && cert.CheckSignatureFrom(caSet.Present) == nil {
 		i.old.note(cert, i.config.Now())
 	}
 }
@@ -99,11 +99,11 @@ func (i *Identity) ShownByPerson(cert *x509.Certificate) {
 // Old are the certificates of the CA that is to go, which people and tools have shown
 // to this member in the last day.
 func (i *Identity) Old() []OldCertificate {
-	plan := i.Plan()
-	if plan.Stage < StageIssue {
+	caSet := i.CASet()
+	if caSet.Stage < StageIssue {
 		return nil
 	}
-	return i.old.list(plan.Present, i.config.Now())
+	return i.old.list(caSet.Present, i.config.Now())
 }
 
 // IssuerOf is the fingerprint of the trusted CA that signed cert; empty if none did.

@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 )
 
-// Plan is what this member follows. It may be behind what the hub has committed, and
+// CASet is what this member follows. It may be behind what the hub has committed, and
 // is ahead of it after a restore with a newer folder pki.
-func (i *Identity) Plan() Plan { return i.trust.Load().plan }
+func (i *Identity) CASet() CASet { return i.trust.Load().caSet }
 
 // Roots are the CAs that are trusted now. A TLS configuration that verifies by
 // itself must ask at each handshake.
@@ -34,11 +34,11 @@ func (i *Identity) Holds(ca *x509.Certificate) bool {
 	return false
 }
 
-// Complete is false while the member lacks a key that it should have by its plan.
+// Complete is false while the member lacks a key that it should have by its CA set.
 func (i *Identity) Complete() bool { return len(i.trust.Load().lacking()) == 0 }
 
 // Candidate makes a CA for a rotation. On return its key is on disk, so that the
-// plan that names it may be committed.
+// CA set that names it may be committed.
 func (i *Identity) Candidate() (*x509.Certificate, error) {
 	authority, err := newAuthority(i.config.Now())
 	if err != nil {
@@ -75,24 +75,24 @@ func (i *Identity) candidate() *Authority {
 	return authority
 }
 
-// Follow takes on a committed plan and returns when it is durable and in force here.
-// What the plan trusts is trusted even when it fails; a key that the member has not
+// Follow takes on a committed CA set and returns when it is durable and in force here.
+// What the CA set trusts is trusted even when it fails; a key that the member has not
 // got is asked for at peers, by tripod-join/1, because who holds an old CA's key must
-// not get the next one's. An older plan than the one in force is passed over. It may
-// be called again with the same plan until it succeeds; not concurrently.
-func (i *Identity) Follow(ctx context.Context, plan Plan, peers []PeerAddress) error {
-	if err := plan.Validate(); err != nil {
+// not get the next one's. An older CA set than the one in force is passed over. It may
+// be called again with the same CA set until it succeeds; not concurrently.
+func (i *Identity) Follow(ctx context.Context, caSet CASet, peers []PeerAddress) error {
+	if err := caSet.Validate(); err != nil {
 		return err
 	}
 	present := i.trust.Load()
-	if plan.Generation < present.plan.Generation || (plan.Generation == present.plan.Generation && len(present.lacking()) == 0) {
+	if caSet.Generation < present.caSet.Generation || (caSet.Generation == present.caSet.Generation && len(present.lacking()) == 0) {
 		return nil
 	}
-	next, err := newAuthorities(plan, append([]*Authority{i.candidate()}, present.held...)...)
+	next, err := newAuthorities(caSet, append([]*Authority{i.candidate()}, present.held...)...)
 	if err != nil {
 		return err
 	}
-	if plan.Generation > present.plan.Generation {
+	if caSet.Generation > present.caSet.Generation {
 		if err := i.take(next); err != nil {
 			return err
 		}
@@ -113,7 +113,7 @@ func (i *Identity) take(a *authorities) error {
 		return err
 	}
 	i.trust.Store(a)
-	i.config.Logger.Info("the hub's CAs", "stage", a.plan.Stage.String(), "generation", a.plan.Generation,
+	i.config.Logger.Info("the hub's CAs", "stage", a.caSet.Stage.String(), "generation", a.caSet.Generation,
 		"issuer", a.issuer().Fingerprint(), "shows", a.shower().Fingerprint(), "lacking", len(a.lacking()))
 	if err := i.renew(); err != nil {
 		i.failures.Add(1)
@@ -140,7 +140,7 @@ func (i *Identity) fetchKeys(ctx context.Context, a *authorities, peers []PeerAd
 			missing = errors.Join(missing, fmt.Errorf("%s (%s): %w", peer.Name, peer.Address, err))
 			continue
 		}
-		complete, err := newAuthorities(a.plan, append(bundle.authorities.held, a.held...)...)
+		complete, err := newAuthorities(a.caSet, append(bundle.authorities.held, a.held...)...)
 		if err != nil {
 			return nil, err
 		}

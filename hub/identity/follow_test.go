@@ -33,11 +33,11 @@ func newHouse(t *testing.T) *house {
 	return h
 }
 
-func (h *house) follow(name string, plan Plan) {
+func (h *house) follow(name string, caSet CASet) {
 	h.t.Helper()
 	peers := slices.DeleteFunc(slices.Clone(h.peers), func(p PeerAddress) bool { return p.Name == name })
-	if err := h.members[name].Follow(h.t.Context(), plan, peers); err != nil {
-		h.t.Fatalf("%s does not follow to stage %s: %v", name, plan.Stage, err)
+	if err := h.members[name].Follow(h.t.Context(), caSet, peers); err != nil {
+		h.t.Fatalf("%s does not follow to stage %s: %v", name, caSet.Stage, err)
 	}
 }
 
@@ -82,50 +82,50 @@ func (h *house) talk(from, to string, pair *tls.Certificate) error {
 func TestMembersFollowARotationOfTheCA(t *testing.T) {
 	h := newHouse(t)
 	stale := *h.members["a"].Certificate()
-	first := h.members["a"].Plan()
+	first := h.members["a"].CASet()
 	next, err := h.members["a"].Candidate()
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := first.Begin(next)
+	caSet, err := first.Begin(next)
 	if err != nil {
 		t.Fatal(err)
 	}
 	// Each stage reaches one member after the other; all talk with all at any moment.
 	for stage := StageTrust; ; stage++ {
 		for _, name := range []string{"a", "b", "c"} {
-			h.follow(name, plan)
+			h.follow(name, caSet)
 			for from := range h.members {
 				for to := range h.members {
 					if err := h.talk(from, to, nil); err != nil {
-						t.Fatalf("stage %s, when %s had come to it: %s to %s: %v", plan.Stage, name, from, to, err)
+						t.Fatalf("stage %s, when %s had come to it: %s to %s: %v", caSet.Stage, name, from, to, err)
 					}
 				}
 			}
 		}
 		h.restart("b")
 		for name, member := range h.members {
-			if got := member.Plan(); got.Generation != plan.Generation || got.Stage != plan.Stage || !member.Complete() {
+			if got := member.CASet(); got.Generation != caSet.Generation || got.Stage != caSet.Stage || !member.Complete() {
 				t.Fatalf("%s is in stage %s of generation %d", name, got.Stage, got.Generation)
 			}
 			issuer, shown := first.Present, first.Present
-			if plan.Stage == StageIssue || plan.Stage == StageServe || plan.Generation == 4 {
+			if caSet.Stage == StageIssue || caSet.Stage == StageServe || caSet.Generation == 4 {
 				issuer = next
 			}
-			if plan.Stage == StageServe || plan.Generation == 4 {
+			if caSet.Stage == StageServe || caSet.Generation == 4 {
 				shown = next
 			}
 			if !member.Issuer().Equal(issuer) || member.Certificate().Leaf.CheckSignatureFrom(shown) != nil {
-				t.Errorf("stage %s: %s issues by %s, its certificate is of %s", plan.Stage, name, Fingerprint(member.Issuer()), member.IssuerOf(member.Certificate().Leaf))
+				t.Errorf("stage %s: %s issues by %s, its certificate is of %s", caSet.Stage, name, Fingerprint(member.Issuer()), member.IssuerOf(member.Certificate().Leaf))
 			}
 		}
-		if plan.Stage == StageSettled {
+		if caSet.Stage == StageSettled {
 			break
 		}
 		if err := h.talk("b", "a", &stale); err != nil {
-			t.Errorf("a certificate of the old CA in stage %s: %v", plan.Stage, err)
+			t.Errorf("a certificate of the old CA in stage %s: %v", caSet.Stage, err)
 		}
-		plan = plan.Advance()
+		caSet = caSet.Advance()
 	}
 	if err := h.talk("b", "a", &stale); err == nil {
 		t.Error("a certificate of the dropped CA is taken")
@@ -138,8 +138,8 @@ func TestMembersFollowARotationOfTheCA(t *testing.T) {
 	}
 	// One that starts now, and knows nothing.
 	empty := h.network.config("c")
-	if late := open(t, empty); late.Plan().Generation != plan.Generation || !late.Issuer().Equal(next) {
-		t.Errorf("a member that joins afterwards has generation %d", late.Plan().Generation)
+	if late := open(t, empty); late.CASet().Generation != caSet.Generation || !late.Issuer().Equal(next) {
+		t.Errorf("a member that joins afterwards has generation %d", late.CASet().Generation)
 	}
 }
 
@@ -149,13 +149,13 @@ func TestAMemberTrustsBeforeItHasTheKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := h.members["a"].Plan().Begin(next)
+	caSet, err := h.members["a"].CASet().Begin(next)
 	if err != nil {
 		t.Fatal(err)
 	}
 	b := h.members["b"]
 	// Nobody has the key yet: it was made on a, which has not followed.
-	if err := b.Follow(t.Context(), plan, h.peers[:1]); err == nil {
+	if err := b.Follow(t.Context(), caSet, h.peers[:1]); err == nil {
 		t.Error("followed without the key")
 	}
 	if b.Complete() || b.Holds(next) || len(b.Problems()) != 1 {
@@ -168,21 +168,21 @@ func TestAMemberTrustsBeforeItHasTheKey(t *testing.T) {
 	if _, err := leaf.Verify(x509.VerifyOptions{Roots: b.Roots(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}); err != nil {
 		t.Errorf("the new CA is not trusted: %v", err)
 	}
-	h.follow("a", plan)
-	h.follow("b", plan)
+	h.follow("a", caSet)
+	h.follow("b", caSet)
 	if !b.Holds(next) {
 		t.Error("the key was not fetched")
 	}
 	// What is older is passed over.
-	if err := b.Follow(t.Context(), Plan{Present: plan.Present}, nil); err != nil || b.Plan().Generation != plan.Generation {
-		t.Errorf("went back to generation %d: %v", b.Plan().Generation, err)
+	if err := b.Follow(t.Context(), CASet{Present: caSet.Present}, nil); err != nil || b.CASet().Generation != caSet.Generation {
+		t.Errorf("went back to generation %d: %v", b.CASet().Generation, err)
 	}
 	// Nothing was issued by it: it may be replaced.
 	other, err := b.Candidate()
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := plan.Begin(other)
+	again, err := caSet.Begin(other)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,16 +212,16 @@ func TestAMemberWithoutTheNewKeyGoesOnWithTheOld(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, _ := h.members["a"].Plan().Begin(next)
+	caSet, _ := h.members["a"].CASet().Begin(next)
 	for range 3 {
-		plan = plan.Advance()
+		caSet = caSet.Advance()
 	}
 	// A backup of after the rotation, restored with the pki of before it.
 	b := h.members["b"]
-	if err := b.Follow(context.Background(), plan, nil); err == nil {
+	if err := b.Follow(context.Background(), caSet, nil); err == nil {
 		t.Fatal("followed without the key")
 	}
-	if err := b.renew(); err != nil || b.Certificate().Leaf.CheckSignatureFrom(h.members["c"].Plan().Present) != nil {
+	if err := b.renew(); err != nil || b.Certificate().Leaf.CheckSignatureFrom(h.members["c"].CASet().Present) != nil {
 		t.Errorf("it cannot even renew its certificate: %v", err)
 	}
 	if err := h.talk("b", "b", nil); err != nil {

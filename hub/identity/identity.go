@@ -72,7 +72,7 @@ func Open(ctx context.Context, config Config) (*Identity, error) {
 	}
 	i := &Identity{config: config, bundle: bundle, directory: directory}
 	i.trust.Store(bundle.authorities)
-	if bundle.authorities.plan.Generation > 0 { // what a crash left half-written
+	if bundle.authorities.caSet.Generation > 0 { // what a crash left half-written
 		if err := writeAuthorities(directory, bundle.authorities); err != nil {
 			return nil, err
 		}

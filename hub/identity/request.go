@@ -28,7 +28,7 @@ const (
 	minLeafValidity = 10 * time.Minute
 )
 
-// AgentService is the Service of the agents in a member cluster, where guards
+// AgentService is the Service of the agents in a cluster, where guards
 // reach them, and agentReplicas its headless twin.
 const (
 	AgentService  = "tripod-agent.tripod-system.svc"

@@ -8,7 +8,7 @@ import (
 )
 
 // Dataset is replicated state: a database or a volume group, one copy per
-// member cluster, of which one is the primary.
+// cluster, of which one is the primary.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status

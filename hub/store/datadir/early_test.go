@@ -29,7 +29,7 @@ func slowDisk(t *testing.T, leads *bool) (r *raftlog.RecentLog, d *Dir, release 
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.Recent.Early.Standing.Store(&raftlog.Standing{Leads: func() bool { return *leads }, Voters: func() int { return 3 }})
+	d.Recent.Early.RaftState.Store(&raftlog.RaftState{Leads: func() bool { return *leads }, Voters: func() int { return 3 }})
 	return d.Recent, d, release
 }
 
@@ -140,7 +140,7 @@ func TestWhatCannotBeHeldBackIsWrittenFirst(t *testing.T) {
 			if e.May(test.entries) {
 				t.Error("before Raft has started nothing may be early")
 			}
-			e.Standing.Store(&raftlog.Standing{Leads: func() bool { return test.leads }, Voters: func() int { return test.voters }})
+			e.RaftState.Store(&raftlog.RaftState{Leads: func() bool { return test.leads }, Voters: func() int { return test.voters }})
 			if got := e.May(test.entries); got != test.want {
 				t.Errorf("may be stored early: %v, want %v", got, test.want)
 			}

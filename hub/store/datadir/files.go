@@ -273,7 +273,7 @@ func (d *Dir) Start(cfg settings.Config, m *fsm.Machine, transport raft.Transpor
 	if err != nil {
 		return nil, fmt.Errorf("store: start Raft: %w", err)
 	}
-	d.Recent.Early.Standing.Store(raftlog.StandingOf(r))
+	d.Recent.Early.RaftState.Store(raftlog.RaftStateOf(r))
 	d.slog.Info("store opened", "index", m.Applied.Load(), "took", time.Since(start))
 	return r, nil
 }

@@ -19,7 +19,7 @@ const (
 // waited for, and so every answer as long as its entry; and it counts entries, of
 // which one may have a megabyte. Here copies are kept, up to a number of bytes.
 //
-// What is not on disk yet (early.go) is always kept.
+// What is not on disk yet (parallelappend.go) is always kept.
 type RecentLog struct {
 	*GuardedLog
 	limit int

@@ -23,8 +23,8 @@ import (
 // A member that stops leading may have entries in memory only. It writes them before
 // it acknowledges them to another leader; see RecentLog.GetLog.
 type Early struct {
-	// Standing is nil until Raft has started.
-	Standing atomic.Pointer[Standing]
+	// RaftState is nil until Raft has started.
+	RaftState atomic.Pointer[RaftState]
 	// first is the first entry that is not on disk; 0 if all are.
 	first atomic.Uint64
 
@@ -36,15 +36,15 @@ type Early struct {
 
 var errNotWaited = errors.New("store: no longer waiting for the Raft log to be written")
 
-// Standing is how this member stands in its hub. Only raft's main goroutine, which
+// RaftState tells whether this member leads, and how many vote. Only raft's main goroutine, which
 // also stores entries, changes whether it leads.
-type Standing struct {
+type RaftState struct {
 	Leads  func() bool
 	Voters func() int
 }
 
-func StandingOf(r *raft.Raft) *Standing {
-	return &Standing{
+func RaftStateOf(r *raft.Raft) *RaftState {
+	return &RaftState{
 		Leads: func() bool { return r.State() == raft.Leader },
 		Voters: func() int {
 			_, voters := VoterPlace("", r.GetConfiguration().Configuration().Servers)
@@ -54,7 +54,7 @@ func StandingOf(r *raft.Raft) *Standing {
 }
 
 func (e *Early) leads() bool {
-	s := e.Standing.Load()
+	s := e.RaftState.Load()
 	return s != nil && s.Leads()
 }
 
@@ -62,7 +62,7 @@ func (e *Early) leads() bool {
 // itself, for then nobody's acknowledgement can be held back, and not those that
 // change who is.
 func (e *Early) May(entries []*raft.Log) bool {
-	if !e.leads() || e.Standing.Load().Voters() < 2 {
+	if !e.leads() || e.RaftState.Load().Voters() < 2 {
 		return false
 	}
 	return !slices.ContainsFunc(entries, func(entry *raft.Log) bool { return entry.Type == raft.LogConfiguration })

@@ -116,7 +116,7 @@ var All = []Bug{
 // Upgrade are those that only a rolling upgrade shows.
 var Upgrade = []Bug{
 	{
-		Name: "the level is raised although a member does not understand it", File: "hub/store/raise.go",
+		Name: "the level is raised although a member does not understand it", File: "hub/store/raiselevel.go",
 		Old: "case said.GetCommandVersion() < next:", New: "case said.GetCommandVersion() < 1:",
 	}, {
 		Name: "a leader writes what is above the level", File: "hub/store/commandset/command.go",
