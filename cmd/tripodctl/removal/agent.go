@@ -70,12 +70,7 @@ func (a *agent) prepare(ctx context.Context, s *Steps) error {
 		s.add(a.unmarkAll, "take Tripod's labels and annotations from %d objects, which stay and are not restarted", len(found.marked))
 	}
 	if len(found.own) > 0 {
-		s.add(func(ctx context.Context) (err error) {
-			for _, o := range found.own {
-				err = errors.Join(err, deleteAndAwait(ctx, a.api, o))
-			}
-			return err
-		}, "delete Tripod's own objects:%s", listed(found.own))
+		s.add(func(ctx context.Context) error { return deleteAndAwait(ctx, a.api, found.own...) }, "delete Tripod's own objects:%s", listed(found.own))
 	}
 	var namespace corev1.Namespace
 	err = a.api.Get(ctx, client.ObjectKey{Name: a.namespace}, &namespace)

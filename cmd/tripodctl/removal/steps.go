@@ -107,14 +107,21 @@ func awaitObject(ctx context.Context, api client.Client, object client.Object, w
 	})
 }
 
-// deleteAndAwait returns when the object is gone.
-func deleteAndAwait(ctx context.Context, api client.Client, object client.Object, options ...client.DeleteOption) error {
-	key := client.ObjectKeyFromObject(object)
-	if err := api.Delete(ctx, object, options...); err != nil {
-		return client.IgnoreNotFound(err)
+// deleteAndAwait returns when the objects are gone. It waits after the last deletion: Endpoints,
+// for one, come back while their Service is there.
+func deleteAndAwait[T client.Object](ctx context.Context, api client.Client, objects ...T) error {
+	for _, o := range objects {
+		if err := api.Delete(ctx, o); client.IgnoreNotFound(err) != nil {
+			return err
+		}
 	}
-	return await(ctx, key.Name+" is gone", func() (bool, error) {
-		err := api.Get(ctx, key, object.DeepCopyObject().(client.Object))
-		return err != nil, client.IgnoreNotFound(err)
-	})
+	for _, o := range objects {
+		if err := await(ctx, o.GetName()+" is gone (see its finalizers)", func() (bool, error) {
+			err := api.Get(ctx, client.ObjectKeyFromObject(o), o)
+			return err != nil, client.IgnoreNotFound(err)
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
