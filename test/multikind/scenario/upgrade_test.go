@@ -1,0 +1,226 @@
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"tripod.dev/tripod/test/multikind/center"
+	"tripod.dev/tripod/test/multikind/lab"
+	"tripod.dev/tripod/test/multikind/traffic"
+)
+
+// S47: docs/upgrade.md, from every released commit.
+func TestS47UpgradeAndBack(t *testing.T) {
+	record(t)
+	releases, err := filepath.Glob(folder + "/test/released/*/kinds.tsv")
+	if err != nil || len(releases) == 0 {
+		t.Fatalf("no release is known: %v", err)
+	}
+	for _, file := range releases {
+		commit := filepath.Base(filepath.Dir(file))
+		t.Run(commit, func(t *testing.T) { bootRelease(t, commit).play() })
+	}
+}
+
+// version is a folder of Tripod's programs, and the tag of their images.
+type version struct{ programs, tag string }
+
+// upgrade is a fleet that was born on a released version.
+type upgrade struct {
+	*Fleet
+	t         *testing.T
+	old, next version
+	clients   *Business
+	step      int
+}
+
+func (u *upgrade) play() {
+	t := u.t
+	_, _, before := u.pair(t)
+	placed, err := u.placedObjects(t.Context())
+	noError(t, err)
+	must(t)(u.create(t, `{apiVersion: v1, kind: Namespace, metadata: {name: mixed}}
+---
+{apiVersion: tripod.dev/v1alpha1, kind: Placement, metadata: {name: notes, namespace: mixed},
+ spec: {resources: [{apiVersion: v1, kind: ConfigMap, labelSelector: {matchLabels: {by: notes}}}]}}`))
+	u.clients, err = u.OpenBusiness(t.Context(), t.TempDir(), "upgrade")
+	noError(t, err)
+	u.clients.Start(t.Context())
+	measured(t, u.clients)
+	u.works("the release runs")
+	began := traffic.Monotonic()
+
+	u.member("south-1", u.next)
+	u.leader("south-1")
+	u.agent("south-1", u.next)
+	u.leader("north-1")
+	u.member("north-2", u.next)
+	u.agent("north-1", u.next)
+	u.leader("north-2")
+
+	u.agent("north-1", u.old)
+	u.member("south-1", u.old)
+	u.member("north-2", u.old)
+	u.agent("south-1", u.old)
+
+	for _, c := range u.Lab.Centers() {
+		u.member(c.Name, u.next)
+	}
+	u.noWayBack("south-1")
+	for _, c := range u.Lab.Centers() {
+		u.agent(c.Name, u.next)
+	}
+
+	u.clients.longest, err = u.clients.longestPause(began)
+	noError(t, err)
+	t.Logf("the longest pause of writes in %d steps was %v", u.step, u.clients.longest)
+	if _, _, after := u.pair(t); after.Status.Epoch != before.Status.Epoch || len(u.newRuns(t, nil)) > 0 {
+		t.Errorf("from epoch %d to %d, with the runs %v: want no role change", before.Status.Epoch, after.Status.Epoch, u.newRuns(t, nil))
+	}
+	nothingDeleted(t, u.Fleet, placed)
+	u.guards(before.Status.Epoch)
+	audit(t, u.clients)
+}
+
+func bootRelease(t *testing.T, commit string) *upgrade {
+	if out, err := exec.CommandContext(t.Context(), folder+"/test/released/build.sh", commit).CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v: %s", commit, err, out)
+	}
+	bin := must(t)(filepath.Abs(folder + "/bin"))
+	u := &upgrade{t: t, old: version{filepath.Join(bin, "released", commit), "dev"}, next: version{bin, "next"}}
+	installed := must(t)(os.MkdirTemp(bin, "installed-"))
+	t.Cleanup(func() { os.RemoveAll(installed) })
+	for _, v := range []version{u.next, u.old} {
+		entries, err := os.ReadDir(v.programs)
+		noError(t, err)
+		for _, e := range entries {
+			if e.Type().IsRegular() {
+				v.install(t, e.Name(), installed)
+			}
+		}
+	}
+	u.Fleet = bootOwn(t, installed)
+	for _, program := range []string{"agent", "guard"} {
+		noError(t, u.Lab.LoadImage(t.Context(), "tripod.dev/"+program+":next", filepath.Join(bin, "tripod-"+program)))
+	}
+	return u
+}
+
+// bootOwn boots a fleet with the ledger for one scenario alone, in the shared lab's place.
+func bootOwn(t *testing.T, programs string) *Fleet {
+	discardLab(t)
+	t.Cleanup(func() { discardLab(t) })
+	f, err := Boot(t.Context(), lab.Config{Name: labName(), BinDir: programs, Nodes: lab.NodesReal}, func(line string) { t.Log(line) })
+	noError(t, err)
+	noError(t, f.Deploy(t.Context()))
+	return f
+}
+
+// discardLab takes the shared lab away, so that the next scenario boots a new one.
+func discardLab(t *testing.T) {
+	shared.once, shared.fleet, shared.err = sync.Once{}, nil, nil
+	if !t.Failed() || os.Getenv("TRIPOD_KEEP_LAB") == "" {
+		noError(t, lab.Down(context.WithoutCancel(t.Context()), "", labName(), func(string) {}))
+	}
+}
+
+func (v version) install(t *testing.T, program, into string) {
+	noError(t, os.RemoveAll(filepath.Join(into, program)))
+	noError(t, os.Link(filepath.Join(v.programs, program), filepath.Join(into, program)))
+}
+
+func (u *upgrade) replaceMember(at string, v version) error {
+	v.install(u.t, "tripod-hub", u.config.BinDir)
+	noError(u.t, u.Lab.ReplaceHubMember(u.t.Context(), at))
+	u.forget()
+	return u.Lab.AwaitHub(u.t.Context())
+}
+
+func (u *upgrade) member(at string, v version) {
+	noError(u.t, u.replaceMember(at, v))
+	u.works("the hub member in " + at + " runs " + v.programs)
+}
+
+func (u *upgrade) leader(at string) {
+	noError(u.t, u.LeadFrom(u.t.Context(), at))
+	u.works("the hub is led from " + at)
+}
+
+// agent applies the manifest that the version's own tripodctl prints.
+func (u *upgrade) agent(cluster string, v version) {
+	t, ctx := u.t, u.t.Context()
+	v.install(t, "tripodctl", u.config.BinDir)
+	manifest := must(t)(u.Tripodctl(ctx, "agent-manifest", cluster, "--rejoin", "--image", "tripod.dev/agent:"+v.tag,
+		"--agent-address", fmt.Sprintf("%s:%d", u.address(cluster), center.AgentPort)))
+	must(t)(u.Kubectl(ctx, strings.NewReader(manifest), "--context", "direct-"+cluster, "apply", "--server-side", "--force-conflicts", "-f", "-"))
+	must(t)(u.Kubectl(ctx, nil, "--context", "direct-"+cluster, "-n", "tripod-system", "rollout", "status", "deployment/tripod-agent", "--timeout", "3m"))
+	u.works("the agent of " + cluster + " runs " + v.programs)
+}
+
+// noWayBack waits for the new level of the command set, at which the old program refuses to run.
+func (u *upgrade) noWayBack(at string) {
+	u.awaitOutput(u.t, "waits:", false, "hub", "members")
+	saysError(u.t, u.replaceMember(at, u.old), "install the tripod-hub that the other members run")
+	u.member(at, u.next)
+}
+
+// guards gives the database new guards, which takes the one switchover of a rollout.
+func (u *upgrade) guards(epoch int64) {
+	t := u.t
+	must(t)(u.atHub(t, "-n", "pay", "set", "image", "statefulset/ledger-db", "guard=tripod.dev/guard:next"))
+	u.everywhere(5*time.Minute, "tripod.dev/guard:next Running", "-n", "pay", "get", "pod", "ledger-db-0", "-o", "jsonpath={.spec.initContainers[0].image} {.status.phase}")
+	u.works("the guards are new")
+	if _, _, d := u.pair(t); d.Status.Epoch != epoch+1 {
+		t.Errorf("from epoch %d to %d: want one switchover for the guards", epoch, d.Status.Epoch)
+	}
+}
+
+// works changes one placed object, adds one and deletes one, replaces a whole placement, and
+// wants all of that in every cluster, while the ledger's clients go on.
+func (u *upgrade) works(now string) {
+	t, ctx := u.t, u.t.Context()
+	u.step++
+	t.Logf("%s step %d: %s", time.Now().Format(time.TimeOnly), u.step, now)
+	objects := fmt.Sprintf(`---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: changed, labels: {by: notes}}, data: {step: "%[1]d"}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: new-%[1]d, labels: {by: notes}}, data: {step: "%[1]d"}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: own-%[1]d, labels: {by: own}}, data: {step: "%[1]d"}}
+---
+{apiVersion: tripod.dev/v1alpha1, kind: Placement, metadata: {name: own-%[1]d}, spec: {resources: [{apiVersion: v1, kind: ConfigMap, name: own-%[1]d}]}}`, u.step)
+	noError(t, u.awaitEvery(ctx, time.Second, time.Minute, "the hub takes the changes", func(ctx context.Context) (string, error) {
+		if _, err := u.Kubectl(ctx, strings.NewReader(objects), "--context", "hub", "-n", "mixed", "apply", "--server-side", "-f", "-"); err != nil {
+			return "", err
+		}
+		_, err := u.atHub(t, "-n", "mixed", "delete", "--ignore-not-found", "--wait=false", fmt.Sprint("configmap/new-", u.step-1), fmt.Sprint("placement/own-", u.step-1))
+		return "", err
+	}))
+	u.everywhere(90*time.Second, fmt.Sprintf("changed=%[1]d new-%[1]d=%[1]d own-%[1]d=%[1]d ", u.step),
+		"-n", "mixed", "get", "configmaps", "-l", "by", "-o", "jsonpath={range .items[*]}{.metadata.name}={.data.step} {end}")
+	noError(t, u.AwaitClusters(ctx))
+	noError(t, u.AwaitPlacements(ctx, 2*time.Minute))
+	noError(t, u.AwaitApplication(ctx, 2*time.Minute))
+	noError(t, u.clients.AwaitTransfers(ctx, 20, time.Minute))
+}
+
+// everywhere waits until kubectl prints want in every cluster.
+func (u *upgrade) everywhere(limit time.Duration, want string, arguments ...string) {
+	u.t.Helper()
+	for _, c := range u.Lab.Centers() {
+		noError(u.t, u.awaitEvery(u.t.Context(), time.Second, limit, c.Name+" has "+want, func(ctx context.Context) (string, error) {
+			got, err := u.Kubectl(ctx, nil, append([]string{"--context", "direct-" + c.Name}, arguments...)...)
+			if got != want {
+				return "it has " + got, err
+			}
+			return "", err
+		}))
+	}
+}
