@@ -43,7 +43,7 @@ spec:
       openAPIV3Schema:
         description: |-
           Dataset is replicated state: a database or a volume group, one copy per
-          member cluster, of which one is the primary.
+          cluster, of which one is the primary.
         properties:
           apiVersion:
             description: |-
