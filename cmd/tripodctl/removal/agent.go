@@ -27,8 +27,8 @@ type agent struct {
 	api       client.Client
 	kinds     []schema.GroupVersionKind
 	namespace string
-	// release is the Helm release that installed the agent, or empty.
-	release string
+	// release is the Helm release that installed the agent, or zero.
+	release client.ObjectKey
 }
 
 // Agent takes Tripod out of the cluster whose own API server config names.
@@ -70,6 +70,7 @@ func (a *agent) prepare(ctx context.Context, s *Steps) error {
 		s.add(a.unmarkAll, "take Tripod's labels and annotations from %d objects, which stay and are not restarted", len(found.marked))
 	}
 	if len(found.own) > 0 {
+		slices.Reverse(found.own) // Helm's Secrets before the Deployment that names them
 		s.add(func(ctx context.Context) error { return deleteAndAwait(ctx, a.api, found.own...) }, "delete Tripod's own objects:%s", listed(found.own))
 	}
 	var namespace corev1.Namespace
@@ -135,7 +136,7 @@ func (a *agent) stop(ctx context.Context, s *Steps) error {
 		if err != nil {
 			return errors.New("the agent has a session with its hub, so the cluster is in a fleet. First: tripodctl remove cluster CLUSTER")
 		}
-		a.release = d.Annotations["meta.helm.sh/release-name"]
+		a.release = client.ObjectKey{Namespace: d.Annotations["meta.helm.sh/release-namespace"], Name: d.Annotations["meta.helm.sh/release-name"]}
 		s.steps = slices.Insert(s.steps, 0, step{"stop the agent", func(ctx context.Context) error {
 			if err := edit(ctx, a.api, &d, func() error { d.Spec.Replicas = new(int32(0)); return nil }); err != nil {
 				return err

@@ -127,9 +127,13 @@ func TestTheAgentGoesAndTheUsersObjectsStay(t *testing.T) {
 		certificate := &corev1.Secret{ObjectMeta: named("pay", "tripod-guard-ledger-db")}
 		running := &appsv1.Deployment{ObjectMeta: named("tripod-system", agentName), Status: appsv1.DeploymentStatus{ReadyReplicas: 1}}
 		running.Labels = map[string]string{"app.kubernetes.io/name": agentName}
-		theirs := []client.Object{set, &corev1.Namespace{ObjectMeta: named("", "tripod-system")},
+		running.Annotations = map[string]string{"meta.helm.sh/release-namespace": "default", "meta.helm.sh/release-name": "ours"}
+		release := func(name string) *corev1.Secret {
+			return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Labels: map[string]string{"owner": "helm", "name": name}}}
+		}
+		theirs := []client.Object{set, release("shop"), &corev1.Namespace{ObjectMeta: named("", "tripod-system")},
 			&corev1.Secret{ObjectMeta: named("tripod-system", "registry")}, &corev1.Secret{ObjectMeta: named("pay", "tripod-agent-notes")}}
-		a := &agent{api: serving(append(theirs, certificate, running)...), namespace: "tripod-system", kinds: []schema.GroupVersionKind{
+		a := &agent{api: serving(append(theirs, certificate, running, release("ours"))...), namespace: "tripod-system", kinds: []schema.GroupVersionKind{
 			corev1.SchemeGroupVersion.WithKind("Secret"), appsv1.SchemeGroupVersion.WithKind("Deployment"), appsv1.SchemeGroupVersion.WithKind("StatefulSet")}}
 		refused(t, a.prepare(ctx, &Steps{}), "runs a database that needs the agent")
 		refused(t, a.api.Delete(ctx, certificate), "")
@@ -141,6 +145,7 @@ func TestTheAgentGoesAndTheUsersObjectsStay(t *testing.T) {
 		refused(t, a.prepare(ctx, &s), "")
 		refused(t, s.Run(ctx, io.Discard, time.Minute), "")
 		refused(t, a.api.Get(ctx, client.ObjectKeyFromObject(running), running), "not found")
+		refused(t, a.api.Delete(ctx, release("ours")), "not found")
 		for _, o := range theirs {
 			refused(t, a.api.Get(ctx, client.ObjectKeyFromObject(o), o), "")
 		}

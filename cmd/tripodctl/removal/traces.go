@@ -69,8 +69,10 @@ func (a *agent) owns(o *object) bool {
 		return o.Labels["app.kubernetes.io/managed-by"] == agentName && o.Labels["tripod.dev/drill"] != ""
 	case o.Kind == "Secret" && o.Labels["app.kubernetes.io/managed-by"] == agentName:
 		return true
+	case o.Kind == "Secret" && o.Labels["owner"] == "helm":
+		return a.release == client.ObjectKey{Namespace: o.Namespace, Name: o.Labels["name"]}
 	case o.Namespace == a.namespace:
-		return named || o.Labels["owner"] == "helm" && a.release != "" && o.Labels["name"] == a.release
+		return named
 	}
 	return named && slices.Contains([]string{"ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "PriorityClass"}, o.Kind)
 }
