@@ -1,18 +1,19 @@
 package removal
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
+	"reflect"
 	"slices"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/failover/guard/unguarded"
@@ -45,12 +46,10 @@ func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, err
 	}
 	s := &Steps{}
 	s.add(db.dropStandbys, "keep only the copy in %s in Dataset %s: no failover is possible from then on", db.primary, key)
-	if p := db.placement; p != nil {
-		var names []string
-		for _, r := range p.Spec.Resources {
-			names = append(names, r.Kind+" "+cmp.Or(r.Name, metav1.FormatLabelSelector(r.LabelSelector)))
-		}
-		s.add(db.narrowPlacement, "narrow Placement %s to %s: the other clusters lose %s (whenRemoved: %s)", p.Name, db.primary, strings.Join(names, ", "), p.Spec.WhenRemoved)
+	if db.placement != nil {
+		s.add(db.stopStandbys, "scale StatefulSet %s to 0 in the other clusters, by an override in Placement %s", db.set.Name, db.placement.Name)
+	} else {
+		s.note("No placement runs the standbys: stop them yourself.")
 	}
 	s.add(db.restartPlain, "restart pod %s as a plain PostgreSQL, without Tripod's roles, slots and files: clients have to connect again", db.pod().Name)
 	s.add(func(ctx context.Context) error { return db.editTemplate(ctx, dropGuard) }, "take the guard out of StatefulSet %s, without another restart", db.set.Name)
@@ -58,7 +57,7 @@ func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, err
 		return nil, err
 	}
 	s.add(db.deleteDataset, "delete Dataset %s; the agents delete its guards' Secrets", key)
-	s.note("The standbys' volumes hold outdated copies: they are yours to delete, as is a standby that no placement removes.")
+	s.note("The standbys' volumes hold outdated copies: they are yours to delete.")
 	s.note("If Git has these objects, stop their syncing first and copy the changes there: the old StatefulSet does not start the database.")
 	return s, nil
 }
@@ -83,34 +82,12 @@ func (db *database) read(ctx context.Context, key client.ObjectKey) (err error) 
 		return fmt.Errorf("read the primary's StatefulSet in %s: %w", db.primary, err)
 	}
 	if by := db.set.Annotations[v1alpha1.AnnotationPlacement]; by != "" && db.set.Labels[v1alpha1.LabelManagedBy] != "" {
-		return db.readPlacement(ctx, path.Base(by))
-	}
-	return nil
-}
-
-// readPlacement refuses a placement that another database may run on.
-func (db *database) readPlacement(ctx context.Context, name string) error {
-	var p v1alpha1.Placement
-	if err := db.hub.api.Get(ctx, client.ObjectKey{Namespace: db.dataset.Namespace, Name: name}, &p); err != nil {
-		return client.IgnoreNotFound(err)
-	}
-	var datasets v1alpha1.DatasetList
-	if err := db.hub.api.List(ctx, &datasets, client.InNamespace(p.Namespace)); err != nil {
-		return err
-	}
-	for _, other := range datasets.Items {
-		if other.Name == db.dataset.Name {
-			continue
+		var p v1alpha1.Placement
+		if err := db.hub.api.Get(ctx, client.ObjectKey{Namespace: key.Namespace, Name: path.Base(by)}, &p); err != nil {
+			return client.IgnoreNotFound(err)
 		}
-		needed, err := db.hub.carries(ctx, &p, &other)
-		if err != nil {
-			return err
-		}
-		if needed != "" {
-			return fmt.Errorf("placement %s also places %s, without which dataset %s would stop. First give StatefulSet %s a placement of its own", p.Name, needed, other.Name, db.set.Name)
-		}
+		db.placement = &p
 	}
-	db.placement = &p
 	return nil
 }
 
@@ -162,10 +139,23 @@ func (db *database) dropStandbys(ctx context.Context) error {
 	return db.unmoved()
 }
 
-func (db *database) narrowPlacement(ctx context.Context) error {
+// stopStandbys takes nothing else from their clusters: clients there may need the credentials.
+func (db *database) stopStandbys(ctx context.Context) error {
 	p := db.placement
 	return edit(ctx, db.hub.api, p, func() error {
-		p.Spec.Clusters, p.Spec.Spread, p.Spec.Replicas.Survive = v1alpha1.ClusterSelector{Names: []string{db.primary}}, nil, 0
+		others := sets.New(p.Status.Left...)
+		for _, decision := range p.Status.Decisions {
+			others.Insert(decision.Cluster)
+		}
+		stop := v1alpha1.Override{
+			Clusters: v1alpha1.ClusterSelector{Names: sets.List(others.Delete(db.primary))},
+			Patches: []v1alpha1.OverridePatch{{Kind: "StatefulSet", Name: db.set.Name,
+				JSONPatch: []v1alpha1.JSONPatchOperation{{Op: "add", Path: "/spec/replicas", Value: &apiextensionsv1.JSON{Raw: []byte("0")}}}}},
+		}
+		// Without names the override would be for every cluster.
+		if len(others) > 0 && !slices.ContainsFunc(p.Spec.Overrides, func(o v1alpha1.Override) bool { return reflect.DeepEqual(o, stop) }) {
+			p.Spec.Overrides = append(p.Spec.Overrides, stop)
+		}
 		return nil
 	})
 }
@@ -248,28 +238,4 @@ func (db *database) deleteDataset(ctx context.Context) error {
 		return err
 	}
 	return deleteAndAwait(ctx, db.hub.api, d)
-}
-
-// carries names a template that a placement selects and a dataset runs on, or is empty.
-func (h *Hub) carries(ctx context.Context, p *v1alpha1.Placement, d *v1alpha1.Dataset) (string, error) {
-	for _, r := range p.Spec.Resources {
-		names := []string{r.Name}
-		if r.LabelSelector != nil {
-			selector, err := metav1.LabelSelectorAsSelector(r.LabelSelector)
-			if err != nil {
-				return "", err
-			}
-			list := metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{APIVersion: r.APIVersion, Kind: r.Kind + "List"}}
-			if err := h.api.List(ctx, &list, client.InNamespace(p.Namespace), client.MatchingLabelsSelector{Selector: selector}); err != nil {
-				return "", err
-			}
-			for _, template := range list.Items {
-				names = append(names, template.Name)
-			}
-		}
-		if i := slices.IndexFunc(names, func(name string) bool { return d.RunsOn(r.Kind, name) }); i >= 0 {
-			return r.Kind + " " + names[i], nil
-		}
-	}
-	return "", nil
 }

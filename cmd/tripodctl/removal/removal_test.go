@@ -91,17 +91,20 @@ func TestTheGuardStaysUntilNoOtherCopyCounts(t *testing.T) {
 	})
 }
 
-func TestAPlacementOfAnotherDatabaseIsNotNarrowed(t *testing.T) {
-	other := ledgerDataset()
-	other.Name = "cards"
-	for want, selector := range map[string]v1alpha1.ResourceSelector{
-		"":                         {Kind: "StatefulSet", Name: "ledger-db"},
-		"Secret cards-credentials": {Kind: "Secret", Name: "cards-credentials"},
-		"StatefulSet cards":        {APIVersion: "apps/v1", Kind: "StatefulSet", LabelSelector: &metav1.LabelSelector{}},
-	} {
-		p := &v1alpha1.Placement{ObjectMeta: named("pay", "all"), Spec: v1alpha1.PlacementSpec{Resources: []v1alpha1.ResourceSelector{selector}}}
-		api := serving(ledgerDataset(), other.DeepCopy(), p, &appsv1.StatefulSet{ObjectMeta: named("pay", "cards")})
-		refused(t, (&database{hub: &Hub{api: api}, dataset: *ledgerDataset()}).readPlacement(t.Context(), "all"), want)
+func TestOnlyStandbysAreScaledDown(t *testing.T) {
+	for want, decisions := range map[string][]v1alpha1.PlacementDecision{"[]": {{Cluster: "a"}}, "[[b]]": {{Cluster: "a"}, {Cluster: "b"}}} {
+		p := &v1alpha1.Placement{ObjectMeta: named("pay", "all"), Status: v1alpha1.PlacementStatus{Decisions: decisions}}
+		db := &database{hub: &Hub{api: serving(p)}, placement: p, primary: "a"}
+		for range 2 {
+			refused(t, db.stopStandbys(t.Context()), "")
+		}
+		var got [][]string
+		for _, o := range p.Spec.Overrides {
+			got = append(got, o.Clusters.Names)
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("the overrides are for %v, want %s", got, want)
+		}
 	}
 }
 

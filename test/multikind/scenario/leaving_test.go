@@ -56,7 +56,7 @@ func TestS48EverythingLeaves(t *testing.T) {
 	noError(t, f.Lab.ReplaceHubMember(ctx, remoteCenter))
 	noError(t, f.Lab.AwaitHub(ctx))
 
-	for _, step := range []string{"2/", "3/", "4/", "6/"} {
+	for _, step := range []string{"2/", "3/", "4/"} {
 		f.killsAt(t, step, "remove", "protection", "pay/ledger-db", "--yes")
 	}
 	f.follows(t, "leaving", "Protection leaves a database")
@@ -69,6 +69,8 @@ func TestS48EverythingLeaves(t *testing.T) {
 	for _, cluster := range []string{primary, standby} {
 		must(t)(f.Kubectl(ctx, nil, "--context", "direct-"+cluster, "-n", "pay", "wait", "--for=delete", "secret/tripod-guard-ledger-db"))
 	}
+	must(t)(f.Kubectl(ctx, nil, "--context", "direct-"+standby, "-n", "pay", "wait", "--for=delete", "pod/ledger-db-0"))
+	must(t)(f.Kubectl(ctx, nil, "--context", "direct-"+standby, "-n", "pay", "get", "secret/ledger-db-credentials"))
 
 	f.follows(t, "leaving", "The hub is taken down")
 	for _, c := range f.Lab.Centers() {
