@@ -152,6 +152,10 @@ func (db *database) stopStandbys(ctx context.Context) error {
 			Patches: []v1alpha1.OverridePatch{{Kind: "StatefulSet", Name: db.set.Name,
 				JSONPatch: []v1alpha1.JSONPatchOperation{{Op: "add", Path: "/spec/replicas", Value: &apiextensionsv1.JSON{Raw: []byte("0")}}}}},
 		}
+		if claims := db.set.Spec.PersistentVolumeClaimRetentionPolicy; claims != nil && claims.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType {
+			stop.Patches[0].JSONPatch = append(stop.Patches[0].JSONPatch, v1alpha1.JSONPatchOperation{
+				Op: "add", Path: "/spec/persistentVolumeClaimRetentionPolicy/whenScaled", Value: &apiextensionsv1.JSON{Raw: []byte(`"Retain"`)}})
+		}
 		// Without names the override would be for every cluster.
 		if len(others) > 0 && !slices.ContainsFunc(p.Spec.Overrides, func(o v1alpha1.Override) bool { return reflect.DeepEqual(o, stop) }) {
 			p.Spec.Overrides = append(p.Spec.Overrides, stop)

@@ -95,12 +95,16 @@ func TestOnlyStandbysAreScaledDown(t *testing.T) {
 	for want, decisions := range map[string][]v1alpha1.PlacementDecision{"[]": {{Cluster: "a"}}, "[[b]]": {{Cluster: "a"}, {Cluster: "b"}}} {
 		p := &v1alpha1.Placement{ObjectMeta: named("pay", "all"), Status: v1alpha1.PlacementStatus{Decisions: decisions}}
 		db := &database{hub: &Hub{api: serving(p)}, placement: p, primary: "a"}
+		db.set.Spec.PersistentVolumeClaimRetentionPolicy = &appsv1.StatefulSetPersistentVolumeClaimRetentionPolicy{WhenScaled: "Delete"}
 		for range 2 {
 			refused(t, db.stopStandbys(t.Context()), "")
 		}
 		var got [][]string
 		for _, o := range p.Spec.Overrides {
 			got = append(got, o.Clusters.Names)
+			if !strings.Contains(fmt.Sprint(o.Patches), "whenScaled") {
+				t.Error("the standbys' claims would go with their pods")
+			}
 		}
 		if fmt.Sprint(got) != want {
 			t.Errorf("the overrides are for %v, want %s", got, want)
