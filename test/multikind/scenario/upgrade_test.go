@@ -29,8 +29,8 @@ func TestS47UpgradeAndBack(t *testing.T) {
 	}
 }
 
-// version is a folder of Tripod's programs, and the tag of their images.
-type version struct{ programs, tag string }
+// version is a folder of Tripod's programs, and the flags with which its tripodctl replaces an agent.
+type version struct{ programs, agentFlags string }
 
 // upgrade is a fleet that was born on a released version.
 type upgrade struct {
@@ -94,7 +94,8 @@ func bootRelease(t *testing.T, commit string) *upgrade {
 		t.Fatalf("build %s: %v: %s", commit, err, out)
 	}
 	bin := must(t)(filepath.Abs(folder + "/bin"))
-	u := &upgrade{t: t, old: version{filepath.Join(bin, "released", commit), "dev"}, next: version{bin, "next"}}
+	u := &upgrade{t: t, old: version{filepath.Join(bin, "released", commit), "--rejoin --image tripod.dev/agent:dev"},
+		next: version{bin, "--upgrade --reset-values --image tripod.dev/agent:next"}}
 	installed := must(t)(os.MkdirTemp(bin, "installed-"))
 	t.Cleanup(func() { os.RemoveAll(installed) })
 	for _, v := range []version{u.next, u.old} {
@@ -157,8 +158,8 @@ func (u *upgrade) leader(at string) {
 func (u *upgrade) agent(cluster string, v version) {
 	t, ctx := u.t, u.t.Context()
 	v.install(t, "tripodctl", u.config.BinDir)
-	manifest := must(t)(u.Tripodctl(ctx, "agent-manifest", cluster, "--rejoin", "--image", "tripod.dev/agent:"+v.tag,
-		"--agent-address", fmt.Sprintf("%s:%d", u.address(cluster), center.AgentPort)))
+	command := fmt.Sprintf("agent-manifest %s %s --agent-address %s:%d", cluster, v.agentFlags, u.address(cluster), center.AgentPort)
+	manifest := must(t)(u.Tripodctl(ctx, strings.Fields(command)...))
 	must(t)(u.Kubectl(ctx, strings.NewReader(manifest), "--context", "direct-"+cluster, "apply", "--server-side", "--force-conflicts", "-f", "-"))
 	must(t)(u.Kubectl(ctx, nil, "--context", "direct-"+cluster, "-n", "tripod-system", "rollout", "status", "deployment/tripod-agent", "--timeout", "3m"))
 	u.works("the agent of " + cluster + " runs " + v.programs)
