@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apiserver/pkg/admission"
 
@@ -13,9 +14,9 @@ import (
 // validatePlan guards the Jobs of a plan's hooks. Agents make them in their clusters
 // with their own rights, so who may write plans could otherwise run anything anywhere.
 func (c *rightsCheck) validatePlan(ctx context.Context, a admission.Attributes, object *unstructured.Unstructured) error {
-	plan, err := planOf(object)
+	plan, err := typedObject[v1alpha1.RecoveryPlan](object)
 	if err != nil {
-		return err
+		return apierrors.NewBadRequest(err.Error())
 	}
 	jobs := false
 	for _, h := range plan.Spec.Hooks {

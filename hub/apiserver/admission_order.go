@@ -29,7 +29,7 @@ func (c *orderCheck) Validate(ctx context.Context, a admission.Attributes, _ adm
 	if a.GetResource().GroupResource() != runResource.GroupResource() || isHub(a.GetUserInfo()) {
 		return nil
 	}
-	order, err := runOf(a.GetObject())
+	order, err := typedObject[v1alpha1.RecoveryRun](a.GetObject())
 	if err != nil {
 		return apierrors.NewBadRequest(err.Error())
 	}

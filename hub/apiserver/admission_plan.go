@@ -2,11 +2,9 @@ package apiserver
 
 import (
 	"context"
-	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/admission"
 
@@ -34,15 +32,15 @@ func (c *planCheck) Validate(_ context.Context, a admission.Attributes, _ admiss
 	if !ok || a.GetSubresource() != "" || a.GetResource().GroupResource() != v1alpha1.Resource("recoveryplans") {
 		return nil
 	}
-	plan, err := planOf(object)
+	plan, err := typedObject[v1alpha1.RecoveryPlan](object)
 	if err != nil {
-		return err
+		return apierrors.NewBadRequest(err.Error())
 	}
 	present := map[string]bool{}
 	if old, ok := a.GetOldObject().(*unstructured.Unstructured); ok {
-		before, err := planOf(old)
+		before, err := typedObject[v1alpha1.RecoveryPlan](old)
 		if err != nil {
-			return err
+			return apierrors.NewBadRequest(err.Error())
 		}
 		for _, h := range before.Spec.Hooks {
 			if h.Wait != nil {
@@ -63,12 +61,4 @@ func (c *planCheck) Validate(_ context.Context, a admission.Attributes, _ admiss
 		return nil
 	}
 	return apierrors.NewInvalid(a.GetKind().GroupKind(), a.GetName(), faults)
-}
-
-func planOf(object *unstructured.Unstructured) (*v1alpha1.RecoveryPlan, error) {
-	plan := &v1alpha1.RecoveryPlan{}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, plan); err != nil {
-		return nil, apierrors.NewBadRequest(fmt.Sprintf("read the plan: %v", err))
-	}
-	return plan, nil
 }

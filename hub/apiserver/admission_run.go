@@ -9,7 +9,6 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/admission/initializer"
@@ -113,7 +112,7 @@ func gainsOwner(old, next metav1.Object) bool {
 
 // keepsRun says why a run is not deleted, or is empty.
 func (c *runCheck) keepsRun(ctx context.Context, object runtime.Object) (string, error) {
-	run, err := runOf(object)
+	run, err := typedObject[v1alpha1.RecoveryRun](object)
 	if err != nil {
 		return "", err
 	}
@@ -169,16 +168,4 @@ func (c *runCheck) begun(ctx context.Context, run *v1alpha1.RecoveryRun) (bool, 
 
 func leftHalfWay(run *v1alpha1.RecoveryRun) string {
 	return fmt.Sprintf("run %s is under way, and what it has begun would be left as it is: abort it or let it end, `tripodctl run %[1]s` says what it waits for", run.Name)
-}
-
-func runOf(object runtime.Object) (*v1alpha1.RecoveryRun, error) {
-	fields, ok := object.(*unstructured.Unstructured)
-	if !ok {
-		return nil, fmt.Errorf("read the run: %T is no custom resource", object)
-	}
-	run := &v1alpha1.RecoveryRun{}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields.Object, run); err != nil {
-		return nil, fmt.Errorf("read the run: %w", err)
-	}
-	return run, nil
 }

@@ -166,7 +166,7 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 	if uid != string(run.GetUID()) {
 		return admission.NewForbidden(a, fmt.Errorf("spec.runUID %q is of another run than the one that is called %s now: look at `tripodctl run %[2]s`, and decide again", uid, name))
 	}
-	ordered, err := runOf(run)
+	ordered, err := typedObject[v1alpha1.RecoveryRun](run)
 	if err != nil {
 		return apierrors.NewInternalError(err)
 	}
