@@ -17,6 +17,8 @@ type Approved struct {
 	By       []string // who counts
 	// Missing says what is still needed and why others do not count.
 	Missing string
+	// Discounted are the answers that do not count, each with its person and the reason.
+	Discounted []string
 }
 
 // CountApprovals judges the approvals of subject (a run, or a dataset's copy to
@@ -52,6 +54,7 @@ func (q question) count(s *Snapshot, subject string, answers func(*v1alpha1.Appr
 		}
 		if why := q.discount(s, a); why != "" {
 			out.Missing += fmt.Sprintf("%s does not count: %s; ", a.Name, why)
+			out.Discounted = append(out.Discounted, fmt.Sprintf("the word of %s does not count: %s", a.Spec.Approver, why))
 			continue
 		}
 		if a.Spec.Decision == v1alpha1.DecisionReject {
@@ -86,7 +89,7 @@ func (q question) discount(s *Snapshot, a *v1alpha1.Approval) string {
 		return "it has expired"
 	case made.Before(q.since.Truncate(time.Second)):
 		return "it was made before the question was asked"
-	case len(q.policy.Groups) > 0 && !intersects(q.policy.Groups, a.Spec.ApproverGroups):
+	case len(q.policy.Groups) > 0 && !intersects(q.policy.Groups, a.Spec.ApproverGroups) && !q.order.OrderedBy(a.Spec.Approver):
 		return fmt.Sprintf("%s is in none of the groups %v", a.Spec.Approver, q.policy.Groups)
 	case a.Spec.Decision == v1alpha1.DecisionApprove && !q.loss.AcceptedBy(a.Spec.AcceptLoss):
 		if accepted := a.Spec.AcceptLoss; accepted != nil && accepted.Seconds >= q.loss.Seconds {
@@ -113,7 +116,10 @@ func (x *step) keepPolicy() {
 	if x.status().Approvals != nil || run.Spec.Plan == "" && run.Spec.Requester == "" {
 		return
 	}
-	policy := x.planning().policyOf(cmp.Or(x.run(run.Spec.Parent), run))
+	policy := x.planning().policyOf(run)
+	if parent := x.run(run.Spec.Parent); parent != nil && !run.Spec.ForPlan() { // a called plan keeps its own rule
+		policy = x.planning().policyOf(parent)
+	}
 	x.status().Approvals = (*v1alpha1.RunApprovals)(policy.DeepCopy())
 	text := "ordered by " + cmp.Or(run.Spec.Requester, "the hub")
 	if run.Spec.Impersonator != "" {

@@ -7,16 +7,13 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// attesters is how many people must swear at least.
-const attesters = 2
-
 // CountAttestations judges who swears that cluster is without power. What counts for
 // an approval counts here: the identity that the server stamped, the plan's groups,
 // the expiry; never the requester; nothing from before the question. Two different
 // people are needed, however few the plan asks for otherwise. One who rejects doubts
 // it, and then nobody's word counts.
 func CountAttestations(s *Snapshot, policy v1alpha1.ApprovalPolicy, run, cluster string, order *v1alpha1.RecoveryRunSpec, since time.Time) Approved {
-	q := question{policy: policy, order: order, since: since, required: max(attesters, int(policy.Required)), noun: "attestations"}
+	q := question{policy: policy, order: order, since: since, required: max(v1alpha1.Attesters, int(policy.Required)), noun: "attestations"}
 	return q.count(s, run, func(a *v1alpha1.Approval) bool { return attests(a, cluster) })
 }
 

@@ -70,6 +70,6 @@ func (x awaiting) answersItself(moving []*v1alpha1.Dataset, target Target, why s
 	x.plan(moving, target)
 	st := x.status()
 	st.Loss, st.Automatic = nil, x.was.Run.Spec.Requester == ""
-	x.finish(stepApprove, "", "", "no longer needed: "+x.was.Run.Status.Message)
+	x.finish(stepApprove, "", "", "no longer needed: "+x.was.Run.BareMessage())
 	x.start(moving, target.Cluster)
 }

@@ -134,10 +134,7 @@ func (c *Case) resumeHint() string {
 // an approval may abort, the requester included.
 func (c *Case) abortedBy() string {
 	ix := c.indexed()
-	for _, run := range []*v1alpha1.RecoveryRun{c.was.Run, c.parent()} {
-		if run == nil {
-			continue
-		}
+	for _, run := range c.lineage() {
 		for _, a := range ix.approvals[run.Name] {
 			if a.Spec.Step == v1alpha1.StepAbort && a.Spec.Decision == v1alpha1.DecisionReject && a.Spec.Approver != "" {
 				return a.Spec.Approver

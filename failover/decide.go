@@ -14,14 +14,13 @@ const (
 	ReasonRejected      = "Rejected"
 	ReasonSourceBack    = "SourceIsBack"
 	ReasonOvertaken     = "Overtaken"
-	ReasonUnsupported   = "Unsupported"
 	ReasonNothingToDo   = "NothingToDo"
 	ReasonNoTarget      = "NoTarget"
 	ReasonApproval      = "ApprovalNeeded"
 	ReasonBreaker       = "BreakerOpen"
-	ReasonFenceUnproven = "FenceUnproven"
-	ReasonLossGrown     = "LossGrown"
-	ReasonTargetLost    = "TargetLost"
+	ReasonFenceUnproven = v1alpha1.ReasonFenceUnproven
+	ReasonLossGrown     = v1alpha1.ReasonLossGrown
+	ReasonTargetLost    = v1alpha1.ReasonTargetLost
 	ReasonRefused       = "Refused"
 	ReasonUnverified    = "Unverified"
 	ReasonAborted       = "AbortedByPerson"

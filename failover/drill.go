@@ -30,6 +30,12 @@ const (
 	ReasonDrillFailed = "DrillFailed"
 )
 
+// The hooks that belong to drills run in the order of a move, around the promotion of the copy.
+var (
+	beforeDrill = append([]v1alpha1.HookPoint{"BeforeRun", "BeforeClose"}, points(v1alpha1.RunClosing, v1alpha1.RunPromoting)...)
+	afterDrill  = points(v1alpha1.RunPromoting, v1alpha1.RunCompleted)
+)
+
 // rehearsal has the phases of a drill.
 type rehearsal struct{ *step }
 
@@ -70,6 +76,7 @@ func (x rehearsal) drillPreflight() {
 		x.begin(stepDrill, target, d.Name)
 	}
 	x.note(NoteDecision, target, "a copy of its data is promoted and probed apart from production", 0)
+	x.hooking.skipInDrill()
 }
 
 // rehearsed is the standby that is drilled: the ordered one, or the first whose
@@ -126,6 +133,10 @@ func (x rehearsal) drilling() {
 		x.clean(ReasonGivesWay, why)
 		return
 	}
+	if h := x.dueAt(beforeDrill); h != nil {
+		x.hooking.do(h, hookStep+h.Name)
+		return
+	}
 	all := true
 	for i := range x.status().Datasets {
 		rd := &x.status().Datasets[i]
@@ -155,7 +166,9 @@ func (x rehearsal) drilling() {
 			return
 		}
 	}
-	if all {
+	if h := x.dueAt(afterDrill); all && h != nil {
+		x.hooking.do(h, hookStep+h.Name)
+	} else if all {
 		x.clean("", "")
 	}
 }
@@ -202,6 +215,7 @@ func (x rehearsal) cleaning() {
 		return
 	}
 	x.complete()
+	x.hooking.tellFailedHooks()
 }
 
 // lastDrill sums up the newest drill of an application.

@@ -23,16 +23,19 @@ func (s inspector) hookCheck(plan *v1alpha1.RecoveryPlan, book runbook, h *v1alp
 	warn := func(format string, args ...any) {
 		c.Result, c.Message = v1alpha1.PreflightWarning, fmt.Sprintf(format, args...)
 	}
-	fault := cmp.Or(hookFault(book, h), s.HookFaults[HookRef{plan.Name, plan.Generation, h.Name}])
+	fault := cmp.Or(hookFault(h), s.HookFaults[HookRef{plan.Name, plan.Generation, h.Name}])
 	gates := plan.Spec.Use == v1alpha1.PlanAutomatic && gatesFailover(h)
-	switch {
+	site := h.Site()
+	switch unknown := s.unknownName(plan, book, h); {
+	case unknown != "" && fault == "":
+		fail(&c, unknown)
 	case fault != "" && h.OnFailure == v1alpha1.HookContinue:
 		warn("%s", fault)
 	case fault != "":
 		fail(&c, fault)
-	case gates && h.Job != nil && h.Job.In == v1alpha1.HookActive:
-		fail(&c, "its Job runs where the primary is, which is lost when the plan is used by itself: give it onFailure: Continue, or another place")
-	case h.Job != nil && h.Job.In == v1alpha1.HookTarget && slices.Contains([]v1alpha1.HookPoint{"BeforeRun", "BeforeClose", "BeforeFence"}, h.At):
+	case gates && site.In == v1alpha1.HookActive:
+		fail(&c, "its "+site.Object+" runs where the primary is, which is lost when the plan is used by itself: give it onFailure: Continue, or another place")
+	case (site.In == v1alpha1.HookTarget || h.Weights != nil && h.Weights.Target != nil) && slices.Contains([]v1alpha1.HookPoint{"BeforeRun", "BeforeClose", "BeforeFence"}, h.At):
 		warn("at %s the target is known only if the order names it, or somebody approved: have the hook run later, or order with --to", h.At)
 	case h.Wait != nil && strings.Contains(h.Wait.Condition, string(v1alpha1.DatasetSteady)) && (h.At == "AfterPromote" || h.At == "BeforeRoute"):
 		warn("at %s the datasets of a switchover are not Steady yet, so that it can return: wait for that at AfterRoute", h.At)
@@ -42,40 +45,35 @@ func (s inspector) hookCheck(plan *v1alpha1.RecoveryPlan, book runbook, h *v1alp
 	return c
 }
 
-// ofWholePlan is true for a hook that runs once for many applications.
-func ofWholePlan(h *v1alpha1.PlanHook) bool {
-	return slices.Contains([]v1alpha1.HookPoint{beforePlan, beforeWave, afterWave, afterPlan}, h.At)
-}
-
 // gatesFailover is true for a hook whose failure stops a failover before clients are served.
 func gatesFailover(h *v1alpha1.PlanHook) bool {
-	return !mayFail(h) && !slices.Contains([]v1alpha1.HookPoint{"BeforeClose", "AfterClose", "AfterRoute", "BeforeVerify"}, h.At)
+	endless := h.Ask != nil && h.Ask.WithinSeconds == 0 && !last(h)
+	return h.BelongsTo(v1alpha1.ActionFailover) && (endless || !mayFail(h)) && !slices.Contains([]v1alpha1.HookPoint{"BeforeClose", "AfterClose", "AfterRoute", "BeforeVerify"}, h.At)
 }
 
 // hookFault is what is wrong with a hook by itself, or empty.
-func hookFault(book runbook, h *v1alpha1.PlanHook) string {
+func hookFault(h *v1alpha1.PlanHook) string {
 	if h.Applications != nil {
 		if _, err := newMatcher(*h.Applications); err != nil {
 			return fmt.Sprintf("it concerns nobody: applications: %v", err)
 		}
 	}
 	wave := h.At == beforeWave || h.At == afterWave
-	whole := ofWholePlan(h)
-	known := slices.ContainsFunc(book.waves, func(w v1alpha1.RunWave) bool { return w.Name == h.Wave })
+	whole, site := h.OfWholePlan(), h.Site()
 	switch {
 	case h.Wave != "" && !wave:
 		return fmt.Sprintf("it names wave %s and runs at %s: a wave's hook is at BeforeWave or AfterWave", h.Wave, h.At)
-	case h.Wave != "" && !known:
-		return fmt.Sprintf("it would never run: the plan has no wave %s", h.Wave)
-	case whole && h.Job != nil && h.Job.In != v1alpha1.HookNamed:
-		return fmt.Sprintf("at %s there is no %s cluster: a plan's run is of many; name a cluster with in: Named", h.At, h.Job.In)
-	case whole && h.Job != nil && h.Job.Namespace == "":
-		return fmt.Sprintf("at %s there is no application whose namespace its Job could take: give job.namespace", h.At)
+	case whole && site.In != "" && site.In != v1alpha1.HookNamed:
+		return fmt.Sprintf("at %s there is no %s cluster: a plan's run is of many; name a cluster with in: Named", h.At, site.In)
+	case whole && site.Field != "" && site.Namespace == "":
+		return fmt.Sprintf("at %s there is no application whose namespace its %s could take: give %s.namespace", h.At, site.Object, site.Field)
+	case whole && h.Weights != nil && (h.Weights.Active != nil || h.Weights.Target != nil):
+		return fmt.Sprintf("at %s there is no active cluster and no target: a plan's run is of many; give weights.clusters", h.At)
 	}
 	return ""
 }
 
-// JobPlace is where a hook's Job may have to run.
+// JobPlace is where a hook's Job or workload may have to run.
 type JobPlace struct{ Cluster, Namespace string }
 
 // mostPlaces bounds the places of one hook that are looked at.
@@ -85,7 +83,7 @@ const mostPlaces = 64
 // every cluster that holds a copy of its data. The first of them, if they are many.
 func JobPlaces(s *Snapshot, plan *v1alpha1.RecoveryPlan, h *v1alpha1.PlanHook) []JobPlace {
 	book, no := read(plan)
-	if no != nil || h.Job == nil || hookFault(book, h) != "" {
+	if no != nil || h.Site().In == "" || hookFault(h) != "" {
 		return nil
 	}
 	found := map[JobPlace]bool{}
@@ -97,7 +95,7 @@ func JobPlaces(s *Snapshot, plan *v1alpha1.RecoveryPlan, h *v1alpha1.PlanHook) [
 		if !book.applications.selects(app) || !concerned.selects(app) {
 			continue
 		}
-		p := JobPlace{Cluster: h.Job.Cluster, Namespace: h.Job.Namespace}
+		p := JobPlace{Cluster: h.Site().Cluster, Namespace: h.Site().Namespace}
 		if p.Namespace == "" {
 			p.Namespace = app.Namespace
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 // ReasonHookFailed is the reason of a run that a hook has stopped.
-const ReasonHookFailed = "HookFailed"
+const ReasonHookFailed = v1alpha1.ReasonHookFailed
 
 // HookCall asks for one attempt of one hook. A leader that takes over asks for the same
 // attempt again.
@@ -104,7 +104,11 @@ func (x hookRunner) gate() {
 
 // dueHook is the next hook that has to run before the run may be in that phase, or nil.
 func (c *Case) dueHook(to v1alpha1.RunPhase) *v1alpha1.PlanHook {
-	passed := points(c.was.Run.Status.Phase, to)
+	return c.dueAt(points(c.was.Run.Status.Phase, to))
+}
+
+// dueAt is the first hook of the points that is not through, or nil.
+func (c *Case) dueAt(passed []v1alpha1.HookPoint) *v1alpha1.PlanHook {
 	if len(passed) == 0 {
 		return nil
 	}
@@ -114,7 +118,7 @@ func (c *Case) dueHook(to v1alpha1.RunPhase) *v1alpha1.PlanHook {
 	}
 	for _, point := range passed {
 		for i := range plan.Spec.Hooks {
-			if h := &plan.Spec.Hooks[i]; h.At == point && concerns(h, c.was.App) && !c.hookPassed(h, hookStep+h.Name) {
+			if h := &plan.Spec.Hooks[i]; h.At == point && h.BelongsTo(c.was.Run.Spec.Action) && concerns(h, c.was.App) && !c.hookPassed(h, hookStep+h.Name) {
 				return h
 			}
 		}
@@ -140,24 +144,32 @@ func (x hookRunner) do(h *v1alpha1.PlanHook, name string) {
 		s := journalled(x.status(), name, "")
 		s.Key = unique(hookID(x.was.Run, s), x.was.Run)
 		x.wait("", fmt.Sprintf("hook %s runs (%s)", h.Name, h.At))
+		x.keepPolicy()
 		return
 	}
-	if committed.State == v1alpha1.StepFailed {
+	if committed.State != v1alpha1.StepRunning {
 		x.retryHook(committed)
 		return
 	}
-	id := hookID(x.was.Run, committed)
-	if committed.Key != "" { // else a hub began the attempt whose keys had no UID
-		id = unique(id, x.was.Run)
-	}
+	id := callID(x.was.Run, committed)
 	call := HookCall{ID: id, Key: cmp.Or(committed.Key, id), Hook: *h, Run: x.was.Run,
 		Application: x.was.Run.Spec.Application, Attempt: committed.Attempt, Bound: time.Duration(max(1, h.TimeoutSeconds)) * time.Second}
 	if plan := x.planning().planOf(x.was.Run); plan != nil {
 		call.Judged = plan.Judged()
-		call.Unselected = h.Job != nil && x.was.App != nil && !plan.Spec.Applications.Selects(x.was.App)
+		call.Unselected = h.Site().Field != "" && x.was.App != nil && !plan.Spec.Applications.Selects(x.was.App)
 	}
 	result, done := x.Results[call.ID]
 	switch {
+	case h.Ask != nil:
+		result, done = x.asked(h, committed)
+		x.askPeople(h, committed, done)
+	case h.Plan != nil:
+		result, done = x.called(h, committed)
+	}
+	switch {
+	case !done && h.Ask != nil:
+	case !done && h.Plan != nil:
+		x.callPlan(h, committed)
 	case !done:
 		x.hooks = append(x.hooks, call)
 	case result.Outcome == Done:
@@ -179,6 +191,14 @@ func hookID(run *v1alpha1.RecoveryRun, s *v1alpha1.RunStep) string {
 	return fmt.Sprintf("%s/%s/%d", run.Name, s.Name, s.Attempt)
 }
 
+// callID is the ID under which the answer to a step's attempt is kept.
+func callID(run *v1alpha1.RecoveryRun, s *v1alpha1.RunStep) string {
+	if s.Key == "" { // a hub began the attempt whose keys had no UID
+		return hookID(run, s)
+	}
+	return unique(hookID(run, s), run)
+}
+
 // retryHook begins the next attempt of a hook when its pause is over.
 func (x hookRunner) retryHook(failed *v1alpha1.RunStep) {
 	x.again(failed, x.Config.Retry)
@@ -189,7 +209,7 @@ func (x hookRunner) retryHook(failed *v1alpha1.RunStep) {
 	if Outcome(s.Outcome) != Unreachable {
 		s.Key = unique(hookID(x.was.Run, s), x.was.Run)
 	}
-	s.Outcome = ""
+	s.Outcome, s.Asks = "", ""
 }
 
 // tellFailedHooks names in a completed run the last hooks that should not have failed.
@@ -215,6 +235,8 @@ func (x hookRunner) hookFailed(h *v1alpha1.PlanHook, why string) {
 	switch {
 	case mayFail(h):
 		x.wait("", text+": the run goes on")
+	case x.in(v1alpha1.RunDrilling):
+		rehearsal(x).clean(ReasonHookFailed, text)
 	case h.OnFailure == v1alpha1.HookAbort && before:
 		x.abort(ReasonHookFailed, text+": nothing was changed")
 	case closed:

@@ -22,6 +22,8 @@ type index struct {
 	planRuns []*v1alpha1.RecoveryRun
 	// traced are the runs that a dataset names, or that have made the run of an application.
 	traced map[*v1alpha1.RecoveryRun]bool
+	// calling are the runs that have made the run of another plan.
+	calling map[*v1alpha1.RecoveryRun]bool
 	// vetoes are filed by application, and by plan where a run ended before it chose any.
 	vetoes     map[types.NamespacedName][]veto
 	planVetoes map[string][]veto
@@ -40,6 +42,7 @@ func newIndex(s *Snapshot) *index {
 		runs:         make(map[string]*v1alpha1.RecoveryRun, len(s.Runs)),
 		runsOf:       make(map[types.NamespacedName][]*v1alpha1.RecoveryRun, len(s.Applications)),
 		traced:       map[*v1alpha1.RecoveryRun]bool{},
+		calling:      map[*v1alpha1.RecoveryRun]bool{},
 		vetoes:       map[types.NamespacedName][]veto{},
 		planVetoes:   map[string][]veto{},
 		automatic:    automaticPlans(s.Plans),
@@ -78,7 +81,9 @@ func (ix *index) fileRuns(s *Snapshot) {
 		ix.runsOf[app] = append(ix.runsOf[app], r)
 	}
 	for _, r := range s.Runs {
-		if parent := ix.parentOf(r); parent != nil {
+		if parent := ix.parentOf(r); parent != nil && r.Spec.ForPlan() {
+			ix.calling[parent] = true
+		} else if parent != nil {
 			ix.traced[parent] = true
 		}
 	}

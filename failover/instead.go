@@ -18,7 +18,7 @@ import (
 
 // Reasons of two runs of which one takes the other's place.
 const (
-	ReasonReplaced  = "Replaced"
+	ReasonReplaced  = v1alpha1.ReasonReplaced
 	ReasonInsteadOf = "WaitsForOtherRun"
 )
 
@@ -100,7 +100,7 @@ func (c succession) waitsForRest() *obstacle {
 	case Finished(old.Status.Phase) || c.stalls(old) && old.Status.Phase == v1alpha1.RunPaused:
 		return nil
 	}
-	return &obstacle{looks, ReasonInsteadOf, fmt.Sprintf("run %s is in %s: it can be replaced while it waits for its target's promotion. %s", old.Name, old.Status.Phase, old.Status.Message)}
+	return &obstacle{looks, ReasonInsteadOf, fmt.Sprintf("run %s is in %s: it can be replaced while it waits for its target's promotion. %s", old.Name, old.Status.Phase, old.BareMessage())}
 }
 
 // inherits is true for a dataset that waits for the target of the run that this one

@@ -17,6 +17,7 @@ type journal struct {
 	commands []Command
 	hooks    []HookCall
 	notes    []Note
+	create   []*v1alpha1.RecoveryRun
 }
 
 // drop takes back what this step wanted.

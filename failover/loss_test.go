@@ -25,6 +25,7 @@ func (w *world) silence(d time.Duration, silent ...string) {
 	}
 }
 
+// A remote copy loses its receiver with the primary, and then tells no lag.
 func TestTheLossIsBoundedByWhatTheTargetSurelyHolds(t *testing.T) {
 	for name, tc := range map[string]struct {
 		held, silent time.Duration

@@ -129,11 +129,12 @@ func (c lookout) unsure(moving []*v1alpha1.Dataset) *obstacle {
 // parentPaused holds a run that has changed nothing yet while a person has paused
 // the plan's run that ordered it.
 func (c lookout) parentPaused() *obstacle {
-	p := c.parent()
-	if p == nil || p.Status.Phase != v1alpha1.RunPaused || p.Status.Reason != ReasonPausedByPerson {
-		return nil
+	for _, p := range c.lineage()[1:] {
+		if p.Status.Phase == v1alpha1.RunPaused && p.Status.Reason == ReasonPausedByPerson {
+			return &obstacle{waits, ReasonParentPaused, fmt.Sprintf("run %s is paused: %s", p.Name, p.BareMessage())}
+		}
 	}
-	return &obstacle{waits, ReasonParentPaused, fmt.Sprintf("run %s is paused: %s", p.Name, p.Status.Message)}
+	return nil
 }
 
 // overtaken ends the run when another role change has taken its dataset over,

@@ -14,7 +14,7 @@ import (
 
 // Reasons of a run that a person steers.
 const (
-	ReasonPausedByPerson = "PausedByPerson"
+	ReasonPausedByPerson = v1alpha1.ReasonPausedByPerson
 	ReasonParentPaused   = "ParentPaused"
 	ReasonAborting       = "Aborting"
 )

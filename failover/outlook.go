@@ -95,10 +95,13 @@ func (o outlook) plan() *refusal {
 			continue
 		}
 		why := o.HookFaults[HookRef{plan.Name, plan.Generation, h.Name}]
-		if h.Job != nil && (h.Job.In == v1alpha1.HookActive || h.Job.In == v1alpha1.HookNamed && o.centerOf(h.Job.Cluster) == o.center) {
-			why = "its Job runs in the center that is lost then"
+		if site := h.Site(); site.In == v1alpha1.HookActive || site.In == v1alpha1.HookNamed && o.centerOf(site.Cluster) == o.center {
+			why = "its " + site.Object + " runs in the center that is lost then"
 		}
-		if why != "" && (ofWholePlan(h) || concerns(h, o.app)) {
+		if h.Ask != nil {
+			why = "it asks a person"
+		}
+		if why != "" && (h.OfWholePlan() || concerns(h, o.app)) {
 			return stop(fmt.Sprintf("hook %s of plan %s would fail: %s", h.Name, plan.Name, why))
 		}
 	}

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -124,7 +125,7 @@ func (c writePause) whyBack() (reason, message string) {
 		return ReasonAborted, "aborted by " + by
 	}
 	if limit := c.pauseLimit(); reason == "" && c.closedFor() >= limit {
-		return ReasonPauseLimit, fmt.Sprintf("writes were closed for %v and not open yet: %s", limit, c.was.Run.Status.Message)
+		return ReasonPauseLimit, fmt.Sprintf("writes were closed for %v and not open yet: %s", limit, cmp.Or(c.was.Run.BareMessage(), "the run was "+string(c.was.Run.Status.Phase)))
 	}
 	return reason, message
 }

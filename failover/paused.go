@@ -26,7 +26,7 @@ func (x paused) advance() {
 
 // over says why a paused run may go on, or is empty.
 func (c *Case) over() string {
-	run, st := c.was.Run, c.was.Run.Status
+	st := c.was.Run.Status
 	switch st.Reason {
 	case ReasonFenceUnproven:
 		return c.proofs.provableNow()
@@ -38,6 +38,15 @@ func (c *Case) over() string {
 		}
 		return "the target is heard again"
 	}
+	if said := c.resumers(); said.Enough {
+		return "approved by " + fmt.Sprint(said.By)
+	}
+	return ""
+}
+
+// resumers judges the words that would end the present pause.
+func (c *Case) resumers() Approved {
+	run, st := c.was.Run, c.was.Run.Status
 	since := run.CreationTimestamp.Time
 	if st.Timeline.PausedAt != nil {
 		since = st.Timeline.PausedAt.Time
@@ -47,8 +56,9 @@ func (c *Case) over() string {
 		loss = st.Loss
 	}
 	unspent := func(a *v1alpha1.Approval) bool { return a.Spec.Step == stepResume && !followed(&st, a) }
-	if said := approvalsOf(c.planning().policyOf(run), &run.Spec, since, loss).count(c.Snapshot, run.Name, unspent); said.Enough {
-		return "approved by " + fmt.Sprint(said.By)
+	policy, order := c.planning().policyOf(run), &run.Spec
+	if run.OneWordResumes() {
+		policy, order = v1alpha1.ApprovalPolicy{}, &v1alpha1.RecoveryRunSpec{}
 	}
-	return ""
+	return approvalsOf(policy, order, since, loss).count(c.Snapshot, run.Name, unspent)
 }

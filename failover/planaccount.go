@@ -99,7 +99,7 @@ func (x tally) account() {
 	if st.Phase == v1alpha1.RunWaves && st.Reason != ReasonBreaker && st.Reason != ReasonAborting {
 		st.Reason, st.Message = "", x.summary()
 		if i := slices.IndexFunc(st.Steps, func(s v1alpha1.RunStep) bool { return s.IsHook() && s.State == v1alpha1.StepRunning }); i >= 0 {
-			st.Message += "; hook " + strings.TrimPrefix(st.Steps[i].Name, hookStep) + " runs"
+			st.Message += "; " + hookDoing(&st.Steps[i])
 		}
 		if st.Timeline.ApprovedAt == nil && x.round.asks() {
 			x.round.show()

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -33,7 +34,7 @@ func AssessPlan(s *Snapshot, det Detection, plan *v1alpha1.RecoveryPlan) {
 func planReadiness(s *Snapshot, plan *v1alpha1.RecoveryPlan) (bool, string, string) {
 	for _, run := range s.indexed().planRuns {
 		if run.Spec.Plan == plan.Name && !Finished(run.Status.Phase) {
-			return false, "RunInProgress", fmt.Sprintf("run %s of the plan is under way", run.Name)
+			return false, "RunInProgress", fmt.Sprintf("run %s of the plan is under way: tripodctl run %[1]s says who can do what next", run.Name)
 		}
 	}
 	for _, c := range plan.Status.Preflight {
@@ -57,14 +58,14 @@ func planChecks(s *Snapshot, det Detection, plan *v1alpha1.RecoveryPlan) []v1alp
 			apps = append(apps, app)
 		}
 	}
-	if len(apps) == 0 {
+	if len(apps) == 0 && !slices.ContainsFunc(plan.Spec.Hooks, func(h v1alpha1.PlanHook) bool { return h.Plan != nil }) {
 		fail(&selected, "the plan selects no application: look at spec.applications")
 	}
 	order := check("Order", "")
 	if remarks := book.order(s.graph(), apps).remarks; len(remarks) > 0 {
 		order.Result, order.Message = v1alpha1.PreflightWarning, some(remarks)
 	}
-	checks := []v1alpha1.PreflightCheck{selected, order, quorum(s, plan), s.inspect().satisfiable(plan)}
+	checks := []v1alpha1.PreflightCheck{selected, s.inspect().names(plan, book, apps), s.inspect().overlap(plan, apps), order, quorum(s, plan), s.inspect().satisfiable(plan)}
 	for i := range plan.Spec.Hooks {
 		checks = append(checks, s.inspect().hookCheck(plan, book, &plan.Spec.Hooks[i]))
 	}

@@ -24,7 +24,7 @@ type planGates struct{ *planStep }
 // gate is the wave up to which applications may begin, of those up to the open one: the
 // one before the first hook that has to be done, which it names, too.
 func (x planGates) gate(open int32) (int32, dueHook) {
-	if h := x.due(beforePlan, ""); h.PlanHook != nil && !x.rank().changed(x.was.Run) {
+	if h := x.due(beforePlan, ""); h.PlanHook != nil && !x.was.Run.Changed() && !x.indexed().traced[x.was.Run] {
 		return -1, h
 	}
 	waves := x.was.Run.Status.Waves
@@ -60,7 +60,7 @@ func (x planGates) began(wave int32) (begun, ready bool) {
 
 // pass does a hook that is due, if there is one: one at a time, and once in a step.
 func (x planGates) pass(h dueHook) {
-	if h.PlanHook != nil && !x.atHook && x.in(v1alpha1.RunWaves) {
+	if h.PlanHook != nil && !x.atHook && x.in(v1alpha1.RunWaves) && x.abortedBy() == "" && x.obstacles.parentPaused() == nil {
 		x.atHook = true
 		x.hooking.do(h.PlanHook, h.step)
 	}
@@ -80,7 +80,7 @@ func (x planGates) due(point v1alpha1.HookPoint, wave string) dueHook {
 	}
 	for i := range plan.Spec.Hooks {
 		h := &plan.Spec.Hooks[i]
-		if h.At == point && (h.Wave == "" || h.Wave == wave) && !x.hookPassed(h, planHookStep(h, wave)) {
+		if h.At == point && h.BelongsTo(x.was.Run.Spec.Action) && (h.Wave == "" || h.Wave == wave) && !x.hookPassed(h, planHookStep(h, wave)) {
 			return dueHook{h, planHookStep(h, wave)}
 		}
 	}

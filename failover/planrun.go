@@ -16,8 +16,7 @@ import (
 type planStep struct {
 	*step
 	states []state // of the applications, as their runs say
-	create []*v1alpha1.RecoveryRun
-	atHook bool // this step has dealt with a hook
+	atHook bool    // this step has dealt with a hook
 
 	round round
 	tally tally
@@ -55,20 +54,25 @@ func (x *planStep) preflight() {
 		x.abort(no.reason, no.message+": nothing was changed")
 		return
 	}
+	if o := x.misordered(); o != nil {
+		x.heed(o)
+		return
+	}
 	apps := x.planning().chosen(run, book.applications)
-	if len(apps) == 0 {
+	if len(apps) == 0 && !x.callsPlans() {
 		x.abort(ReasonNothingToDo, x.nothing())
 		return
 	}
 	st, seq := x.status(), book.order(x.graph(), apps)
 	st.Applications = seq.applications
-	for _, remark := range seq.remarks {
+	for _, remark := range slices.Concat(seq.remarks, x.inspect().misspelt(x.planning().planOf(run))) {
 		x.note(NoteObservation, run.Name, remark, 0)
 	}
 	if run.Spec.Action == v1alpha1.ActionDrill {
 		for i := range st.Applications { // a drill moves nothing that another could wait for
 			st.Applications[i].After = nil
 		}
+		x.hooking.skipInDrill()
 	}
 	st.Waves, st.Automatic = seq.waves, run.Spec.Requester == ""
 	for i := range st.Applications {

@@ -54,7 +54,7 @@ func (x tally) stateOf(a *v1alpha1.RunApplication) state {
 		s.run = ""
 		return s
 	}
-	s.reason, s.message = r.Status.Reason, r.Status.Message
+	s.reason, s.message = r.Status.Reason, r.BareMessage()
 	s.RunApplicationState = v1alpha1.ApplicationRunning
 	switch phase := r.Status.Phase; {
 	case x.indexed().parentOf(r) != x.was.Run || r.Spec.Application.Name != a.Name || r.Spec.Application.Namespace != a.Namespace:

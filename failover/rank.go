@@ -75,7 +75,7 @@ func untouched(r *v1alpha1.RecoveryRun) bool {
 // changed is true for an unfinished run that has changed something, also where its journal
 // does not say so yet.
 func (s ranking) changed(run *v1alpha1.RecoveryRun) bool {
-	return run.Changed() || s.indexed().traced[run]
+	return run.Changed() || s.indexed().traced[run] || s.indexed().calling[run]
 }
 
 // detained is true for a run that waits for a hook or a person, which may take any time.

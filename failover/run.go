@@ -4,7 +4,7 @@ import "tripod.dev/tripod/hub/api/v1alpha1"
 
 // Steps of a run, as they are named in its journal, in commands and approvals.
 const (
-	stepApprove = "approve"
+	stepApprove = v1alpha1.StepApprove
 	stepClose   = "close"
 	stepCatchUp = "catch-up"
 	stepFence   = "fence"
@@ -45,6 +45,9 @@ func Next(c *Case, verdict *obstacle) *step {
 	switch {
 	case verdict != nil:
 		x.heed(verdict)
+		return x
+	case c.misordered() != nil:
+		x.heed(c.misordered())
 		return x
 	case run.Spec.Action == v1alpha1.ActionDrill:
 		rehearsal{x}.advance()

@@ -152,6 +152,10 @@ func (t *turn) assessPlans() {
 
 // collect takes over what a step has changed.
 func (t *turn) collect(x *step) {
+	if !Finished(x.was.Run.Status.Phase) {
+		x.hooking.tidy()
+		herald{x}.announce()
+	}
 	st, next := x.was, x.now
 	t.out.Commands = append(t.out.Commands, x.commands...)
 	t.out.Hooks = append(t.out.Hooks, x.hooks...)

@@ -43,5 +43,6 @@ func (x verifying) advance() {
 	}
 	x.complete()
 	x.tooLate()
+	x.tellMisspelt()
 	x.hooking.tellFailedHooks()
 }

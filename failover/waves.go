@@ -10,14 +10,13 @@ import (
 
 // Reasons of a plan's run and of its applications.
 const (
-	ReasonSomeFailed    = "SomeFailed"
+	ReasonSomeFailed    = v1alpha1.ReasonSomeFailed
 	ReasonManual        = "Manual"
 	ReasonDependency    = "DependencyNotRecovered"
 	ReasonOtherRun      = v1alpha1.ReasonOtherRun
 	ReasonNameTaken     = "NameTaken"
 	ReasonMoved         = "MovedAlready"
 	ReasonSlow          = "Slow"
-	ReasonNotRun        = "NotRunning"
 	ReasonWaitsForTurn  = "WaitsForTurn"
 	ReasonWaitsForOther = "WaitsForDependency"
 )
@@ -58,7 +57,7 @@ func (x *planStep) waves() {
 		x.heed(needless)
 	case x.status().Phase == v1alpha1.RunWaves && x.was.Run.Spec.Requester == "" && !x.det.Automatic():
 		x.wait(ReasonBreaker, x.det.Breaker+x.det.Waiting)
-	case x.status().Phase == v1alpha1.RunWaves && !fresh:
+	case x.status().Phase == v1alpha1.RunWaves && !fresh && x.obstacles.parentPaused() == nil:
 		if x.status().Reason == ReasonBreaker {
 			x.wait("", "")
 		}
@@ -174,6 +173,11 @@ func (x *planStep) stop(by string) {
 			under++
 		}
 	}
+	for _, s := range x.status().Steps {
+		if called := x.run(s.Run); called != nil && !Finished(called.Status.Phase) {
+			under++
+		}
+	}
 	if under > 0 {
 		x.wait(ReasonAborting, fmt.Sprintf("aborted by %s: nothing new is begun; %d runs under way end first", by, under))
 		return
@@ -223,5 +227,6 @@ func (x *planStep) conclude() {
 	}
 	x.complete()
 	st.Message = x.tally.summary()
+	x.tellMisspelt()
 	x.hooking.tellFailedHooks()
 }

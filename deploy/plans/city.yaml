@@ -29,7 +29,7 @@ spec:
   - name: stock-follows
     at: BeforeVerify
     wait:
-      condition: datasets.exists(d, d.metadata.name == "ledger-db" && d.status.phase == "Steady")
+      condition: datasets.exists(d, d.metadata.namespace == "pay" && d.metadata.name == "ledger-db" && d.status.phase == "Steady")
     timeoutSeconds: 30
     onFailure: Pause
   safety: {maxLostFraction: 0.5, minActiveCenters: 2, minVantageCenters: 2}

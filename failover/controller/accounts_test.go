@@ -58,6 +58,7 @@ func TestEveryAccountIsWrittenInItsTurn(t *testing.T) {
 	}
 }
 
+// Status writes for 1,000 applications make heartbeats late, which changes the statuses again.
 func TestAccountsRest(t *testing.T) {
 	const took = 300 * time.Millisecond
 	for name, tc := range map[string]struct {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -218,7 +219,7 @@ func (a *archive) place(ctx context.Context, run *v1alpha1.RecoveryRun, number i
 	switch {
 	case apierrors.IsNotFound(err):
 		return part{&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: evidence.Namespace, Name: name,
-			Labels: map[string]string{"tripod.dev/run": run.Name}, Annotations: map[string]string{evidence.RunUID: uid}}}, number}, nil
+			Labels: map[string]string{"tripod.dev/run": runLabel(run.Name)}, Annotations: map[string]string{evidence.RunUID: uid}}}, number}, nil
 	case err != nil:
 		return part{}, fmt.Errorf("read what is archived of run %s: %w", run.Name, err)
 	case evidence.OfRun(found.Annotations, uid):
@@ -232,3 +233,6 @@ func (a *archive) place(ctx context.Context, run *v1alpha1.RecoveryRun, number i
 	found.Annotations, found.Data = map[string]string{evidence.RunUID: uid}, nil
 	return part{&found, number}, nil
 }
+
+// runLabel is as much of a run's name as a label holds.
+func runLabel(name string) string { return strings.TrimRight(name[:min(len(name), 63)], ".-") }

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -21,7 +22,7 @@ type Clusters func(cluster string) (kubernetes.Interface, func(), error)
 // newHooks makes the runner of hooks on the member's own API server.
 func newHooks(cl client.Client, cached client.Reader, cfg Config) *hook.Runner {
 	return hook.New(hook.Config{
-		Cluster: cfg.Clusters, Dialer: cfg.StepDialer, SealKey: cfg.JobKey,
+		Hub: cl, Cluster: cfg.Clusters, Dialer: cfg.StepDialer, SealKey: cfg.JobKey,
 		Namespace: func(ctx context.Context, name string) (*corev1.Namespace, error) {
 			namespace := &corev1.Namespace{}
 			return namespace, cl.Get(ctx, client.ObjectKey{Name: name}, namespace)
@@ -83,8 +84,6 @@ func hookKind(h v1alpha1.PlanHook) string {
 		return "grpc"
 	case h.Message != nil:
 		return "message"
-	case h.Job != nil:
-		return "job"
 	}
-	return "wait"
+	return cmp.Or(h.Site().Field, "wait")
 }

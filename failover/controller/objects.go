@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -162,4 +163,13 @@ func resourceVersion(o client.Object) int64 {
 		return 0
 	}
 	return n
+}
+
+// Runs returns the committed runs, which the caller must not change. It may be called beside Run.
+func (c *Controller) Runs(ctx context.Context) ([]*v1alpha1.RecoveryRun, error) {
+	if !c.cache.WaitForCacheSync(ctx) {
+		return nil, errors.New("the runs have not been read yet")
+	}
+	var runs v1alpha1.RecoveryRunList
+	return cachedList(ctx, c.objects, &runs, pointers(&runs.Items))
 }

@@ -37,12 +37,16 @@ func (r *Runner) Check(ctx context.Context, plan *v1alpha1.RecoveryPlan, h v1alp
 		return r.checkCall(ctx, "", h.GRPC.CABundle)
 	case h.Job != nil:
 		return r.checkJob(ctx, plan, h, places)
+	case h.Scale != nil:
+		return r.checkScale(ctx, h.Scale, places)
+	case h.Weights != nil, h.Ask != nil, h.Plan != nil: // the engine sees all that they need
+		return nil
 	}
 	return fmt.Errorf("hook %s has no kind that this hub knows", h.Name)
 }
 
 func (r *Runner) checkCall(ctx context.Context, secret, ca string) error {
-	if _, err := trust(ca); err != nil {
+	if _, err := Trust(ca); err != nil {
 		return err
 	}
 	if secret == "" {

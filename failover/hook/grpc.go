@@ -19,7 +19,7 @@ func (r *Runner) grpc(ctx context.Context, c failover.HookCall) (string, error) 
 	h := c.Hook.GRPC
 	security := insecure.NewCredentials()
 	if h.Security != "Plaintext" {
-		config, err := trust(h.CABundle)
+		config, err := Trust(h.CABundle)
 		if err != nil {
 			return "", err
 		}

@@ -1,5 +1,6 @@
 // Package hook does what the hooks of a plan ask for: calls by HTTP, gRPC health
-// questions, messages, conditions over the fleet, and Jobs in a cluster. It decides nothing: failover
+// questions, messages, conditions over the fleet, Jobs and replicas in a cluster,
+// and weights of a service. It decides nothing: failover
 // says when a hook is due and what its result means.
 //
 // An attempt may be made twice, by two leaders. Every kind carries the attempt's
@@ -18,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/kubernetes"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -30,6 +32,8 @@ type Config struct {
 	Headers func(ctx context.Context, secret string) (map[string]string, error)
 	// View returns what a condition sees: lists of objects by plural name.
 	View func(ctx context.Context) (map[string]any, error)
+	// Hub reads the run of a condition anew, and writes the weights of services.
+	Hub client.Client
 	// Cluster returns a client of a cluster's API server and what lets go of it; nil if
 	// hooks may make no Jobs.
 	Cluster func(cluster string) (kubernetes.Interface, func(), error)
@@ -73,8 +77,14 @@ func (r *Runner) Do(ctx context.Context, c failover.HookCall) failover.Result {
 		message, err = r.wait(ctx, c)
 	case h.Job != nil:
 		message, err = r.job(ctx, c)
+	case c.Unselected:
+		err = fmt.Errorf("plan %s does not select application %s, so its hooks change nothing of that application", c.Run.Spec.Plan, subject(c))
+	case h.Scale != nil:
+		message, err = r.scale(ctx, c)
+	case h.Weights != nil:
+		message, err = r.weights(ctx, c)
 	default:
-		err = fmt.Errorf("hook %s has no kind that this hub knows: http, grpc, message, wait or job", h.Name)
+		err = fmt.Errorf("hook %s has no kind that this hub knows", h.Name)
 	}
 	if err == nil {
 		return failover.Result{Outcome: failover.Done, Message: message}
@@ -116,6 +126,7 @@ type Account struct {
 	Namespace   string                 `json:"namespace"`
 	Application string                 `json:"application"`
 	From        v1alpha1.Place         `json:"from"`
+	To          v1alpha1.Place         `json:"to"`
 	Datasets    []v1alpha1.RunDataset  `json:"datasets,omitempty"`
 	Requester   string                 `json:"requester,omitempty"`
 	Loss        *v1alpha1.LossEstimate `json:"loss,omitempty"`
@@ -125,6 +136,6 @@ type Account struct {
 func account(c failover.HookCall) Account {
 	spec, status := c.Run.Spec, c.Run.Status
 	return Account{Key: c.Key, Run: c.Run.Name, Parent: spec.Parent, Plan: spec.Plan, Hook: c.Hook.Name, At: c.Hook.At, Attempt: c.Attempt,
-		Action: spec.Action, Namespace: c.Application.Namespace, Application: c.Application.Name, From: spec.From,
+		Action: spec.Action, Namespace: c.Application.Namespace, Application: c.Application.Name, From: spec.From, To: c.Run.Destination(),
 		Datasets: status.Datasets, Requester: spec.Requester, Loss: status.Loss, Phase: status.Phase}
 }

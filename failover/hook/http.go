@@ -12,6 +12,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"unicode"
 
 	"tripod.dev/tripod/failover"
 )
@@ -74,7 +75,7 @@ func (r *Runner) call(ctx context.Context, c failover.HookCall, q request) (stri
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Idempotency-Key", c.Key)
-	config, err := trust(q.ca)
+	config, err := Trust(q.ca)
 	if err != nil {
 		return "", err
 	}
@@ -88,9 +89,19 @@ func (r *Runner) call(ctx context.Context, c failover.HookCall, q request) (stri
 	defer func() { _ = answer.Body.Close() }()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, answerBytes)) // what could be read is enough for a message
 	if answer.StatusCode < 200 || answer.StatusCode > 299 {
-		return "", fmt.Errorf("%s %s answered %s, want 2xx: %s", q.method, q.url, answer.Status, cmp.Or(blanked(string(bytes.TrimSpace(text)), secret), "no body"))
+		return "", fmt.Errorf("%s %s answered %s, want 2xx: %s", q.method, q.url, answer.Status, excerpt(blanked(string(text), secret)))
 	}
 	return answer.Status, nil
+}
+
+// excerpt is the beginning of an error page, on one line.
+func excerpt(page string) string {
+	const longest = 200
+	line := []rune(strings.Join(strings.FieldsFunc(page, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " "))
+	if len(line) > longest {
+		return string(line[:longest]) + "…"
+	}
+	return cmp.Or(string(line), "no body")
 }
 
 // blanked is an answer without the values of a Secret, which a server may repeat, with their
@@ -125,8 +136,8 @@ func (r *Runner) headers(ctx context.Context, to http.Header, q request) (map[st
 	return secret, nil
 }
 
-// trust is the system's authorities, or those of a bundle.
-func trust(bundle string) (*tls.Config, error) {
+// Trust is the system's authorities, or those of a bundle.
+func Trust(bundle string) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if bundle == "" {
 		return config, nil

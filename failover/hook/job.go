@@ -36,7 +36,7 @@ const (
 // job makes the attempt's Job, or finds it, and returns when it has ended, with the
 // end of its log. One that takes too long is removed with its pods.
 func (r *Runner) job(ctx context.Context, c failover.HookCall) (string, error) {
-	cluster, err := placeOf(c)
+	cluster, err := placeOf(c, c.Hook.Job.In)
 	if err != nil {
 		return "", err
 	}
@@ -125,16 +125,15 @@ func logOf(ctx context.Context, client kubernetes.Interface, job *batchv1.Job) s
 	return "; the end of its log: " + strings.TrimSpace(tail)
 }
 
-// placeOf is the cluster where the Job of a call runs.
-func placeOf(c failover.HookCall) (string, error) {
-	h, spec, datasets := c.Hook.Job, c.Run.Spec, c.Run.Status.Datasets
-	active, target := spec.From.Cluster, spec.To.Cluster
-	if len(datasets) > 0 {
-		active, target = datasets[0].PreviousPrimary, datasets[0].Target
+// placeOf is the cluster that a place stands for in a call.
+func placeOf(c failover.HookCall, in v1alpha1.HookPlace) (string, error) {
+	active := c.Run.Spec.From.Cluster
+	if datasets := c.Run.Status.Datasets; len(datasets) > 0 {
+		active = datasets[0].PreviousPrimary
 	}
-	cluster := map[v1alpha1.HookPlace]string{v1alpha1.HookActive: active, v1alpha1.HookTarget: target, v1alpha1.HookNamed: h.Cluster}[h.In]
+	cluster := map[v1alpha1.HookPlace]string{v1alpha1.HookActive: active, v1alpha1.HookTarget: c.Run.Destination().Cluster, v1alpha1.HookNamed: c.Hook.Site().Cluster}[in]
 	if cluster == "" {
-		return "", fmt.Errorf("the cluster %s is not known at %s: name one, or have the hook run later", h.In, c.Hook.At)
+		return "", fmt.Errorf("the cluster %s is not known at %s: name one, or have the hook run later", in, c.Hook.At)
 	}
 	return cluster, nil
 }
@@ -161,7 +160,7 @@ func jobOf(c failover.HookCall) *batchv1.Job {
 
 func environment(c failover.HookCall) []corev1.EnvVar {
 	values := map[string]string{"TRIPOD_IDEMPOTENCY_KEY": c.Key, "TRIPOD_RUN": c.Run.Name, "TRIPOD_HOOK": c.Hook.Name, "TRIPOD_AT": string(c.Hook.At),
-		"TRIPOD_ACTION": string(c.Run.Spec.Action), "TRIPOD_PLAN": c.Run.Spec.Plan, "TRIPOD_NAMESPACE": c.Application.Namespace, "TRIPOD_APPLICATION": c.Application.Name}
+		"TRIPOD_TO": c.Run.Destination().Name(), "TRIPOD_ACTION": string(c.Run.Spec.Action), "TRIPOD_PLAN": c.Run.Spec.Plan, "TRIPOD_NAMESPACE": c.Application.Namespace, "TRIPOD_APPLICATION": c.Application.Name}
 	for name, value := range c.Hook.Job.Env {
 		values[name] = value
 	}

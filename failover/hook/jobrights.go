@@ -31,7 +31,7 @@ var (
 
 // refused is true for an error that asking again does not mend.
 func refused(err error) bool {
-	return errors.Is(err, errNameTaken) || errors.Is(err, errNotLent) || apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err)
+	return errors.Is(err, errNameTaken) || errors.Is(err, errNotLent) || errors.Is(err, errPlacedReplicas) || apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err)
 }
 
 // ownJob returns the attempt's Job, which this leader or an earlier one has made. A Job that
@@ -85,19 +85,9 @@ func (r *Runner) seal(job *batchv1.Job) string {
 // fitNamespace refuses a namespace that the cluster has not lent to the hub, and has the Job's
 // pod meet the PodSecurity level of the hub's namespace. Every such pod meets "baseline".
 func (r *Runner) fitNamespace(ctx context.Context, client kubernetes.Interface, job *batchv1.Job) error {
-	inHub, err := r.cfg.Namespace(ctx, job.Namespace)
-	if apierrors.IsNotFound(err) {
-		inHub, err = &corev1.Namespace{}, nil
-	}
+	inHub, err := r.lent(ctx, client, job.Namespace)
 	if err != nil {
 		return err
-	}
-	there, err := client.CoreV1().Namespaces().Get(ctx, job.Namespace, metav1.GetOptions{})
-	if err != nil {
-		return err
-	}
-	if ours := (v1alpha1.HubNamespace{Name: job.Namespace, UID: inHub.UID}); !ours.Has(there.Labels) {
-		return fmt.Errorf("%w: %s", errNotLent, ours.Refusal(there.Labels))
 	}
 	if level, set := inHub.Labels[psa.EnforceLevelLabel]; set && level != string(psa.LevelBaseline) && level != string(psa.LevelPrivileged) {
 		job.Spec.Template.Spec.Containers[0].SecurityContext = &corev1.SecurityContext{
@@ -107,4 +97,23 @@ func (r *Runner) fitNamespace(ctx context.Context, client kubernetes.Interface, 
 		}
 	}
 	return nil
+}
+
+// lent returns the hub's namespace to which a cluster has lent its namespace of that name.
+func (r *Runner) lent(ctx context.Context, client kubernetes.Interface, name string) (*corev1.Namespace, error) {
+	inHub, err := r.cfg.Namespace(ctx, name)
+	if apierrors.IsNotFound(err) {
+		inHub, err = &corev1.Namespace{}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	there, err := client.CoreV1().Namespaces().Get(ctx, name, metav1.GetOptions{})
+	if err != nil {
+		return nil, err
+	}
+	if ours := (v1alpha1.HubNamespace{Name: name, UID: inHub.UID}); !ours.Has(there.Labels) {
+		return nil, fmt.Errorf("%w: %s", errNotLent, ours.Refusal(there.Labels))
+	}
+	return inHub, nil
 }

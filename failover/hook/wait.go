@@ -8,9 +8,11 @@ import (
 
 	"github.com/google/cel-go/cel"
 	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/condition"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // wait evaluates the condition until it is true. One that cannot be evaluated yet,
@@ -23,14 +25,10 @@ func (r *Runner) wait(ctx context.Context, c failover.HookCall) (string, error) 
 	if r.cfg.View == nil {
 		return "", errors.New("this hub shows conditions no view")
 	}
-	run, err := runtime.DefaultUnstructuredConverter.ToUnstructured(c.Run)
-	if err != nil {
-		return "", fmt.Errorf("show the run to the condition: %w", err)
-	}
 	ticker := time.NewTicker(r.cfg.Pace)
 	defer ticker.Stop()
 	for {
-		met, err := r.evaluate(ctx, program, run)
+		met, err := r.evaluate(ctx, program, c.Run)
 		if met {
 			return "the condition is true", nil
 		}
@@ -42,7 +40,15 @@ func (r *Runner) wait(ctx context.Context, c failover.HookCall) (string, error) 
 	}
 }
 
-func (r *Runner) evaluate(ctx context.Context, program cel.Program, run map[string]any) (bool, error) {
+func (r *Runner) evaluate(ctx context.Context, program cel.Program, begun *v1alpha1.RecoveryRun) (bool, error) {
+	now := &v1alpha1.RecoveryRun{}
+	if r.cfg.Hub == nil || r.cfg.Hub.Get(ctx, client.ObjectKeyFromObject(begun), now) != nil || now.UID != begun.UID {
+		now = begun
+	}
+	run, err := runtime.DefaultUnstructuredConverter.ToUnstructured(now)
+	if err != nil {
+		return false, fmt.Errorf("show the run to the condition: %w", err)
+	}
 	view, err := r.cfg.View(ctx)
 	if err != nil {
 		return false, fmt.Errorf("read the view: %w", err)

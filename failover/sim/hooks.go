@@ -60,6 +60,9 @@ func (w *world) newHook(name string) v1alpha1.PlanHook {
 	if w.opt.People && w.fourth.IntN(3) == 0 {
 		h.TimeoutSeconds = 20
 	}
+	if h.Attempts > 1 { // half of them, without a draw that would change every schedule
+		h.Drills = v1alpha1.DrillsAlso
+	}
 	return h
 }
 
@@ -67,6 +70,9 @@ func (w *world) newHook(name string) v1alpha1.PlanHook {
 func (m *member) hook(c failover.HookCall) {
 	if _, answered := m.results[c.ID]; answered || m.inWork[c.ID] {
 		return
+	}
+	if c.Run.Spec.Action == v1alpha1.ActionDrill && c.Hook.Drills == "" {
+		m.w.violate("drill", "%s is called, and does not belong to drills", c.ID)
 	}
 	m.inWork[c.ID] = true
 	m.w.trace("%s calls hook %s at %s", places[m.id], c.ID, c.Hook.At)

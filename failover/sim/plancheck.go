@@ -117,7 +117,7 @@ func (p *planCheck) gate(parent *v1alpha1.RecoveryRun, a *v1alpha1.RunApplicatio
 		default:
 			continue
 		}
-		if p.w.crowd.binds(h, parent) && !p.w.far.passed(name, h) {
+		if h.BelongsTo(parent.Spec.Action) && p.w.crowd.binds(h, parent) && !p.w.far.passed(name, h) {
 			p.violate("run %s is made, and hook %s at %s is not through", n.Name, h.Name, h.At)
 		}
 	}

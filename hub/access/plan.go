@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -37,28 +38,42 @@ func judgePlan(ctx context.Context, j *judgement, before, after *v1alpha1.Recove
 				j.need(ctx, onTripod("list", resource, "", ""), "the condition of step "+h.Name)
 			}
 		}
-		if err := judgeJob(ctx, j, after, h); err != nil {
+		if h.Plan != nil {
+			j.need(ctx, onTripod("create", "recoveryruns", "", ""), "calling a plan in step "+h.Name)
+		}
+		if err := judgeSite(ctx, j, after, h); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// judgeJob asks for the right to make a step's Job wherever it may run. Without a cluster's name
-// that is every cluster: teams say where their datasets are.
-func judgeJob(ctx context.Context, j *judgement, plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook) error {
-	if h.Job == nil {
+// judgeSite asks for the right to a step's Job, workload or service wherever the step may act. Without
+// a cluster's name that is every cluster: teams say where their datasets are.
+func judgeSite(ctx context.Context, j *judgement, plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook) error {
+	var deed right
+	switch {
+	case h.Job != nil:
+		deed = right{Verb: "create", Group: batchv1.GroupName, Resource: "jobs"}
+	case h.Scale != nil:
+		deed = right{Verb: "patch", Group: appsv1.GroupName, Resource: h.Scale.Resource() + "/scale", Name: h.Scale.Name}
+	case h.Weights != nil:
+		deed = onTripod("patch", "globalservices", "", h.Weights.Service)
+	default:
 		return nil
 	}
-	for _, name := range jobNamespaces(plan, h) {
-		j.need(ctx, right{Verb: "create", Group: batchv1.GroupName, Resource: "jobs", Namespace: name}, "the Job of step "+h.Name)
-		j.need(ctx, toUse(h.Job.Cluster, name), "the Job of step "+h.Name)
+	site := h.Site()
+	purpose := "the " + site.Object + " of step " + h.Name
+	for _, name := range siteNamespaces(plan, h) {
+		deed.Namespace = name
+		j.need(ctx, deed, purpose)
+		j.need(ctx, toUse(site.Cluster, name), purpose)
 		namespace, err := j.rules.namespace(ctx, name)
 		if err != nil {
 			return err
 		}
 		for _, cluster := range j.rules.cfg.Catalog.Clusters() {
-			if h.Job.Cluster == "" || h.Job.Cluster == cluster.Name {
+			if site.In != "" && (site.Cluster == "" || site.Cluster == cluster.Name) {
 				j.foresee(j.rules.notLent(cluster.Name, namespace))
 			}
 		}
@@ -66,11 +81,11 @@ func judgeJob(ctx context.Context, j *judgement, plan *v1alpha1.RecoveryPlan, h 
 	return nil
 }
 
-// jobNamespaces are where a step's Job may run. Labels can be put on any application, so
+// siteNamespaces are where a step may act. Labels can be put on any application, so
 // selectors without names lead to the empty name, which is all namespaces.
-func jobNamespaces(plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook) []string {
+func siteNamespaces(plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook) []string {
 	for _, selector := range present(h.Applications, &plan.Spec.Applications) {
-		if h.Job.Namespace == "" && selector.LabelSelector == nil && len(selector.Names) > 0 {
+		if h.Site().Namespace == "" && selector.LabelSelector == nil && len(selector.Names) > 0 {
 			names := sets.New[string]()
 			for _, application := range selector.Names {
 				names.Insert(application.Namespace)
@@ -78,7 +93,7 @@ func jobNamespaces(plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook) []string {
 			return sets.List(names)
 		}
 	}
-	return []string{h.Job.Namespace}
+	return []string{h.Site().Namespace}
 }
 
 // callOf is the URL that a step calls and the Secret that it sends there; empty if it has none.

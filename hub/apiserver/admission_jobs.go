@@ -11,7 +11,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// validatePlan guards the Jobs of a plan's hooks. Agents make them in their clusters
+// validatePlan guards the hooks that make Jobs, scale and set weights. Agents and the hub do that
 // with their own rights, so who may write plans could otherwise run anything anywhere.
 func (c *rightsCheck) validatePlan(ctx context.Context, a admission.Attributes, object *unstructured.Unstructured) error {
 	plan, err := typedObject[v1alpha1.RecoveryPlan](object)
@@ -20,16 +20,17 @@ func (c *rightsCheck) validatePlan(ctx context.Context, a admission.Attributes, 
 	}
 	jobs := false
 	for _, h := range plan.Spec.Hooks {
-		if h.Job == nil {
+		site := h.Site()
+		if site.Field == "" {
 			continue
 		}
 		jobs = true
-		if v1alpha1.ReservedNamespace(h.Job.Namespace) {
-			return admission.NewForbidden(a, fmt.Errorf("hook %s has a Job in namespace %s, which belongs to Kubernetes or to Tripod in every cluster: choose another one", h.Name, h.Job.Namespace))
+		if v1alpha1.ReservedNamespace(site.Namespace) {
+			return admission.NewForbidden(a, fmt.Errorf("hook %s has a %s in namespace %s, which belongs to Kubernetes or to Tripod in every cluster: choose another one", h.Name, site.Object, site.Namespace))
 		}
 	}
 	if !jobs {
 		return nil
 	}
-	return c.allow(ctx, a, v1alpha1.VerbRunJobs, v1alpha1.GroupVersion.WithResource("recoveryplans"), a.GetName(), "have a plan run Jobs in clusters")
+	return c.allow(ctx, a, v1alpha1.VerbRunJobs, v1alpha1.GroupVersion.WithResource("recoveryplans"), a.GetName(), "have a plan run Jobs in clusters, scale or set weights")
 }

@@ -50,6 +50,10 @@ func (c *planCheck) Validate(_ context.Context, a admission.Attributes, _ admiss
 	}
 	var faults field.ErrorList
 	for i, h := range plan.Spec.Hooks {
+		if h.Plan != nil && (!h.OfWholePlan() || plan.Spec.Use == v1alpha1.PlanAutomatic) {
+			faults = append(faults, field.Invalid(field.NewPath("spec", "hooks").Index(i).Child("plan"), h.Plan.Name,
+				"a plan is called at BeforePlan, BeforeWave, AfterWave or AfterPlan of a plan with use: Ordered"))
+		}
 		if h.Wait == nil || present[h.Wait.Condition] {
 			continue
 		}

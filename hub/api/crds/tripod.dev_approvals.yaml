@@ -50,7 +50,7 @@ spec:
             description: ApprovalSpec never changes.
             properties:
               acceptLoss:
-                description: AcceptedLoss is the most an approver accepts to lose.
+                description: AcceptLoss must cover the loss that the run shows.
                 properties:
                   extent:
                     description: Extent is Unknown to accept a loss that nothing bounds.
@@ -59,6 +59,7 @@ spec:
                     - Unknown
                     type: string
                   seconds:
+                    description: Seconds of acknowledged writes that may be lost.
                     format: int64
                     minimum: 0
                     type: integer
@@ -72,15 +73,17 @@ spec:
                 maxLength: 253
                 type: string
               approverGroups:
+                description: ApproverGroups are stamped by the server, like Approver.
                 items:
                   type: string
                 maxItems: 64
                 type: array
               comment:
+                description: Comment says why, for the evidence.
                 maxLength: 1024
                 type: string
               decision:
-                description: Decision is Approve or Reject.
+                description: Decision is Approve or Reject; pause and abort take Reject.
                 enum:
                 - Approve
                 - Reject
@@ -94,6 +97,7 @@ spec:
                 minLength: 1
                 type: string
               run:
+                description: Run is the name of the RecoveryRun.
                 maxLength: 253
                 minLength: 1
                 type: string
@@ -104,7 +108,9 @@ spec:
                 maxLength: 63
                 type: string
               step:
-                maxLength: 63
+                description: Step is the question or the word, as `tripodctl run`
+                  names it; approve if absent.
+                maxLength: 253
                 type: string
             required:
             - decision

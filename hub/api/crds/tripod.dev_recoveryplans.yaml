@@ -53,15 +53,10 @@ spec:
               recovered.
             properties:
               applications:
-                description: |-
-                  ApplicationSelector selects applications in all namespaces: those that have the
-                  labels or are named. An empty one selects all.
+                description: Applications that the plan recovers; all if empty.
                 properties:
                   labelSelector:
-                    description: |-
-                      A label selector is a label query over a set of resources. The result of matchLabels and
-                      matchExpressions are ANDed. An empty label selector matches all objects. A null
-                      label selector matches no objects.
+                    description: LabelSelector selects applications by their labels.
                     properties:
                       matchExpressions:
                         description: matchExpressions is a list of label selector
@@ -107,6 +102,7 @@ spec:
                     type: object
                     x-kubernetes-map-type: atomic
                   names:
+                    description: Names selects applications one by one.
                     items:
                       description: ApplicationReference names another application.
                       properties:
@@ -124,8 +120,8 @@ spec:
                     type: array
                 type: object
               approvals:
-                description: ApprovalPolicy says how many people must agree, and who
-                  they are.
+                description: Approvals says how many people must agree to a question,
+                  and who they are.
                 properties:
                   expireSeconds:
                     default: 900
@@ -183,10 +179,8 @@ spec:
                         plan if absent.
                       properties:
                         labelSelector:
-                          description: |-
-                            A label selector is a label query over a set of resources. The result of matchLabels and
-                            matchExpressions are ANDed. An empty label selector matches all objects. A null
-                            label selector matches no objects.
+                          description: LabelSelector selects applications by their
+                            labels.
                           properties:
                             matchExpressions:
                               description: matchExpressions is a list of label selector
@@ -232,6 +226,7 @@ spec:
                           type: object
                           x-kubernetes-map-type: atomic
                         names:
+                          description: Names selects applications one by one.
                           items:
                             description: ApplicationReference names another application.
                             properties:
@@ -248,11 +243,25 @@ spec:
                           maxItems: 1024
                           type: array
                       type: object
+                    ask:
+                      description: Ask waits until people agree.
+                      properties:
+                        text:
+                          description: Text is the question that people are shown.
+                          maxLength: 1024
+                          minLength: 1
+                          type: string
+                        withinSeconds:
+                          description: WithinSeconds fails the hook when people take
+                            longer; no limit if absent.
+                          format: int32
+                          minimum: 1
+                          type: integer
+                      required:
+                      - text
+                      type: object
                     at:
-                      description: |-
-                        HookPoint is when a hook runs: before a phase changes anything, or when the
-                        phase has done its work and the next one has not begun. Those of a plan and of a
-                        wave run once for the whole of it, in the run that moves a place.
+                      description: At is the point of a run at which the hook is done.
                       enum:
                       - BeforeRun
                       - BeforeClose
@@ -278,10 +287,16 @@ spec:
                       maximum: 10
                       minimum: 1
                       type: integer
+                    drills:
+                      description: 'Drills says whether the hook is done in drills:
+                        Never (if absent), Also, or Only there.'
+                      enum:
+                      - Never
+                      - Also
+                      - Only
+                      type: string
                     grpc:
-                      description: |-
-                        GRPCHook asks grpc.health.v1.Health of a service, with the account of the run in
-                        the metadata. SERVING is success.
+                      description: GRPC asks a service for its health.
                       properties:
                         address:
                           description: Address is HOST:PORT.
@@ -289,6 +304,8 @@ spec:
                           minLength: 1
                           type: string
                         caBundle:
+                          description: CABundle in PEM, if the server's certificate
+                            is of no public authority.
                           maxLength: 65536
                           type: string
                         security:
@@ -299,14 +316,15 @@ spec:
                           - Plaintext
                           type: string
                         service:
+                          description: Service whose health is asked for; the whole
+                            server if absent.
                           maxLength: 253
                           type: string
                       required:
                       - address
                       type: object
                     http:
-                      description: HTTPHook sends the account of the run as JSON.
-                        An answer of 2xx is success.
+                      description: HTTP calls a server.
                       properties:
                         caBundle:
                           description: CABundle in PEM, if the server's certificate
@@ -321,16 +339,20 @@ spec:
                         headers:
                           additionalProperties:
                             type: string
+                          description: Headers of the request, which every reader
+                            of the plan sees.
                           maxProperties: 16
                           type: object
                         method:
                           default: POST
+                          description: Method of the request.
                           enum:
                           - GET
                           - POST
                           - PUT
                           type: string
                         url:
+                          description: URL that the hub's leader calls.
                           maxLength: 2048
                           pattern: ^https?://
                           type: string
@@ -338,21 +360,21 @@ spec:
                       - url
                       type: object
                     job:
-                      description: |-
-                        JobHook makes a Job in a cluster, with the rights of the cluster's agent, and waits
-                        until it is complete. Its pods get the account of the run as environment variables,
-                        TRIPOD_RUN and others, and one try: spec.attempts makes another Job.
+                      description: Job runs a Job in a cluster.
                       properties:
                         args:
+                          description: Args of the command.
                           items:
                             type: string
                           maxItems: 64
                           type: array
                         cluster:
+                          description: 'Cluster is the name for in: Named.'
                           maxLength: 63
                           minLength: 1
                           type: string
                         command:
+                          description: Command replaces the image's entrypoint.
                           items:
                             type: string
                           maxItems: 64
@@ -360,14 +382,17 @@ spec:
                         env:
                           additionalProperties:
                             type: string
+                          description: Env are further environment variables.
                           maxProperties: 64
                           type: object
                         image:
+                          description: Image of the Job's container.
                           maxLength: 1024
                           minLength: 1
                           type: string
                         in:
-                          description: HookPlace is where a hook's Job runs.
+                          description: 'In is the Job''s cluster: Active, Target or
+                            Named.'
                           enum:
                           - Active
                           - Target
@@ -379,6 +404,8 @@ spec:
                           maxLength: 63
                           type: string
                         serviceAccountName:
+                          description: ServiceAccountName is the account of the Job's
+                            pod in the cluster.
                           maxLength: 253
                           type: string
                       required:
@@ -390,11 +417,11 @@ spec:
                           else'
                         rule: (self.__in__ == 'Named') == has(self.cluster)
                     message:
-                      description: |-
-                        MessageHook posts the account of the run as a CloudEvent (version 1.0, binary
-                        mode). An answer of 2xx is success.
+                      description: Message posts a CloudEvent, and waits for the answer.
                       properties:
                         caBundle:
+                          description: CABundle in PEM, if the server's certificate
+                            is of no public authority.
                           maxLength: 65536
                           type: string
                         headerSecret:
@@ -404,9 +431,11 @@ spec:
                           type: string
                         type:
                           default: dev.tripod.recovery
+                          description: Type of the CloudEvent.
                           maxLength: 253
                           type: string
                         url:
+                          description: URL to which the event is posted.
                           maxLength: 2048
                           pattern: ^https?://
                           type: string
@@ -414,29 +443,89 @@ spec:
                       - url
                       type: object
                     name:
+                      description: Name of the hook; its step in a run is hook.NAME.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     onFailure:
                       default: Pause
-                      description: |-
-                        HookFailure is what follows when a hook has failed. At AfterVerify, AfterRun and
-                        AfterPlan the move is done: the failure is told, and the run is completed.
+                      description: 'OnFailure says what follows the last attempt:
+                        Pause, Continue or Abort.'
                       enum:
                       - Pause
                       - Continue
                       - Abort
                       type: string
+                    plan:
+                      description: Plan gives the run's order to another plan.
+                      properties:
+                        name:
+                          description: Name of the RecoveryPlan.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    scale:
+                      description: Scale sets a workload's replicas, and waits until
+                        they are available.
+                      properties:
+                        cluster:
+                          description: 'Cluster is the name for in: Named.'
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        in:
+                          description: 'In is the workload''s cluster: Active, Target
+                            or Named.'
+                          enum:
+                          - Active
+                          - Target
+                          - Named
+                          type: string
+                        kind:
+                          default: Deployment
+                          description: Kind of the workload.
+                          enum:
+                          - Deployment
+                          - StatefulSet
+                          type: string
+                        name:
+                          description: Name of the workload.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                          type: string
+                        namespace:
+                          description: Namespace of the workload; the application's
+                            if absent.
+                          maxLength: 63
+                          type: string
+                        replicas:
+                          description: Replicas to set. Without them the hook only
+                            waits.
+                          format: int32
+                          minimum: 0
+                          type: integer
+                      required:
+                      - in
+                      - name
+                      type: object
+                      x-kubernetes-validations:
+                      - message: 'cluster is given for in: Named, and for nothing
+                          else'
+                        rule: (self.__in__ == 'Named') == has(self.cluster)
                     timeoutSeconds:
                       default: 60
-                      description: TimeoutSeconds bounds one attempt.
+                      description: TimeoutSeconds bounds one attempt, except one of
+                        ask or plan.
                       format: int32
                       maximum: 3600
                       minimum: 1
                       type: integer
                     wait:
-                      description: WaitHook waits until a condition is true.
+                      description: Wait waits until a condition is true.
                       properties:
                         condition:
                           description: |-
@@ -454,22 +543,65 @@ spec:
                         no wave selects is in the wave rest.
                       maxLength: 63
                       type: string
+                    weights:
+                      description: Weights sets the weights of a GlobalService.
+                      properties:
+                        active:
+                          description: Active is the weight of the cluster in which
+                            the run finds the primary.
+                          format: int32
+                          minimum: 0
+                          type: integer
+                        clusters:
+                          additionalProperties:
+                            description: EndpointWeight is an endpoint's share of
+                              the clients.
+                            format: int32
+                            minimum: 0
+                            type: integer
+                          description: Clusters are weights by the cluster's name.
+                          maxProperties: 64
+                          type: object
+                        namespace:
+                          description: Namespace of the service; the application's
+                            if absent.
+                          maxLength: 63
+                          type: string
+                        service:
+                          description: Service is the name of the GlobalService.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                          type: string
+                        target:
+                          description: Target is the weight of the cluster to which
+                            the run brings the primary.
+                          format: int32
+                          minimum: 0
+                          type: integer
+                      required:
+                      - service
+                      type: object
+                      x-kubernetes-validations:
+                      - message: give a weight in active, target or clusters
+                        rule: has(self.active) || has(self.target) || has(self.clusters)
+                          && size(self.clusters) > 0
                   required:
                   - at
                   - name
                   type: object
                   x-kubernetes-validations:
-                  - message: a hook is exactly one of http, grpc, message, wait and
-                      job
+                  - message: a hook is exactly one of http, grpc, message, wait, job,
+                      scale, weights, ask and plan
                     rule: '[has(self.http), has(self.grpc), has(self.message), has(self.wait),
-                      has(self.job)].filter(x, x).size() == 1'
+                      has(self.job), has(self.scale), has(self.weights), has(self.ask),
+                      has(self.plan)].filter(x, x).size() == 1'
                 maxItems: 64
                 type: array
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
               safety:
-                description: SafetyPolicy bounds what happens without a person.
+                description: Safety bounds what an automatic run does without a person.
                 properties:
                   maxLostFraction:
                     description: |-
@@ -487,6 +619,8 @@ spec:
                     type: integer
                   minVantageCenters:
                     default: 2
+                    description: MinVantageCenters whose hub members confirm a loss;
+                      with fewer a person decides.
                     format: int32
                     minimum: 1
                     type: integer
@@ -515,10 +649,8 @@ spec:
                         select is in the first of them.
                       properties:
                         labelSelector:
-                          description: |-
-                            A label selector is a label query over a set of resources. The result of matchLabels and
-                            matchExpressions are ANDed. An empty label selector matches all objects. A null
-                            label selector matches no objects.
+                          description: LabelSelector selects applications by their
+                            labels.
                           properties:
                             matchExpressions:
                               description: matchExpressions is a list of label selector
@@ -564,6 +696,7 @@ spec:
                           type: object
                           x-kubernetes-map-type: atomic
                         names:
+                          description: Names selects applications one by one.
                           items:
                             description: ApplicationReference names another application.
                             properties:
@@ -581,6 +714,7 @@ spec:
                           type: array
                       type: object
                     name:
+                      description: Name of the wave, by which hooks refer to it.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -611,6 +745,7 @@ spec:
               Ready names what would stop it first.
             properties:
               conditions:
+                description: 'Conditions has Ready: whether a run would succeed now.'
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -670,6 +805,8 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
+                description: ObservedGeneration is the generation of the plan that
+                  was assessed.
                 format: int64
                 type: integer
               preflight:

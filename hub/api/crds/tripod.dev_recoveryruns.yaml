@@ -70,7 +70,7 @@ spec:
             description: RecoveryRunSpec orders one run.
             properties:
               action:
-                description: Action is what a run does.
+                description: Action is Failover, Switchover, Failback or Drill.
                 enum:
                 - Failover
                 - Switchover
@@ -93,15 +93,19 @@ spec:
                 - namespace
                 type: object
               from:
-                description: Place names a cluster, a center or a region.
+                description: From is the place that is left; empty in the drill or
+                  failback of a whole plan.
                 properties:
                   center:
+                    description: Center is the name of a center.
                     maxLength: 63
                     type: string
                   cluster:
+                    description: Cluster is the name of a cluster.
                     maxLength: 63
                     type: string
                   region:
+                    description: Region is the name of a region.
                     maxLength: 63
                     type: string
                 type: object
@@ -137,6 +141,8 @@ spec:
                 minimum: 1
                 type: integer
               plan:
+                description: Plan is the RecoveryPlan whose waves, hooks and approvals
+                  the run uses.
                 maxLength: 253
                 type: string
               requester:
@@ -145,15 +151,19 @@ spec:
                 maxLength: 253
                 type: string
               to:
-                description: Place names a cluster, a center or a region.
+                description: To is the place that takes over; empty lets the engine
+                  choose.
                 properties:
                   center:
+                    description: Center is the name of a center.
                     maxLength: 63
                     type: string
                   cluster:
+                    description: Cluster is the name of a cluster.
                     maxLength: 63
                     type: string
                   region:
+                    description: Region is the name of a region.
                     maxLength: 63
                     type: string
                 type: object
@@ -164,9 +174,10 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: 'a run without an application is for a whole place: name its
-                cluster, center or region in from'
+                cluster, center or region in from, or the plan of a Drill or Failback'
               rule: has(self.application) && size(self.application.name) > 0 || [has(self.from.cluster),
-                has(self.from.center), has(self.from.region)].exists(x, x)
+                has(self.from.center), has(self.from.region)].exists(x, x) || has(self.plan)
+                && size(self.plan) > 0 && self.action in ['Drill', 'Failback']
             - message: 'pauseLimitSeconds bounds the write pause of a Switchover or
                 Failback: leave it out of other actions'
               rule: '!has(self.pauseLimitSeconds) || self.action in [''Switchover'',
@@ -189,7 +200,31 @@ spec:
                 items:
                   type: string
                 type: array
+              answers:
+                description: Answers count what people have said to the open questions.
+                items:
+                  description: RunAnswers is the count of one open question.
+                  properties:
+                    agreed:
+                      description: Agreed are the people whose yes counts.
+                      items:
+                        type: string
+                      type: array
+                    remarks:
+                      description: Remarks name up to five answers that do not count,
+                        with the reason, and a no that stands.
+                      items:
+                        type: string
+                      type: array
+                    step:
+                      description: Step is the one that an answer names.
+                      type: string
+                  required:
+                  - step
+                  type: object
+                type: array
               applications:
+                description: Applications of a plan's run, in their order.
                 items:
                   description: |-
                     RunApplication is one application of a plan's run. What is planned does not
@@ -212,8 +247,7 @@ spec:
                       format: int64
                       type: integer
                     loss:
-                      description: LossEstimate bounds what a promotion would lose;
-                        shown to the approver.
+                      description: Loss is what the application's move may lose.
                       properties:
                         bytes:
                           description: Bytes of log the target had not received when
@@ -221,14 +255,17 @@ spec:
                           format: int64
                           type: integer
                         extent:
-                          description: LossExtent says whether anything bounds a loss.
+                          description: Extent is Unknown when nothing bounds the loss.
                           enum:
                           - Bounded
                           - Unknown
                           type: string
                         message:
+                          description: Message says the loss in a sentence.
                           type: string
                         possible:
+                          description: Possible is true when acknowledged writes may
+                            be lost.
                           type: boolean
                         seconds:
                           description: |-
@@ -240,22 +277,27 @@ spec:
                       - possible
                       type: object
                     message:
+                      description: Message says what the application waits for.
                       type: string
                     name:
+                      description: Name of the application.
                       type: string
                     namespace:
+                      description: Namespace of the application.
                       type: string
                     needsApproval:
                       description: NeedsApproval is why a person must agree, and Loss
                         what they accept.
                       type: string
                     reason:
+                      description: Reason of the state, in one word.
                       type: string
                     run:
+                      description: Run is the application's own run.
                       type: string
                     state:
-                      description: RunApplicationState is where an application of
-                        a plan's run stands.
+                      description: State is Running, Stuck, Held, Completed or Failed;
+                        absent while the application waits.
                       type: string
                     target:
                       description: Target when it was planned; another one needs an
@@ -298,6 +340,7 @@ spec:
                 description: Automatic is true when no person was asked.
                 type: boolean
               conditions:
+                description: Conditions are WaitsForPerson, Finished and Succeeded.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -357,10 +400,12 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               datasets:
+                description: Datasets are the role changes of the run.
                 items:
                   description: RunDataset is one dataset's role change in a run.
                   properties:
                     epoch:
+                      description: Epoch is the one at which the target takes over.
                       format: int64
                       type: integer
                     fenceProof:
@@ -380,8 +425,11 @@ spec:
                       format: int64
                       type: integer
                     name:
+                      description: Name of the Dataset.
                       type: string
                     previousEpoch:
+                      description: PreviousEpoch is the dataset's epoch before the
+                        run.
                       format: int64
                       type: integer
                     previousPrimary:
@@ -389,6 +437,7 @@ spec:
                         stopped.
                       type: string
                     promoted:
+                      description: Promoted is true when the target has proven a write.
                       type: boolean
                     returnRevision:
                       description: |-
@@ -397,6 +446,8 @@ spec:
                       format: int64
                       type: integer
                     routed:
+                      description: Routed is true when the application's names lead
+                        to the target.
                       type: boolean
                     target:
                       description: Target is the coming primary.
@@ -413,10 +464,10 @@ spec:
                   type: object
                 type: array
               evidence:
-                description: EvidenceHead is the end of the hash-chained record of
-                  the run.
+                description: Evidence is the signed end of the run's record.
                 properties:
                   head:
+                    description: Head is the hash of the last record.
                     type: string
                   recent:
                     description: |-
@@ -424,6 +475,7 @@ spec:
                       evidence-RUN may not hold yet. Of a run that has ended they are moved there.
                     type: string
                   records:
+                    description: Records is the length of the chain.
                     format: int32
                     type: integer
                   signature:
@@ -431,8 +483,7 @@ spec:
                     type: string
                 type: object
               loss:
-                description: LossEstimate bounds what a promotion would lose; shown
-                  to the approver.
+                description: Loss is what approvers are asked to accept.
                 properties:
                   bytes:
                     description: Bytes of log the target had not received when it
@@ -440,14 +491,17 @@ spec:
                     format: int64
                     type: integer
                   extent:
-                    description: LossExtent says whether anything bounds a loss.
+                    description: Extent is Unknown when nothing bounds the loss.
                     enum:
                     - Bounded
                     - Unknown
                     type: string
                   message:
+                    description: Message says the loss in a sentence.
                     type: string
                   possible:
+                    description: Possible is true when acknowledged writes may be
+                      lost.
                     type: boolean
                   seconds:
                     description: |-
@@ -459,12 +513,15 @@ spec:
                 - possible
                 type: object
               measured:
-                description: Measured holds durations in seconds with milliseconds,
-                  as decimal text.
+                description: Measured says how long each phase took.
                 properties:
                   detectSeconds:
+                    description: DetectSeconds is from the lost side's last renewal
+                      to the decision.
                     type: string
                   fenceSeconds:
+                    description: FenceSeconds is from the decision to the proof of
+                      the stop, approvals included.
                     type: string
                   pauseSeconds:
                     description: |-
@@ -472,10 +529,13 @@ spec:
                       OpenedAt, and so never less than what clients saw.
                     type: string
                   promoteSeconds:
+                    description: PromoteSeconds is from that proof to the proven write.
                     type: string
                   routeSeconds:
+                    description: RouteSeconds is how long the names took to follow.
                     type: string
                   rpo:
+                    description: RPO bounds the acknowledged writes that were lost.
                     type: string
                   rtoSeconds:
                     description: RTOSeconds is from the last renewal of the lost side
@@ -486,6 +546,42 @@ spec:
                 description: Message says what the run waits for and what a person
                   can do.
                 type: string
+              notices:
+                description: Notices are the last 64 events that the hub sends of
+                  this run.
+                items:
+                  description: RunNotice is an event of a run, committed with the
+                    change that it tells of.
+                  properties:
+                    at:
+                      description: At is when the event happened.
+                      format: date-time
+                      type: string
+                    reason:
+                      description: Reason is the run's at that time.
+                      type: string
+                    sequence:
+                      description: Sequence counts the run's notices from 1.
+                      format: int32
+                      type: integer
+                    step:
+                      description: Step has failed, or is the step that an answer
+                        names.
+                      type: string
+                    text:
+                      description: Text is the question, the step's answer or the
+                        run's message.
+                      type: string
+                    type:
+                      description: Type is started, question, step-failed, paused,
+                        completed or aborted.
+                      type: string
+                  required:
+                  - at
+                  - sequence
+                  - type
+                  type: object
+                type: array
               orders:
                 description: |-
                   Orders are what people said while the run was under way, as far as it was
@@ -498,11 +594,15 @@ spec:
                       description: Approval is the name of the object that gave it.
                       type: string
                     at:
+                      description: At is when the run followed the word.
                       format: date-time
                       type: string
                     by:
+                      description: By is the person who said the word.
                       type: string
                     step:
+                      description: 'Step is the word: pause, resume, retry, or the
+                        step of a hook that asks.'
                       type: string
                     uid:
                       description: UID tells the Approval from later ones of its name.
@@ -515,14 +615,14 @@ spec:
                   type: object
                 type: array
               phase:
-                description: |-
-                  RunPhase is where a run stands. Until it leaves Preflight or AwaitingApproval it has
-                  changed nothing; Completed and Aborted are final.
+                description: Phase is where the run stands; Completed and Aborted
+                  are final.
                 type: string
               progress:
-                description: RunProgress counts the applications of a plan's run.
+                description: Progress counts the applications of a plan's run.
                 properties:
                   applications:
+                    description: Applications is the number of all.
                     format: int32
                     type: integer
                   at:
@@ -530,21 +630,29 @@ spec:
                     format: date-time
                     type: string
                   completed:
+                    description: Completed have been moved or drilled.
                     format: int32
                     type: integer
                   failed:
+                    description: Failed have a run that ended without the move.
                     format: int32
                     type: integer
                   held:
+                    description: Held depend on an application that is stuck or has
+                      failed.
                     format: int32
                     type: integer
                   running:
+                    description: Running have a run under way.
                     format: int32
                     type: integer
                   stuck:
+                    description: Stuck wait for a person, or for something to come
+                      back.
                     format: int32
                     type: integer
                   waiting:
+                    description: Waiting have not had their turn.
                     format: int32
                     type: integer
                 required:
@@ -552,41 +660,58 @@ spec:
                 - completed
                 type: object
               reason:
+                description: Reason says in one word why the run waits or has ended.
                 type: string
               resumePhase:
                 description: ResumePhase is where a paused run goes on.
                 type: string
               steps:
+                description: Steps are the run's commands and hooks, as they were
+                  begun.
                 items:
                   description: RunStep is one command's record.
                   properties:
+                    asks:
+                      description: Asks is the text of a hook that asks people.
+                      type: string
                     attempt:
+                      description: Attempt counts from 1.
                       format: int32
                       type: integer
                     cluster:
+                      description: Cluster whose agent carries the step out.
                       type: string
                     dataset:
+                      description: Dataset that the step is about.
                       type: string
                     finishedAt:
+                      description: FinishedAt is when its last attempt ended.
                       format: date-time
                       type: string
                     key:
                       description: Key is the idempotency key of a hook's attempt.
                       type: string
                     message:
+                      description: Message is the last answer.
                       type: string
                     name:
+                      description: Name of the step; hook.NAME for a hook.
                       type: string
                     outcome:
                       description: |-
                         Outcome of a hook's attempt that did not succeed. Failed: the other side said no, and
                         the next attempt has a new key. Unreachable: no answer came, and the key stays.
                       type: string
+                    run:
+                      description: Run is the run of the plan that the hook calls.
+                      type: string
                     startedAt:
+                      description: StartedAt is when the step was begun.
                       format: date-time
                       type: string
                     state:
-                      description: StepState is the state of one step.
+                      description: State is Running, Succeeded, Failed, Skipped or
+                        Abandoned.
                       type: string
                   required:
                   - name
@@ -594,10 +719,10 @@ spec:
                   type: object
                 type: array
               timeline:
-                description: RunTimeline holds wall-clock marks for people; durations
-                  are in Measured.
+                description: Timeline says when each phase was reached.
                 properties:
                   approvedAt:
+                    description: ApprovedAt is when enough people had agreed.
                     format: date-time
                     type: string
                   awaitingSince:
@@ -611,18 +736,25 @@ spec:
                     format: date-time
                     type: string
                   detectedAt:
+                    description: DetectedAt is when the run was decided upon.
                     format: date-time
                     type: string
                   fencedAt:
+                    description: FencedAt is when the old primary was proven stopped.
                     format: date-time
                     type: string
                   finishedAt:
+                    description: FinishedAt is when the run ended.
                     format: date-time
                     type: string
                   lastHeard:
+                    description: LastHeard is when the lost side last renewed its
+                      lease.
                     format: date-time
                     type: string
                   openedAt:
+                    description: OpenedAt is when writes were possible again after
+                      a switchover.
                     format: date-time
                     type: string
                   pausedAt:
@@ -630,12 +762,20 @@ spec:
                     format: date-time
                     type: string
                   promotedAt:
+                    description: PromotedAt is when the target had proven a write.
                     format: date-time
                     type: string
                   routedAt:
+                    description: RoutedAt is when the names led to the target.
                     format: date-time
                     type: string
                 type: object
+              waitingRuns:
+                description: WaitingRuns are the first ten runs that this run has
+                  made and that wait for a person.
+                items:
+                  type: string
+                type: array
               waves:
                 description: Waves, Applications and Progress are those of a plan's
                   run.
@@ -643,8 +783,11 @@ spec:
                   description: RunWave is one wave as it was planned.
                   properties:
                     name:
+                      description: Name of the wave.
                       type: string
                     parallelism:
+                      description: Parallelism is how many applications are under
+                        way at once; 0 sets no limit.
                       format: int32
                       type: integer
                   required:

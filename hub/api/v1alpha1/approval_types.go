@@ -51,6 +51,7 @@ type ApprovalList struct {
 // +kubebuilder:validation:XValidation:rule="(has(self.step) && self.step == 'attest-stopped') == has(self.poweredOff)",message="step attest-stopped names in poweredOff the cluster that is without power, and no other step does: use tripodctl attest RUN"
 // +kubebuilder:validation:XValidation:rule="self == oldSelf",message="an approval never changes"
 type ApprovalSpec struct {
+	// Run is the name of the RecoveryRun.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Run string `json:"run"`
@@ -59,11 +60,15 @@ type ApprovalSpec struct {
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=63
 	RunUID types.UID `json:"runUID,omitempty"`
-	// +kubebuilder:validation:MaxLength=63
-	Step     string   `json:"step,omitempty"`
+	// Step is the question or the word, as `tripodctl run` names it; approve if absent.
+	// +kubebuilder:validation:MaxLength=253
+	Step string `json:"step,omitempty"`
+	// Decision is Approve or Reject; pause and abort take Reject.
 	Decision Decision `json:"decision"`
+	// Comment says why, for the evidence.
 	// +kubebuilder:validation:MaxLength=1024
-	Comment    string        `json:"comment,omitempty"`
+	Comment string `json:"comment,omitempty"`
+	// AcceptLoss must cover the loss that the run shows.
 	AcceptLoss *AcceptedLoss `json:"acceptLoss,omitempty"`
 	// PoweredOff is the cluster of which the approver swears that every machine of it
 	// is without power, and stays so until the hub is reached from there. Only step
@@ -75,12 +80,14 @@ type ApprovalSpec struct {
 	// here is overwritten.
 	// +kubebuilder:validation:MaxLength=253
 	Approver string `json:"approver,omitempty"`
+	// ApproverGroups are stamped by the server, like Approver.
 	// +kubebuilder:validation:MaxItems=64
 	ApproverGroups []string `json:"approverGroups,omitempty"`
 }
 
 // AcceptedLoss is the most an approver accepts to lose.
 type AcceptedLoss struct {
+	// Seconds of acknowledged writes that may be lost.
 	// +kubebuilder:validation:Minimum=0
 	Seconds int64 `json:"seconds"`
 	// Extent is Unknown to accept a loss that nothing bounds.

@@ -22,6 +22,7 @@ const (
 // when every application of the waves before it has been recovered or is stuck;
 // what depends on one that is stuck waits for it in any wave.
 type PlanWave struct {
+	// Name of the wave, by which hooks refer to it.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
@@ -56,8 +57,10 @@ const (
 // RunApplication is one application of a plan's run. What is planned does not
 // change; the state follows the application's own run, about once a second.
 type RunApplication struct {
+	// Namespace of the application.
 	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
+	// Name of the application.
+	Name string `json:"name"`
 	// Wave is the index in Waves of the run's status.
 	Wave int32 `json:"wave,omitempty"`
 	// After are the applications of this run, as NAMESPACE/NAME, that it depends
@@ -68,14 +71,19 @@ type RunApplication struct {
 	// Target when it was planned; another one needs an approval of its own.
 	Target string `json:"target,omitempty"`
 	// NeedsApproval is why a person must agree, and Loss what they accept.
-	NeedsApproval string        `json:"needsApproval,omitempty"`
-	Loss          *LossEstimate `json:"loss,omitempty"`
+	NeedsApproval string `json:"needsApproval,omitempty"`
+	// Loss is what the application's move may lose.
+	Loss *LossEstimate `json:"loss,omitempty"`
 	// Attempt grows when a person has it tried again.
-	Attempt int32               `json:"attempt,omitempty"`
-	Run     string              `json:"run,omitempty"`
-	State   RunApplicationState `json:"state,omitempty"`
-	Reason  string              `json:"reason,omitempty"`
-	Message string              `json:"message,omitempty"`
+	Attempt int32 `json:"attempt,omitempty"`
+	// Run is the application's own run.
+	Run string `json:"run,omitempty"`
+	// State is Running, Stuck, Held, Completed or Failed; absent while the application waits.
+	State RunApplicationState `json:"state,omitempty"`
+	// Reason of the state, in one word.
+	Reason string `json:"reason,omitempty"`
+	// Message says what the application waits for.
+	Message string `json:"message,omitempty"`
 }
 
 // Key is NAMESPACE/NAME.
@@ -83,19 +91,28 @@ func (a *RunApplication) Key() string { return a.Namespace + "/" + a.Name }
 
 // RunWave is one wave as it was planned.
 type RunWave struct {
-	Name        string `json:"name"`
-	Parallelism int32  `json:"parallelism,omitempty"`
+	// Name of the wave.
+	Name string `json:"name"`
+	// Parallelism is how many applications are under way at once; 0 sets no limit.
+	Parallelism int32 `json:"parallelism,omitempty"`
 }
 
 // RunProgress counts the applications of a plan's run.
 type RunProgress struct {
+	// Applications is the number of all.
 	Applications int32 `json:"applications"`
-	Completed    int32 `json:"completed"`
-	Running      int32 `json:"running,omitempty"`
-	Waiting      int32 `json:"waiting,omitempty"`
-	Stuck        int32 `json:"stuck,omitempty"`
-	Held         int32 `json:"held,omitempty"`
-	Failed       int32 `json:"failed,omitempty"`
+	// Completed have been moved or drilled.
+	Completed int32 `json:"completed"`
+	// Running have a run under way.
+	Running int32 `json:"running,omitempty"`
+	// Waiting have not had their turn.
+	Waiting int32 `json:"waiting,omitempty"`
+	// Stuck wait for a person, or for something to come back.
+	Stuck int32 `json:"stuck,omitempty"`
+	// Held depend on an application that is stuck or has failed.
+	Held int32 `json:"held,omitempty"`
+	// Failed have a run that ended without the move.
+	Failed int32 `json:"failed,omitempty"`
 	// At is when the states were last written.
 	At *metav1.MicroTime `json:"at,omitempty"`
 }
@@ -114,10 +131,13 @@ const (
 // RunOrder is a person's word that a run has followed. It is followed once.
 type RunOrder struct {
 	// Approval is the name of the object that gave it.
-	Approval string           `json:"approval"`
-	Step     string           `json:"step"`
-	By       string           `json:"by"`
-	At       metav1.MicroTime `json:"at"`
+	Approval string `json:"approval"`
+	// Step is the word: pause, resume, retry, or the step of a hook that asks.
+	Step string `json:"step"`
+	// By is the person who said the word.
+	By string `json:"by"`
+	// At is when the run followed the word.
+	At metav1.MicroTime `json:"at"`
 	// UID tells the Approval from later ones of its name.
 	UID types.UID `json:"uid,omitempty"`
 }

@@ -26,6 +26,12 @@ const HookStepPrefix = "hook."
 // IsHook is true for the step of a plan's hook.
 func (s RunStep) IsHook() bool { return strings.HasPrefix(s.Name, HookStepPrefix) }
 
+// HookName is NAME of a step hook.NAME or hook.NAME.WAVE.
+func (s RunStep) HookName() string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(s.Name, HookStepPrefix), ".")
+	return name
+}
+
 // Finished is true in a run's final phases.
 func (p RunPhase) Finished() bool { return p == RunCompleted || p == RunAborted }
 
@@ -113,4 +119,12 @@ func (s *RecoveryRunSpec) RefusedFor(first *RecoveryRun) (reason, message string
 		message += fmt.Sprintf(", or take its place with tripodctl failover %s/%s --instead-of %s", s.Application.Namespace, s.Application.Name, first.Name)
 	}
 	return ReasonOtherRun, message
+}
+
+// Destination is the target that the run has chosen, or else the place that its order names.
+func (r *RecoveryRun) Destination() Place {
+	if len(r.Status.Datasets) > 0 {
+		return Place{Cluster: r.Status.Datasets[0].Target}
+	}
+	return r.Spec.To
 }

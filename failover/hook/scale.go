@@ -1,0 +1,125 @@
+package hook
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
+
+	"tripod.dev/tripod/failover"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// fieldManager owns the fields that hooks set.
+const fieldManager = "tripod-hook"
+
+var errPlacedReplicas = errors.New("its placement sets its replicas, and would set them back: leave replicas out of the template, or out of the hook to only wait")
+
+// workload is what Deployments and StatefulSets have in common.
+type workload struct {
+	metav1.ObjectMeta `json:"metadata"`
+	Spec              struct{ Replicas int32 }
+	Status            struct {
+		ObservedGeneration          int64
+		Replicas, AvailableReplicas int32
+	}
+}
+
+// scale sets a workload's replicas, and returns when exactly so many are available. A workload
+// that is not there yet is waited for: its placement may be on its way.
+func (r *Runner) scale(ctx context.Context, c failover.HookCall) (string, error) {
+	h := c.Hook.Scale
+	cluster, err := placeOf(c, h.In)
+	if err != nil {
+		return "", err
+	}
+	place := failover.JobPlace{Cluster: cluster, Namespace: cmp.Or(h.Namespace, c.Application.Namespace)}
+	ticker := time.NewTicker(r.cfg.Pace)
+	defer ticker.Stop()
+	var last error
+	for {
+		w, err := r.scaled(ctx, h, place, nil)
+		if err == nil {
+			st := w.Status
+			count := fmt.Sprintf("%d of %d replicas are available", st.AvailableReplicas, w.Spec.Replicas)
+			if st.ObservedGeneration >= w.Generation && st.Replicas == w.Spec.Replicas && st.AvailableReplicas == w.Spec.Replicas {
+				return workloadName(h, place) + ": " + count, nil
+			}
+			err = errors.New(count)
+		}
+		if last == nil || ctx.Err() == nil {
+			last = fmt.Errorf("%s: %w", workloadName(h, place), err)
+		}
+		if refused(err) {
+			return "", last
+		}
+		select {
+		case <-ctx.Done():
+			return "", last
+		case <-ticker.C:
+		}
+	}
+}
+
+// scaled returns the workload once it has the hook's replicas in its spec.
+func (r *Runner) scaled(ctx context.Context, h *v1alpha1.ScaleHook, p failover.JobPlace, dryRun []string) (*workload, error) {
+	if r.cfg.Cluster == nil || v1alpha1.ReservedNamespace(p.Namespace) {
+		return nil, errNotLent
+	}
+	cluster, done, err := r.cfg.Cluster(p.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	if _, err := r.lent(ctx, cluster, p.Namespace); err != nil {
+		return nil, err
+	}
+	apps, w := cluster.AppsV1().RESTClient(), &workload{}
+	read := func(request *rest.Request) error {
+		answer := request.Namespace(p.Namespace).Resource(h.Resource()).Name(h.Name).Do(ctx)
+		body, _ := answer.Raw()
+		return cmp.Or(answer.Error(), json.Unmarshal(body, w))
+	}
+	if err := read(apps.Get()); err != nil || h.Replicas == nil || *h.Replicas == w.Spec.Replicas {
+		return w, err
+	}
+	if slices.ContainsFunc(w.ManagedFields, placesReplicas) {
+		return nil, errPlacedReplicas
+	}
+	options := &metav1.PatchOptions{FieldManager: fieldManager, DryRun: dryRun}
+	return w, read(apps.Patch(types.MergePatchType).SpecificallyVersionedParams(options, metav1.ParameterCodec, metav1.SchemeGroupVersion).
+		Body(fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, *h.Replicas)))
+}
+
+func placesReplicas(entry metav1.ManagedFieldsEntry) bool {
+	var owned map[string]map[string]any
+	text, _ := json.Marshal(entry.FieldsV1)
+	return entry.Manager == v1alpha1.FieldManager && json.Unmarshal(text, &owned) == nil && owned["f:spec"]["f:replicas"] != nil
+}
+
+// checkScale scales on trial. A workload need not be in every cluster that holds a copy, but in one.
+func (r *Runner) checkScale(ctx context.Context, h *v1alpha1.ScaleHook, places []failover.JobPlace) error {
+	missing := 0
+	for _, p := range places {
+		_, err := r.scaled(ctx, h, p, []string{metav1.DryRunAll})
+		if apierrors.IsNotFound(err) {
+			missing++
+		}
+		if refused(err) || missing == len(places) {
+			return fmt.Errorf("%s: %w", workloadName(h, p), err)
+		}
+	}
+	return nil
+}
+
+func workloadName(h *v1alpha1.ScaleHook, p failover.JobPlace) string {
+	return fmt.Sprintf("%s %s/%s in cluster %s", h.Kind, p.Namespace, h.Name, p.Cluster)
+}

@@ -1,0 +1,221 @@
+package v1alpha1
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Who can say what to a run. The run's message, tripodctl, the API and the hub's admission all
+// read these rules, so that a word is offered exactly where it counts.
+
+// CauseWordRefused is the cause in the 409 for an Approval that would not count.
+const CauseWordRefused = "WordRefused"
+
+// Way is one thing that a person can do about a run now.
+// +kubebuilder:object:generate=false
+type Way struct {
+	// Step is that of the Approval; empty where Command makes none for this run.
+	Step         string
+	Who, Command string
+}
+
+// Ways are the answers to the run's questions, then the words that steer the run.
+func (r *RecoveryRun) Ways() []Way {
+	var ways []Way
+	for _, q := range r.Questions() {
+		ways = append(ways, r.WayToAnswer(q))
+	}
+	steerers := "an approver"
+	if r.Spec.Requester != "" {
+		steerers = r.Spec.Requester + " or an approver"
+	}
+	for _, step := range []string{StepResume, StepRetry, StepPause, StepAbort} {
+		if r.unsteerable(step) == "" {
+			ways = append(ways, Way{step, steerers, "tripodctl run " + step + " " + r.Name})
+		}
+	}
+	for _, name := range r.Status.WaitingRuns {
+		ways = append(ways, Way{"", "the people whom run " + name + " names", "tripodctl run " + name})
+	}
+	const movers = "an operator or the application's team"
+	switch st, app := &r.Status, r.Spec.Application; {
+	case st.Phase == RunAborted && r.Spec.ForPlan():
+		ways = append(ways, Way{"", "an operator", "tripodctl run retry " + r.Name})
+	case st.Phase == RunAborted:
+		ways = append(ways, Way{"", movers, "tripodctl run retry " + r.Name})
+	case st.Phase == RunPaused && st.Reason == ReasonTargetLost:
+		ways = append(ways, Way{"", movers, fmt.Sprintf("tripodctl failover %s/%s --instead-of %s", app.Namespace, app.Name, r.Name)})
+	}
+	return ways
+}
+
+// WayToAnswer says who can agree to a question, and how far the count is.
+func (r *RecoveryRun) WayToAnswer(q Question) Way {
+	way := Way{q.Step, "approvers", "tripodctl approve " + r.Name}
+	if groups := r.ApprovalPolicy(nil).Groups; len(groups) > 0 {
+		way.Who += " in " + strings.Join(groups, " or ")
+	}
+	if r.Spec.Requester != "" {
+		way.Who += " other than " + r.Spec.Requester
+	}
+	count := strings.TrimSuffix(fmt.Sprintf("%d of %d agreed: %s", len(q.Agreed), q.Required, strings.Join(q.Agreed, ", ")), ": ")
+	way.Who += " (" + strings.Join(append([]string{count}, q.Remarks...), "; ") + ")"
+	switch q.Step {
+	case StepApprove:
+	case StepAttest:
+		way.Command = "tripodctl attest " + r.Name
+	default:
+		way.Command += " " + q.Step
+	}
+	if !q.Loss.AcceptedBy(nil) {
+		way.Command += " " + acceptFlag(q.Loss)
+	}
+	return way
+}
+
+func acceptFlag(loss *LossEstimate) string {
+	if loss.Extent == LossUnknown {
+		return "--accept-loss unknown"
+	}
+	return fmt.Sprint("--accept-loss ", loss.Seconds)
+}
+
+// Signpost is the ways as the end of a message; empty if there are none.
+func (r *RecoveryRun) Signpost() string {
+	var texts []string
+	for _, way := range r.Ways() {
+		texts = append(texts, fmt.Sprintf("`%s` by %s", way.Command, way.Who))
+	}
+	if len(texts) == 0 {
+		return ""
+	}
+	return ". Next: " + strings.Join(texts, "; ")
+}
+
+// BareMessage is the run's message without its Signpost.
+func (r *RecoveryRun) BareMessage() string {
+	if r.Status.Message == "" {
+		return ""
+	}
+	return strings.TrimSuffix(r.Status.Message, r.Signpost())
+}
+
+// Refuses says why a word would not count now, and what would; empty if the word counts. The
+// person is judged only in a word that the server has stamped, and RBAC is not asked.
+func (r *RecoveryRun) Refuses(word *ApprovalSpec) string {
+	step := cmp.Or(word.Step, StepApprove)
+	q, asked := r.Question(step)
+	var why string
+	switch stops := step == StepPause || step == StepAbort; {
+	case step == StepAttest:
+		_, why = r.ToAttest(word.PoweredOff)
+		why = cmp.Or(why, r.discounts(q, word))
+	case asked:
+		why = r.discounts(q, word)
+	case !stops && step != StepResume && step != StepRetry:
+		why = fmt.Sprintf("is %s and has no open question %q", r.phaseText(), step)
+	case stops != (word.Decision == DecisionReject):
+		why = fmt.Sprintf("follows no %s with the decision %s", step, word.Decision)
+	default:
+		why = r.unsteerable(step)
+	}
+	if why == "" {
+		return ""
+	}
+	return "the run " + r.Name + " " + why + r.Signpost()
+}
+
+// discounts says why a word is no answer to an open question.
+func (r *RecoveryRun) discounts(q Question, word *ApprovalSpec) string {
+	groups, yes := r.ApprovalPolicy(nil).Groups, word.Decision == DecisionApprove
+	member := len(groups) == 0 || slices.ContainsFunc(groups, func(g string) bool { return slices.Contains(word.ApproverGroups, g) })
+	switch ordered := r.Spec.OrderedBy(word.Approver); {
+	case ordered && yes:
+		return fmt.Sprintf("was ordered by %s, and goes on when another person agrees", word.Approver)
+	case !ordered && !member && word.Approver != "":
+		return fmt.Sprintf("asks the groups %v, and %s is in none of them", groups, word.Approver)
+	case yes && !q.Loss.AcceptedBy(word.AcceptLoss):
+		return fmt.Sprintf("may lose writes (%s): repeat with %s if you accept that", q.Loss.Message, acceptFlag(q.Loss))
+	}
+	return ""
+}
+
+// ToAttest is the cluster for whose stop the run waits: the named one, or the first. why
+// continues "the run NAME" if there is none.
+func (r *RecoveryRun) ToAttest(named string) (cluster, why string) {
+	var clusters []string
+	stands := r.Status.Stands()
+	for _, d := range r.Status.Datasets {
+		if stands == RunReturning {
+			clusters = append(clusters, d.Target)
+		} else if stands == RunFencing && d.FenceProof == FenceNone {
+			clusters = append(clusters, d.PreviousPrimary)
+		}
+	}
+	switch {
+	case len(clusters) == 0:
+		return "", "is " + r.phaseText() + " and waits for no proof that a primary has stopped"
+	// A run instead of another one may also wait for an earlier primary, which only the Dataset names.
+	case named != "" && !slices.Contains(clusters, named) && r.Spec.InsteadOf == "":
+		return "", fmt.Sprintf("waits for the stop of %v, not of %q", slices.Compact(clusters), named)
+	}
+	return cmp.Or(named, clusters[0]), ""
+}
+
+// unsteerable says why one person's pause, resume, retry or abort would do nothing.
+func (r *RecoveryRun) unsteerable(step string) string {
+	st := &r.Status
+	failed := func(a RunApplication) bool { return a.State == ApplicationFailed }
+	switch {
+	case step == StepAbort:
+		return r.unabortable()
+	case st.Phase.Finished():
+		return "is " + r.phaseText() + ": there is nothing to " + step
+	case step == StepPause:
+		return r.unpausable()
+	case step == StepRetry && (st.Stands() != RunWaves || !slices.ContainsFunc(st.Applications, failed)):
+		return "is " + r.phaseText() + ": there is nothing to try again"
+	case step == StepResume && st.Phase != RunPaused:
+		return "is " + r.phaseText() + ", not paused"
+	case step == StepResume && !r.OneWordResumes():
+		return "is paused with " + st.Reason + ", and goes on by itself when that is over"
+	}
+	return ""
+}
+
+func (r *RecoveryRun) unpausable() string {
+	switch st := &r.Status; {
+	case st.Phase == RunPaused && st.Reason != ReasonFenceUnproven && st.Reason != ReasonTargetLost:
+		return "is paused already"
+	case r.Spec.ForPlan():
+	case r.Spec.Action == ActionDrill:
+		return "is the drill of one application, which is not paused"
+	case r.Spec.Action.Planned() && r.Changed(), st.Phase == RunRouting:
+		return "is " + r.phaseText() + ", where a pause would keep clients waiting: it arrives or returns by itself"
+	}
+	return ""
+}
+
+func (r *RecoveryRun) unabortable() string {
+	st, app, from := &r.Status, r.Spec.Application, r.Spec.From.Cluster
+	if len(st.Datasets) > 0 {
+		from = st.Datasets[0].PreviousPrimary
+	}
+	back := "to go back: tripodctl switchover " + app.Namespace + "/" + app.Name + " --to " + from
+	switch moves := !r.Spec.ForPlan() && r.Spec.Action != ActionDrill; {
+	case st.Phase == RunCompleted && moves:
+		return "is completed; " + back
+	case st.Phase.Finished():
+		return "is " + strings.ToLower(string(st.Phase)) + " already"
+	case !moves || !r.Changed():
+	case st.Stands() == RunRouting || st.Stands() == RunVerifying:
+		return "has moved the primary already; when it is completed, " + back
+	case !r.Spec.Action.Planned():
+		return "is a failover under way, which cannot be undone; when it is completed, " + back
+	}
+	return ""
+}
+
+func (r *RecoveryRun) phaseText() string { return cmp.Or(string(r.Status.Phase), "Pending") }
