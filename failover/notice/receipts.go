@@ -1,0 +1,108 @@
+package notice
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/kubernetes"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Keys of the ConfigMap notices-NAME.
+const keyReceipts, keyProblem = "receipts.json", "problem"
+
+// keptFor is how long a receipt is kept at least: longer than two members' clocks differ.
+const keptFor = time.Hour
+
+// receipts say what an address has taken. They are stored, so that the next leader goes on from there.
+type receipts struct {
+	// Since: every older notice was taken, or is from before the address was named.
+	Since time.Time `json:"since"`
+	// Taken is the sequence of each run's last notice that was taken.
+	Taken map[types.UID]int32 `json:"taken"`
+
+	stored  *corev1.ConfigMap
+	changed bool
+}
+
+func loadReceipts(ctx context.Context, hub kubernetes.Interface, secret *corev1.Secret) (*receipts, error) {
+	owner := metav1.NewControllerRef(secret, corev1.SchemeGroupVersion.WithKind("Secret"))
+	r := &receipts{Since: secret.CreationTimestamp.Time, Taken: map[types.UID]int32{}, changed: true,
+		stored: &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: secret.Namespace, Name: "notices-" + secret.Name, OwnerReferences: []metav1.OwnerReference{*owner}}}}
+	found, err := hub.CoreV1().ConfigMaps(secret.Namespace).Get(ctx, r.stored.Name, metav1.GetOptions{})
+	var read receipts
+	switch {
+	case apierrors.IsNotFound(err):
+	case err != nil:
+		return nil, fmt.Errorf("read the receipts: %w", err)
+	case metav1.IsControlledBy(found, secret) && json.Unmarshal([]byte(found.Data[keyReceipts]), &read) == nil: // else all is sent again
+		r.Since = read.Since
+		maps.Copy(r.Taken, read.Taken)
+	}
+	return r, nil
+}
+
+// due are the notices of a run that were not taken.
+func (r *receipts) due(run *v1alpha1.RecoveryRun) []v1alpha1.RunNotice {
+	for i, n := range run.Status.Notices {
+		if n.Sequence > r.Taken[run.UID] && !n.At.Time.Before(r.Since) {
+			return run.Status.Notices[i:]
+		}
+	}
+	return nil
+}
+
+func (r *receipts) take(run *v1alpha1.RecoveryRun, n v1alpha1.RunNotice) {
+	r.Taken[run.UID], r.changed = n.Sequence, true
+}
+
+// compact moves Since up to the oldest notice that is due, and drops the receipts before it.
+func (r *receipts) compact(runs []*v1alpha1.RecoveryRun) {
+	since, kept := time.Now().Add(-keptFor), map[types.UID]int32{}
+	for _, run := range runs {
+		if due := r.due(run); len(due) > 0 && due[0].At.Time.Before(since) {
+			since = due[0].At.Time
+		}
+	}
+	if since.After(r.Since) {
+		r.Since = since
+	}
+	for _, run := range runs {
+		if r.Taken[run.UID] > 0 && slices.ContainsFunc(run.Status.Notices, func(n v1alpha1.RunNotice) bool { return !n.At.Time.Before(r.Since) }) {
+			kept[run.UID] = r.Taken[run.UID]
+		}
+	}
+	r.Taken = kept
+}
+
+// store writes only what has changed. A deposed leader's write has notices sent twice, and loses none.
+func (r *receipts) store(ctx context.Context, hub kubernetes.Interface, runs []*v1alpha1.RecoveryRun, problem error) error {
+	told := ""
+	if problem != nil {
+		told = problem.Error()
+	}
+	if !r.changed && told == r.stored.Data[keyProblem] {
+		return nil
+	}
+	r.compact(runs)
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	r.stored.Data = map[string]string{keyReceipts: string(text), keyProblem: told}
+	configMaps := hub.CoreV1().ConfigMaps(r.stored.Namespace)
+	if _, err = configMaps.Update(ctx, r.stored, metav1.UpdateOptions{}); apierrors.IsNotFound(err) {
+		_, err = configMaps.Create(ctx, r.stored, metav1.CreateOptions{})
+	}
+	r.changed = err != nil
+	return err
+}

@@ -1,0 +1,94 @@
+// Package notice sends the notices in the runs' journals as signed CloudEvents, each until its
+// address has taken it. It runs on the leader beside the engine, and no run waits for it.
+package notice
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	coreinformers "k8s.io/client-go/informers/core/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// SecretType is the type of a Secret of tripod-system that names an address.
+const SecretType = "tripod.dev/notices"
+
+// Pace of the sender.
+const (
+	lookEvery    = 500 * time.Millisecond
+	longestPause = time.Minute
+)
+
+// Config of a Sender.
+type Config struct {
+	// Hub has all rights.
+	Hub kubernetes.Interface
+	// Runs returns the committed runs, which nobody changes.
+	Runs func(context.Context) ([]*v1alpha1.RecoveryRun, error)
+	// Dialer refuses the addresses that hooks may not call either.
+	Dialer     net.Dialer
+	Registerer prometheus.Registerer
+	Log        *slog.Logger
+}
+
+// Sender has one courier for each address, so that no address waits for another.
+type Sender struct {
+	cfg      Config
+	pending  *prometheus.GaugeVec
+	attempts *prometheus.CounterVec
+}
+
+// New makes a Sender.
+func New(cfg Config) (*Sender, error) {
+	s := &Sender{cfg: cfg,
+		pending:  prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_notices_pending", Help: "Notices that an address has not taken yet."}, []string{"address"}),
+		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_notice_attempts_total", Help: "Notices that were sent, by whether they were taken."}, []string{"address", "taken"})}
+	return s, errors.Join(cfg.Registerer.Register(s.pending), cfg.Registerer.Register(s.attempts))
+}
+
+// Run sends until ctx ends, and has then nothing left in work.
+func (s *Sender) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	secrets := coreinformers.NewFilteredSecretInformer(s.cfg.Hub, v1alpha1.NamespaceSystem, 0, nil, func(o *metav1.ListOptions) { o.FieldSelector = "type=" + SecretType })
+	running.Go(func() { secrets.RunWithContext(ctx) })
+	couriers := map[*corev1.Secret]func(){} // the informer has a new object for each change
+	for rest(ctx, lookEvery) {
+		present := secrets.GetStore().List()
+		for secret, stop := range couriers {
+			if !slices.Contains(present, any(secret)) {
+				stop()
+				delete(couriers, secret)
+			}
+		}
+		for _, object := range present {
+			if secret := object.(*corev1.Secret); couriers[secret] == nil {
+				ctx, cancel := context.WithCancel(ctx)
+				ended := make(chan struct{})
+				couriers[secret] = func() { cancel(); <-ended }
+				running.Go(func() { defer close(ended); (&courier{Sender: s, secret: secret}).run(ctx) })
+			}
+		}
+	}
+	return nil
+}
+
+// rest is false when ctx has ended.
+func rest(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
