@@ -17,7 +17,7 @@ KINE_VERSION := v0.16.4
 # Debian packages that building, tests and the lab need; bin/multikind installs
 # what the lab needs by itself too.
 PACKAGES := containerd runc containernetworking-plugins iproute2 iptables nftables conntrack \
-	postgresql-15 etcd-client protobuf-compiler gcc libc6-dev xz-utils
+	postgresql-15 etcd-client protobuf-compiler libprotobuf-dev curl jq gcc libc6-dev xz-utils
 
 # The next release. Other builds are called by their commit.
 RELEASE_VERSION ?= 0.1.0
@@ -71,6 +71,7 @@ build: programs ## Build every program into bin/, the lab's, too
 .PHONY: clients
 clients: ## Build others' programs that tests point at the gateway (helm, a sample of an aggregated API)
 	cd test/clients && $(GO) build -o ../../bin/ tool
+	[ -x bin/grpcurl ] || GOBIN=$(CURDIR)/bin $(GO) install github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3
 
 .PHONY: images
 images: programs ## Write this commit's images into bin/images; PREFIX=registry.example/tripod names them
@@ -144,7 +145,7 @@ release-surface: programs ## Write down in test/released/RELEASE what this commi
 	TRIPOD_PROGRAMS=$(CURDIR)/bin TRIPOD_RELEASE_FOLDER=$(CURDIR)/test/released/$(RELEASE) $(GO) test -count 1 -run '^TestReleased' ./cmd/... ./failover/... ./hub ./member-agent/... ./test/released/...
 
 .PHONY: scenarios
-scenarios: deps build ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md
+scenarios: deps build clients ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md
 	$(GO) test ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
 
 .PHONY: performance

@@ -1,0 +1,27 @@
+# The routes of Fleet and Recovery over HTTP and JSON.
+type: google.api.Service
+config_version: 3
+http:
+  rules:
+  - {selector: tripod.hub.v1.Fleet.ListClusters, get: "/v1/clusters"}
+  - {selector: tripod.hub.v1.Fleet.GetCluster, get: "/v1/{name=clusters/*}"}
+  - {selector: tripod.hub.v1.Fleet.WatchClusters, get: "/v1/clusters:watch"}
+  - {selector: tripod.hub.v1.Fleet.ListObjects, get: "/v1/objects"}
+  - {selector: tripod.hub.v1.Fleet.WatchObjects, get: "/v1/objects:watch"}
+  - {selector: tripod.hub.v1.Recovery.ListApplications, get: "/v1/{parent=namespaces/*}/applications"}
+  - {selector: tripod.hub.v1.Recovery.GetApplication, get: "/v1/{name=namespaces/*/applications/*}"}
+  - {selector: tripod.hub.v1.Recovery.ListPlans, get: "/v1/plans"}
+  - {selector: tripod.hub.v1.Recovery.GetPlan, get: "/v1/{name=plans/*}"}
+  - {selector: tripod.hub.v1.Recovery.Preflight, get: "/v1/{name=plans/*}:preflight", additional_bindings: [{get: "/v1/{name=namespaces/*/applications/*}:preflight"}]}
+  - {selector: tripod.hub.v1.Recovery.StartRun, post: "/v1/runs:start", body: "*"}
+  - {selector: tripod.hub.v1.Recovery.ListRuns, get: "/v1/runs"}
+  - {selector: tripod.hub.v1.Recovery.GetRun, get: "/v1/{name=runs/*}"}
+  - {selector: tripod.hub.v1.Recovery.WatchRun, get: "/v1/{name=runs/*}:watch"}
+  - {selector: tripod.hub.v1.Recovery.WaitRun, get: "/v1/{name=runs/*}:wait"}
+  - {selector: tripod.hub.v1.Recovery.ApproveRun, post: "/v1/{name=runs/*}:approve", body: "*"}
+  - {selector: tripod.hub.v1.Recovery.RejectRun, post: "/v1/{name=runs/*}:reject", body: "*"}
+  - {selector: tripod.hub.v1.Recovery.PauseRun, post: "/v1/{name=runs/*}:pause", body: "*"}
+  - {selector: tripod.hub.v1.Recovery.ResumeRun, post: "/v1/{name=runs/*}:resume", body: "*"}
+  - {selector: tripod.hub.v1.Recovery.RetryRun, post: "/v1/{name=runs/*}:retry", body: "*"}
+  - {selector: tripod.hub.v1.Recovery.AbortRun, post: "/v1/{name=runs/*}:abort", body: "*"}
+  - {selector: tripod.hub.v1.Recovery.GetReport, get: "/v1/{name=runs/*/report}"}
