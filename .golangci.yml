@@ -93,7 +93,7 @@ linters:
             - {pkg: net, desc: a pure core has no network}
             - {pkg: os, desc: a pure core knows no files and processes}
         below-hub:
-          files: ["**/placement/**", "**/failover/**", "**/syncer/**", "**/member-agent/**", "**/deploy/**"]
+          files: ["**/placement/**", "**/failover/**", "**/syncer/**", "**/member-agent/**", "**/deploy/**", "**/automation/**"]
           list-mode: lax
           allow: [tripod.dev/tripod/hub/api/]
           deny:

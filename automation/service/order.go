@@ -1,0 +1,108 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
+)
+
+// order checks the names in a request against the fleet, and fills in what the request leaves open.
+type order struct {
+	Config
+	asked *hubv1.StartRunRequest
+	spec  *v1alpha1.RecoveryRunSpec
+	// needless says that the datasets are where the order would bring them.
+	needless error
+}
+
+func (o *order) complete(ctx context.Context) error {
+	if o.asked.GetRepeat() != "" {
+		return o.repeat(ctx)
+	}
+	if o.spec.Plan != "" {
+		// A team may use a plan that it may not read. The engine then refuses a misspelt one.
+		if err := o.get(ctx, plans, "plan", o.asked.GetPlan(), &v1alpha1.RecoveryPlan{}); err != nil && !apierrors.IsForbidden(err) {
+			return err
+		}
+	}
+	if o.spec.InsteadOf != "" {
+		if err := o.get(ctx, runs, "instead_of", o.asked.GetInsteadOf(), &v1alpha1.RecoveryRun{}); err != nil {
+			return err
+		}
+	}
+	if o.spec.ForPlan() {
+		return o.ofPlace(ctx)
+	}
+	return o.ofApplication(ctx)
+}
+
+// repeat takes a run's order once more, of a new requester and part of no other run.
+func (o *order) repeat(ctx context.Context) error {
+	run := &v1alpha1.RecoveryRun{}
+	if err := o.get(ctx, runs, "repeat", o.asked.GetRepeat(), run); err != nil {
+		return err
+	}
+	if run.Status.Phase != v1alpha1.RunAborted {
+		return Failure(codes.FailedPrecondition, "", "the run %s is not aborted, so its order is not given again%s", run.Name, run.Signpost())
+	}
+	*o.spec = run.Spec
+	o.spec.Requester, o.spec.Impersonator, o.spec.Parent, o.spec.ParentUID = "", "", "", ""
+	return nil
+}
+
+func (o *order) ofPlace(ctx context.Context) error {
+	var list v1alpha1.ClusterList
+	if err := o.Objects.List(ctx, &list); err != nil {
+		return fmt.Errorf("list clusters: %w", err)
+	}
+	if from := o.spec.From; from.Name() != "" && len(within(list.Items, from)) == 0 {
+		return noClusterIn(map[bool]string{true: "from_center", false: "from_region"}[from.Center != ""], from)
+	}
+	to := o.asked.GetTo()
+	for _, o.spec.To = range []v1alpha1.Place{{Cluster: to}, {Center: to}, {Region: to}} {
+		if to == "" || len(within(list.Items, o.spec.To)) > 0 {
+			return nil
+		}
+	}
+	return invalid("to", "the target %s is no cluster, center or region: `tripodctl clusters` lists them", to)
+}
+
+func (o *order) ofApplication(ctx context.Context) error {
+	app, err := o.application(ctx, "application", o.asked.GetApplication())
+	if err != nil {
+		return err
+	}
+	name := client.ObjectKeyFromObject(app)
+	datasets, err := o.datasetsOf(ctx, app)
+	switch {
+	case err != nil:
+		return err
+	case len(app.Spec.Datasets) == 0:
+		return Failure(codes.FailedPrecondition, "", "application %s has no dataset, so no role moves: its routes follow what is healthy by themselves", name)
+	case len(datasets) == 0 || datasets[0].Status.Primary == "":
+		return Failure(codes.FailedPrecondition, "", "dataset %s of application %s does not exist, or has no primary yet: see its conditions", app.Spec.Datasets[0], name)
+	}
+	from, to, already := datasets[0].Status.Primary, o.asked.GetTo(), "application %s is active in %s already"
+	for _, d := range datasets {
+		if to != "" && d.Status.Primary == from && !slices.Contains(membersOf(d), to) {
+			return invalid("to", "the target %s holds no copy of dataset %s of application %s: its members are %s", to, d.Name, name, strings.Join(membersOf(d), ", "))
+		}
+	}
+	if o.spec.Action == v1alpha1.ActionFailback {
+		d := datasets[max(0, slices.IndexFunc(datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Primary != "" && d.Status.Primary != d.Home() }))]
+		from, to, already = d.Status.Primary, d.Home(), "every dataset of application %s is at home, the first in %s: there is nothing to bring back"
+	}
+	o.spec.From.Cluster, o.spec.To.Cluster = from, to
+	if from == to && o.spec.Action != v1alpha1.ActionDrill {
+		o.needless = Failure(codes.FailedPrecondition, hubv1.ReasonNothingToDo, already, name, from)
+	}
+	return nil
+}

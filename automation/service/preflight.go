@@ -1,0 +1,58 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/automation/forecast"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
+)
+
+func (r *recovery) Preflight(ctx context.Context, asked *hubv1.PreflightRequest) (*hubv1.PreflightResponse, error) {
+	if strings.HasPrefix(asked.GetName(), "namespaces/") {
+		app, err := r.application(ctx, "name", asked.GetName())
+		if err != nil {
+			return nil, err
+		}
+		return showChecks(app.Status.Preflight, app.Status.Conditions), nil
+	}
+	plan := &v1alpha1.RecoveryPlan{}
+	if err := r.get(ctx, plans, "name", asked.GetName(), plan); err != nil {
+		return nil, err
+	}
+	answer := showChecks(plan.Status.Preflight, plan.Status.Conditions)
+	if plan.Status.ObservedGeneration != plan.Generation {
+		answer.Ready = nil
+	}
+	answer.Passed = answer.GetReady().GetStatus() == string(metav1.ConditionTrue)
+	var apps v1alpha1.ApplicationList
+	var earlier v1alpha1.RecoveryRunList
+	switch err := cmp.Or(r.Objects.List(ctx, &apps), r.Objects.List(ctx, &earlier)); {
+	case apierrors.IsForbidden(err): // the checks take the right to the plan alone
+		return answer, nil
+	case err != nil:
+		return nil, err
+	}
+	for _, e := range forecast.Of(plan, apps.Items, earlier.Items) {
+		answer.Estimates = append(answer.Estimates, &hubv1.PreflightResponse_Estimate{Part: e.Part, Action: showAction(e.Action), RunCount: int32(e.Runs),
+			Median: durationpb.New(e.Median), Longest: durationpb.New(e.Longest)})
+	}
+	return answer, nil
+}
+
+// showChecks has passed when there are checks and none has failed.
+func showChecks(checks []v1alpha1.PreflightCheck, conditions []metav1.Condition) *hubv1.PreflightResponse {
+	answer := &hubv1.PreflightResponse{Passed: len(checks) > 0, Ready: showCondition(meta.FindStatusCondition(conditions, v1alpha1.ConditionReady), hubv1.View_BASIC)}
+	for _, c := range checks {
+		answer.Checks = append(answer.Checks, &hubv1.PreflightResponse_Check{Check: c.Check, Target: c.Target, Result: string(c.Result), Message: c.Message})
+		answer.Passed = answer.Passed && c.Result != v1alpha1.PreflightFailed
+	}
+	return answer
+}

@@ -1,0 +1,123 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
+)
+
+// annotationRequest is the digest of the request that has made a run.
+const annotationRequest = "tripod.dev/request"
+
+var actions = map[hubv1.Run_Action]v1alpha1.Action{
+	hubv1.Run_SWITCHOVER: v1alpha1.ActionSwitchover, hubv1.Run_FAILOVER: v1alpha1.ActionFailover,
+	hubv1.Run_FAILBACK: v1alpha1.ActionFailback, hubv1.Run_DRILL: v1alpha1.ActionDrill,
+}
+
+func (r *recovery) StartRun(ctx context.Context, asked *hubv1.StartRunRequest) (*hubv1.Run, error) {
+	run, err := draft(asked)
+	if err != nil {
+		return nil, err
+	}
+	// The key comes first: its run may have changed all that the order is checked against.
+	if earlier, err := r.started(ctx, run); !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
+		return earlier, err
+	}
+	o := order{Config: r.Config, asked: asked, spec: &run.Spec}
+	if err := o.complete(ctx); err != nil {
+		return nil, err
+	}
+	var options []client.CreateOption
+	if o.needless != nil || asked.GetValidateOnly() { // the hub still says whether a move is under way
+		options = append(options, client.DryRunAll)
+	}
+	switch err := r.Objects.Create(ctx, run, options...); {
+	case apierrors.IsAlreadyExists(err):
+		return r.started(ctx, run)
+	case err != nil:
+		return nil, ofWrite(fmt.Errorf("order the %s: %w", strings.ToLower(string(run.Spec.Action)), err))
+	}
+	return showRun(run, hubv1.View_BASIC), o.needless
+}
+
+// started returns the run that the same request has made before.
+func (c Config) started(ctx context.Context, wanted *v1alpha1.RecoveryRun) (*hubv1.Run, error) {
+	run := &v1alpha1.RecoveryRun{}
+	if err := c.Objects.Get(ctx, client.ObjectKeyFromObject(wanted), run); err != nil {
+		return nil, err
+	}
+	if run.Annotations[annotationRequest] != wanted.Annotations[annotationRequest] {
+		return nil, &failure{error: fmt.Errorf("the key has started run %s with another order: give each order a key of its own", run.Name),
+			code: codes.AlreadyExists, reason: hubv1.ReasonKeyReused, run: run.Name}
+	}
+	return showRun(run, hubv1.View_BASIC), nil
+}
+
+// draft is the run of a request, as far as the request alone says it.
+func draft(asked *hubv1.StartRunRequest) (run *v1alpha1.RecoveryRun, err error) {
+	optional := func(collection, field, text string) (name string) {
+		if text != "" && err == nil {
+			name, err = nameIn(collection, field, text)
+		}
+		return name
+	}
+	spec := v1alpha1.RecoveryRunSpec{Action: actions[asked.GetAction()], From: v1alpha1.Place{Center: asked.GetFromCenter(), Region: asked.GetFromRegion()},
+		To: v1alpha1.Place{Cluster: asked.GetTo()}, PauseLimitSeconds: int32(asked.GetPauseLimit().GetSeconds()),
+		Plan: optional(plans, "plan", asked.GetPlan()), InsteadOf: optional(runs, "instead_of", asked.GetInsteadOf())}
+	prefix := cmp.Or(spec.Plan, nameOfPlace(spec.From)) + ".ordered-"
+	if asked.GetApplication() != "" && err == nil {
+		var key client.ObjectKey
+		key, err = applicationKey("application", asked.GetApplication())
+		spec.Application, prefix = v1alpha1.ApplicationReference(key), key.Namespace+"."+key.Name+".ordered-"
+	}
+	if repeated := optional(runs, "repeat", asked.GetRepeat()); repeated != "" {
+		prefix = repeated + ".again-"
+	}
+	if err := cmp.Or(err, contradiction(asked, spec)); err != nil {
+		return nil, err
+	}
+	run = &v1alpha1.RecoveryRun{Spec: spec}
+	run.Annotations = map[string]string{annotationRequest: digest(spec.Action, spec.Plan, spec.From.Center, spec.From.Region, asked.GetTo(), spec.InsteadOf, spec.PauseLimit())}
+	run.Name, err = keyedName(prefix, asked.GetRequestId())
+	return run, err
+}
+
+// nameOfPlace can begin the name of an object, whatever a center or a region is called.
+func nameOfPlace(p v1alpha1.Place) string {
+	if len(validation.IsDNS1123Subdomain(p.Name())) > 0 {
+		return "place-" + digest(p.Name())
+	}
+	return p.Name()
+}
+
+func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) error {
+	limit, place := asked.GetPauseLimit().AsDuration(), spec.From.Name() != ""
+	switch {
+	case asked.GetRepeat() != "" && spec != (v1alpha1.RecoveryRunSpec{}):
+		return invalid("repeat", "repeat gives an earlier order again: leave the other fields out")
+	case asked.GetRepeat() != "":
+	case spec.Action == "":
+		return invalid("action", "give an action: SWITCHOVER, FAILOVER, FAILBACK or DRILL")
+	case asked.GetPauseLimit() != nil && (limit < time.Second || limit > time.Hour || limit%time.Second != 0):
+		return invalid("pause_limit", "the pause limit is %s: give whole seconds from 1s to 1h", limit)
+	case spec.From.Center != "" && spec.From.Region != "":
+		return invalid("from_region", "both a center and a region were given: give the one that is to be left")
+	case place && !spec.ForPlan():
+		return invalid("application", "both an application and a place were given: leave one of them out")
+	case !place && spec.ForPlan() && (spec.Plan == "" || spec.Action == v1alpha1.ActionFailover || spec.Action == v1alpha1.ActionSwitchover):
+		return invalid("application", "name one application, or the center or region that is left; for a drill or a failback a plan is enough")
+	case spec.Action == v1alpha1.ActionFailback && asked.GetTo() != "":
+		return invalid("to", "a failback goes home: leave the target out, or order a switchover")
+	}
+	return nil
+}
