@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/component-base/metrics/legacyregistry"
 
+	"tripod.dev/tripod/automation/entrance"
 	"tripod.dev/tripod/failover/lease"
 	"tripod.dev/tripod/hub/access"
 	"tripod.dev/tripod/hub/apiserver"
@@ -55,6 +56,7 @@ type Member struct {
 	senses       senses
 	audit        *audit.Log
 	routes       *gateway.Routes
+	entrance     *entrance.Entrance
 	apiserver    *apiserver.Server
 	sessions     *session.Server
 	services     services
@@ -97,6 +99,7 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		// 4. What is remembered of every request.
 		{"audit log", m.openAudit},
 		// 5. The Kubernetes API with the gateway in it.
+		{"automation API", m.openEntrance},
 		{"API server", m.openAPIServer},
 		// 6. What every member does with the API: catalog, desired state, DNS, rules of access.
 		{"services", m.openServices},
@@ -127,6 +130,7 @@ func (m *Member) Run(ctx context.Context) error {
 		{"gateway", m.routes.Run},
 		{"API server", m.apiserver.Run},
 		{"sessions", m.sessions.Run},
+		{"automation API", m.whenServed(m.entrance.Run)},
 	}
 	parts = append(parts, m.services.parts(m)...)
 	parts = append(parts, part{"leader work", m.runner.Run}, part{"audit heads", m.whenServed(m.publishAudit)}, part{"announcement", m.whenServed(m.announce)})

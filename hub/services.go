@@ -139,6 +139,10 @@ func (m *Member) openLeaderWork(context.Context) error {
 	if err != nil {
 		return err
 	}
+	notices, err := m.newNotices()
+	if err != nil {
+		return err
+	}
 	status := term.NewClusterStatus(term.ClusterStatusConfig{
 		Fleet: m.senses.committed, Leases: m.senses.leases, Vantages: m.senses.vantages,
 		Facts: m.sessions, Writer: writer, Members: m.memberNames, Logger: m.logger,
@@ -157,6 +161,7 @@ func (m *Member) openLeaderWork(context.Context) error {
 		}},
 		{Name: "signer", Run: inTerm(signer.Run)},
 		{Name: "placement", Run: inTerm(placements.Run)},
+		{Name: "notices", Run: inTerm(notices.Run)},
 		{Name: "evidence-key", Run: inTerm(m.publishEvidenceKey)},
 	}
 	for _, upstream := range m.apiserver.LeaderControllers() {

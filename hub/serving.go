@@ -65,7 +65,7 @@ func (m *Member) openAPIServer(ctx context.Context) (err error) {
 
 		Encryption: m.box,
 		Audit:      m.auditing(),
-		Hooks: apiserver.Hooks{RequestInfo: m.routes.RequestInfo, LongRunning: m.routes.LongRunning, Passes: m.routes.Passes, Front: m.routes.Front, Handler: func(next http.Handler) http.Handler {
+		Hooks: apiserver.Hooks{RequestInfo: m.routes.RequestInfo, LongRunning: m.routes.LongRunning, Passes: m.routes.Passes, Front: m.front, Handler: func(next http.Handler) http.Handler {
 			return m.noteOldCertificates(m.seal.guard(m.routes.Handler(m.serveRules(next))))
 		}, Rules: func() apiserver.Rules { return m.rules }},
 		Logger: m.logger,
@@ -131,7 +131,7 @@ func (m *Member) openSessions(ctx context.Context) error {
 				m.logger.Warn("member did not join", "error", err)
 			}
 		},
-		Register: []func(grpc.ServiceRegistrar){admin.Register},
+		Register: []func(grpc.ServiceRegistrar){admin.Register, m.entrance.Register},
 		// People show a token instead.
 		WithoutCertificate: true, ServerOptions: rpc.Authenticated(m.apiserver.Authenticator()),
 		Logger: m.logger, Registerer: m.metrics,

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
@@ -25,8 +26,8 @@ type callerKey struct{}
 // Authenticated are the interceptors that find out who calls Admin: whom a bearer
 // token in the call's metadata ("authorization: Bearer …") names by the gateway's
 // authenticator, or else the client certificate of the connection. A token that is
-// not good is refused, also if there is a good certificate beside it. Every other
-// service of the port is for certificates of the hub's CA alone.
+// not good is refused, also if there is a good certificate beside it. The services
+// of agents, guards and members are for certificates of the hub's CA alone.
 func Authenticated(authenticate authenticator.Request) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
@@ -55,7 +56,15 @@ type known struct {
 func (k known) Context() context.Context { return k.ctx }
 
 func admit(ctx context.Context, method string, authenticate authenticator.Request) (context.Context, error) {
-	if !strings.HasPrefix(method, "/"+hubv1.Admin_ServiceDesc.ServiceName+"/") {
+	switch service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/"); service {
+	case hubv1.Fleet_ServiceDesc.ServiceName, hubv1.Recovery_ServiceDesc.ServiceName: // automation/entrance authenticates
+		return ctx, nil
+	case healthv1.Health_ServiceDesc.ServiceName:
+		if method == healthv1.Health_Check_FullMethodName { // for load balancers, which have no credentials
+			return ctx, nil
+		}
+	case hubv1.Admin_ServiceDesc.ServiceName, "grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection":
+	default:
 		_, err := verified(ctx)
 		return ctx, err
 	}

@@ -1,0 +1,150 @@
+// Package entrance serves Fleet and Recovery in a hub member, over gRPC and over HTTP. It hands each
+// request of the services to the member's API server with the credentials that the caller has shown.
+package entrance
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/reflection"
+	"google.golang.org/grpc/status"
+	"k8s.io/apiserver/pkg/authentication/authenticator"
+	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/client-go/rest"
+
+	"tripod.dev/tripod/automation/service"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
+)
+
+// Config of an Entrance.
+type Config struct {
+	// Authenticate is the API server's authenticator.
+	Authenticate authenticator.RequestFunc
+	// Led is true while this member knows a leader.
+	Led        func() bool
+	Registerer prometheus.Registerer
+}
+
+// Entrance is safe for concurrent use. It answers UNAVAILABLE until Run is called.
+type Entrance struct {
+	cfg      Config
+	services service.Config
+	gateway  http.Handler
+	health   *health.Server
+	quotas   quotas
+	calls    *prometheus.CounterVec
+	// api is the API server's whole chain of handlers, which Front learns.
+	api atomic.Pointer[http.Handler]
+	// standing is nil while the API server does not serve.
+	standing atomic.Pointer[standing]
+}
+
+// standing has a context that ends when the member loses its leader.
+type standing struct {
+	led context.Context //nolint:containedctx // calls end with it
+}
+
+var errNoLeader = service.Failure(codes.Unavailable, hubv1.ReasonNoLeader, "this member of the hub has no leader: `tripodctl hub status` tells which members it lacks")
+
+// New makes an Entrance.
+func New(ctx context.Context, cfg Config) (e *Entrance, err error) {
+	e = &Entrance{cfg: cfg, health: health.NewServer(), quotas: quotas{of: map[string]*quota{}},
+		calls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_api_calls_total", Help: "Calls of Fleet and Recovery that have ended."}, []string{"method", "code"})}
+	if e.services, err = service.Connect(&rest.Config{Host: "http://hub", Transport: relay{&e.api}}); err != nil {
+		return nil, err
+	}
+	e.services.Enter, e.services.Caller = e.enter, func(ctx context.Context) string { return callerOf(ctx).name }
+	for _, name := range []string{hubv1.Fleet_ServiceDesc.ServiceName, hubv1.Recovery_ServiceDesc.ServiceName} {
+		e.health.SetServingStatus(name, healthv1.HealthCheckResponse_NOT_SERVING)
+	}
+	e.health.Shutdown()
+	if e.gateway, err = newGateway(ctx, e.services.Local()); err != nil {
+		return nil, err
+	}
+	return e, cfg.Registerer.Register(e.calls)
+}
+
+// Register adds the services, health and reflection to a *grpc.Server.
+func (e *Entrance) Register(server grpc.ServiceRegistrar) {
+	e.services.Register(server)
+	healthv1.RegisterHealthServer(server, e.health)
+	reflection.Register(server.(reflection.GRPCServer))
+}
+
+// Run is called when the API server serves. It keeps the health true until ctx ends.
+func (e *Entrance) Run(ctx context.Context) error {
+	defer e.standing.Store(nil)
+	ticker := time.NewTicker(250 * time.Millisecond)
+	defer ticker.Stop()
+	while := func(led bool) {
+		for ctx.Err() == nil && e.cfg.Led() == led {
+			select {
+			case <-ctx.Done():
+			case <-ticker.C:
+			}
+		}
+	}
+	for ctx.Err() == nil {
+		led, lost := context.WithCancel(ctx)
+		e.standing.Store(&standing{led})
+		e.health.Resume()
+		while(true)
+		lost()
+		e.health.Shutdown()
+		while(false)
+	}
+	return ctx.Err()
+}
+
+// enter admits a call. It decides nothing about rights: the API server judges each request.
+func (e *Entrance) enter(ctx context.Context, method string, watch bool) (_ context.Context, _ func(error), err error) {
+	count := func(err error) { e.calls.WithLabelValues(method, status.Code(err).String()).Inc() }
+	defer func() {
+		if err != nil {
+			count(err)
+		}
+	}()
+	now := e.standing.Load()
+	if now == nil {
+		return nil, nil, service.Failure(codes.Unavailable, "", "this member of the hub starts or stops: ask another one")
+	}
+	who := cmp.Or(callerOf(ctx), grpcCaller(ctx))
+	who.header.Set("User-Agent", strings.TrimSpace(method+" "+who.header.Get("User-Agent")))
+	ctx = context.WithValue(ctx, callerKey{}, who)
+	if who.name, err = e.authenticate(ctx, who); err != nil {
+		return nil, nil, err
+	}
+	// The view needs no majority. Every other call would hang, or watch a state that stands still.
+	led := now.led
+	if strings.HasSuffix(method, "Objects") {
+		led = context.Background()
+	}
+	if led.Err() != nil {
+		return nil, nil, errNoLeader
+	}
+	release, err := e.quotas.take(who.name, watch)
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(led, func() { cancel(errNoLeader) })
+	return ctx, func(err error) { stop(); cancel(nil); release(); count(err) }, nil
+}
+
+func (e *Entrance) authenticate(ctx context.Context, who *caller) (string, error) {
+	answer, ok, err := e.cfg.Authenticate((&http.Request{Header: who.header.Clone(), TLS: who.tls}).WithContext(ctx))
+	if err == nil && ok && answer.User.GetName() != user.Anonymous {
+		return answer.User.GetName(), nil
+	}
+	e.services.Routes.Get().AbsPath(prefix).Do(ctx) // the API server audits the refusal
+	return "", service.Failure(codes.Unauthenticated, "", "the hub does not accept these credentials: show a bearer token, or a client certificate as in a member's admin.kubeconfig")
+}
