@@ -1,12 +1,16 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
 func newApproveCommand(door *connection) *cobra.Command {
@@ -23,42 +27,27 @@ requested a run cannot approve it, but may withdraw it with --reject. Where the 
 approval must accept at least the loss that "tripodctl run RUN" shows: a number of seconds,
 or the word unknown where nothing bounds it.
 
+STEP names a later question: resume, or hook.NAME of a hook that asks. A word that
+would not count is refused, with the words that would.
+
 A word counts for this run, and for no later run of its name. The rejection of a
 failover stands until the lost cluster is heard again: the next loss is answered anew.
 
 A copy that has diverged from its primary waits for a person, too: its dataset's
 condition Diverged names what to give for RUN.`,
 		Args: cobra.RangeArgs(1, 2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := door.client()
+		RunE: door.withAPI(func(cmd *cobra.Command, api hubAPI, args []string) error {
+			loss, err := acceptedLoss(acceptLoss)
 			if err != nil {
 				return err
 			}
-			spec := v1alpha1.ApprovalSpec{Run: args[0], Decision: decisionOf(reject), Comment: comment}
-			if len(args) == 2 {
-				spec.Step = args[1]
+			step := strings.Join(args[1:], "")
+			if _, discard := v1alpha1.ParseDiscard(args[0]); discard {
+				return decideOnCopy(cmd, door, v1alpha1.ApprovalSpec{Run: args[0], Step: step, Decision: decisionOf(reject), Comment: comment})
 			}
-			if spec.AcceptLoss, err = acceptedLoss(acceptLoss); err != nil {
-				return err
-			}
-			if _, discard := v1alpha1.ParseDiscard(args[0]); !discard {
-				run, err := getRun(cmd.Context(), api, spec.Run)
-				if err != nil {
-					return err
-				}
-				spec.RunUID = run.UID
-				if err := checkApproval(run, spec); err != nil {
-					return err
-				}
-			}
-			approval, err := record(cmd.Context(), api, "approval", spec)
-			if err != nil {
-				return err
-			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%s of run %s recorded as %s by %s\n",
-				approval.Spec.Decision, args[0], approval.Name, approval.Spec.Approver)
-			return nil
-		},
+			word, err := api.answer(cmd.Context(), reject, &hubv1.AnswerRunRequest{Name: runName(args[0]), Step: step, Comment: comment, AcceptLoss: loss})
+			return api.recorded(cmd.OutOrStdout(), string(decisionOf(reject)), word, err)
+		}),
 	}
 	c.Flags().BoolVar(&reject, "reject", false, "reject instead: the run is aborted")
 	c.Flags().StringVar(&comment, "comment", "", "why, for the evidence")
@@ -70,34 +59,37 @@ condition Diverged names what to give for RUN.`,
 const lossUnknown = "unknown"
 
 // acceptedLoss reads what --accept-loss was given.
-func acceptedLoss(text string) (*v1alpha1.AcceptedLoss, error) {
+func acceptedLoss(text string) (*hubv1.Loss, error) {
 	switch text {
 	case "":
 		return nil, nil
 	case lossUnknown:
-		return &v1alpha1.AcceptedLoss{Seconds: v1alpha1.UnknownLossSeconds, Extent: v1alpha1.LossUnknown}, nil
+		return &hubv1.Loss{Unknown: true}, nil
 	}
 	seconds, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || seconds < 0 {
 		return nil, fmt.Errorf("--accept-loss %s: give a number of seconds, or the word %s", text, lossUnknown)
 	}
-	return &v1alpha1.AcceptedLoss{Seconds: seconds}, nil
+	return &hubv1.Loss{Seconds: seconds}, nil
 }
 
-// checkApproval says what would make the approval useless, before it is
-// recorded for ever.
-func checkApproval(run *v1alpha1.RecoveryRun, spec v1alpha1.ApprovalSpec) error {
-	asks := run.Status.Phase == v1alpha1.RunWaves && run.Status.Reason == "ApprovalNeeded"
-	if run.Status.Phase != v1alpha1.RunAwaitingApproval && run.Status.Phase != v1alpha1.RunPaused && !asks {
-		return fmt.Errorf("the run %s is %s and waits for nobody", run.Name, run.Status.Phase)
+func (api hubAPI) answer(ctx context.Context, reject bool, asked *hubv1.AnswerRunRequest) (*hubv1.Word, error) {
+	if reject {
+		return api.RejectRun(ctx, asked)
 	}
-	loss := run.Status.Loss
-	if spec.Decision != v1alpha1.DecisionApprove || loss.AcceptedBy(spec.AcceptLoss) {
-		return nil
+	return api.ApproveRun(ctx, asked)
+}
+
+// decideOnCopy records the word on a diverged copy, which has no run.
+func decideOnCopy(cmd *cobra.Command, door *connection, spec v1alpha1.ApprovalSpec) error {
+	objects, err := door.client()
+	if err != nil {
+		return err
 	}
-	shown := strconv.FormatInt(loss.Seconds, 10)
-	if loss.Extent == v1alpha1.LossUnknown {
-		shown = lossUnknown
+	word := &v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{GenerateName: spec.Run + "-"}, Spec: spec}
+	if err := objects.Create(cmd.Context(), word); err != nil {
+		return fmt.Errorf("record the approval of %s: %w", spec.Run, err)
 	}
-	return fmt.Errorf("the run %s may lose writes (%s): repeat with --accept-loss %s if you accept that", run.Name, loss.Message, shown)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s of run %s recorded as %s by %s\n", spec.Decision, spec.Run, word.Name, word.Spec.Approver)
+	return nil
 }

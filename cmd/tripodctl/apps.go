@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -23,7 +24,7 @@ An application is Ready when the next loss would be answered by itself. For each
 application that is not, a line below the table, on standard error, says why and
 names the command that changes it. Such lines also say what a database waits for.
 
-Exit code 2 means that an application is not Available.`,
+Exit code 2 means that an application is not Available, not Protected or not Ready.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			apps, err := door.applications(cmd.Context(), namespace)
@@ -31,7 +32,7 @@ Exit code 2 means that an application is not Available.`,
 				return err
 			}
 			if output == "json" {
-				return printJSON(cmd.OutOrStdout(), apps)
+				return cmp.Or(printJSON(cmd.OutOrStdout(), apps), allWell(apps))
 			}
 			if len(apps) == 0 {
 				fmt.Fprintln(cmd.ErrOrStderr(), "no application yet: deploy/ledger shows one")
@@ -48,7 +49,6 @@ Exit code 2 means that an application is not Available.`,
 // printApps keeps the notes out of the table, which scripts read.
 func printApps(table, notes io.Writer, apps []v1alpha1.Application) error {
 	var rows [][]string
-	well := true
 	for _, a := range apps {
 		last := ""
 		if r := a.Status.LastRun; r != nil {
@@ -63,7 +63,6 @@ func printApps(table, notes io.Writer, apps []v1alpha1.Application) error {
 			condition(a.Status.Conditions, v1alpha1.ConditionProtected),
 			condition(a.Status.Conditions, v1alpha1.ConditionReady), last,
 		})
-		well = well && meta.IsStatusConditionTrue(a.Status.Conditions, v1alpha1.ConditionAvailable)
 	}
 	if err := printTable(table, []string{"NAMESPACE", "NAME", "ACTIVE", "AVAILABLE", "PROTECTED", "READY", "LAST-RUN"}, rows); err != nil {
 		return err
@@ -72,8 +71,17 @@ func printApps(table, notes io.Writer, apps []v1alpha1.Application) error {
 		noteWaits(notes, &apps[i])
 		noteNotReady(notes, &apps[i])
 	}
-	if !well {
-		return errNotReady
+	return allWell(apps)
+}
+
+// allWell is errNotReady unless every application serves, and would survive the next loss by itself.
+func allWell(apps []v1alpha1.Application) error {
+	for _, a := range apps {
+		for _, kind := range []string{v1alpha1.ConditionAvailable, v1alpha1.ConditionProtected, v1alpha1.ConditionReady} {
+			if !meta.IsStatusConditionTrue(a.Status.Conditions, kind) {
+				return errNotReady
+			}
+		}
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ func TestAppsSaysWhyAnApplicationIsNotReady(t *testing.T) {
 	}
 	var table, notes strings.Builder
 	err := printApps(&table, &notes, []v1alpha1.Application{app("ledger", metav1.ConditionFalse), app("shop", metav1.ConditionTrue)})
-	if err != nil || strings.Count(table.String(), "\n") != 3 || notes.String() != "pay/ledger is not Ready: tripodctl hold north-2 --clear\n" {
+	if exitCode(err) != exitNotReady || strings.Count(table.String(), "\n") != 3 || notes.String() != "pay/ledger is not Ready: tripodctl hold north-2 --clear\n" {
 		t.Errorf("%q, %q, %v", table.String(), notes.String(), err)
 	}
 }

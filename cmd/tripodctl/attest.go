@@ -1,13 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
+	"io"
 
 	"github.com/spf13/cobra"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
 // oath is what one swears to. It says what would lose data if it were not so.
@@ -37,22 +38,27 @@ nothing else can prove it, the run pauses with FenceUnproven, and two different
 people may swear that the old primary's cluster is without power. Without
 --powered-off the command shows what you would swear, and swears nothing.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			api, run, err := door.run(cmd.Context(), args[0])
-			if err != nil {
+		RunE: door.withAPI(func(cmd *cobra.Command, api hubAPI, args []string) error {
+			shown, err1 := api.run(cmd.Context(), args[0])
+			run, err2 := objectOf[v1alpha1.RecoveryRun](shown)
+			if err := cmp.Or(err1, err2); err != nil {
 				return err
 			}
-			cluster, err := toAttest(run, poweredOff)
-			if err != nil {
-				return err
+			cluster, why := run.ToAttest(poweredOff)
+			if why != "" {
+				return fmt.Errorf("the run %s %s", run.Name, why)
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), oath, run.Name, cluster)
 			if poweredOff == "" {
 				return fmt.Errorf("nothing was sworn: if it is true, repeat with --powered-off %s", cluster)
 			}
-			return attest(cmd, api, v1alpha1.ApprovalSpec{Run: run.Name, RunUID: run.UID, Step: v1alpha1.StepAttest,
-				PoweredOff: cluster, Comment: comment, Decision: decisionOf(doubt)})
-		},
+			word, err := api.answer(cmd.Context(), doubt, &hubv1.AnswerRunRequest{Name: shown.GetName(), Uid: shown.GetUid(), Step: v1alpha1.StepAttest, PoweredOff: cluster, Comment: comment})
+			if err == nil {
+				said := map[bool]string{false: "swears", true: "doubts"}[doubt]
+				fmt.Fprintf(cmd.OutOrStdout(), "%s %s that %s is without power, recorded as %s\n", word.GetPerson(), said, cluster, word.GetApproval())
+			}
+			return api.recorded(io.Discard, "", word, err)
+		}),
 	}
 	c.Flags().StringVar(&poweredOff, "powered-off", "", "the cluster that is without power, by name: this is the oath")
 	c.Flags().StringVar(&comment, "comment", "", "how you know, for the evidence")
@@ -65,39 +71,4 @@ func decisionOf(reject bool) v1alpha1.Decision {
 		return v1alpha1.DecisionReject
 	}
 	return v1alpha1.DecisionApprove
-}
-
-// toAttest is the cluster whose stop the run waits for.
-func toAttest(run *v1alpha1.RecoveryRun, named string) (string, error) {
-	if run.Status.Phase != v1alpha1.RunPaused && run.Status.Phase != v1alpha1.RunFencing {
-		return "", fmt.Errorf("the run %s is %s: it waits for no proof that a primary has stopped", run.Name, run.Status.Phase)
-	}
-	var clusters []string
-	for _, d := range run.Status.Datasets {
-		if d.FenceProof == v1alpha1.FenceNone && !slices.Contains(clusters, d.PreviousPrimary) {
-			clusters = append(clusters, d.PreviousPrimary)
-		}
-	}
-	switch {
-	case len(clusters) == 0:
-		return "", fmt.Errorf("the run %s waits for no proof that a primary has stopped", run.Name)
-	case named != "" && !slices.Contains(clusters, named):
-		return "", fmt.Errorf("the run %s waits for the stop of %v, not of %q", run.Name, clusters, named)
-	case named != "":
-		return named, nil
-	}
-	return clusters[0], nil
-}
-
-func attest(cmd *cobra.Command, api client.Client, spec v1alpha1.ApprovalSpec) error {
-	approval, err := record(cmd.Context(), api, "attestation", spec)
-	if err != nil {
-		return err
-	}
-	said := "swears that " + spec.PoweredOff + " is without power"
-	if spec.Decision == v1alpha1.DecisionReject {
-		said = "doubts that " + spec.PoweredOff + " is without power"
-	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s %s, recorded as %s\n", approval.Spec.Approver, said, approval.Name)
-	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
 func newClustersCommand(door *connection) *cobra.Command {
@@ -18,32 +19,31 @@ func newClustersCommand(door *connection) *cobra.Command {
 		Use:   "clusters",
 		Short: "List the member clusters and who hears them",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := door.client()
+		RunE: door.withAPI(func(cmd *cobra.Command, api hubAPI, _ []string) error {
+			all, err := allPages[v1alpha1.Cluster](func(token string) ([]*hubv1.Cluster, string, error) {
+				page, err := api.ListClusters(cmd.Context(), &hubv1.ListClustersRequest{PageToken: token, View: hubv1.View_FULL})
+				return page.GetClusters(), page.GetNextPageToken(), err
+			})
 			if err != nil {
-				return err
-			}
-			var list v1alpha1.ClusterList
-			if err := api.List(cmd.Context(), &list); err != nil {
 				return fmt.Errorf("list clusters: %w", err)
 			}
 			if output == "json" {
-				return printJSON(cmd.OutOrStdout(), list.Items)
+				return printJSON(cmd.OutOrStdout(), all)
 			}
-			if len(list.Items) == 0 {
+			if len(all) == 0 {
 				fmt.Fprintln(cmd.ErrOrStderr(), "no cluster yet: `tripodctl agent-manifest NAME --region R --center C | kubectl apply -f -` lets one join")
 				return nil
 			}
-			if err := printClusters(cmd, list.Items, output == "wide"); err != nil {
+			if err := printClusters(cmd, all, output == "wide"); err != nil {
 				return err
 			}
-			for _, cl := range list.Items {
+			for _, cl := range all {
 				if !meta.IsStatusConditionTrue(cl.Status.Conditions, v1alpha1.ConditionReady) {
 					return errNotReady
 				}
 			}
 			return nil
-		},
+		}),
 	}
 	outputFlag(c, &output, "table", "wide", "json")
 	return c

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/automation/report"
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -47,7 +48,7 @@ record that was edited is named.`,
 			} else {
 				err = printVerified(cmd, all)
 			}
-			if err == nil && slices.ContainsFunc(all, func(r report) bool { return !r.Evidence.Verified }) {
+			if err == nil && slices.ContainsFunc(all, func(r runReport) bool { return !r.Evidence.Verified }) {
 				err = errNotReady
 			}
 			return err
@@ -78,12 +79,12 @@ func runsToVerify(ctx context.Context, door *connection, api client.Client, name
 	return runs, err
 }
 
-func verifyRuns(ctx context.Context, api client.Client, runs []*v1alpha1.RecoveryRun) ([]report, error) {
-	all := make([]report, 0, len(runs))
+func verifyRuns(ctx context.Context, api client.Client, runs []*v1alpha1.RecoveryRun) ([]runReport, error) {
+	all := make([]runReport, 0, len(runs))
 	for _, run := range runs {
-		r := report{Run: run.Name, Spec: run.Spec, Status: run.Status}
+		r := runReport{Run: run.Name, Spec: run.Spec, Status: run.Status}
 		var err error
-		if r.Evidence, err = readEvidence(ctx, api, run); client.IgnoreNotFound(err) != nil {
+		if r.Evidence, err = report.ReadEvidence(ctx, api, run); client.IgnoreNotFound(err) != nil {
 			return nil, err
 		}
 		if err != nil {
@@ -94,7 +95,7 @@ func verifyRuns(ctx context.Context, api client.Client, runs []*v1alpha1.Recover
 	return all, nil
 }
 
-func printVerified(cmd *cobra.Command, all []report) error {
+func printVerified(cmd *cobra.Command, all []runReport) error {
 	if len(all) == 0 {
 		fmt.Fprintln(cmd.ErrOrStderr(), "no recovery run has ended yet")
 		return nil

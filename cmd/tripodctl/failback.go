@@ -1,22 +1,13 @@
 package main
 
 import (
-	"cmp"
-	"context"
-	"fmt"
-	"time"
-
 	"github.com/spf13/cobra"
-	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
 func newFailbackCommand(door *connection) *cobra.Command {
-	var detach bool
-	var limit time.Duration
-	place := moveFlags{anywhere: true}
+	o := &order{asked: &hubv1.StartRunRequest{Action: hubv1.Run_FAILBACK}}
 	c := &cobra.Command{
 		Use:   "failback NAMESPACE/APPLICATION | --plan PLAN | --from-center CENTER | --from-region REGION [--pause-limit 10s]",
 		Short: "Bring an application back to its home, as planned, and follow the run",
@@ -37,68 +28,9 @@ is shut, only what depends on that application stays behind.
 Exit code 2 also means that the run ended without the move: nothing was changed, or
 the primary is where it was.`,
 		Example: "  tripodctl failback pay/ledger\n  tripodctl failback --from-center north-2 --plan city",
-		Args:    place.args,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			seconds, err := pauseLimit(limit)
-			if err != nil {
-				return err
-			}
-			api, err := door.client()
-			if err != nil {
-				return err
-			}
-			o, err := place.orderFailback(cmd.Context(), api, args, seconds)
-			if err != nil {
-				return err
-			}
-			return o.complete(cmd, api, detach)
-		},
+		Args:    o.args, RunE: door.withAPI(o.run),
 	}
-	place.add(c, "bring home")
-	c.Flags().DurationVar(&limit, "pause-limit", 10*time.Second, "the longest that writes may be closed before the run returns to where it was")
-	c.Flags().BoolVar(&detach, "detach", false, "do not follow the run")
+	o.flags(c, "bring home")
+	o.pauseLimitFlag(c)
 	return c
-}
-
-// orderFailback is the order that brings one application home, or those of a plan
-// or place.
-func (p *moveFlags) orderFailback(ctx context.Context, api client.Client, args []string, seconds int32) (*order, error) {
-	spec := v1alpha1.RecoveryRunSpec{Action: v1alpha1.ActionFailback, PauseLimitSeconds: seconds}
-	if p.given() {
-		return p.orderPlace(ctx, api, "", spec)
-	}
-	name, err := namespacedName(args[0])
-	if err != nil {
-		return nil, err
-	}
-	from, home, err := astray(ctx, api, name)
-	if err != nil {
-		return nil, err
-	}
-	spec.From, spec.To = v1alpha1.Place{Cluster: from}, v1alpha1.Place{Cluster: home}
-	o := orderOf(name, spec)
-	if from == home {
-		o.needless = fmt.Errorf("every dataset of application %s is at home: there is nothing to bring back", name)
-	}
-	return o, nil
-}
-
-// astray is where the first dataset that is not at home has its primary, and its
-// home. When all are at home, both are the home of the first.
-func astray(ctx context.Context, api client.Client, name types.NamespacedName) (from, home string, err error) {
-	var app v1alpha1.Application
-	if err := api.Get(ctx, name, &app); err != nil {
-		return "", "", fmt.Errorf("get application %s: %w; `tripodctl apps` lists them", name, err)
-	}
-	for _, dataset := range app.Spec.Datasets {
-		var d v1alpha1.Dataset
-		if err := api.Get(ctx, types.NamespacedName{Namespace: name.Namespace, Name: dataset}, &d); err != nil {
-			return "", "", fmt.Errorf("get dataset %s of application %s: %w", dataset, name, err)
-		}
-		if d.Status.Primary != "" && d.Status.Primary != d.Home() {
-			return d.Status.Primary, d.Home(), nil
-		}
-		home = cmp.Or(home, d.Home())
-	}
-	return home, home, nil
 }

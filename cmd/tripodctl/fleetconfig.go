@@ -9,12 +9,13 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
+	"tripod.dev/tripod/automation/hubclient"
 	"tripod.dev/tripod/hub/api/endpoint"
 )
 
 // membersExtension is where each server of a kubeconfig keeps the members of its
 // hub. kubectl leaves extensions alone, and merges of files keep them apart.
-const membersExtension = "tripod.dev/members"
+const membersExtension = hubclient.MembersExtension
 
 // fleetMember is one member of the hub, as a kubeconfig names it.
 type fleetMember struct {

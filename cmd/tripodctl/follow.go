@@ -6,86 +6,138 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/watch"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/automation/hubclient"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
-var errRunDeleted = errors.New("the run was deleted, and a later run of its name is another one; `tripodctl runs` lists them")
+// exitCodesHelp is in the help of each command that follows a run.
+const exitCodesHelp = `Exit codes: 0 the run is completed; 2 it has ended without that, or applications of
+a plan have failed; 3 it waits for a person: a hook has stopped it, or a question is
+open at --timeout or with --until-asked; 4 the time is over or the hub is gone, and
+the run may go on; 1 an error. The end of this command never ends the run.`
 
-// followRun prints a line for each new phase, and returns the run at its end. The error is
-// errNotReady for the run of a plan that stops because applications have failed.
-func followRun(ctx context.Context, api client.WithWatch, run *v1alpha1.RecoveryRun, w io.Writer) (*v1alpha1.RecoveryRun, error) {
+// follower has the flags of a command that waits for a run.
+type follower struct {
+	timeout    time.Duration
+	untilAsked bool
+	output     string
+}
+
+func (f *follower) flags(c *cobra.Command) {
+	c.Flags().DurationVar(&f.timeout, "timeout", 0, "wait no longer than this, for instance 10m; the run goes on (default no limit)")
+	c.Flags().BoolVar(&f.untilAsked, "until-asked", false, "exit with 3 as soon as the run waits for a person")
+	outputFlag(c, &f.output, "text", "json")
+	checkOutput := c.PreRunE
+	c.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if f.timeout < 0 {
+			return fmt.Errorf("--timeout %s: give a time above 0, or leave it out", f.timeout)
+		}
+		return checkOutput(cmd, args)
+	}
+}
+
+// begin starts the command's time.
+func (f *follower) begin(cmd *cobra.Command) (end func()) {
+	if f.timeout == 0 {
+		return func() {}
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
+	cmd.SetContext(ctx)
+	return cancel
+}
+
+// progress is where lines for people go: beside JSON, not into it.
+func (f *follower) progress(cmd *cobra.Command) io.Writer {
+	if f.output == "json" {
+		return cmd.ErrOrStderr()
+	}
+	return cmd.OutOrStdout()
+}
+
+func (f *follower) print(cmd *cobra.Command, run *hubv1.Run) error {
+	switch object, err := objectOf[v1alpha1.RecoveryRun](run); {
+	case f.output == "json":
+		return printMessage(cmd.OutOrStdout(), run)
+	case err != nil || run.GetObject() == nil:
+		return err
+	default:
+		return printRun(cmd.OutOrStdout(), object)
+	}
+}
+
+// follow prints a line for each new phase, and the run when the wait is over. The error is nil
+// only for a run in the wanted state.
+func (f *follower) follow(cmd *cobra.Command, api hubAPI, run *hubv1.Run, wanted hubv1.Run_State) error {
+	run, err := f.wait(cmd, api, run, wanted)
+	return cmp.Or(f.print(cmd, run), err)
+}
+
+func (f *follower) wait(cmd *cobra.Command, api hubAPI, run *hubv1.Run, wanted hubv1.Run_State) (*hubv1.Run, error) {
 	var seen string
-	last, err := watchRun(ctx, api, run, func(st *v1alpha1.RecoveryRunStatus) bool {
-		if line := strings.TrimSpace(fmt.Sprintf("%s %s %s", st.Phase, st.Reason, st.Message)); line != seen {
-			fmt.Fprintf(w, "%s  %s\n", time.Now().Format("15:04:05.000"), line)
+	ctx, name := cmd.Context(), shortName(run.GetName())
+	run, err := api.watch(ctx, run, func(now *hubv1.Run) bool {
+		if line := progressLine(now); line != seen {
+			fmt.Fprintf(f.progress(cmd), "%s  %s\n", time.Now().Format("15:04:05.000"), line)
 			seen = line
 		}
-		return st.Phase.Finished() || run.Spec.ForPlan() && st.Phase == v1alpha1.RunPaused && st.Reason == "SomeFailed"
+		return wanted == hubv1.Run_COMPLETED && now.GetState() == hubv1.Run_WAITING_FOR_PERSON && (f.untilAsked || stopped(now))
 	})
-	switch {
-	case err != nil:
-		return nil, err
-	case !last.Status.Phase.Finished():
-		return nil, cmp.Or(printRun(w, last), errNotReady)
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil { // what was seen last may be old
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeWithin)
+		defer cancel()
+		run, err = api.watch(last, run, func(*hubv1.Run) bool { return true })
 	}
-	return last, printRun(w, last)
+	switch state := run.GetState(); {
+	case err != nil:
+		return run, fmt.Errorf("%w what has become of run %s: %w; `tripodctl run %[2]s -w` follows it", errUnknown, name, err)
+	case state == wanted:
+		return run, nil
+	case state == hubv1.Run_RUNNING:
+		return run, fmt.Errorf("%w yet: run %s goes on after %v; `tripodctl run %[2]s -w` follows it", errUnknown, name, f.timeout)
+	case state == hubv1.Run_WAITING_FOR_PERSON && run.GetReason() != v1alpha1.ReasonSomeFailed:
+		return run, fmt.Errorf("run %s %w; after that `tripodctl run %[1]s -w` follows it", name, errAsks)
+	}
+	return run, errNotReady
 }
 
-// watchRun returns the run as soon as reached is true of its status. A watch that breaks,
-// because the member it went through is gone, is opened again at another member.
-func watchRun(ctx context.Context, api client.WithWatch, run *v1alpha1.RecoveryRun, reached func(*v1alpha1.RecoveryRunStatus) bool) (*v1alpha1.RecoveryRun, error) {
-	for first := true; ctx.Err() == nil; first = false {
-		switch now, err := watchRunOnce(ctx, api, run, reached); {
-		case now != nil:
-			return now, nil
-		case errors.Is(err, errRunDeleted), first && apierrors.IsForbidden(err): // later it may be a member that starts
-			return nil, fmt.Errorf("follow the run %s: %w", run.Name, err)
-		case err != nil:
-			wait(ctx, time.Second)
+// stopped is true for a run that waits for a person because something has failed, and does nothing else.
+func stopped(run *hubv1.Run) bool {
+	hooked := func(p *hubv1.Run_Part) bool {
+		return p.GetState() == string(v1alpha1.ApplicationStuck) && p.GetReason() == v1alpha1.ReasonHookFailed
+	}
+	busy := func(p *hubv1.Run_Part) bool {
+		return p.GetState() == string(v1alpha1.ApplicationRunning) || p.GetState() == "Waiting"
+	}
+	return run.GetReason() == v1alpha1.ReasonHookFailed || run.GetReason() == v1alpha1.ReasonSomeFailed ||
+		slices.ContainsFunc(run.GetParts(), hooked) && !slices.ContainsFunc(run.GetParts(), busy)
+}
+
+func progressLine(run *hubv1.Run) string {
+	line := strings.TrimSpace(oneLine(fmt.Sprintf("%s %s %s", run.GetPhase(), run.GetReason(), run.GetMessage())))
+	if run.GetState() == hubv1.Run_WAITING_FOR_PERSON {
+		for _, way := range run.GetWays() {
+			line += fmt.Sprintf("\n              %s   # %s", way.GetCommand(), oneLine(way.GetWho()))
 		}
 	}
-	return nil, ctx.Err()
+	return line
 }
 
-// watchRunOnce returns neither run nor error when the watch has ended first.
-func watchRunOnce(ctx context.Context, api client.WithWatch, run *v1alpha1.RecoveryRun, reached func(*v1alpha1.RecoveryRunStatus) bool) (*v1alpha1.RecoveryRun, error) {
-	// A watch says nothing of a run that was deleted before it began.
-	switch _, err := getRun(ctx, api, run.Name); {
-	case apierrors.IsNotFound(err):
-		return nil, errRunDeleted
-	case err != nil:
-		return nil, err
-	}
-	events, err := api.Watch(ctx, &v1alpha1.RecoveryRunList{}, client.MatchingFields{"metadata.name": run.Name})
-	if err != nil {
-		return nil, err
-	}
-	defer events.Stop()
-	for event := range events.ResultChan() {
-		switch now, ok := event.Object.(*v1alpha1.RecoveryRun); {
-		case !ok:
-		case now.UID != run.UID || event.Type == watch.Deleted:
-			return nil, errRunDeleted
-		case reached(&now.Status):
-			return now, nil
+// watch returns a run when it has ended or reached is true of it; with an error, as it was seen last.
+func (api hubAPI) watch(ctx context.Context, run *hubv1.Run, reached func(*hubv1.Run) bool) (*hubv1.Run, error) {
+	for event, err := range hubclient.Watch(ctx, api.WatchRun, &hubv1.WatchRunRequest{Name: run.GetName(), Uid: run.GetUid(), View: hubv1.View_FULL}) {
+		if err != nil {
+			return run, apiError{err}
+		}
+		if run = event.GetRun(); reached(run) {
+			break
 		}
 	}
-	return nil, nil
-}
-
-// wait returns after d, or when ctx ends.
-func wait(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	}
+	return run, nil
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -12,10 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
-	"k8s.io/client-go/rest"
 
+	"tripod.dev/tripod/automation/hubclient"
 	"tripod.dev/tripod/hub/api/endpoint"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
@@ -195,15 +193,10 @@ func (c *connection) admin() (hubv1.AdminClient, func(), error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	tlsConfig, err := rest.TLSConfigFor(config)
+	options, err := hubclient.Credentials(config)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the credentials: %w", err)
+		return nil, nil, err
 	}
-	if tlsConfig == nil {
-		return nil, nil, errors.New("the kubeconfig has no certificate authority: the hub speaks TLS only")
-	}
-	tlsConfig.ServerName = endpoint.ServerName
-	tlsConfig.NextProtos = []string{"h2"}
 	var members []string
 	for _, m := range c.members(config) {
 		host, _, err := net.SplitHostPort(m)
@@ -213,9 +206,8 @@ func (c *connection) admin() (hubv1.AdminClient, func(), error) {
 		members = append(members, net.JoinHostPort(host, endpoint.RPCPort))
 	}
 	dial := endpoint.Dialer(members)
-	conn, err := grpc.NewClient("passthrough:///hub",
-		grpc.WithTransportCredentials(credentials.NewTLS(tlsConfig)), grpc.WithPerRPCCredentials(bearer{config}),
-		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }))
+	conn, err := grpc.NewClient("passthrough:///hub", append(options,
+		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }))...)
 	if err != nil {
 		return nil, nil, fmt.Errorf("open the hub's gRPC API: %w", err)
 	}

@@ -89,7 +89,7 @@ func TestAcceptCluster(t *testing.T) {
 func TestNamespacedName(t *testing.T) {
 	tests := map[string]bool{"pay/ledger": true, "ledger": false, "/ledger": false, "pay/": false, "a/b/c": false}
 	for text, good := range tests {
-		if _, err := namespacedName(text); (err == nil) != good {
+		if _, err := applicationName([]string{text}); (err == nil) != good {
 			t.Errorf("%q: got %v, want good %t", text, err, good)
 		}
 	}

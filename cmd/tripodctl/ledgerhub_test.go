@@ -41,13 +41,16 @@ func newLedgerHub(t *testing.T, phase v1alpha1.RunPhase) *ledgerHub {
 		Spec: v1alpha1.RecoveryRunSpec{Action: v1alpha1.ActionFailover, Requester: "alice", Parent: "plan", ParentUID: "uid-of-plan",
 			Application: v1alpha1.ApplicationReference{Namespace: "pay", Name: "ledger"}},
 		Status: v1alpha1.RecoveryRunStatus{Phase: phase, Datasets: []v1alpha1.RunDataset{{PreviousPrimary: "north-1"}}}}
-	return &ledgerHub{WithWatch: fake.NewClientBuilder().WithScheme(scheme).WithObjects(app, dataset, first).Build(), first: first,
+	return &ledgerHub{WithWatch: fake.NewClientBuilder().WithScheme(scheme).WithObjects(app, dataset, first, &v1alpha1.RecoveryPlan{ObjectMeta: metav1.ObjectMeta{Name: "city"}}).Build(), first: first,
 		verdict: v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunCompleted}, watched: func(*watch.Event, *v1alpha1.RecoveryRun) {}}
 }
 
 func (h *ledgerHub) Create(ctx context.Context, o client.Object, options ...client.CreateOption) error {
 	if h.refusal != nil || len((&client.CreateOptions{}).ApplyOptions(options).DryRun) > 0 {
 		return h.refusal
+	}
+	if run, ok := o.(*v1alpha1.RecoveryRun); ok {
+		run.Status = h.verdict
 	}
 	h.created = append(h.created, o)
 	return h.WithWatch.Create(ctx, o)
@@ -58,9 +61,6 @@ func (h *ledgerHub) Watch(ctx context.Context, _ client.ObjectList, options ...c
 	run, err := getRun(ctx, h, name)
 	if err != nil {
 		return nil, err
-	}
-	if name != h.first.Name {
-		run.Status = h.verdict
 	}
 	event := watch.Event{Type: watch.Added, Object: run}
 	h.watched(&event, run)

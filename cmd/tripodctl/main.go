@@ -17,10 +17,15 @@ import (
 const (
 	exitFailed   = 1 // the command could not do what was asked
 	exitNotReady = 2 // the command worked and what it reports is not well
+	exitAsks     = 3 // the run waits for a person
+	exitUnknown  = 4 // the run may go on, or have ended
 )
 
 // errNotReady ends the program with exitNotReady after the report was printed.
 var errNotReady = errors.New("not ready")
+
+// errAsks and errUnknown end the program with exitAsks and exitUnknown.
+var errAsks, errUnknown = errors.New("waits for a person"), errors.New("cannot say")
 
 // version is set by the linker.
 var version = "dev"
@@ -32,15 +37,25 @@ func run() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	err := newCommand().ExecuteContext(ctx)
+	code := exitCode(err)
+	if code != 0 && code != exitNotReady {
+		fmt.Fprintln(os.Stderr, "tripodctl:", explain(err))
+	}
+	return code
+}
+
+func exitCode(err error) int {
 	switch {
 	case err == nil:
 		return 0
 	case errors.Is(err, errNotReady):
 		return exitNotReady
-	default:
-		fmt.Fprintln(os.Stderr, "tripodctl:", explain(err))
-		return exitFailed
+	case errors.Is(err, errAsks):
+		return exitAsks
+	case errors.Is(err, errUnknown):
+		return exitUnknown
 	}
+	return exitFailed
 }
 
 func newCommand() *cobra.Command {
@@ -55,7 +70,8 @@ The hub is found through a kubeconfig (--kubeconfig, or KUBECONFIG) and its
 context "hub", or the current one. When TRIPOD_HUB or --hub lists the members
 (HOST,HOST,HOST), one that does not answer is passed over.
 
-Exit codes: 0 done, 1 failed, 2 the report was printed and something is not well.`,
+Exit codes: 0 done, 1 failed, 2 the report was printed and something is not well, or
+nothing was moved, 3 a run waits for a person, 4 what became of a run is not known.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}

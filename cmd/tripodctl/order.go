@@ -1,20 +1,22 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
-	"io"
 	"regexp"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
 
+	"tripod.dev/tripod/automation/hubclient"
+	"tripod.dev/tripod/automation/service"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
 // oneMoveHelp is in the help of each command that orders a move.
@@ -29,104 +31,135 @@ const takenUpWithin = 2 * time.Second
 // firstRunOf finds the first run's name in the message of a run that ended with SameOrder.
 var firstRunOf = regexp.MustCompile(`under way as run ([^\s:]+)`)
 
-// order is a run that the hub has not been asked for yet.
+// order is a run that the hub has not been asked for yet, as a command's flags say it.
 type order struct {
-	// prefix begins the run's name; title names the order in errors.
-	prefix, title string
-	spec          v1alpha1.RecoveryRunSpec
-	// needless says that the datasets are where the order would bring them. No run is made
-	// then, but the hub is asked whether a move is still under way.
-	needless error
+	follower
+	asked                *hubv1.StartRunRequest
+	plan, insteadOf, key string
+	pauseLimit           *time.Duration
+	detach               bool
 }
 
-// orderOf is the order of a run for one application.
-func orderOf(name types.NamespacedName, spec v1alpha1.RecoveryRunSpec) *order {
-	spec.Application = v1alpha1.ApplicationReference{Namespace: name.Namespace, Name: name.Name}
-	return &order{prefix: fmt.Sprintf("%s.%s.ordered-", name.Namespace, name.Name), spec: spec,
-		title: fmt.Sprintf("the %s of %s", strings.ToLower(string(spec.Action)), name)}
+// flags defines those of every order; what the command does to the applications is for people.
+func (o *order) flags(c *cobra.Command, what string) {
+	c.Flags().StringVar(&o.asked.FromCenter, "from-center", "", what+" every application that is active in this center, dependencies first")
+	c.Flags().StringVar(&o.asked.FromRegion, "from-region", "", what+" every application that is active in this region, dependencies first")
+	c.Flags().StringVar(&o.plan, "plan", "", "the RecoveryPlan with the order, hooks and approvals; without an application it also selects them")
+	c.Flags().BoolVar(&o.detach, "detach", false, "do not follow the run")
+	c.Flags().BoolVar(&o.asked.ValidateOnly, "dry-run", false, "check the order's names and your rights, and start nothing")
+	o.waitFlags(c)
 }
 
-// complete is carryOut, and errNotReady when the run that was followed is not Completed.
-func (o *order) complete(cmd *cobra.Command, api client.WithWatch, detach bool) error {
-	run, err := o.carryOut(cmd, api, detach)
-	if err == nil && !detach && run.Status.Phase != v1alpha1.RunCompleted {
-		return errNotReady
+func (o *order) waitFlags(c *cobra.Command) {
+	c.Flags().StringVar(&o.key, "key", "", "a text of your own, such as a ticket: the same order with the same key follows the first run, also after its end")
+	o.follower.flags(c)
+	c.Long += "\n\n" + exitCodesHelp
+}
+
+func (o *order) pauseLimitFlag(c *cobra.Command) {
+	o.pauseLimit = c.Flags().Duration("pause-limit", 10*time.Second, "the longest that writes may be closed before the run returns to its source")
+}
+
+func (o *order) args(cmd *cobra.Command, args []string) error {
+	if o.asked.GetFromCenter()+o.asked.GetFromRegion()+o.plan == "" {
+		return cobra.ExactArgs(1)(cmd, args)
 	}
-	return err
+	return cobra.MaximumNArgs(1)(cmd, args)
 }
 
-// carryOut gives the order, prints the name of its run and, unless detached, follows that
-// run to its end. The error is errNotReady when another move is under way.
-func (o *order) carryOut(cmd *cobra.Command, api client.WithWatch, detach bool) (*v1alpha1.RecoveryRun, error) {
-	ctx, out := cmd.Context(), cmd.OutOrStdout()
-	run, err := o.give(cmd, api)
-	for err == nil {
-		if detach {
-			run = takenUp(ctx, api, run)
-		} else if run, err = announceAndFollow(ctx, api, run, out); err != nil {
-			break
-		}
-		st := run.Status
-		switch first := firstRunOf.FindStringSubmatch(st.Message); {
-		case st.Phase == v1alpha1.RunAborted && st.Reason == v1alpha1.ReasonSameOrder && first != nil:
-			run, err = repeated(cmd, api, first[1])
-			continue
-		case st.Phase == v1alpha1.RunAborted && st.Reason == v1alpha1.ReasonOtherRun:
-			return nil, o.refused(cmd, st.Message)
-		case detach:
-			fmt.Fprintf(out, "run %s\n", run.Name)
-		}
-		return run, nil
+// applicationName reads NAMESPACE/NAME, if there is an argument.
+func applicationName(args []string) (string, error) {
+	if len(args) == 0 {
+		return "", nil
 	}
-	return nil, err
+	namespace, name, _ := strings.Cut(args[0], "/")
+	if namespace == "" || name == "" || strings.Contains(name, "/") {
+		return "", fmt.Errorf("%q is not NAMESPACE/NAME, for instance pay/ledger", args[0])
+	}
+	return service.ApplicationName(namespace, name), nil
 }
 
-// give returns the new run, or the run that carries the same order out already.
-func (o *order) give(cmd *cobra.Command, api client.Client) (*v1alpha1.RecoveryRun, error) {
-	if o.needless != nil {
-		api = client.NewDryRunClient(api)
+// run gives the order, prints the name of its run and, unless detached, follows that run.
+func (o *order) run(cmd *cobra.Command, api hubAPI, args []string) (err error) {
+	defer o.begin(cmd)()
+	if o.asked.Application, err = applicationName(args); err != nil {
+		return err
 	}
-	run := &v1alpha1.RecoveryRun{ObjectMeta: metav1.ObjectMeta{GenerateName: o.prefix}, Spec: o.spec}
-	err := api.Create(cmd.Context(), run)
-	switch first, same := apierrors.StatusCause(err, v1alpha1.ReasonSameOrder); {
-	case same:
-		return repeated(cmd, api, first.Message)
-	case apierrors.HasStatusCause(err, v1alpha1.ReasonOtherRun):
-		return nil, o.refused(cmd, err.Error())
-	case o.needless != nil:
-		return nil, o.needless
+	if o.plan != "" {
+		o.asked.Plan = "plans/" + o.plan
+	}
+	if o.insteadOf != "" {
+		o.asked.InsteadOf = runName(o.insteadOf)
+	}
+	if o.pauseLimit != nil {
+		o.asked.PauseLimit = durationpb.New(*o.pauseLimit)
+	}
+	o.asked.RequestId = cmp.Or(o.key, rand.Text())
+	run, err := api.StartRun(cmd.Context(), o.asked)
+	switch cause := hubclient.Cause(err); {
+	case cause.GetReason() == hubv1.ReasonSameOrder && o.key == "" && !o.asked.GetValidateOnly(): // that run would not answer to the key later
+		return o.repeated(cmd, api, cause.GetMetadata()["run"])
+	case cause.GetReason() == hubv1.ReasonSameOrder, cause.GetReason() == hubv1.ReasonOtherRun:
+		fmt.Fprintln(cmd.ErrOrStderr(), "tripodctl:", err)
+		return o.failed(cmd, err, errNotReady)
+	case api.uncertain(err):
+		return o.failed(cmd, err, fmt.Errorf("%w whether the hub has taken the order: %w; with --key %s it can be given again, and counts once", errUnknown, err, o.asked.GetRequestId()))
 	case err != nil:
-		return nil, fmt.Errorf("order %s: %w", o.title, err)
+		return o.failed(cmd, err, err)
+	case o.asked.GetValidateOnly():
+		fmt.Fprintln(o.progress(cmd), "the hub would take the order: nothing was started")
+		return o.print(cmd, run)
 	}
-	return run, nil
+	return o.carryOut(cmd, api, run)
 }
 
-func (o *order) refused(cmd *cobra.Command, why string) error {
-	fmt.Fprintf(cmd.ErrOrStderr(), "tripodctl: order %s: %s\n", o.title, why)
-	return errNotReady
-}
-
-func repeated(cmd *cobra.Command, api client.Client, first string) (*v1alpha1.RecoveryRun, error) {
-	fmt.Fprintf(cmd.ErrOrStderr(), "the same order is under way as run %s: it is carried out once\n", first)
-	return getRun(cmd.Context(), api, first)
-}
-
-func announceAndFollow(ctx context.Context, api client.WithWatch, run *v1alpha1.RecoveryRun, w io.Writer) (*v1alpha1.RecoveryRun, error) {
-	fmt.Fprintf(w, "run %s\n", run.Name)
-	if run.Spec.Action == v1alpha1.ActionSwitchover {
-		fmt.Fprintf(w, "to go back while it is under way: tripodctl run abort %s\n", run.Name)
+// failed prints the API's error where JSON is wanted, and returns the command's.
+func (o *order) failed(cmd *cobra.Command, answer, exit error) error {
+	if o.output == "json" {
+		return cmp.Or(printMessage(cmd.OutOrStdout(), status.Convert(answer).Proto()), exit)
 	}
-	return followRun(ctx, api, run, w)
+	return exit
+}
+
+func (o *order) carryOut(cmd *cobra.Command, api hubAPI, run *hubv1.Run) (err error) {
+	name := shortName(run.GetName())
+	if o.detach {
+		run = takenUp(cmd.Context(), api, run)
+	} else {
+		fmt.Fprintf(o.progress(cmd), "run %s\n", name)
+		if run.GetAction() == hubv1.Run_SWITCHOVER {
+			fmt.Fprintf(o.progress(cmd), "to go back while it is under way: tripodctl run abort %s\n", name)
+		}
+		run, err = o.wait(cmd, api, run, hubv1.Run_COMPLETED)
+	}
+	if first := firstRunOf.FindStringSubmatch(run.GetMessage()); run.GetReason() == v1alpha1.ReasonSameOrder && first != nil {
+		return o.repeated(cmd, api, first[1])
+	}
+	if run.GetState() == hubv1.Run_ABORTED && (o.detach || run.GetReason() == v1alpha1.ReasonOtherRun) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "tripodctl: run %s is aborted: %s\n", name, oneLine(run.GetMessage()))
+		err = errNotReady
+	}
+	if o.detach && o.output != "json" {
+		fmt.Fprintf(cmd.OutOrStdout(), "run %s\n", name)
+		return err
+	}
+	return cmp.Or(o.print(cmd, run), err)
+}
+
+func (o *order) repeated(cmd *cobra.Command, api hubAPI, first string) error {
+	fmt.Fprintf(cmd.ErrOrStderr(), "the same order is under way as run %s: it is carried out once\n", shortName(first))
+	run, err := api.run(cmd.Context(), first)
+	if err != nil {
+		return err
+	}
+	return o.carryOut(cmd, api, run)
 }
 
 // takenUp returns the run after the engine's first look, or as it was made when the engine
 // is late: the order stands either way.
-func takenUp(ctx context.Context, api client.WithWatch, run *v1alpha1.RecoveryRun) *v1alpha1.RecoveryRun {
+func takenUp(ctx context.Context, api hubAPI, run *hubv1.Run) *hubv1.Run {
 	ctx, cancel := context.WithTimeout(ctx, takenUpWithin)
 	defer cancel()
-	now, err := watchRun(ctx, api, run, func(st *v1alpha1.RecoveryRunStatus) bool { return st.Phase != v1alpha1.RunPending || st.Reason != "" })
-	if err != nil {
-		return run
-	}
-	return now
+	run, _ = api.watch(ctx, run, func(now *hubv1.Run) bool { return now.GetPhase()+now.GetMessage() != "" })
+	return run
 }

@@ -60,9 +60,23 @@ func TestAnOrderBesideAnotherMoveIsNotMoved(t *testing.T) {
 
 func TestAnOrderThatLeadsNowhereMakesNoRun(t *testing.T) {
 	for line, want := range map[string]string{
-		"failover pay/ledger --to nroth-2":   "its members are north-1, north-2",
-		"switchover pay/ledger --to north-1": "active in north-1 already",
-		"failback pay/ledger":                "is at home",
+		"failover pay/ledger --to nroth-2":         "its members are north-1, north-2",
+		"switchover pay/ledger --to north-1":       "active in north-1 already",
+		"drill pay/ledger --in nroth-2":            "its members are north-1, north-2",
+		"failover pay/ledger --plan nothere":       "get the plan nothere",
+		"drill pay/ledger --plan nothere":          "get the plan nothere",
+		"failover pay/ledger --instead-of nothere": "get the run nothere",
+		"failover pay/Ledger":                      "lower-case",
+		"failover --from-center nroth-1":           "no cluster is in nroth-1",
+		"switchover --plan city":                   "the center or region that is left",
+		"failover pay/ledger --from-region north":  "leave one of them out",
+		"failover pay/ledger -o yaml":              "unknown output format",
+		"failover pay/ledger --timeout -1s":        "above 0",
+		"switchover pay/ledger --pause-limit 0s":   "whole seconds",
+		"switchover pay/ledger --pause-limit 1.5s": "whole seconds",
+		"switchover pay/ledger --pause-limit 2h":   "whole seconds",
+		"approve first resmue":                     `no open question "resmue"`,
+		"failback pay/ledger":                      "is at home",
 	} {
 		h := newLedgerHub(t, v1alpha1.RunCompleted)
 		if _, _, err := h.enter(t, strings.Fields(line)...); err == nil || !strings.Contains(err.Error(), want) || len(h.created) > 0 {

@@ -1,19 +1,22 @@
 package main
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"io"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
 func newPreflightCommand(door *connection) *cobra.Command {
-	var plan string
+	var plan, output string
 	c := &cobra.Command{
 		Use:   "preflight NAMESPACE/APP | --plan PLAN",
 		Short: "Tell whether a recovery of the application, or a run of the plan, would succeed now",
@@ -23,64 +26,63 @@ func newPreflightCommand(door *connection) *cobra.Command {
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := door.client()
+		RunE: door.withAPI(func(cmd *cobra.Command, api hubAPI, args []string) error {
+			name, err := applicationName(args)
 			if err != nil {
 				return err
 			}
-			if plan != "" {
-				return planPreflight(cmd.Context(), api, cmd.OutOrStdout(), plan)
-			}
-			key, err := namespacedName(args[0])
-			if err != nil {
+			answer, err := api.Preflight(cmd.Context(), &hubv1.PreflightRequest{Name: cmp.Or(name, "plans/"+plan)})
+			switch {
+			case err != nil:
 				return err
+			case output == "json":
+				err = printMessage(cmd.OutOrStdout(), answer)
+			case plan != "":
+				err = cmp.Or(printChecks(cmd.OutOrStdout(), answer), printForecast(cmd.OutOrStdout(), answer))
+			default:
+				err = printChecks(cmd.OutOrStdout(), answer)
+				if ready := answer.GetReady(); ready != nil && ready.GetStatus() != string(metav1.ConditionTrue) {
+					fmt.Fprintf(cmd.ErrOrStderr(), "%s is not Ready: %s\n", args[0], ready.GetMessage())
+				}
 			}
-			var app v1alpha1.Application
-			if err := api.Get(cmd.Context(), key, &app); err != nil {
-				return fmt.Errorf("get the application %s: %w; `tripodctl apps` lists them", args[0], err)
-			}
-			well, err := printChecks(cmd.OutOrStdout(), app.Status.Preflight)
-			noteNotReady(cmd.ErrOrStderr(), &app)
-			if err == nil && !well {
-				err = errNotReady
+			if !answer.GetPassed() {
+				return cmp.Or(err, errNotReady)
 			}
 			return err
-		},
+		}),
 	}
-	c.Flags().StringVar(&plan, "plan", "", "a RecoveryPlan in place of an application")
+	c.Flags().StringVar(&plan, "plan", "", "a RecoveryPlan in place of an application; also says how long its parts have taken")
+	outputFlag(c, &output, "table", "json")
 	return c
 }
 
-// planPreflight prints the checks of a plan and what would stop a run of it first.
-func planPreflight(ctx context.Context, api client.Client, w io.Writer, name string) error {
-	var plan v1alpha1.RecoveryPlan
-	if err := api.Get(ctx, client.ObjectKey{Name: name}, &plan); err != nil {
-		return fmt.Errorf("get the plan %s: %w; `tripodctl plans` lists them", name, err)
+func printChecks(w io.Writer, answer *hubv1.PreflightResponse) error {
+	var rows [][]string
+	for _, c := range answer.GetChecks() {
+		rows = append(rows, []string{c.GetCheck(), c.GetTarget(), c.GetResult(), c.GetMessage()})
 	}
-	if _, err := printChecks(w, plan.Status.Preflight); err != nil {
-		return err
-	}
-	ready := meta.FindStatusCondition(plan.Status.Conditions, v1alpha1.ConditionReady)
-	if ready == nil || plan.Status.ObservedGeneration != plan.Generation {
-		fmt.Fprintln(w, "not assessed yet: ask again")
-		return errNotReady
-	}
-	fmt.Fprintf(w, "ready     %s %s: %s\n", ready.Status, ready.Reason, ready.Message)
-	if !meta.IsStatusConditionTrue(plan.Status.Conditions, v1alpha1.ConditionReady) {
-		return errNotReady
-	}
-	return nil
+	return printTable(w, []string{"CHECK", "TARGET", "RESULT", "MESSAGE"}, rows)
 }
 
-// printChecks is well when there are checks and none has failed.
-func printChecks(w io.Writer, checks []v1alpha1.PreflightCheck) (well bool, err error) {
+// printForecast prints how long the parts of a plan take, and what would stop its run first.
+func printForecast(w io.Writer, answer *hubv1.PreflightResponse) error {
 	var rows [][]string
-	well = len(checks) > 0
-	for _, p := range checks {
-		rows = append(rows, []string{p.Check, p.Target, string(p.Result), p.Message})
-		well = well && p.Result != v1alpha1.PreflightFailed
+	for _, e := range answer.GetEstimates() {
+		row := []string{e.GetPart(), "", "0", "not known yet", ""}
+		if e.GetRunCount() > 0 {
+			row = []string{e.GetPart(), strings.ToLower(e.GetAction().String()), fmt.Sprint(e.GetRunCount()),
+				e.GetMedian().AsDuration().Round(time.Millisecond).String(), e.GetLongest().AsDuration().Round(time.Millisecond).String()}
+		}
+		rows = append(rows, row)
 	}
-	return well, printTable(w, []string{"CHECK", "TARGET", "RESULT", "MESSAGE"}, rows)
+	fmt.Fprintln(w)
+	err := printTable(w, []string{"PART", "ACTION", "RUNS", "TAKES", "LONGEST"}, rows)
+	if ready := answer.GetReady(); ready != nil {
+		fmt.Fprintf(w, "\nready     %s %s: %s\n", ready.GetStatus(), ready.GetReason(), ready.GetMessage())
+	} else {
+		fmt.Fprintln(w, "\nnot assessed yet: ask again")
+	}
+	return err
 }
 
 func newPlansCommand(door *connection) *cobra.Command {
@@ -89,24 +91,23 @@ func newPlansCommand(door *connection) *cobra.Command {
 		Use:   "plans",
 		Short: "List the recovery plans and whether a run of each would succeed now",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := door.client()
+		RunE: door.withAPI(func(cmd *cobra.Command, api hubAPI, _ []string) error {
+			all, err := allPages[v1alpha1.RecoveryPlan](func(token string) ([]*hubv1.Plan, string, error) {
+				page, err := api.ListPlans(cmd.Context(), &hubv1.ListPlansRequest{PageToken: token, View: hubv1.View_FULL})
+				return page.GetPlans(), page.GetNextPageToken(), err
+			})
 			if err != nil {
-				return err
-			}
-			var list v1alpha1.RecoveryPlanList
-			if err := api.List(cmd.Context(), &list); err != nil {
 				return fmt.Errorf("list plans: %w", err)
 			}
 			if output == "json" {
-				return printJSON(cmd.OutOrStdout(), list.Items)
+				return printJSON(cmd.OutOrStdout(), all)
 			}
-			if len(list.Items) == 0 {
+			if len(all) == 0 {
 				fmt.Fprintln(cmd.ErrOrStderr(), "no plan yet: deploy/plans shows one")
 				return nil
 			}
-			return printPlans(cmd.OutOrStdout(), list.Items)
-		},
+			return printPlans(cmd.OutOrStdout(), all)
+		}),
 	}
 	outputFlag(c, &output, "table", "json")
 	return c

@@ -25,15 +25,14 @@ func TestThePreflightOfAPlanNamesWhatWouldStopIt(t *testing.T) {
 	if err := v1alpha1.AddToScheme(scheme); err != nil {
 		t.Fatal(err)
 	}
-	api := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&plan, &ahead, &well).Build()
+	h := &ledgerHub{WithWatch: fake.NewClientBuilder().WithScheme(scheme).WithObjects(&plan, &ahead, &well).Build()}
 	for name, want := range map[string]string{"city": "ready     False Hook: notify: its Secret is not there", "newer": "not assessed yet", "well": "ready     True PlanReady"} {
-		var out bytes.Buffer
-		err := planPreflight(t.Context(), api, &out, name)
-		if !strings.Contains(out.String(), want) || (err == nil) != (name == "well") || err != nil && !errors.Is(err, errNotReady) {
-			t.Errorf("%s: %v, %s", name, err, out.String())
+		out, _, err := h.enter(t, "preflight", "--plan", name)
+		if !strings.Contains(out, want) || (err == nil) != (name == "well") || err != nil && !errors.Is(err, errNotReady) {
+			t.Errorf("%s: %v, %s", name, err, out)
 		}
 	}
-	if err := planPreflight(t.Context(), api, &bytes.Buffer{}, "gone"); err == nil || !strings.Contains(err.Error(), "tripodctl plans") {
+	if _, _, err := h.enter(t, "preflight", "--plan", "gone"); err == nil || !strings.Contains(err.Error(), "tripodctl plans") {
 		t.Errorf("a plan that is not there: %v", err)
 	}
 	var out bytes.Buffer

@@ -3,24 +3,24 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
+	"google.golang.org/grpc"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
 // steering is one of the words that a person says to a run under way.
 type steering struct {
 	step, short, long string
-	decision          v1alpha1.Decision
-	check             func(*v1alpha1.RecoveryRun) error
+	call              func(hubAPI, context.Context, *hubv1.SteerRunRequest, ...grpc.CallOption) (*hubv1.Word, error)
 }
 
 func steerings() []steering {
 	return []steering{{
-		step: v1alpha1.StepPause, decision: v1alpha1.DecisionReject, short: "Pause a run that is under way",
+		step: v1alpha1.StepPause, call: hubAPI.PauseRun, short: "Pause a run that is under way",
 		long: `Pause a run that is under way.
 
 Nothing new is begun until "tripodctl run resume". The run of a plan lets the
@@ -28,20 +28,13 @@ applications that are under way arrive. A switchover that keeps writes closed is
 not paused: it arrives or returns within its limit. A failover that has fenced the
 old primary is paused all the same, and nobody serves meanwhile. A paused run that
 has changed nothing ends when its source is lost, and holds up no failover.`,
-		check: checkUnderWay,
 	}, {
-		step: v1alpha1.StepResume, decision: v1alpha1.DecisionApprove, short: "Let a paused run go on",
+		step: v1alpha1.StepResume, call: hubAPI.ResumeRun, short: "Let a paused run go on",
 		long: `Let a paused run go on.
 
-Who ordered a run may resume what a person has paused. A run that paused by
-itself, because a side refused or the breaker opened, goes on when another person
-says so.`,
-		check: func(run *v1alpha1.RecoveryRun) error {
-			if run.Status.Phase != v1alpha1.RunPaused {
-				return fmt.Errorf("the run %s is %s, not paused", run.Name, phaseText(run))
-			}
-			return nil
-		},
+The requester or one approver resumes what a person has paused, the run of a plan,
+and an order that a hook has stopped before any change. Any other pause takes the
+approvals of other people. "tripodctl run NAME" names them.`,
 	}}
 }
 
@@ -49,21 +42,10 @@ func newSteerCommand(door *connection, s steering) *cobra.Command {
 	var comment string
 	c := &cobra.Command{
 		Use: s.step + " NAME", Short: s.short, Long: s.long, Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			api, run, err := door.run(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			if err := s.check(run); err != nil {
-				return err
-			}
-			word, err := steer(cmd.Context(), api, run, s, comment)
-			if err != nil {
-				return err
-			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%s of run %s recorded as %s by %s; see: tripodctl run %s\n", s.step, run.Name, word.Name, word.Spec.Approver, run.Name)
-			return nil
-		},
+		RunE: door.withAPI(func(cmd *cobra.Command, api hubAPI, args []string) error {
+			_, err := s.say(cmd.Context(), api, cmd.OutOrStdout(), &hubv1.SteerRunRequest{Name: runName(args[0]), Comment: comment})
+			return err
+		}),
 	}
 	c.Flags().StringVar(&comment, "comment", "", "why, for the evidence")
 	return c
@@ -72,7 +54,8 @@ func newSteerCommand(door *connection, s steering) *cobra.Command {
 // newRetryCommand tries again what a plan's run could not move, or orders a run
 // that was aborted once more.
 func newRetryCommand(door *connection) *cobra.Command {
-	retry := steering{step: v1alpha1.StepRetry, decision: v1alpha1.DecisionApprove}
+	retry := steering{step: v1alpha1.StepRetry, call: hubAPI.RetryRun}
+	again := &order{}
 	var comment string
 	c := &cobra.Command{
 		Use: "retry NAME", Short: "Try again what a run could not do", Args: cobra.ExactArgs(1),
@@ -81,65 +64,78 @@ func newRetryCommand(door *connection) *cobra.Command {
 The run of a plan tries the applications again that have failed, then those that
 they hold. A paused run of one application goes on, as with resume. One that was
 aborted is ordered again, as a new run.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			api, run, err := door.run(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
+		RunE: door.withAPI(func(cmd *cobra.Command, api hubAPI, args []string) error {
+			run, err := api.run(cmd.Context(), args[0])
 			switch {
-			case run.Status.Phase == v1alpha1.RunAborted:
-				_, err := orderAgain(run).carryOut(cmd, api, false)
+			case err != nil:
 				return err
-			case !run.Spec.ForPlan() && run.Status.Phase == v1alpha1.RunPaused:
-				retry.step = v1alpha1.StepResume
-			case !run.Spec.ForPlan() || run.Status.Phase == v1alpha1.RunCompleted:
-				return fmt.Errorf("the run %s is %s: there is nothing to try again", run.Name, phaseText(run))
+			case run.GetState() == hubv1.Run_ABORTED:
+				again.asked = &hubv1.StartRunRequest{Repeat: run.GetName()}
+				return again.run(cmd, api, nil)
+			case run.GetPhase() == string(v1alpha1.RunPaused) && (run.GetApplication() != "" || run.GetReason() == v1alpha1.ReasonHookFailed):
+				retry = steering{step: v1alpha1.StepResume, call: hubAPI.ResumeRun}
 			}
-			word, err := steer(cmd.Context(), api, run, retry, comment)
-			if err != nil {
+			if run, err = retry.say(cmd.Context(), api, again.progress(cmd), &hubv1.SteerRunRequest{Name: run.GetName(), Uid: run.GetUid(), Comment: comment}); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%s of run %s recorded as %s by %s; see: tripodctl run %s -w\n", retry.step, run.Name, word.Name, word.Spec.Approver, run.Name)
-			return nil
-		},
+			return again.print(cmd, run)
+		}),
 	}
 	c.Flags().StringVar(&comment, "comment", "", "why, for the evidence")
+	again.waitFlags(c)
 	return c
 }
 
-// orderAgain is a run's order once more, of a new requester and part of no other run.
-func orderAgain(run *v1alpha1.RecoveryRun) *order {
-	again := &order{prefix: run.Name + ".again-", title: "the run " + run.Name + " again", spec: run.Spec}
-	again.spec.Requester, again.spec.Impersonator, again.spec.Parent, again.spec.ParentUID = "", "", "", ""
-	return again
-}
+func newAbortCommand(door *connection) *cobra.Command {
+	var comment string
+	var waits follower
+	c := &cobra.Command{
+		Use:   "abort NAME",
+		Short: "Abort a run that is under way, and wait until everything is as before",
+		Long: `Abort a run that is under way, and wait until everything is as before.
 
-func steer(ctx context.Context, api client.Client, run *v1alpha1.RecoveryRun, s steering, comment string) (*v1alpha1.Approval, error) {
-	return record(ctx, api, s.step, v1alpha1.ApprovalSpec{Run: run.Name, RunUID: run.UID, Step: s.step, Decision: s.decision, Comment: comment})
-}
+A run that has changed nothing yet just ends, also when a hook has paused it. The
+abort of a failover stands until the lost cluster is heard again: the next loss is
+answered anew.
 
-// record makes the Approval that is a person's word on a run; what is for the error.
-func record(ctx context.Context, api client.Client, what string, spec v1alpha1.ApprovalSpec) (*v1alpha1.Approval, error) {
-	word := &v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{GenerateName: spec.Run + "-"}, Spec: spec}
-	if err := api.Create(ctx, word); err != nil {
-		return nil, fmt.Errorf("record the %s of %s: %w", what, spec.Run, err)
+A switchover or failback returns to its source,
+which writes again, until its target is open; from then on only another
+switchover leads back. A failover is not undone: its source may be lost. The run
+of a plan begins nothing new, aborts the runs of its applications where that is
+possible, and waits for the others; what was moved stays where it is.
+A run's requester may abort it; others need the right to approve runs.
+
+Exit code 2 means that the run was completed all the same, 3 and 4 that it has not
+ended at --timeout.`,
+		Args: cobra.ExactArgs(1),
+		RunE: door.withAPI(func(cmd *cobra.Command, api hubAPI, args []string) error {
+			defer waits.begin(cmd)()
+			abort := steering{step: v1alpha1.StepAbort, call: hubAPI.AbortRun}
+			run, err := abort.say(cmd.Context(), api, waits.progress(cmd), &hubv1.SteerRunRequest{Name: runName(args[0]), Comment: comment})
+			if err != nil {
+				return err
+			}
+			return waits.follow(cmd, api, run, hubv1.Run_ABORTED)
+		}),
 	}
-	return word, nil
+	c.Flags().StringVar(&comment, "comment", "", "why, for the evidence")
+	waits.flags(c)
+	return c
 }
 
-func checkUnderWay(run *v1alpha1.RecoveryRun) error {
-	switch run.Status.Phase {
-	case v1alpha1.RunCompleted, v1alpha1.RunAborted:
-		return fmt.Errorf("the run %s is %s: there is nothing to pause", run.Name, phaseText(run))
-	case v1alpha1.RunClosing, v1alpha1.RunReturning:
-		return fmt.Errorf("the run %s is %s, with writes closed: it arrives or returns within its limit; to go back at once: tripodctl run abort %s", run.Name, phaseText(run), run.Name)
-	}
-	return nil
+// say records the word, and returns its run.
+func (s steering) say(ctx context.Context, api hubAPI, w io.Writer, asked *hubv1.SteerRunRequest) (*hubv1.Run, error) {
+	word, err := s.call(api, ctx, asked)
+	return word.GetRun(), api.recorded(w, s.step, word, err)
 }
 
-func phaseText(run *v1alpha1.RecoveryRun) string {
-	if run.Status.Phase == v1alpha1.RunPending {
-		return "Pending"
+// recorded tells what has become of a word.
+func (api hubAPI) recorded(w io.Writer, what string, word *hubv1.Word, err error) error {
+	if api.uncertain(err) {
+		return fmt.Errorf("%w whether the hub has taken the word: %w; `tripodctl run NAME` shows it", errUnknown, err)
 	}
-	return string(run.Status.Phase)
+	if err == nil {
+		fmt.Fprintf(w, "%s of run %s recorded as %s by %s; see: tripodctl run %[2]s\n", what, shortName(word.GetRun().GetName()), word.GetApproval(), word.GetPerson())
+	}
+	return err
 }

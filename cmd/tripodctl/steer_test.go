@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
@@ -11,8 +10,9 @@ import (
 )
 
 func TestAWordIsForTheRunThatWasRead(t *testing.T) {
-	for _, line := range []string{"approve first", "attest first --powered-off north-1", "run pause first", "run resume first", "run retry first", "run abort first"} {
-		h := newLedgerHub(t, v1alpha1.RunPaused)
+	for line, phase := range map[string]v1alpha1.RunPhase{"approve first": v1alpha1.RunAwaitingApproval, "attest first --powered-off north-1": v1alpha1.RunFencing,
+		"run pause first": v1alpha1.RunFencing, "run resume first": v1alpha1.RunPaused, "run retry first": v1alpha1.RunPaused, "run abort first": v1alpha1.RunPaused} {
+		h := newLedgerHub(t, phase)
 		h.watched = func(_ *watch.Event, run *v1alpha1.RecoveryRun) { run.Status.Phase = v1alpha1.RunAborted }
 		if _, _, err := h.enter(t, strings.Fields(line)...); err != nil {
 			t.Fatalf("%s: %v", line, err)
@@ -42,7 +42,7 @@ func TestFollowingEndsWithTheDeletionOfTheRun(t *testing.T) {
 	} {
 		h := newLedgerHub(t, v1alpha1.RunPreflight)
 		h.watched = watched
-		if out, _, err := h.enter(t, "run", "first", "-w"); !errors.Is(err, errRunDeleted) {
+		if out, _, err := h.enter(t, "run", "first", "-w"); exitCode(err) != exitUnknown || !strings.Contains(err.Error(), "was deleted") {
 			t.Errorf("%s: %q, %v", name, out, err)
 		}
 	}

@@ -13,6 +13,7 @@ const (
 	admissionPlan     = "TripodPlan"
 	admissionRun      = "TripodRun"
 	admissionOrder    = "TripodOrder"
+	admissionWord     = "TripodWord"
 	admissionRights   = "TripodRights"
 	admissionAccess   = "TripodAccess"
 	admissionDatabase = "TripodDatabase"
@@ -21,7 +22,7 @@ const (
 )
 
 // ownAdmission is their order. Rights come first: later refusals speak of what the hub has.
-var ownAdmission = []string{admissionStamp, admissionRights, admissionAccess, admissionDataset, admissionPlan, admissionRun, admissionOrder, admissionDatabase}
+var ownAdmission = []string{admissionStamp, admissionRights, admissionAccess, admissionDataset, admissionPlan, admissionRun, admissionOrder, admissionWord, admissionDatabase}
 
 func registerAdmission(plugins *admission.Plugins, c Config, runs *storedRuns) {
 	plugins.Register(admissionFilledIn, func(io.Reader) (admission.Interface, error) { return newFilledInNote(), nil })
@@ -30,6 +31,7 @@ func registerAdmission(plugins *admission.Plugins, c Config, runs *storedRuns) {
 	plugins.Register(admissionPlan, func(io.Reader) (admission.Interface, error) { return newPlanCheck(), nil })
 	plugins.Register(admissionRun, func(io.Reader) (admission.Interface, error) { return newRunCheck(runs), nil })
 	plugins.Register(admissionOrder, func(io.Reader) (admission.Interface, error) { return newOrderCheck(runs), nil })
+	plugins.Register(admissionWord, func(io.Reader) (admission.Interface, error) { return newWordCheck(), nil })
 	plugins.Register(admissionRights, func(io.Reader) (admission.Interface, error) { return newRightsCheck(), nil })
 	plugins.Register(admissionDatabase, func(io.Reader) (admission.Interface, error) { return newDatabaseCheck(runs), nil })
 	plugins.Register(admissionAccess, func(io.Reader) (admission.Interface, error) { return strangersOnly{rulesPlugin(c.Hooks.Rules)}, nil })

@@ -46,7 +46,8 @@ func (c *orderCheck) Validate(ctx context.Context, a admission.Attributes, _ adm
 	case namesake != nil:
 		return nil // the storage answers AlreadyExists, on which scripts rely
 	}
-	return refusal(&order.Spec, first)
+	reason, message := order.Spec.RefusedFor(first)
+	return conflictWith(first, reason, message)
 }
 
 // inTheWay returns the run that the order repeats, else the oldest rival that does not
@@ -77,13 +78,12 @@ func (c *orderCheck) inTheWay(ctx context.Context, order *v1alpha1.RecoveryRunSp
 	return nil, nil
 }
 
-// refusal is a conflict whose details name the first run. Its one cause has the reason
-// OtherRun or SameOrder, and that run's name as its message.
-func refusal(order *v1alpha1.RecoveryRunSpec, first *v1alpha1.RecoveryRun) error {
-	reason, message := order.RefusedFor(first)
+// conflictWith is a conflict whose details name a run. Its one cause has the reason, and that
+// run's name as its message.
+func conflictWith(run *v1alpha1.RecoveryRun, reason, message string) error {
 	return &apierrors.StatusError{ErrStatus: metav1.Status{
 		Status: metav1.StatusFailure, Code: http.StatusConflict, Reason: metav1.StatusReasonConflict, Message: message,
-		Details: &metav1.StatusDetails{Group: runResource.Group, Kind: runResource.Resource, Name: first.Name, UID: first.UID,
-			Causes: []metav1.StatusCause{{Type: metav1.CauseType(reason), Message: first.Name}}},
+		Details: &metav1.StatusDetails{Group: runResource.Group, Kind: runResource.Resource, Name: run.Name, UID: run.UID,
+			Causes: []metav1.StatusCause{{Type: metav1.CauseType(reason), Message: run.Name}}},
 	}}
 }

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -55,6 +56,7 @@ func testApprovals(t *testing.T, h *hub) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		h.comesTo(t, name, "phase: AwaitingApproval")
 		return created
 	}
 	approve := func(config *rest.Config, run string) (*unstructured.Unstructured, error) {
@@ -109,11 +111,18 @@ func testApprovals(t *testing.T, h *hub) {
 	}
 
 	for step, decision := range map[string]string{"pause": "Reject", "resume": "Approve", "retry": "Approve", "abort": "Reject"} {
+		h.comesTo(t, "by-alice", map[string]string{"resume": "phase: Paused, reason: PausedByPerson", "retry": "phase: Waves, applications: [{state: Failed}]"}[step])
 		word := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: Approval, metadata: {generateName: a-}, spec: {run: by-alice, step: "+step+", decision: "+decision+"}}")
 		if _, err := in(alice, approvalsResource, "").Create(context.Background(), word, metav1.CreateOptions{}); err != nil {
 			t.Errorf("%s by who ordered the run: %v", step, err)
 		}
 	}
+
+	h.comesTo(t, "by-alice", "phase: Paused, reason: Refused, resumePhase: Promoting")
+	if _, err := approve(bob, "by-alice"); !apierrors.HasStatusCause(err, v1alpha1.CauseWordRefused) || !strings.Contains(err.Error(), "tripodctl approve by-alice resume") {
+		t.Errorf("a yes to no question: %v", err)
+	}
+	h.comesTo(t, "by-alice", "phase: Aborted")
 
 	h.namespace(t, "approvals")
 	apply(t, in(h.admin(), datasetsResource, "approvals"), datasetText("ledger", "postgresql"), "test")
@@ -169,6 +178,8 @@ func testWithdrawal(t *testing.T, h *hub) {
 	if err := order(h.admin(), "by-somebody"); err != nil {
 		t.Fatal(err)
 	}
+	h.comesTo(t, "by-otto", "phase: AwaitingApproval")
+	h.comesTo(t, "by-somebody", "phase: AwaitingApproval")
 	if err := decide(otto, "Reject", "by-otto"); err != nil {
 		t.Errorf("otto withdraws what he asked for: %v", err)
 	}
@@ -189,7 +200,7 @@ func testWordsAreBound(t *testing.T, h *hub) {
 		err := api.Create(t.Context(), word)
 		return word.Spec, err
 	}
-	first := h.standing(t, testRun("monthly"), "")
+	first := h.standing(t, testRun("monthly"), "phase: AwaitingApproval")
 	said, err := say(v1alpha1.ApprovalSpec{Run: "monthly", Decision: v1alpha1.DecisionReject})
 	if err != nil || said.RunUID != first.UID {
 		t.Fatalf("the word is for %q, want %q: %v", said.RunUID, first.UID, err)
@@ -201,4 +212,12 @@ func testWordsAreBound(t *testing.T, h *hub) {
 	h.standing(t, testRun("monthly"), "")
 	_, err = say(said)
 	forbiddenFor(t, "a word for the deleted run", err, "is of another run")
+}
+
+// comesTo replaces the status of a stored run.
+func (h *hub) comesTo(t *testing.T, name, status string) {
+	run := &v1alpha1.RecoveryRun{}
+	succeeds(t, h.typed(t, h.admin()).Get(t.Context(), client.ObjectKey{Name: name}, run))
+	run.Status = v1alpha1.RecoveryRunStatus{}
+	h.reaches(t, run, status)
 }

@@ -59,13 +59,14 @@ var (
 		sample{"PlacementSlice NS/app", "spec: {placement: NS/none, placementUID: none}"},
 		sample{"RecoveryPlan NS", "spec: {applications: {}}"},
 		sample{"RecoveryRun NS.run", ordering("NS", "")},
-		sample{"Approval NS", "spec: {run: NS.run, decision: Reject}"},
+		sample{"Approval NS", "spec: {run: open, step: hook.ask, decision: Approve}"},
 	)
 )
 
 // furnish makes every sample. North-1 lets everybody at the ConfigMaps, so that the hub alone refuses.
 func (f *fleet) furnish(t *testing.T) {
 	other := f.person(t, "furnisher", user.SystemPrivilegedGroup)
+	f.asking(t, f.person(t, "asker", user.SystemPrivilegedGroup), "open", "{required: 16}")
 	for _, namespace := range []string{ownNamespace, otherNamespace} {
 		for _, s := range samples {
 			_, text := s.in(namespace, "")

@@ -54,6 +54,10 @@ func TestAccess(t *testing.T) {
 	t.Run("two approvals are two people", f.approvalsArePeople)
 	t.Run("steps reach what their author may", f.stepsAreJudged)
 	t.Run("commands work for their people", f.commandsWork)
+	t.Run("the API knows its caller", f.apiKnowsItsCaller)
+	t.Run("the API counts a word once", f.apiCountsWordsOnce)
+	t.Run("the API shows the fleet's objects", f.apiShowsObjects)
+	t.Run("the API names what is wrong with a request", f.apiNamesMistakes)
 	t.Run("nobody does more through the hub", f.nobodyDoesMore)
 	t.Run("an upgrade stops no team", f.upgradeStopsNobody)
 }

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -44,7 +45,9 @@ func (f *fleet) approvalsArePeople(t *testing.T) {
 		manifest("RecoveryPlan people", "spec: {applications: {}, approvals: {groups: [wanted]}}"),
 		manifest("RecoveryPlan robots", "spec: {applications: {}, approvals: {serviceAccounts: [ci/approves]}}"))
 	eve, orders, approves := f.holder(t, "eve", "tripod:approver"), f.account(t, "ci", "orders"), f.account(t, "ci", "approves")
-	yes := func(run string) string { return manifest("Approval "+run, "spec: {decision: Approve, run: "+run+"}") }
+	yes := func(run string) string {
+		return manifest("Approval "+strings.Split(run, ",")[0], "spec: {decision: Approve, run: "+run+"}")
+	}
 
 	eve.as(ordersAs).creates(t, manifest("RecoveryRun masked", ordering("ci", "people")))
 	contains(t, f.root.awaits(t, "RecoveryRun masked", "Aborted"), `"impersonator":"eve"`, `"requester":"`+ordersAs)
@@ -55,14 +58,16 @@ func (f *fleet) approvalsArePeople(t *testing.T) {
 
 	orders.creates(t, manifest("RecoveryRun token", ordering("ci", "robots")))
 	refused(t, eve.create(ctx, yes("token")), "may get tokens of service account ci/orders")
-	approves.creates(t, yes("token"))
+	f.root.awaits(t, "RecoveryRun token", "Aborted")
+	contains(t, fmt.Sprint(approves.create(ctx, yes("token"))), "has no open question") // the right is there
 
 	var groups []string
 	for i := range 70 {
 		groups = append(groups, fmt.Sprint("g", i))
 	}
-	f.holder(t, "busy", "tripod:approver", append(groups, "wanted")...).creates(t, yes("masked"))
-	contains(t, f.root.awaits(t, "Approval masked", there), `"wanted"`)
+	f.asking(t, orders, "asking", "{groups: [wanted]}")
+	f.holder(t, "busy", "tripod:approver", append(groups, "wanted")...).creates(t, yes("asking, step: hook.ask"))
+	contains(t, f.root.awaits(t, "Approval asking", there), `"wanted"`)
 }
 
 func (f *fleet) stepsAreJudged(t *testing.T) {
@@ -74,10 +79,13 @@ func (f *fleet) stepsAreJudged(t *testing.T) {
 	olga.creates(t, manifest("RecoveryPlan nightly", stepping(own, job+"}")))
 	contains(t, olga.awaits(t, "RecoveryPlan nightly", there), v1alpha1.AnnotationJudged)
 	for change, says := range map[string]string{
-		stepping(own, job+", namespace: other}"):        "create on jobs.batch in namespace other",
-		stepping("labelSelector: {}", job+"}"):          "create on jobs.batch in the whole hub",
-		stepping(own, "job: {in: Active, image: a}"):    "use on clusters.tripod.dev in namespace jobs",
-		stepping(own, "http: {url: 'http://[::1]:80'}"): "stepAccess.allow",
+		stepping(own, job+", namespace: other}"):                                         "create on jobs.batch in namespace other",
+		stepping("labelSelector: {}", job+"}"):                                           "create on jobs.batch in the whole hub",
+		stepping(own, "scale: {in: Named, cluster: north-1, name: a, namespace: other}"): "patch on deployments",
+		stepping(own, "scale: {in: Named, cluster: south-1, name: a}"):                   "use on clusters",
+		stepping(own, "weights: {service: a, target: 1, namespace: other}"):              "patch on globalservices",
+		stepping(own, "job: {in: Active, image: a}"):                                     "use on clusters.tripod.dev in namespace jobs",
+		stepping(own, "http: {url: 'http://[::1]:80'}"):                                  "stepAccess.allow",
 	} {
 		refused(t, olga.patch(ctx, "RecoveryPlan nightly", change), says)
 	}
@@ -98,12 +106,13 @@ func (f *fleet) commandsWork(t *testing.T) {
 	f.root.awaits(t, "ConfigMap tripod-system/evidence-shop.run", there)
 	for _, a := range []*actor{team, operator, f.holder(t, "anna", "tripod:approver")} {
 		for command, want := range map[string]string{
-			"apps -o json": `"namespace": "shop"`, "runs": "shop.run", "runs -n shop": "shop.run", "run shop.run -w": "Aborted",
+			"apps -n shop -o json": `"namespace": "shop"`, "runs": "shop.run", "runs -n shop": "shop.run", "run shop.run -w": "Aborted",
 			"report shop.run": "verified", "evidence verify": "shop.run", "kubeconfig": "name: shop/app",
 		} {
-			contains(t, a.tripodctl(t, 0, command), want)
+			contains(t, a.tripodctl(t, map[string]int{"run shop.run -w": 2}[command], command), want)
 		}
 	}
+	contains(t, team.tripodctl(t, 0, "apps"), "shop app")
 	for _, selector := range []string{"", v1alpha1.FieldRunNamespace + "!=shop", v1alpha1.FieldRunNamespace + "="} {
 		runs, _ := team.at(manifest("RecoveryRun ", ""))
 		_, err := runs.List(t.Context(), metav1.ListOptions{FieldSelector: selector})

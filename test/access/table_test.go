@@ -56,6 +56,7 @@ func (f *fleet) tableHolds(t *testing.T) {
 		}
 	}
 	f.furnish(t)
+	t.Run("and for the API", func(t *testing.T) { f.apiFollowsTable(t, people, given) })
 	attempts := f.attempts(t)
 	for d := range given {
 		if attempts[d] == nil {

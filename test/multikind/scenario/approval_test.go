@@ -262,9 +262,7 @@ func refuseUnlessAccepted(t *testing.T, f *Fleet, name string) int64 {
 	tooLittle := &v1alpha1.Approval{Spec: v1alpha1.ApprovalSpec{Run: name, Decision: v1alpha1.DecisionApprove}}
 	tooLittle.GenerateName = name + "-"
 	tooLittle.Spec.AcceptLoss = &v1alpha1.AcceptedLoss{Seconds: loss.Seconds - 1}
-	if err := api.Create(t.Context(), tooLittle); err != nil {
-		t.Fatal(err)
-	}
+	saysError(t, api.Create(t.Context(), tooLittle), "may lose writes", enough)
 	err = f.Throughout(t.Context(), 5*time.Second, "the run waits", func(ctx context.Context) (string, error) {
 		run, err := f.archiveRun(ctx)
 		if err == nil && run.Status.Phase != v1alpha1.RunAwaitingApproval {

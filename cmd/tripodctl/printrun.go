@@ -1,0 +1,115 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+	"unicode"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+func printRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
+	s := run.Status
+	fmt.Fprintf(w, "%s: %s of %s from %s to %s\n", run.Name, run.Spec.Action, subject(run), cmp.Or(run.Spec.From.Name(), "anywhere"), cmp.Or(run.Destination().Name(), "the best target"))
+	fmt.Fprintf(w, "phase     %s %s\n", cmp.Or(s.Phase, "Pending"), s.Reason)
+	if s.Message != "" {
+		fmt.Fprintf(w, "message   %s\n", oneLine(run.BareMessage()))
+	}
+	for _, way := range run.Ways() {
+		fmt.Fprintf(w, "next      %s   # %s\n", way.Command, oneLine(way.Who))
+	}
+	if s.Loss != nil {
+		fmt.Fprintf(w, "loss      %s\n", s.Loss.Message)
+	}
+	if err := printApplications(w, s); err != nil {
+		return err
+	}
+	if m := s.Measured; m != nil {
+		fmt.Fprintf(w, "measured  detect %ss, fence %ss, promote %ss, route %ss, RTO %ss, RPO %s\n",
+			m.DetectSeconds, m.FenceSeconds, m.PromoteSeconds, m.RouteSeconds, m.RTOSeconds, m.RPO)
+		if m.PauseSeconds != "" {
+			fmt.Fprintf(w, "pause     writes were closed for at most %ss\n", m.PauseSeconds)
+		}
+	}
+	for _, d := range s.Datasets {
+		fmt.Fprintf(w, "dataset   %s: epoch %d to %d, fence %s, promoted %t, routed %t\n",
+			d.Name, d.PreviousEpoch, d.Epoch, d.FenceProof, d.Promoted, d.Routed)
+	}
+	if len(s.Steps) == 0 {
+		return nil
+	}
+	var rows [][]string
+	for _, step := range s.Steps {
+		took := ""
+		if step.FinishedAt != nil {
+			took = step.FinishedAt.Sub(step.StartedAt.Time).Round(time.Millisecond).String()
+		}
+		first, _, _ := strings.Cut(cmp.Or(step.Message, step.Asks), "\n")
+		rows = append(rows, []string{step.Name, step.Cluster, step.Dataset, string(step.State), took, oneLine(first)})
+	}
+	defer printAnswers(w, s.Steps)
+	return printTable(w, []string{"STEP", "CLUSTER", "DATASET", "STATE", "TOOK", "MESSAGE"}, rows)
+}
+
+// subject is what a run moves.
+func subject(run *v1alpha1.RecoveryRun) string {
+	if run.Spec.ForPlan() {
+		if run.Spec.Plan != "" {
+			return "plan " + run.Spec.Plan
+		}
+		return "everything"
+	}
+	return run.Spec.Application.Namespace + "/" + run.Spec.Application.Name
+}
+
+// printApplications prints the order and the state of a plan's run.
+func printApplications(w io.Writer, s v1alpha1.RecoveryRunStatus) error {
+	if len(s.Applications) == 0 {
+		return nil
+	}
+	if p := s.Progress; p != nil {
+		fmt.Fprintf(w, "progress  %d of %d moved; %d running, %d waiting, %d stuck, %d held, %d failed\n",
+			p.Completed, p.Applications, p.Running, p.Waiting, p.Stuck, p.Held, p.Failed)
+	}
+	var rows [][]string
+	for i := range s.Applications {
+		a := &s.Applications[i]
+		wave := fmt.Sprint(a.Wave)
+		if int(a.Wave) < len(s.Waves) {
+			wave = s.Waves[a.Wave].Name
+		}
+		loss := ""
+		if a.Loss != nil && a.Loss.Possible {
+			loss = fmt.Sprintf("%ds %dB", a.Loss.Seconds, a.Loss.Bytes)
+			if a.Loss.Extent == v1alpha1.LossUnknown {
+				loss = lossUnknown
+			}
+		}
+		state := string(a.State)
+		if state == "" {
+			state = "Waiting"
+		}
+		rows = append(rows, []string{a.Key(), wave, state, a.Target, loss, a.Run, strings.TrimSpace(a.Reason + " " + oneLine(a.Message))})
+	}
+	return printTable(w, []string{"APPLICATION", "WAVE", "STATE", "TARGET", "LOSS", "RUN", "WHY"}, rows)
+}
+
+// printAnswers prints in full the answers that take more than a line, as a Job's log does.
+func printAnswers(w io.Writer, steps []v1alpha1.RunStep) {
+	for _, step := range steps {
+		if strings.Contains(step.Message, "\n") {
+			fmt.Fprintf(w, "\n%s:\n", step.Name)
+			for line := range strings.SplitSeq(step.Message, "\n") {
+				fmt.Fprintf(w, "  | %s\n", oneLine(line))
+			}
+		}
+	}
+}
+
+// oneLine is a text of a hook or a person without what would steer a terminal or break a table.
+func oneLine(text string) string {
+	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
+}
