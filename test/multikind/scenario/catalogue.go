@@ -138,6 +138,12 @@ func databases() []Scenario {
 			Proofs: []Proof{sometimes("TestS40ANewTemplateRolls"), sometimes("TestS40ANewSettingRolls"), sometimes("TestS40ADrainRolls")}},
 		{ID: "S41", Disaster: "somebody deletes an object that the database needs; the sync standby stands still", Passes: "refused with the steps; `tripodctl apps` says for which standby writes wait",
 			Proofs: []Proof{always("TestS41ADatabaseIsNotStoppedInSilence")}},
+		{ID: "S42", Disaster: "runbooks drill and move a city: in Go, with grpcurl, with curl, in a workflow", Passes: "every example of docs/automation.md works as it is written; one key is one run; the pager learns whom to ask",
+			Proofs: []Proof{always("TestS42TheRunbooksOfTheManual")}},
+		{ID: "S43", Disaster: "the hub's leader loses power while commands follow a run and a pager is down", Passes: "every command ends with the run; the hook has one key; every notice arrives",
+			Proofs: []Proof{sometimes("TestS43RunbooksOutliveTheLeader")}},
+		{ID: "S44", Disaster: "a hook stops a run whose operator is alone; a failover is rejected", Passes: "exit codes 3 and 2; a word that would not count is refused; resume tries once; abort ends the run",
+			Proofs: []Proof{sometimes("TestS44EveryStateHasAWayOn")}},
 	}
 }
 
