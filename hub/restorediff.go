@@ -90,7 +90,7 @@ func objectDifferences(cluster string, wanted *agentv1.DesiredState, applied *ag
 		case has == nil:
 			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "placed here", InCluster: "not applied by this agent",
 				Consequence: "it is applied; an object of that name is updated if it is Tripod's"})
-		case has.GetRevision() != o.GetRevision() || has.GetVersion() != o.GetVersion():
+		case has.GetRevision() != o.GetRevision() || has.GetContent() != o.GetContent():
 			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id,
 				Hub: fmt.Sprintf("revision %d", max(o.GetRevision(), o.GetVersion())), InCluster: fmt.Sprintf("revision %d", max(has.GetRevision(), has.GetVersion())),
 				Consequence: "it is set back to what the backup says"})

@@ -27,7 +27,7 @@ func (m *Member) openRules(context.Context) error {
 // serveRules adds the routes below /access.
 func (m *Member) serveRules(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !m.rules.Serve(w, r) {
+		if !m.rules.Serve(w, r) && !m.explainPlacement(w, r) {
 			next.ServeHTTP(w, r)
 		}
 	})

@@ -26,11 +26,12 @@ import (
 // services are what every member does with its own API server, leader or not,
 // so that a new leader finds everything warm.
 type services struct {
-	leader   *leaderName
-	catalog  *catalog.Catalog
-	reports  *placementcontroller.Reports
-	renderer *desired.Renderer
-	engine   *failovercontroller.Controller
+	leader     *leaderName
+	catalog    *catalog.Catalog
+	reports    *placementcontroller.Reports
+	renderer   *desired.Renderer
+	placements *placementcontroller.Controller
+	engine     *failovercontroller.Controller
 	// names is nil when no DNS is configured.
 	names *dns.Server
 }
@@ -51,12 +52,7 @@ func (m *Member) openServices(context.Context) (err error) {
 	s := &m.services
 	s.leader = &leaderName{changed: make(chan struct{})}
 	api := m.apiserver.Loopback()
-	if s.catalog, err = catalog.New(catalog.Config{RESTConfig: api, Feed: m.apiserver.Feeds().Of, Log: m.logger}); err != nil {
-		return err
-	}
-	s.reports = placementcontroller.NewReports()
-	s.renderer, err = desired.New(desired.Config{Catalog: s.catalog, Incarnation: m.store.Incarnation, Log: m.logger})
-	if err != nil {
+	if err := m.openPlacement(); err != nil {
 		return err
 	}
 	jobKey, err := hkdf.Key(sha256.New, m.identity.EvidenceKey().Seed(), nil, "tripod.dev/seal of Jobs", sha256.Size)
@@ -128,13 +124,6 @@ func (m *Member) openLeaderWork(context.Context) error {
 	if err != nil {
 		return err
 	}
-	placements, err := placementcontroller.New(placementcontroller.Config{
-		RESTConfig: api, Catalog: m.services.catalog, Reports: m.services.reports, Log: m.logger,
-		WriteStatus: m.apiserver.Statuses().Update, OlderMembers: func() bool { return m.store.Level() < hubstore.LevelChain },
-	})
-	if err != nil {
-		return err
-	}
 	writer, err := newStatusWriter(m)
 	if err != nil {
 		return err
@@ -160,7 +149,7 @@ func (m *Member) openLeaderWork(context.Context) error {
 			return m.whenServed(func(ctx context.Context) error { return status.Run(ctx, term) })(ctx)
 		}},
 		{Name: "signer", Run: inTerm(signer.Run)},
-		{Name: "placement", Run: inTerm(placements.Run)},
+		{Name: "placement", Run: inTerm(m.services.placements.Run)},
 		{Name: "notices", Run: inTerm(notices.Run)},
 		{Name: "evidence-key", Run: inTerm(m.publishEvidenceKey)},
 	}

@@ -1,13 +1,11 @@
 package placement
 
 import (
-	"fmt"
-
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -83,43 +81,17 @@ func unversioned(ref v1alpha1.TemplateReference) v1alpha1.TemplateReference {
 	return ref
 }
 
-// Matches tells whether a selector of the placement picks the template. Rights in
-// whole clusters are picked by name, and only if their label says that they are
-// meant for clusters.
-func Matches(p *v1alpha1.Placement, obj *unstructured.Unstructured) (bool, error) {
-	for _, s := range p.Spec.Resources {
-		if s.APIVersion != obj.GetAPIVersion() || s.Kind != obj.GetKind() || !reaches(p, obj) {
-			continue
-		}
-		if s.LabelSelector == nil || obj.GetNamespace() == "" {
-			if s.Name == obj.GetName() {
-				return true, nil
-			}
-			continue
-		}
-		selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector)
-		if err != nil {
-			return false, fmt.Errorf("read the label selector for %s: %w", s.Kind, err)
-		}
-		if selector.Matches(labels.Set(obj.GetLabels())) && !keptInHub(p, obj) {
-			return true, nil
-		}
+// DividedReplicas is the number of a template's replicas that a placement divides, or 0.
+func DividedReplicas(p *v1alpha1.Placement, template *unstructured.Unstructured) int32 {
+	if n, _, _ := unstructured.NestedInt64(template.Object, "spec", "replicas"); divides(p) {
+		return int32(n)
 	}
-	return false, nil
+	return 0
 }
 
-// keptInHub is true for a Role or RoleBinding that no label selector picks: it is in force in
-// the hub, too, and does not say that it is meant for clusters.
-func keptInHub(p *v1alpha1.Placement, obj *unstructured.Unstructured) bool {
-	return p.Judged() && obj.GroupVersionKind().Group == v1alpha1.GroupRights && obj.GetLabels()[v1alpha1.LabelPlace] != "true"
-}
-
-// reaches tells whether the placement may select what is in the object's namespace.
-func reaches(p *v1alpha1.Placement, obj *unstructured.Unstructured) bool {
-	if obj.GetNamespace() != "" {
-		return obj.GetNamespace() == p.Namespace
-	}
-	kind := obj.GroupVersionKind()
-	return p.Namespace == v1alpha1.NamespaceSystem && v1alpha1.ClusterWideRights(kind.Group, kind.Kind) &&
-		obj.GetLabels()[v1alpha1.LabelPlace] == "true" && !v1alpha1.ReservedRights(obj.GetName())
+// Resource is how the hub serves a kind.
+type Resource struct {
+	schema.GroupVersionResource
+	// ClusterWide is true if its objects are in no namespace.
+	ClusterWide bool
 }

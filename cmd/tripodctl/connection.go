@@ -132,7 +132,7 @@ func (c *connection) client() (client.WithWatch, error) {
 }
 
 // getJSON reads a route of the hub that is no resource, for as long as the hub lets a request take.
-func (c *connection) getJSON(ctx context.Context, route string, into any) error {
+func (c *connection) getJSON(ctx context.Context, route string, into any, switches ...string) error {
 	config, err := c.restConfig()
 	if err != nil {
 		return err
@@ -142,7 +142,11 @@ func (c *connection) getJSON(ctx context.Context, route string, into any) error 
 	if err != nil {
 		return fmt.Errorf("open the hub's API: %w", err)
 	}
-	answer := kube.RESTClient().Get().AbsPath(route).Do(ctx)
+	asked := kube.RESTClient().Get().AbsPath(route)
+	for _, name := range switches {
+		asked.Param(name, "true")
+	}
+	answer := asked.Do(ctx)
 	body, err := answer.Raw()
 	if err != nil {
 		return answer.Error()

@@ -82,6 +82,8 @@ nothing was moved, 3 a run waits for a person, 4 what became of a run is not kno
 		newAgentManifestCommand(&door),
 		newClustersCommand(&door),
 		newAppsCommand(&door),
+		newPlacementForCommand(&door),
+		newExplainCommand(&door),
 		newLeftBehindCommand(&door),
 		newRemoveCommand(&door),
 		newPlansCommand(&door),

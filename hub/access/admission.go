@@ -37,6 +37,11 @@ func (r *Rules) Admit(ctx context.Context, a admission.Attributes, _ admission.O
 	if mark == "" || !ok || a.GetSubresource() != "" || !changes(a) {
 		return nil
 	}
+	if mark == v1alpha1.AnnotationClusters {
+		if err := markClusterWide(ctx, r.judge(a.GetUserInfo()), object); err != nil {
+			return apierrors.NewInternalError(err)
+		}
+	}
 	if !r.cfg.Server.Enforced() {
 		unstructured.RemoveNestedField(object.Object, "metadata", "annotations", mark)
 		return nil
@@ -63,7 +68,7 @@ func (r *Rules) Validate(ctx context.Context, a admission.Attributes, o admissio
 	if err := judgeRequest(ctx, j, a, o); err != nil {
 		return apierrors.NewInternalError(err)
 	}
-	verdict, enforced := j.verdict(), r.cfg.Server.Enforced()
+	verdict, enforced := j.verdict(), r.cfg.Server.Enforced() || j.strict
 	for _, text := range slices.Concat(j.obstacles, j.warnings) {
 		warning.AddWarning(ctx, "", text)
 	}
@@ -90,7 +95,7 @@ func judgeRequest(ctx context.Context, j *judgement, a admission.Attributes, o a
 		judgeNamespace(ctx, j, a)
 		return nil
 	}
-	if a.GetNamespace() != "" {
+	if a.GetNamespace() != "" || !v1alpha1.NeverPlaced(a.GetKind().GroupKind()) {
 		if err := j.rules.cfg.Catalog.WaitSynced(ctx); err != nil {
 			return err
 		}
@@ -138,7 +143,8 @@ func changes(a admission.Attributes) bool {
 		return true
 	}
 	mark := marks[a.GetResource().GroupResource()]
-	return slices.ContainsFunc([][]string{{"spec"}, {"metadata", "annotations", mark}, {"metadata", "ownerReferences"}}, func(field []string) bool {
+	judged := [][]string{{"spec"}, {"metadata", "annotations", mark}, {"metadata", "annotations", v1alpha1.AnnotationClusterWide}, {"metadata", "ownerReferences"}}
+	return slices.ContainsFunc(judged, func(field []string) bool {
 		old, _, _ := unstructured.NestedFieldNoCopy(before.Object, field...)
 		next, _, _ := unstructured.NestedFieldNoCopy(after.Object, field...)
 		return !reflect.DeepEqual(old, next)

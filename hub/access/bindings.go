@@ -20,7 +20,7 @@ func roleOf(template *unstructured.Unstructured) (give right, ok bool) {
 	if template.GroupVersionKind().Group != v1alpha1.GroupRights {
 		return right{}, false
 	}
-	give = right{Verb: "escalate", Group: v1alpha1.GroupRights, Resource: "roles", Namespace: template.GetNamespace(), Name: template.GetName()}
+	give = right{Verb: "escalate", Group: v1alpha1.GroupRights, Resource: strings.ToLower(template.GetKind()) + "s", Namespace: template.GetNamespace(), Name: template.GetName()}
 	if ref, binds, _ := unstructured.NestedStringMap(template.Object, "roleRef"); binds {
 		give.Verb, give.Resource, give.Name = "bind", strings.ToLower(ref["kind"])+"s", ref["name"]
 	}
@@ -43,7 +43,10 @@ func needWhatItGives(ctx context.Context, j *judgement, template *unstructured.U
 		return nil
 	}
 	role, err := readRole(ctx, j, give)
-	if role == nil || slices.ContainsFunc(rightsOf(role.Rules, give.Namespace), func(r right) bool { return !j.may(ctx, r) }) {
+	// Rights to URLs and aggregated ones are not compared with what the person holds.
+	beyond := template.Object["aggregationRule"] != nil ||
+		role != nil && give.Namespace == "" && slices.ContainsFunc(role.Rules, func(r rbacv1.PolicyRule) bool { return len(r.NonResourceURLs) > 0 })
+	if role == nil || beyond || slices.ContainsFunc(rightsOf(role.Rules, give.Namespace), func(r right) bool { return !j.may(ctx, r) }) {
 		j.need(ctx, give, fmt.Sprintf("placing %s %s, which gives more than one holds,", template.GetKind(), template.GetName()))
 	}
 	return err
@@ -66,12 +69,12 @@ func rightsOf(rules []rbacv1.PolicyRule, namespace string) []right {
 // one by which the hub has judged the binding.
 func needOneRole(ctx context.Context, j *judgement, template *unstructured.Unstructured) error {
 	give, _ := roleOf(template)
-	if give.Resource != "clusterroles" || slices.Contains(v1alpha1.RolesOfEveryCluster, give.Name) {
+	if give.Verb != "bind" || give.Resource != "clusterroles" || slices.Contains(v1alpha1.RolesOfEveryCluster, give.Name) {
 		return nil
 	}
 	role, err := readRole(ctx, j, give)
 	if role == nil || role.Labels[v1alpha1.LabelPlace] != "true" {
-		j.need(ctx, give, fmt.Sprintf("placing RoleBinding %s, whose ClusterRole is not placed and may be any role in a cluster,", template.GetName()))
+		j.need(ctx, give, fmt.Sprintf("placing %s %s, whose ClusterRole is not placed and may be any role in a cluster,", template.GetKind(), template.GetName()))
 	}
 	return err
 }
@@ -79,7 +82,7 @@ func needOneRole(ctx context.Context, j *judgement, template *unstructured.Unstr
 // tellKeptInHub speaks of a role or binding that has a selector's labels and is not selected. It
 // refuses where the change of the placement would take rights out of clusters unasked.
 func tellKeptInHub(j *judgement, p *v1alpha1.Placement, template *unstructured.Unstructured) {
-	if _, ok := roleOf(template); !ok {
+	if _, ok := roleOf(template); !ok || template.GetLabels()["kubernetes.io/bootstrapping"] != "" {
 		return
 	}
 	text := fmt.Sprintf("a label selector picks %s %s only if it says that it is meant for clusters: `kubectl -n %s label %s %[2]s %[5]s=true`",

@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"maps"
 	"path"
 	"reflect"
 	"strings"
@@ -30,7 +31,8 @@ func judgeDecision(ctx context.Context, j *judgement, a admission.Attributes) {
 	}
 }
 
-// judgeNamespace guards the annotations of a namespace that speak for the whole hub. RBAC lets a
+// judgeNamespace guards the annotations of a namespace that speak for the whole hub, and its labels,
+// which reach the clusters. RBAC lets a
 // RoleBinding give the right to change its own namespace.
 func judgeNamespace(ctx context.Context, j *judgement, a admission.Attributes) {
 	annotation := func(object runtime.Object, key string) string {
@@ -38,6 +40,12 @@ func judgeNamespace(ctx context.Context, j *judgement, a admission.Attributes) {
 			return namespace.GetAnnotations()[key]
 		}
 		return ""
+	}
+	before, existed := a.GetOldObject().(metav1.Object)
+	if after, exists := a.GetObject().(metav1.Object); existed && exists && !maps.Equal(before.GetLabels(), after.GetLabels()) {
+		for _, p := range j.rules.cfg.Catalog.PlacementsIn(a.GetName()) {
+			needDestinations(ctx, j, p)
+		}
 	}
 	for _, key := range []string{v1alpha1.AnnotationHosts, v1alpha1.AnnotationAccess} {
 		if a.GetOperation() != admission.Delete && annotation(a.GetOldObject(), key) != annotation(a.GetObject(), key) {

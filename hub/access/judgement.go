@@ -48,6 +48,8 @@ type judgement struct {
 	refusals []accessreview.Finding
 	// obstacles will stop the object in a cluster, and warnings stop nothing. Neither refuses.
 	obstacles, warnings []string
+	// strict refuses also while the rules only warn: no older hub has taken such a write.
+	strict bool
 	// hosts are read once; a review shares them among its judgements.
 	hosts *hostOwners
 }

@@ -48,11 +48,13 @@ func judgePlacement(ctx context.Context, j *judgement, before, after *v1alpha1.P
 // needTemplates asks for the rights to what a selector picks, now or later.
 func needTemplates(ctx context.Context, j *judgement, p *v1alpha1.Placement, selector v1alpha1.ResourceSelector) error {
 	kind := schema.FromAPIVersionAndKind(selector.APIVersion, selector.Kind)
-	resource, _, err := j.rules.resourceOf(kind)
+	resource, served, err := j.rules.resourceOf(kind)
 	verbs, namespace := []string{"create", "patch", "delete"}, p.Namespace
 	switch {
-	case v1alpha1.ClusterWideRights(kind.Group, kind.Kind):
+	case p.PlacesLabelledRights(kind.GroupKind()):
 		verbs, namespace = []string{v1alpha1.VerbPlace}, ""
+	case p.MayPlaceClusterWide(kind.GroupKind()) && (resource.ClusterWide || !served):
+		verbs, namespace, j.strict = slices.Insert(verbs, 0, v1alpha1.VerbPlace), "", true
 	case resource.GroupResource() == corev1.Resource("secrets"):
 		verbs = append(verbs, "get")
 	}
@@ -114,7 +116,7 @@ func destinations(j *judgement, p *v1alpha1.Placement) []placement.Cluster {
 // when it is written.
 func judgeSelection(ctx context.Context, j *judgement, p *v1alpha1.Placement) error {
 	for _, selector := range p.Spec.Resources {
-		templates, err := candidates(ctx, j, p.Namespace, selector)
+		templates, err := candidates(ctx, j, p, selector)
 		if err != nil {
 			return err
 		}
@@ -132,20 +134,24 @@ func judgeSelection(ctx context.Context, j *judgement, p *v1alpha1.Placement) er
 	return nil
 }
 
-// candidates are the templates of a namespace that have a selector's name or labels. A selector
+// candidates are the templates that have a selector's name or labels. A selector
 // that cannot be read has none; the placement's status says so.
-func candidates(ctx context.Context, j *judgement, namespace string, selector v1alpha1.ResourceSelector) ([]unstructured.Unstructured, error) {
+func candidates(ctx context.Context, j *judgement, p *v1alpha1.Placement, selector v1alpha1.ResourceSelector) ([]unstructured.Unstructured, error) {
 	kind := schema.FromAPIVersionAndKind(selector.APIVersion, selector.Kind)
 	resource, served, err := j.rules.resourceOf(kind)
 	byLabels, unreadable := metav1.LabelSelectorAsSelector(selector.LabelSelector)
-	if !served || unreadable != nil || v1alpha1.ClusterWideRights(kind.Group, kind.Kind) || len(rest.IsValidPathSegmentName(selector.Name)) > 0 {
+	if !served || unreadable != nil || p.PlacesLabelledRights(kind.GroupKind()) || len(rest.IsValidPathSegmentName(selector.Name)) > 0 {
 		return nil, err
 	}
 	options := metav1.ListOptions{LabelSelector: byLabels.String()}
 	if selector.LabelSelector == nil {
 		options.FieldSelector = fields.OneTermEqualSelector("metadata.name", selector.Name).String()
 	}
-	templates, err := j.rules.cfg.Client.Resource(resource).Namespace(namespace).List(ctx, options)
+	namespace := p.Namespace
+	if resource.ClusterWide {
+		namespace = ""
+	}
+	templates, err := j.rules.cfg.Client.Resource(resource.GroupVersionResource).Namespace(namespace).List(ctx, options)
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}
@@ -164,9 +170,7 @@ func selects(p *v1alpha1.Placement, template *unstructured.Unstructured) bool {
 }
 
 func warnOfSecrets(j *judgement, p *v1alpha1.Placement) {
-	for _, override := range p.Spec.Overrides {
-		if slices.ContainsFunc(override.Patches, func(patch v1alpha1.OverridePatch) bool { return patch.Kind == "Secret" }) {
-			j.warn("viewers and operators read placements, with their overrides of Secrets: keep secret values in a Secret for each cluster")
-		}
+	if p.Overrides("Secret") {
+		j.warn("viewers and operators read placements, with their overrides of Secrets: keep secret values in a Secret for each cluster")
 	}
 }

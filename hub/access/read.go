@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement"
 )
 
 var namespaces = corev1.SchemeGroupVersion.WithResource("namespaces")
@@ -81,12 +82,12 @@ func present[T any](states ...*T) []*T {
 }
 
 // resourceOf guesses the resource of a kind that the hub does not serve yet.
-func (r *Rules) resourceOf(kind schema.GroupVersionKind) (resource schema.GroupVersionResource, served bool, err error) {
+func (r *Rules) resourceOf(kind schema.GroupVersionKind) (resource placement.Resource, served bool, err error) {
 	if kind.Version != "" {
 		resource, served, err = r.cfg.Catalog.Resource(kind)
 	}
 	if !served {
-		resource, _ = meta.UnsafeGuessKindToResource(kind)
+		resource.GroupVersionResource, _ = meta.UnsafeGuessKindToResource(kind)
 	}
 	return resource, served, err
 }

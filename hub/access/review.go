@@ -108,7 +108,7 @@ func (v *review) templates(ctx context.Context, p *v1alpha1.Placement) error {
 		if err != nil {
 			return err
 		}
-		if v1alpha1.ClusterWideRights(kind.Group, kind.Kind) {
+		if resource.ClusterWide {
 			continue
 		}
 		for s := range v.writers(ctx, right{Group: resource.Group, Resource: resource.Resource, Namespace: p.Namespace, Name: selector.Name}) {

@@ -20,6 +20,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/reach"
+	"tripod.dev/tripod/placement"
 )
 
 // Server is the member's API server.
@@ -42,7 +43,7 @@ type Catalog interface {
 	Clusters() []*v1alpha1.Cluster
 	Namespace(name string) *corev1.Namespace
 	PlacementsIn(namespace string) []*v1alpha1.Placement
-	Resource(kind schema.GroupVersionKind) (schema.GroupVersionResource, bool, error)
+	Resource(kind schema.GroupVersionKind) (placement.Resource, bool, error)
 }
 
 // Config of Rules. Everything is needed.

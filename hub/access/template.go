@@ -44,19 +44,20 @@ func judgeTemplate(ctx context.Context, j *judgement, a admission.Attributes, o 
 			}
 		}
 	}
-	return nil
+	return judgePrivileged(ctx, j, a, o)
 }
 
 func judgeChange(ctx context.Context, j *judgement, p *v1alpha1.Placement, resource schema.GroupVersionResource, before, after *unstructured.Unstructured) error {
 	was, is := selects(p, before), selects(p, after)
-	if !was && !is {
+	if !was && !is || p.PlacesLabelledRights(cmp.Or(after, before).GroupVersionKind().GroupKind()) {
 		return nil
 	}
+	object := right{Group: resource.Group, Resource: resource.Resource, Namespace: cmp.Or(after, before).GetNamespace(), Name: cmp.Or(after, before).GetName()}
+	needPlace(ctx, j, p, object)
 	needDestinations(ctx, j, p)
 	if was != is { // a label alone makes or deletes the object in the clusters
-		verb := map[bool]string{true: "create", false: "delete"}[is]
-		j.need(ctx, right{Verb: verb, Group: resource.Group, Resource: resource.Resource, Namespace: p.Namespace, Name: cmp.Or(after, before).GetName()},
-			"changing whether placement "+p.Name+" selects it")
+		object.Verb = map[bool]string{true: "create", false: "delete"}[is]
+		j.need(ctx, object, "changing whether placement "+p.Name+" selects it")
 	}
 	if !is || after.GetDeletionTimestamp() != nil {
 		return nil
@@ -67,12 +68,13 @@ func judgeChange(ctx context.Context, j *judgement, p *v1alpha1.Placement, resou
 // judgeScale has no template, only its name.
 func judgeScale(ctx context.Context, j *judgement, p *v1alpha1.Placement, a admission.Attributes) error {
 	for _, selector := range p.Spec.Resources {
-		ref := v1alpha1.TemplateReference{APIVersion: selector.APIVersion, Kind: selector.Kind, Namespace: p.Namespace, Name: a.GetName()}
+		ref := v1alpha1.TemplateReference{APIVersion: selector.APIVersion, Kind: selector.Kind, Namespace: a.GetNamespace(), Name: a.GetName()}
 		resource, _, err := j.rules.resourceOf(ref.GroupVersionKind())
 		if err != nil {
 			return err
 		}
 		if resource.GroupResource() == a.GetResource().GroupResource() && j.rules.cfg.Places(p, ref) {
+			needPlace(ctx, j, p, right{Group: resource.Group, Resource: resource.Resource, Namespace: ref.Namespace, Name: ref.Name})
 			needDestinations(ctx, j, p)
 		}
 	}
@@ -110,7 +112,7 @@ func judgeManifests(ctx context.Context, j *judgement, p *v1alpha1.Placement, te
 			continue
 		}
 		seen = append(seen, manifest)
-		if err := cmp.Or(podsecurity.Check(namespace.Labels, manifest), askPolicies(ctx, j, p, manifest)); err != nil {
+		if err := cmp.Or(podsecurity.CheckPlaced(p, namespace.Labels, manifest), askPolicies(ctx, j, p, manifest)); err != nil {
 			j.refuse(fmt.Sprintf("as placement %s brings it to cluster %s: %v", p.Name, cluster.Name, err))
 		}
 	}
@@ -120,10 +122,7 @@ func judgeManifests(ctx context.Context, j *judgement, p *v1alpha1.Placement, te
 // askPolicies shows an overridden manifest to the hub's policies and webhooks, as the person's
 // creation on trial. They see the template itself when it is written.
 func askPolicies(ctx context.Context, j *judgement, p *v1alpha1.Placement, manifest *unstructured.Unstructured) error {
-	overridden := slices.ContainsFunc(p.Spec.Overrides, func(o v1alpha1.Override) bool {
-		return slices.ContainsFunc(o.Patches, func(patch v1alpha1.OverridePatch) bool { return patch.Kind == manifest.GetKind() })
-	})
-	if !overridden {
+	if !p.Overrides(manifest.GetKind()) {
 		return nil
 	}
 	kind := manifest.GroupVersionKind()
@@ -133,7 +132,7 @@ func askPolicies(ctx context.Context, j *judgement, p *v1alpha1.Placement, manif
 	}
 	options := &metav1.CreateOptions{TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "CreateOptions"}, DryRun: []string{metav1.DryRunAll}}
 	return j.rules.cfg.Server.ValidateByPolicies(ctx,
-		admission.NewAttributesRecord(manifest, nil, kind, p.Namespace, manifest.GetName(), resource, "", admission.Create, options, true, j.user))
+		admission.NewAttributesRecord(manifest, nil, kind, manifest.GetNamespace(), manifest.GetName(), resource.GroupVersionResource, "", admission.Create, options, true, j.user))
 }
 
 // versionsSelected are the versions of a request's kind in which a placement may select its object.

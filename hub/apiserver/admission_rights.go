@@ -21,9 +21,6 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// labelAggregateToAgent adds a ClusterRole of a cluster to the agent's rights there.
-const labelAggregateToAgent = "tripod.dev/aggregate-to-agent"
-
 // rightsCheck guards the way by which rights in whole clusters come from the hub.
 // Upstream's RBAC has seen to it that who writes a role or binding in the hub holds
 // what it gives; but what somebody holds in the hub, which runs nothing, may be
@@ -93,8 +90,8 @@ func (c *rightsCheck) validateRole(ctx context.Context, a admission.Attributes, 
 	if role.AggregationRule != nil {
 		return admission.NewForbidden(a, fmt.Errorf("what it aggregates differs from cluster to cluster: list the rules, or take the label %s away", v1alpha1.LabelPlace))
 	}
-	if _, set := role.Labels[labelAggregateToAgent]; set {
-		return admission.NewForbidden(a, fmt.Errorf("label %s gives the rights to the cluster's agent: that is done in the cluster, not from the hub", labelAggregateToAgent))
+	if _, set := role.Labels[v1alpha1.LabelAggregateToAgent]; set {
+		return admission.NewForbidden(a, fmt.Errorf("label %s gives the rights to the cluster's agent: that is done in the cluster, not from the hub", v1alpha1.LabelAggregateToAgent))
 	}
 	return c.mayPlace(ctx, a, roleResource, role.Name)
 }
@@ -130,12 +127,8 @@ func (c *rightsCheck) validatePlacement(ctx context.Context, a admission.Attribu
 	}
 	for i, selected := range placement.Spec.Resources {
 		kind := schema.FromAPIVersionAndKind(selected.APIVersion, selected.Kind)
-		if !v1alpha1.ClusterWideRights(kind.Group, kind.Kind) {
+		if !placement.PlacesLabelledRights(kind.GroupKind()) { // hub/access judges releases
 			continue
-		}
-		if a.GetNamespace() != v1alpha1.NamespaceSystem {
-			return admission.NewForbidden(a, fmt.Errorf("spec.resources[%d] is a %s, which gives rights in whole clusters: only a placement in namespace %s can select it",
-				i, kind.Kind, v1alpha1.NamespaceSystem))
 		}
 		if selected.Name == "" {
 			return admission.NewForbidden(a, fmt.Errorf("spec.resources[%d] selects every %s with a label: rights in whole clusters are selected by name", i, kind.Kind))

@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 
@@ -65,7 +66,7 @@ func newChain(o options.CompletedOptions, config Config, secrets *lateSecrets) (
 	generic.Authentication.Authenticator = roomyAuthenticator{who}
 	access := &Access{rbac: generic.Authorization.Authorizer, rights: informers.Rbac().V1(), namespaces: informers.Core().V1().Namespaces().Lister()}
 	rights := newAllowed(withRules(access.rbac, hooks.Rules))
-	if err := rights.follow(informers); err != nil {
+	if err := errors.Join(rights.follow(informers), hideServiceWebhooks(informers)); err != nil {
 		return nil, err
 	}
 	generic.Authorization.Authorizer = rights
@@ -118,6 +119,7 @@ func install(generic *genericapiserver.Config, hooks Hooks) {
 
 // lead puts the hooks' handlers into the front's chain, the only one that is run.
 func lead(front *genericapiserver.RecommendedConfig, hooks Hooks) {
+	front.LoopbackClientConfig = hidingAPIServices(front.LoopbackClientConfig)
 	if hooks.Handler == nil {
 		hooks.Handler = func(api http.Handler) http.Handler { return api }
 	}

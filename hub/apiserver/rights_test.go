@@ -140,7 +140,6 @@ var rightsCases = []struct{ name, who, object, patch, refused string }{
 	{"a role that the agent would have", "root", "{" + strings.Replace(roleHead, "{labels: {", "{labels: {tripod.dev/aggregate-to-agent: 'true', ", 1) + "name: more}, " + getNodes + "}", "", "to the cluster's agent"},
 
 	{"a placement without verb place", "eve", "{" + placeHead + "{name: access, namespace: tripod-system}, " + selectNodes + "}", "", "may not give clusters rights"},
-	{"a placement elsewhere", "pat", "{" + placeHead + "{name: access, namespace: default}, " + selectNodes + "}", "", "only a placement in namespace tripod-system"},
 	{"a placement of whatever has a label", "root", "{" + placeHead + "{name: all, namespace: tripod-system}, spec: {resources: [{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, labelSelector: {matchLabels: {a: b}}}]}}", "", "selected by name"},
 	{"a placement of the hub's own role", "root", "{" + placeHead + "{name: all, namespace: tripod-system}, spec: {resources: [{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, name: cluster-admin}]}}", "", "belongs to Kubernetes or to Tripod"},
 	{"a placement of what the person may place", "pat", "{" + placeHead + "{name: access, namespace: tripod-system}, " + selectNodes + "}", "", ""},

@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -15,12 +16,14 @@ import (
 	printersinternal "k8s.io/kubernetes/pkg/printers/internalversion"
 	printerstorage "k8s.io/kubernetes/pkg/printers/storage"
 	"k8s.io/kubernetes/pkg/registry/core/service"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // serviceStorage keeps Services with upstream's strategy but without its
 // allocators: the hub has no service network, a template may ask for an address
 // of its member's network, and two templates for two members may ask for the
-// same node port. What no one allocates, no one has to strip when rendering.
+// same node port. A placed Service gets v1alpha1.DummyClusterIP, because tools wait for an address.
 type serviceStorage struct{ *genericregistry.Store }
 
 var (
@@ -48,6 +51,7 @@ func newServiceStorage(options generic.RESTOptionsGetter) (serviceStorage, error
 		},
 		BeginUpdate: func(_ context.Context, obj, old runtime.Object, _ *metav1.UpdateOptions) (genericregistry.FinishFunc, error) {
 			pairClusterIPs(obj.(*api.Service), old.(*api.Service))
+			setDummy(obj.(*api.Service), old.(*api.Service).Spec.ClusterIP == v1alpha1.DummyClusterIP)
 			return finished, nil
 		},
 		TableConvertor: printerstorage.TableConvertor{TableGenerator: printers.NewTableGenerator().With(printersinternal.AddHandlers)},
@@ -61,24 +65,62 @@ func newServiceStorage(options generic.RESTOptionsGetter) (serviceStorage, error
 type serviceStrategy struct{ rest.RESTCreateUpdateStrategy }
 
 func (s serviceStrategy) Validate(ctx context.Context, obj runtime.Object) field.ErrorList {
-	return s.RESTCreateUpdateStrategy.Validate(ctx, withHealthCheckPort(obj))
+	return s.RESTCreateUpdateStrategy.Validate(ctx, toValidate(obj))
 }
 
 func (s serviceStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.Object) field.ErrorList {
-	return s.RESTCreateUpdateStrategy.ValidateUpdate(ctx, withHealthCheckPort(obj), withHealthCheckPort(old))
+	return s.RESTCreateUpdateStrategy.ValidateUpdate(ctx, toValidate(obj), toValidate(old))
 }
 
-// withHealthCheckPort returns obj with a health check node port, if a service
+// toValidate returns obj without the dummy address, and with a health check node port if a service
 // of its kind must have one.
-func withHealthCheckPort(obj runtime.Object) runtime.Object {
-	s := obj.(*api.Service)
-	if s.Spec.Type != api.ServiceTypeLoadBalancer || s.Spec.ExternalTrafficPolicy != api.ServiceExternalTrafficPolicyLocal ||
-		s.Spec.HealthCheckNodePort != 0 {
-		return s
+func toValidate(obj runtime.Object) runtime.Object {
+	s := obj.(*api.Service).DeepCopy()
+	setDummy(s, false)
+	if s.Spec.Type == api.ServiceTypeLoadBalancer && s.Spec.ExternalTrafficPolicy == api.ServiceExternalTrafficPolicyLocal {
+		s.Spec.HealthCheckNodePort = cmp.Or(s.Spec.HealthCheckNodePort, 32767)
 	}
-	filled := s.DeepCopy()
-	filled.Spec.HealthCheckNodePort = 32767
-	return filled
+	return s
+}
+
+// setDummy leaves an address alone that a person has written.
+func setDummy(s *api.Service, placed bool) {
+	if s.Spec.ClusterIP == v1alpha1.DummyClusterIP {
+		s.Spec.ClusterIP, s.Spec.ClusterIPs = "", nil
+	}
+	if placed && s.Spec.ClusterIP == "" && s.Spec.Type != api.ServiceTypeExternalName {
+		s.Spec.ClusterIP, s.Spec.ClusterIPs = v1alpha1.DummyClusterIP, []string{v1alpha1.DummyClusterIP}
+	}
+}
+
+// serviceStatus is the subresource: a store of which only get, update and patch are served.
+type serviceStatus struct {
+	rest.Patcher
+	rest.ResetFieldsStrategy
+}
+
+// Destroy leaves the store to the resource itself.
+func (serviceStatus) Destroy() {}
+
+func (s serviceStorage) status() serviceStatus {
+	store := *s.Store
+	store.UpdateStrategy, store.ResetFieldsStrategy, store.BeginUpdate = serviceStatusStrategy{service.StatusStrategy}, service.StatusStrategy, nil
+	return serviceStatus{&store, &store}
+}
+
+// Update makes no object, also not for server-side apply.
+func (s serviceStatus) Update(ctx context.Context, name string, object rest.UpdatedObjectInfo, validateNew rest.ValidateObjectFunc,
+	validate rest.ValidateObjectUpdateFunc, _ bool, options *metav1.UpdateOptions) (runtime.Object, bool, error) {
+	return s.Patcher.Update(ctx, name, object, validateNew, validate, false, options)
+}
+
+type serviceStatusStrategy struct{ rest.RESTUpdateStrategy }
+
+func (serviceStatusStrategy) AllowCreateOnUpdate() bool { return false }
+
+func (s serviceStatusStrategy) PrepareForUpdate(ctx context.Context, obj, old runtime.Object) {
+	s.RESTUpdateStrategy.PrepareForUpdate(ctx, obj, old)
+	setDummy(obj.(*api.Service), true)
 }
 
 func finished(context.Context, bool) {}

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/proto"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/keymutex"
@@ -94,6 +96,8 @@ type objects interface {
 	apply(ctx context.Context, obj *unstructured.Unstructured, trial bool) (*unstructured.Unstructured, error)
 	// remove deletes exactly the object that was read (its uid and version).
 	remove(ctx context.Context, obj *unstructured.Unstructured) error
+	// pods are some of those in a namespace that have the labels.
+	pods(ctx context.Context, namespace string, selector labels.Selector) ([]corev1.Pod, error)
 	// claims names those that Kubernetes would delete along with the object.
 	claims(ctx context.Context, obj *unstructured.Unstructured) ([]string, error)
 }
@@ -330,7 +334,7 @@ func (a *Applier) resyncLocked() {
 // the object since. A binding is never settled: it depends on its role, too.
 func (a *Applier) settledLocked(id identity, o order) bool {
 	last := a.outcomes[id]
-	return last.applied != nil && last.applied.order.same(o) && last.version == a.watched[id] && id.group != v1alpha1.GroupRights
+	return last.applied != nil && !last.applied.waits && last.applied.order.same(o) && last.version == a.watched[id] && id.group != v1alpha1.GroupRights
 }
 
 // changed is the watcher of placed objects.

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -96,6 +98,10 @@ func (m *memory) apply(_ context.Context, obj *unstructured.Unstructured, trial 
 }
 
 func (m *memory) claims(context.Context, *unstructured.Unstructured) ([]string, error) {
+	return nil, nil
+}
+
+func (m *memory) pods(context.Context, string, labels.Selector) ([]corev1.Pod, error) {
 	return nil, nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/keymutex"
 
@@ -41,6 +42,9 @@ type loan struct {
 	to      types.UID
 	version string
 	at      time.Time
+	// labels are the newest that the hub has asked for, and notice names those that were not set.
+	labels namespaceLabels
+	notice string
 }
 
 // lock returns what is known of a namespace's loan.
@@ -74,15 +78,15 @@ func namespaceKey(name string) *agentv1.ObjectKey {
 
 // toPlace makes the order's namespace if there is none, and says why the object may not be
 // placed. An order that is not judged goes on as it was accepted.
-func (c *consent) toPlace(ctx context.Context, o order, wanted *unstructured.Unstructured, fleet string) error {
-	err := c.enter(ctx, o)
+func (c *consent) toPlace(ctx context.Context, o order, wanted *unstructured.Unstructured, fleet string) (notice string, _ error) {
+	notice, err := c.enter(ctx, o)
 	if !o.judged {
-		return nil
+		return "", nil
 	}
 	if err != nil {
-		return err
+		return "", err
 	}
-	return c.toBind(ctx, wanted, fleet)
+	return notice, c.toBind(ctx, wanted, fleet)
 }
 
 // toBury says why the object of a tombstone may not be deleted.
@@ -90,45 +94,52 @@ func (c *consent) toBury(ctx context.Context, o order) error {
 	if !o.judged {
 		return nil
 	}
-	return c.enter(ctx, o)
+	_, err := c.enter(ctx, o)
+	return err
 }
 
 // enter returns nil when the order's namespace is the hub's. A namespace that an agent has made
 // without a label becomes the hub's through the placements that were there before the rules:
 // the author of a later placement may be the next team of that name.
-func (c *consent) enter(ctx context.Context, o order) error {
+func (c *consent) enter(ctx context.Context, o order) (notice string, _ error) {
 	known, unlock := c.lock(o.namespace.Name)
 	defer unlock()
-	if o.namespace.UID == "" || known.to == o.namespace.UID && time.Since(known.at) < lentFor {
-		return nil
+	if known.to == o.namespace.UID && !known.labels.at.Before(o.labels.at) {
+		o.labels = known.labels
+	}
+	if o.namespace.UID == "" || known.to == o.namespace.UID && time.Since(known.at) < lentFor && known.labels.at == o.labels.at {
+		return known.notice, nil
 	}
 	key := namespaceKey(o.namespace.Name)
 	c.cluster.watch(key, v1alpha1.LabelHubNamespace, c.watch)
 	live, err := c.cluster.get(ctx, key)
 	switch {
 	case apierrors.IsNotFound(err) && o.manifest != nil:
-		if live, err = c.label(ctx, o.namespace, onlyCreate); apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
+		if live, err = c.label(ctx, o.namespace, o.labels.set, onlyCreate); apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
 			live, err = c.cluster.get(ctx, key)
 		}
 	case err == nil && !o.judged && madePlainByAgent(live):
-		live, err = c.label(ctx, o.namespace, live.GetResourceVersion())
+		live, err = c.label(ctx, o.namespace, nil, live.GetResourceVersion())
 	}
 	if err != nil {
-		return fmt.Errorf("namespace %s: %w", o.namespace.Name, err)
+		return "", fmt.Errorf("namespace %s: %w", o.namespace.Name, err)
 	}
 	if !o.namespace.Has(live.GetLabels()) {
-		return fmt.Errorf("%w: %s", errNotLent, o.namespace.Refusal(live.GetLabels()))
+		return "", fmt.Errorf("%w: %s", errNotLent, o.namespace.Refusal(live.GetLabels()))
 	}
-	c.lent.Store(o.namespace.Name, loan{o.namespace.UID, live.GetResourceVersion(), time.Now()})
-	return nil
+	if live, notice, err = c.relabel(ctx, o, live); err != nil {
+		return "", fmt.Errorf("label namespace %s: %w", o.namespace.Name, err)
+	}
+	c.lent.Store(o.namespace.Name, loan{o.namespace.UID, live.GetResourceVersion(), time.Now(), o.labels, notice})
+	return notice, nil
 }
 
 // label makes a namespace the hub's, if it is at that version.
-func (c *consent) label(ctx context.Context, ours v1alpha1.HubNamespace, version string) (*unstructured.Unstructured, error) {
+func (c *consent) label(ctx context.Context, ours v1alpha1.HubNamespace, more labels.Set, version string) (*unstructured.Unstructured, error) {
 	namespace := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "Namespace"}}
 	namespace.SetName(ours.Name)
 	namespace.SetResourceVersion(version)
-	namespace.SetLabels(map[string]string{v1alpha1.LabelHubNamespace: string(ours.UID)})
+	namespace.SetLabels(labels.Merge(more, labels.Set{v1alpha1.LabelHubNamespace: string(ours.UID)}))
 	return c.cluster.apply(ctx, namespace, false)
 }
 
@@ -137,6 +148,9 @@ func madePlainByAgent(namespace *unstructured.Unstructured) bool {
 	_, labelled := namespace.GetLabels()[v1alpha1.LabelHubNamespace]
 	return !labelled && slices.ContainsFunc(namespace.GetManagedFields(), writtenByAgent)
 }
+
+// rolesOfAPIServers are those that Kubernetes makes for the server behind an APIService.
+var rolesOfAPIServers = []string{"ClusterRole system:auth-delegator", "Role kube-system/extension-apiserver-authentication-reader"}
 
 // toBind refuses a binding of a role that is the cluster's own: the hub has judged the binding by
 // its own role of that name.
@@ -148,7 +162,8 @@ func (c *consent) toBind(ctx context.Context, wanted *unstructured.Unstructured,
 	key := &agentv1.ObjectKey{ApiVersion: wanted.GetAPIVersion(), Kind: ref["kind"], Name: ref["name"]}
 	if key.Kind == "Role" {
 		key.Namespace = wanted.GetNamespace()
-	} else if slices.Contains(v1alpha1.RolesOfEveryCluster, key.Name) {
+	}
+	if key.Kind != "Role" && slices.Contains(v1alpha1.RolesOfEveryCluster, key.Name) || slices.Contains(rolesOfAPIServers, identityOf(key).String()) {
 		return nil
 	}
 	role, err := c.cluster.get(ctx, key)

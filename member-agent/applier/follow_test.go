@@ -48,12 +48,12 @@ func following(t *testing.T, cluster *memory, seen Seen, story func(*followed)) 
 func versioned(kind, uid string, revision, version int64) *agentv1.DesiredObject {
 	o, object := wish("a", revision), &unstructured.Unstructured{}
 	_ = object.UnmarshalJSON(o.Manifest)
-	if o.Version, o.Key.Kind = version, kind; kind == "Job" {
+	if o.Version, o.Content, o.Key.Kind = version, uint64(version), kind; kind == "Job" {
 		o.Key.ApiVersion = "batch/v1"
 	}
 	object.SetGroupVersionKind(schema.FromAPIVersionAndKind(o.Key.ApiVersion, kind))
 	object.SetAnnotations(labels.Merge(object.GetAnnotations(), labels.Set{
-		v1alpha1.AnnotationTemplateUID: uid, v1alpha1.AnnotationTemplateVersion: fmt.Sprint(version), v1alpha1.AnnotationPlacement: o.Placement,
+		v1alpha1.AnnotationTemplateUID: uid, v1alpha1.AnnotationTemplateDigest: fmt.Sprintf("%x", version), v1alpha1.AnnotationPlacement: o.Placement,
 	}))
 	o.Manifest, _ = object.MarshalJSON()
 	return o
@@ -141,4 +141,18 @@ func TestAJobIsMadeOnceAlsoByTheNextAgent(t *testing.T) {
 			t.Errorf("the burial has left %v", cluster.names())
 		}
 	})
+}
+
+// A status in the hub gives a template a new version, and members may have rendered any of them.
+func TestAnotherVersionOfTheSameContentWritesNothing(t *testing.T) {
+	cluster := newMemory()
+	for _, version := range []int64{30, 35, 25} {
+		following(t, cluster, Seen{}, func(m *followed) {
+			o := versioned("ConfigMap", "one", 8, 20)
+			o.Version = version
+			if m.sends(state(1, 10, o)); cluster.applied != 1 || !m.applier.Status().GetObjects()[0].GetApplied() {
+				t.Errorf("version %d: %d applies, reported %v", version, cluster.applied, m.applier.Status())
+			}
+		})
+	}
 }

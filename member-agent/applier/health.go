@@ -1,60 +1,76 @@
 package applier
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// health tells whether an object does what it is for, as far as its status says.
-// A kind without such a status is healthy once applied.
+const unobserved = "not observed by its controller yet"
+
+// health tells whether an object does what it is for, as far as its status says. A workload is
+// healthy when `kubectl rollout status` ends well. A kind without such a status is healthy once applied.
 func health(obj *unstructured.Unstructured) (bool, string) {
-	switch obj.GetKind() {
-	case "Deployment", "StatefulSet", "ReplicaSet":
-		return replicasReady(obj)
-	case "DaemonSet":
-		want, ready := number(obj, 0, "status", "desiredNumberScheduled"), number(obj, 0, "status", "numberReady")
-		if observed := number(obj, 0, "status", "observedGeneration"); observed < obj.GetGeneration() {
-			return false, "not observed by its controller yet"
-		}
-		return ready >= want, fraction(ready, want)
-	case "Job":
-		if failed, message := condition(obj, "Failed", "True"); failed {
-			return false, message
-		}
-		return true, ""
-	case "PersistentVolumeClaim":
-		phase, _, _ := unstructured.NestedString(obj.Object, "status", "phase")
-		if phase != "Bound" {
-			return false, "the claim is not bound: phase " + phase
-		}
-		return true, ""
-	}
-	for _, kind := range []string{"Ready", "Available"} {
-		if bad, message := condition(obj, kind, "False"); bad {
-			return false, message
-		}
-	}
-	return true, ""
+	wrong := ailment(obj)
+	return wrong == "", wrong
 }
 
-func replicasReady(obj *unstructured.Unstructured) (bool, string) {
-	if observed := number(obj, 0, "status", "observedGeneration"); observed < obj.GetGeneration() {
-		return false, "not observed by its controller yet"
+func ailment(obj *unstructured.Unstructured) string {
+	phase := text(obj, "status", "phase")
+	switch kind := obj.GetKind(); {
+	case slices.Contains([]string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController"}, kind):
+		if number(obj, 0, "status", "observedGeneration") < obj.GetGeneration() {
+			return unobserved
+		}
+		return rollout(obj)
+	case kind == "Job":
+		return condition(obj, "Failed", "True")
+	case kind == "PersistentVolumeClaim" && phase != "Bound":
+		return "the claim is not bound: phase " + phase
+	case kind == "Pod" && phase == "Succeeded":
+		return ""
+	case kind == "Pod" && phase != "Running":
+		return "the pod is " + phase
+	case number(obj, obj.GetGeneration(), "status", "observedGeneration") < obj.GetGeneration():
+		return unobserved
 	}
-	want := number(obj, 1, "spec", "replicas")
-	if updated := number(obj, want, "status", "updatedReplicas"); obj.GetKind() != "ReplicaSet" && updated < want {
-		return false, fmt.Sprintf("%d of %d replicas are of the new template", updated, want)
-	}
-	ready := number(obj, 0, "status", "readyReplicas")
-	return ready >= want, fraction(ready, want)
+	return cmp.Or(condition(obj, "Ready", "False"), condition(obj, "Available", "False"), condition(obj, "Established", "False"))
 }
 
-func fraction(ready, want int64) string {
-	if ready >= want {
+// rollout says how far a workload has come; empty at its end.
+func rollout(obj *unstructured.Unstructured) string {
+	short := func(field string, want int64, what string) string {
+		if n := number(obj, 0, "status", field); n < want {
+			return fmt.Sprintf("%d of %d %s", n, want, what)
+		}
 		return ""
 	}
-	return fmt.Sprintf("%d of %d ready", ready, want)
+	const renewed = "replicas are of the new template"
+	want := number(obj, 1, "spec", "replicas")
+	if obj.GetKind() == "DaemonSet" {
+		want = number(obj, 0, "status", "desiredNumberScheduled")
+	}
+	toRenew := want - number(obj, 0, "spec", "updateStrategy", "rollingUpdate", "partition")
+	if text(obj, "spec", "updateStrategy", "type") == "OnDelete" {
+		toRenew = 0
+	}
+	switch obj.GetKind() {
+	case "DaemonSet":
+		return cmp.Or(short("updatedNumberScheduled", toRenew, renewed), short("numberAvailable", want, "ready"))
+	case "StatefulSet":
+		return cmp.Or(short("readyReplicas", want, "ready"), short("updatedReplicas", toRenew, renewed))
+	case "Deployment":
+		all := max(want, number(obj, 0, "status", "replicas"))
+		return cmp.Or(short("updatedReplicas", all, renewed), short("availableReplicas", all, "ready"), condition(obj, "Progressing", "False"))
+	}
+	return short("readyReplicas", want, "ready")
+}
+
+func text(obj *unstructured.Unstructured, path ...string) string {
+	s, _, _ := unstructured.NestedString(obj.Object, path...)
+	return s
 }
 
 func number(obj *unstructured.Unstructured, missing int64, path ...string) int64 {
@@ -65,8 +81,8 @@ func number(obj *unstructured.Unstructured, missing int64, path ...string) int64
 	return n
 }
 
-// condition tells whether the object has a condition of that type and status.
-func condition(obj *unstructured.Unstructured, kind, status string) (bool, string) {
+// condition is the message of a condition of that type and status; empty if there is none.
+func condition(obj *unstructured.Unstructured, kind, status string) string {
 	list, _, _ := unstructured.NestedSlice(obj.Object, "status", "conditions")
 	for _, item := range list {
 		c, ok := item.(map[string]any)
@@ -74,7 +90,7 @@ func condition(obj *unstructured.Unstructured, kind, status string) (bool, strin
 			continue
 		}
 		message, _ := c["message"].(string)
-		return true, message
+		return cmp.Or(message, kind+" is "+status)
 	}
-	return false, ""
+	return ""
 }

@@ -15,6 +15,8 @@ import (
 	"k8s.io/client-go/discovery"
 	discoverycache "k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/metadata/metadatainformer"
 	"k8s.io/client-go/rest"
@@ -28,6 +30,7 @@ import (
 // kube is the member's real API server.
 type kube struct {
 	client dynamic.Interface
+	core   typedcorev1.CoreV1Interface
 	disco  discovery.DiscoveryInterface
 	mapper *restmapper.DeferredDiscoveryRESTMapper
 
@@ -61,16 +64,17 @@ func newKube(config *rest.Config) (*kube, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make a client of the cluster: %w", err)
 	}
-	disco, err := discovery.NewDiscoveryClientForConfig(config)
+	typed, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a discovery client of the cluster: %w", err)
+		return nil, fmt.Errorf("make a typed client of the cluster: %w", err)
 	}
 	names, err := metadata.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("make a metadata client of the cluster: %w", err)
 	}
 	k := &kube{
-		client: client, disco: disco, mapper: restmapper.NewDeferredDiscoveryRESTMapper(discoverycache.NewMemCacheClient(disco)),
+		client: client, core: typed.CoreV1(), disco: typed.Discovery(),
+		mapper:  restmapper.NewDeferredDiscoveryRESTMapper(discoverycache.NewMemCacheClient(typed.Discovery())),
 		watched: map[watching]bool{}, factories: map[string]metadatainformer.SharedInformerFactory{},
 	}
 	for _, label := range []string{v1alpha1.LabelManagedBy, v1alpha1.LabelAdopt, v1alpha1.LabelHubNamespace} {
@@ -88,9 +92,9 @@ func (k *kube) resource(apiVersion, kind string) (*meta.RESTMapping, error) {
 	if meta.IsNoMatchError(err) && k.mayReset() {
 		k.mapper.Reset()
 		mapping, err = k.mapper.RESTMapping(gvk.GroupKind(), gvk.Version)
-		if meta.IsNoMatchError(err) {
-			return nil, k.confirmMissing(gvk)
-		}
+	}
+	if meta.IsNoMatchError(err) {
+		return nil, k.confirmMissing(gvk)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("find %s in the cluster: %w", gvk, err)

@@ -3,6 +3,7 @@ package applier
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"strings"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -60,6 +61,7 @@ type order struct {
 	// true when the order holds only where the cluster has lent that namespace.
 	namespace v1alpha1.HubNamespace
 	judged    bool
+	labels    namespaceLabels
 }
 
 // ledger merges the streams of all hub members. It is pure: it decides what is
@@ -139,6 +141,7 @@ func orderOf(incarnation uint64, told delta.Order) order {
 	case *agentv1.DesiredObject:
 		o.manifest, o.placement, o.version, o.replaces = t.GetManifest(), t.GetPlacement(), t.GetVersion(), t.GetReplaces()
 		o.namespace, o.judged = hubNamespace(o.key, t.GetNamespaceUid()), t.GetJudged()
+		o.content, o.labels = t.GetContent(), namespaceLabels{t.GetNamespaceLabels(), Seen{incarnation, t.GetNamespaceVersion()}}
 	case *agentv1.Burial:
 		o.tombstone, o.data = t.GetTombstone(), t.GetData()
 		o.namespace, o.judged = hubNamespace(o.key, t.GetNamespaceUid()), t.GetNamespaceUid() != ""
@@ -150,5 +153,5 @@ func orderOf(incarnation uint64, told delta.Order) order {
 
 func (o order) same(other order) bool {
 	return o.stamp == other.stamp && o.replaces == other.replaces && o.tombstone == other.tombstone && o.data == other.data &&
-		o.namespace == other.namespace && o.judged == other.judged && bytes.Equal(o.manifest, other.manifest)
+		o.namespace == other.namespace && o.judged == other.judged && maps.Equal(o.labels.set, other.labels.set) && bytes.Equal(o.manifest, other.manifest)
 }

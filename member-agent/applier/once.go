@@ -48,6 +48,7 @@ func (p *placing) recordRun(ctx context.Context) error {
 		"apiVersion": key.ApiVersion, "kind": key.Kind, "metadata": map[string]any{"namespace": key.Namespace, "name": key.Name},
 		"data": map[string]any{
 			"object": p.id.String(), "template": templateUID(p.wanted), "healthy": strconv.FormatBool(p.result.Healthy), "message": p.result.Message,
+			"state": string(p.result.State),
 		},
 	}}
 	if _, err := p.cluster.apply(ctx, record, false); err != nil {
@@ -66,8 +67,11 @@ func (p *placing) hasRun(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	noted, _, _ := unstructured.NestedStringMap(record.Object, "data")
-	p.result.Healthy, p.result.Message = noted["healthy"] == "true", noted["message"]
-	return noted["template"] == templateUID(p.wanted), nil
+	if noted["template"] != templateUID(p.wanted) {
+		return false, nil
+	}
+	p.result.Healthy, p.result.Message, p.result.State = noted["healthy"] == "true", noted["message"], []byte(noted["state"])
+	return true, nil
 }
 
 // forgetRun is for an object that is buried.

@@ -25,6 +25,8 @@ type applied struct {
 	managedBy string
 	// template is the UID of the object's template.
 	template string
+	// waits is true while the object's health depends on pods, which no watch tells of.
+	waits bool
 }
 
 // placing is one attempt to make an object as an order wants it.
@@ -41,30 +43,30 @@ type placing struct {
 // place makes one object as wanted, if it is Tripod's or nobody's. It returns whether
 // to try again.
 func (a *Applier) place(ctx context.Context, id identity, o order, fleet string) bool {
-	result := &agentv1.AppliedObject{Key: o.key, Placement: o.placement, Revision: o.seen.Revision, Version: o.version}
+	result := &agentv1.AppliedObject{Key: o.key, Placement: o.placement, Revision: o.seen.Revision, Version: o.version, Content: o.content}
 	p := &placing{Applier: a, id: id, order: o, fleet: fleet, wanted: &unstructured.Unstructured{}, result: result}
 	live, err := p.makeSo(ctx)
-	now := outcome{object: result}
+	now, waits := outcome{object: result}, false
 	if live != nil {
 		now.version = live.GetResourceVersion()
 	}
 	if err == nil && live != nil {
 		a.cluster.watch(o.key, v1alpha1.LabelManagedBy, a.changed)
-		result.Healthy, result.Message = health(live)
-		err = p.recordRun(ctx)
+		waits = p.examine(ctx, live)
+		err = cmp.Or(p.recordRun(ctx), p.allowKind(ctx, live))
 	}
 	switch result.Applied = err == nil; {
 	case err != nil:
-		result.Healthy, result.Message = false, err.Error()
+		result.Healthy, result.Stuck, result.Message = false, true, err.Error()
 	case live == nil: // it has run
 		now.applied = &applied{order: o}
 	default:
-		now.applied = &applied{o, live.GetUID(), live.GetLabels()[v1alpha1.LabelManagedBy], templateUID(live)}
+		now.applied = &applied{o, live.GetUID(), live.GetLabels()[v1alpha1.LabelManagedBy], templateUID(live), waits}
 		result.Adopted = now.applied.managedBy == v1alpha1.ManagedByAdopted
 	}
 	result.Message = strings.ToValidUTF8(result.Message[:min(len(result.Message), maxMessage)], "")
 	a.note(id, o, now)
-	return err != nil
+	return err != nil || waits
 }
 
 // makeSo returns the object as it is then, also with an error if it was left alone.
@@ -73,12 +75,12 @@ func (p *placing) makeSo(ctx context.Context) (_ *unstructured.Unstructured, err
 		return nil, fmt.Errorf("read the manifest from the hub: %w", err)
 	}
 	if p.key, err = p.config.SealKey(ctx); err == nil {
-		err = p.consent.toPlace(ctx, p.order, p.wanted, p.fleet)
+		p.result.Notice, err = p.consent.toPlace(ctx, p.order, p.wanted, p.fleet)
 	}
 	if err != nil {
 		return nil, err
 	}
-	sealStamp(p.wanted, p.key)
+	sealStamp(p.wanted, p.order.version, p.key)
 	if written := p.writeUnread(ctx); written != nil {
 		return written, nil
 	}
@@ -151,6 +153,9 @@ func (p *placing) update(ctx context.Context, live *unstructured.Unstructured, f
 			return nil, err
 		}
 	}
+	if at.content != 0 && at.content == p.order.content {
+		sealStamp(p.wanted, at.version, p.key) // another version of the same content is no reason to write
+	}
 	mark(p.wanted, facts.ManagedBy, cmp.Or(p.fleet, live.GetAnnotations()[v1alpha1.AnnotationFleet]))
 	if covers(live.Object, p.wanted.Object) {
 		return live, nil
@@ -177,6 +182,9 @@ func (p *placing) write(ctx context.Context) (*unstructured.Unstructured, error)
 	switch {
 	case apierrors.IsInvalid(err) && strings.Contains(err.Error(), "immutable"):
 		return nil, fmt.Errorf("%s cannot be changed in this way: delete its template, and make it anew. The cluster says: %w", p.id, err)
+	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), "cannot "):
+		return nil, fmt.Errorf("the agent may not write %s: in the cluster, give create, patch and delete on this kind to a ClusterRole with the label %s=true, "+
+			"or upgrade the agent's manifest. The cluster says: %w", p.id, v1alpha1.LabelAggregateToAgent, err)
 	case err != nil:
 		return nil, fmt.Errorf("apply %s: %w", p.id, err)
 	}

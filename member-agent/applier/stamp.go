@@ -24,6 +24,7 @@ type stamp struct {
 	seen Seen
 	// version is the template's; 0 in a whole state and for a burial.
 	version   int64
+	content   uint64
 	placement string
 }
 
@@ -33,7 +34,7 @@ func (s stamp) before(other stamp) bool {
 	if s.seen.Incarnation != other.seen.Incarnation || s.version == 0 || other.version == 0 {
 		return s.seen.Before(other.seen)
 	}
-	return s.version < other.version || s.placement == other.placement && s.seen.Before(other.seen)
+	return s.version < other.version && s.content != other.content || s.placement == other.placement && s.seen.Before(other.seen)
 }
 
 // newest is the stamp in one number, for people.
@@ -45,7 +46,8 @@ func stampOf(obj *unstructured.Unstructured) stamp {
 	incarnation, _ := strconv.ParseUint(annotations[v1alpha1.AnnotationIncarnation], 10, 64)
 	revision, _ := strconv.ParseInt(annotations[v1alpha1.AnnotationRevision], 10, 64)
 	version, _ := strconv.ParseInt(annotations[v1alpha1.AnnotationTemplateVersion], 10, 64)
-	return stamp{Seen{incarnation, revision}, version, annotations[v1alpha1.AnnotationPlacement]}
+	content, _ := strconv.ParseUint(annotations[v1alpha1.AnnotationTemplateDigest], 16, 64)
+	return stamp{Seen{incarnation, revision}, version, content, annotations[v1alpha1.AnnotationPlacement]}
 }
 
 // believedStamp is zero unless the stamp is sealed.
@@ -56,7 +58,11 @@ func believedStamp(obj *unstructured.Unstructured, key []byte) stamp {
 	return stampOf(obj)
 }
 
-func sealStamp(obj *unstructured.Unstructured, key []byte) {
+// sealStamp adds the template's version, if any, to the stamp that the hub has rendered.
+func sealStamp(obj *unstructured.Unstructured, version int64, key []byte) {
+	if version != 0 {
+		obj.SetAnnotations(labels.Merge(obj.GetAnnotations(), labels.Set{v1alpha1.AnnotationTemplateVersion: strconv.FormatInt(version, 10)}))
+	}
 	obj.SetAnnotations(labels.Merge(obj.GetAnnotations(), labels.Set{annotationSeal: sealOf(obj, key)}))
 }
 

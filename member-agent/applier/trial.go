@@ -4,11 +4,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"tripod.dev/tripod/syncer/differ"
 )
 
 // trial is what the adoption of an object would change, as the end of a sentence. The
@@ -35,7 +36,7 @@ func changeOf(before, after *unstructured.Unstructured) string {
 	var paths []string
 	for _, part := range slices.Sorted(maps.Keys(after.Object)) {
 		if part != "metadata" && part != "status" {
-			paths = append(paths, differing(part, before.Object[part], after.Object[part])...)
+			paths = append(paths, differ.Paths(part, before.Object[part], after.Object[part])...)
 		}
 	}
 	switch {
@@ -45,30 +46,4 @@ func changeOf(before, after *unstructured.Unstructured) string {
 		return fmt.Sprintf("changes %s and %d more fields", strings.Join(paths[:most], ", "), len(paths)-most)
 	}
 	return "changes " + strings.Join(paths, ", ")
-}
-
-func differing(path string, before, after any) []string {
-	if reflect.DeepEqual(before, after) {
-		return nil
-	}
-	var out []string
-	switch b := before.(type) {
-	case map[string]any:
-		if a, ok := after.(map[string]any); ok {
-			all := maps.Clone(b)
-			maps.Copy(all, a)
-			for _, key := range slices.Sorted(maps.Keys(all)) {
-				out = append(out, differing(path+"."+key, b[key], a[key])...)
-			}
-			return out
-		}
-	case []any:
-		if a, ok := after.([]any); ok && len(a) == len(b) {
-			for i := range a {
-				out = append(out, differing(fmt.Sprintf("%s[%d]", path, i), b[i], a[i])...)
-			}
-			return out
-		}
-	}
-	return []string{path}
 }

@@ -91,6 +91,8 @@ func (a *Applier) note(id identity, o order, now outcome) {
 var rank = map[string]int{
 	"CustomResourceDefinition": 1, "Namespace": 2, "ServiceAccount": 3, "Role": 4, "ClusterRole": 4,
 	"RoleBinding": 5, "ClusterRoleBinding": 5, "Secret": 6, "ConfigMap": 6, "PersistentVolumeClaim": 7, "Service": 8,
+	"PriorityClass": 2, "StorageClass": 2, "RuntimeClass": 2, "IngressClass": 2, "ResourceQuota": 3, "LimitRange": 3,
+	"APIService": 10, "MutatingWebhookConfiguration": 10, "ValidatingWebhookConfiguration": 10,
 }
 
 func inOrder(ids []identity) []identity {

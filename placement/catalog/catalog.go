@@ -95,7 +95,7 @@ func New(config Config) (*Catalog, error) {
 
 // informer watches a kind and keeps it typed.
 func (c *Catalog) informer(resource schema.GroupVersionResource, example client.Object) cache.SharedIndexInformer {
-	indexers := cache.Indexers{cache.NamespaceIndex: cache.MetaNamespaceIndexFunc, byObject: indexByObject, byPlacement: indexByPlacement}
+	indexers := cache.Indexers{cache.NamespaceIndex: indexByReach, byObject: indexByObject, byPlacement: indexByPlacement}
 	informer := dynamicinformer.NewFilteredDynamicInformer(c.client, resource, "", 0, indexers, nil).Informer()
 	if c.config.Feed != nil && resource.Group == v1alpha1.GroupVersion.Group {
 		informer = cache.NewSharedIndexInformer(lateFeed(func() (cache.ListerWatcher, error) { return c.config.Feed(example) }), example, 0, indexers)
@@ -165,7 +165,8 @@ func (c *Catalog) Namespace(name string) *corev1.Namespace {
 	return named[*corev1.Namespace](c.namespaces, name)
 }
 
-// PlacementsIn one namespace, in no order.
+// PlacementsIn one namespace, in no order. Those of no namespace are the placements that may select
+// objects without one.
 func (c *Catalog) PlacementsIn(namespace string) []*v1alpha1.Placement {
 	return indexed[*v1alpha1.Placement](c.placements, cache.NamespaceIndex, namespace)
 }

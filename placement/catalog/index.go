@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 
@@ -20,9 +19,6 @@ const byObject, byPlacement = "object", "placement"
 func IDOf(ref v1alpha1.TemplateReference) delta.ID {
 	return delta.ID{Group: ref.GroupVersionKind().Group, Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}
 }
-
-// Home is the namespace of the placements that can have an object.
-func Home(id delta.ID) string { return cmp.Or(id.Namespace, v1alpha1.NamespaceSystem) }
 
 // Revision is an object's resource version, which in the hub is a revision of the store.
 func Revision(object interface{ GetResourceVersion() string }) int64 {
@@ -65,6 +61,13 @@ func indexByObject(object any) (keys []string, _ error) {
 		keys = append(keys, keyOf(IDOf(entry.TemplateReference)))
 	}
 	return keys, nil
+}
+
+func indexByReach(object any) ([]string, error) {
+	if p, ok := object.(*v1alpha1.Placement); ok && p.Annotations[v1alpha1.AnnotationClusterWide] != "" {
+		return []string{p.Namespace, ""}, nil
+	}
+	return cache.MetaNamespaceIndexFunc(object)
 }
 
 func indexByPlacement(object any) ([]string, error) {

@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement"
 )
 
 // KindState is what the catalog knows of a kind of template.
@@ -30,14 +32,13 @@ const (
 	KindServed
 	// KindUnknown: the hub does not serve it.
 	KindUnknown
-	// KindClusterScoped: its objects are in no namespace and cannot be placed. Those
-	// of v1alpha1.ClusterWideRights can, and are KindServed.
-	KindClusterScoped
+	// KindNotPlaceable: its objects mean something in the hub alone, or cannot be watched.
+	KindNotPlaceable
 )
 
 type kind struct {
 	state    KindState
-	resource schema.GroupVersionResource
+	resource placement.Resource
 	informer cache.SharedIndexInformer
 	synced   atomic.Bool
 	cancel   context.CancelFunc
@@ -47,6 +48,22 @@ type kind struct {
 func (c *Catalog) Kind(gvk schema.GroupVersionKind) KindState {
 	_, state := c.served(gvk)
 	return state
+}
+
+// Named is the template that a selector names, in the placement's namespace or in none.
+func (c *Catalog) Named(p *v1alpha1.Placement, s v1alpha1.ResourceSelector) v1alpha1.TemplateReference {
+	ref := v1alpha1.TemplateReference{APIVersion: s.APIVersion, Kind: s.Kind, Namespace: p.Namespace, Name: s.Name}
+	if c.ClusterWide(ref.GroupVersionKind()) {
+		ref.Namespace = ""
+	}
+	return ref
+}
+
+// ClusterWide is true for a kind that is known to have no namespace.
+func (c *Catalog) ClusterWide(gvk schema.GroupVersionKind) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.kinds[gvk] != nil && c.kinds[gvk].resource.ClusterWide
 }
 
 func (c *Catalog) served(gvk schema.GroupVersionKind) (cache.SharedIndexInformer, KindState) {
@@ -86,7 +103,7 @@ func (c *Catalog) Exists(ctx context.Context, ref v1alpha1.TemplateReference) (*
 	if !served {
 		return nil, fmt.Errorf("the hub does not serve %s %s now, so it cannot say whether %s exists", ref.APIVersion, ref.Kind, ref.Name)
 	}
-	obj, err := c.client.Resource(resource).Namespace(ref.Namespace).Get(ctx, ref.Name, metav1.GetOptions{})
+	obj, err := c.client.Resource(resource.GroupVersionResource).Namespace(ref.Namespace).Get(ctx, ref.Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) && !apierrors.IsUnexpectedServerError(err) { // which is that of a kind that has gone
 		return nil, nil
 	}
@@ -98,7 +115,7 @@ func (c *Catalog) Exists(ctx context.Context, ref v1alpha1.TemplateReference) (*
 
 // Resource is the name under which the hub serves a kind that can be placed; false for any
 // other kind.
-func (c *Catalog) Resource(gvk schema.GroupVersionKind) (schema.GroupVersionResource, bool, error) {
+func (c *Catalog) Resource(gvk schema.GroupVersionKind) (placement.Resource, bool, error) {
 	c.mu.Lock()
 	k := c.kinds[gvk]
 	c.mu.Unlock()
@@ -152,7 +169,7 @@ func (c *Catalog) serveKind(ctx context.Context, running *sync.WaitGroup, gvk sc
 	}
 	k := &kind{state: state, resource: resource}
 	if state == KindServed {
-		k.informer = dynamicinformer.NewFilteredDynamicInformer(c.client, resource, "", 0,
+		k.informer = dynamicinformer.NewFilteredDynamicInformer(c.client, resource.GroupVersionResource, "", 0,
 			cache.Indexers{cache.NamespaceIndex: cache.MetaNamespaceIndexFunc}, nil).Informer()
 		kindCtx, cancel := context.WithCancel(ctx)
 		k.cancel = cancel
@@ -200,22 +217,22 @@ func (c *Catalog) unserved(gvk schema.GroupVersionKind, k *kind) {
 	}
 }
 
-func (c *Catalog) discover(gvk schema.GroupVersionKind) (schema.GroupVersionResource, KindState, error) {
+func (c *Catalog) discover(gvk schema.GroupVersionKind) (placement.Resource, KindState, error) {
 	resources, err := c.disco.ServerResourcesForGroupVersion(gvk.GroupVersion().String())
 	if apierrors.IsNotFound(err) {
-		return schema.GroupVersionResource{}, KindUnknown, nil
+		return placement.Resource{}, KindUnknown, nil
 	}
 	if err != nil {
-		return schema.GroupVersionResource{}, KindPending, fmt.Errorf("discover %s: %w", gvk.GroupVersion(), err)
+		return placement.Resource{}, KindPending, fmt.Errorf("discover %s: %w", gvk.GroupVersion(), err)
 	}
 	for _, r := range resources.APIResources {
 		if r.Kind != gvk.Kind || strings.Contains(r.Name, "/") {
 			continue
 		}
-		if !r.Namespaced && !v1alpha1.ClusterWideRights(gvk.Group, gvk.Kind) {
-			return schema.GroupVersionResource{}, KindClusterScoped, nil
+		if v1alpha1.NeverPlaced(gvk.GroupKind()) || !slices.Contains(r.Verbs, "watch") {
+			return placement.Resource{}, KindNotPlaceable, nil
 		}
-		return gvk.GroupVersion().WithResource(r.Name), KindServed, nil
+		return placement.Resource{GroupVersionResource: gvk.GroupVersion().WithResource(r.Name), ClusterWide: !r.Namespaced}, KindServed, nil
 	}
-	return schema.GroupVersionResource{}, KindUnknown, nil
+	return placement.Resource{}, KindUnknown, nil
 }

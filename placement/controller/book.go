@@ -14,6 +14,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/placement"
 	"tripod.dev/tripod/placement/catalog"
+	"tripod.dev/tripod/proto/agent/delta"
 )
 
 // book is what the leader keeps of one placement, so that a change of one template costs that
@@ -28,6 +29,8 @@ type book struct {
 	next placement.Decision
 	// tallies are by cluster; a missing one is counted anew.
 	tallies map[string]*tally
+	// unmirrored are the templates whose status may be out of date.
+	unmirrored sets.Set[delta.ID]
 	// lettingGo is since when templates go that no other placement has taken over.
 	lettingGo time.Time
 
@@ -38,7 +41,7 @@ type book struct {
 }
 
 func newBook(p *v1alpha1.Placement) *book {
-	return &book{p: p, selection: newSelection(), reselect: true}
+	return &book{p: p, selection: newSelection(), unmirrored: sets.New[delta.ID](), reselect: true}
 }
 
 func (b *book) key() string { return b.p.Namespace + "/" + b.p.Name }
@@ -53,7 +56,7 @@ func (b *book) edited(p *v1alpha1.Placement) {
 	if !equality.Semantic.DeepEqual(&p.Status, &b.p.Status) {
 		b.placed = nil
 	}
-	b.reselect = b.reselect || p.Generation != b.p.Generation || p.Judged() != b.p.Judged() || p.DeletionTimestamp != nil
+	b.reselect = b.reselect || p.Generation != b.p.Generation || !maps.Equal(p.Annotations, b.p.Annotations) || p.DeletionTimestamp != nil
 	b.p = p
 }
 

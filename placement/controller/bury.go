@@ -82,6 +82,9 @@ func (n *namespace) confirm(ctx context.Context, b *book, burials []placement.Bu
 		objects = append(objects, &dropped{Burial: burial})
 	}
 	err := inParallel(ctx, objects, func(ctx context.Context, o *dropped) (err error) {
+		if b.ends() && n.catalog.Kind(o.Object.GroupVersionKind()) == catalog.KindUnknown {
+			return nil // the placement's deletion is the order
+		}
 		o.template, err = n.catalog.Exists(ctx, o.Object)
 		return err
 	})
@@ -103,7 +106,7 @@ func (n *namespace) confirmCluster(ctx context.Context, name string) error {
 func (n *namespace) misassigned(o *dropped) bool {
 	id := catalog.IDOf(o.Object)
 	for _, b := range n.books {
-		if b.selected[id] != nil || b.matches(o.template) {
+		if b.selected[id] != nil || matches(b.p, o.template) {
 			return b.selected[id] == nil
 		}
 	}
@@ -126,13 +129,10 @@ func markOf(template *unstructured.Unstructured) v1alpha1.Retention {
 
 // withoutHeir are the clusters in which no other placement goes on with the object.
 func (n *namespace) withoutHeir(b *book, o *dropped) []string {
-	heir := n.heirOf(b, o.Object)
-	if heir == nil {
-		return o.Clusters
-	}
+	heir := cmp.Or(n.heirOf(b, o.Object), &book{})
 	return slices.DeleteFunc(slices.Clone(o.Clusters), func(cluster string) bool {
 		_, inherits := v1alpha1.ShareOf(heir.next.Shares, cluster)
-		return inherits
+		return inherits || n.wantedElsewhere(o, cluster)
 	})
 }
 

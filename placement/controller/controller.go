@@ -12,11 +12,14 @@ import (
 	"sync"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/record"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -76,6 +79,7 @@ func (c Config) withDefaults() Config {
 type Controller struct {
 	config  Config
 	client  client.Client
+	core    typedcorev1.EventsGetter
 	catalog *catalog.Catalog
 	reports *Reports
 }
@@ -87,12 +91,13 @@ func New(config Config) (*Controller, error) {
 		return nil, err
 	}
 	scheme := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{v1alpha1.AddToScheme, corev1.AddToScheme} {
+	for _, add := range []func(*runtime.Scheme) error{v1alpha1.AddToScheme, corev1.AddToScheme, appsv1.AddToScheme} {
 		if err := add(scheme); err != nil {
 			return nil, fmt.Errorf("register kinds: %w", err)
 		}
 	}
 	restConfig := rest.CopyConfig(config.RESTConfig)
+	restConfig.WarningHandler = rest.NoWarnings{}
 	restConfig.QPS = -1 // the workers bound the load
 	c, err := client.New(restConfig, client.Options{Scheme: scheme})
 	if err != nil {
@@ -101,7 +106,8 @@ func New(config Config) (*Controller, error) {
 	if config.WriteStatus == nil {
 		config.WriteStatus = func(ctx context.Context, object client.Object) error { return c.Status().Update(ctx, object) }
 	}
-	return &Controller{config: config, client: c, catalog: config.Catalog, reports: config.Reports}, nil
+	core, err := typedcorev1.NewForConfig(restConfig)
+	return &Controller{config: config, client: c, core: core, catalog: config.Catalog, reports: config.Reports}, err
 }
 
 // Run decides until ctx ends, which is when the term does. It may be called
@@ -110,7 +116,10 @@ func (c *Controller) Run(ctx context.Context) error {
 	if err := c.catalog.WaitSynced(ctx); err != nil {
 		return nil // the term ended before there was anything to decide
 	}
-	t := newTerm(c)
+	events := record.NewBroadcaster(record.WithContext(ctx))
+	defer events.Shutdown()
+	events.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: c.core.Events("")})
+	t := newTerm(c, events.NewRecorder(c.client.Scheme(), corev1.EventSource{Component: "tripod-placement"}))
 	defer c.catalog.Subscribe(t.hear)()
 	defer c.reports.subscribe(t.hearReport)()
 	t.hearAll()

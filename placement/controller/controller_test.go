@@ -290,7 +290,7 @@ func TestKindsThatCannotBePlacedAreRefusedWithTheReason(t *testing.T) {
 	}{
 		"own":    {v1alpha1.ResourceSelector{APIVersion: "tripod.dev/v1alpha1", Kind: "Placement", Name: "x"}, "the hub's own"},
 		"global": {v1alpha1.ResourceSelector{APIVersion: "scheduling.k8s.io/v1", Kind: "PriorityClass", Name: "high"}, "in no namespace"},
-		"rights": {v1alpha1.ResourceSelector{APIVersion: "rbac.authorization.k8s.io/v1", Kind: "ClusterRole", Name: "admin"}, "only a placement in namespace tripod-system"},
+		"rights": {v1alpha1.ResourceSelector{APIVersion: "rbac.authorization.k8s.io/v1", Kind: "ClusterRole", Name: "admin"}, "the verb place"},
 	} {
 		p := ledger()
 		p.Name = name

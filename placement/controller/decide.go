@@ -80,7 +80,7 @@ func (n *namespace) decide(ctx context.Context, b *book) error {
 		maps.Copy(n.untended, sets.KeySet(n.tombstones))
 	}
 	s.Templates, s.Needs = int32(len(b.placed.entries)), needs(s.Decisions, maps.Values(b.demands))
-	n.setScheduled(p, b.next.Reason, b.next.Message)
+	n.setScheduled(p, b.next.Reason, n.scheduledMessage(p, b.next))
 	b.changed, b.undecided, b.lettingGo = postponed, len(postponed) > 0, time.Time{}
 	if err = n.writeSlices(ctx, p, b.placed); err == nil {
 		err = n.writeStatus(ctx, b, p)
@@ -131,7 +131,7 @@ func (n *namespace) enter(b *book, next *v1alpha1.PlacementStatus, id delta.ID, 
 	}
 	had, _ := b.placed.get(id)
 	entry := had
-	entry.TemplateReference, entry.UID = placement.ReferenceOf(template), template.GetUID()
+	entry.TemplateReference, entry.UID, entry.Replicas = placement.ReferenceOf(template), template.GetUID(), placement.DividedReplicas(b.p, template)
 	if had.UID != "" && had.UID != entry.UID {
 		entry.Replaces = placement.FateOf(b.p.Spec.WhenRemoved, had.TemplateReference, had.WhenRemoved).Stays == ""
 	}

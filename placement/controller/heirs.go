@@ -35,7 +35,7 @@ func (n *namespace) awaitHeirs(b *book, burials []placement.Burial) error {
 			return fmt.Errorf("placement %s has yet to take %s over: %w", heir.key(), placement.TemplateKey(burial.Object), errChanging)
 		}
 		template := n.catalog.Template(burial.Object)
-		orphaned = orphaned || heir == nil && alive(template) && !b.matches(template)
+		orphaned = orphaned || heir == nil && alive(template) && !matches(b.p, template)
 	}
 	if !orphaned {
 		return nil

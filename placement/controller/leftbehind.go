@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -14,12 +13,8 @@ import (
 	"tripod.dev/tripod/placement/catalog"
 )
 
-const (
-	// maxLeft bounds status.leftBehind, as its schema does.
-	maxLeft = 100
-	// maxEventMessage is what the API takes.
-	maxEventMessage = 1024
-)
+// maxLeft bounds status.leftBehind, as its schema does.
+const maxLeft = 100
 
 func sameLeft(a, b v1alpha1.LeftObject) bool {
 	return a.Cluster == b.Cluster && placement.SameObject(a.Object, b.Object)
@@ -81,7 +76,7 @@ func (n *namespace) stayed(ctx context.Context, key string, left []v1alpha1.Left
 	if i < 0 || len(left) == 0 {
 		p := &v1alpha1.Placement{}
 		p.Namespace, p.Name, _ = strings.Cut(key, "/")
-		n.tellLeft(ctx, p, left)
+		n.tellLeft(p, left)
 		return nil
 	}
 	b := n.books[i]
@@ -114,27 +109,4 @@ func kubectl(cluster, namespace string) string {
 		return "kubectl --context " + cluster
 	}
 	return "kubectl --context " + cluster + " -n " + namespace
-}
-
-// tellLeft writes an event. Events are for people: one that cannot be written, for
-// instance because its namespace is being deleted, is logged.
-func (c *Controller) tellLeft(ctx context.Context, p *v1alpha1.Placement, left []v1alpha1.LeftObject) {
-	if len(left) == 0 {
-		return
-	}
-	message := leftMessage(left)
-	c.config.Log.Info("left objects behind", "placement", p.Namespace+"/"+p.Name, "objects", len(left), "message", message)
-	now := metav1.NewTime(c.config.Now())
-	event := &corev1.Event{
-		ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, GenerateName: p.Name + "."},
-		InvolvedObject: corev1.ObjectReference{
-			APIVersion: v1alpha1.GroupVersion.String(), Kind: "Placement", Namespace: p.Namespace, Name: p.Name, UID: p.UID,
-		},
-		Reason: v1alpha1.ConditionLeftBehind, Type: corev1.EventTypeNormal, Count: 1, FirstTimestamp: now, LastTimestamp: now,
-		Message: message[:min(len(message), maxEventMessage)],
-		Source:  corev1.EventSource{Component: "tripod-placement"},
-	}
-	if err := c.client.Create(ctx, event); err != nil && ctx.Err() == nil {
-		c.config.Log.Debug("an event was dropped", "placement", p.Namespace+"/"+p.Name, "error", err)
-	}
 }

@@ -78,7 +78,9 @@ func (n *namespace) step(ctx context.Context, heard *news) {
 		if b.err == nil {
 			b.err = n.commit(ctx, b)
 		}
-		n.settle(ctx, b.err)
+		if n.settle(ctx, b.err); b.err == nil {
+			n.settle(ctx, n.mirror(ctx, b))
+		}
 	}
 	n.settle(ctx, n.tendTombstones(ctx))
 }
@@ -121,9 +123,7 @@ func (n *namespace) followPlacements(ctx context.Context) {
 	for _, p := range now {
 		n.books = append(n.books, newBook(p))
 	}
-	slices.SortFunc(n.books, func(a, b *book) int {
-		return cmp.Or(a.p.CreationTimestamp.Compare(b.p.CreationTimestamp.Time), cmp.Compare(a.p.Name, b.p.Name))
-	})
+	slices.SortFunc(n.books, func(a, b *book) int { return placement.ByAge(a.p, b.p) })
 }
 
 // applyNews marks what of a book the news puts out of date.
@@ -133,6 +133,9 @@ func (n *namespace) applyNews(b *book, heard *news) {
 	}
 	if heard.clusters || heard.capacity && b.p.Spec.Replicas.By == v1alpha1.DivideByFreeCapacity {
 		b.undecided = true
+	}
+	if heard.clusters || b.tallies == nil { // a cluster that is lost or dropped counts no longer
+		maps.Copy(b.unmirrored, sets.KeySet(b.selected))
 	}
 	if heard.labels || heard.clusters && len(b.p.Spec.Overrides) > 0 {
 		b.tallies = nil

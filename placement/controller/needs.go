@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/placement"
@@ -19,6 +20,9 @@ const maxNeeds = 64
 type demand struct {
 	placement.Template
 	customKinds, storageClasses, images []string
+	// podLabels are those of a workload, and budget is set for a disruption budget of so many pods.
+	podLabels labels.Set
+	budget    *budget
 }
 
 // demandOf is false for a template that asks nothing.
@@ -30,7 +34,9 @@ func demandOf(o *unstructured.Unstructured) (demand, bool) {
 	spec, _ := o.Object["spec"].(map[string]any)
 	find(spec, "storageClassName", &d.storageClasses)
 	find(spec["template"], "image", &d.images)
-	return d, d.Replicas != nil || len(d.customKinds)+len(d.storageClasses)+len(d.images) > 0
+	d.podLabels, _, _ = unstructured.NestedStringMap(spec, "template", "metadata", "labels")
+	d.budget = budgetOf(o)
+	return d, d.Replicas != nil || d.budget != nil || len(d.customKinds)+len(d.storageClasses)+len(d.images) > 0
 }
 
 // needs is what the templates ask of a cluster, for the preflight of recoveries.

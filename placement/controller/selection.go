@@ -27,6 +27,8 @@ const (
 // selection is what a placement selects now.
 type selection struct {
 	selected map[delta.ID]*unstructured.Unstructured
+	// contents are the digests of the selected templates, and versions is that of all.
+	contents map[delta.ID]uint64
 	versions render.Versions
 	// demands are those of the selected templates that ask anything of a cluster.
 	demands map[delta.ID]demand
@@ -49,7 +51,7 @@ func (s *selection) pending() bool { return s.hindrance != nil && s.hindrance.re
 func newSelection() selection {
 	return selection{
 		selected: map[delta.ID]*unstructured.Unstructured{}, demands: map[delta.ID]demand{},
-		conflicts: map[delta.ID]string{}, changed: sets.New[delta.ID](),
+		contents: map[delta.ID]uint64{}, conflicts: map[delta.ID]string{}, changed: sets.New[delta.ID](),
 	}
 }
 
@@ -62,22 +64,20 @@ func (n *namespace) reselect(b *book) {
 		maps.Copy(b.changed, sets.KeySet(b.placed.entries))
 	}
 	for _, s := range b.p.Spec.Resources {
-		ref := v1alpha1.TemplateReference{APIVersion: s.APIVersion, Kind: s.Kind, Namespace: n.name, Name: s.Name}
-		if v1alpha1.ClusterWideRights(ref.GroupVersionKind().Group, s.Kind) {
-			ref.Namespace = ""
-		}
+		ref := n.catalog.Named(b.p, s)
+		n.reach(catalog.IDOf(ref))
 		if n.unassigned.Insert(catalog.IDOf(ref)); s.LabelSelector == nil {
 			continue
 		}
 		for _, template := range n.catalog.Templates(ref.GroupVersionKind(), ref.Namespace) {
-			if b.matches(template) {
+			if matches(b.p, template) {
 				n.unassigned.Insert(catalog.IDOf(placement.ReferenceOf(template)))
 			}
 		}
 	}
 }
 
-// kinds are those that the placement selects or has placed.
+// kinds are those of the selectors, in their order, and then those that are placed.
 func (b *book) kinds() (kinds []schema.GroupVersionKind) {
 	for _, s := range b.p.Spec.Resources {
 		kinds = append(kinds, schema.FromAPIVersionAndKind(s.APIVersion, s.Kind))
@@ -91,26 +91,21 @@ func (b *book) kinds() (kinds []schema.GroupVersionKind) {
 // hindranceOf finds, above all, a kind that is not served or not read yet: an absent answer must
 // not be taken for absent templates.
 func (n *namespace) hindranceOf(b *book) *hindrance {
-	for _, gvk := range b.kinds() {
+	for i, gvk := range b.kinds() {
 		switch state := n.catalog.Kind(gvk); {
 		case state == catalog.KindPending:
 			return &hindrance{}
 		case b.ends():
-		case gvk.Group == v1alpha1.GroupVersion.Group:
+		case v1alpha1.NeverPlaced(gvk.GroupKind()) || state == catalog.KindNotPlaceable:
 			return &hindrance{reasonKindNotPlaceable, fmt.Sprintf(
 				"placement %s selects %s, which is the hub's own: take it out of spec.resources", b.key(), gvk.Kind)}
-		case v1alpha1.ClusterWideRights(gvk.Group, gvk.Kind) && n.name != v1alpha1.NamespaceSystem:
-			return &hindrance{reasonKindNotPlaceable, fmt.Sprintf(
-				"placement %s selects %s, which gives rights in whole clusters: only a placement in namespace %s can; take it out of spec.resources",
-				b.key(), gvk.Kind, v1alpha1.NamespaceSystem)}
 		case state == catalog.KindUnknown:
 			return &hindrance{reasonKindUnknown, fmt.Sprintf(
 				"placement %s names %s %s, which the hub does not serve: install its CRD in the hub or correct spec.resources; what runs is left as it is",
 				b.key(), gvk.GroupVersion(), gvk.Kind)}
-		case state == catalog.KindClusterScoped:
-			return &hindrance{reasonKindNotPlaceable, fmt.Sprintf(
-				"placement %s selects %s %s, whose objects are in no namespace: a placement places what is in its own; take it out of spec.resources",
-				b.key(), gvk.GroupVersion(), gvk.Kind)}
+		case i < len(b.p.Spec.Resources) && n.catalog.ClusterWide(gvk) && !b.p.MayPlaceClusterWide(gvk.GroupKind()) && !b.p.PlacesLabelledRights(gvk.GroupKind()):
+			return &hindrance{reasonKindNotPlaceable, fmt.Sprintf("placement %s selects %s, whose objects are in no namespace. A person with the verb place on them "+
+				"allows that by `kubectl -n %s annotate placement %s %s=ask --overwrite`", b.key(), gvk.Kind, n.name, b.p.Name, v1alpha1.AnnotationClusterWide)}
 		}
 	}
 	for _, s := range b.p.Spec.Resources {
@@ -140,6 +135,9 @@ func (n *namespace) assign(id delta.ID, lastWords map[types.UID]v1alpha1.Retenti
 			}
 		}
 		b.choose(id, template)
+		// The status names an object that is named and not picked.
+		b.undecided = b.undecided || template == nil &&
+			slices.ContainsFunc(b.p.Spec.Resources, func(s v1alpha1.ResourceSelector) bool { return s.Name == id.Name && s.Kind == id.Kind })
 		// A template that is marked and then deleted at once is never decided with its mark.
 		entry, placed := b.placed.get(id)
 		if mark, deleted := lastWords[entry.UID]; placed && deleted {
@@ -156,19 +154,19 @@ func (n *namespace) templateOf(b *book, id delta.ID) *unstructured.Unstructured 
 		if s.LabelSelector == nil && s.Name != id.Name || catalog.IDOf(ref) != id {
 			continue
 		}
-		if template := n.catalog.Template(ref); b.matches(template) {
+		if template := n.catalog.Template(ref); matches(b.p, template) {
 			return template
 		}
 	}
 	return nil
 }
 
-func (b *book) matches(template *unstructured.Unstructured) bool {
-	if !alive(template) || b.ends() {
+func matches(p *v1alpha1.Placement, template *unstructured.Unstructured) bool {
+	if !alive(template) || p.DeletionTimestamp != nil {
 		return false
 	}
-	matches, _ := placement.Matches(b.p, template) // a selector that cannot be read is a hindrance
-	return matches
+	selected, _ := placement.Matches(p, template) // a selector that cannot be read is a hindrance
+	return selected
 }
 
 func alive(template *unstructured.Unstructured) bool {
@@ -177,21 +175,26 @@ func alive(template *unstructured.Unstructured) bool {
 
 // choose puts a template into the selection; nil takes it out.
 func (b *book) choose(id delta.ID, template *unstructured.Unstructured) {
-	had := b.selected[id]
-	if had == template {
+	if b.selected[id] == template {
 		return
 	}
-	if b.touch(id); had != nil {
-		b.versions.Toggle(had)
-		delete(b.selected, id)
-		delete(b.demands, id)
+	var content uint64
+	if b.selected[id] = template; template != nil {
+		content = render.Content(template)
 	}
-	if template != nil {
-		b.versions.Toggle(template)
-		b.selected[id] = template
-		if d, asks := demandOf(template); asks {
-			b.demands[id] = d
-		}
+	if content == b.contents[id] { // its status has changed
+		return
+	}
+	b.touch(id)
+	b.versions ^= render.Versions(b.contents[id] ^ content)
+	if delete(b.demands, id); template == nil {
+		delete(b.selected, id)
+		delete(b.contents, id)
+		return
+	}
+	b.contents[id] = content
+	if d, asks := demandOf(template); asks {
+		b.demands[id] = d
 	}
 }
 

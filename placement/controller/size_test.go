@@ -13,6 +13,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/rest"
@@ -210,7 +212,8 @@ func (c *company) converges() {
 	templates, ledgers := c.contents(c.client, "app"), c.objects(c.client, "app=ledger")
 	var versions render.Versions
 	for _, one := range ledgers {
-		versions.Toggle(&one)
+		fields, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(&one)
+		versions.Toggle(&unstructured.Unstructured{Object: fields})
 	}
 	c.within("the placement counts all as applied", func() (bool, any) {
 		s := c.placement("ledger").Status

@@ -53,18 +53,21 @@ func (n *namespace) writeStatus(ctx context.Context, b *book, p *v1alpha1.Placem
 	n.describeConflicts(b, p)
 	n.describeTaken(b, p)
 	n.describeLeft(b, p)
+	n.describeNotices(b, p)
+	var names []string
 	var clusters []v1alpha1.PlacementClusterStatus
 	for _, share := range p.Status.Decisions {
+		names = append(names, share.Cluster)
 		clusters = append(clusters, n.clusterStatus(p, share.Cluster, b.tallies[share.Cluster]))
 	}
-	p.Status.Clusters = clusters
+	p.Status.Clusters, p.Status.ClusterNames = clusters, strings.Join(names, ",")
 	n.summarize(p, int32(len(b.placed.entries)))
 	if !equality.Semantic.DeepEqual(&b.p.Status, &p.Status) {
 		if err := n.config.WriteStatus(ctx, p); err != nil {
 			return fmt.Errorf("commit the status of placement %s: %w", b.key(), err)
 		}
 		n.observe(catalog.Revision(p))
-		n.tellLeft(ctx, p, addedLeft(b.p.Status.LeftBehind, p.Status.LeftBehind))
+		n.tellChanges(b, p)
 		b.p, n.wrote = p, true
 	}
 	b.undescribed = false
@@ -87,10 +90,7 @@ func (c *Controller) describeConflicts(b *book, p *v1alpha1.Placement) {
 // clusterStatus is a tally as people read it. Without a report the last committed counts stand,
 // with their age.
 func (c *Controller) clusterStatus(p *v1alpha1.Placement, cluster string, t *tally) v1alpha1.PlacementClusterStatus {
-	old := v1alpha1.PlacementClusterStatus{Cluster: cluster}
-	if i := slices.IndexFunc(p.Status.Clusters, func(s v1alpha1.PlacementClusterStatus) bool { return s.Cluster == cluster }); i >= 0 {
-		old = p.Status.Clusters[i]
-	}
+	old := statusIn(&p.Status, cluster)
 	if !t.heard && len(t.refused) == 0 {
 		return old
 	}
@@ -101,6 +101,13 @@ func (c *Controller) clusterStatus(p *v1alpha1.Placement, cluster string, t *tal
 		now.UpdatedAt = metav1.NewTime(c.config.Now()).Rfc3339Copy()
 	}
 	return now
+}
+
+func statusIn(s *v1alpha1.PlacementStatus, cluster string) v1alpha1.PlacementClusterStatus {
+	if i := slices.IndexFunc(s.Clusters, func(c v1alpha1.PlacementClusterStatus) bool { return c.Cluster == cluster }); i >= 0 {
+		return s.Clusters[i]
+	}
+	return v1alpha1.PlacementClusterStatus{Cluster: cluster}
 }
 
 func describeFailure(o *agentv1.AppliedObject) string {

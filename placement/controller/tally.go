@@ -7,9 +7,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/placement/catalog"
-	"tripod.dev/tripod/placement/podsecurity"
-	"tripod.dev/tripod/placement/render"
 	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -18,7 +15,7 @@ import (
 type tally struct {
 	counted map[delta.ID]counts
 	sum     counts
-	// troubled are the objects that are not applied or not healthy.
+	// troubled are the objects that are not applied or not healthy, or have a notice.
 	troubled map[delta.ID]*agentv1.AppliedObject
 	// refused says why templates cannot be rendered.
 	refused map[delta.ID]string
@@ -78,18 +75,25 @@ func (n *namespace) recount(b *book, s *v1alpha1.PlacementStatus, cluster string
 	delete(t.troubled, id)
 	o := n.reports.of(cluster, id).GetObject()
 	entry, placed := b.placed.get(id)
-	if !placed || o.GetPlacement() != b.key() {
+	if !placed || o == nil || o.GetPlacement() != b.key() && id.Namespace != "" {
 		return
 	}
-	current := o.GetRevision() >= s.Revision
-	if template := b.selected[id]; o.GetVersion() != 0 {
-		current = o.GetRevision() >= s.RevisionOf(entry, cluster) && (template == nil || o.GetVersion() >= catalog.Revision(template))
-	}
-	now := counts{one(o.GetApplied() && current), one(o.GetApplied() && o.GetHealthy()), one(o.GetAdopted()), one(o.GetVersion() == 0)}
+	b.unmirrored.Insert(id)
+	applied := o.GetApplied() && answers(o, b.key(), s, s.RevisionOf(entry, cluster), b.contents[id])
+	now := counts{one(applied), one(applied && o.GetHealthy()), one(o.GetAdopted()), one(o.GetVersion() == 0)}
 	t.sum.add(now, 1)
-	if t.counted[id] = now; now.healthy == 0 {
+	if t.counted[id] = now; !o.GetApplied() || !o.GetHealthy() || o.GetNotice() != "" {
 		t.troubled[id] = o
 	}
+}
+
+// answers is true when an outcome is that of the present order. content is 0 if it is not known. An
+// object without a namespace may be applied for another placement, whose revisions are its own.
+func answers(o *agentv1.AppliedObject, key string, s *v1alpha1.PlacementStatus, revision int64, content uint64) bool {
+	if o.GetVersion() == 0 {
+		revision, content = s.Revision, 0
+	}
+	return o != nil && (o.GetRevision() >= revision || o.GetPlacement() != key) && (content == 0 || o.GetContent() == content)
 }
 
 // tryOut renders a template as the members will, and notes for which clusters that fails. Without
@@ -99,10 +103,8 @@ func (n *namespace) tryOut(b *book, id delta.ID) {
 	template, tried := b.selected[id], false
 	for cluster, t := range b.tallies {
 		if template != nil && (!tried || len(b.p.Spec.Overrides) > 0) {
-			target := render.TargetOf(b.p, n.cluster(cluster))
-			target.Share, _ = v1alpha1.ShareOf(b.next.Shares, cluster)
-			target.Admit, tried = podsecurity.For(b.p, n.catalog.Namespace(n.name)), true
-			_, err = render.Render(template, target)
+			share, _ := v1alpha1.ShareOf(b.next.Shares, cluster)
+			tried, err = true, n.refusal(b.p, template, n.cluster(cluster), share)
 		}
 		if delete(t.refused, id); err != nil {
 			t.refused[id] = err.Error()
@@ -114,10 +116,10 @@ func (n *namespace) tryOut(b *book, id delta.ID) {
 func (t *tally) failures() []string {
 	unapplied, unhealthy := slices.Collect(maps.Values(t.refused)), []string(nil)
 	for _, o := range t.troubled {
-		if o.GetApplied() {
-			unhealthy = append(unhealthy, describeFailure(o))
-		} else {
+		if !o.GetApplied() {
 			unapplied = append(unapplied, describeFailure(o))
+		} else if !o.GetHealthy() {
+			unhealthy = append(unhealthy, describeFailure(o))
 		}
 	}
 	slices.Sort(unapplied)

@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/tools/record"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -34,10 +36,13 @@ var errChanging = errors.New("the catalog is behind the store")
 // term is the controller's memory while its member leads.
 type term struct {
 	*Controller
-	queue workqueue.TypedRateLimitingInterface[string]
+	events record.EventRecorder
+	queue  workqueue.TypedRateLimitingInterface[string]
 
 	mu         sync.Mutex
 	namespaces map[string]*namespace
+	// reaching are the namespaces that hear of objects without a namespace.
+	reaching sets.Set[string]
 	// clusters are as of their last event. The list is replaced, never changed.
 	clusters []placement.Cluster
 	// clock is the highest revision of the store that was seen.
@@ -48,9 +53,9 @@ type term struct {
 	floors map[types.UID]int64
 }
 
-func newTerm(c *Controller) *term {
+func newTerm(c *Controller, events record.EventRecorder) *term {
 	return &term{
-		Controller: c, namespaces: map[string]*namespace{}, floors: map[types.UID]int64{},
+		Controller: c, events: events, reaching: sets.New[string](), namespaces: map[string]*namespace{}, floors: map[types.UID]int64{},
 		queue: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[string](50*time.Millisecond, 10*time.Second)),
 	}
 }
@@ -95,6 +100,7 @@ func (t *term) next(ctx context.Context) bool {
 	defer t.mu.Unlock()
 	if len(n.books)+len(n.tombstones) == 0 && n.news == nil {
 		delete(t.namespaces, name)
+		t.reaching.Delete(name)
 	}
 	return true
 }

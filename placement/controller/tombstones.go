@@ -16,8 +16,9 @@ import (
 	"tripod.dev/tripod/proto/agent/delta"
 )
 
-// olderMembersPoll is how often tombstones that are kept for older members are looked at.
-const olderMembersPoll = 5 * time.Second
+// poll is how often a namespace looks at what no event of its own tells: whether older members
+// still run, and what other namespaces have decided.
+const poll = 5 * time.Second
 
 func keyOf(t *v1alpha1.Tombstone) string { return t.Namespace + "/" + t.Name }
 
@@ -28,6 +29,7 @@ func (n *namespace) remember(t *v1alpha1.Tombstone) {
 	}
 	n.tombstones[id][keyOf(t)] = t
 	n.untended.Insert(id)
+	n.reach(id)
 	n.observe(catalog.Revision(t))
 }
 
@@ -80,6 +82,9 @@ func (n *namespace) tendTombstones(ctx context.Context) error {
 	left, older := map[string][]v1alpha1.LeftObject{}, n.config.OlderMembers()
 	for id := range n.untended {
 		for _, t := range n.tombstones[id] {
+			if homeOf(t) != n.name {
+				continue
+			}
 			p := n.progressOf(t, older)
 			all, left[t.Spec.Placement] = append(all, p), append(left[t.Spec.Placement], p.left...)
 		}
@@ -98,9 +103,8 @@ func (n *namespace) tendTombstones(ctx context.Context) error {
 			n.wrote = true
 		}
 	}
-	if older && len(n.tombstones) > 0 {
-		n.untended = sets.KeySet(n.tombstones)
-		return again{olderMembersPoll}
+	if maps.DeleteFunc(n.untended, func(id delta.ID, _ sets.Empty) bool { return n.tombstones[id] == nil || !older && id.Namespace != "" }); len(n.untended) > 0 {
+		return again{poll}
 	}
 	n.untended = sets.New[delta.ID]()
 	return nil
@@ -139,6 +143,9 @@ func (n *namespace) placedAt(id delta.ID, cluster string) (revision int64) {
 				revision = max(revision, min(b.p.Status.RevisionOf(entry, cluster), b.p.Status.Revision))
 			}
 		}
+	}
+	for _, e := range n.elsewhere(id, cluster) {
+		revision = max(revision, e.Placement.Status.RevisionOf(e.PlacedTemplate, cluster))
 	}
 	return revision
 }

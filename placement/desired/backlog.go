@@ -34,14 +34,14 @@ type backlog struct {
 	// decided are the namespaces with a new decision, which may end doubts.
 	decided sets.Set[string]
 
-	// doubts are the objects whose order is not sure, by their placement's namespace.
+	// doubts are the objects whose order is not sure, by their namespace.
 	doubts map[string]sets.Set[delta.ID]
 }
 
 // follow returns a backlog of all objects, and what ends it.
 func (r *Renderer) follow(cluster string, whole bool) (*backlog, func()) {
 	b := &backlog{
-		orders: r.ordersOf(cluster), wake: make(chan struct{}, 1), queue: fair.New(catalog.Home),
+		orders: r.ordersOf(cluster), wake: make(chan struct{}, 1), queue: fair.New(func(id delta.ID) string { return id.Namespace }),
 		whole: whole, everything: true, decided: sets.New[string](), doubts: map[string]sets.Set[delta.ID]{},
 	}
 	return b, r.catalog.Subscribe(b.hear)
@@ -109,7 +109,7 @@ func (b *backlog) next() (delta.ID, bool) {
 		b.pushLocked(b.orders.all().UnsortedList())
 	}
 	for namespace, ids := range b.doubts {
-		if b.decided.HasAny(namespace, metav1.NamespaceAll) {
+		if b.decided.HasAny(namespace, metav1.NamespaceAll) || namespace == "" && len(b.decided) > 0 {
 			b.pushLocked(ids.UnsortedList())
 		}
 	}
@@ -123,7 +123,7 @@ func (b *backlog) next() (delta.ID, bool) {
 // orderOf is orders.of, and keeps the doubts.
 func (b *backlog) orderOf(id delta.ID) (delta.Order, bool) {
 	order, sure := b.orders.of(id)
-	switch home := catalog.Home(id); {
+	switch home := id.Namespace; {
 	case !sure && b.doubts[home] == nil:
 		b.doubts[home] = sets.New(id)
 	case !sure:

@@ -179,7 +179,10 @@ func (o *orders) object(e catalog.Entry, revision int64) (_ delta.Order, sure bo
 	}
 	target := render.TargetOf(p, *o.cluster)
 	target.Share, _ = v1alpha1.ShareOf(p.Status.Decisions, o.name)
-	target.Revision, target.Incarnation, target.Versioned, target.Admit = revision, o.incarnation, version != 0, podsecurity.For(p, namespace)
+	target.Revision, target.Incarnation, target.Admit = revision, o.incarnation, podsecurity.For(p, namespace)
+	if version != 0 {
+		target.Content = render.Content(template)
+	}
 	manifest, err := render.Render(template, target)
 	var raw []byte
 	if err == nil {
@@ -189,10 +192,14 @@ func (o *orders) object(e catalog.Entry, revision int64) (_ delta.Order, sure bo
 		o.config.Log.Debug("could not render an object", "placement", target.Placement, "cluster", o.name, "error", err)
 		return nil, true
 	}
-	return &agentv1.DesiredObject{
-		Key: keyOf(e.TemplateReference), Manifest: raw, Placement: target.Placement, Revision: revision, Version: version,
-		NamespaceUid: string(namespace.UID), Judged: p.Judged(), Replaces: e.Replaces,
-	}, true
+	order := &agentv1.DesiredObject{
+		Key: keyOf(e.TemplateReference), Manifest: raw, Placement: target.Placement, Revision: revision, Version: version, Content: target.Content,
+		NamespaceUid: string(namespace.UID), Judged: p.Judged() || e.Namespace == "" && !p.PlacesLabelledRights(e.GroupVersionKind().GroupKind()), Replaces: e.Replaces,
+	}
+	if p.Judged() && e.Namespace != "" {
+		order.NamespaceLabels, order.NamespaceVersion = render.NamespaceLabels(namespace.Labels), catalog.Revision(namespace)
+	}
+	return order, true
 }
 
 // covers says whether a committed decision is about the template as it is now. A template that the
@@ -203,18 +210,11 @@ func covers(e catalog.Entry, template *unstructured.Unstructured) bool {
 		return false
 	}
 	selected, _ := placement.Matches(p, template)
-	switch {
-	case status.Basis == nil:
+	if status.Basis == nil {
 		return selected && status.ObservedGeneration == p.Generation && catalog.Revision(template) <= status.Revision
-	case status.Basis.Generation == p.Generation:
-		return selected && shared(p, template)
 	}
-	return selected && status.Basis.Policy == render.Policy(&p.Spec) && catalog.Revision(template) <= status.Revision
-}
-
-// shared is false for a template whose replicas are to be divided, until the leader has seen it.
-func shared(p *v1alpha1.Placement, template *unstructured.Unstructured) bool {
-	return p.Spec.Replicas.Strategy != v1alpha1.StrategyDivide || catalog.Revision(template) <= p.Status.Revision || placement.TemplateFrom(template).Replicas == nil
+	return selected && e.Replicas == placement.DividedReplicas(p, template) &&
+		(status.Basis.Generation == p.Generation || status.Basis.Policy == render.Policy(&p.Spec))
 }
 
 func keyOf(ref v1alpha1.TemplateReference) *agentv1.ObjectKey {

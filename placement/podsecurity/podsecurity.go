@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	psa "k8s.io/pod-security-admission/api"
 	"k8s.io/pod-security-admission/policy"
 
@@ -23,9 +24,13 @@ var evaluator = sync.OnceValues(func() (policy.Evaluator, error) { return policy
 
 // Check says why a namespace with these labels takes no such manifest; nil if it does. A label
 // that cannot be read means "restricted", as in Kubernetes. Without a label only privileged
-// containers are refused, which the hub takes in no template either.
+// containers are refused.
 func Check(labels map[string]string, manifest *unstructured.Unstructured) error {
-	for _, path := range podPaths {
+	paths := podPaths
+	if manifest.GetKind() == "Pod" {
+		paths = append([][]string{{}}, paths...)
+	}
+	for _, path := range paths {
 		found, _, _ := unstructured.NestedFieldNoCopy(manifest.Object, path...)
 		fields, _ := found.(map[string]any)
 		if _, isPod, _ := unstructured.NestedFieldNoCopy(fields, "spec", "containers"); !isPod {
@@ -45,7 +50,21 @@ func For(p *v1alpha1.Placement, namespace *corev1.Namespace) func(*unstructured.
 	if !p.Judged() || namespace == nil {
 		return nil
 	}
-	return func(manifest *unstructured.Unstructured) error { return Check(namespace.Labels, manifest) }
+	return func(manifest *unstructured.Unstructured) error { return CheckPlaced(p, namespace.Labels, manifest) }
+}
+
+// CheckPlaced is Check, but lets a built-in workload into a namespace without a label as it was
+// written: the hub has then asked who writes a privileged container.
+func CheckPlaced(p *v1alpha1.Placement, labels map[string]string, manifest *unstructured.Unstructured) error {
+	if _, labelled := labels[psa.EnforceLevelLabel]; !labelled && BuiltIn(manifest.GroupVersionKind().GroupKind()) && !p.Overrides(manifest.GetKind()) {
+		return nil
+	}
+	return Check(labels, manifest)
+}
+
+// BuiltIn is true for Kubernetes' own kinds that can have a pod.
+func BuiltIn(kind schema.GroupKind) bool {
+	return kind.Group == "apps" || kind.Group == "batch" || kind.String() == "Pod" || kind.String() == "ReplicationController"
 }
 
 func checkPod(labels map[string]string, fields map[string]any) error {

@@ -3,6 +3,7 @@ package render
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -24,6 +25,7 @@ func declared(template *unstructured.Unstructured) *unstructured.Unstructured {
 	obj.SetName(template.GetName())
 	obj.SetNamespace(template.GetNamespace())
 	delete(labels, v1alpha1.LabelAdopt) // a word that is said in a cluster
+	delete(labels, v1alpha1.LabelTemplateOnly)
 	obj.SetLabels(labels)
 	stripGenerated(obj, annotations)
 	maps.DeleteFunc(annotations, func(name, _ string) bool { return slices.Contains(serverAnnotations, name) })
@@ -52,6 +54,13 @@ func stripGenerated(obj *unstructured.Unstructured, annotations map[string]strin
 		if annotations["pv.kubernetes.io/bound-by-controller"] != "" {
 			unstructured.RemoveNestedField(obj.Object, "spec", "volumeName")
 		}
+	case "Service":
+		spec, _ := obj.Object["spec"].(map[string]any)
+		obj.Object["spec"] = withoutDummy(spec)
+	case "ClusterRole.rbac.authorization.k8s.io":
+		if obj.Object["aggregationRule"] != nil {
+			delete(obj.Object, "rules")
+		}
 	case "ServiceAccount":
 		delete(obj.Object, "secrets")
 	}
@@ -69,7 +78,8 @@ var serverAnnotations = []string{
 	"volume.beta.kubernetes.io/storage-provisioner",
 	"volume.kubernetes.io/storage-provisioner",
 	"volume.kubernetes.io/selected-node",
-	v1alpha1.AnnotationFleet, v1alpha1.AnnotationTemplateUID, v1alpha1.AnnotationTemplateVersion, // of a template that was copied from a cluster
+	v1alpha1.AnnotationFleet, v1alpha1.AnnotationTemplateUID, v1alpha1.AnnotationTemplateDigest,
+	v1alpha1.AnnotationTemplateVersion, // of a template that was copied from a cluster
 }
 
 // dropServerNulls removes null creation timestamps and empty statuses of nested
@@ -95,4 +105,22 @@ func dropServerNulls(value any) {
 			dropServerNulls(child)
 		}
 	}
+}
+
+func withoutDummy(spec map[string]any) map[string]any {
+	if spec["clusterIP"] == v1alpha1.DummyClusterIP {
+		spec = maps.Clone(spec)
+		delete(spec, "clusterIP")
+		delete(spec, "clusterIPs")
+	}
+	return spec
+}
+
+// NamespaceLabels are those of a namespace's labels that people have written.
+func NamespaceLabels(all map[string]string) map[string]string {
+	written := maps.Clone(all)
+	maps.DeleteFunc(written, func(name, _ string) bool {
+		return name == "kubernetes.io/metadata.name" || strings.HasPrefix(name, v1alpha1.GroupVersion.Group+"/")
+	})
+	return written
 }

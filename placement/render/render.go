@@ -31,8 +31,8 @@ type Target struct {
 	// Revision and Incarnation order this rendering among others of the object.
 	Revision    int64
 	Incarnation uint64
-	// Versioned stamps the template's UID and version, too.
-	Versioned bool
+	// Content, if any, is the template's, and is stamped with the template's UID.
+	Content uint64
 	// Admit, if any, refuses manifests that may not go to the cluster.
 	Admit func(*unstructured.Unstructured) error
 }
@@ -180,9 +180,9 @@ func stamp(obj, template *unstructured.Unstructured, target Target) {
 	annotations[v1alpha1.AnnotationPlacement] = target.Placement
 	annotations[v1alpha1.AnnotationRevision] = strconv.FormatInt(target.Revision, 10)
 	annotations[v1alpha1.AnnotationIncarnation] = strconv.FormatUint(target.Incarnation, 10)
-	if target.Versioned {
+	if target.Content != 0 {
 		annotations[v1alpha1.AnnotationTemplateUID] = string(template.GetUID())
-		annotations[v1alpha1.AnnotationTemplateVersion] = template.GetResourceVersion()
+		annotations[v1alpha1.AnnotationTemplateDigest] = strconv.FormatUint(target.Content, 16)
 	}
 	obj.SetAnnotations(annotations)
 }

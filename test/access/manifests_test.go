@@ -13,6 +13,8 @@ func versionOf(kind string) string {
 	switch kind {
 	case "ConfigMap", "Secret", "Namespace", "ServiceAccount", "Pod", "Service", "PersistentVolumeClaim":
 		return "v1"
+	case "PriorityClass":
+		return "scheduling.k8s.io/v1"
 	case "Job":
 		return "batch/v1"
 	case "Deployment", "DaemonSet":

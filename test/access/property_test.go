@@ -235,7 +235,7 @@ func (p *play) followed(ctx context.Context) error {
 				there, _ := map[string]*actor{"north-1": p.north, "south-1": p.south}[c.Cluster].read(ctx, template.GetKind()+" "+p.name+"/"+template.GetName())
 				entry := one.Status.Placed[slices.IndexFunc(one.Status.Placed, func(e v1alpha1.PlacedTemplate) bool { return e.Name == template.GetName() })]
 				current := strings.Contains(there, fmt.Sprintf(`revision":"%d"`, one.Status.RevisionOf(entry, c.Cluster))) &&
-					strings.Contains(there, fmt.Sprintf(`-version":%q`, template.GetResourceVersion()))
+					strings.Contains(there, fmt.Sprintf(`-digest":"%x"`, render.Content(template)))
 				if !current && !slices.ContainsFunc(c.Failures, refusal.MatchString) {
 					return fmt.Errorf("%s has not reached %+v", template.GetName(), c)
 				}

@@ -29,7 +29,7 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Healthy")].status
       name: Healthy
       type: string
-    - jsonPath: .status.decisions[*].cluster
+    - jsonPath: .status.clusterNames
       name: Clusters
       type: string
     - jsonPath: .metadata.creationTimestamp
@@ -306,9 +306,8 @@ spec:
                 type: object
               resources:
                 description: |-
-                  Resources select the templates, in the placement's namespace. A placement in
-                  tripod-system can also name ClusterRoles and ClusterRoleBindings that carry the
-                  label tripod.dev/place=true; that takes the verb place on them.
+                  Resources select the templates, in the placement's namespace or in none. Objects without a
+                  namespace take the verb place.
                 items:
                   description: ResourceSelector selects templates by name or by label.
                   properties:
@@ -380,7 +379,7 @@ spec:
                   x-kubernetes-validations:
                   - message: give either name or labelSelector
                     rule: has(self.name) != has(self.labelSelector)
-                maxItems: 128
+                maxItems: 512
                 minItems: 1
                 type: array
               spread:
@@ -430,7 +429,7 @@ spec:
                   no longer places them there: it or a template was deleted, or the cluster is no
                   longer selected. Another placement that selects the template goes on with them.
 
-                  KeepData, the default, deletes them, but for PersistentVolumeClaims, for what was
+                  KeepData, the default, deletes them, but for claims, volumes and CRDs, for what was
                   in the cluster before and was adopted, and for what is marked to be kept by the
                   annotation tripod.dev/when-removed=Keep, helm.sh/resource-policy=keep or their
                   like. KeepAll leaves everything as it runs. DeleteAll deletes data, too, and spares
@@ -470,6 +469,10 @@ spec:
                 - generation
                 - policy
                 type: object
+              clusterNames:
+                description: ClusterNames are those of Decisions in one line, for
+                  tables.
+                type: string
               clusters:
                 description: Clusters counts what each cluster has reported.
                 items:
@@ -511,7 +514,7 @@ spec:
                 type: array
               conditions:
                 description: Conditions are Scheduled, Applied and Healthy, and while
-                  they hold Conflict, NamesTaken and LeftBehind.
+                  they hold Conflict, NamesTaken, Notice and LeftBehind.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -733,6 +736,11 @@ spec:
                         Replaces orders the deletion of an object that an earlier template of this name has made,
                         as a tombstone would.
                       type: boolean
+                    replicas:
+                      description: Replicas is the template's number that the shares
+                        were made from, where they are divided.
+                      format: int32
+                      type: integer
                     since:
                       description: |-
                         Since is the revision of the decision that took the template in, or changed its share of

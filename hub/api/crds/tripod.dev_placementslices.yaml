@@ -69,6 +69,11 @@ spec:
                         Replaces orders the deletion of an object that an earlier template of this name has made,
                         as a tombstone would.
                       type: boolean
+                    replicas:
+                      description: Replicas is the template's number that the shares
+                        were made from, where they are divided.
+                      format: int32
+                      type: integer
                     since:
                       description: |-
                         Since is the revision of the decision that took the template in, or changed its share of

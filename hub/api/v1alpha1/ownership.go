@@ -40,7 +40,8 @@ const (
 // HoldsData tells of a kind whether its objects hold data that a new object of the
 // same manifest would not have.
 func HoldsData(group, kind string) bool {
-	return group == "" && kind == "PersistentVolumeClaim"
+	return group == "" && (kind == "PersistentVolumeClaim" || kind == "PersistentVolume") ||
+		group == "apiextensions.k8s.io" && kind == "CustomResourceDefinition"
 }
 
 // RetentionOf is what an object's annotations say, and which of them says it in

@@ -1,6 +1,8 @@
 package v1alpha1
 
 import (
+	"slices"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -18,6 +20,8 @@ type PlacedTemplate struct {
 	// Since is the revision of the decision that took the template in, or changed its share of
 	// replicas. The entry counts once status.revision has reached it.
 	Since int64 `json:"since,omitempty"`
+	// Replicas is the template's number that the shares were made from, where they are divided.
+	Replicas int32 `json:"replicas,omitempty"`
 	// WhenRemoved is what the template says by an annotation.
 	WhenRemoved Retention `json:"whenRemoved,omitempty"`
 	// Replaces orders the deletion of an object that an earlier template of this name has made,
@@ -85,4 +89,11 @@ type PlacementSliceSpec struct {
 	// Placed is as in the placement's status.
 	// +kubebuilder:validation:MaxItems=100
 	Placed []PlacedTemplate `json:"placed,omitempty"`
+}
+
+// Overrides is true if any override patches templates of a kind.
+func (p *Placement) Overrides(kind string) bool {
+	return slices.ContainsFunc(p.Spec.Overrides, func(o Override) bool {
+		return slices.ContainsFunc(o.Patches, func(patch OverridePatch) bool { return patch.Kind == kind })
+	})
 }

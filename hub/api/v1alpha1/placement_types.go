@@ -15,7 +15,7 @@ import (
 // +kubebuilder:printcolumn:name="Scheduled",type=string,JSONPath=`.status.conditions[?(@.type=="Scheduled")].status`
 // +kubebuilder:printcolumn:name="Applied",type=string,JSONPath=`.status.conditions[?(@.type=="Applied")].status`
 // +kubebuilder:printcolumn:name="Healthy",type=string,JSONPath=`.status.conditions[?(@.type=="Healthy")].status`
-// +kubebuilder:printcolumn:name="Clusters",type=string,JSONPath=`.status.decisions[*].cluster`
+// +kubebuilder:printcolumn:name="Clusters",type=string,JSONPath=`.status.clusterNames`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 type Placement struct {
 	metav1.TypeMeta   `json:",inline"`
@@ -38,11 +38,10 @@ type PlacementList struct {
 
 // PlacementSpec selects templates and clusters.
 type PlacementSpec struct {
-	// Resources select the templates, in the placement's namespace. A placement in
-	// tripod-system can also name ClusterRoles and ClusterRoleBindings that carry the
-	// label tripod.dev/place=true; that takes the verb place on them.
+	// Resources select the templates, in the placement's namespace or in none. Objects without a
+	// namespace take the verb place.
 	// +kubebuilder:validation:MinItems=1
-	// +kubebuilder:validation:MaxItems=128
+	// +kubebuilder:validation:MaxItems=512
 	Resources []ResourceSelector `json:"resources"`
 	// Clusters select the candidates; empty selects every accepted cluster that the
 	// placement's author may use.
@@ -63,7 +62,7 @@ type PlacementSpec struct {
 	// no longer places them there: it or a template was deleted, or the cluster is no
 	// longer selected. Another placement that selects the template goes on with them.
 	//
-	// KeepData, the default, deletes them, but for PersistentVolumeClaims, for what was
+	// KeepData, the default, deletes them, but for claims, volumes and CRDs, for what was
 	// in the cluster before and was adopted, and for what is marked to be kept by the
 	// annotation tripod.dev/when-removed=Keep, helm.sh/resource-policy=keep or their
 	// like. KeepAll leaves everything as it runs. DeleteAll deletes data, too, and spares
@@ -239,6 +238,8 @@ type PlacementStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// Decisions are the clusters that have a share.
 	Decisions []PlacementDecision `json:"decisions,omitempty"`
+	// ClusterNames are those of Decisions in one line, for tables.
+	ClusterNames string `json:"clusterNames,omitempty"`
 	// Rejected says why each other cluster has none.
 	Rejected []RejectedCluster `json:"rejected,omitempty"`
 	// Placed lists templates that the decisions cover, so that the next decision knows what
@@ -266,7 +267,7 @@ type PlacementStatus struct {
 	Clusters []PlacementClusterStatus `json:"clusters,omitempty"`
 	// Needs is what the templates ask of a cluster.
 	Needs *PlacementNeeds `json:"needs,omitempty"`
-	// Conditions are Scheduled, Applied and Healthy, and while they hold Conflict, NamesTaken and LeftBehind.
+	// Conditions are Scheduled, Applied and Healthy, and while they hold Conflict, NamesTaken, Notice and LeftBehind.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`

@@ -81,7 +81,7 @@ func Hash(incarnation uint64, order Order) uint64 {
 	switch o := order.(type) {
 	case *agentv1.DesiredObject:
 		h.Write(o.GetManifest())
-		text = fmt.Appendln(text, o.GetPlacement(), o.GetVersion(), o.GetNamespaceUid(), o.GetJudged(), o.GetReplaces())
+		text = fmt.Appendln(text, o.GetPlacement(), o.GetNamespaceUid(), o.GetNamespaceLabels(), o.GetJudged(), o.GetReplaces())
 	case *agentv1.Burial:
 		text = fmt.Appendln(text, o.GetTombstone(), o.GetData(), o.GetNamespaceUid())
 	case *agentv1.DesiredLeft:

@@ -2882,9 +2882,15 @@ type DesiredObject struct {
 	// DesiredState.
 	Version int64 `protobuf:"varint,7,opt,name=version,proto3" json:"version,omitempty"`
 	// replaces orders that an object of another template UID be deleted first.
-	Replaces      bool `protobuf:"varint,8,opt,name=replaces,proto3" json:"replaces,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Replaces bool `protobuf:"varint,8,opt,name=replaces,proto3" json:"replaces,omitempty"`
+	// content is a digest of the template without its status. Versions of one content are equal,
+	// and an order is not sent again for its version alone.
+	Content uint64 `protobuf:"fixed64,9,opt,name=content,proto3" json:"content,omitempty"`
+	// namespace_labels are those of the hub's namespace at namespace_version, which is 0 if they are not to be set.
+	NamespaceLabels  map[string]string `protobuf:"bytes,10,rep,name=namespace_labels,json=namespaceLabels,proto3" json:"namespace_labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	NamespaceVersion int64             `protobuf:"varint,11,opt,name=namespace_version,json=namespaceVersion,proto3" json:"namespace_version,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *DesiredObject) Reset() {
@@ -2971,6 +2977,27 @@ func (x *DesiredObject) GetReplaces() bool {
 		return x.Replaces
 	}
 	return false
+}
+
+func (x *DesiredObject) GetContent() uint64 {
+	if x != nil {
+		return x.Content
+	}
+	return 0
+}
+
+func (x *DesiredObject) GetNamespaceLabels() map[string]string {
+	if x != nil {
+		return x.NamespaceLabels
+	}
+	return nil
+}
+
+func (x *DesiredObject) GetNamespaceVersion() int64 {
+	if x != nil {
+		return x.NamespaceVersion
+	}
+	return 0
 }
 
 // Burial is a committed tombstone.
@@ -3218,8 +3245,15 @@ type AppliedObject struct {
 	// placement have it; empty if nothing would.
 	Permit string `protobuf:"bytes,9,opt,name=permit,proto3" json:"permit,omitempty"`
 	// adopted is true of an object that was in the cluster before.
-	Adopted       bool  `protobuf:"varint,10,opt,name=adopted,proto3" json:"adopted,omitempty"`
-	Version       int64 `protobuf:"varint,11,opt,name=version,proto3" json:"version,omitempty"` // of the DesiredObject
+	Adopted bool   `protobuf:"varint,10,opt,name=adopted,proto3" json:"adopted,omitempty"`
+	Version int64  `protobuf:"varint,11,opt,name=version,proto3" json:"version,omitempty"`  // of the DesiredObject
+	Content uint64 `protobuf:"fixed64,12,opt,name=content,proto3" json:"content,omitempty"` // of the DesiredObject
+	// state is JSON with the object's metadata.generation, spec.replicas and status; empty without a status.
+	State []byte `protobuf:"bytes,13,opt,name=state,proto3" json:"state,omitempty"`
+	// stuck is true when message names a cause that will not pass by itself.
+	Stuck bool `protobuf:"varint,14,opt,name=stuck,proto3" json:"stuck,omitempty"`
+	// notice is for condition Notice.
+	Notice        string `protobuf:"bytes,15,opt,name=notice,proto3" json:"notice,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3329,6 +3363,34 @@ func (x *AppliedObject) GetVersion() int64 {
 		return x.Version
 	}
 	return 0
+}
+
+func (x *AppliedObject) GetContent() uint64 {
+	if x != nil {
+		return x.Content
+	}
+	return 0
+}
+
+func (x *AppliedObject) GetState() []byte {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+func (x *AppliedObject) GetStuck() bool {
+	if x != nil {
+		return x.Stuck
+	}
+	return false
+}
+
+func (x *AppliedObject) GetNotice() string {
+	if x != nil {
+		return x.Notice
+	}
+	return ""
 }
 
 // ClusterFacts fill Cluster.status.kubernetes; sent on change.
@@ -3974,7 +4036,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"apiVersion\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x03 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x04 \x01(\tR\x04name\"\x86\x02\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\"\xf1\x03\n" +
 	"\rDesiredObject\x12,\n" +
 	"\x03key\x18\x01 \x01(\v2\x1a.tripod.agent.v1.ObjectKeyR\x03key\x12\x1a\n" +
 	"\bmanifest\x18\x02 \x01(\fR\bmanifest\x12\x1c\n" +
@@ -3983,7 +4045,14 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\rnamespace_uid\x18\x05 \x01(\tR\fnamespaceUid\x12\x16\n" +
 	"\x06judged\x18\x06 \x01(\bR\x06judged\x12\x18\n" +
 	"\aversion\x18\a \x01(\x03R\aversion\x12\x1a\n" +
-	"\breplaces\x18\b \x01(\bR\breplaces\"\xa9\x01\n" +
+	"\breplaces\x18\b \x01(\bR\breplaces\x12\x18\n" +
+	"\acontent\x18\t \x01(\x06R\acontent\x12^\n" +
+	"\x10namespace_labels\x18\n" +
+	" \x03(\v23.tripod.agent.v1.DesiredObject.NamespaceLabelsEntryR\x0fnamespaceLabels\x12+\n" +
+	"\x11namespace_version\x18\v \x01(\x03R\x10namespaceVersion\x1aB\n" +
+	"\x14NamespaceLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa9\x01\n" +
 	"\x06Burial\x12\x1c\n" +
 	"\ttombstone\x18\x01 \x01(\tR\ttombstone\x12,\n" +
 	"\x03key\x18\x02 \x01(\v2\x1a.tripod.agent.v1.ObjectKeyR\x03key\x12\x1a\n" +
@@ -4001,7 +4070,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\ttombstone\x18\x03 \x01(\tR\ttombstone\x12\x14\n" +
 	"\x05there\x18\x04 \x01(\bR\x05there\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1a\n" +
-	"\brevision\x18\x06 \x01(\x03R\brevision\"\xc1\x02\n" +
+	"\brevision\x18\x06 \x01(\x03R\brevision\"\x9f\x03\n" +
 	"\rAppliedObject\x12,\n" +
 	"\x03key\x18\x01 \x01(\v2\x1a.tripod.agent.v1.ObjectKeyR\x03key\x12\x1c\n" +
 	"\tplacement\x18\x02 \x01(\tR\tplacement\x12\x1a\n" +
@@ -4014,7 +4083,11 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x06permit\x18\t \x01(\tR\x06permit\x12\x18\n" +
 	"\aadopted\x18\n" +
 	" \x01(\bR\aadopted\x12\x18\n" +
-	"\aversion\x18\v \x01(\x03R\aversion\"\xb0\x03\n" +
+	"\aversion\x18\v \x01(\x03R\aversion\x12\x18\n" +
+	"\acontent\x18\f \x01(\x06R\acontent\x12\x14\n" +
+	"\x05state\x18\r \x01(\fR\x05state\x12\x14\n" +
+	"\x05stuck\x18\x0e \x01(\bR\x05stuck\x12\x16\n" +
+	"\x06notice\x18\x0f \x01(\tR\x06notice\"\xb0\x03\n" +
 	"\fClusterFacts\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x14\n" +
 	"\x05nodes\x18\x02 \x01(\x05R\x05nodes\x12\x1f\n" +
@@ -4108,7 +4181,7 @@ func file_agent_v1_session_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_session_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_agent_v1_session_proto_goTypes = []any{
 	(Role)(0),                  // 0: tripod.agent.v1.Role
 	(Protection)(0),            // 1: tripod.agent.v1.Protection
@@ -4153,6 +4226,7 @@ var file_agent_v1_session_proto_goTypes = []any{
 	(*ViewObject)(nil),         // 40: tripod.agent.v1.ViewObject
 	nil,                        // 41: tripod.agent.v1.RoleGrant.ParametersEntry
 	nil,                        // 42: tripod.agent.v1.DatasetObservation.SendMillisEntry
+	nil,                        // 43: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
 }
 var file_agent_v1_session_proto_depIdxs = []int32{
 	9,  // 0: tripod.agent.v1.AgentMessage.hello:type_name -> tripod.agent.v1.Hello
@@ -4204,24 +4278,25 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	34, // 46: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
 	30, // 47: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
 	30, // 48: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
-	30, // 49: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
-	35, // 50: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
-	34, // 51: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
-	30, // 52: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
-	30, // 53: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
-	37, // 54: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
-	37, // 55: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
-	40, // 56: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
-	30, // 57: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
-	4,  // 58: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
-	4,  // 59: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
-	5,  // 60: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
-	5,  // 61: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
-	60, // [60:62] is the sub-list for method output_type
-	58, // [58:60] is the sub-list for method input_type
-	58, // [58:58] is the sub-list for extension type_name
-	58, // [58:58] is the sub-list for extension extendee
-	0,  // [0:58] is the sub-list for field type_name
+	43, // 49: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	30, // 50: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
+	35, // 51: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
+	34, // 52: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
+	30, // 53: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
+	30, // 54: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
+	37, // 55: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
+	37, // 56: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
+	40, // 57: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
+	30, // 58: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
+	4,  // 59: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
+	4,  // 60: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
+	5,  // 61: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
+	5,  // 62: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
+	61, // [61:63] is the sub-list for method output_type
+	59, // [59:61] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_session_proto_init() }
@@ -4256,7 +4331,7 @@ func file_agent_v1_session_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_session_proto_rawDesc), len(file_agent_v1_session_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   39,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

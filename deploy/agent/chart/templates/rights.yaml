@@ -53,15 +53,14 @@ rules:
 # may write templates for this cluster in the hub can do in it what this role can:
 # a pod can mount any Secret of its namespace.
 - apiGroups: [""]
-  resources: [configmaps, namespaces, persistentvolumeclaims, secrets, serviceaccounts, services]
+  resources: [configmaps, endpoints, limitranges, namespaces, persistentvolumeclaims, pods, replicationcontrollers, resourcequotas, secrets, serviceaccounts, services]
   verbs: &write [create, patch, delete]
 - {apiGroups: [apps], resources: [controllerrevisions, daemonsets, deployments, replicasets, statefulsets], verbs: *write}
 - {apiGroups: [batch], resources: [cronjobs, jobs], verbs: *write}
 - {apiGroups: [autoscaling], resources: [horizontalpodautoscalers], verbs: *write}
 - {apiGroups: [networking.k8s.io], resources: [ingresses, networkpolicies], verbs: *write}
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: *write}
-# The pod of a drill, which ends with its namespace.
-- {apiGroups: [""], resources: [pods], verbs: [create]}
+- {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: *write}
 {{- else if eq $feature "roles"}}
 # Placed Roles and RoleBindings, which may hold rights that the agent has not: as
 # good as all rights in namespaces, for who may write such templates in the hub.
@@ -76,6 +75,17 @@ rules:
 - apiGroups: [rbac.authorization.k8s.io]
   resources: [clusterrolebindings, clusterroles]
   verbs: [create, patch, delete, bind, escalate]
+# The other objects that a release has for the whole cluster.
+- {apiGroups: [""], resources: [persistentvolumes], verbs: &write [create, patch, delete]}
+- {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: *write}
+- {apiGroups: [apiregistration.k8s.io], resources: [apiservices], verbs: *write}
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations, mutatingadmissionpolicies, mutatingadmissionpolicybindings, validatingadmissionpolicies, validatingadmissionpolicybindings]
+  verbs: *write
+- {apiGroups: [networking.k8s.io], resources: [ingressclasses], verbs: *write}
+- {apiGroups: [node.k8s.io], resources: [runtimeclasses], verbs: *write}
+- {apiGroups: [scheduling.k8s.io], resources: [priorityclasses], verbs: *write}
+- {apiGroups: [storage.k8s.io], resources: [csidrivers, storageclasses, volumeattributesclasses], verbs: *write}
 {{- else if eq $feature "gateway"}}
 # The gateway's callers: this API server judges them by their own rights. To be
 # anybody is as good as all rights, for who holds the agent's token.

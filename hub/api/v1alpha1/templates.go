@@ -1,0 +1,19 @@
+package v1alpha1
+
+// What the hub adds to templates, so that tools find it as they find a cluster. None of it is placed.
+const (
+	// DummyClusterIP is the cluster IP of a placed Service that names none. It leads nowhere (RFC 7600).
+	DummyClusterIP = "192.0.0.8"
+	// LabelTemplateOnly marks an APIService that names a Service, and so does not act in the hub.
+	LabelTemplateOnly = "tripod.dev/template-only"
+	// LabelHistory marks a ReplicaSet that is a revision of a Deployment in the hub. Its value is
+	// the Deployment's UID.
+	LabelHistory = "tripod.dev/history"
+)
+
+// AnnotationTemplateDigest, on an object in a cluster, names the content of its template. A
+// template's resource version also changes with its status; this digest does not.
+const AnnotationTemplateDigest = "tripod.dev/template-digest"
+
+// ConditionNotice of a Placement names what has arrived, and will not work as its author may expect.
+const ConditionNotice = "Notice"

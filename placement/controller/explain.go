@@ -1,0 +1,143 @@
+package controller
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"tripod.dev/tripod/hub/api/explanation"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement"
+	"tripod.dev/tripod/placement/catalog"
+	"tripod.dev/tripod/placement/podsecurity"
+	"tripod.dev/tripod/placement/render"
+)
+
+// Explain says what became of each object of a placement, by this member's catalog and reports, whether
+// it leads or not. It is nil if there is no such placement.
+func (c *Controller) Explain(namespace, name string) *explanation.Placement {
+	all := c.catalog.PlacementsIn(namespace)
+	i := slices.IndexFunc(all, func(p *v1alpha1.Placement) bool { return p.Namespace == namespace && p.Name == name })
+	if i < 0 {
+		return nil
+	}
+	p := all[i]
+	e := &explanation.Placement{Conditions: p.Status.Conditions, Placed: c.catalog.Placed(p)}
+	slices.SortFunc(e.Placed, func(a, b v1alpha1.PlacedTemplate) int {
+		return placement.CompareReferences(a.TemplateReference, b.TemplateReference)
+	})
+	for _, share := range p.Status.Decisions {
+		e.Decisions = append(e.Decisions, explanation.Decision{Cluster: share.Cluster, Chosen: true, Because: because(p, share)})
+	}
+	for _, r := range p.Status.Rejected {
+		e.Decisions = append(e.Decisions, explanation.Decision{Cluster: r.Cluster, Because: strings.Join(r.Reasons, "; ")})
+	}
+	for _, entry := range e.Placed {
+		for _, share := range p.Status.Decisions {
+			e.Objects = append(e.Objects, c.explainObject(p, entry, share))
+		}
+	}
+	for _, cluster := range c.catalog.Clusters() {
+		if p.MayUse(cluster.Name) {
+			e.Clusters = append(e.Clusters, decidingPart(cluster))
+		}
+	}
+	return e
+}
+
+func because(p *v1alpha1.Placement, share v1alpha1.PlacementDecision) string {
+	if !meta.IsStatusConditionTrue(p.Status.Conditions, v1alpha1.ConditionScheduled) {
+		return "an earlier decision stands, see condition Scheduled"
+	}
+	selector, _ := json.Marshal(p.Spec.Clusters) // it was read from JSON
+	reasons := []string{fmt.Sprintf("spec.clusters %s selects it", selector)}
+	for _, s := range p.Spec.Spread {
+		reasons = append(reasons, "it fits the spread over "+string(s.Over))
+	}
+	by := string(cmp.Or(p.Spec.Replicas.By, v1alpha1.DivideByWeight))
+	if share.Replicas != nil {
+		reasons = append(reasons, fmt.Sprintf("%s gives it %d replicas", by, *share.Replicas))
+	}
+	for _, key := range slices.Sorted(maps.Keys(share.Templates)) {
+		reasons = append(reasons, fmt.Sprintf("%s gives it %d replicas of %s", by, share.Templates[key], key))
+	}
+	return strings.Join(reasons, "; ")
+}
+
+func (c *Controller) explainObject(p *v1alpha1.Placement, entry v1alpha1.PlacedTemplate, share v1alpha1.PlacementDecision) explanation.Object {
+	e := explanation.Object{TemplateReference: entry.TemplateReference, Cluster: share.Cluster}
+	template, object := c.catalog.Template(entry.TemplateReference), c.catalog.Cluster(share.Cluster)
+	if !matches(p, template) || object == nil {
+		e.Missing = "it is no longer selected, and stays as it is until the next decision: see condition Scheduled"
+		return e
+	}
+	o, cluster := c.reports.of(share.Cluster, catalog.IDOf(entry.TemplateReference)).GetObject(), placement.ClusterFrom(object)
+	if e.Sent = answers(o, p.Namespace+"/"+p.Name, &p.Status, p.Status.RevisionOf(entry, share.Cluster), render.Content(template)); e.Sent {
+		e.Applied, e.Healthy, e.Missing = o.GetApplied(), o.GetHealthy(), o.GetMessage()
+	} else if err := c.refusal(p, template, cluster, share); err != nil {
+		e.Missing = err.Error()
+		return e
+	} else {
+		e.Missing = "the agent has not answered yet"
+	}
+	if cluster.Lease != placement.LeaseHeld {
+		e.Missing = "the cluster is not heard, so this is its last word: `tripodctl clusters` says since when"
+	}
+	return e
+}
+
+// refusal renders a template as the members do, and says why that fails.
+func (c *Controller) refusal(p *v1alpha1.Placement, template *unstructured.Unstructured, cluster placement.Cluster, share v1alpha1.PlacementDecision) error {
+	target := render.TargetOf(p, cluster)
+	target.Share, target.Admit = share, podsecurity.For(p, c.catalog.Namespace(p.Namespace))
+	_, err := render.Render(template, target)
+	return err
+}
+
+func decidingPart(c *v1alpha1.Cluster) v1alpha1.Cluster {
+	part := v1alpha1.Cluster{
+		ObjectMeta: metav1.ObjectMeta{Name: c.Name, Labels: c.Labels},
+		Spec:       v1alpha1.ClusterSpec{Region: c.Spec.Region, Center: c.Spec.Center, Admission: c.Spec.Admission, Taints: c.Spec.Taints},
+	}
+	if leased := meta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionLeased); leased != nil {
+		part.Status.Conditions = []metav1.Condition{{Type: leased.Type, Status: leased.Status}}
+	}
+	if k := c.Status.Kubernetes; k != nil {
+		part.Status.Kubernetes = &v1alpha1.KubernetesStatus{Allocatable: k.Allocatable, Requested: k.Requested}
+	}
+	return part
+}
+
+// unmatched speaks of the selectors by name that pick nothing: their objects are there, or are not.
+func (c *Controller) unmatched(p *v1alpha1.Placement) (withheld, absent []string) {
+	for _, s := range p.Spec.Resources {
+		ref := c.catalog.Named(p, s)
+		switch template := c.catalog.Template(ref); {
+		case s.Name == "":
+		case template == nil:
+			absent = append(absent, fmt.Sprintf("the hub has no %s %s", s.Kind, s.Name))
+		case placement.Withheld(p, s, template) != "":
+			withheld = append(withheld, fmt.Sprintf("%s %s %s", s.Kind, s.Name, placement.Withheld(p, s, template)))
+		}
+	}
+	return withheld, absent
+}
+
+// scheduledMessage adds to a decision's message the objects that are named and not picked.
+func (c *Controller) scheduledMessage(p *v1alpha1.Placement, d placement.Decision) string {
+	withheld, absent := c.unmatched(p)
+	switch {
+	case d.Reason != placement.ReasonNothingSelected:
+		return strings.Join(slices.Concat([]string{d.Message}, withheld, absent), "; ")
+	case len(withheld) > 0:
+		return strings.Join(append(withheld, absent...), "; ")
+	}
+	return d.Message
+}

@@ -1,0 +1,112 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement"
+	"tripod.dev/tripod/placement/mirror"
+	"tripod.dev/tripod/proto/agent/delta"
+)
+
+// mirror gives the templates the status that their copies have together. An older member would take
+// a status for a change of the template.
+func (n *namespace) mirror(ctx context.Context, b *book) error {
+	switch {
+	case len(b.unmirrored) == 0 || b.undecided || b.tallies == nil:
+		return nil
+	case n.config.OlderMembers():
+		return again{poll}
+	}
+	var mu sync.Mutex
+	var failed error
+	ids := b.unmirrored.UnsortedList()
+	b.unmirrored = sets.New[delta.ID]()
+	written := map[delta.ID]*unstructured.Unstructured{}
+	_ = inParallel(ctx, ids, func(ctx context.Context, id delta.ID) error {
+		template := n.withStatus(b, id)
+		if template == nil {
+			return nil
+		}
+		err := n.writeTemplateStatus(ctx, template)
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case err == nil:
+			written[id], n.wrote = template, true
+		case apierrors.IsInvalid(err): // the clusters have another schema
+			n.events.Eventf(b.p, corev1.EventTypeWarning, "StatusNotShown", "the hub does not take the status of the clusters: %.900v", err)
+		case !apierrors.IsNotFound(err) && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
+			b.unmirrored.Insert(id)
+			failed = fmt.Errorf("write the status of %s %s: %w", id.Kind, id.Name, err)
+		}
+		return nil
+	})
+	maps.Copy(b.selected, written) // the next status is compared with this one, before its event has come
+	return failed
+}
+
+// withStatus is a copy of a template with its next status; nil if it has that already.
+func (n *namespace) withStatus(b *book, id delta.ID) *unstructured.Unstructured {
+	template := b.selected[id]
+	if template == nil || template.Object["spec"] == nil || actsInTheHub(id.Group) {
+		return nil
+	}
+	status := mirror.Status(template, n.copiesOf(b, id), b.p.Spec.Replicas.Strategy == v1alpha1.StrategyDivide)
+	if status == nil || equality.Semantic.DeepEqual(template.Object["status"], any(status)) && !lacksAddress(template) {
+		return nil
+	}
+	template = template.DeepCopy()
+	template.Object["status"] = status
+	return template
+}
+
+func (n *namespace) writeTemplateStatus(ctx context.Context, template *unstructured.Unstructured) error {
+	if template.GroupVersionKind() == deploymentKind {
+		if err := n.keepHistory(ctx, template); err != nil {
+			return err
+		}
+	}
+	return n.client.Status().Update(ctx, template, client.FieldOwner(v1alpha1.FieldManager))
+}
+
+// actsInTheHub is true for the groups whose objects have a status of the hub's own.
+func actsInTheHub(group string) bool {
+	return slices.Contains([]string{"apiextensions.k8s.io", "admissionregistration.k8s.io", "flowcontrol.apiserver.k8s.io"}, group)
+}
+
+// lacksAddress is true for a Service that gets v1alpha1.DummyClusterIP with its first status.
+func lacksAddress(template *unstructured.Unstructured) bool {
+	spec, _ := template.Object["spec"].(map[string]any)
+	return template.GetAPIVersion() == "v1" && template.GetKind() == "Service" && spec["clusterIP"] == nil && spec["externalName"] == nil
+}
+
+// copiesOf is empty until every cluster has the template as it is now. A cluster that is lost does
+// not count, or no rollout would end during a disaster.
+func (n *namespace) copiesOf(b *book, id delta.ID) (copies []mirror.Copy) {
+	entry, _ := b.placed.get(id)
+	for _, share := range b.p.Status.Decisions {
+		o := n.reports.of(share.Cluster, id).GetObject()
+		switch {
+		case n.cluster(share.Cluster).Lease == placement.LeaseOver:
+		case !o.GetApplied() || !answers(o, b.key(), &b.p.Status, b.p.Status.RevisionOf(entry, share.Cluster), b.contents[id]):
+			return nil
+		case len(o.GetState()) == 0 && (o.GetVersion() != 0 || !o.GetHealthy()): // an older agent tells no status
+			return nil
+		default:
+			copies = append(copies, mirror.Copy{Healthy: o.GetHealthy(), State: o.GetState()})
+		}
+	}
+	return copies
+}

@@ -1,0 +1,81 @@
+package controller
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement"
+)
+
+// describeNotices sets condition Notice, from the agents' notices and from divided budgets.
+func (c *Controller) describeNotices(b *book, p *v1alpha1.Placement) {
+	notices := sets.New(b.blockedDrains(p)...)
+	for cluster, t := range b.tallies {
+		for _, o := range t.troubled {
+			if o.GetNotice() != "" {
+				notices.Insert("in cluster " + cluster + " " + o.GetNotice())
+			}
+		}
+	}
+	if len(notices) == 0 {
+		c.unset(p, v1alpha1.ConditionNotice)
+		return
+	}
+	c.set(p, v1alpha1.ConditionNotice, metav1.ConditionTrue, "NotAsWritten", strings.Join(sets.List(notices), "; "))
+}
+
+// budget is a PodDisruptionBudget with a number in minAvailable.
+type budget struct {
+	least int32
+	pods  labels.Selector
+}
+
+func budgetOf(o *unstructured.Unstructured) *budget {
+	var written policyv1.PodDisruptionBudget
+	if o.GetKind() != "PodDisruptionBudget" || runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &written) != nil {
+		return nil
+	}
+	pods, err := metav1.LabelSelectorAsSelector(written.Spec.Selector)
+	if least := written.Spec.MinAvailable; err == nil && least != nil && least.Type == intstr.Int {
+		return &budget{least.IntVal, pods}
+	}
+	return nil
+}
+
+// blockedDrains names the budgets that allow an eviction among all replicas, and none in a cluster's
+// share. A budget is not divided: shares of it that let every cluster drain would together allow more
+// evictions than its author has.
+func (b *book) blockedDrains(p *v1alpha1.Placement) (notices []string) {
+	for id, d := range b.demands {
+		if d.budget == nil || p.Overrides(id.Kind) {
+			continue
+		}
+		all := b.podsOf(d.budget, v1alpha1.PlacementDecision{})
+		for _, share := range p.Status.Decisions {
+			if here := b.podsOf(d.budget, share); here > 0 && here <= d.budget.least && d.budget.least < all {
+				notices = append(notices, fmt.Sprintf("PodDisruptionBudget %s has minAvailable %d, and cluster %s runs %d of the %d pods, so no drain ends there: "+
+					"write maxUnavailable or a percentage, which hold in each cluster", id.Name, d.budget.least, share.Cluster, here, all))
+			}
+		}
+	}
+	return notices
+}
+
+func (b *book) podsOf(of *budget, share v1alpha1.PlacementDecision) (n int32) {
+	for _, d := range b.demands {
+		if d.Replicas != nil && of.pods.Matches(d.podLabels) {
+			n += *cmp.Or(placement.ReplicasFor(share, d.Ref), d.Replicas)
+		}
+	}
+	return n
+}
