@@ -6,7 +6,6 @@ import (
 	"io"
 	"path"
 	"strings"
-	"unicode"
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -89,9 +88,4 @@ func printExplanation(w io.Writer, e *explanation.Placement) error {
 	}
 	fmt.Fprintln(w)
 	return printTable(w, []string{"OBJECT", "CLUSTER", "SENT", "APPLIED", "HEALTHY", "MISSING"}, objects)
-}
-
-// oneLine keeps a cluster's message from moving the terminal's cursor.
-func oneLine(text string) string {
-	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
 }
