@@ -14,6 +14,7 @@ import (
 	authorizationclient "k8s.io/client-go/kubernetes/typed/authorization/v1"
 
 	"tripod.dev/tripod/hub/apiserver"
+	"tripod.dev/tripod/hub/apiserver/filters"
 	"tripod.dev/tripod/hub/gateway"
 	"tripod.dev/tripod/hub/identity"
 	"tripod.dev/tripod/hub/rpc"
@@ -82,7 +83,7 @@ func (m *Member) openAPIServer(ctx context.Context) (err error) {
 
 // again judges open streams as they were judged when they came.
 func again(ctx context.Context) gateway.Judge {
-	if judge := apiserver.AgainOf(ctx); judge != nil {
+	if judge := filters.AgainOf(ctx); judge != nil {
 		return judge
 	}
 	return nil

@@ -22,6 +22,10 @@ import (
 	generatedopenapi "k8s.io/kubernetes/pkg/generated/openapi"
 	flowcontrolrest "k8s.io/kubernetes/pkg/registry/flowcontrol/rest"
 	rbacrest "k8s.io/kubernetes/pkg/registry/rbac/rest"
+
+	"tripod.dev/tripod/hub/apiserver/direct"
+	"tripod.dev/tripod/hub/apiserver/filters"
+	"tripod.dev/tripod/hub/apiserver/templates"
 )
 
 // chain holds the configurations of the three servers that delegate to each
@@ -31,11 +35,11 @@ type chain struct {
 	aggregator   *aggregator.Config
 	controlPlane *controlplaneapiserver.Config
 	extensions   *apiextensions.Config
-	people       *people
-	allowed      *allowed
+	people       *filters.Authenticator
+	allowed      *filters.AuthorizationCache
 	access       *Access
-	statuses     *Statuses
-	feeds        *Feeds
+	statuses     *direct.Statuses
+	feeds        *direct.Feeds
 }
 
 // newChain opens no connection to the store.
@@ -44,7 +48,7 @@ func newChain(o options.CompletedOptions, config Config, secrets *lateSecrets) (
 	generic, informers, factory, err := controlplaneapiserver.BuildGenericConfig(
 		o,
 		[]*runtime.Scheme{legacyscheme.Scheme, apiextensions.Scheme, aggregatorscheme.Scheme},
-		servedResources(),
+		templates.ServedResources(),
 		generatedopenapi.GetOpenAPIDefinitions,
 	)
 	if err != nil {
@@ -59,14 +63,10 @@ func newChain(o options.CompletedOptions, config Config, secrets *lateSecrets) (
 	if config.Audit.Log != nil {
 		generic.AuditBackend = withLog(config.Audit.Log, generic.AuditBackend)
 	}
-	who := &people{next: generic.Authentication.Authenticator, secrets: secrets.get}
-	if generic.Authentication.RequestHeaderConfig == nil && generic.SecureServing.ClientCA != nil {
-		who.next = newVouched(who.next, generic.SecureServing.ClientCA) // a certificate is who shows it, never who it says that asks
-	}
-	generic.Authentication.Authenticator = roomyAuthenticator{who}
+	who := filters.Authenticate(generic, secrets.get)
 	access := &Access{rbac: generic.Authorization.Authorizer, rights: informers.Rbac().V1(), namespaces: informers.Core().V1().Namespaces().Lister()}
-	rights := newAllowed(withRules(access.rbac, hooks.Rules))
-	if err := errors.Join(rights.follow(informers), hideServiceWebhooks(informers)); err != nil {
+	rights := filters.NewAuthorizationCache(withRules(access.rbac, hooks.Rules))
+	if err := errors.Join(rights.Follow(informers), templates.HideServiceWebhooks(informers)); err != nil {
 		return nil, err
 	}
 	generic.Authorization.Authorizer = rights
@@ -102,9 +102,9 @@ func newChain(o options.CompletedOptions, config Config, secrets *lateSecrets) (
 	aggregator.ExtraConfig.DisableRemoteAvailableConditionController = true
 	lead(aggregator.GenericConfig, hooks)
 	own := extensions.ExtraConfig.CRDRESTOptionsGetter
-	extensions.ExtraConfig.CRDRESTOptionsGetter = seldomWatched{own}
-	statuses := newStatuses(own, &diary{policy: generic.AuditPolicyRuleEvaluator, log: generic.AuditBackend})
-	return &chain{aggregator: aggregator, controlPlane: controlPlane, extensions: extensions, people: who, allowed: rights, access: access, statuses: statuses, feeds: newFeeds(own)}, nil
+	extensions.ExtraConfig.CRDRESTOptionsGetter = direct.SeldomWatched{RESTOptionsGetter: own}
+	statuses := direct.NewStatuses(own, generic)
+	return &chain{aggregator: aggregator, controlPlane: controlPlane, extensions: extensions, people: who, allowed: rights, access: access, statuses: statuses, feeds: direct.NewFeeds(own)}, nil
 }
 
 // install puts the hooks into what the three servers share.
@@ -119,34 +119,19 @@ func install(generic *genericapiserver.Config, hooks Hooks) {
 
 // lead puts the hooks' handlers into the front's chain, the only one that is run.
 func lead(front *genericapiserver.RecommendedConfig, hooks Hooks) {
-	front.LoopbackClientConfig = hidingAPIServices(front.LoopbackClientConfig)
+	front.LoopbackClientConfig = templates.HidingAPIServices(front.LoopbackClientConfig)
 	if hooks.Handler == nil {
 		hooks.Handler = func(api http.Handler) http.Handler { return api }
 	}
 	build := front.BuildHandlerChainFunc
 	front.BuildHandlerChainFunc = func(api http.Handler, c *genericapiserver.Config) http.Handler {
-		served := hooks.Handler(newWriteGate(api, c))
-		handler := rememberHow(keepImpersonator(build(served, untraced(c))), c)
-		if hooks.Passes != nil {
-			handler = either(hooks.Passes, passageChain(served, c), handler)
-		}
-		handler = roomy(handler)
+		served := hooks.Handler(filters.NewWriteGate(api, c))
+		handler := filters.Around(build(served, untraced(c)), served, hooks.Passes, c)
 		if hooks.Front != nil {
 			handler = hooks.Front(handler)
 		}
 		return handler
 	}
-}
-
-// either has the requests for which it holds served by yes, all others by no.
-func either(holds func(*http.Request) bool, yes, no http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if holds(r) {
-			yes.ServeHTTP(w, r)
-			return
-		}
-		no.ServeHTTP(w, r)
-	})
 }
 
 // create makes the storages, which begin to read from the store.
@@ -166,7 +151,7 @@ func (c *chain) create(hooks Hooks, own *startup) (*aggregator.APIAggregator, er
 	if err != nil {
 		return nil, fmt.Errorf("apiserver: make the loopback client: %w", err)
 	}
-	providers, err := storageProviders(&controlPlaneConfig, client.Discovery())
+	providers, err := templates.StorageProviders(&controlPlaneConfig, client.Discovery())
 	if err != nil {
 		return nil, fmt.Errorf("apiserver: create storages: %w", err)
 	}
@@ -176,7 +161,7 @@ func (c *chain) create(hooks Hooks, own *startup) (*aggregator.APIAggregator, er
 	crdsServed := c.extensions.GenericConfig.MergedResourceConfig.ResourceEnabled(
 		apiextensionsv1.SchemeGroupVersion.WithResource("customresourcedefinitions"))
 	front, err := controlplaneapiserver.CreateAggregatorServer(aggregatorConfig, native.GenericAPIServer,
-		extensions.Informers.Apiextensions().V1().CustomResourceDefinitions(), crdsServed, groupPriorities())
+		extensions.Informers.Apiextensions().V1().CustomResourceDefinitions(), crdsServed, templates.GroupPriorities())
 	if err != nil {
 		return nil, fmt.Errorf("apiserver: create the aggregator: %w", err)
 	}

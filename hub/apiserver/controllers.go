@@ -24,6 +24,8 @@ import (
 	"k8s.io/kubernetes/pkg/controller/garbagecollector"
 	"k8s.io/kubernetes/pkg/controller/namespace"
 	"k8s.io/kubernetes/pkg/controller/serviceaccount"
+
+	"tripod.dev/tripod/hub/apiserver/direct"
 )
 
 const (
@@ -71,11 +73,11 @@ func (s *Server) LeaderControllers() []Runnable {
 type controllerClients struct {
 	kube     kubernetes.Interface
 	metadata metadata.Interface
-	feeds    *Feeds
+	feeds    *direct.Feeds
 	informers.SharedInformerFactory
 }
 
-func newControllerClients(config *rest.Config, feeds *Feeds, name string) (*controllerClients, error) {
+func newControllerClients(config *rest.Config, feeds *direct.Feeds, name string) (*controllerClients, error) {
 	config = rest.AddUserAgent(config, name)
 	kube, err := kubernetes.NewForConfig(config)
 	if err != nil {

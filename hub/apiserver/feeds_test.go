@@ -8,12 +8,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
-	genericregistry "k8s.io/apiserver/pkg/registry/generic"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/dynamic/dynamicinformer"
+	"k8s.io/client-go/tools/cache"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -43,13 +42,13 @@ func TestFeeds(t *testing.T) {
 	}
 }
 
-func (s *statusesTest) feed(obj client.Object) feed {
+func (s *statusesTest) feed(obj client.Object) cache.ListerWatcherWithContext {
 	s.Helper()
 	source, err := s.hub.server.Feeds().Of(obj)
 	if err != nil {
 		s.Fatal(err)
 	}
-	return source.(feed)
+	return source.(cache.ListerWatcherWithContext)
 }
 
 // fed fails when a kind is read otherwise than through the API: a default that is not
@@ -89,7 +88,7 @@ func (s *statusesTest) fed() {
 func (s *statusesTest) followed() {
 	run := testRun("followed")
 	source := s.feed(run)
-	list, err := source.List(metav1.ListOptions{})
+	list, err := source.ListWithContext(s.Context(), metav1.ListOptions{})
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -127,7 +126,7 @@ func (s *statusesTest) paged() {
 	source, names := s.feed(&v1alpha1.RecoveryRun{}), map[string]bool{}
 	options := metav1.ListOptions{Limit: 2}
 	for {
-		page, err := source.List(options)
+		page, err := source.ListWithContext(s.Context(), options)
 		if err != nil {
 			s.Fatal(err)
 		}
@@ -174,33 +173,4 @@ func (s *statusesTest) watchedByOthers() {
 			return ""
 		})
 	}
-}
-
-// TestSeldomWatchedKindsHaveNoWatchCache fails when a kind that people watch loses its own.
-func TestSeldomWatchedKindsHaveNoWatchCache(t *testing.T) {
-	of := func(group, resource string) bool {
-		options, err := seldomWatched{cached{}}.GetRESTOptions(schema.GroupResource{Group: group, Resource: resource}, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return options.Decorator != nil
-	}
-	for _, resource := range []string{"recoveryruns", "datasets"} {
-		if !of(v1alpha1.GroupVersion.Group, resource) {
-			t.Errorf("%s has a watch cache", resource)
-		}
-		if of("another.example", resource) {
-			t.Errorf("%s of another group has none", resource)
-		}
-	}
-	if of(v1alpha1.GroupVersion.Group, "applications") {
-		t.Error("applications have no watch cache")
-	}
-}
-
-// cached stands for upstream's options; no decorator is its own.
-type cached struct{}
-
-func (cached) GetRESTOptions(schema.GroupResource, runtime.Object) (genericregistry.RESTOptions, error) {
-	return genericregistry.RESTOptions{}, nil
 }

@@ -20,6 +20,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/hub/api/denial"
+	"tripod.dev/tripod/hub/apiserver/filters"
 	"tripod.dev/tripod/test/directory"
 )
 
@@ -125,7 +126,7 @@ func TestIssuers(t *testing.T) {
 		"a claim that a rule wants": first.token(first.claims(map[string]any{"verified": false})),
 		"no signature":              unsigned(t, `{"alg":"ES256","kid":"1"}`, good),
 		"an empty signature":        unsigned(t, `{"alg":"ES256","kid":"1"}`, good) + ".",
-		"the hub's own issuer":      first.token(first.claims(map[string]any{"iss": serviceAccountIssuer})),
+		"the hub's own issuer":      first.token(first.claims(map[string]any{"iss": filters.ServiceAccountIssuer})),
 		"not a token":               "a.b.c",
 	} {
 		if got, err := h.whoIs(t.Context(), token); !apierrors.IsUnauthorized(err) {

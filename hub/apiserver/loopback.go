@@ -1,7 +1,10 @@
 package apiserver
 
 import (
+	"crypto/x509"
+
 	"go.uber.org/zap"
+	"k8s.io/apiserver/pkg/authentication/authenticator"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 )
@@ -19,3 +22,12 @@ func servingHook(serving chan struct{}) genericapiserver.PostStartHookFunc {
 }
 
 func quietZap() *zap.Logger { return zap.NewNop() }
+
+// Authenticator is that of all requests. It needs nothing but what this member
+// holds in memory.
+func (s *Server) Authenticator() authenticator.Request { return s.chain.people }
+
+// Believe says why the holder of a certificate that TLS has verified is not believed.
+func (s *Server) Believe(certificate *x509.Certificate) error {
+	return s.chain.people.Believe(certificate)
+}

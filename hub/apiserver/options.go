@@ -8,39 +8,23 @@ import (
 
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
-	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/apiserver/pkg/admission/plugin/namespace/lifecycle"
-	mutatingpolicy "k8s.io/apiserver/pkg/admission/plugin/policy/mutating"
 	"k8s.io/apiserver/pkg/server/egressselector"
 	"k8s.io/client-go/informers"
 	"k8s.io/kubernetes/pkg/controlplane/apiserver/options"
 	"k8s.io/kubernetes/pkg/kubeapiserver/authorizer/modes"
-	kubeoptions "k8s.io/kubernetes/pkg/kubeapiserver/options"
 	"k8s.io/kubernetes/pkg/serviceaccount"
-	certapproval "k8s.io/kubernetes/plugin/pkg/admission/certificates/approval"
-	certsigning "k8s.io/kubernetes/plugin/pkg/admission/certificates/signing"
-	certsubject "k8s.io/kubernetes/plugin/pkg/admission/certificates/subjectrestriction"
+
+	"tripod.dev/tripod/hub/apiserver/admit"
+	"tripod.dev/tripod/hub/apiserver/direct"
+	"tripod.dev/tripod/hub/apiserver/filters"
 )
 
-// serviceAccountIssuer is in every token; tokens of one member are valid at all.
-const serviceAccountIssuer = "https://kubernetes.default.svc"
-
-// upstreamAdmission are the upstream plugins that make sense where no pod
-// runs. ServiceAccount, LimitRanger, PodSecurity and the rest judge pods;
-// ResourceQuota would count templates that run elsewhere.
-var upstreamAdmission = sets.New(
-	lifecycle.PluginName,
-	certapproval.PluginName,
-	certsigning.PluginName,
-	certsubject.PluginName,
-).Union(configurable)
-
 // upstreamOptions translates a Config into the control plane's own options.
-func upstreamOptions(ctx context.Context, c Config, listener net.Listener, secrets *lateSecrets, runs *storedRuns, installed *policies) (options.CompletedOptions, error) {
+func upstreamOptions(ctx context.Context, c Config, listener net.Listener, secrets *lateSecrets, runs *direct.StoredRuns, installed *admit.Policies) (options.CompletedOptions, error) {
 	o := options.NewOptions()
 	serve(o, c, listener)
 	authenticate(o, c, secrets)
-	admit(o, c, runs, installed)
+	admit.Install(o.Admission.GenericAdmission, admit.Config{Drivers: c.Drivers, Runs: runs, Rules: rulesPlugin(c.Hooks.Rules), Policies: installed})
 
 	o.Etcd.StorageConfig.Prefix = c.Store.Prefix
 	o.Etcd.StorageConfig.Transport.ServerList = c.Store.Endpoints
@@ -96,8 +80,8 @@ func authenticate(o *options.Options, c Config, secrets *lateSecrets) {
 	}
 	o.Authentication.BootstrapToken.Enable = true
 	o.Authentication.AuthenticationConfigFile = c.AuthenticationConfig
-	o.Authentication.TokenSuccessCacheTTL = tokenCacheSeconds * time.Second
-	o.Authentication.ServiceAccounts.Issuers = []string{serviceAccountIssuer}
+	o.Authentication.TokenSuccessCacheTTL = filters.TokenCacheSeconds * time.Second
+	o.Authentication.ServiceAccounts.Issuers = []string{filters.ServiceAccountIssuer}
 	o.Authentication.ServiceAccounts.KeyFiles = []string{c.Identity.ServiceAccountKey}
 	o.Authentication.ServiceAccounts.OptionalTokenGetter = func(f informers.SharedInformerFactory) serviceaccount.ServiceAccountTokenGetter {
 		secrets.lister = f.Core().V1().Secrets().Lister()
@@ -105,22 +89,6 @@ func authenticate(o *options.Options, c Config, secrets *lateSecrets) {
 	}
 	o.ServiceAccountSigningKeyFile = c.Identity.ServiceAccountKey
 	o.Authorization.Modes = []string{modes.ModeRBAC}
-}
-
-func admit(o *options.Options, c Config, runs *storedRuns, installed *policies) {
-	admission := o.Admission.GenericAdmission
-	admission.DefaultOffPlugins = sets.New(kubeoptions.AllOrderedPlugins...).Difference(upstreamAdmission)
-	registerAdmission(admission.Plugins, c, runs)
-	admission.Decorators = append(admission.Decorators, installed)
-	// Before the policies and webhooks: they shall see what was stamped.
-	ordered := []string{}
-	for _, name := range admission.RecommendedPluginOrder {
-		if name == mutatingpolicy.PluginName {
-			ordered = append(ordered, ownAdmission...)
-		}
-		ordered = append(ordered, name)
-	}
-	admission.RecommendedPluginOrder = append(ordered, admissionFilledIn)
 }
 
 func keepAudit(o *options.Options, c Config) error {

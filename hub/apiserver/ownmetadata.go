@@ -10,6 +10,7 @@ import (
 	"k8s.io/controller-manager/pkg/informerfactory"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/hub/apiserver/direct"
 )
 
 // ownMetadata feeds the garbage collector's informers of Tripod's kinds from below the API
@@ -17,7 +18,7 @@ import (
 // engine would be decoded as a whole for it.
 type ownMetadata struct {
 	informerfactory.InformerFactory
-	feeds *Feeds
+	feeds *direct.Feeds
 
 	mu        sync.Mutex
 	informers map[schema.GroupVersionResource]*ownInformer

@@ -17,12 +17,13 @@ import (
 	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/hub/api/denial"
+	"tripod.dev/tripod/hub/apiserver/filters"
 )
 
 // keeper keeps how to judge the requests to /hold again, by who made them.
 type keeper struct {
 	mu   sync.Mutex
-	kept map[string]*Again
+	kept map[string]*filters.Again
 }
 
 func (k *keeper) hook(next http.Handler) http.Handler {
@@ -30,7 +31,7 @@ func (k *keeper) hook(next http.Handler) http.Handler {
 		if name := r.URL.Query().Get("name"); r.URL.Path == "/hold" {
 			k.mu.Lock()
 			defer k.mu.Unlock()
-			k.kept[name] = AgainOf(r.Context())
+			k.kept[name] = filters.AgainOf(r.Context())
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -38,7 +39,7 @@ func (k *keeper) hook(next http.Handler) http.Handler {
 }
 
 // hold makes a request that is allowed and returns how to judge it again.
-func (k *keeper) hold(t *testing.T, name string, config *rest.Config) *Again {
+func (k *keeper) hold(t *testing.T, name string, config *rest.Config) *filters.Again {
 	t.Helper()
 	client := kubernetes.NewForConfigOrDie(config)
 	eventually(t, name+" is let in", func(ctx context.Context) string {
@@ -57,7 +58,7 @@ func (k *keeper) hold(t *testing.T, name string, config *rest.Config) *Again {
 
 // TestWhatWasAllowedIsJudgedAgain: by everything that it was judged by.
 func TestWhatWasAllowedIsJudgedAgain(t *testing.T) {
-	k := &keeper{kept: map[string]*Again{}}
+	k := &keeper{kept: map[string]*filters.Again{}}
 	h := startHub(t, func(c *Config) { c.Hooks.Handler = k.hook })
 	api := kubernetes.NewForConfigOrDie(h.admin())
 	must := func(_ any, err error) {
@@ -107,7 +108,7 @@ func TestWhatWasAllowedIsJudgedAgain(t *testing.T) {
 	}
 }
 
-func refused(t *testing.T, what string, again *Again) {
+func refused(t *testing.T, what string, again *filters.Again) {
 	t.Helper()
 	eventually(t, what+" is refused", func(ctx context.Context) string {
 		if again.Allowed(ctx) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -48,7 +49,8 @@ func testRights(t *testing.T, h *hub) {
 	ctx := context.Background()
 	resources := map[string]schema.GroupVersionResource{
 		"Namespace":   {Version: "v1", Resource: "namespaces"},
-		"ClusterRole": roleResource, "ClusterRoleBinding": bindingResource, "Placement": placementsResource,
+		"ClusterRole": rbacv1.SchemeGroupVersion.WithResource("clusterroles"), "ClusterRoleBinding": rbacv1.SchemeGroupVersion.WithResource("clusterrolebindings"),
+		"Placement":    placementsResource,
 		"RecoveryPlan": {Group: "tripod.dev", Version: "v1alpha1", Resource: "recoveryplans"},
 	}
 	people := map[string]dynamic.Interface{"root": dynamic.NewForConfigOrDie(h.admin())}

@@ -10,6 +10,8 @@ import (
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	rbacinformers "k8s.io/client-go/informers/rbac/v1"
 	corelisters "k8s.io/client-go/listers/core/v1"
+
+	"tripod.dev/tripod/hub/apiserver/admit"
 )
 
 // Rules judge beyond RBAC; hub/access has them. The hub's own requests are not shown to them.
@@ -55,7 +57,7 @@ type Access struct {
 	rbac       authorizer.Authorizer
 	rights     rbacinformers.Interface
 	namespaces corelisters.NamespaceLister
-	*policies
+	*admit.Policies
 }
 
 // Access is usable once the server serves.

@@ -15,6 +15,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"k8s.io/client-go/rest"
+
+	"tripod.dev/tripod/hub/apiserver/admit"
+	"tripod.dev/tripod/hub/apiserver/direct"
 )
 
 // drainLimit bounds how long Run goes on after its ctx has ended.
@@ -55,7 +58,7 @@ func New(ctx context.Context, config Config) (*Server, error) {
 }
 
 func newServer(ctx context.Context, config Config, listener net.Listener) (*Server, error) {
-	secrets, runs, installed := &lateSecrets{}, &storedRuns{}, &policies{map[string]strangersOnly{}}
+	secrets, runs, installed := &lateSecrets{}, &direct.StoredRuns{}, &admit.Policies{}
 	options, err := upstreamOptions(ctx, config, listener, secrets, runs, installed)
 	if err != nil {
 		return nil, err
@@ -64,7 +67,7 @@ func newServer(ctx context.Context, config Config, listener net.Listener) (*Serv
 	if err != nil {
 		return nil, err
 	}
-	runs.feeds, chain.access.policies = chain.feeds, installed
+	runs.Feeds, chain.access.Policies = chain.feeds, installed
 	startup, err := newStartup(config.Logger)
 	if err != nil {
 		return nil, err
@@ -100,10 +103,10 @@ func (s *Server) Loopback() *rest.Config {
 }
 
 // Statuses writes statuses for the hub's own engine, until Run ends.
-func (s *Server) Statuses() *Statuses { return s.chain.statuses }
+func (s *Server) Statuses() *direct.Statuses { return s.chain.statuses }
 
 // Feeds serve the hub's own informers, until Run ends.
-func (s *Server) Feeds() *Feeds { return s.chain.feeds }
+func (s *Server) Feeds() *direct.Feeds { return s.chain.feeds }
 
 // Serving is closed when the server accepts requests; /readyz says when it is
 // ready for all of them.
@@ -119,8 +122,8 @@ func (s *Server) Run(ctx context.Context) error {
 	if !s.started.CompareAndSwap(false, true) {
 		return errors.New("apiserver: Run was called twice")
 	}
-	defer s.chain.statuses.close()
-	defer s.chain.feeds.close()
+	defer s.chain.statuses.Close()
+	defer s.chain.feeds.Close()
 	if err := s.waitForStore(ctx); err != nil {
 		return errors.Join(err, s.listener.Close())
 	}

@@ -33,3 +33,8 @@ func (g tokenGetter) GetPod(_ context.Context, _, name string) (*corev1.Pod, err
 func (g tokenGetter) GetNode(_ context.Context, name string) (*corev1.Node, error) {
 	return nil, apierrors.NewNotFound(corev1.Resource("nodes"), name)
 }
+
+// lateSecrets is the lister that upstream's informers have once they are made.
+type lateSecrets struct{ lister listers.SecretLister }
+
+func (l *lateSecrets) get() listers.SecretLister { return l.lister }

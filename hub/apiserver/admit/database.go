@@ -1,0 +1,183 @@
+package admit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/admission"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/hub/apiserver/direct"
+)
+
+// databaseCheck refuses deletions that would stop a database, until its Dataset is retired.
+// The check holds for the hub's own client, too, which the garbage collector uses.
+type databaseCheck struct {
+	*admission.Handler
+	runs *direct.StoredRuns
+}
+
+var _ admission.ValidationInterface = (*databaseCheck)(nil)
+
+func newDatabaseCheck(runs *direct.StoredRuns) *databaseCheck {
+	return &databaseCheck{admission.NewHandler(admission.Update, admission.Delete), runs}
+}
+
+// Validate implements admission.ValidationInterface.
+func (c *databaseCheck) Validate(ctx context.Context, a admission.Attributes, _ admission.ObjectInterfaces) error {
+	old, ok := a.GetOldObject().(metav1.Object)
+	if !ok || a.GetSubresource() != "" {
+		return nil
+	}
+	var why string
+	var err error
+	if a.GetOperation() == admission.Delete {
+		why, err = c.keeps(ctx, a, old)
+	} else if a.GetResource().GroupResource() == v1alpha1.Resource("datasets") {
+		why, err = keepsPrimary(a)
+	}
+	switch {
+	case err != nil:
+		return apierrors.NewInternalError(err)
+	case why != "":
+		return apierrors.NewForbidden(a.GetResource().GroupResource(), old.GetName(), errors.New(why))
+	}
+	return nil
+}
+
+// keeps says why an object is not deleted, or is empty.
+func (c *databaseCheck) keeps(ctx context.Context, a admission.Attributes, old metav1.Object) (string, error) {
+	name := old.GetName()
+	switch a.GetResource().GroupResource().String() {
+	case "datasets.tripod.dev":
+		d, err := typedObject[v1alpha1.Dataset](a.GetOldObject())
+		if err != nil || !inService(d) {
+			return "", err
+		}
+		return stepsToRetire(d), nil
+	case "namespaces":
+		return c.objection(ctx, name, stepsToRetire)
+	case "clusters.tripod.dev":
+		return c.objection(ctx, "", func(d *v1alpha1.Dataset) string { return stepsToLeave(d, name) })
+	case "placements.tripod.dev":
+		return c.keepsPlacement(ctx, a.GetOldObject())
+	case "statefulsets.apps", "services", "secrets":
+		return c.objection(ctx, old.GetNamespace(), func(d *v1alpha1.Dataset) string {
+			if !d.RunsOn(a.GetKind().Kind, name) {
+				return ""
+			}
+			return stepsToRetire(d)
+		})
+	case "customresourcedefinitions.apiextensions.k8s.io": // upstream deletes a CRD's objects below admission
+		if slices.Contains([]string{"datasets.tripod.dev", "clusters.tripod.dev", "placements.tripod.dev"}, name) {
+			return c.objection(ctx, "", stepsToRetire)
+		}
+	}
+	return "", nil
+}
+
+// keepsPlacement lets a placement go that leaves the database's objects running: by
+// whenRemoved, or because another placement names them.
+func (c *databaseCheck) keepsPlacement(ctx context.Context, object runtime.Object) (string, error) {
+	p, err := typedObject[v1alpha1.Placement](object)
+	if err != nil || p.Spec.WhenRemoved == v1alpha1.WhenRemovedKeepAll {
+		return "", err
+	}
+	list, err := c.runs.Feeds.List(ctx, &v1alpha1.Placement{}, p.Namespace)
+	if err != nil {
+		return "", err
+	}
+	placed, err := c.placedBy(ctx, p)
+	if err != nil {
+		return "", err
+	}
+	removed := slices.DeleteFunc(placed, func(t v1alpha1.PlacedTemplate) bool {
+		return slices.ContainsFunc(list.(*v1alpha1.PlacementList).Items, func(heir v1alpha1.Placement) bool {
+			return heir.Name != p.Name && heir.DeletionTimestamp == nil && selects(&heir, t)
+		})
+	})
+	return c.objection(ctx, p.Namespace, func(d *v1alpha1.Dataset) string {
+		if !slices.ContainsFunc(removed, func(t v1alpha1.PlacedTemplate) bool { return d.RunsOn(t.Kind, t.Name) }) {
+			return ""
+		}
+		return stepsToRetire(d) + ". To leave the database running instead, set the placement's spec.whenRemoved to KeepAll first"
+	})
+}
+
+// placedBy are the templates in a placement's status and in its slices.
+func (c *databaseCheck) placedBy(ctx context.Context, p *v1alpha1.Placement) ([]v1alpha1.PlacedTemplate, error) {
+	placed := p.Status.Placed
+	if int(p.Status.Templates) <= len(placed) {
+		return placed, nil
+	}
+	list, err := c.runs.Feeds.List(ctx, &v1alpha1.PlacementSlice{}, v1alpha1.NamespaceSystem)
+	if err != nil {
+		return nil, err
+	}
+	for _, slice := range list.(*v1alpha1.PlacementSliceList).Items {
+		if slice.Spec.PlacementUID == p.UID {
+			placed = append(placed, slice.Spec.Placed...)
+		}
+	}
+	return placed, nil
+}
+
+func selects(p *v1alpha1.Placement, t v1alpha1.PlacedTemplate) bool {
+	return slices.ContainsFunc(p.Spec.Resources, func(r v1alpha1.ResourceSelector) bool { return r.Kind == t.Kind && r.Name == t.Name })
+}
+
+// objection is the first answer of ask about the datasets in service of one namespace, or of all.
+func (c *databaseCheck) objection(ctx context.Context, namespace string, ask func(*v1alpha1.Dataset) string) (string, error) {
+	list, err := c.runs.Feeds.List(ctx, &v1alpha1.Dataset{}, namespace)
+	if err != nil {
+		return "", err
+	}
+	for _, d := range list.(*v1alpha1.DatasetList).Items {
+		if why := ask(&d); why != "" && inService(&d) {
+			return why, nil
+		}
+	}
+	return "", nil
+}
+
+// keepsPrimary says why the primary's cluster stays in spec.members, or is empty.
+func keepsPrimary(a admission.Attributes) (string, error) {
+	old, badOld := typedObject[v1alpha1.Dataset](a.GetOldObject())
+	next, badNext := typedObject[v1alpha1.Dataset](a.GetObject())
+	if err := errors.Join(badOld, badNext); err != nil || !inService(old) || next.Member(old.Status.Primary) != nil {
+		return "", err
+	}
+	return stepsToLeave(old, old.Status.Primary), nil
+}
+
+// inService is true for a dataset that a run moves, or that has had a primary and is not retired.
+func inService(d *v1alpha1.Dataset) bool {
+	formed := d.Status.Phase == v1alpha1.DatasetSteady || d.Status.Epoch > 1
+	return d.Status.Run != "" || formed && d.Annotations[v1alpha1.AnnotationRetire] != "true"
+}
+
+func stepsToRetire(d *v1alpha1.Dataset) string {
+	if d.Status.Run != "" {
+		return fmt.Sprintf("run %s moves dataset %s/%s: abort the run or let it end, `tripodctl run %[1]s` says what it waits for", d.Status.Run, d.Namespace, d.Name)
+	}
+	return fmt.Sprintf("this would stop the database of dataset %s/%s, whose primary is in %s. To stop it for good: 1. take a backup, and move its clients away; "+
+		"2. kubectl -n %[1]s annotate dset %[2]s %[4]s=true; 3. delete again. To keep it running without Tripod: tripodctl remove protection %[1]s/%[2]s", d.Namespace, d.Name, d.Status.Primary, v1alpha1.AnnotationRetire)
+}
+
+// stepsToLeave is empty for a cluster without a copy of the dataset.
+func stepsToLeave(d *v1alpha1.Dataset, cluster string) string {
+	edit := fmt.Sprintf("take %s out of spec.members: kubectl -n %s edit dset %s", cluster, d.Namespace, d.Name)
+	switch {
+	case d.Member(cluster) == nil:
+		return ""
+	case d.Status.Primary == cluster:
+		return fmt.Sprintf("%s has the primary of dataset %s/%s. First: 1. tripodctl switchover %[2]s/APPLICATION, or tripodctl failover if the cluster is lost; 2. %[4]s",
+			cluster, d.Namespace, d.Name, edit)
+	}
+	return fmt.Sprintf("%s has a copy of dataset %s/%s. First %s", cluster, d.Namespace, d.Name, edit)
+}

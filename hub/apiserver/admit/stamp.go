@@ -1,0 +1,237 @@
+package admit
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apiserver/pkg/admission"
+	"k8s.io/apiserver/pkg/admission/initializer"
+	"k8s.io/apiserver/pkg/authorization/authorizer"
+	"k8s.io/client-go/dynamic"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/hub/apiserver/filters"
+)
+
+// maxApproverGroups is the limit of the kind's schema.
+const maxApproverGroups = 64
+
+// stamp writes who made an Approval or a RecoveryRun, and refuses an approval
+// by who asked for the run (docs/safety.md#phases), who may only withdraw, pause and
+// resume it. Others need the verb "approve" on runs: who may order one may make Approvals, too, to be
+// able to withdraw it.
+type stamp struct {
+	*admission.Handler
+	runs, plans, datasets dynamic.NamespaceableResourceInterface
+	authorizer            authorizer.Authorizer
+}
+
+var (
+	_ admission.MutationInterface    = (*stamp)(nil)
+	_ admission.ValidationInterface  = (*stamp)(nil)
+	_ initializer.WantsDynamicClient = (*stamp)(nil)
+	_ initializer.WantsAuthorizer    = (*stamp)(nil)
+
+	runResource     = v1alpha1.GroupVersion.WithResource("recoveryruns")
+	datasetResource = v1alpha1.GroupVersion.WithResource("datasets")
+)
+
+func newStamp() *stamp { return &stamp{Handler: admission.NewHandler(admission.Create)} }
+
+func (s *stamp) SetDynamicClient(client dynamic.Interface) {
+	s.runs, s.datasets = client.Resource(runResource), client.Resource(datasetResource)
+	s.plans = client.Resource(v1alpha1.GroupVersion.WithResource("recoveryplans"))
+}
+
+func (s *stamp) SetAuthorizer(a authorizer.Authorizer) { s.authorizer = a }
+
+func (s *stamp) ValidateInitialization() error {
+	if s.runs == nil || s.datasets == nil || s.authorizer == nil {
+		return fmt.Errorf("%s: no client or no authorizer", admissionStamp)
+	}
+	return nil
+}
+
+// Admit overwrites what the client claims with what the server knows.
+func (s *stamp) Admit(ctx context.Context, a admission.Attributes, _ admission.ObjectInterfaces) error {
+	object, ok := a.GetObject().(*unstructured.Unstructured)
+	if !ok || a.GetSubresource() != "" {
+		return nil
+	}
+	who := a.GetUserInfo()
+	switch a.GetResource().GroupResource() {
+	case v1alpha1.Resource("approvals"):
+		if err := s.bind(ctx, object); err != nil {
+			return err
+		}
+		groups, err := s.keptGroups(ctx, object, who.GetGroups())
+		if err != nil {
+			return apierrors.NewInternalError(err)
+		}
+		return setSpec(object, map[string]any{"approver": who.GetName(), "approverGroups": anys(groups)})
+	case v1alpha1.Resource("recoveryruns"):
+		if filters.IsHub(who) {
+			return nil // the engine itself: no person asked
+		}
+		for _, field := range []string{"parent", "parentUID"} {
+			if parent, _, _ := unstructured.NestedString(object.Object, "spec", field); parent != "" {
+				return admission.NewForbidden(a, fmt.Errorf("spec.%s is %q: only the hub makes runs that belong to another one, whose approval covers them; leave it out", field, parent))
+			}
+		}
+		names := map[string]any{"requester": who.GetName()}
+		unstructured.RemoveNestedField(object.Object, "spec", "impersonator")
+		if name := filters.Impersonator(ctx); name != "" {
+			names["impersonator"] = name
+		}
+		return setSpec(object, names)
+	}
+	return nil
+}
+
+// keptGroups are as many of an approver's groups as an Approval holds, first those that its
+// run or the run's plan asks for.
+func (s *stamp) keptGroups(ctx context.Context, approval *unstructured.Unstructured, groups []string) ([]string, error) {
+	if len(groups) <= maxApproverGroups {
+		return groups, nil
+	}
+	asked := sets.New[string]()
+	name, _, _ := unstructured.NestedString(approval.Object, "spec", "run")
+	for _, source := range []struct {
+		objects dynamic.ResourceInterface
+		part    string
+	}{{s.runs, "status"}, {s.plans, "spec"}} {
+		object, err := source.objects.Get(ctx, name, metav1.GetOptions{})
+		if name == "" || apierrors.IsNotFound(err) {
+			break
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read which groups %s asks for: %w", name, err)
+		}
+		named, _, _ := unstructured.NestedStringSlice(object.Object, source.part, "approvals", "groups")
+		asked.Insert(named...)
+		name, _, _ = unstructured.NestedString(object.Object, "spec", "plan")
+	}
+	kept := append(sets.List(asked.Intersection(sets.New(groups...))), slices.DeleteFunc(slices.Clone(groups), asked.Has)...)
+	return kept[:min(len(kept), maxApproverGroups)], nil
+}
+
+// bind writes the UID of its run into an approval that has none. Validate judges an
+// approval without a run, as that of a discard is.
+func (s *stamp) bind(ctx context.Context, approval *unstructured.Unstructured) error {
+	name, _, _ := unstructured.NestedString(approval.Object, "spec", "run")
+	given, _, _ := unstructured.NestedString(approval.Object, "spec", "runUID")
+	if given != "" || name == "" {
+		return nil
+	}
+	run, err := s.runs.Get(ctx, name, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	if err != nil {
+		return apierrors.NewInternalError(fmt.Errorf("read run %q for its UID: %w", name, err))
+	}
+	return setSpec(approval, map[string]any{"runUID": string(run.GetUID())})
+}
+
+// Validate refuses an approval that is no second person's, or is meant for another run.
+func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admission.ObjectInterfaces) error {
+	object, ok := a.GetObject().(*unstructured.Unstructured)
+	if !ok || a.GetSubresource() != "" || a.GetResource().GroupResource() != v1alpha1.Resource("approvals") {
+		return nil
+	}
+	if filters.Impersonator(ctx) != "" {
+		return admission.NewForbidden(a, fmt.Errorf("an approval is made with one's own credentials, not in the name of %q: do not impersonate", a.GetUserInfo().GetName()))
+	}
+	name, _, _ := unstructured.NestedString(object.Object, "spec", "run") // the schema has checked the type
+	uid, _, _ := unstructured.NestedString(object.Object, "spec", "runUID")
+	may := s.mayApprove(ctx, a, name)
+	run, err := s.runs.Get(ctx, name, metav1.GetOptions{})
+	if discard, ok := v1alpha1.ParseDiscard(name); ok && uid == "" && apierrors.IsNotFound(err) {
+		if may != nil {
+			return may
+		}
+		return s.validateDiscard(ctx, a, discard)
+	}
+	if apierrors.IsNotFound(err) {
+		return admission.NewForbidden(a, fmt.Errorf("there is no run %q: `tripodctl runs` lists them", name))
+	}
+	if err != nil {
+		return apierrors.NewInternalError(fmt.Errorf("read run %q to check its requester: %w", name, err))
+	}
+	if uid != string(run.GetUID()) {
+		return admission.NewForbidden(a, fmt.Errorf("spec.runUID %q is of another run than the one that is called %s now: look at `tripodctl run %[2]s`, and decide again", uid, name))
+	}
+	ordered, err := typedObject[v1alpha1.RecoveryRun](run)
+	if err != nil {
+		return apierrors.NewInternalError(err)
+	}
+	decision, _, _ := unstructured.NestedString(object.Object, "spec", "decision")
+	step, _, _ := unstructured.NestedString(object.Object, "spec", "step")
+	steers := step == v1alpha1.StepResume || step == v1alpha1.StepRetry // the engine counts neither as an approval of the requester's
+	asked := ordered.Spec.OrderedBy(a.GetUserInfo().GetName())
+	switch {
+	case asked && (decision == string(v1alpha1.DecisionReject) || steers):
+		return nil
+	case asked:
+		return admission.NewForbidden(a, fmt.Errorf("%q asked for run %q and cannot approve it: another person has to", a.GetUserInfo().GetName(), name))
+	default:
+		return may
+	}
+}
+
+// mayApprove refuses who has no right to decide upon the run.
+func (s *stamp) mayApprove(ctx context.Context, a admission.Attributes, run string) error {
+	decision, reason, err := s.authorizer.Authorize(ctx, authorizer.AttributesRecord{
+		User: a.GetUserInfo(), Verb: "approve", APIGroup: runResource.Group, APIVersion: runResource.Version,
+		Resource: runResource.Resource, Name: run, ResourceRequest: true,
+	})
+	if err != nil {
+		return apierrors.NewInternalError(fmt.Errorf("ask whether %q may approve run %q: %w", a.GetUserInfo().GetName(), run, err))
+	}
+	if decision != authorizer.DecisionAllow {
+		return admission.NewForbidden(a, fmt.Errorf("%q may withdraw what they asked for, and decide upon nothing else: that takes the verb approve on recoveryruns, as role %s has it %s",
+			a.GetUserInfo().GetName(), "tripod:approver", reason))
+	}
+	return nil
+}
+
+// validateDiscard refuses the approval of a copy that is not there at that
+// epoch. Nobody asked for it but the divergence itself, so anybody may approve.
+func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, discard v1alpha1.Discard) error {
+	dataset, err := s.datasets.Namespace(discard.Namespace).Get(ctx, discard.Dataset, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return admission.NewForbidden(a, fmt.Errorf("there is no dataset %s/%s to discard a copy of", discard.Namespace, discard.Dataset))
+	}
+	if err != nil {
+		return apierrors.NewInternalError(fmt.Errorf("read dataset %s/%s: %w", discard.Namespace, discard.Dataset, err))
+	}
+	epoch, _, _ := unstructured.NestedInt64(dataset.Object, "status", "epoch")
+	primary, _, _ := unstructured.NestedString(dataset.Object, "status", "primary")
+	if epoch != discard.Epoch || primary == discard.Cluster {
+		return admission.NewForbidden(a, fmt.Errorf("dataset %s/%s is at epoch %d with its primary in %q: its condition Diverged says what may be approved now",
+			discard.Namespace, discard.Dataset, epoch, primary))
+	}
+	return nil
+}
+
+func setSpec(object *unstructured.Unstructured, values map[string]any) error {
+	for key, value := range values {
+		if err := unstructured.SetNestedField(object.Object, value, "spec", key); err != nil {
+			return apierrors.NewBadRequest(fmt.Sprintf("spec is no object: %v", err))
+		}
+	}
+	return nil
+}
+
+func anys(texts []string) []any {
+	all := make([]any, len(texts))
+	for i, text := range texts {
+		all[i] = text
+	}
+	return all
+}
