@@ -175,7 +175,8 @@ func alive(template *unstructured.Unstructured) bool {
 
 // choose puts a template into the selection; nil takes it out.
 func (b *book) choose(id delta.ID, template *unstructured.Unstructured) {
-	if b.selected[id] == template {
+	// The book is ahead of the catalog for a moment after it has written a status.
+	if had := b.selected[id]; had == template || had != nil && template != nil && had.GetAPIVersion() == template.GetAPIVersion() && catalog.Revision(template) <= catalog.Revision(had) {
 		return
 	}
 	var content uint64
