@@ -102,7 +102,7 @@ func testDiscovery(t *testing.T, h *hub) {
 			t.Errorf("%s is not served", want)
 		}
 	}
-	for _, runs := range []string{"v1/pods/exec", "v1/nodes", "v1/bindings", "networking.k8s.io/v1/ipaddresses", "v1/bindings"} {
+	for _, runs := range []string{"v1/pods/exec", "v1/nodes", "v1/bindings", "networking.k8s.io/v1/ipaddresses"} {
 		if _, ok := served[runs]; ok {
 			t.Errorf("%s is served", runs)
 		}
