@@ -20,8 +20,26 @@ const negativeTTL = 1
 type Nameserver struct {
 	// Name is a label: the server is NAME.ZONE in each zone.
 	Name string
-	// Address is its IP address.
+	// Address is its IP address, or a host name, which then stands for NAME.ZONE.
 	Address string
+}
+
+func (n Nameserver) hasIP() bool {
+	_, err := netip.ParseAddr(n.Address)
+	return err == nil
+}
+
+func (n Nameserver) valid() bool {
+	_, named := dns.IsDomainName(n.Address)
+	return named || n.hasIP()
+}
+
+// host is the server's name in the NS and SOA records of zone.
+func (n Nameserver) host(zone string) string {
+	if n.hasIP() {
+		return n.Name + "." + zone
+	}
+	return dns.Fqdn(n.Address)
 }
 
 // answer makes the whole reply to a query.
@@ -124,8 +142,10 @@ func (s *Server) apex(reply *dns.Msg, snapshot *names, zone string, q dns.Questi
 		reply.Answer = append(reply.Answer, s.soa(q.Name, zone, snapshot.serial))
 	case dns.TypeNS:
 		for _, server := range s.config.nameservers() {
-			reply.Answer = append(reply.Answer, &dns.NS{Hdr: header(q.Name, dns.TypeNS, 3600), Ns: server.Name + "." + zone})
-			reply.Extra = append(reply.Extra, record(server.Name+"."+zone, server.Address, 3600))
+			reply.Answer = append(reply.Answer, &dns.NS{Hdr: header(q.Name, dns.TypeNS, 3600), Ns: server.host(zone)})
+			if server.hasIP() {
+				reply.Extra = append(reply.Extra, record(server.host(zone), server.Address, 3600))
+			}
 		}
 	}
 }
@@ -133,7 +153,7 @@ func (s *Server) apex(reply *dns.Msg, snapshot *names, zone string, q dns.Questi
 func (s *Server) nameserver(zone, name string) (string, bool) {
 	servers := s.config.nameservers()
 	i := slices.IndexFunc(servers, func(n Nameserver) bool {
-		return dns.CanonicalName(n.Name+"."+zone) == name
+		return n.hasIP() && dns.CanonicalName(n.host(zone)) == name
 	})
 	if i < 0 {
 		return "", false
@@ -143,7 +163,7 @@ func (s *Server) nameserver(zone, name string) (string, bool) {
 
 func (s *Server) soa(owner, zone string, serial uint32) *dns.SOA {
 	return &dns.SOA{
-		Hdr: header(owner, dns.TypeSOA, negativeTTL), Ns: s.config.nameservers()[0].Name + "." + zone, Mbox: "hostmaster." + zone,
+		Hdr: header(owner, dns.TypeSOA, negativeTTL), Ns: s.config.nameservers()[0].host(zone), Mbox: "hostmaster." + zone,
 		Serial: serial, Refresh: 60, Retry: 10, Expire: 3600, Minttl: negativeTTL,
 	}
 }
@@ -233,15 +253,12 @@ func ordered(endpoints []traffic.Endpoint) []string {
 	return out
 }
 
-// nameservers are the hub members, as far as they have IP addresses.
+// nameservers are the hub members, as far as they have addresses.
 func (c Config) nameservers() []Nameserver {
 	if c.Current == nil {
 		return c.Nameservers
 	}
-	servers := slices.DeleteFunc(c.Current(), func(n Nameserver) bool {
-		_, err := netip.ParseAddr(n.Address)
-		return err != nil
-	})
+	servers := slices.DeleteFunc(c.Current(), func(n Nameserver) bool { return !n.valid() })
 	if len(servers) == 0 {
 		return c.Nameservers
 	}

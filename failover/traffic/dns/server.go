@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -61,8 +60,8 @@ func (c Config) Validate() error {
 		wrong = append(wrong, errors.New("dns: no nameservers: name the hub members and their addresses"))
 	}
 	for _, n := range c.Nameservers {
-		if _, err := netip.ParseAddr(n.Address); err != nil {
-			wrong = append(wrong, fmt.Errorf("dns: nameserver %s has address %q: give an IP address", n.Name, n.Address))
+		if !n.valid() {
+			wrong = append(wrong, fmt.Errorf("dns: nameserver %s has address %q: give an IP address or a host name", n.Name, n.Address))
 		}
 	}
 	if c.RESTConfig == nil {
