@@ -43,7 +43,7 @@ func (p *person) bootCluster() *lab.Lab {
 	p.export("EAST=--kubeconfig="+l.Kubeconfig(), "CONTAINERD_ADDRESS=/proc/"+enter[slices.Index(enter, "--target")+1]+"/root"+center.ContainerdSocket)
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Log(p.try(`kubectl $EAST get pods,events -A; tail -n 15 ` + l.Folder("east-1") + `/log/pods/*tripod*/*/*.log`))
+			t.Log(p.try(`kubectl $EAST get pods -A; tail -n 15 ` + l.Folder("east-1") + `/logs/pods/*tripod*/*/*.log`))
 		}
 	})
 	p.run(`tar -xf "$RELEASE"/*_offline.tar --strip-components 1; ./install.sh import`)
