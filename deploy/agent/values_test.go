@@ -34,10 +34,10 @@ func TestBadValuesAreNamed(t *testing.T) {
 	}
 }
 
-// Deleting a CRD deletes all its objects, and no template can be one of these kinds.
-func TestTheAgentCannotWriteKindsThatAreNeverPlaced(t *testing.T) {
-	never := []string{"customresourcedefinitions", "storageclasses", "priorityclasses", "ingressclasses", "resourcequotas", "limitranges", "endpoints"}
-	manifest, err := RenderChart("dev", nil)
+// Deleting a CRD deletes all its objects.
+func TestOnlyClusterrolesWritesKindsOfTheWholeCluster(t *testing.T) {
+	never := []string{"customresourcedefinitions", "storageclasses", "priorityclasses", "ingressclasses", "persistentvolumes", "mutatingwebhookconfigurations"}
+	manifest, err := RenderChart("dev", Values{"without": []string{"clusterroles"}})
 	if err != nil {
 		t.Fatal(err)
 	}
