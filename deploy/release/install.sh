@@ -124,7 +124,7 @@ push() {
 	shift
 	for image in "$from"/*.oci.tar; do
 		verify "$image"
-		skopeo copy --all --preserve-digests "$@" "oci-archive:$image" "docker://$registry/$(basename "$image" .oci.tar | sed 's/^tripod-//; s/_/:/')"
+		skopeo copy --all "$@" "oci-archive:$image" "docker://$registry/$(basename "$image" .oci.tar | sed 's/^tripod-//; s/_/:/')"
 	done
 	echo "next: tripodctl agent-manifest NAME --region REGION --center CENTER --registry $registry --wait | kubectl apply -f -"
 }

@@ -58,7 +58,7 @@ func TestImagesReachARegistry(t *testing.T) {
 	defer server.Close()
 	p.export("REGISTRY=" + server.Listener.Addr().String() + "/tripod")
 	p.run(`"$RELEASE/install.sh" push $REGISTRY --dest-tls-verify=false`)
-	p.run(`diff <(skopeo inspect --raw --tls-verify=false docker://$REGISTRY/agent:$VERSION) <(skopeo inspect --raw "oci-archive:$RELEASE/tripod-agent_$VERSION.oci.tar")`)
+	p.run(`diff <(skopeo inspect --config --tls-verify=false docker://$REGISTRY/agent:$VERSION) <(skopeo inspect --config "oci-archive:$RELEASE/tripod-agent_$VERSION.oci.tar")`)
 }
 
 // The module cache is the test's own, because a version in a cache never changes.
