@@ -66,3 +66,11 @@ func (x hookRunner) callPlan(h *v1alpha1.PlanHook, committed *v1alpha1.RunStep) 
 		x.create = append(x.create, run)
 	}
 }
+
+// calledToEffect is true when the run of a called plan was completed.
+func (c *Case) calledToEffect() bool {
+	return slices.ContainsFunc(c.was.Run.Status.Steps, func(s v1alpha1.RunStep) bool {
+		run := c.run(s.Run)
+		return run != nil && run.Status.Phase == v1alpha1.RunCompleted
+	})
+}

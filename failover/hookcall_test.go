@@ -4,6 +4,9 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -55,4 +58,17 @@ func TestACalledPlanHoldsUpNoLoss(t *testing.T) {
 	d.blackout("north-1")
 	d.wantAt("ledger", "north-2")
 	d.wantAt("shop", "north-2")
+}
+
+func TestAPlanOfPlansIsCompletedOnlyIfSomethingHasMoved(t *testing.T) {
+	d := newDay(t)
+	d.writePlan("data", v1alpha1.RecoveryPlanSpec{})
+	d.writePlan("city", v1alpha1.RecoveryPlanSpec{Applications: v1alpha1.ApplicationSelector{LabelSelector: metav1.SetAsLabelSelector(labels.Set{"in": "none"})},
+		Hooks: []v1alpha1.PlanHook{{Name: "first", At: beforePlan, Plan: &v1alpha1.CallHook{Name: "data"}}}})
+	for _, name := range []string{"one", "again"} {
+		d.evacuate(name, v1alpha1.ActionSwitchover, "city")
+		d.play(5 * time.Second)
+	}
+	d.wantRun("one", v1alpha1.RunCompleted, "", "calls other plans")
+	d.wantRun("again", v1alpha1.RunAborted, ReasonNothingToDo, "")
 }

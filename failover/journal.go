@@ -2,6 +2,7 @@ package failover
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -198,7 +199,11 @@ func (j *journal) decided() {
 // follow journals that an order was followed.
 func (j *journal) follow(a *v1alpha1.Approval) {
 	j.status().Orders = append(j.status().Orders, v1alpha1.RunOrder{Approval: a.Name, UID: a.UID, Step: a.Spec.Step, By: a.Spec.Approver, At: *j.mark()})
-	j.note(NoteApproval, a.Spec.Approver, fmt.Sprintf("ordered %s: %s", a.Spec.Step, orNoComment(a.Spec.Comment)), 0)
+	said := "ordered"
+	if strings.HasPrefix(a.Spec.Step, hookStep) {
+		said = "said " + string(a.Spec.Decision) + " to"
+	}
+	j.note(NoteApproval, a.Spec.Approver, fmt.Sprintf("%s %s: %s", said, a.Spec.Step, orNoComment(a.Spec.Comment)), 0)
 }
 
 // takeRole is the decision that moves a role: the next epoch with target as the coming

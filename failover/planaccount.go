@@ -33,6 +33,9 @@ func (x tally) progress() v1alpha1.RunProgress {
 // summary says how many were moved, and which were not and why.
 func (x tally) summary() string {
 	p := x.progress()
+	if p.Applications == 0 {
+		return "the run has no application of its own, and calls other plans"
+	}
 	done := "moved"
 	if x.was.Run.Spec.Action == v1alpha1.ActionDrill {
 		done = "drilled"

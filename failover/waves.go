@@ -225,6 +225,10 @@ func (x *planStep) conclude() {
 		x.gates.pass(h)
 		return
 	}
+	if p.Applications == 0 && !x.calledToEffect() {
+		x.abort(ReasonNothingToDo, x.tally.summary()+", and none of their runs was completed: the steps say why")
+		return
+	}
 	x.complete()
 	st.Message = x.tally.summary()
 	x.tellMisspelt()

@@ -173,7 +173,7 @@ func (f *fleet) apiCountsWordsOnce(t *testing.T) {
 		must(t, err)
 		approvals[word.GetApproval()] = true
 	}
-	contains(t, oscar.tripodctl(t, 0, "run twice -w"), "approved by ada, ben")
+	contains(t, oscar.tripodctl(t, 2, "run twice -w"), "approved by ada, ben")
 
 	api, runs := oscar.api(t), make([]string, 8)
 	var ordering sync.WaitGroup
