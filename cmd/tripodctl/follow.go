@@ -83,11 +83,11 @@ func (f *follower) wait(cmd *cobra.Command, api hubAPI, run *hubv1.Run, wanted h
 	var seen string
 	ctx, name := cmd.Context(), shortName(run.GetName())
 	run, err := api.watch(ctx, run, func(now *hubv1.Run) bool {
-		if line := progressLine(now); line != seen {
+		if line := progressLine(now); line != seen && line != "" {
 			fmt.Fprintf(f.progress(cmd), "%s  %s\n", time.Now().Format("15:04:05.000"), line)
 			seen = line
 		}
-		return wanted == hubv1.Run_COMPLETED && now.GetState() == hubv1.Run_WAITING_FOR_PERSON && (f.untilAsked || stopped(now))
+		return wanted == hubv1.Run_COMPLETED && now.GetState() == hubv1.Run_WAITING_FOR_PERSON && (f.untilAsked || api.stopped(ctx, now))
 	})
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil { // what was seen last may be old
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeWithin)
@@ -108,15 +108,21 @@ func (f *follower) wait(cmd *cobra.Command, api hubAPI, run *hubv1.Run, wanted h
 }
 
 // stopped is true for a run that waits for a person because something has failed, and does nothing else.
-func stopped(run *hubv1.Run) bool {
-	hooked := func(p *hubv1.Run_Part) bool {
-		return p.GetState() == string(v1alpha1.ApplicationStuck) && p.GetReason() == v1alpha1.ReasonHookFailed
-	}
-	busy := func(p *hubv1.Run_Part) bool {
+func (api hubAPI) stopped(ctx context.Context, run *hubv1.Run) bool {
+	calls := slices.ContainsFunc(run.GetSteps(), func(s *hubv1.Run_Step) bool { return slices.Contains(run.GetWaitingRuns(), s.GetRun()) })
+	busy := slices.ContainsFunc(run.GetParts(), func(p *hubv1.Run_Part) bool {
 		return p.GetState() == string(v1alpha1.ApplicationRunning) || p.GetState() == "Waiting"
-	}
+	})
+	return (calls || !busy || run.GetPhase() == string(v1alpha1.RunPaused)) && api.failedWithin(ctx, run)
+}
+
+// failedWithin is true when a failure has paused the run, or a run that it waits for.
+func (api hubAPI) failedWithin(ctx context.Context, run *hubv1.Run) bool {
 	return run.GetReason() == v1alpha1.ReasonHookFailed || run.GetReason() == v1alpha1.ReasonSomeFailed ||
-		slices.ContainsFunc(run.GetParts(), hooked) && !slices.ContainsFunc(run.GetParts(), busy)
+		slices.ContainsFunc(run.GetWaitingRuns(), func(name string) bool {
+			part, err := api.run(ctx, name)
+			return err == nil && api.failedWithin(ctx, part)
+		})
 }
 
 func progressLine(run *hubv1.Run) string {

@@ -72,3 +72,17 @@ func TestTheLogOfAJobIsPrintedAsText(t *testing.T) {
 		t.Errorf("%q, %v", out.String(), err)
 	}
 }
+
+func TestAFailureInACalledPlanEndsTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newLedgerHub(t, v1alpha1.RunPaused)
+		h.first.Status.Reason = v1alpha1.ReasonHookFailed
+		if err := h.Update(t.Context(), h.first); err != nil {
+			t.Fatal(err)
+		}
+		h.verdict = v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunWaves, WaitingRuns: []string{"first"}, Steps: []v1alpha1.RunStep{{Run: "first"}}, Applications: []v1alpha1.RunApplication{{}}}
+		if out, _, err := h.enter(t, "drill", "--plan", "city"); exitCode(err) != exitAsks || !strings.Contains(out, "tripodctl run first") {
+			t.Errorf("%v: %s", err, out)
+		}
+	})
+}

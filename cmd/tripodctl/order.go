@@ -127,7 +127,7 @@ func (o *order) carryOut(cmd *cobra.Command, api hubAPI, run *hubv1.Run) (err er
 		run = takenUp(cmd.Context(), api, run)
 	} else {
 		fmt.Fprintf(o.progress(cmd), "run %s\n", name)
-		if run.GetAction() == hubv1.Run_SWITCHOVER {
+		if run.GetAction() == hubv1.Run_SWITCHOVER && run.GetEndTime() == nil {
 			fmt.Fprintf(o.progress(cmd), "to go back while it is under way: tripodctl run abort %s\n", name)
 		}
 		run, err = o.wait(cmd, api, run, hubv1.Run_COMPLETED)

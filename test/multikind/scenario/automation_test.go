@@ -179,7 +179,6 @@ func TestS44EveryStateHasAWayOn(t *testing.T) {
 
 	far := "tripodctl failover pay/ledger --to " + remoteCenter + " --key " + plan
 	run = strings.Fields(f.shell(t, 3, far+" --until-asked"))[1]
-	f.shell(t, 3, far+" --timeout 3s")
 	f.shell(t, 0, "tripodctl approve --reject "+run+bob)
 	says(t, f.shell(t, 2, far), "Rejected")
 }
