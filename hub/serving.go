@@ -75,7 +75,7 @@ func (m *Member) openAPIServer(ctx context.Context) (err error) {
 		return err
 	}
 	fleet, err = view.NewHandler(view.HandlerConfig{
-		View: m.senses.view, Authorizer: m.apiserver.Authorizer(), Printer: apiserver.NewTables(),
+		View: m.senses.view, Authorizer: m.apiserver.Authorizer(), Rules: m.apiserver.RuleResolver(), Printer: apiserver.NewTables(),
 		Lent: func(cluster, namespace string) bool { return m.rules.Lent(cluster, namespace) },
 	})
 	return err

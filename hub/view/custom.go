@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"iter"
+	"slices"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/registry/customresource/tableconvertor"
@@ -47,26 +49,48 @@ func (p customPrinter) Print(ctx context.Context, kind schema.GroupVersionKind, 
 }
 
 func (p customPrinter) columns() ([]apiextensionsv1.CustomResourceColumnDefinition, bool, error) {
-	collection, ok := p.view.find(definitions)
-	if !ok || p.resource.Group == "" {
-		return nil, false, nil
+	for version, err := range p.view.definitionsOf(p.resource) {
+		return version.AdditionalPrinterColumns, err == nil, err
 	}
-	taken := collection.snapshot(func(string) bool { return true })
-	key := &object{key: syncer.Key{Name: p.resource.Resource + "." + p.resource.Group}}
-	for _, cluster := range taken.clusters {
-		held, ok := taken.trees[cluster].Get(key)
-		if !ok {
-			continue
+	return nil, false, nil
+}
+
+// declaresField reports whether any cluster's definition makes a field of the resource selectable.
+func (v *View) declaresField(resource syncer.Resource, label string) bool {
+	for version := range v.definitionsOf(resource) {
+		if slices.Contains(version.SelectableFields, apiextensionsv1.SelectableField{JSONPath: "." + label}) {
+			return true
 		}
-		var definition apiextensionsv1.CustomResourceDefinition
-		if err := json.Unmarshal(held.json(nil), &definition); err != nil {
-			return nil, false, fmt.Errorf("decode the definition of %s in cluster %s: %w", p.resource.Resource, cluster, err)
+	}
+	return false
+}
+
+type definedVersion = apiextensionsv1.CustomResourceDefinitionVersion
+
+// definitionsOf yields the resource's version as each cluster defines it.
+func (v *View) definitionsOf(resource syncer.Resource) iter.Seq2[definedVersion, error] {
+	return func(yield func(definedVersion, error) bool) {
+		collection, ok := v.find(definitions)
+		if !ok || resource.Group == "" {
+			return
 		}
-		for _, version := range definition.Spec.Versions {
-			if version.Name == p.resource.Version {
-				return version.AdditionalPrinterColumns, true, nil
+		taken := collection.snapshot(func(string) bool { return true })
+		key := &object{key: syncer.Key{Name: resource.Resource + "." + resource.Group}}
+		for _, cluster := range taken.clusters {
+			held, ok := taken.trees[cluster].Get(key)
+			if !ok {
+				continue
+			}
+			var definition apiextensionsv1.CustomResourceDefinition
+			err := json.Unmarshal(held.json(nil), &definition)
+			if err != nil && !yield(definedVersion{}, fmt.Errorf("decode the definition of %s in cluster %s: %w", resource.Resource, cluster, err)) {
+				return
+			}
+			for _, version := range definition.Spec.Versions {
+				if version.Name == resource.Version && !yield(version, nil) {
+					return
+				}
 			}
 		}
 	}
-	return nil, false, nil
 }

@@ -40,6 +40,8 @@ type HandlerConfig struct {
 	View *View
 	// Authorizer is the hub's. A person sees the clusters that they may get.
 	Authorizer authorizer.Authorizer
+	// Rules lists a person's rights in the hub, for `kubectl auth can-i --list`. Optional.
+	Rules authorizer.RuleResolver
 	// Lent says whether a cluster's namespace is the hub's namespace of that name. A person who
 	// may read there in the hub sees it, too. Optional.
 	Lent func(cluster, namespace string) bool
@@ -100,12 +102,17 @@ type query struct {
 	audience   *audience
 	form       form
 	options    metainternalversion.ListOptions
+	// customFields are the field selector's labels that a CustomResourceDefinition declares.
+	customFields []fieldLabel
 	// cluster restricts the answer, from ?cluster=NAME.
 	cluster string
 	include metav1.IncludeObjectPolicy
 }
 
 func (h *Handler) serveResource(w http.ResponseWriter, r *http.Request, info *request.RequestInfo) error {
+	if isReview(info) {
+		return h.review(w, r, info)
+	}
 	if err := readOnly(info); err != nil {
 		return err
 	}
@@ -127,7 +134,7 @@ func (h *Handler) serveResource(w http.ResponseWriter, r *http.Request, info *re
 func readOnly(info *request.RequestInfo) error {
 	name := schema.GroupResource{Group: info.APIGroup, Resource: info.Resource}
 	const remedy = "address the cluster itself under /clusters/NAME"
-	if !slices.Contains([]string{"get", "list", "watch"}, info.Verb) {
+	if !slices.Contains(verbs, info.Verb) {
 		return notAllowed(name, fmt.Sprintf("the fleet's view is read-only, so %s is not served here: %s", info.Verb, remedy))
 	}
 	if info.Subresource != "" {
@@ -161,6 +168,12 @@ func (h *Handler) parse(r *http.Request, info *request.RequestInfo) (*query, err
 	if err := q.parseOptions(r); err != nil {
 		return nil, err
 	}
+	if selector := q.options.FieldSelector; selector != nil {
+		var err error
+		if q.customFields, err = h.config.View.checkFields(q.resource, selector); err != nil {
+			return nil, apierrors.NewBadRequest(err.Error())
+		}
+	}
 	q.audience = h.audienceOf(r.Context(), q.namespace())
 	q.audience.refresh(h.config.View.clusterNames())
 	return q, nil
@@ -187,11 +200,6 @@ func (q *query) parseOptions(r *http.Request) error {
 	if errs := internalvalidation.ValidateListOptions(&q.options, true); len(errs) > 0 {
 		return apierrors.NewInvalid(schema.GroupKind{Group: metav1.GroupName, Kind: "ListOptions"}, "", errs)
 	}
-	if q.options.FieldSelector != nil {
-		if err := checkFields(q.resource, q.options.FieldSelector); err != nil {
-			return apierrors.NewBadRequest(err.Error())
-		}
-	}
 	return nil
 }
 
@@ -209,7 +217,7 @@ func (q *query) matches(o *object) bool {
 	case q.cluster != "" && o.cluster != q.cluster:
 	case q.namespace() != "" && o.key.Namespace != q.namespace():
 	case q.options.LabelSelector != nil && !q.options.LabelSelector.Matches(objectLabels{o}):
-	case q.options.FieldSelector != nil && !q.options.FieldSelector.Matches(objectFields{o}):
+	case q.options.FieldSelector != nil && !q.options.FieldSelector.Matches(o.fieldsWith(q.customFields)):
 	default:
 		return q.audience.sees(o.cluster)
 	}

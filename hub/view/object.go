@@ -52,7 +52,7 @@ func parse(cluster string, resource syncer.Resource, packer *pack.Packer, raw []
 	}
 	metadata := top.Child("metadata")
 	o := &object{
-		cluster: cluster, packer: packer, selectable: selectableOf(resource, top),
+		cluster: cluster, packer: packer, selectable: selectableOf(fieldLabels[resource.GroupResource()], top),
 		key:    syncer.Key{Namespace: metadata.Text("namespace"), Name: metadata.Text("name")},
 		source: metadata.Text("uid") + "/" + metadata.Text("resourceVersion") + "/" + strconv.Itoa(len(raw)),
 	}
