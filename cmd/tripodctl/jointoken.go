@@ -89,6 +89,7 @@ func (j *joining) token(ctx context.Context, door *connection, cluster string) (
 	if err := api.Create(ctx, secret.DeepCopy(), client.DryRunAll); apierrors.IsForbidden(err) {
 		return jointoken.Token{}, fmt.Errorf("record the join token of %s: %w; nothing was changed: ask an administrator of the hub", cluster, err)
 	}
+	j.warnOfRegion(ctx, door, api)
 	if err := j.accept(ctx, api, cluster); err != nil {
 		return jointoken.Token{}, err
 	}
