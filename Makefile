@@ -237,6 +237,22 @@ fuzz: ## Fuzz the gateway's path router and header filter; DURATION=10m each
 rights: build ## Random rights and manifests through a hub, against what real clusters allow; CASES=500 FIRST=1
 	$(GO) test ./test/access -run 'TestAccess/nobody' -count 1 -timeout 0 -v -cases $(or $(CASES),500) -first $(FIRST)
 
+# Other people's manifests are no part of the project. Without them the project's own are tried.
+corpus = $(firstword $(wildcard ../shared/corpus/$(1)) test/arrive/testdata/$(1))
+arrive = $(GO) test -c -o bin/arrive ./test/arrive && folder=$$(realpath -m "$(or $(FOLDER),$(call corpus,$(1)))") && cd test/arrive && ../../bin/arrive
+
+.PHONY: arrive
+arrive: build ## Apply, change and delete manifests directly and through the hub, and compare; FOLDER=my/manifests
+	@$(call arrive,manifests) -test.run TestFolder -folder "$$folder"
+
+.PHONY: arrive-releases
+arrive-releases: build clients ## The same for rendered charts, and rollouts as kubectl, Helm, Flux and Argo CD judge them; FOLDER=my/releases
+	cd test/arrive/kstatus && $(GO) build -o ../../../bin/ .
+	cd test/arrive/argocd && $(GO) build -o ../../../bin/argocd-health .
+	cd test/arrive/flux && $(GO) build -o ../../../bin/ tool && \
+		install -m 644 "$$($(GO) list -m -f '{{.Dir}}' github.com/fluxcd/kustomize-controller)"/config/crd/bases/*_kustomizations.yaml ../../../bin/kustomizations.yaml
+	@$(call arrive,releases) -test.v -test.run 'TestArrive|TestReleases' -gitops -releases "$$folder"
+
 .PHONY: differential
 differential: ## A million random (user, rules, request) triples against Kubernetes' RBAC; SEED=7
 	$(GO) test ./hub/apiserver -run TestWhoMayAgreesWithRBAC -triples 1000000 -seed $(SEED) -v -timeout 60m

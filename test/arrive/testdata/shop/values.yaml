@@ -1,0 +1,2 @@
+image: first
+hook: migrate
