@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -65,23 +66,29 @@ func revisionOf(set *appsv1.ReplicaSet) int {
 	return n
 }
 
+// historyMeta names the entry of a workload's history that has one pod template.
+func historyMeta(owner metav1.Object, kind schema.GroupVersionKind, pods any, podLabels labels.Set) metav1.ObjectMeta {
+	text, _ := json.Marshal([]any{owner.GetUID(), pods}) // it was read from JSON
+	name, annotations := owner.GetName(), maps.Clone(owner.GetAnnotations())
+	delete(annotations, corev1.LastAppliedConfigAnnotation)
+	return metav1.ObjectMeta{
+		Namespace: owner.GetNamespace(), Name: fmt.Sprintf("%s-%.5x", strings.TrimRight(name[:min(len(name), 240)], ".-"), sha256.Sum256(text)),
+		Labels:      labels.Merge(podLabels, labels.Set{v1alpha1.LabelHistory: string(owner.GetUID())}),
+		Annotations: annotations, OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(owner, kind)},
+	}
+}
+
 // replicaSetOf counts as ready only the pods that are so beyond all old ones.
 func replicaSetOf(d *appsv1.Deployment) *appsv1.ReplicaSet {
-	pods, _ := json.Marshal([]any{d.UID, d.Spec.Template}) // it was read from JSON
-	annotations, s := maps.Clone(d.Annotations), d.Status
-	delete(annotations, corev1.LastAppliedConfigAnnotation)
+	s := d.Status
 	if s.ObservedGeneration < d.Generation {
 		s = appsv1.DeploymentStatus{}
 	}
 	ready := max(0, s.AvailableReplicas-(s.Replicas-s.UpdatedReplicas))
 	return &appsv1.ReplicaSet{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: d.Namespace, Name: fmt.Sprintf("%s-%.5x", strings.TrimRight(d.Name[:min(len(d.Name), 240)], ".-"), sha256.Sum256(pods)),
-			Labels:      labels.Merge(d.Spec.Template.Labels, labels.Set{v1alpha1.LabelHistory: string(d.UID)}),
-			Annotations: annotations, OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(d, deploymentKind)},
-		},
-		Spec:   appsv1.ReplicaSetSpec{Replicas: d.Spec.Replicas, Selector: d.Spec.Selector, Template: d.Spec.Template},
-		Status: appsv1.ReplicaSetStatus{Replicas: s.UpdatedReplicas, FullyLabeledReplicas: s.UpdatedReplicas, ReadyReplicas: ready, AvailableReplicas: ready},
+		ObjectMeta: historyMeta(d, deploymentKind, d.Spec.Template, d.Spec.Template.Labels),
+		Spec:       appsv1.ReplicaSetSpec{Replicas: d.Spec.Replicas, Selector: d.Spec.Selector, Template: d.Spec.Template},
+		Status:     appsv1.ReplicaSetStatus{Replicas: s.UpdatedReplicas, FullyLabeledReplicas: s.UpdatedReplicas, ReadyReplicas: ready, AvailableReplicas: ready},
 	}
 }
 

@@ -73,10 +73,15 @@ func (n *namespace) withStatus(b *book, id delta.ID) *unstructured.Unstructured 
 }
 
 func (n *namespace) writeTemplateStatus(ctx context.Context, template *unstructured.Unstructured) error {
-	if template.GroupVersionKind() == deploymentKind {
-		if err := n.keepHistory(ctx, template); err != nil {
-			return err
-		}
+	var err error
+	switch template.GroupVersionKind().GroupKind().String() {
+	case "Deployment.apps":
+		err = n.keepHistory(ctx, template)
+	case "StatefulSet.apps", "DaemonSet.apps":
+		err = n.keepRevisions(ctx, template)
+	}
+	if err != nil {
+		return err
 	}
 	return n.client.Status().Update(ctx, template, client.FieldOwner(v1alpha1.FieldManager))
 }

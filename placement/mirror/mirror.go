@@ -68,7 +68,7 @@ func (s state) distance() (signs []int) {
 	failed := holds(s.status, "Failed", "True") || holds(s.status, "Progressing", "False") || s.status["phase"] == "Failed"
 	for _, sign := range []bool{
 		tells && observed < s.generation, failed, !s.healthy, !tells,
-		!holds(s.status, "Complete", "True"), !holds(s.status, "Ready", "True"),
+		!holds(s.status, "Complete", "True"), !holds(s.status, "Ready", "True"), !holds(s.status, "Available", "True"),
 		s.status["phase"] != "Succeeded" && s.status["phase"] != "Bound", len(addresses(s.status)) == 0,
 	} {
 		signs = append(signs, map[bool]int{true: 1}[sign])
