@@ -48,7 +48,10 @@ func stripGenerated(obj *unstructured.Unstructured, annotations map[string]strin
 		unstructured.RemoveNestedField(obj.Object, "spec", "selector")
 		for _, label := range []string{"controller-uid", "job-name", "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name"} {
 			unstructured.RemoveNestedField(obj.Object, "spec", "template", "metadata", "labels", label)
-			unstructured.RemoveNestedField(obj.Object, "metadata", "labels", label)
+			// A cluster labels only a Job without labels with its name, and a placed one has Tripod's.
+			if obj.GetLabels()[label] != obj.GetName() {
+				unstructured.RemoveNestedField(obj.Object, "metadata", "labels", label)
+			}
 		}
 	case "PersistentVolumeClaim":
 		if annotations["pv.kubernetes.io/bound-by-controller"] != "" {
