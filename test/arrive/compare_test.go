@@ -27,7 +27,7 @@ type object = unstructured.Unstructured
 var (
 	// bookkeeping is all that a comparison leaves out: the notes of servers, controllers, kubectl and Tripod.
 	bookkeeping = regexp.MustCompile(`^\.status\b|^\.metadata\.(uid|resourceVersion|generation|creationTimestamp|managedFields)\b|` +
-		`^\.metadata\.(labels|annotations)\.tripod\.dev/|` +
+		`^\.metadata\.(labels|annotations)\.tripod\.dev/|^\.metadata\.labels\.(batch.kubernetes.io/)?controller-uid$|` +
 		`^\.metadata\.annotations\.(kubectl.kubernetes.io/last-applied-configuration|deployment.kubernetes.io/revision|deprecated.daemonset.template.generation)$`)
 	// byChance are the values that a server chooses unless they are written.
 	byChance = regexp.MustCompile(`^\.spec\.(clusterIP|clusterIPs\[\d]|healthCheckNodePort|ports\[\d+]\.nodePort)$`)

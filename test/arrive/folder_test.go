@@ -51,7 +51,7 @@ type verdict string
 const (
 	equal   verdict = "equal"
 	differs verdict = "differs"
-	// intended is a difference that has a reason in intendedDifference.
+	// intended is a difference that has a known reason.
 	intended verdict = "differs on purpose"
 	// notCounted is an object that a cluster does not take, or that cannot be tried here.
 	notCounted verdict = "not counted"
@@ -139,7 +139,7 @@ func (f *fleet) ownManifestsArrive(t *testing.T) {
 // hasOnlyOne is true for an object whose name, port or address another file may want, too.
 func (s *server) hasOnlyOne(o *object) bool {
 	for path, value := range leavesOf(o) {
-		if byChance.MatchString(path) && value != "None" {
+		if byChance.MatchString(path) && value != "None" || path == ".roleRef.kind" && value == "ClusterRole" {
 			return true
 		}
 	}

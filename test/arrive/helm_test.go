@@ -12,7 +12,7 @@ func (f *fleet) helmWaits(strategy string) func(*testing.T) {
 		shop += " --wait=" + strategy
 
 		install := f.hub.waits(t, "helm install"+shop)
-		f.halfway(t, namespace, "migrate")
+		f.jobHalfway(t, namespace, "migrate")
 		f.hub.fails(t, "kubectl get deployment web -n "+namespace, "not found")
 		f.south.pulls(namespace, "migrate")
 		f.halfway(t, namespace, "first")

@@ -52,6 +52,16 @@ func (f *fleet) halfway(t *testing.T, namespace, image string) {
 	})
 }
 
+// jobHalfway lets a Job that is named as its image end in north only.
+func (f *fleet) jobHalfway(t *testing.T, namespace, image string) {
+	t.Helper()
+	f.north.pulls(namespace, image)
+	f.south.awaitPod(t, namespace, image)
+	status := "kubectl get -o jsonpath={.status} -n " + namespace + " job/" + image
+	f.north.shows(t, status, `"Complete"`)
+	f.hub.shows(t, status, `"active":1`)
+}
+
 // States of a rollout.
 const (
 	ended    = "ended"
@@ -180,7 +190,7 @@ func (f *fleet) jobsEnd(t *testing.T) {
 	f.hub.put(t, namespace, placementOf("Duplicate", "batch/v1 Job"))
 	good := job("good")
 	complete := f.hub.waits(t, "kubectl wait --for=condition=Complete job/good -n "+namespace)
-	f.halfway(t, namespace, "good")
+	f.jobHalfway(t, namespace, "good")
 	complete.stillWaits(t)
 	f.south.pulls(namespace, "good")
 	must(t, <-complete.ended)

@@ -1,11 +1,13 @@
 package arrive
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -25,6 +27,7 @@ func (s *sequence) play(t *testing.T) {
 	s.namespace = s.newNamespace(t)
 	s.south.hasNamespace(t, s.namespace)
 	s.admit(t)
+	s.supplyRoles(t)
 	taken := slices.Clone(s.objects)
 	asWritten := func(o *object) *object { return o }
 	s.applyBothWays(t, "apply", asWritten)
@@ -36,7 +39,11 @@ func (s *sequence) play(t *testing.T) {
 	s.deleteBothWays(t, taken)
 	must(t, s.hub.DeleteAllOf(t.Context(), &v1alpha1.Placement{}, client.InNamespace(s.namespace)))
 	for _, o := range s.objects {
-		s.results.add(o.GetKind(), equal, "")
+		if o.GetKind() == "Job" && len(o.GetLabels()) == 0 {
+			s.judge(o, intended, "lacks the label controller-uid, which its pods have: Kubernetes gives it only to a Job without labels, and a placed Job has Tripod's")
+		} else {
+			s.judge(o, equal, "")
+		}
 	}
 }
 
@@ -64,6 +71,28 @@ func (s *sequence) admit(t *testing.T) {
 		} else if err := s.south.establish(t, o); err != nil {
 			s.judge(o, notCounted, "a cluster refuses it: "+err.Error())
 		}
+	}
+}
+
+// supplyRoles gives north the roles that the file binds and does not bring, with the label by which
+// a cluster's people let placed bindings name a role. An agent applies no binding without its role.
+func (s *sequence) supplyRoles(t *testing.T) {
+	for _, o := range s.objects {
+		ref, binds := o.Object["roleRef"].(map[string]any)
+		role := &object{Object: map[string]any{"apiVersion": o.GetAPIVersion(), "kind": ref["kind"], "metadata": map[string]any{"name": ref["name"]}}}
+		if !binds || slices.ContainsFunc(s.objects, func(other *object) bool { return title(other) == title(role) }) {
+			continue
+		}
+		if role.GetKind() == "Role" {
+			role.SetNamespace(s.namespace)
+			lent := map[string]string{v1alpha1.LabelHubNamespace: "true"}
+			must(t, client.IgnoreAlreadyExists(s.north.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: s.namespace, Labels: lent}})))
+		}
+		if s.north.holds(t, role) == nil {
+			t.Cleanup(func() { must(t, s.north.Delete(context.Background(), role)) })
+		}
+		role.SetLabels(map[string]string{v1alpha1.LabelPlace: "true"})
+		must(t, s.north.apply(t, role))
 	}
 }
 

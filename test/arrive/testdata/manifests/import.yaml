@@ -5,7 +5,7 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 ---
 apiVersion: batch/v1
 kind: Job
-metadata: {name: import}
+metadata: {name: import, labels: {app: import}}
 spec:
   backoffLimit: 2
   template:
