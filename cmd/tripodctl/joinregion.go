@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"time"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -39,9 +38,9 @@ func (j *joining) contradictedBy(all []resident) (other resident, found bool) {
 	return other, found
 }
 
-// residents are those that the person can read at once: making a token takes no right to them.
+// residents are those that the person may read: making a token takes no right to them.
 func residents(ctx context.Context, door *connection, api client.Client) (all []resident) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, rpcTimeout)
 	defer cancel()
 	var clusters v1alpha1.ClusterList
 	_ = api.List(ctx, &clusters)

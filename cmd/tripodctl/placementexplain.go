@@ -46,7 +46,7 @@ were applied. FILE has the placement, templates, or both. Nothing is changed.`,
 	}
 	c.Flags().StringVarP(&namespace, "namespace", "n", metav1.NamespaceDefault, "of the placement")
 	c.Flags().StringVar(&file, "diff", "", "a `FILE` of changed manifests; - is standard input")
-	outputFlag(c, &output, "json")
+	outputFlag(c, &output, "table", "json")
 	parent := &cobra.Command{Use: "explain", Short: "Say what the hub has made of an object, and why"}
 	parent.AddCommand(c)
 	return parent
