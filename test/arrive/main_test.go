@@ -39,12 +39,12 @@ func TestMain(m *testing.M) {
 // TestArrive plays the project's own manifests on one fleet.
 func TestArrive(t *testing.T) {
 	f := openFleet(t, bookkeepers+workloadControllers)
+	t.Run("region", f.contradictingRegionIsWarnedOf)
 	f.north.runKubelet(t)
 	f.south.runKubelet(t)
 	together(t, map[string]func(*testing.T){
 		"manifests":          f.ownManifestsArrive,
 		"view":               f.viewAnswersReviews,
-		"region":             f.contradictingRegionIsWarnedOf,
 		"release":            f.ownReleaseArrives,
 		"prune":              f.pruningReachesClusters,
 		"namespace labels":   f.namespaceLabelsArrive,
