@@ -69,12 +69,16 @@ func (s serviceStrategy) Validate(ctx context.Context, obj runtime.Object) field
 }
 
 func (s serviceStrategy) ValidateUpdate(ctx context.Context, obj, old runtime.Object) field.ErrorList {
-	return s.RESTCreateUpdateStrategy.ValidateUpdate(ctx, toValidate(obj), toValidate(old))
+	next, before := toValidate(obj), toValidate(old)
+	if next.Spec.ClusterIP == "" { // each cluster keeps the address that it has
+		before.Spec.ClusterIP, before.Spec.ClusterIPs = "", nil
+	}
+	return s.RESTCreateUpdateStrategy.ValidateUpdate(ctx, next, before)
 }
 
 // toValidate returns obj without the dummy address, and with a health check node port if a service
 // of its kind must have one.
-func toValidate(obj runtime.Object) runtime.Object {
+func toValidate(obj runtime.Object) *api.Service {
 	s := obj.(*api.Service).DeepCopy()
 	setDummy(s, false)
 	if s.Spec.Type == api.ServiceTypeLoadBalancer && s.Spec.ExternalTrafficPolicy == api.ServiceExternalTrafficPolicyLocal {
