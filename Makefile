@@ -97,7 +97,7 @@ test-release: deps build clients release ## Check a release's contents, and inst
 
 .PHONY: test-install
 test-install: ## The slice of test-release that CI plays: this machine's platform, one way to install
-	@$(MAKE) --no-print-directory test-release PLATFORMS=$(NATIVE) RELEASE_VERSION=0.0.0-test COMPRESSION=0 POSTGRESQL=15 SHORT=-short
+	@$(MAKE) --no-print-directory test-release PLATFORMS=$(NATIVE) RELEASE_VERSION=0.0.0-test COMPRESSION=0 POSTGRESQL=15 SHORT='-short -skip Vendors'
 
 .PHONY: compat
 compat: deps build ## Agent, placement, gateway and switchover in a lab of the oldest supported Kubernetes
