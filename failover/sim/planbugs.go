@@ -55,7 +55,7 @@ func (b Bug) blindToRun(r *v1alpha1.RecoveryRun) *v1alpha1.RecoveryRun {
 		if n.Status.Phase == v1alpha1.RunAwaitingApproval {
 			n.Status.Phase = v1alpha1.RunWaves
 		}
-	case b == RequesterAttests && n.Status.Phase == v1alpha1.RunPaused:
+	case b == RequesterAttests && n.Spec.Requester != "" && n.Status.Stands() == v1alpha1.RunFencing:
 		n.Spec.Requester = "nobody"
 	}
 	return n
@@ -72,6 +72,8 @@ func (b Bug) twistRun(m *member, r *v1alpha1.RecoveryRun) *v1alpha1.RecoveryRun 
 				st.Applications[i].Wave, st.Applications[i].After = old.Status.Applications[i].Wave, old.Status.Applications[i].After
 			}
 		}
+	case b == RequesterAttests && m.state.runs[r.Name] != nil: // the check must know the true requester
+		r.Spec = m.state.runs[r.Name].Spec
 	case b == HookAbortsLate && st.Phase == v1alpha1.RunPaused && st.Reason == failover.ReasonHookFailed && !r.Spec.Action.Planned():
 		st.Phase = v1alpha1.RunAborted
 	case b == DrillNotCleaned && drills && st.Phase == v1alpha1.RunCleaning:

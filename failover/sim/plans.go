@@ -55,7 +55,7 @@ func (w *world) seedPlan() *v1alpha1.RecoveryPlan {
 	p.Spec.Use = []v1alpha1.PlanUse{v1alpha1.PlanOrdered, v1alpha1.PlanAutomatic}[w.fourth.IntN(2)]
 	if w.fourth.IntN(3) > 0 {
 		early := v1alpha1.PlanWave{Name: "early", Parallelism: int32(w.fourth.IntN(3))}
-		for i := range 1 + w.fourth.IntN(2) {
+		for i := range min(1+w.fourth.IntN(2), w.opt.lanes()) {
 			early.Applications.Names = append(early.Applications.Names, reference(i))
 		}
 		p.Spec.Waves = append(p.Spec.Waves, early)
