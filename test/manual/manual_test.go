@@ -1,0 +1,63 @@
+package manual
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const root = "../.."
+
+func TestLinksLeadSomewhere(t *testing.T) {
+	pages := Pages(t, root)
+	link, heading, dropped := regexp.MustCompile(`\]\(([^):#]*)#?([^):]*)\)`), regexp.MustCompile(`(?m)^#+ (.*)`), regexp.MustCompile(`[^\w -]`)
+	anchors := map[string]bool{}
+	for path, page := range pages {
+		for _, h := range heading.FindAllStringSubmatch(Prose(page), -1) {
+			anchors[path+"#"+strings.ReplaceAll(dropped.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-")] = true
+		}
+	}
+	for path, page := range pages {
+		for _, l := range link.FindAllStringSubmatch(Prose(page), -1) {
+			target := path
+			if l[1] != "" {
+				target = filepath.Join(filepath.Dir(path), l[1])
+			}
+			if _, err := os.Stat(target); err != nil || l[2] != "" && !anchors[target+"#"+l[2]] {
+				t.Errorf("%s: the link %s leads nowhere", path, l[0][1:])
+			}
+		}
+	}
+}
+
+func TestMakeHasTheTargetsThatPagesName(t *testing.T) {
+	makefile, err := os.ReadFile(root + "/Makefile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for path, page := range Pages(t, root) {
+		for _, call := range Calls(page, "make") {
+			if target := call.Arguments[0]; !strings.Contains(string(makefile), "\n"+target+":") {
+				t.Errorf("%s: there is no `make %s`", path, target)
+			}
+		}
+	}
+}
+
+func TestSourceFilesThatPagesNameExist(t *testing.T) {
+	var files strings.Builder
+	filepath.WalkDir(root, func(path string, _ os.DirEntry, _ error) error {
+		files.WriteString(path + "\n")
+		return nil
+	})
+	name := regexp.MustCompile("`(?:\\.\\./)*(\\w[\\w/-]*\\.go)`")
+	for path, page := range Pages(t, root) {
+		for _, found := range name.FindAllStringSubmatch(page, -1) {
+			if !strings.Contains(files.String(), "/"+found[1]+"\n") {
+				t.Errorf("%s: there is no file %s", path, found[1])
+			}
+		}
+	}
+}
