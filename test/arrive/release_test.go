@@ -17,9 +17,11 @@ func TestReleases(t *testing.T) {
 	files, arrived := filesOf(t, *releases), 0
 	f := openFleet(t, bookkeepers)
 	for _, path := range files {
-		if t.Run(filepath.Base(path), func(t *testing.T) { f.releaseArrives(t, path, func(*testing.T) {}) }) {
-			arrived++
-		}
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			if f.releaseArrives(t, path, func(*testing.T) {}); !t.Failed() {
+				arrived++
+			}
+		})
 	}
 	closing = fmt.Sprintf("%d of %d releases equal, by kubectl and by Helm\n", arrived, len(files))
 }

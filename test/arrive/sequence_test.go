@@ -24,6 +24,11 @@ type sequence struct {
 }
 
 func (s *sequence) play(t *testing.T) {
+	defer func() {
+		for _, o := range s.objects {
+			s.judge(o, differs, "the sequence broke off with the error above")
+		}
+	}()
 	s.namespace = s.newNamespace(t)
 	s.south.hasNamespace(t, s.namespace)
 	s.admit(t)
