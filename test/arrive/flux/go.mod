@@ -281,3 +281,6 @@ require (
 )
 
 tool github.com/fluxcd/kustomize-controller
+
+// As in the go.mod of kustomize-controller: no release of go-digest has BLAKE3.
+replace github.com/opencontainers/go-digest => github.com/opencontainers/go-digest v1.0.1-0.20220411205349-bde1400a84be
