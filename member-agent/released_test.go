@@ -17,7 +17,7 @@ import (
 
 func TestReleasedMetrics(t *testing.T) {
 	none := func() float64 { return 0 }
-	metrics, err := released.Metrics(newHealth("", nil, nil, none, none, none, none).gauges)
+	metrics, err := released.Metrics(newHealth("", nil, nil, newLeaseMargins(), none, none, none, none).gauges)
 	if err != nil {
 		t.Fatal(err)
 	}
