@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -19,14 +18,7 @@ func erase(ctx context.Context, args []string, out io.Writer) error {
 		fmt.Fprint(flags.Output(), "tripod-hub erase deletes the data and keys of this member, which must not run,\nafter `tripodctl remove hub`.\n\nFlags:\n")
 		flags.PrintDefaults()
 	}
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	if *path == "" || flags.NArg() > 0 {
-		flags.Usage()
-		return errors.New("a required flag is missing")
-	}
-	config, err := hub.LoadConfig(*path)
+	config, err := parseAndLoad(flags, args, path, nil)
 	if err != nil {
 		return err
 	}

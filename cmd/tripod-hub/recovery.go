@@ -70,14 +70,7 @@ func newFoundFlags(action string, into *foundOptions) *flag.FlagSet {
 func found(ctx context.Context, action string, args []string, out io.Writer) error {
 	var with foundOptions
 	flags := newFoundFlags(action, &with)
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	if with.config == "" || flags.NArg() > 0 || with.lost == "" && with.backup == "" {
-		flags.Usage()
-		return errors.New("a required flag is missing")
-	}
-	config, err := hub.LoadConfig(with.config)
+	config, err := parseAndLoad(flags, args, &with.config, func() bool { return with.lost == "" && with.backup == "" })
 	if err != nil {
 		return err
 	}
@@ -143,14 +136,7 @@ func newBackUpFlags(config, file *string) *flag.FlagSet {
 func backUp(ctx context.Context, args []string, out io.Writer) error {
 	var path, file string
 	flags := newBackUpFlags(&path, &file)
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	if path == "" || file == "" || flags.NArg() > 0 {
-		flags.Usage()
-		return errors.New("a required flag is missing")
-	}
-	config, err := hub.LoadConfig(path)
+	config, err := parseAndLoad(flags, args, &path, func() bool { return file == "" })
 	if err != nil {
 		return err
 	}
@@ -178,16 +164,22 @@ Flags:
 `)
 		flags.PrintDefaults()
 	}
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
-	if *path == "" || flags.NArg() > 0 {
-		flags.Usage()
-		return errors.New("a required flag is missing")
-	}
-	config, err := hub.LoadConfig(*path)
+	config, err := parseAndLoad(flags, args, path, nil)
 	if err != nil {
 		return err
 	}
 	return hub.AllowFounding(ctx, config)
+}
+
+// parseAndLoad parses a command's flags, and loads the configuration that path then names. lacking,
+// if any, says whether another required flag is missing.
+func parseAndLoad(flags *flag.FlagSet, args []string, path *string, lacking func() bool) (hub.Config, error) {
+	if err := flags.Parse(args); err != nil {
+		return hub.Config{}, err
+	}
+	if *path == "" || flags.NArg() > 0 || lacking != nil && lacking() {
+		flags.Usage()
+		return hub.Config{}, errors.New("a required flag is missing")
+	}
+	return hub.LoadConfig(*path)
 }
