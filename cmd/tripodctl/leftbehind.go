@@ -102,12 +102,7 @@ func readPlaced(ctx context.Context, api client.Client, namespace string) (whatI
 	var more v1alpha1.PlacementSliceList
 	unlisted := api.List(ctx, &more, client.InNamespace(v1alpha1.NamespaceSystem))
 	for _, p := range placements.Items {
-		placed := p.Status.Placed
-		for _, slice := range more.Items {
-			if slice.Spec.PlacementUID == p.UID {
-				placed = append(placed, slice.Spec.Placed...)
-			}
-		}
+		placed := p.PlacedWith(more.Items)
 		if unlisted != nil && len(placed) < int(p.Status.Templates) {
 			return known, fmt.Errorf("read what the large placement %s/%s places: %w; its status.leftBehind names what it has left", p.Namespace, p.Name, unlisted)
 		}

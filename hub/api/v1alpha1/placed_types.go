@@ -97,3 +97,14 @@ func (p *Placement) Overrides(kind string) bool {
 		return slices.ContainsFunc(o.Patches, func(patch OverridePatch) bool { return patch.Kind == kind })
 	})
 }
+
+// PlacedWith are the templates in a placement's status, and in those of the slices that are its own.
+func (p *Placement) PlacedWith(all []PlacementSlice) []PlacedTemplate {
+	placed := slices.Clone(p.Status.Placed)
+	for _, slice := range all {
+		if slice.Spec.PlacementUID == p.UID {
+			placed = append(placed, slice.Spec.Placed...)
+		}
+	}
+	return placed
+}

@@ -119,12 +119,7 @@ func (c *databaseCheck) placedBy(ctx context.Context, p *v1alpha1.Placement) ([]
 	if err != nil {
 		return nil, err
 	}
-	for _, slice := range list.(*v1alpha1.PlacementSliceList).Items {
-		if slice.Spec.PlacementUID == p.UID {
-			placed = append(placed, slice.Spec.Placed...)
-		}
-	}
-	return placed, nil
+	return p.PlacedWith(list.(*v1alpha1.PlacementSliceList).Items), nil
 }
 
 func selects(p *v1alpha1.Placement, t v1alpha1.PlacedTemplate) bool {
