@@ -92,7 +92,10 @@ func covers(rules []rbacv1.PolicyRule, r rbacv1.PolicyRule) bool {
 // runRoleFitting keeps Tripod's roles fitted.
 func runRoleFitting(ctx context.Context, c *controllerClients) error {
 	changed := make(chan struct{}, 1)
-	wake := func(any) {
+	wake := func(object any) {
+		if namespace, ok := object.(*corev1.Namespace); ok && namespace.Name != metav1.NamespaceSystem {
+			return // fitRoles reads no other
+		}
 		select {
 		case changed <- struct{}{}:
 		default:

@@ -60,7 +60,7 @@ func (t *term) hear(e catalog.Event) {
 	case *v1alpha1.Placement:
 		t.newsLocked(o.Namespace)
 	case *v1alpha1.Tombstone:
-		for _, name := range append(t.homesLocked(catalog.IDOf(o.Spec.Object)), homeOf(o)) {
+		for name := range sets.New(t.homesLocked(catalog.IDOf(o.Spec.Object))...).Insert(homeOf(o)) {
 			heard := t.newsLocked(name)
 			heard.tombstones = append(heard.tombstones, e)
 		}
