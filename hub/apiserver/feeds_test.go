@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/dynamic/dynamicinformer"
-	"k8s.io/client-go/tools/cache"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -42,13 +41,13 @@ func TestFeeds(t *testing.T) {
 	}
 }
 
-func (s *statusesTest) feed(obj client.Object) cache.ListerWatcherWithContext {
+func (s *statusesTest) feed(obj client.Object) toolscache.ListerWatcherWithContext {
 	s.Helper()
 	source, err := s.hub.server.Feeds().Of(obj)
 	if err != nil {
 		s.Fatal(err)
 	}
-	return source.(cache.ListerWatcherWithContext)
+	return source.(toolscache.ListerWatcherWithContext)
 }
 
 // fed fails when a kind is read otherwise than through the API: a default that is not

@@ -57,8 +57,8 @@ func (p customPrinter) columns() ([]apiextensionsv1.CustomResourceColumnDefiniti
 
 // declaresField reports whether any cluster's definition makes a field of the resource selectable.
 func (v *View) declaresField(resource syncer.Resource, label string) bool {
-	for version := range v.definitionsOf(resource) {
-		if slices.Contains(version.SelectableFields, apiextensionsv1.SelectableField{JSONPath: "." + label}) {
+	for version, err := range v.definitionsOf(resource) {
+		if err == nil && slices.Contains(version.SelectableFields, apiextensionsv1.SelectableField{JSONPath: "." + label}) {
 			return true
 		}
 	}

@@ -13,39 +13,18 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apiserver/pkg/storage"
-	"k8s.io/kubernetes/pkg/api/legacyscheme"
-	_ "k8s.io/kubernetes/pkg/controlplane" // installs every group of kube-apiserver
-	"k8s.io/kubernetes/pkg/registry/apps/replicaset"
-	"k8s.io/kubernetes/pkg/registry/batch/job"
-	"k8s.io/kubernetes/pkg/registry/certificates/certificates"
-	eventregistry "k8s.io/kubernetes/pkg/registry/core/event"
-	"k8s.io/kubernetes/pkg/registry/core/namespace"
-	"k8s.io/kubernetes/pkg/registry/core/node"
-	podregistry "k8s.io/kubernetes/pkg/registry/core/pod"
-	"k8s.io/kubernetes/pkg/registry/core/replicationcontroller"
-	"k8s.io/kubernetes/pkg/registry/core/secret"
-	"k8s.io/kubernetes/pkg/registry/core/service"
-	"k8s.io/kubernetes/pkg/registry/resource/resourceslice"
 	"sigs.k8s.io/randfill"
 
 	"tripod.dev/tripod/syncer"
 	"tripod.dev/tripod/syncer/rawjson"
 	syncview "tripod.dev/tripod/syncer/view"
+	"tripod.dev/tripod/test/multikind/kubefields"
 )
-
-// upstreamValues are the functions by which kube-apiserver selects. Those of
-// ClusterTrustBundle and PodCertificateRequest are not exported: their labels are compared, only.
-var upstreamValues = map[string]storage.AttrFunc{
-	"Pod": podregistry.GetAttrs, "Node": node.GetAttrs, "Namespace": namespace.GetAttrs, "Secret": secret.GetAttrs, "Service": service.GetAttrs,
-	"ReplicationController": replicationcontroller.GetAttrs, "Event": eventregistry.GetAttrs, "ReplicaSet": replicaset.GetAttrs, "Job": job.GetAttrs,
-	"CertificateSigningRequest": certificates.GetAttrs, "ResourceSlice": resourceslice.GetAttrs,
-}
 
 func TestFieldSelectorsAgreeWithKubernetes(t *testing.T) {
 	view := newFleet(t, Config{}).View
 	compared := map[string]bool{}
-	for kind, goType := range legacyscheme.Scheme.AllKnownTypes() {
+	for kind, goType := range kubefields.Scheme.AllKnownTypes() {
 		plural, _ := meta.UnsafeGuessKindToResource(kind)
 		resource := syncer.Resource{GroupVersionResource: plural, Kind: kind.Kind}
 		if kind.Version == runtime.APIVersionInternal || !stillServed(goType) || !(syncview.Selection{Events: true}).Selects(resource) {
@@ -54,7 +33,7 @@ func TestFieldSelectorsAgreeWithKubernetes(t *testing.T) {
 		// meanings maps each label that the view accepts to Kubernetes' inner name for it.
 		meanings := map[string]string{}
 		for _, label := range append(pathsOf(goType, 3), "spec.host", "status.successful", "name") {
-			meaning, _, theirs := legacyscheme.Scheme.ConvertFieldLabel(kind, label, "")
+			meaning, _, theirs := kubefields.Scheme.ConvertFieldLabel(kind, label, "")
 			if kind.Kind == "ReplicaSet" && label == "status.replicas" {
 				meaning, theirs = label, nil // Kubernetes computes the label and does not admit it
 			}
@@ -64,14 +43,14 @@ func TestFieldSelectorsAgreeWithKubernetes(t *testing.T) {
 				meanings[label] = meaning
 			}
 		}
-		if upstreamValues[kind.Kind] != nil {
+		if kubefields.Values[kind.Kind] != nil {
 			compared[kind.Kind] = true
 			for seed := range int64(50) {
 				compareValues(t, resource, meanings, seed)
 			}
 		}
 	}
-	if len(compared) != len(upstreamValues) {
+	if len(compared) != len(kubefields.Values) {
 		t.Errorf("compared only %v", slices.Sorted(maps.Keys(compared)))
 	}
 }
@@ -112,16 +91,16 @@ func compareValues(t *testing.T, resource syncer.Resource, meanings map[string]s
 			t.Fatalf("%s, seed %d: %v", resource.Kind, seed, err)
 		}
 	}
-	stored, err := legacyscheme.Scheme.New(schema.GroupVersionKind{Group: resource.Group, Version: runtime.APIVersionInternal, Kind: resource.Kind})
+	stored, err := kubefields.Scheme.New(schema.GroupVersionKind{Group: resource.Group, Version: runtime.APIVersionInternal, Kind: resource.Kind})
 	check(err)
 	randfill.NewWithSeed(seed).NumElements(0, 1).Funcs(
 		func(*metav1.ObjectMeta, randfill.Continue) {},
 		func(n *int32, c randfill.Continue) { *n = c.Int31n(3) },
 		func(s *string, c randfill.Continue) { *s = []string{"", c.String(0)}[c.Intn(2)] },
 	).Fill(stored)
-	_, want, err := upstreamValues[resource.Kind](stored)
+	_, want, err := kubefields.Values[resource.Kind](stored)
 	check(err)
-	sent, err := legacyscheme.Scheme.ConvertToVersion(stored, resource.GroupVersion())
+	sent, err := kubefields.Scheme.ConvertToVersion(stored, resource.GroupVersion())
 	check(err)
 	text, err := json.Marshal(sent)
 	check(err)

@@ -144,7 +144,7 @@ func TestAWatchFromAnUnknownVersionIsExpired(t *testing.T) {
 		"one that was forgotten":              old,
 		"one of a member that started before": "1999999999999999999",
 		"one of a member that started later":  "3000000000000000000",
-		"one of a cluster":             "123",
+		"one of a cluster":                    "123",
 	} {
 		e := f.watch("/api/v1/pods", url.Values{"resourceVersion": {version}}, plain).next()
 		if e.Type != watch.Error || e.Raw["code"] != float64(410) || e.Raw["reason"] != string(metav1.StatusReasonExpired) {

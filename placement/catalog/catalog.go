@@ -98,7 +98,7 @@ func (c *Catalog) informer(resource schema.GroupVersionResource, example client.
 	indexers := cache.Indexers{cache.NamespaceIndex: indexByReach, byObject: indexByObject, byPlacement: indexByPlacement}
 	informer := dynamicinformer.NewFilteredDynamicInformer(c.client, resource, "", 0, indexers, nil).Informer()
 	if c.config.Feed != nil && resource.Group == v1alpha1.GroupVersion.Group {
-		informer = cache.NewSharedIndexInformer(lateFeed(func() (cache.ListerWatcher, error) { return c.config.Feed(example) }), example, 0, indexers)
+		informer = cache.NewSharedIndexInformer(newLateFeed(func() (cache.ListerWatcher, error) { return c.config.Feed(example) }), example, 0, indexers)
 	}
 	_ = informer.SetTransform(func(in any) (any, error) {
 		u, ok := in.(*unstructured.Unstructured)

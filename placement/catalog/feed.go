@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"context"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
@@ -8,24 +10,25 @@ import (
 )
 
 // lateFeed opens a feed when it is read: the store does not run when a Catalog is made.
-type lateFeed func() (cache.ListerWatcher, error)
+type lateFeed struct{ *cache.ListWatch }
 
-// List implements cache.ListerWatcher.
-func (f lateFeed) List(options metav1.ListOptions) (runtime.Object, error) {
-	feed, err := f()
-	if err != nil {
-		return nil, err
-	}
-	return feed.List(options)
-}
-
-// Watch implements cache.ListerWatcher.
-func (f lateFeed) Watch(options metav1.ListOptions) (watch.Interface, error) {
-	feed, err := f()
-	if err != nil {
-		return nil, err
-	}
-	return feed.Watch(options)
+func newLateFeed(open func() (cache.ListerWatcher, error)) lateFeed {
+	return lateFeed{&cache.ListWatch{
+		ListWithContextFunc: func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
+			feed, err := open()
+			if err != nil {
+				return nil, err
+			}
+			return cache.ToListerWithContext(feed).ListWithContext(ctx, options)
+		},
+		WatchFuncWithContext: func(ctx context.Context, options metav1.ListOptions) (watch.Interface, error) {
+			feed, err := open()
+			if err != nil {
+				return nil, err
+			}
+			return cache.ToWatcherWithContext(feed).WatchWithContext(ctx, options)
+		},
+	}}
 }
 
 // IsWatchListSemanticsUnSupported has a reflector list and then watch.

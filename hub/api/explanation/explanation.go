@@ -7,7 +7,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// Parameter, in the query of a GET of one Placement, asks for a Placement of this package instead.
+// Parameter in the query of a GET of one Placement asks for a Placement of this package instead.
 const Parameter = "explain"
 
 // Placement is as the member that was asked knows it.

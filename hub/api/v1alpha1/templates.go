@@ -11,7 +11,7 @@ const (
 	LabelHistory = "tripod.dev/history"
 )
 
-// AnnotationTemplateDigest, on an object in a cluster, names the content of its template. A
+// AnnotationTemplateDigest on an object in a cluster names the content of its template. A
 // template's resource version also changes with its status; this digest does not.
 const AnnotationTemplateDigest = "tripod.dev/template-digest"
 

@@ -60,7 +60,7 @@ func Install(o *genericoptions.AdmissionOptions, c Config) {
 	}
 	// Before the policies and webhooks, which shall see what was stamped. Rights come first: later
 	// refusals speak of what the hub has.
-	order := slices.Insert(slices.Clone(o.RecommendedPluginOrder), slices.Index(o.RecommendedPluginOrder, mutatingpolicy.PluginName),
+	o.RecommendedPluginOrder = slices.Insert(slices.Clone(o.RecommendedPluginOrder), slices.Index(o.RecommendedPluginOrder, mutatingpolicy.PluginName),
 		add(admissionStamp, newStamp()),
 		add(admissionRights, newRightsCheck()),
 		add("TripodAccess", strangersOnly{c.Rules}),
@@ -72,7 +72,7 @@ func Install(o *genericoptions.AdmissionOptions, c Config) {
 		add("TripodDatabase", newDatabaseCheck(c.Runs)),
 		add("TripodAPIService", newAPIServiceMark()))
 	// After them: their changes count as declared.
-	o.RecommendedPluginOrder = append(order, add("TripodFilledIn", newFilledInNote()))
+	o.RecommendedPluginOrder = append(o.RecommendedPluginOrder, add("TripodFilledIn", newFilledInNote()))
 }
 
 func typedObject[T any](object runtime.Object) (*T, error) {

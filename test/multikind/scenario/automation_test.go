@@ -85,7 +85,8 @@ func (f *Fleet) shell(t *testing.T, code int, lines ...string) string {
 	defer cancel()
 	script := fmt.Sprintf("PATH=%q:$PATH\nkubectl() { kubernode kubectl \"$@\"; }\n%s", f.config.BinDir, strings.Join(lines, "\n"))
 	cmd := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", script)
-	cmd.Dir, cmd.Env, cmd.WaitDelay = "../../..", append(f.prepare(ctx, "").Env, "TMPDIR="+t.TempDir()), time.Second
+	cmd.Dir, cmd.Env, cmd.WaitDelay = "../../..", f.prepare(ctx, "").Env, time.Second
+	cmd.Env = append(cmd.Env, "TMPDIR="+t.TempDir())
 	out, err := cmd.CombinedOutput()
 	if t.Logf("%s", out); cmd.ProcessState.ExitCode() != code {
 		t.Fatalf("%v, want exit code %d of:\n%s", err, code, script)

@@ -53,7 +53,8 @@ func (f *Fleet) follows(t *testing.T, page, section string) string {
 		script += block[1]
 	}
 	shell := exec.CommandContext(t.Context(), "bash", "-evo", "pipefail", "-c", script)
-	shell.Dir, shell.Env = folder, append(f.prepare(t.Context(), "tripodctl").Env, "PATH="+f.config.BinDir+":"+os.Getenv("PATH"))
+	shell.Dir, shell.Env = folder, f.prepare(t.Context(), "tripodctl").Env
+	shell.Env = append(shell.Env, "PATH="+f.config.BinDir+":"+os.Getenv("PATH"))
 	shell.Stderr = t.Output()
 	out, err := shell.Output()
 	t.Logf("%s", out)
