@@ -204,6 +204,8 @@ func TestACopyThatWasAwayOrKilledIsNotCopiedWhole(t *testing.T) {
 	f.leaveWaiting("north-1", 3)
 	f.answers("south-1", "SELECT count(*)::text FROM transfer", "3")
 	f.off("south-1")
+	// PostgreSQL refuses an empty lock file always, and one whose pid is in use again by chance.
+	must(t, os.Truncate(f.volume("south-1", "data", "postmaster.pid"), 0))
 	f.off("north-1")
 	f.comeBack("north-2")
 	f.failOver("north-2")

@@ -159,9 +159,7 @@ func (e *Engine) arrange(ctx context.Context, s *agentv1.DatabaseSettings, repli
 	if err := e.writeConfiguration(e.settings, replica); err != nil {
 		return nil, err
 	}
-	// The volume's lock and a kill of all processes say that no postmaster is
-	// left; its file may name a pid that is somebody else's by now.
-	if err := os.Remove(e.data("postmaster.pid")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := e.removeLockFile(); err != nil {
 		return nil, err
 	}
 	return args, passwords{e.place}.follow(ctx, s.GetPrimaryAddress())
@@ -191,6 +189,15 @@ func (e *Engine) await(ctx context.Context, what string, met func() (bool, error
 			return fmt.Errorf("wait for postgres to %s: %w", what, ctx.Err())
 		}
 	}
+}
+
+// removeLockFile is for a copy that does not run. The volume's lock and a kill of all processes say
+// that no postmaster is left; its file may name a pid that is somebody else's by now.
+func (p *place) removeLockFile() error {
+	if err := os.Remove(p.data("postmaster.pid")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // postmasterStatus reads the eighth line of postmaster.pid.

@@ -2,9 +2,7 @@ package postgresql
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"strings"
 
@@ -43,8 +41,7 @@ func (e *Engine) placeModule() (path string, err error) {
 // tryModule lets PostgreSQL load the module as it does at a start, up to the point where
 // it knows how much memory it needs. None of the copy's own settings count.
 func (e *Engine) tryModule(ctx context.Context, path string) error {
-	// See Start: the file may name a pid that is somebody else's by now.
-	if err := os.Remove(e.data("postmaster.pid")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := e.removeLockFile(); err != nil {
 		return err
 	}
 	_, err := e.tool(ctx, "", "postgres", "-D", e.data(), "--config-file=/dev/null", "-c", "shared_preload_libraries="+library(path),

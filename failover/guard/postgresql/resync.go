@@ -54,6 +54,9 @@ func (e *Copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch 
 	if err := e.keepLog(ctx, source, epoch, folder); err != nil {
 		return false, fmt.Errorf("keep the log after the fork aside: %w", errors.Join(err, os.RemoveAll(folder)))
 	}
+	if err := e.removeLockFile(); err != nil {
+		return false, err
+	}
 	// With the signal PostgreSQL refuses to recover a killed replica for pg_rewind.
 	if err := e.setStandbySignal(false); err != nil {
 		return false, err
