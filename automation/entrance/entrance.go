@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,9 @@ import (
 	"tripod.dev/tripod/automation/service"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
+
+// groupAgents is in the certificate of every cluster's agent.
+const groupAgents = "tripod:agents"
 
 // Config of an Entrance.
 type Config struct {
@@ -142,6 +146,10 @@ func (e *Entrance) enter(ctx context.Context, method string, watch bool) (_ cont
 
 func (e *Entrance) authenticate(ctx context.Context, who *caller) (string, error) {
 	answer, ok, err := e.cfg.Authenticate((&http.Request{Header: who.header.Clone(), TLS: who.tls}).WithContext(ctx))
+	if err == nil && ok && slices.Contains(answer.User.GetGroups(), groupAgents) {
+		e.services.Routes.Get().AbsPath(prefix).Do(ctx) // for the audit log
+		return "", service.Failure(codes.PermissionDenied, "", "an agent's certificate is for its sessions: show a person's or a pipeline's credentials")
+	}
 	if err == nil && ok && answer.User.GetName() != user.Anonymous {
 		return answer.User.GetName(), nil
 	}

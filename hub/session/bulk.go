@@ -17,13 +17,13 @@ func (s *Server) Bulk(stream agentv1.Sessions_BulkServer) error {
 	if err != nil {
 		return err
 	}
-	hello, err := s.hello(stream)
+	first, err := stream.Recv()
 	if err != nil {
 		return err
 	}
-	session := s.registry.session(id.Cluster, hello.GetReplica())
+	session := s.registry.session(id.Cluster, first.GetHello().GetReplica())
 	if session == nil || !session.bulk {
-		return status.Errorf(codes.FailedPrecondition, "replica %q has no session that has asked for Bulk: open that first", hello.GetReplica())
+		return status.Errorf(codes.PermissionDenied, "replica %q has no session that has asked for Bulk: open that first", first.GetHello().GetReplica())
 	}
 	s.talkers.Go(func() { session.cancel(s.receiveBulk(session, stream)) }) // see converse
 	<-session.done
