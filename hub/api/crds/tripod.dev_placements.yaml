@@ -29,12 +29,15 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Healthy")].status
       name: Healthy
       type: string
-    - jsonPath: .status.clusterNames
+    - jsonPath: .status.decisions[*].cluster
       name: Clusters
       type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - jsonPath: .status.clusterNames
+      name: All-Clusters
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
