@@ -158,24 +158,24 @@ func (f *fleet) apiKnowsItsCaller(t *testing.T) {
 }
 
 func (f *fleet) apiCountsWordsOnce(t *testing.T) {
-	ctx, oscar := t.Context(), f.holder(t, "oscar", "tripod:operator")
-	f.asking(t, oscar, "twice", "{required: 2, groups: [dr]}")
+	ctx, orderer := t.Context(), f.holder(t, "orderer", "tripod:operator")
+	f.asking(t, orderer, "twice", "{required: 2, groups: [dr]}")
 	yes := &hubv1.AnswerRunRequest{Name: "runs/twice", Step: "hook.ask", RequestId: "CHG-1"}
-	for a, says := range map[*actor]string{oscar: "cannot approve it", f.root: "in none of them", f.root.as("oscar"): "do not impersonate"} {
+	for a, says := range map[*actor]string{orderer: "cannot approve it", f.root: "in none of them", f.root.as("orderer"): "do not impersonate"} {
 		_, err := a.api(t).ApproveRun(ctx, yes)
 		contains(t, fmt.Sprint(err), says)
 	}
-	contains(t, oscar.tripodctl(t, 3, "run twice -w --until-asked"), "tripodctl approve twice hook.ask # approvers in dr other than oscar (0 of 2 agreed)")
-	contains(t, oscar.tripodctl(t, 1, "run resume twice"), "not paused. Next: `tripodctl approve twice hook.ask`")
+	contains(t, orderer.tripodctl(t, 3, "run twice -w --until-asked"), "tripodctl approve twice hook.ask # approvers in dr other than orderer (0 of 2 agreed)")
+	contains(t, orderer.tripodctl(t, 1, "run resume twice"), "not paused. Next: `tripodctl approve twice hook.ask`")
 	approvals := map[string]bool{}
 	for _, name := range []string{"ada", "ada", "ben", "ben"} {
 		word, err := f.person(t, name, "dr", user.SystemPrivilegedGroup).api(t).ApproveRun(ctx, yes)
 		must(t, err)
 		approvals[word.GetApproval()] = true
 	}
-	contains(t, oscar.tripodctl(t, 2, "run twice -w"), "approved by ada, ben")
+	contains(t, orderer.tripodctl(t, 2, "run twice -w"), "approved by ada, ben")
 
-	api, runs := oscar.api(t), make([]string, 8)
+	api, runs := orderer.api(t), make([]string, 8)
 	var ordering sync.WaitGroup
 	for i := range runs {
 		ordering.Go(func() {

@@ -38,13 +38,13 @@ func (f *fleet) wholeClustersTakeARight(t *testing.T) {
 
 func (f *fleet) namespacesShare(t *testing.T) {
 	f.root.creates(t, manifest("PriorityClass shared", "value: 1"))
-	for _, namespace := range []string{"first", "second"} {
+	for _, namespace := range []string{"lender", "sharer"} {
 		f.root.creates(t, manifest("Namespace "+namespace, ""), manifest("Placement "+namespace+"/class", placing("PriorityClass", "shared")))
 		f.root.awaits(t, "Placement "+namespace+"/class", `"reason":"Healthy"`)
 	}
-	uid := regexp.MustCompile(`"uid":"[^"]+"`).FindString(f.north.awaits(t, "PriorityClass shared", "second/class"))
-	must(t, f.root.patch(t.Context(), "Placement second/class", "{spec: {clusters: {names: [south-1]}}}"))
-	contains(t, f.north.awaits(t, "PriorityClass shared", "first/class"), uid)
+	uid := regexp.MustCompile(`"uid":"[^"]+"`).FindString(f.north.awaits(t, "PriorityClass shared", "sharer/class"))
+	must(t, f.root.patch(t.Context(), "Placement sharer/class", "{spec: {clusters: {names: [south-1]}}}"))
+	contains(t, f.north.awaits(t, "PriorityClass shared", "lender/class"), uid)
 	must(t, f.root.delete(t.Context(), "PriorityClass shared"))
 	f.north.awaits(t, "PriorityClass shared", gone)
 	f.south.awaits(t, "PriorityClass shared", gone)

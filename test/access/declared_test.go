@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,6 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 func (f *fleet) declaredArrives(t *testing.T) {
@@ -88,7 +91,9 @@ func (f *fleet) jobRunsOnce(t *testing.T) {
 	}
 	remove(f.north)
 	must(t, f.root.patch(t.Context(), "Placement declared/job", "{spec: {whenRemoved: DeleteAll}}"))
-	f.root.awaits(t, "Placement declared/job", `"observedGeneration":2,"reason":"Applied"`)
+	var edited v1alpha1.Placement
+	must(t, json.Unmarshal([]byte(f.root.awaits(t, "Placement declared/job", there)), &edited))
+	f.root.awaits(t, "Placement declared/job", fmt.Sprintf(`"observedGeneration":%d,"reason":"Applied"`, edited.Generation))
 	f.north.lacks(t, migrate)
 }
 
