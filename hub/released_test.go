@@ -3,6 +3,7 @@ package hub
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -43,7 +44,8 @@ func newTestMember(ctx context.Context, config Config, logger *slog.Logger) (*Me
 		return nil, err
 	}
 	metrics, err := released.Metrics(registry.collectors...)
-	return m, errors.Join(err, os.WriteFile(filepath.Join(config.DataDir, metricsFile), []byte(metrics.String()), 0o600))
+	path := filepath.Join(config.DataDir, metricsFile) // the test must not read half of it
+	return m, errors.Join(err, os.WriteFile(path+".new", []byte(metrics.String()), 0o600), os.Rename(path+".new", path))
 }
 
 func TestReleasedMetrics(t *testing.T) {
@@ -58,9 +60,10 @@ func TestReleasedMetrics(t *testing.T) {
 	var now released.Surface
 	hubprocess.Eventually(t, patience, "the member has its metrics", func(context.Context) error {
 		text, err := os.ReadFile(filepath.Join(member.Data, metricsFile))
-		if err == nil {
-			now, err = released.Parse(string(text))
+		if err != nil {
+			return fmt.Errorf("%w; the member's log ends:\n%s", err, member.Tail())
 		}
+		now, err = released.Parse(string(text))
 		return err
 	})
 	released.Hold(t, "tripod-hub.metrics.tsv", now)

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -100,15 +101,29 @@ func New(config Config) (*Server, error) {
 	for _, z := range config.Zones {
 		s.zones = append(s.zones, dns.CanonicalName(z))
 	}
-	if s.udp, err = net.ListenPacket("udp", config.Listen); err != nil {
-		return nil, fmt.Errorf("listen for DNS over UDP: %w", err)
-	}
-	// The same port for TCP, also when the system chose it.
-	if s.tcp, err = net.Listen("tcp", s.udp.LocalAddr().String()); err != nil {
-		_ = s.udp.Close()
-		return nil, fmt.Errorf("listen for DNS over TCP: %w", err)
+	if s.udp, s.tcp, err = listen(config.Listen); err != nil {
+		return nil, err
 	}
 	return s, nil
+}
+
+// listen opens one port for UDP and TCP. A port that the system chooses for UDP may be in use
+// for TCP; the system is then asked for another.
+func listen(address string) (net.PacketConn, net.Listener, error) {
+	for tries := 100; ; tries-- {
+		udp, err := net.ListenPacket("udp", address)
+		if err != nil {
+			return nil, nil, fmt.Errorf("listen for DNS over UDP: %w", err)
+		}
+		tcp, err := net.Listen("tcp", udp.LocalAddr().String())
+		if err == nil {
+			return udp, tcp, nil
+		}
+		_ = udp.Close()
+		if tries == 0 || !strings.HasSuffix(address, ":0") {
+			return nil, nil, fmt.Errorf("listen for DNS over TCP: %w", err)
+		}
+	}
 }
 
 // Addr is where the server listens, UDP and TCP.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -324,5 +325,23 @@ func TestASwitchIsSeenByAResolver(t *testing.T) {
 		if time.Since(start) > 5*time.Second {
 			t.Fatal("the name of a deleted service still answers")
 		}
+	}
+}
+
+// With 500 of some 28,000 ports taken, about 18 of 1,000 first choices are taken ports.
+func TestAChosenPortIsFreeForTCPToo(t *testing.T) {
+	for range 500 {
+		taken, err := net.Listen("tcp", "127.0.1.53:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = taken.Close() })
+	}
+	for range 1000 {
+		udp, tcp, err := listen("127.0.1.53:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = udp.Close(), tcp.Close()
 	}
 }
