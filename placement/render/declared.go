@@ -64,8 +64,6 @@ func stripGenerated(obj *unstructured.Unstructured, annotations map[string]strin
 		if obj.Object["aggregationRule"] != nil {
 			delete(obj.Object, "rules")
 		}
-	case "ServiceAccount":
-		delete(obj.Object, "secrets")
 	}
 }
 

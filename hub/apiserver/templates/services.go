@@ -138,6 +138,9 @@ func (serviceStorage) Categories() []string { return []string{"all"} }
 // pairClusterIPs keeps clusterIP and clusterIPs, of which clients may set
 // either, in step, as upstream's allocator does on its way.
 func pairClusterIPs(s, old *api.Service) {
+	if s.Spec.ClusterIP == "" && s.Spec.Type != api.ServiceTypeExternalName && old.Spec.ClusterIP == api.ClusterIPNone {
+		s.Spec.ClusterIP = api.ClusterIPNone // as in a cluster, a headless Service stays one
+	}
 	singular, plural := s.Spec.ClusterIP, s.Spec.ClusterIPs
 	singularChanged := singular != old.Spec.ClusterIP
 	pluralChanged := !slices.Equal(plural, old.Spec.ClusterIPs)
