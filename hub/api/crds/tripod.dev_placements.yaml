@@ -29,15 +29,12 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Healthy")].status
       name: Healthy
       type: string
-    - jsonPath: .status.decisions[*].cluster
+    - jsonPath: .status.clusterNames
       name: Clusters
       type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - jsonPath: .status.clusterNames
-      name: All-Clusters
-      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:

@@ -6,8 +6,8 @@ const (
 	DummyClusterIP = "192.0.0.8"
 	// LabelTemplateOnly marks an APIService that names a Service, and so does not act in the hub.
 	LabelTemplateOnly = "tripod.dev/template-only"
-	// LabelHistory marks a ReplicaSet that is a revision of a Deployment in the hub. Its value is
-	// the Deployment's UID.
+	// LabelHistory marks a ReplicaSet or ControllerRevision that is a revision of a workload in the
+	// hub. Its value is the workload's UID.
 	LabelHistory = "tripod.dev/history"
 )
 
