@@ -49,6 +49,9 @@ type Config struct {
 	// later enough of them to find the others. Who is a member is what the hub has
 	// committed (tripodctl hub members), not this list.
 	Members []MemberConfig `json:"members"`
+	// Listen is the IP address that this member listens on, if its address in Members
+	// is not one of its machine, as behind a Service. 0.0.0.0 is every interface.
+	Listen string `json:"listen,omitempty"`
 	// PreferredCenter is where the leader should be; empty is anywhere.
 	PreferredCenter string `json:"preferredCenter,omitempty"`
 	// RemoveDeadMembersAfter is after how long a member that does not answer is
@@ -221,6 +224,15 @@ func (c Config) Validate() error {
 	if err := c.validateDrivers(); err != nil {
 		wrong = append(wrong, err)
 	}
+	return errors.Join(append(wrong, c.validateListeners())...)
+}
+
+func (c Config) validateListeners() error {
+	var wrong []error
+	add := func(format string, args ...any) { wrong = append(wrong, fmt.Errorf(format, args...)) }
+	if _, err := netip.ParseAddr(c.Listen); err != nil && c.Listen != "" {
+		add("listen is %q: write an IP address without a port, such as 0.0.0.0, or leave it out", c.Listen)
+	}
 	if c.DNS.Listen != "" {
 		if _, _, err := net.SplitHostPort(c.DNS.Listen); err != nil {
 			add("dns.listen is %q: use HOST:PORT", c.DNS.Listen)
@@ -265,3 +277,8 @@ func readToken(path string) ([]byte, error) {
 // etcdAddress is where this member's own API server finds the store, and others
 // forward to.
 func (c Config) etcdAddress() string { return net.JoinHostPort(c.self().Address, EtcdPort) }
+
+// listenOn is where this member opens one of its ports.
+func (c Config) listenOn(port string) string {
+	return net.JoinHostPort(cmp.Or(c.Listen, c.self().Address), port)
+}

@@ -3,6 +3,7 @@ package hub
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -126,5 +127,16 @@ func TestLoadConfig(t *testing.T) {
 				t.Errorf("LoadConfig: got %v, want an error with %q", err, test.want)
 			}
 		})
+	}
+}
+
+func TestAMemberOnEveryInterfaceKnowsEachAsItsOwn(t *testing.T) {
+	c := Config{Name: "a", Listen: "0.0.0.0", Members: []MemberConfig{{Name: "a", Address: "hub.example.test"}}}
+	if names := c.ownNames(); !slices.Contains(names, "hub.example.test") || !slices.Contains(names, "127.0.0.1") {
+		t.Errorf("the member's own names are %v", names)
+	}
+	c.Listen = "0.0.0.0:6443"
+	if err := c.validateListeners(); err == nil || !strings.Contains(err.Error(), "without a port") {
+		t.Errorf("listen with a port: %v", err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -64,7 +65,7 @@ func (m *Member) reach() (reach.Limits, error) {
 		ports = append(ports, uint16(port))
 	}
 	own := &ownAddresses{known: map[string][]netip.Addr{}, names: func() []string {
-		names := []string{m.config.self().Address}
+		names := m.config.ownNames()
 		for _, info := range m.store.Membership().List() {
 			names = append(names, info.Address)
 		}
@@ -72,6 +73,22 @@ func (m *Member) reach() (reach.Limits, error) {
 	}}
 	limits.Own, limits.OwnPorts = own.list, ports
 	return limits, nil
+}
+
+// ownNames lead to this member's ports.
+func (c Config) ownNames() []string {
+	names := []string{c.self().Address}
+	if c.Listen != "" {
+		names = append(names, c.Listen)
+	}
+	if net.ParseIP(c.Listen).IsUnspecified() {
+		interfaces, _ := net.InterfaceAddrs() // without them the ports still ask for credentials
+		for _, network := range interfaces {
+			address, _, _ := strings.Cut(network.String(), "/")
+			names = append(names, address)
+		}
+	}
+	return names
 }
 
 // ownAddresses are where the members are. Names are looked up when they are asked

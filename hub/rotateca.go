@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"sync"
 	"time"
@@ -46,7 +45,7 @@ func (r *authorityRotation) Standing(ctx context.Context) *hubv1.AuthorityStandi
 		Generation: caSet.Generation, HasNext: caSet.Next != nil && m.identity.Holds(caSet.Next), Agents: m.progress.list(),
 		Shows: []string{m.identity.IssuerOf(m.identity.Certificate().Leaf)},
 	}
-	if api := r.shownBy(ctx, net.JoinHostPort(m.config.self().Address, APIPort)); !slices.Contains(answer.GetShows(), api) {
+	if api := r.shownBy(ctx, m.config.listenOn(APIPort)); !slices.Contains(answer.GetShows(), api) {
 		answer.Shows = append(answer.Shows, api)
 	}
 	for _, old := range m.identity.Old() {

@@ -51,7 +51,7 @@ func (m *Member) openAPIServer(ctx context.Context) (err error) {
 	files := m.identity.Files()
 	m.apiserver, err = apiserver.New(ctx, apiserver.Config{
 		Member:    m.config.Name,
-		Listen:    net.JoinHostPort(m.config.self().Address, APIPort),
+		Listen:    m.config.listenOn(APIPort),
 		Advertise: m.config.self().Address,
 		DataDir:   filepath.Join(m.config.DataDir, "apiserver"),
 		Store: apiserver.Store{
@@ -97,7 +97,7 @@ func (d dialer) Dial(ctx context.Context, cluster string) (net.Conn, error) { re
 // openSessions opens the port of the agents, the other members and automation.
 func (m *Member) openSessions(ctx context.Context) error {
 	self := m.config.self()
-	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", net.JoinHostPort(self.Address, RPCPort))
+	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", m.config.listenOn(RPCPort))
 	if err != nil {
 		return fmt.Errorf("listen for agents: %w", err)
 	}

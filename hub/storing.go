@@ -45,7 +45,7 @@ func newStore(c Config, who *identity.Identity, leases *fleetstate.Leases, metri
 	config := hubstore.Config{
 		Name:       c.Name,
 		DataDir:    filepath.Join(c.DataDir, "store"),
-		RaftListen: net.JoinHostPort(c.self().Address, RaftPort),
+		RaftListen: c.listenOn(RaftPort),
 		Bootstrap:  c.Bootstrap && who.Founds(),
 		TLS:        who.PeerTLS(),
 		Roots:      who.Roots,
@@ -71,7 +71,7 @@ func newStore(c Config, who *identity.Identity, leases *fleetstate.Leases, metri
 		return nil, nil, err
 	}
 	api, err := etcdapi.New(store, etcdapi.Config{
-		Listen:  []string{c.etcdAddress()},
+		Listen:  []string{c.listenOn(EtcdPort)},
 		TLS:     who.ServerTLS(),
 		Roots:   who.Roots,
 		Metrics: legacyregistry.Handler(),
@@ -104,7 +104,7 @@ func openIdentity(ctx context.Context, c Config, logger *slog.Logger) (*identity
 	}
 	config := identity.Config{
 		Name: c.Name, DataDir: c.DataDir, Advertise: c.self().Address,
-		Listen:    net.JoinHostPort(c.self().Address, RPCPort),
+		Listen:    c.listenOn(RPCPort),
 		Bootstrap: c.Bootstrap, Token: token, Understands: level, Logger: logger,
 	}
 	for _, m := range c.Members {

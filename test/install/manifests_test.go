@@ -95,7 +95,6 @@ func TestTheChartsNameMistakes(t *testing.T) {
 	p.refused(templateAgent+"-f values.yaml --set 'without={gate}'", "gateway")
 	p.refused(templateAgent+"-f values.yaml -n tripod-system --set podSecurity=restricted", "kubectl label")
 	p.refused(templateHub+"--set 'config.members[0].name=hub-b'", "must list that member")
-	p.refused(templateHub+"--set 'config.members[0].name=hub-a,config.members[0].address=192.0.2.1'", "set hostNetwork")
 }
 
 func TestTheStatedOldestKubernetesIsTheTestedOne(t *testing.T) {

@@ -15,7 +15,7 @@ config:
 # file in /etc/tripod/secret, for authenticationConfigFile and the like.
 secret: tripod-hub
 
-# The member's address is a DNS name that leads to this Service. Give LoadBalancer
+# The member's address must lead to this Service. Give LoadBalancer
 # when other clusters must reach the member.
 service: {type: ClusterIP, annotations: {}}
 # With true, the address is that of a node; choose the node with nodeSelector.

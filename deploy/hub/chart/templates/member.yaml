@@ -6,9 +6,7 @@
 {{- $address := ""}}
 {{- range $config.members}}{{if eq .name $config.name}}{{$address = .address}}{{end}}{{end}}
 {{- if not $address}}{{fail (printf "config.name is %q: config.members must list that member with an address" $config.name)}}{{end}}
-{{- if and (not .Values.hostNetwork) (regexMatch "^[0-9.]+$|:" $address)}}
-{{- fail (printf "the address of %s is %s, which no pod has: give a DNS name that leads to the Service, or set hostNetwork" $config.name $address)}}
-{{- end}}
+{{- if not .Values.hostNetwork}}{{$config = merge $config (dict "listen" "0.0.0.0")}}{{end}}
 {{- $security := .Values.podSecurityContext}}
 {{- if .Capabilities.APIVersions.Has "security.openshift.io/v1"}}{{$security = omit $security "fsGroup"}}{{end}}
 {{- $labels := toJson (dict "app.kubernetes.io/name" "tripod-hub" "app.kubernetes.io/instance" .Release.Name)}}
@@ -58,9 +56,6 @@ spec:
       enableServiceLinks: false
 {{- if .Values.hostNetwork}}
       hostNetwork: true
-{{- else}}
-      # A member listens on its own address; in the pod that name means every interface.
-      hostAliases: [{ip: 0.0.0.0, hostnames: [{{quote $address}}]}]
 {{- end}}
       imagePullSecrets: {{toJson .Values.imagePullSecrets}}
       nodeSelector: {{toJson .Values.nodeSelector}}
