@@ -162,7 +162,8 @@ func (c *Controller) Warm(ctx context.Context) error {
 func (c *Controller) watch(ctx context.Context, obj client.Object) error {
 	for {
 		informer, err := c.cache.GetInformer(ctx, obj, cache.BlockUntilSynced(false))
-		if err == nil {
+		// Only the preflight reads placements, which change far more often than the rest: they wait for the tick.
+		if _, placement := obj.(*v1alpha1.Placement); err == nil && !placement {
 			_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{
 				AddFunc:    func(any) { c.Wake() },
 				UpdateFunc: func(any, any) { c.Wake() },

@@ -51,6 +51,7 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	byName(s.Services)
 	byName(s.Runs)
 	byName(clusters)
+	s.Placements = namedBy(s.Applications, s.Placements)
 	byName(s.Placements)
 	byName(s.Plans)
 	c.prober.show(s)
@@ -189,4 +190,15 @@ var roles = map[agentv1.Role]v1alpha1.Role{
 	agentv1.Role_ROLE_NONE:        v1alpha1.RoleNone,
 	agentv1.Role_ROLE_REPLICA:     v1alpha1.RoleReplica,
 	agentv1.Role_ROLE_PRIMARY:     v1alpha1.RolePrimary,
+}
+
+// namedBy leaves the placements that belong to an application.
+func namedBy(applications []*v1alpha1.Application, placements []*v1alpha1.Placement) []*v1alpha1.Placement {
+	named := map[client.ObjectKey]bool{}
+	for _, app := range applications {
+		for _, name := range app.Spec.Placements {
+			named[client.ObjectKey{Namespace: app.Namespace, Name: name}] = true
+		}
+	}
+	return slices.DeleteFunc(placements, func(p *v1alpha1.Placement) bool { return !named[client.ObjectKeyFromObject(p)] })
 }
