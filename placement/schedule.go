@@ -92,6 +92,7 @@ func (w *work) stand(reason Reason, message string) Decision {
 }
 
 func (w *work) filter() error {
+	w.eligible = make([]Cluster, 0, len(w.clusters))
 	for _, c := range w.clusters {
 		_, holds := w.held[c.Name]
 		reasons, err := rejections(w.placement, c, holds)
@@ -157,6 +158,7 @@ func (w *work) rejectUnchosen(bs []bound, chosen []Cluster) {
 			full[i] = fmt.Sprintf("%s allows at most %d, and %d are used", b.why, b.max, len(used[i]))
 		}
 	}
+	w.rejected = slices.Grow(w.rejected, len(w.eligible)-len(chosen))
 	for _, c := range w.eligible {
 		if names[c.Name] {
 			continue
