@@ -67,8 +67,8 @@ func TestS36Overload(t *testing.T) {
 	term = o.term(standby)
 	o.fill("large", large, largeTemplate)
 	o.arrives("large", large)
-	o.emptied("doomed", standby)
 	stop()
+	o.emptied("doomed", standby)
 	o.arrives("busy", overloadWriters)
 
 	if now := o.term(standby); now != term {
@@ -183,7 +183,11 @@ func (o *overload) write(ctx context.Context, name string) error {
 }
 
 func (o *overload) resolve(ctx context.Context, resolver string) error {
-	answer, err := dns.ExchangeContext(ctx, new(dns.Msg).SetQuestion(dns.Fqdn(ledger.Host), dns.TypeA), resolver)
+	asker := dns.Client{Timeout: 5 * time.Second} // resolv.conf's default; there is no second try
+	answer, took, err := asker.ExchangeContext(ctx, new(dns.Msg).SetQuestion(dns.Fqdn(ledger.Host), dns.TypeA), resolver)
+	if took > time.Second {
+		o.t.Logf("%s: %s took %v", time.Now().Format(time.TimeOnly), resolver, took)
+	}
 	if err != nil || len(answer.Answer) == 0 {
 		return errors.Join(fmt.Errorf("%s has not answered the ledger's name: %v", resolver, answer), err)
 	}
