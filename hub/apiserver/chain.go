@@ -77,6 +77,7 @@ func newChain(o options.CompletedOptions, config Config, secrets *lateSecrets) (
 		generic.RESTOptionsGetter = o.Etcd.CreateRESTOptionsGetter(factory, box.Transformers())
 		generic.HealthzChecks, generic.ReadyzChecks = append(generic.HealthzChecks, box.Transformers()), append(generic.ReadyzChecks, box.Transformers())
 	}
+	generic.RESTOptionsGetter = direct.PromptLists{RESTOptionsGetter: generic.RESTOptionsGetter}
 
 	resolver := webhook.NewDefaultServiceResolver()
 	controlPlane, initializers, err := controlplaneapiserver.CreateConfig(o, generic, informers, factory, resolver, nil)

@@ -2,16 +2,20 @@ package apiserver
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/dynamic/dynamicinformer"
+	"k8s.io/client-go/kubernetes"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -27,6 +31,7 @@ func TestFeeds(t *testing.T) {
 		"every kind is as the API serves it": (*statusesTest).fed,
 		"changes come in their order":        (*statusesTest).followed,
 		"a long list comes in pages":         (*statusesTest).paged,
+		"a list has every earlier write":     (*statusesTest).listedAtOnce,
 		"others watch through the API":       (*statusesTest).watchedByOthers,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -171,5 +176,21 @@ func (s *statusesTest) watchedByOthers() {
 			}
 			return ""
 		})
+	}
+}
+
+// listedAtOnce writes another kind before each list, so that the watch cache is behind the store.
+func (s *statusesTest) listedAtOnce() {
+	s.hub.namespace(s.T, "in-turn")
+	core := kubernetes.NewForConfigOrDie(s.hub.server.Loopback()).CoreV1()
+	for i := range 20 {
+		name := metav1.ObjectMeta{Name: fmt.Sprint("n", i)}
+		_, err1 := core.Secrets("in-turn").Create(s.Context(), &corev1.Secret{ObjectMeta: name}, metav1.CreateOptions{})
+		last, err2 := core.ConfigMaps("in-turn").Create(s.Context(), &corev1.ConfigMap{ObjectMeta: name}, metav1.CreateOptions{})
+		list, err3 := core.Secrets("in-turn").List(s.Context(), metav1.ListOptions{})
+		order, err4 := resourceversion.CompareResourceVersion(list.ResourceVersion, last.ResourceVersion)
+		if err := errors.Join(err1, err2, err3, err4); err != nil || len(list.Items) != i+1 || order < 0 {
+			s.Fatalf("%d of %d Secrets at revision %s, after a write at %s: %v", len(list.Items), i+1, list.ResourceVersion, last.ResourceVersion, err)
+		}
 	}
 }
