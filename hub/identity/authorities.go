@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"k8s.io/utils/lru"
 )
 
 // authorities are the CAs that a member trusts, with the keys that it holds. It is
@@ -19,11 +21,15 @@ type authorities struct {
 	// by the CA set, the one that it goes on with.
 	held []*Authority
 	pool *x509.CertPool
+	// issuers saves a signature check at each call of another member: fingerprints by certificate.
+	issuers *lru.Cache
 }
+
+const knownIssuers = 64
 
 // newAuthorities is the CA set with the keys that are known.
 func newAuthorities(caSet CASet, known ...*Authority) (*authorities, error) {
-	a := &authorities{caSet: caSet, pool: x509.NewCertPool()}
+	a := &authorities{caSet: caSet, pool: x509.NewCertPool(), issuers: lru.New(knownIssuers)}
 	find := func(cert *x509.Certificate) *Authority {
 		for _, k := range known {
 			if k != nil && k.key != nil && k.cert.Equal(cert) {
@@ -54,7 +60,7 @@ func newAuthorities(caSet CASet, known ...*Authority) (*authorities, error) {
 
 // settledOn is a hub's one CA.
 func settledOn(authority *Authority) *authorities {
-	return &authorities{caSet: CASet{Present: authority.cert}, held: []*Authority{authority}, pool: authority.Pool()}
+	return &authorities{caSet: CASet{Present: authority.cert}, held: []*Authority{authority}, pool: authority.Pool(), issuers: lru.New(knownIssuers)}
 }
 
 // by is the authority of that certificate, or one that this member can sign with

@@ -108,8 +108,13 @@ func (i *Identity) Old() []OldCertificate {
 
 // IssuerOf is the fingerprint of the trusted CA that signed cert; empty if none did.
 func (i *Identity) IssuerOf(cert *x509.Certificate) string {
-	for _, authority := range i.trust.Load().held {
+	trusted := i.trust.Load()
+	if issuer, known := trusted.issuers.Get(string(cert.Raw)); known {
+		return issuer.(string)
+	}
+	for _, authority := range trusted.held {
 		if cert.CheckSignatureFrom(authority.cert) == nil {
+			trusted.issuers.Add(string(cert.Raw), authority.Fingerprint())
 			return authority.Fingerprint()
 		}
 	}
