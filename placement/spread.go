@@ -77,25 +77,28 @@ func choose(bs []bound, eligible []Cluster, prefer func(a, b Cluster) int) ([]Cl
 }
 
 func pick(bs []bound, eligible []Cluster, prefer func(a, b Cluster) int) ([]Cluster, *bound) {
-	rest := slices.Clone(eligible)
-	slices.SortFunc(rest, prefer)
+	rest := make([]int, len(eligible)) // indexes are cheaper to move than clusters
+	for i := range rest {
+		rest[i] = i
+	}
+	slices.SortFunc(rest, func(a, b int) int { return prefer(eligible[a], eligible[b]) })
 	used := make([]map[string]bool, len(bs))
 	for i := range used {
 		used[i] = map[string]bool{}
 	}
 	var chosen []Cluster
 	for {
-		next := slices.IndexFunc(rest, func(c Cluster) bool { return allowed(bs, used, c) && meetsUnmet(bs, used, c) })
+		next := slices.IndexFunc(rest, func(c int) bool { return allowed(bs, used, eligible[c]) && meetsUnmet(bs, used, eligible[c]) })
 		if next < 0 {
-			next = slices.IndexFunc(rest, func(c Cluster) bool { return allowed(bs, used, c) })
+			next = slices.IndexFunc(rest, func(c int) bool { return allowed(bs, used, eligible[c]) })
 		}
 		if next < 0 {
 			break
 		}
 		for i, b := range bs {
-			used[i][b.domain(rest[next])] = true
+			used[i][b.domain(eligible[rest[next]])] = true
 		}
-		chosen = append(chosen, rest[next])
+		chosen = append(chosen, eligible[rest[next]])
 		rest = slices.Delete(rest, next, next+1)
 	}
 	for i := range bs {
