@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
@@ -103,10 +104,14 @@ func (f *fleet) tryFiles(t *testing.T, files []string, results *tally) {
 	var group errgroup.Group
 	group.SetLimit(16)
 	var alone []*sequence
-	for i, path := range files {
-		if i%50 == 49 {
-			fmt.Fprintf(os.Stderr, "file %d of %d\n", i+1, len(files))
+	var done atomic.Int32
+	play := func(s *sequence) {
+		t.Run(filepath.Base(s.path), s.play)
+		if n := done.Add(1); n%20 == 0 {
+			fmt.Fprintf(os.Stderr, "%d of %d files are tried\n", n, len(files))
 		}
+	}
+	for _, path := range files {
 		objects, err := objectsOf(path)
 		s := &sequence{fleet: f, path: path, objects: objects, results: results}
 		switch {
@@ -116,14 +121,14 @@ func (f *fleet) tryFiles(t *testing.T, files []string, results *tally) {
 			alone = append(alone, s)
 		default:
 			group.Go(func() error {
-				t.Run(filepath.Base(path), s.play)
+				play(s)
 				return nil
 			})
 		}
 	}
 	must(t, group.Wait())
 	for _, s := range alone {
-		t.Run(filepath.Base(s.path), s.play)
+		play(s)
 	}
 }
 
