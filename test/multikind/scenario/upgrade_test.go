@@ -55,6 +55,7 @@ func (u *upgrade) play() {
 	u.clients.Start(t.Context())
 	measured(t, u.clients)
 	u.works("the release runs")
+	u.operatedBy(u.next)
 	began := traffic.Monotonic()
 
 	u.member("south-1", u.next)
@@ -86,7 +87,19 @@ func (u *upgrade) play() {
 	}
 	nothingDeleted(t, u.Fleet, placed)
 	u.guards(before.Status.Epoch)
+	u.operatedBy(u.old)
 	audit(t, u.clients)
+}
+
+// operatedBy asks the hub with the tripodctl of another version. Exit code 2 is a report, too.
+func (u *upgrade) operatedBy(v version) {
+	for command, want := range map[string]string{"clusters": "south-1", "apps": "ledger", "preflight pay/ledger": "north-", "hub status": "hub-north-2"} {
+		tripodctl := u.prepare(u.t.Context(), "tripodctl", strings.Fields(command)...)
+		tripodctl.Path = filepath.Join(v.programs, "tripodctl")
+		if out, err := tripodctl.CombinedOutput(); err != nil && tripodctl.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), want) {
+			u.t.Errorf("%s %s: %v: %s", tripodctl.Path, command, err, out)
+		}
+	}
 }
 
 func bootRelease(t *testing.T, commit string) *upgrade {
