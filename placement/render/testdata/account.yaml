@@ -1,5 +1,5 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: api, namespace: pay}
-secrets: [{name: api-token-x}]
+secrets: [{name: git-credentials}]
 imagePullSecrets: [{name: registry}]
