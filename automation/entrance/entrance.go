@@ -48,12 +48,12 @@ type Entrance struct {
 	calls    *prometheus.CounterVec
 	// api is the API server's whole chain of handlers, which Front learns.
 	api atomic.Pointer[http.Handler]
-	// standing is nil while the API server does not serve.
-	standing atomic.Pointer[standing]
+	// opening is nil while the API server does not serve.
+	opening atomic.Pointer[opening]
 }
 
-// standing has a context that ends when the member loses its leader.
-type standing struct {
+// opening has a context that ends when the member loses its leader.
+type opening struct {
 	led context.Context //nolint:containedctx // calls end with it
 }
 
@@ -86,7 +86,7 @@ func (e *Entrance) Register(server grpc.ServiceRegistrar) {
 
 // Run is called when the API server serves. It keeps the health true until ctx ends.
 func (e *Entrance) Run(ctx context.Context) error {
-	defer e.standing.Store(nil)
+	defer e.opening.Store(nil)
 	ticker := time.NewTicker(250 * time.Millisecond)
 	defer ticker.Stop()
 	while := func(led bool) {
@@ -99,7 +99,7 @@ func (e *Entrance) Run(ctx context.Context) error {
 	}
 	for ctx.Err() == nil {
 		led, lost := context.WithCancel(ctx)
-		e.standing.Store(&standing{led})
+		e.opening.Store(&opening{led})
 		e.health.Resume()
 		while(true)
 		lost()
@@ -117,7 +117,7 @@ func (e *Entrance) enter(ctx context.Context, method string, watch bool) (_ cont
 			count(err)
 		}
 	}()
-	now := e.standing.Load()
+	now := e.opening.Load()
 	if now == nil {
 		return nil, nil, service.Failure(codes.Unavailable, "", "this member of the hub starts or stops: ask another one")
 	}
