@@ -274,11 +274,7 @@ func readToken(path string) ([]byte, error) {
 	return bytes.TrimSpace(text), nil
 }
 
-// etcdAddress is where this member's own API server finds the store, and others
-// forward to.
-func (c Config) etcdAddress() string { return net.JoinHostPort(c.self().Address, EtcdPort) }
-
-// listenOn is where this member opens one of its ports.
+// listenOn is where this member opens one of its ports, and reaches that port itself.
 func (c Config) listenOn(port string) string {
 	return net.JoinHostPort(cmp.Or(c.Listen, c.self().Address), port)
 }

@@ -55,7 +55,7 @@ func (m *Member) openAPIServer(ctx context.Context) (err error) {
 		Advertise: m.config.self().Address,
 		DataDir:   filepath.Join(m.config.DataDir, "apiserver"),
 		Store: apiserver.Store{
-			Endpoints: []string{"http://" + m.config.etcdAddress()}, Dial: m.dialStore,
+			Endpoints: []string{"http://" + m.config.listenOn(EtcdPort)}, Dial: m.dialStore,
 		},
 		Identity: apiserver.Identity{
 			CA: files.CACertificate, Authorities: m.identity, Certificate: files.MemberCertificate, Key: files.MemberKey,
