@@ -183,8 +183,7 @@ func (o *overload) write(ctx context.Context, name string) error {
 }
 
 func (o *overload) resolve(ctx context.Context, resolver string) error {
-	asker := dns.Client{Timeout: 5 * time.Second} // resolv.conf's default; there is no second try
-	answer, took, err := asker.ExchangeContext(ctx, new(dns.Msg).SetQuestion(dns.Fqdn(ledger.Host), dns.TypeA), resolver)
+	answer, took, err := new(dns.Client).ExchangeContext(ctx, new(dns.Msg).SetQuestion(dns.Fqdn(ledger.Host), dns.TypeA), resolver)
 	if took > time.Second {
 		o.t.Logf("%s: %s took %v", time.Now().Format(time.TimeOnly), resolver, took)
 	}
