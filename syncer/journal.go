@@ -163,7 +163,13 @@ func (j *Journal) compact() {
 	j.log = kept
 }
 
-// Next implements Source. A snapshot ends with the first batch that reaches the
+// Read implements Source. It never fails and never waits.
+func (j *Journal) Read(c Cursor, limit Limit) (Batch, Cursor, bool, error) {
+	batch, next, ok := j.Next(c, limit)
+	return batch, next, ok, nil
+}
+
+// Next is Read without an error. A snapshot ends with the first batch that reaches the
 // head, so an object that changes while the snapshot runs is in it, in its newest
 // state, rather than dropped at End and sent again.
 func (j *Journal) Next(c Cursor, limit Limit) (Batch, Cursor, bool) {

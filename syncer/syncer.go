@@ -1,5 +1,5 @@
 // Package syncer moves objects from a Source through a Transform into a Sink
-// and remembers, as a Checkpoint, how far it came.
+// and remembers, as a checkpoint of the source's own kind, how far it came.
 //
 // The package is pure: it knows no clock, network or log. A Journal holds the
 // source side's objects once for any number of readers; each reader is a
@@ -56,6 +56,9 @@ type Batch struct {
 	Begin, End bool
 	Upserts    []Object
 	Deletes    []Key
+	// Deleted are the last states of the Deletes, from a source that knows them.
+	Deleted []Object
+	// Checkpoint is set by a source that numbers its changes.
 	Checkpoint Checkpoint
 }
 
@@ -65,11 +68,13 @@ type Limit struct {
 	Bytes   int
 }
 
-// Source yields what changed since a cursor.
-type Source interface {
-	// Next returns the batch after the cursor and the cursor behind it; ok is
-	// false when there is nothing to say.
-	Next(Cursor, Limit) (batch Batch, next Cursor, ok bool)
+// Source yields what has changed since a checkpoint. C is the source's own kind of
+// checkpoint: a Journal's Cursor, a resource version, an offset in a file. The zero C asks
+// for a snapshot, and so does a checkpoint that the source has forgotten.
+type Source[C any] interface {
+	// Read returns the batch after a checkpoint, and the checkpoint behind the batch; ok is
+	// false when there is nothing to say. A source may wait for a change.
+	Read(from C, limit Limit) (batch Batch, next C, ok bool, err error)
 }
 
 // Sink takes batches in order. An error means that the batch counts as not taken.
@@ -93,15 +98,31 @@ func Chain[T any](transforms ...Transform[T]) Transform[T] {
 	}
 }
 
-// Step moves one batch from source to sink. The returned cursor is behind the
+// Step moves one batch from source to sink. The returned checkpoint is behind the
 // batch only if the sink took it: after an error the same batch is due again.
-func Step(source Source, from Cursor, limit Limit, sink Sink) (next Cursor, moved bool, err error) {
-	batch, next, ok := source.Next(from, limit)
-	if !ok {
-		return next, false, nil
+func Step[C any](source Source[C], from C, limit Limit, sink Sink) (next C, moved bool, err error) {
+	batch, next, ok, err := source.Read(from, limit)
+	if err == nil && ok {
+		err = sink.Put(batch)
 	}
-	if err := sink.Put(batch); err != nil {
+	if err != nil {
 		return from, false, err
 	}
-	return next, true, nil
+	return next, ok, nil
+}
+
+// Drain moves batches until the source has nothing to say, or something fails. save is
+// given each checkpoint after the sink has taken its batch, so a Drain from the last
+// checkpoint that was saved loses nothing, and repeats one batch at most.
+func Drain[C any](source Source[C], from C, limit Limit, sink Sink, save func(C) error) error {
+	for {
+		next, moved, err := Step(source, from, limit, sink)
+		if err != nil || !moved {
+			return err
+		}
+		if err := save(next); err != nil {
+			return err
+		}
+		from = next
+	}
 }
