@@ -34,7 +34,9 @@ func (s inspector) needs(app *v1alpha1.Application, services []*v1alpha1.GlobalS
 		if n == nil {
 			continue
 		}
-		lacks(&storage, p, "storage class", n.StorageClasses, k.StorageClasses)
+		for _, class := range n.StorageClasses {
+			lacks(&storage, p, "storage class", []string{s.StorageClasses[target].Local(class)}, k.StorageClasses)
+		}
 		lacks(&kinds, p, "kind", n.CustomKinds, k.CustomKinds)
 		for _, image := range n.Images {
 			if slices.Contains(k.MissingImages, image) {

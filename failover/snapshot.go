@@ -86,6 +86,8 @@ type Snapshot struct {
 	Placements   []*v1alpha1.Placement
 	// Kubernetes is what each cluster's agent last told of it.
 	Kubernetes map[string]*v1alpha1.KubernetesStatus
+	// StorageClasses is each cluster's mapping of the fleet's classes.
+	StorageClasses map[string]v1alpha1.StorageClasses
 
 	Observed map[Copy]Observed
 	// HookFaults is why hooks could not run, as far as it was tried; Approvers is nil if

@@ -70,6 +70,7 @@ type Cluster struct {
 	Labels               map[string]string
 	Accepted             bool
 	Taints               []v1alpha1.ClusterTaint
+	StorageClasses       v1alpha1.StorageClasses
 	Lease                LeaseState
 	// Free is nil while the cluster's capacity is not known.
 	Free *Amount

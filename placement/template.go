@@ -51,7 +51,7 @@ func quantity(container map[string]any, name string) *resource.Quantity {
 func ClusterFrom(c *v1alpha1.Cluster) Cluster {
 	out := Cluster{
 		Name: c.Name, Region: c.Spec.Region, Center: c.Spec.Center, Labels: c.Labels,
-		Accepted: c.Spec.Admission == v1alpha1.AdmissionAccepted, Taints: c.Spec.Taints,
+		Accepted: c.Spec.Admission == v1alpha1.AdmissionAccepted, Taints: c.Spec.Taints, StorageClasses: c.Spec.StorageClasses,
 	}
 	if leased := meta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionLeased); leased != nil {
 		switch leased.Status {

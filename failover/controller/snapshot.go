@@ -55,9 +55,9 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	byName(s.Placements)
 	byName(s.Plans)
 	c.prober.show(s)
-	s.Kubernetes = map[string]*v1alpha1.KubernetesStatus{}
+	s.Kubernetes, s.StorageClasses = map[string]*v1alpha1.KubernetesStatus{}, map[string]v1alpha1.StorageClasses{}
 	for _, cl := range clusters {
-		s.Kubernetes[cl.Name] = cl.Status.Kubernetes
+		s.Kubernetes[cl.Name], s.StorageClasses[cl.Name] = cl.Status.Kubernetes, cl.Spec.StorageClasses
 	}
 	s.Fleet = c.fleet(clusters, s.Now)
 	s.Observed = c.observed()

@@ -52,11 +52,14 @@ func Render(template *unstructured.Unstructured, target Target) (*unstructured.U
 	if err != nil {
 		obj, err = overrideFilledIn(template, target)
 	}
-	if err == nil && target.Admit != nil {
-		err = target.Admit(obj)
-	}
 	if err != nil {
 		return nil, err
+	}
+	v1alpha1.RenameStorageClasses(obj.Object, target.Cluster.StorageClasses.Local)
+	if target.Admit != nil {
+		if err := target.Admit(obj); err != nil {
+			return nil, err
+		}
 	}
 	if obj.GetKind() == "StatefulSet" {
 		keepClaims(obj, target.WhenRemoved)

@@ -161,6 +161,160 @@ spec:
                   type: string
                 maxItems: 64
                 type: array
+              standby:
+                description: Standby selects objects that Helm, Argo CD or kubectl
+                  have deployed straight into a cluster.
+                properties:
+                  clusters:
+                    description: |-
+                      Clusters hold the objects. The application runs where its datasets have their primary.
+                      Without datasets it runs in the first of these clusters until it is moved.
+                    items:
+                      description: |-
+                        StandbyCluster is one cluster of a standby application, and what things are called there.
+                        Clusters that use the same key in Registries or Hosts mean the same thing by its values.
+                      properties:
+                        hosts:
+                          additionalProperties:
+                            description: StandbyName is a host, or a registry with
+                              its port and path.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-a-z0-9._:/]*[a-z0-9])?$
+                            type: string
+                          description: 'Hosts are DNS names here, with all names below
+                            them, such as {web: north.example.test}.'
+                          maxProperties: 16
+                          type: object
+                        name:
+                          description: Name is the cluster's.
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        registries:
+                          additionalProperties:
+                            description: StandbyName is a host, or a registry with
+                              its port and path.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-a-z0-9._:/]*[a-z0-9])?$
+                            type: string
+                          description: 'Registries are the beginnings of images here,
+                            such as {apps: registry.north.example/pay}.'
+                          maxProperties: 16
+                          type: object
+                      required:
+                      - name
+                      type: object
+                    maxItems: 16
+                    minItems: 2
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                  exclude:
+                    description: Exclude names usual resources that are not selected,
+                      such as secrets.
+                    items:
+                      enum:
+                      - configmaps
+                      - secrets
+                      - serviceaccounts
+                      - persistentvolumeclaims
+                      - services
+                      - deployments
+                      - statefulsets
+                      - daemonsets
+                      - cronjobs
+                      - horizontalpodautoscalers
+                      - poddisruptionbudgets
+                      - ingresses
+                      - networkpolicies
+                      type: string
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: set
+                  include:
+                    description: |-
+                      Include names resources to select beside the usual ones: ConfigMaps, Secrets, ServiceAccounts,
+                      claims, Services, Deployments, StatefulSets, DaemonSets, CronJobs, autoscalers, disruption
+                      budgets, Ingresses and NetworkPolicies.
+                    items:
+                      description: StandbyResource names a resource whose objects
+                        are in namespaces.
+                      properties:
+                        apiVersion:
+                          description: APIVersion is such as monitoring.coreos.com/v1.
+                          maxLength: 253
+                          pattern: ^([a-z0-9][-a-z0-9.]*/)?[a-z0-9]+$
+                          type: string
+                        resource:
+                          description: Resource is the plural in lower case, such
+                            as servicemonitors.
+                          maxLength: 63
+                          pattern: ^[a-z][-a-z0-9]*$
+                          type: string
+                      required:
+                      - apiVersion
+                      - resource
+                      type: object
+                      x-kubernetes-validations:
+                      - message: 'pods, Jobs and events belong to one cluster, and
+                          a copy would run or happen again: take it out'
+                        rule: '!(self.apiVersion in [''v1'', ''batch/v1''] && self.resource
+                          in [''pods'', ''jobs'', ''events''])'
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  selector:
+                    description: Selector selects the objects by their labels; {}
+                      selects all of the namespace.
+                    properties:
+                      matchExpressions:
+                        description: matchExpressions is a list of label selector
+                          requirements. The requirements are ANDed.
+                        items:
+                          description: |-
+                            A label selector requirement is a selector that contains values, a key, and an operator that
+                            relates the key and values.
+                          properties:
+                            key:
+                              description: key is the label key that the selector
+                                applies to.
+                              type: string
+                            operator:
+                              description: |-
+                                operator represents a key's relationship to a set of values.
+                                Valid operators are In, NotIn, Exists and DoesNotExist.
+                              type: string
+                            values:
+                              description: |-
+                                values is an array of string values. If the operator is In or NotIn,
+                                the values array must be non-empty. If the operator is Exists or DoesNotExist,
+                                the values array must be empty. This array is replaced during a strategic
+                                merge patch.
+                              items:
+                                type: string
+                              type: array
+                              x-kubernetes-list-type: atomic
+                          required:
+                          - key
+                          - operator
+                          type: object
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      matchLabels:
+                        additionalProperties:
+                          type: string
+                        description: |-
+                          matchLabels is a map of {key,value} pairs. A single {key,value} in the matchLabels
+                          map is equivalent to an element of matchExpressions, whose key field is "key", the
+                          operator is "In", and the values array contains only "value". The requirements are ANDed.
+                        type: object
+                    type: object
+                    x-kubernetes-map-type: atomic
+                required:
+                - clusters
+                - selector
+                type: object
             type: object
           status:
             description: ApplicationStatus is where an application runs and whether
@@ -307,6 +461,108 @@ spec:
                   - result
                   type: object
                 type: array
+              standby:
+                description: Standby is set for an application with spec.standby.
+                properties:
+                  active:
+                    description: Active is the cluster whose objects are copied, and
+                      whose workloads run.
+                    type: string
+                  checkpoints:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      Checkpoints say, by resource, up to which resource version the deletions in Active have
+                      become tombstones.
+                    type: object
+                  clusters:
+                    description: Clusters say what each cluster holds and lacks.
+                    items:
+                      description: StandbyClusterStatus is one cluster of a standby
+                        application.
+                      properties:
+                        checks:
+                          description: Checks say what the cluster lacks to run them.
+                            They are part of the application's preflight.
+                          items:
+                            description: PreflightCheck is one named question about
+                              one target.
+                            properties:
+                              check:
+                                description: Check names the question, such as SyncSet
+                                  or Capacity.
+                                type: string
+                              message:
+                                description: Message says what is wrong, and the remedy.
+                                type: string
+                              result:
+                                description: PreflightResult is Passed, Warning or
+                                  Failed.
+                                type: string
+                              target:
+                                description: Target is the cluster that was asked
+                                  about, or the part of a plan.
+                                type: string
+                            required:
+                            - check
+                            - result
+                            type: object
+                          type: array
+                        name:
+                          description: Name is the cluster's.
+                          type: string
+                        objects:
+                          description: Objects counts the application's objects there.
+                          format: int32
+                          type: integer
+                      required:
+                      - name
+                      - objects
+                      type: object
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                  epoch:
+                    description: Epoch grows with each change of Active. No object
+                      is overwritten from a lower one.
+                    format: int64
+                    type: integer
+                  former:
+                    description: Former are the clusters that were active before.
+                    items:
+                      type: string
+                    type: array
+                  tombstones:
+                    description: Tombstones are the deletions that some clusters have
+                      not followed yet.
+                    items:
+                      description: StandbyTombstone records that an object was seen
+                        to be deleted in the active cluster.
+                      properties:
+                        clusters:
+                          description: Clusters have not followed yet.
+                          items:
+                            type: string
+                          type: array
+                        name:
+                          description: Name is the object's.
+                          type: string
+                        resource:
+                          description: Resource is such as deployments.apps.
+                          type: string
+                        uid:
+                          description: UID is that of the deleted object.
+                          type: string
+                      required:
+                      - clusters
+                      - name
+                      - resource
+                      - uid
+                      type: object
+                    maxItems: 1000
+                    type: array
+                type: object
             type: object
         required:
         - spec

@@ -133,6 +133,35 @@ spec:
                 maxLength: 63
                 minLength: 1
                 type: string
+              storageClasses:
+                description: |-
+                  StorageClasses says which of the cluster's storage classes serve the classes of the fleet,
+                  for placements, standby applications and restores. A class that is not mapped keeps its name.
+                items:
+                  description: StorageClassMapping says which of a cluster's storage
+                    classes serves a class of the fleet.
+                  properties:
+                    local:
+                      description: Local is the StorageClass in this cluster.
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      type: string
+                    name:
+                      description: |-
+                        Name is the class of the fleet, such as fast. Templates name it, and clusters that
+                        map the same name serve the same purpose with their classes.
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      type: string
+                  required:
+                  - local
+                  - name
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               taints:
                 description: Taints keep placements away.
                 items:

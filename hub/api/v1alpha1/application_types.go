@@ -42,6 +42,8 @@ type ApplicationSpec struct {
 	// Services names the GlobalServices that follow the application.
 	// +kubebuilder:validation:MaxItems=64
 	Services []string `json:"services,omitempty"`
+	// Standby selects objects that Helm, Argo CD or kubectl have deployed straight into a cluster.
+	Standby *Standby `json:"standby,omitempty"`
 	// DependsOn names the applications that are moved and verified before this one.
 	// +kubebuilder:validation:MaxItems=64
 	DependsOn []ApplicationReference `json:"dependsOn,omitempty"`
@@ -145,6 +147,8 @@ type ApplicationStatus struct {
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+	// Standby is set for an application with spec.standby.
+	Standby *StandbyStatus `json:"standby,omitempty"`
 	// Preflight lists what a recovery would need, and whether each target has it.
 	Preflight []PreflightCheck `json:"preflight,omitempty"`
 	LastRun   *LastRun         `json:"lastRun,omitempty"`

@@ -64,6 +64,9 @@ type ClusterSpec struct {
 	// +kubebuilder:validation:MaxLength=260
 	// +kubebuilder:validation:Pattern=`^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$`
 	AgentAddress string `json:"agentAddress,omitempty"`
+	// StorageClasses says which of the cluster's storage classes serve the classes of the fleet,
+	// for placements, standby applications and restores. A class that is not mapped keeps its name.
+	StorageClasses StorageClasses `json:"storageClasses,omitempty"`
 	// Taints keep placements away.
 	// +kubebuilder:validation:MaxItems=32
 	Taints []ClusterTaint `json:"taints,omitempty"`
