@@ -276,10 +276,11 @@ $(GOLANGCI_LINT):
 	mv bin/golangci-lint $@
 
 .PHONY: generate
-generate: ## Regenerate deepcopy, CRDs and protobuf code beside their sources
+generate: ## Regenerate deepcopy, CRDs, protobuf code and the guard's list of databases
 	$(CONTROLLER_GEN) object paths=./hub/api/v1alpha1
 	$(CONTROLLER_GEN) crd:crdVersions=v1 output:crd:artifacts:config=hub/api/crds paths=./hub/api/v1alpha1
 	./proto/generate.sh
+	$(GO) test ./failover/driver/builtin -count 1 -run TheGuardsList -update
 
 .PHONY: clean
 clean: ## Remove the lab and what was built

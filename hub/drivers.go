@@ -3,22 +3,37 @@ package hub
 import (
 	"fmt"
 	"slices"
+
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"tripod.dev/tripod/failover/driver/builtin"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// builtInDriver needs nothing beside the agents.
-const builtInDriver = "postgresql"
+// releasedDriver has always been built in. The names of the others were free for drivers beside
+// the agents, and stay so.
+const releasedDriver = "postgresql"
 
-// datasetDrivers are the drivers that a dataset may name: the built-in one, and those
+// datasetDrivers are the drivers that a dataset may name: the built-in ones, and those
 // that the configuration says run beside the agents.
 func (c Config) datasetDrivers() []string {
-	return append([]string{builtInDriver}, c.Drivers...)
+	return append(builtin.Drivers().Names(), c.Drivers...)
+}
+
+// checkDataset asks a built-in driver about a dataset. One that the configuration names is asked
+// nothing, also when a later release has a driver of that name built in.
+func (c Config) checkDataset(d *v1alpha1.Dataset) field.ErrorList {
+	if slices.Contains(c.Drivers, d.Spec.Driver) {
+		return nil
+	}
+	return builtin.Drivers().Check(d)
 }
 
 // validateDrivers names the first driver that cannot be one.
 func (c Config) validateDrivers() error {
 	for i, name := range c.Drivers {
 		switch {
-		case name == builtInDriver:
+		case name == releasedDriver:
 			return fmt.Errorf("drivers[%d] is %q, which is built in: name only those that run beside the agents", i, name)
 		case !memberName.MatchString(name):
 			return fmt.Errorf("drivers[%d] is %q: use lower-case letters, digits and '-', as in the agents' --drivers", i, name)

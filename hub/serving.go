@@ -63,6 +63,7 @@ func (m *Member) openAPIServer(ctx context.Context) (err error) {
 		},
 		AuthenticationConfig: m.config.AuthenticationConfigFile,
 		Drivers:              m.config.datasetDrivers(),
+		CheckDataset:         m.config.checkDataset,
 
 		Encryption: m.box,
 		Audit:      m.auditing(),

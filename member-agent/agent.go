@@ -208,7 +208,7 @@ func (a *Agent) parts(made *assembled) (err error) {
 		Cluster: config.Cluster, Replica: config.Replica, Listen: config.GuardListen,
 		Identity: a.credentials, Certificates: a.enrolment, Secrets: effector.NewClusterSecrets(a.datasets), Hubs: a.knownHubs,
 		Drills: drill.NewCenter(a.datasets), Pods: pods.New(a.datasets),
-		Sockets: config.Drivers,
+		Sockets: config.Drivers, Namespace: config.Namespace, RESTConfig: config.RESTConfig, Settings: config.DriverSettings,
 		Pledges: promises, Serve: promises.Register,
 		Active: hall.active, Hurry: made.sessions.Hurry, Log: log,
 	})

@@ -40,6 +40,8 @@ type Config struct {
 	// Drivers are the dataset drivers beside the agent: the path of each one's Unix
 	// socket by its name.
 	Drivers map[string]string
+	// DriverSettings are those of the built-in drivers, by the driver's name.
+	DriverSettings map[string]map[string]string
 	// Replicas is HOST:PORT; the host resolves to every replica of this agent.
 	Replicas string
 	// RESTConfig reaches this cluster's own API server as the agent's service

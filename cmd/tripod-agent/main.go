@@ -38,6 +38,7 @@ TRIPOD_JOIN_TOKEN_FILE. The agent only dials out: to every hub member's ports
 type flags struct {
 	cluster, hub, hubAPI, tokenFile, namespace, replica string
 	guard, health, kubeconfig, level, drivers, proxy    string
+	settings                                            string
 }
 
 func main() {
@@ -76,6 +77,7 @@ func newCommand() *cobra.Command {
 	text(&f.guard, "listen-guard", ":7443", "address where the guards of databases attach")
 	text(&f.health, "listen-health", ":7080", "address of /healthz, /readyz and /metrics; empty serves none")
 	text(&f.drivers, "drivers", "", "dataset drivers beside the agent, NAME=/path/of/its.sock, separated by commas")
+	text(&f.settings, "driver-settings", "", "settings of built-in dataset drivers, NAME.KEY=VALUE, separated by commas")
 	text(&f.kubeconfig, "kubeconfig", "", "kubeconfig of this cluster; default: the pod's service account")
 	text(&f.level, "log-level", "info", "debug, info, warn or error")
 	return command
@@ -115,6 +117,10 @@ func run(ctx context.Context, f flags) error {
 	if err != nil {
 		return err
 	}
+	settings, err := driverSettings(f.settings)
+	if err != nil {
+		return err
+	}
 	proxy, err := endpoint.ParseProxy(f.proxy)
 	if err != nil {
 		return fmt.Errorf("--hub-proxy: %w", err)
@@ -123,7 +129,7 @@ func run(ctx context.Context, f flags) error {
 	agent, err := memberagent.New(memberagent.Config{
 		Cluster: f.cluster, Hub: endpoint.Parse(f.hub, endpoint.RPCPort), HubAPI: endpoint.Parse(f.hubAPI, endpoint.APIPort),
 		HubProxy: proxy, JoinTokenFile: f.tokenFile, Namespace: f.namespace, Replica: f.replica, Version: version,
-		GuardListen: f.guard, HealthListen: f.health, RESTConfig: local, Drivers: drivers, Logger: logger,
+		GuardListen: f.guard, HealthListen: f.health, RESTConfig: local, Drivers: drivers, DriverSettings: settings, Logger: logger,
 	})
 	if err != nil {
 		return err

@@ -10,16 +10,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
-	"tripod.dev/tripod/failover/guard/postgresql"
-	"tripod.dev/tripod/failover/guard/process"
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/failover/guard"
 )
 
 func drillCommand() *cobra.Command {
-	cfg := postgresql.Config{Apart: true}
-	var source, dir, result, user string
+	d := database{place: guard.Place{Apart: true}}
+	var source, result string
 	var timeout time.Duration
 	var options map[string]string
 	c := &cobra.Command{
@@ -30,13 +27,13 @@ func drillCommand() *cobra.Command {
 			defer stop()
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
-			var err error
-			if cfg.User, err = lowerUser(user); err != nil {
+			kind, err := d.choose(c.Flags())
+			if err != nil {
 				return err
 			}
-			var measured postgresql.Rehearsal
-			err = withCopy(ctx, cfg, dir, func(engine *postgresql.Engine, copies *postgresql.Copies) (err error) {
-				measured, err = postgresql.Rehearse(ctx, engine, copies, source, options)
+			var measured any
+			err = d.with(ctx, kind, func(opened guard.Database) (err error) {
+				measured, err = opened.Rehearse(ctx, source, options)
 				return err
 			})
 			text, _ := json.Marshal(measured) // plain numbers
@@ -47,40 +44,12 @@ func drillCommand() *cobra.Command {
 		},
 	}
 	fs := c.Flags()
+	d.addTo(fs)
 	fs.StringVar(&source, "source", "", "HOST:PORT of the standby")
-	fs.StringVar(&dir, "volume", "/var/lib/tripod-drill", "an empty folder for the copy")
-	fs.StringVar(&cfg.Secrets, "secrets", "/etc/tripod-db", "folder with database and replication-password")
-	fs.StringVar(&cfg.Programs, "programs", "/usr/lib/postgresql/15/bin", "folder of PostgreSQL's programs")
-	fs.IntVar(&cfg.Port, "port", 5433, "names the copy's socket; it listens on no network")
+	fs.StringVar(&d.volume, "volume", "/var/lib/tripod-drill", "an empty folder for the copy")
+	fs.IntVar(&d.place.Port, "port", 5433, "names the copy's socket; it listens on no network")
 	fs.StringVar(&result, "result", "/dev/termination-log", "file for what was measured, or why nothing was")
-	fs.StringVar(&user, "user", "postgres", "user the database runs as when this is root")
 	fs.StringToStringVar(&options, "option", nil, "settings of the dataset, as max_connections=200")
 	fs.DurationVar(&timeout, "timeout", 14*time.Minute, "the most that it may take")
 	return c
-}
-
-// withCopy holds a volume while work is done on its copy, without a guard.
-func withCopy(ctx context.Context, cfg postgresql.Config, dir string, work func(*postgresql.Engine, *postgresql.Copies) error) error {
-	vol, err := volume.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer vol.Close()
-	processes, err := process.NewSupervisor()
-	if err != nil {
-		return err
-	}
-	engine, copies, err := postgresql.New(cfg, vol, processes)
-	if err != nil {
-		return err
-	}
-	// The supervisor kills what is left when the work ends, however it does.
-	supervising, stop := context.WithCancel(context.WithoutCancel(ctx))
-	var group errgroup.Group
-	group.Go(func() error { return processes.Run(supervising) })
-	err = work(engine, copies)
-	stop()
-	err = errors.Join(err, group.Wait())
-	engine.Wait()
-	return err
 }

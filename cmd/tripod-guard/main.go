@@ -15,12 +15,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"tripod.dev/tripod/failover/guard"
-	"tripod.dev/tripod/failover/guard/postgresql"
-	"tripod.dev/tripod/failover/guard/process"
-	"tripod.dev/tripod/failover/guard/volume"
 )
 
 var version = "dev"
@@ -50,19 +46,23 @@ func newCommand() *cobra.Command {
 }
 
 type flags struct {
-	guard                     guard.Config
-	engine                    postgresql.Config
-	volume, credentials, user string
+	database
+	guard       guard.Config
+	credentials string
 }
 
 func runCommand() *cobra.Command {
 	var f flags
 	c := &cobra.Command{
-		Use: "run", Short: "Guard a PostgreSQL", Args: cobra.NoArgs,
+		Use: "run", Short: "Guard a database", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
-			return run(ctx, f)
+			kind, err := f.choose(c.Flags())
+			if err != nil {
+				return err
+			}
+			return run(ctx, f, kind)
 		},
 	}
 	f.addTo(c)
@@ -79,13 +79,11 @@ func (f *flags) addTo(c *cobra.Command) {
 	fs.DurationVar(&f.guard.Margin, "margin", 500*time.Millisecond, "how long before its deadline the database is killed")
 	fs.StringVar(&f.credentials, "credentials", "/etc/tripod-guard", "folder of tls.crt, tls.key, ca.crt and hubs, as the agent makes them")
 	fs.StringVar(&f.volume, "volume", "/var/lib/tripod-db", "folder of the copy and of the guard's memory")
-	fs.StringVar(&f.engine.Secrets, "secrets", "/etc/tripod-db", "folder of the database's credentials")
-	fs.StringVar(&f.engine.Programs, "programs", "/usr/lib/postgresql/15/bin", "folder of PostgreSQL's programs")
-	fs.IntVar(&f.engine.Port, "port", 5432, "port of the database")
-	fs.StringVar(&f.user, "user", "postgres", "user the database runs as when the guard is root")
+	fs.IntVar(&f.place.Port, "port", 5432, "port of the database")
+	f.database.addTo(fs)
 }
 
-func run(ctx context.Context, f flags) error {
+func run(ctx context.Context, f flags, kind guard.Kind) error {
 	log := slog.New(slog.NewJSONHandler(os.Stderr, nil))
 	credentials := guard.Credentials{
 		Certificate: filepath.Join(f.credentials, "tls.crt"),
@@ -98,45 +96,16 @@ func run(ctx context.Context, f flags) error {
 		return fmt.Errorf("%w; mount the Secret that the agent makes for the dataset at %s", err, f.credentials)
 	}
 	if f.guard.Address != "" && !strings.Contains(f.guard.Address, ":") {
-		f.guard.Address += ":" + strconv.Itoa(f.engine.Port)
+		f.guard.Address += ":" + strconv.Itoa(f.place.Port)
 	}
 	f.guard.Identity, f.guard.Credentials, f.guard.Version, f.guard.Log = identity, credentials, version, log
-	f.engine.Cluster = identity.Cluster
-	if f.engine.User, err = lowerUser(f.user); err != nil {
-		return err
-	}
-	// 1. The volume first: its lock says that no other guard runs this copy.
-	vol, err := volume.Open(f.volume)
-	if err != nil {
-		return err
-	}
-	defer vol.Close()
-	processes, err := process.NewSupervisor()
-	if err != nil {
-		return err
-	}
-	engine, copies, err := postgresql.New(f.engine, vol, processes)
-	if err != nil {
-		return err
-	}
-	g, err := guard.New(f.guard, guard.Parts{
-		Engine: engine, Copier: copies, Processes: processes, Store: vol, Probe: engine.Listening, Waits: engine, Gate: engine,
-		Gauge: postgresql.NewGauge(engine), Tuner: postgresql.Tuner{Engine: engine}, Vacant: copies.Vacant,
-	})
-	if err != nil {
-		return err
-	}
-	// 2. The supervisor outlives the guard: it forks and reaps for the orderly stop.
-	supervising, stopSupervising := context.WithCancel(context.WithoutCancel(ctx))
-	defer stopSupervising()
-	var group errgroup.Group
-	group.Go(func() error { return processes.Run(supervising) })
-	group.Go(func() error {
-		defer stopSupervising()
+	f.guard.Driver, f.place.Cluster = kind.Name, identity.Cluster
+	return f.with(ctx, kind, func(d guard.Database) error {
+		g, err := guard.New(f.guard, d.Parts)
+		if err != nil {
+			return err
+		}
+		log.Info("guard started", "dataset", identity.Key(), "cluster", identity.Cluster, "driver", kind.Name, "init", os.Getpid() == 1)
 		return g.Run(ctx)
 	})
-	log.Info("guard started", "dataset", identity.Key(), "cluster", identity.Cluster, "init", os.Getpid() == 1)
-	err = group.Wait()
-	engine.Wait()
-	return err
 }

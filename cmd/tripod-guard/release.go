@@ -3,12 +3,12 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
 
 	"tripod.dev/tripod/failover/guard"
-	"tripod.dev/tripod/failover/guard/postgresql"
 	"tripod.dev/tripod/failover/guard/volume"
 )
 
@@ -17,18 +17,19 @@ func releaseCommand() *cobra.Command {
 	var epoch int64
 	var check bool
 	c := &cobra.Command{
-		Use: "release", Short: "Make a plain PostgreSQL of a stopped primary; `tripodctl remove protection` runs this, with the flags of run",
+		Use: "release", Short: "Make a plain database of a stopped primary; `tripodctl remove protection` runs this, with the flags of run",
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) (err error) {
-			if f.engine.User, err = lowerUser(f.user); err != nil {
+		RunE: func(c *cobra.Command, _ []string) error {
+			kind, err := f.choose(c.Flags())
+			switch {
+			case err != nil:
 				return err
+			case kind.Unguarded == nil:
+				return fmt.Errorf("a database of driver %s is not released by the guard: docs/leaving.md says what to do", kind.Name)
+			case check:
+				return checkRelease(f, kind, epoch, c.OutOrStdout())
 			}
-			if check {
-				return checkRelease(f, epoch, c.OutOrStdout())
-			}
-			return withCopy(c.Context(), f.engine, f.volume, func(_ *postgresql.Engine, copies *postgresql.Copies) error {
-				return release(c.Context(), copies, f.volume, epoch)
-			})
+			return f.with(c.Context(), kind, func(d guard.Database) error { return release(c.Context(), d.Releaser, f.volume, epoch) })
 		},
 	}
 	f.addTo(c)
@@ -38,7 +39,7 @@ func releaseCommand() *cobra.Command {
 }
 
 // checkRelease works beside the running guard.
-func checkRelease(f flags, epoch int64, out io.Writer) error {
+func checkRelease(f flags, kind guard.Kind, epoch int64, out io.Writer) error {
 	var memory guard.Memory
 	if err := volume.Peek(f.volume, &memory); err != nil {
 		return err
@@ -46,10 +47,10 @@ func checkRelease(f flags, epoch int64, out io.Writer) error {
 	if err := memory.MayRelease(epoch); err != nil {
 		return err
 	}
-	return json.NewEncoder(out).Encode(postgresql.Unguarded(f.engine, f.volume))
+	return json.NewEncoder(out).Encode(kind.Unguarded(f.place, f.volume))
 }
 
-func release(ctx context.Context, copies *postgresql.Copies, dir string, epoch int64) error {
+func release(ctx context.Context, copies guard.Releaser, dir string, epoch int64) error {
 	var memory guard.Memory
 	if err := volume.Peek(dir, &memory); err != nil {
 		return err

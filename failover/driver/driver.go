@@ -62,6 +62,30 @@ type Maintainer interface {
 	Restart(ctx context.Context, c Call) error
 }
 
+// Runner is a Driver with work of its own, such as watches. Every replica of the agent runs it.
+type Runner interface {
+	// Run returns when ctx ends. An error ends the agent.
+	Run(ctx context.Context) error
+}
+
+// Driller is a Driver that makes its own drills. A database under tripod-guard needs none: the
+// agent drills it in a pod. Both calls may be repeated, and may come beside any other.
+type Driller interface {
+	// StartDrill copies this replica apart from production, proves the copy, and returns what it
+	// has measured.
+	StartDrill(ctx context.Context, d Drill) (string, error)
+	// StopDrill returns when nothing of the drill is left.
+	StopDrill(ctx context.Context, d Drill) error
+}
+
+// Drill is one dataset's part of a drill.
+type Drill struct {
+	// RunUID tells the run from others of its name; an older hub sends none.
+	Run, RunUID string
+	Incarnation uint64
+	Dataset     Dataset
+}
+
 // Identity says what a driver can do.
 type Identity struct {
 	Name    string
@@ -138,13 +162,14 @@ const (
 	CopyEmpty   CopyState = "Empty"
 )
 
-// Position is how far a copy's log reaches.
+// Position is how far a copy's log reaches. The engine shows Text, and compares the two numbers
+// without knowing what they count.
 type Position struct {
 	// Text is the driver's own form.
 	Text string
-	// Bytes grows with the log; it compares copies of one lineage only.
+	// Bytes grows with the log, in the driver's unit; it compares copies of one lineage only.
 	Bytes int64
-	// Timeline grows with every promotion of the lineage.
+	// Timeline numbers the log's branch: Bytes of another branch may stand for other writes.
 	Timeline int64
 }
 

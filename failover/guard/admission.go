@@ -1,6 +1,8 @@
 package guard
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,6 +19,10 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 			cmd.GetIncarnation(), cmd.GetEpoch(), c.memory.Incarnation, c.memory.Epoch, ErrOlder)
 	}
 	c.advance(cmd.GetIncarnation(), cmd.GetEpoch())
+	if l := lineageOf(cmd); len(l) > 0 && !json.Valid(l) {
+		// The memory could never be saved again.
+		return fmt.Errorf("the driver's lineage in command %s is not JSON: %w", cmd.GetId(), ErrRefused)
+	}
 	if r := cmd.GetRevision(); r != 0 && r < c.memory.Revision {
 		return fmt.Errorf("command decided at revision %d, one of revision %d was carried out: %w", r, c.memory.Revision, ErrOlder)
 	}
@@ -48,6 +54,13 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 		return c.admitWaitFor(work.WaitFor)
 	}
 	return fmt.Errorf("unknown work in command %s, the agent is newer than the guard: %w", cmd.GetId(), ErrRefused)
+}
+
+func lineageOf(cmd *agentv1.GuardCommand) []byte {
+	if start := cmd.GetStartReplica(); start != nil {
+		return start.GetLineage()
+	}
+	return cmp.Or(cmd.GetRewind().GetSource(), cmd.GetCopy().GetSource()).GetLineage()
 }
 
 // admitClose remembers that this primary is closed, before it is: whatever

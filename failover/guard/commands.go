@@ -26,6 +26,7 @@ type worker struct{ *Guard }
 // command takes one command; reply is called once, from another goroutine. A
 // finished command is answered again without being done again.
 func (g worker) command(cmd *agentv1.GuardCommand, reply func(*agentv1.GuardResult)) {
+	g.parts.Dialect.Hear(cmd)
 	g.mu.Lock()
 	done := g.results[cmd.GetId()]
 	if isFence(cmd) && done == nil && g.core.Admit(cmd, g.cfg.Clock()) == nil && g.interrupt != nil {
@@ -146,8 +147,8 @@ func (g worker) describe(ctx context.Context) {
 	if g.mode() != agentv1.DatabaseMode_DATABASE_MODE_STOPPED || !g.formed() {
 		return
 	}
-	if position, timeline, err := g.parts.Copier.Position(ctx); err == nil {
-		g.set(func() { g.position, g.timeline = position, timeline })
+	if position, branch, err := g.parts.Copier.Position(ctx); err == nil {
+		g.set(func() { g.position, g.branch = position, branch })
 	}
 }
 

@@ -18,6 +18,8 @@ type Config struct {
 	Agents []string
 	// Hubs are asked only while no agent answers, beside those of the credentials.
 	Hubs []string
+	// Driver names the kind of the database; ReleasedDriver if empty.
+	Driver string
 	// Pod is the guard's name towards an agent.
 	Pod string
 	// Address is HOST:PORT where the pods of this cluster reach the database.
@@ -31,6 +33,9 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
+	if c.Driver == "" {
+		c.Driver = ReleasedDriver
+	}
 	if c.Tick == 0 {
 		c.Tick = time.Second
 	}

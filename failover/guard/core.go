@@ -3,7 +3,6 @@ package guard
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -49,7 +48,7 @@ func (c *Core) Memory() Memory {
 	m := c.memory
 	m.WaitsFor = slices.Clone(m.WaitsFor)
 	m.Known.SyncSet = slices.Clone(m.Known.SyncSet)
-	m.Origins = maps.Clone(m.Origins)
+	m.Lineage = slices.Clone(m.Lineage)
 	return m
 }
 

@@ -38,8 +38,18 @@ type Copier interface {
 	// Copy replaces the copy by a base copy of the source; the old one is
 	// there until the new one is whole, and for ever with keepAside.
 	Copy(ctx context.Context, source *agentv1.SourceFacts, epoch int64, keepAside bool) error
-	// Position is where the stopped copy's log was last known to end.
-	Position(ctx context.Context) (position string, timeline int64, err error)
+	// Position is where the stopped copy's log was last known to end, in a form that only the
+	// driver reads, and the number of the log's branch.
+	Position(ctx context.Context) (position string, branch int64, err error)
+}
+
+// Dialect translates for a driver whose lineage was released in fields of its own, before the
+// protocol had an opaque one (decision 0029). Both methods change their argument.
+type Dialect interface {
+	// Hear fills in the lineage of a command.
+	Hear(*agentv1.GuardCommand)
+	// Tell fills in the released fields of a status from its lineage.
+	Tell(*agentv1.GuardStatus)
 }
 
 // Tuner changes the options of a running database.

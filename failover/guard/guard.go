@@ -20,7 +20,7 @@ const watchInterval = 25 * time.Millisecond
 // stopTimeout bounds the orderly stop when the container is told to end.
 const stopTimeout = 20 * time.Second
 
-// Parts are what a guard acts through.
+// Parts are what a guard acts through. Waits, Gate, Gauge, Tuner and Dialect may be nil.
 type Parts struct {
 	Engine    Engine
 	Copier    Copier
@@ -33,6 +33,8 @@ type Parts struct {
 	Tuner     Tuner
 	// Vacant fails when somebody else's database is on the volume.
 	Vacant func() error
+	// Dialect is nil for all drivers but the released one.
+	Dialect Dialect
 }
 
 // Guard runs one database. Its methods other than Run are called by the
@@ -51,7 +53,7 @@ type Guard struct {
 	interrupt  context.CancelFunc
 	lastStop   string
 	position   string
-	timeline   int64
+	branch     int64
 	enforcing  bool
 	results    map[string]*agentv1.GuardResult
 	order      []string
@@ -76,8 +78,12 @@ func New(cfg Config, parts Parts) (*Guard, error) {
 	if err := parts.Store.Load(&memory); err != nil {
 		return nil, err
 	}
+	if err := memory.MayRun(cfg.Driver); err != nil {
+		return nil, err
+	}
+	memory.Driver = cfg.Driver
 	return &Guard{
-		cfg: cfg, parts: parts, work: make(chan job, 16),
+		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16),
 		core: NewCore(memory, cfg.Margin), results: map[string]*agentv1.GuardResult{},
 		lastStop: "the guard has just started", changed: make(chan struct{}), ended: make(chan struct{}, 1),
 	}, nil
@@ -256,17 +262,19 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m := g.core.Memory()
-	return &agentv1.GuardStatus{
-		Mode: g.core.Mode(), Formed: m.Formed, Torn: m.Torn,
+	status := &agentv1.GuardStatus{
+		Driver: m.Driver, Mode: g.core.Mode(), Formed: m.Formed, Torn: m.Torn,
 		Incarnation: m.Incarnation, Epoch: m.Epoch, HeldEpoch: m.Held, Fenced: m.Fenced,
 		WaitsFor: m.WaitsFor, Follows: m.Follows, Busy: g.busy,
 		Init: os.Getpid() == 1, Enforcing: g.enforcing, LastStop: g.lastStop,
 		Known: &agentv1.KnownSyncSet{Epoch: m.Known.Epoch, Primary: m.Known.Primary,
 			SyncSet: m.Known.SyncSet, Protection: m.Known.Protection},
-		Position: g.position, Timeline: g.timeline, Standby: m.Standby, Closed: m.Closed != 0, Origins: m.Origins,
+		Position: g.position, Timeline: g.branch, Standby: m.Standby, Closed: m.Closed != 0, Lineage: m.Lineage,
 		Commits:      m.Commits.facts(reason),
 		ClientsAwait: awaits, Progress: g.progress, Settings: settings, VolumeBytes: g.size, FreeBytes: g.free,
 	}
+	g.parts.Dialect.Tell(status)
+	return status
 }
 
 func (g worker) proveStopped(ctx context.Context) error {

@@ -1,6 +1,9 @@
 package guard
 
 import (
+	"cmp"
+	"encoding/json"
+	"fmt"
 	"time"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -9,6 +12,8 @@ import (
 // Memory is what a guard keeps on the volume, beside the data it is about. It
 // is durable before an effect that depends on it.
 type Memory struct {
+	// Driver is that of the copy; ReleasedDriver if empty.
+	Driver string `json:"driver,omitempty"`
 	// Incarnation and Epoch are the highest seen; older ones are refused.
 	Incarnation uint64 `json:"incarnation"`
 	Epoch       int64  `json:"epoch"`
@@ -33,9 +38,9 @@ type Memory struct {
 	WaitsFor []string `json:"waitsFor,omitempty"`
 	// Known is the sync set of the primary this copy followed, as last heard.
 	Known Known `json:"known,omitzero"`
-	// Origins say who began each timeline of the source that this copy was last
-	// made to follow, attached to, rewound to or copied from.
-	Origins map[int64]string `json:"origins,omitempty"`
+	// Lineage is the driver's word about the history of the source that this copy was last made
+	// to follow, rewound to or copied from. The guard does not read it. Its key is the released one.
+	Lineage json.RawMessage `json:"origins,omitempty"`
 	// Commits is what is known of the answers that this copy gave as the primary
 	// of the epoch in it.
 	Commits Commits `json:"commits,omitzero"`
@@ -63,6 +68,14 @@ type Known struct {
 	Protection agentv1.Protection `json:"protection,omitempty"`
 }
 
+// MayRun refuses the copy of another driver, whose files this one would take for damaged.
+func (m *Memory) MayRun(driver string) error {
+	if theirs := cmp.Or(m.Driver, ReleasedDriver); m.Formed && theirs != driver {
+		return fmt.Errorf("the volume holds a copy of driver %s, not of %s: give --driver=%s, or another volume", theirs, driver, theirs)
+	}
+	return nil
+}
+
 // holds remembers that this copy is about to be the primary of epoch. The
 // standbys of an earlier epoch are forgotten: none is sure until it has caught
 // up. enforced is whether the database that is about to accept writes holds every
@@ -85,11 +98,11 @@ func (m *Memory) becamePrimary(epoch int64, enforced bool) {
 }
 
 // becameReplica remembers that this copy follows address.
-func (m *Memory) becameReplica(address string, origins map[int64]string, role *agentv1.RoleGrant) {
+func (m *Memory) becameReplica(address string, lineage []byte, role *agentv1.RoleGrant) {
 	m.Standby, m.Fenced, m.Closed = true, false, 0
 	m.Follows = address
-	if len(origins) > 0 {
-		m.Origins = origins
+	if len(lineage) > 0 {
+		m.Lineage = lineage
 	}
 	if role.GetRole() == agentv1.Role_ROLE_REPLICA && role.GetPrimaryAddress() == address && len(role.GetSyncSet()) > 0 {
 		m.Known = Known{Epoch: role.GetEpoch(), Primary: role.GetPrimary(), SyncSet: role.GetSyncSet(), Protection: role.GetProtection()}
@@ -98,7 +111,7 @@ func (m *Memory) becameReplica(address string, origins map[int64]string, role *a
 
 // copied remembers that the volume holds a whole base copy, a replica's.
 func (m *Memory) copied(source *agentv1.SourceFacts) {
-	m.Origins = source.GetOrigins()
+	m.Lineage = source.GetLineage()
 	m.Formed, m.Torn, m.Standby = true, false, true
 	m.Held, m.WaitsFor, m.Closed, m.Commits = 0, nil, 0, Commits{}
 	m.Known = Known{}
@@ -107,7 +120,7 @@ func (m *Memory) copied(source *agentv1.SourceFacts) {
 // rewound remembers that the copy is a replica's again. What it waited for as
 // primary went with the log after the fork.
 func (m *Memory) rewound(source *agentv1.SourceFacts) {
-	m.Origins = source.GetOrigins()
+	m.Lineage = source.GetLineage()
 	m.Torn, m.Standby = false, true
 	m.Held, m.WaitsFor, m.Closed, m.Commits = 0, nil, 0, Commits{}
 	m.Known = Known{}

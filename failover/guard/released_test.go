@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"testing"
@@ -19,7 +20,7 @@ func TestReleasedVolume(t *testing.T) {
 		Incarnation: 2, Epoch: 7, Revision: 1043, Closed: 1040, Held: 5, Formed: true, Fenced: true, Standby: true,
 		Follows: "198.18.0.12:30432", WaitsFor: []string{"north-2", "south-1"},
 		Known:   Known{Epoch: 7, Primary: "north-2", SyncSet: []string{"north-1"}, Protection: agentv1.Protection_PROTECTION_ZERO_LOSS},
-		Origins: map[int64]string{1: "north-1", 2: "north-2"},
+		Lineage: json.RawMessage(`{"1":"north-1","2":"north-2"}`),
 	}
 	open := func(t *testing.T, dir string) *volume.Volume {
 		t.Helper()
@@ -50,6 +51,7 @@ func TestReleasedVolume(t *testing.T) {
 		if err := v.Load(&got); err != nil {
 			t.Fatal(err)
 		}
+		got.Lineage, _ = json.Marshal(got.Lineage) // without the file's indentation
 		if diff := cmp.Diff(remembered, got); diff != "" {
 			t.Errorf("the guard remembers otherwise (-want +got):\n%s", diff)
 		}

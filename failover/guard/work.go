@@ -131,7 +131,7 @@ func (g worker) startReplica(ctx context.Context, w *agentv1.StartReplica) error
 		return err
 	}
 	s.WaitFor = nil
-	g.set(func() { g.core.memory.becameReplica(s.GetPrimaryAddress(), w.GetOrigins(), g.core.claim) })
+	g.set(func() { g.core.memory.becameReplica(s.GetPrimaryAddress(), w.GetLineage(), g.core.claim) })
 	if running {
 		return g.parts.Engine.Configure(ctx, s)
 	}
@@ -193,7 +193,7 @@ func (g worker) stop(ctx context.Context) error {
 // close stops the primary in order and tells where its log ends. One that does
 // not end in time is killed, so that it can be opened again.
 func (g worker) close(ctx context.Context) error {
-	g.set(func() { g.position, g.timeline, g.serving = "", 0, nil })
+	g.set(func() { g.position, g.branch, g.serving = "", 0, nil })
 	if err := g.parts.Engine.Stop(ctx); err != nil {
 		if left := g.kill("it did not close in order"); len(left) > 0 {
 			return fmt.Errorf("close in order: %w; %d processes survived SIGKILL", err, len(left))
@@ -203,11 +203,11 @@ func (g worker) close(ctx context.Context) error {
 	}
 	g.set(func() { g.lastStop = "closed by a switchover" })
 	g.stopped(nil)
-	position, timeline, err := g.parts.Copier.Position(ctx)
+	position, branch, err := g.parts.Copier.Position(ctx)
 	if err != nil {
 		return fmt.Errorf("read where the log ends: %w", err)
 	}
-	g.set(func() { g.position, g.timeline = position, timeline })
+	g.set(func() { g.position, g.branch = position, branch })
 	return nil
 }
 

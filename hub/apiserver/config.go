@@ -12,6 +12,7 @@ import (
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/endpoints/request"
 
+	"tripod.dev/tripod/hub/apiserver/admit"
 	"tripod.dev/tripod/hub/encryption"
 )
 
@@ -97,6 +98,8 @@ type Config struct {
 	Encryption *encryption.Box
 	// Drivers are the dataset drivers that exist; default: postgresql.
 	Drivers []string
+	// CheckDataset asks a dataset's driver; optional.
+	CheckDataset admit.DriverCheck
 	// EventTTL is how long events are kept.
 	EventTTL time.Duration
 	Hooks    Hooks

@@ -35,8 +35,11 @@ type Order struct {
 	Source string
 	// StatefulSet whose pods run the standby: the drill takes its images.
 	StatefulSet string
-	// Secret with the database's name and the replication user's password.
-	Secret string
+	// Driver is the dataset's.
+	Driver string
+	// Secret holds the dataset's credentials, of which the drill gets SecretKeys.
+	Secret     string
+	SecretKeys []string
 	// Options are the dataset's parameters for its database.
 	Options map[string]string
 }

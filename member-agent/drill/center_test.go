@@ -18,7 +18,7 @@ import (
 )
 
 var order = Order{Run: "pay.ledger.drill-1", Incarnation: 3, Namespace: "pay", Dataset: "ledger-db", Source: "10.1.2.3:5432",
-	StatefulSet: "ledger-db", Secret: "ledger-db-credentials"}
+	StatefulSet: "ledger-db", Secret: "ledger-db-credentials", SecretKeys: []string{"database", "replication-password"}}
 
 func cluster() *fake.Clientset {
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "ledger-db"}}

@@ -11,6 +11,8 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"tripod.dev/tripod/failover/guard"
 )
 
 const (
@@ -56,7 +58,7 @@ func policyOf(o Order, host, port string) (*networkingv1.NetworkPolicy, error) {
 // secretOf holds what a base copy needs and no more.
 func secretOf(o Order, from *corev1.Secret) *corev1.Secret {
 	data := map[string][]byte{}
-	for _, name := range []string{"database", "replication-password"} {
+	for _, name := range o.SecretKeys {
 		data[name] = from.Data[name]
 	}
 	return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: podName, Namespace: o.Place()}, Data: data}
@@ -68,7 +70,7 @@ func podOf(o Order, set *appsv1.StatefulSet) (*corev1.Pod, error) {
 	if len(template.InitContainers) == 0 || len(template.Containers) == 0 {
 		return nil, fmt.Errorf("StatefulSet %s/%s: expected an init container that installs tripod-guard and the database's container, as in deploy/ledger", set.Namespace, set.Name)
 	}
-	guard, database := template.InitContainers[0], template.Containers[0]
+	install, database := template.InitContainers[0], template.Containers[0]
 	mounts := func(readOnly bool) []corev1.VolumeMount {
 		return []corev1.VolumeMount{{Name: "tripod", MountPath: programs, ReadOnly: readOnly}}
 	}
@@ -79,11 +81,12 @@ func podOf(o Order, set *appsv1.StatefulSet) (*corev1.Pod, error) {
 		Spec: corev1.PodSpec{
 			RestartPolicy: corev1.RestartPolicyNever, ActiveDeadlineSeconds: &end, AutomountServiceAccountToken: &no, EnableServiceLinks: &no,
 			ImagePullSecrets: nil, NodeSelector: template.NodeSelector, Tolerations: template.Tolerations,
-			InitContainers: []corev1.Container{{Name: "guard", Image: guard.Image, ImagePullPolicy: guard.ImagePullPolicy,
-				Command: []string{"/tripod-guard", "install", programs + "/tripod-guard"}, SecurityContext: guard.SecurityContext, VolumeMounts: mounts(false)}},
+			InitContainers: []corev1.Container{{Name: "guard", Image: install.Image, ImagePullPolicy: install.ImagePullPolicy,
+				Command: []string{"/tripod-guard", "install", programs + "/tripod-guard"}, SecurityContext: install.SecurityContext, VolumeMounts: mounts(false)}},
 			Containers: []corev1.Container{{Name: podName, Image: database.Image, ImagePullPolicy: database.ImagePullPolicy,
 				Command:         []string{programs + "/tripod-guard", "drill", "--source=" + o.Source, "--volume=/var/lib/tripod-drill", "--secrets=/etc/tripod-db"},
 				Args:            optionsOf(o),
+				Env:             []corev1.EnvVar{{Name: guard.DriverVariable, Value: o.Driver}},
 				SecurityContext: database.SecurityContext, Resources: database.Resources,
 				VolumeMounts: append(mounts(true), corev1.VolumeMount{Name: "copy", MountPath: "/var/lib/tripod-drill"},
 					corev1.VolumeMount{Name: "credentials", MountPath: "/etc/tripod-db", ReadOnly: true})}},

@@ -13,9 +13,11 @@ import (
 	"google.golang.org/grpc"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/failover/driver"
-	"tripod.dev/tripod/failover/driver/postgresql"
+	"tripod.dev/tripod/failover/driver/builtin"
+	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/member-agent/drill"
 	"tripod.dev/tripod/member-agent/pods"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -114,7 +116,13 @@ type Config struct {
 	Serve func(grpc.ServiceRegistrar)
 	// Hurry asks for a heartbeat now, so that a fresh grant comes; optional.
 	Hurry func()
-	// Drivers by name; the built-in ones when nil.
+	// Catalog holds the drivers that run in this process; the built-in ones when nil.
+	Catalog catalog.List
+	// Namespace, RESTConfig and, by each driver's name, Settings are handed to those drivers.
+	Namespace  string
+	RESTConfig *rest.Config
+	Settings   map[string]map[string]string
+	// Drivers, if not nil, are made already and stand in for those of the catalog.
 	Drivers map[string]driver.Driver
 	// Sockets are the drivers that run beside the agent: the path of each one's Unix
 	// socket by the name that datasets know it by.
@@ -130,6 +138,10 @@ func (c Config) withDefaults() Config {
 	if c.Tick == 0 {
 		c.Tick = time.Second
 	}
+	if c.Catalog == nil {
+		c.Catalog = builtin.Drivers()
+	}
+	c.Catalog = withoutTaken(c.Catalog, c.Sockets)
 	if c.Pledges == nil {
 		c.Pledges = noPledges{}
 	}
@@ -161,11 +173,6 @@ func (c Config) Validate() error {
 		return errors.New("effector: active is missing, two replicas would act at once")
 	}
 	return nil
-}
-
-// builtIn are the drivers that need nothing installed.
-func builtIn(hosts postgresql.Hosts, secrets postgresql.Secrets) map[string]driver.Driver {
-	return map[string]driver.Driver{postgresql.Name: postgresql.New(hosts, secrets)}
 }
 
 // key is how datasets are told apart in maps.

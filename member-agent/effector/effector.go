@@ -56,8 +56,8 @@ func New(cfg Config) (*Effector, error) {
 		sites: map[key]*site{}, answers: newAnswers(),
 	}
 	e.links = newLinks(e)
-	if e.drivers = cfg.Drivers; e.drivers == nil {
-		e.drivers = builtIn(e.links, cfg.Secrets)
+	if e.drivers, err = newDrivers(cfg, e.links); err != nil {
+		return nil, errors.Join(err, listener.Close())
 	}
 	if err := e.beside(cfg.Sockets); err != nil {
 		return nil, errors.Join(err, listener.Close())
@@ -87,6 +87,11 @@ func (e *Effector) Run(ctx context.Context) error {
 	group.Go(func() error { e.rounds(ctx); return nil })
 	if secrets, can := e.cfg.Secrets.(GuardSecrets); can {
 		group.Go(func() error { (&sweeper{Effector: e, secrets: secrets}).run(ctx); return nil })
+	}
+	for _, d := range e.drivers {
+		if r, can := d.(driver.Runner); can {
+			group.Go(func() error { return r.Run(ctx) })
+		}
 	}
 	group.Go(func() error { e.watchSockets(ctx); return nil })
 	group.Go(func() error {

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"tripod.dev/tripod/failover/driver/postgresql"
+	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/guard"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -230,7 +230,7 @@ func (n *link) answer(r *agentv1.GuardResult) {
 }
 
 // Host returns the guard of a dataset, connected or not.
-func (l *links) Host(namespace, name string) postgresql.Host { return host{l, key{namespace, name}} }
+func (l *links) Host(namespace, name string) guardclient.Host { return host{l, key{namespace, name}} }
 
 type host struct {
 	links *links

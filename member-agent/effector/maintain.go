@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/failover/driver"
-	"tripod.dev/tripod/failover/driver/postgresql"
+	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/pods"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -42,6 +42,10 @@ func statefulSet(role *agentv1.RoleGrant) types.NamespacedName {
 	return types.NamespacedName{Namespace: role.GetDataset().GetNamespace(), Name: v1alpha1.StatefulSetOf(role.GetDataset().GetName(), role.GetParameters())}
 }
 
+func credentialsSecret(role *agentv1.RoleGrant) string {
+	return v1alpha1.CredentialsSecretOf(role.GetDataset().GetName(), role.GetParameters())
+}
+
 func (e maintainer) maintain(ctx context.Context, s *site, d driver.Maintainer, role *agentv1.RoleGrant) {
 	if time.Now().Before(s.care.next) {
 		return
@@ -50,19 +54,29 @@ func (e maintainer) maintain(ctx context.Context, s *site, d driver.Maintainer, 
 	s.care.next = time.Now().Add(time.Duration(ticks)*e.cfg.Tick - e.cfg.Tick/2)
 	ctx, cancel := context.WithTimeout(ctx, maintainTimeout)
 	defer cancel()
-	err := e.maintainPod(ctx, s, role)
-	status, _, attached := e.links.Host(s.key.namespace, s.key.name).Status()
-	if attached && status.GetBusy() == "" && status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_STOPPED && status.GetEpoch() == role.GetEpoch() {
-		var peers []string
-		for _, p := range role.GetPeers() {
-			peers = append(peers, p.GetCluster())
-		}
-		err = errors.Join(err, d.Maintain(ctx, e.call(role, status.GetIncarnation()), peers))
+	var peers []string
+	for _, p := range role.GetPeers() {
+		peers = append(peers, p.GetCluster())
+	}
+	var err error
+	if e.cfg.Catalog.Find(role.GetDriver()).Guard != nil {
+		err = e.maintainGuarded(ctx, s, d, role, peers)
+	} else if p := e.grants.proof(s.key, time.Now()); p.GetRole() != nil {
+		err = d.Maintain(ctx, e.call(p.GetRole(), p.GetIncarnation()), peers)
 	}
 	if err != nil && err.Error() != s.care.failure {
 		e.cfg.Log.Warn("copy is not maintained", "dataset", s.key.String(), "error", err)
 	}
 	s.care.failure = fmt.Sprint(err)
+}
+
+func (e maintainer) maintainGuarded(ctx context.Context, s *site, d driver.Maintainer, role *agentv1.RoleGrant, peers []string) error {
+	err := e.maintainPod(ctx, s, role)
+	status, _, attached := e.links.Host(s.key.namespace, s.key.name).Status()
+	if attached && status.GetBusy() == "" && status.GetMode() != guardclient.Stopped && status.GetEpoch() == role.GetEpoch() {
+		err = errors.Join(err, d.Maintain(ctx, e.call(role, status.GetIncarnation()), peers))
+	}
+	return err
 }
 
 // maintainPod replaces an outdated pod that holds no database at once: that costs nothing,
@@ -76,7 +90,7 @@ func (e maintainer) maintainPod(ctx context.Context, s *site, role *agentv1.Role
 	if idle := !attached && pod.Down != "" || attached && !status.GetFormed() && status.GetBusy() == ""; idle && pod.Outdated != "" {
 		return e.cfg.Pods.Replace(ctx, statefulSet(role), pod.UID)
 	}
-	secret, err := e.cfg.Secrets.Secret(ctx, s.key.namespace, postgresql.SecretName(e.dataset(role)))
+	secret, err := e.cfg.Secrets.Secret(ctx, s.key.namespace, credentialsSecret(role))
 	if digest := sha256.Sum256(fmt.Append(nil, secret)); err == nil && digest != s.care.secret {
 		s.care.secret = digest
 		return e.cfg.Pods.Remount(ctx, statefulSet(role))

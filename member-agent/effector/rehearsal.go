@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver"
-	"tripod.dev/tripod/failover/driver/postgresql"
 	"tripod.dev/tripod/member-agent/drill"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -24,6 +23,10 @@ func question(v agentv1.Verb) bool {
 // startDrill has a copy of this replica drilled. It does not take the dataset's
 // turn: replication and every other work go on.
 func (e *Effector) startDrill(ctx context.Context, d *agentv1.Directive, role *agentv1.RoleGrant) (*driver.Observation, string, error) {
+	if own, can := e.drivers[role.GetDriver()].(driver.Driller); can {
+		message, err := own.StartDrill(ctx, drillOf(d, e.dataset(role)))
+		return nil, message, err
+	}
 	o, err := e.drillOrder(d, role)
 	if err != nil {
 		return nil, "", err
@@ -38,21 +41,30 @@ func (e *Effector) startDrill(ctx context.Context, d *agentv1.Directive, role *a
 }
 
 func (e *Effector) stopDrill(ctx context.Context, d *agentv1.Directive, role *agentv1.RoleGrant) (*driver.Observation, string, error) {
+	const done = "nothing of the drill is left"
+	if own, can := e.drivers[role.GetDriver()].(driver.Driller); can {
+		return nil, done, own.StopDrill(ctx, drillOf(d, e.dataset(role)))
+	}
 	o, err := e.drillOrder(d, role)
 	if err != nil {
 		return nil, "", err
 	}
-	return nil, "nothing of the drill is left", e.cfg.Drills.Stop(ctx, o)
+	return nil, done, e.cfg.Drills.Stop(ctx, o)
+}
+
+func drillOf(d *agentv1.Directive, set driver.Dataset) driver.Drill {
+	return driver.Drill{Run: d.GetRun(), RunUID: runUID(d), Incarnation: d.GetIncarnation(), Dataset: set}
 }
 
 func (e *Effector) drillOrder(d *agentv1.Directive, role *agentv1.RoleGrant) (drill.Order, error) {
 	k := keyOf(d.GetDataset())
-	if e.cfg.Drills == nil || role.GetDriver() != postgresql.Name {
+	needs := e.cfg.Catalog.Find(role.GetDriver()).Guard
+	if e.cfg.Drills == nil || needs == nil {
 		return drill.Order{}, fmt.Errorf("dataset %s: drills with driver %q are not possible in cluster %s: %w", k, role.GetDriver(), e.cfg.Cluster, driver.ErrRefused)
 	}
 	o := drill.Order{Run: d.GetRun(), RunUID: runUID(d), Incarnation: d.GetIncarnation(), Namespace: k.namespace, Dataset: k.name,
-		StatefulSet: statefulSet(role).Name, Secret: postgresql.SecretName(e.dataset(role)),
-		Options: postgresql.Options(role.GetParameters())}
+		StatefulSet: statefulSet(role).Name, Secret: credentialsSecret(role), SecretKeys: needs.SecretKeys,
+		Driver: role.GetDriver(), Options: needs.Options(role.GetParameters())}
 	return o, nil
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 func TestADrillIsKnownByTheUIDOfItsRun(t *testing.T) {
-	e := &Effector{cfg: Config{Drills: drill.NewCenter(nil)}}
+	e := &Effector{cfg: Config{Drills: drill.NewCenter(nil)}.withDefaults()}
 	for id, want := range map[string]string{"monthly/drill.db/1/7c1e": "7c1e", "monthly/clean.db/2/7c1e": "7c1e", "monthly/drill.db/1": ""} {
 		o, err := e.drillOrder(&agentv1.Directive{Id: id, Run: "monthly"}, &agentv1.RoleGrant{Driver: postgresql.Name})
 		if err != nil || o.RunUID != want {

@@ -1,6 +1,7 @@
 package effector_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -55,6 +56,8 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "build the guard:", err)
 		os.Exit(1)
 	}
+	// The guard of an earlier release must pass these tests, too.
+	guardBinary = cmp.Or(os.Getenv("TRIPOD_GUARD"), guardBinary)
 	code := m.Run()
 	os.RemoveAll(dir)
 	if code == 0 {

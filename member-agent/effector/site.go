@@ -220,7 +220,7 @@ func (e *Effector) driver(role *agentv1.RoleGrant) (driver.Driver, error) {
 			return nil, fmt.Errorf("dataset %s: driver %s %s cannot hold a write until others have it: set spec.protection to Asynchronous",
 				keyOf(role.GetDataset()), id.Name, id.Version)
 		}
-		return d, nil
+		return d, e.mismatch(role)
 	}
 	var known []string
 	for name := range e.drivers {

@@ -12,8 +12,8 @@ import (
 // whether it is there. Its calls find out for themselves; this is for the log.
 const socketEvery = 5
 
-// beside adds the drivers that are reached by a socket. A built-in one keeps its
-// name: what it drives must not change hands by a line of configuration.
+// beside adds the drivers that are reached by a socket. The released one keeps its name:
+// what it drives must not change hands by a line of configuration.
 func (e *Effector) beside(sockets map[string]string) error {
 	for name, path := range sockets {
 		if e.drivers[name] != nil {

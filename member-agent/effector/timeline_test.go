@@ -2,6 +2,7 @@ package effector_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -327,10 +328,13 @@ func (f *fleet) forget(name string, timeline int64) {
 	defer func() { must(f.t, v.Close()) }()
 	var memory guard.Memory
 	must(f.t, v.Load(&memory))
-	delete(memory.Origins, timeline)
-	if len(memory.Origins) == 0 {
+	var origins map[int64]string
+	must(f.t, json.Unmarshal(memory.Lineage, &origins))
+	delete(origins, timeline)
+	if len(origins) == 0 {
 		f.t.Fatalf("%s remembers nothing of the timelines before %d", name, timeline)
 	}
+	memory.Lineage, _ = json.Marshal(origins)
 	must(f.t, v.Save(memory))
 }
 

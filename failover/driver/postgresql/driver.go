@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -25,18 +26,10 @@ const parameterCopyRate = "copyRate"
 var options = []string{"max_connections", "shared_buffers", "wal_keep_size", "max_wal_size", "max_slot_wal_keep_size", "synchronous_commit"}
 
 // Host is the guard beside one database.
-type Host interface {
-	// Status is the guard's latest; ok is false while none is connected.
-	// address is where the database is reached from here.
-	Status() (status *agentv1.GuardStatus, address string, ok bool)
-	// Do has the guard carry a command out and waits for its result.
-	Do(ctx context.Context, command *agentv1.GuardCommand) (*agentv1.GuardResult, error)
-}
+type Host = guardclient.Host
 
 // Hosts finds the guard of a dataset.
-type Hosts interface {
-	Host(namespace, name string) Host
-}
+type Hosts = guardclient.Hosts
 
 // Secrets reads a Secret of this cluster. It may answer from memory: a database
 // must be promotable while the API server does not answer.

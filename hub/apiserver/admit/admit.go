@@ -42,8 +42,9 @@ const (
 // Config is what the plugins ask.
 type Config struct {
 	// Drivers are those that a Dataset may name.
-	Drivers []string
-	Runs    *direct.StoredRuns
+	Drivers      []string
+	CheckDataset DriverCheck
+	Runs         *direct.StoredRuns
 	// Rules are those of hub/access.
 	Rules admission.Interface
 	// Policies is told the plugins that judge by what people have installed.
@@ -64,7 +65,7 @@ func Install(o *genericoptions.AdmissionOptions, c Config) {
 		add(admissionStamp, newStamp()),
 		add(admissionRights, newRightsCheck()),
 		add("TripodAccess", strangersOnly{c.Rules}),
-		add("TripodDataset", newDatasetCheck(c.Drivers)),
+		add("TripodDataset", newDatasetCheck(c.Drivers, c.CheckDataset)),
 		add("TripodPlan", newPlanCheck()),
 		add(admissionRun, newRunCheck(c.Runs)),
 		add("TripodOrder", newOrderCheck(c.Runs)),

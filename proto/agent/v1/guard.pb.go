@@ -591,14 +591,15 @@ type GuardStatus struct {
 	// known is what this copy last heard, as a replica, of the sync set of the
 	// primary it followed.
 	Known *KnownSyncSet `protobuf:"bytes,14,opt,name=known,proto3" json:"known,omitempty"`
-	// checkpoint is the position and timeline from the stopped copy itself.
+	// position is where the stopped copy's log ends, in the driver's form. timeline numbers the
+	// log's branch, and is 0 for a database that has none.
 	Position string `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	Timeline int64  `protobuf:"varint,16,opt,name=timeline,proto3" json:"timeline,omitempty"`
 	// standby is true when the copy was last run as a replica.
 	Standby bool `protobuf:"varint,17,opt,name=standby,proto3" json:"standby,omitempty"`
 	// closed is true from a CloseDatabase on, until a later decision.
 	Closed bool `protobuf:"varint,18,opt,name=closed,proto3" json:"closed,omitempty"`
-	// origins are those of the source that this copy was last made to follow.
+	// postgresql: the lineage.
 	Origins map[int64]string `protobuf:"bytes,19,rep,name=origins,proto3" json:"origins,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// commits tell whether a commit of this copy can have been answered, or read,
 	// before the standbys had it. A guard that does not send them does not know.
@@ -611,8 +612,12 @@ type GuardStatus struct {
 	// settings is absent from a guard that does not know SetOptions.
 	Settings *SettingFacts `protobuf:"bytes,23,opt,name=settings,proto3" json:"settings,omitempty"`
 	// volume_bytes and free_bytes are of the volume's file system; 0 if not known.
-	VolumeBytes   int64 `protobuf:"varint,24,opt,name=volume_bytes,json=volumeBytes,proto3" json:"volume_bytes,omitempty"`
-	FreeBytes     int64 `protobuf:"varint,25,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"`
+	VolumeBytes int64 `protobuf:"varint,24,opt,name=volume_bytes,json=volumeBytes,proto3" json:"volume_bytes,omitempty"`
+	FreeBytes   int64 `protobuf:"varint,25,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"`
+	// driver is the one whose database the guard runs; a guard that names none runs postgresql.
+	Driver string `protobuf:"bytes,26,opt,name=driver,proto3" json:"driver,omitempty"`
+	// lineage is that of the source that this copy was last made to follow.
+	Lineage       []byte `protobuf:"bytes,27,opt,name=lineage,proto3" json:"lineage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -820,6 +825,20 @@ func (x *GuardStatus) GetFreeBytes() int64 {
 		return x.FreeBytes
 	}
 	return 0
+}
+
+func (x *GuardStatus) GetDriver() string {
+	if x != nil {
+		return x.Driver
+	}
+	return ""
+}
+
+func (x *GuardStatus) GetLineage() []byte {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
 }
 
 type WorkProgress struct {
@@ -1433,8 +1452,10 @@ func (x *StartPrimary) GetSettings() *DatabaseSettings {
 type StartReplica struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Settings *DatabaseSettings      `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
-	// origins are the source's; the volume remembers them.
-	Origins       map[int64]string `protobuf:"bytes,2,rep,name=origins,proto3" json:"origins,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// postgresql: the lineage.
+	Origins map[int64]string `protobuf:"bytes,2,rep,name=origins,proto3" json:"origins,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// lineage is the source's; the volume remembers it unless it is empty.
+	Lineage       []byte `protobuf:"bytes,3,opt,name=lineage,proto3" json:"lineage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1479,6 +1500,13 @@ func (x *StartReplica) GetSettings() *DatabaseSettings {
 func (x *StartReplica) GetOrigins() map[int64]string {
 	if x != nil {
 		return x.Origins
+	}
+	return nil
+}
+
+func (x *StartReplica) GetLineage() []byte {
+	if x != nil {
+		return x.Lineage
 	}
 	return nil
 }
@@ -1889,22 +1917,27 @@ func (x *SetOptions) GetOptions() map[string]string {
 	return nil
 }
 
+// SourceFacts are what a driver has read from the primary, for its engine.
 type SourceFacts struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Address          string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
-	SystemIdentifier string                 `protobuf:"bytes,2,opt,name=system_identifier,json=systemIdentifier,proto3" json:"system_identifier,omitempty"`
-	Timeline         int64                  `protobuf:"varint,3,opt,name=timeline,proto3" json:"timeline,omitempty"`
-	// history holds the ended timelines of the source, oldest first.
-	History []*TimelineEnd `protobuf:"bytes,4,rep,name=history,proto3" json:"history,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Address string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
 	// position is how far the source's log reached when it was asked.
 	Position string `protobuf:"bytes,5,opt,name=position,proto3" json:"position,omitempty"`
-	// origins say for each timeline who began it and when, as the source's own data
-	// tells: two copies may have begun timelines of one number.
-	Origins map[int64]string `protobuf:"bytes,6,rep,name=origins,proto3" json:"origins,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// size_bytes is how much room a base copy needs; 0 if not known.
 	SizeBytes int64 `protobuf:"varint,7,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
-	// copy_rate bounds a base copy, as pg_basebackup's --max-rate; empty is no bound.
-	CopyRate      string `protobuf:"bytes,8,opt,name=copy_rate,json=copyRate,proto3" json:"copy_rate,omitempty"`
+	// copy_rate bounds a base copy, in the driver's form; empty is no bound.
+	CopyRate string `protobuf:"bytes,8,opt,name=copy_rate,json=copyRate,proto3" json:"copy_rate,omitempty"`
+	// lineage is a JSON value that tells the source's history from others that look alike. The
+	// volume remembers it after a rewind or a copy.
+	Lineage []byte `protobuf:"bytes,9,opt,name=lineage,proto3" json:"lineage,omitempty"`
+	// facts are whatever else the engine needs.
+	Facts []byte `protobuf:"bytes,10,opt,name=facts,proto3" json:"facts,omitempty"`
+	// postgresql: the facts. history holds the ended timelines of the source, oldest first.
+	SystemIdentifier string         `protobuf:"bytes,2,opt,name=system_identifier,json=systemIdentifier,proto3" json:"system_identifier,omitempty"`
+	Timeline         int64          `protobuf:"varint,3,opt,name=timeline,proto3" json:"timeline,omitempty"`
+	History          []*TimelineEnd `protobuf:"bytes,4,rep,name=history,proto3" json:"history,omitempty"`
+	// postgresql: the lineage. For each timeline, who began it and when.
+	Origins       map[int64]string `protobuf:"bytes,6,rep,name=origins,proto3" json:"origins,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1946,6 +1979,41 @@ func (x *SourceFacts) GetAddress() string {
 	return ""
 }
 
+func (x *SourceFacts) GetPosition() string {
+	if x != nil {
+		return x.Position
+	}
+	return ""
+}
+
+func (x *SourceFacts) GetSizeBytes() int64 {
+	if x != nil {
+		return x.SizeBytes
+	}
+	return 0
+}
+
+func (x *SourceFacts) GetCopyRate() string {
+	if x != nil {
+		return x.CopyRate
+	}
+	return ""
+}
+
+func (x *SourceFacts) GetLineage() []byte {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
+}
+
+func (x *SourceFacts) GetFacts() []byte {
+	if x != nil {
+		return x.Facts
+	}
+	return nil
+}
+
 func (x *SourceFacts) GetSystemIdentifier() string {
 	if x != nil {
 		return x.SystemIdentifier
@@ -1967,13 +2035,6 @@ func (x *SourceFacts) GetHistory() []*TimelineEnd {
 	return nil
 }
 
-func (x *SourceFacts) GetPosition() string {
-	if x != nil {
-		return x.Position
-	}
-	return ""
-}
-
 func (x *SourceFacts) GetOrigins() map[int64]string {
 	if x != nil {
 		return x.Origins
@@ -1981,20 +2042,7 @@ func (x *SourceFacts) GetOrigins() map[int64]string {
 	return nil
 }
 
-func (x *SourceFacts) GetSizeBytes() int64 {
-	if x != nil {
-		return x.SizeBytes
-	}
-	return 0
-}
-
-func (x *SourceFacts) GetCopyRate() string {
-	if x != nil {
-		return x.CopyRate
-	}
-	return ""
-}
-
+// postgresql: where a timeline ended.
 type TimelineEnd struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Timeline      int64                  `protobuf:"varint,1,opt,name=timeline,proto3" json:"timeline,omitempty"`
@@ -2055,8 +2103,7 @@ type DatabaseSettings struct {
 	PrimaryAddress string `protobuf:"bytes,2,opt,name=primary_address,json=primaryAddress,proto3" json:"primary_address,omitempty"`
 	// wait_for are the standbys (cluster names) a primary waits for.
 	WaitFor []string `protobuf:"bytes,3,rep,name=wait_for,json=waitFor,proto3" json:"wait_for,omitempty"`
-	// options are the driver's, from an allow-list (for postgresql:
-	// max_connections, shared_buffers, wal_keep_size).
+	// options are settings of the database, as the driver picks them from the parameters.
 	Options       map[string]string `protobuf:"bytes,4,rep,name=options,proto3" json:"options,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2201,11 +2248,9 @@ type Divergence struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// measured is false when the log needed to measure is gone.
 	Measured     bool   `protobuf:"varint,1,opt,name=measured,proto3" json:"measured,omitempty"`
-	ForkTimeline int64  `protobuf:"varint,2,opt,name=fork_timeline,json=forkTimeline,proto3" json:"fork_timeline,omitempty"`
 	ForkPosition string `protobuf:"bytes,3,opt,name=fork_position,json=forkPosition,proto3" json:"fork_position,omitempty"`
 	// end is where this copy's own log ends.
 	EndPosition string `protobuf:"bytes,4,opt,name=end_position,json=endPosition,proto3" json:"end_position,omitempty"`
-	EndTimeline int64  `protobuf:"varint,5,opt,name=end_timeline,json=endTimeline,proto3" json:"end_timeline,omitempty"`
 	Bytes       int64  `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Records     int64  `protobuf:"varint,7,opt,name=records,proto3" json:"records,omitempty"`
 	// commits counts records that make a transaction durable.
@@ -2214,6 +2259,11 @@ type Divergence struct {
 	Foreign bool `protobuf:"varint,9,opt,name=foreign,proto3" json:"foreign,omitempty"`
 	// empty is true when there is no copy.
 	Empty bool `protobuf:"varint,10,opt,name=empty,proto3" json:"empty,omitempty"`
+	// facts are whatever else the driver needs to decide.
+	Facts []byte `protobuf:"bytes,13,opt,name=facts,proto3" json:"facts,omitempty"`
+	// postgresql: the facts.
+	ForkTimeline int64 `protobuf:"varint,2,opt,name=fork_timeline,json=forkTimeline,proto3" json:"fork_timeline,omitempty"`
+	EndTimeline  int64 `protobuf:"varint,5,opt,name=end_timeline,json=endTimeline,proto3" json:"end_timeline,omitempty"`
 	// beginning is the log with which this copy's own timeline begins, from
 	// beginning_position through the record of the promotion, which tells when that was.
 	// It is empty when the copy has that record no longer, or not yet.
@@ -2260,13 +2310,6 @@ func (x *Divergence) GetMeasured() bool {
 	return false
 }
 
-func (x *Divergence) GetForkTimeline() int64 {
-	if x != nil {
-		return x.ForkTimeline
-	}
-	return 0
-}
-
 func (x *Divergence) GetForkPosition() string {
 	if x != nil {
 		return x.ForkPosition
@@ -2279,13 +2322,6 @@ func (x *Divergence) GetEndPosition() string {
 		return x.EndPosition
 	}
 	return ""
-}
-
-func (x *Divergence) GetEndTimeline() int64 {
-	if x != nil {
-		return x.EndTimeline
-	}
-	return 0
 }
 
 func (x *Divergence) GetBytes() int64 {
@@ -2321,6 +2357,27 @@ func (x *Divergence) GetEmpty() bool {
 		return x.Empty
 	}
 	return false
+}
+
+func (x *Divergence) GetFacts() []byte {
+	if x != nil {
+		return x.Facts
+	}
+	return nil
+}
+
+func (x *Divergence) GetForkTimeline() int64 {
+	if x != nil {
+		return x.ForkTimeline
+	}
+	return 0
+}
+
+func (x *Divergence) GetEndTimeline() int64 {
+	if x != nil {
+		return x.EndTimeline
+	}
+	return 0
 }
 
 func (x *Divergence) GetBeginning() []byte {
@@ -2373,7 +2430,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x10remaining_millis\x18\x02 \x01(\x03R\x0fremainingMillis\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
-	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\"\xaa\a\n" +
+	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\"\xdc\a\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -2402,7 +2459,9 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\bsettings\x18\x17 \x01(\v2\x1d.tripod.agent.v1.SettingFactsR\bsettings\x12!\n" +
 	"\fvolume_bytes\x18\x18 \x01(\x03R\vvolumeBytes\x12\x1d\n" +
 	"\n" +
-	"free_bytes\x18\x19 \x01(\x03R\tfreeBytes\x1a:\n" +
+	"free_bytes\x18\x19 \x01(\x03R\tfreeBytes\x12\x16\n" +
+	"\x06driver\x18\x1a \x01(\tR\x06driver\x12\x18\n" +
+	"\alineage\x18\x1b \x01(\fR\alineage\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"N\n" +
@@ -2454,10 +2513,11 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x04work\"a\n" +
 	"\fStartPrimary\x12\x12\n" +
 	"\x04form\x18\x01 \x01(\bR\x04form\x12=\n" +
-	"\bsettings\x18\x02 \x01(\v2!.tripod.agent.v1.DatabaseSettingsR\bsettings\"\xcf\x01\n" +
+	"\bsettings\x18\x02 \x01(\v2!.tripod.agent.v1.DatabaseSettingsR\bsettings\"\xe9\x01\n" +
 	"\fStartReplica\x12=\n" +
 	"\bsettings\x18\x01 \x01(\v2!.tripod.agent.v1.DatabaseSettingsR\bsettings\x12D\n" +
-	"\aorigins\x18\x02 \x03(\v2*.tripod.agent.v1.StartReplica.OriginsEntryR\aorigins\x1a:\n" +
+	"\aorigins\x18\x02 \x03(\v2*.tripod.agent.v1.StartReplica.OriginsEntryR\aorigins\x12\x18\n" +
+	"\alineage\x18\x03 \x01(\fR\alineage\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"O\n" +
@@ -2483,17 +2543,20 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\aoptions\x18\x01 \x03(\v2(.tripod.agent.v1.SetOptions.OptionsEntryR\aoptions\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x81\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb1\x03\n" +
 	"\vSourceFacts\x12\x18\n" +
-	"\aaddress\x18\x01 \x01(\tR\aaddress\x12+\n" +
-	"\x11system_identifier\x18\x02 \x01(\tR\x10systemIdentifier\x12\x1a\n" +
-	"\btimeline\x18\x03 \x01(\x03R\btimeline\x126\n" +
-	"\ahistory\x18\x04 \x03(\v2\x1c.tripod.agent.v1.TimelineEndR\ahistory\x12\x1a\n" +
-	"\bposition\x18\x05 \x01(\tR\bposition\x12C\n" +
-	"\aorigins\x18\x06 \x03(\v2).tripod.agent.v1.SourceFacts.OriginsEntryR\aorigins\x12\x1d\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1a\n" +
+	"\bposition\x18\x05 \x01(\tR\bposition\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\a \x01(\x03R\tsizeBytes\x12\x1b\n" +
-	"\tcopy_rate\x18\b \x01(\tR\bcopyRate\x1a:\n" +
+	"\tcopy_rate\x18\b \x01(\tR\bcopyRate\x12\x18\n" +
+	"\alineage\x18\t \x01(\fR\alineage\x12\x14\n" +
+	"\x05facts\x18\n" +
+	" \x01(\fR\x05facts\x12+\n" +
+	"\x11system_identifier\x18\x02 \x01(\tR\x10systemIdentifier\x12\x1a\n" +
+	"\btimeline\x18\x03 \x01(\x03R\btimeline\x126\n" +
+	"\ahistory\x18\x04 \x03(\v2\x1c.tripod.agent.v1.TimelineEndR\ahistory\x12C\n" +
+	"\aorigins\x18\x06 \x03(\v2).tripod.agent.v1.SourceFacts.OriginsEntryR\aorigins\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\";\n" +
@@ -2515,20 +2578,21 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x06status\x18\x04 \x01(\v2\x1c.tripod.agent.v1.GuardStatusR\x06status\x12;\n" +
 	"\n" +
 	"divergence\x18\x05 \x01(\v2\x1b.tripod.agent.v1.DivergenceR\n" +
-	"divergence\"\xff\x02\n" +
+	"divergence\"\x95\x03\n" +
 	"\n" +
 	"Divergence\x12\x1a\n" +
 	"\bmeasured\x18\x01 \x01(\bR\bmeasured\x12#\n" +
-	"\rfork_timeline\x18\x02 \x01(\x03R\fforkTimeline\x12#\n" +
 	"\rfork_position\x18\x03 \x01(\tR\fforkPosition\x12!\n" +
-	"\fend_position\x18\x04 \x01(\tR\vendPosition\x12!\n" +
-	"\fend_timeline\x18\x05 \x01(\x03R\vendTimeline\x12\x14\n" +
+	"\fend_position\x18\x04 \x01(\tR\vendPosition\x12\x14\n" +
 	"\x05bytes\x18\x06 \x01(\x03R\x05bytes\x12\x18\n" +
 	"\arecords\x18\a \x01(\x03R\arecords\x12\x18\n" +
 	"\acommits\x18\b \x01(\x03R\acommits\x12\x18\n" +
 	"\aforeign\x18\t \x01(\bR\aforeign\x12\x14\n" +
 	"\x05empty\x18\n" +
-	" \x01(\bR\x05empty\x12\x1c\n" +
+	" \x01(\bR\x05empty\x12\x14\n" +
+	"\x05facts\x18\r \x01(\fR\x05facts\x12#\n" +
+	"\rfork_timeline\x18\x02 \x01(\x03R\fforkTimeline\x12!\n" +
+	"\fend_timeline\x18\x05 \x01(\x03R\vendTimeline\x12\x1c\n" +
 	"\tbeginning\x18\v \x01(\fR\tbeginning\x12-\n" +
 	"\x12beginning_position\x18\f \x01(\tR\x11beginningPosition*~\n" +
 	"\fDatabaseMode\x12\x1d\n" +

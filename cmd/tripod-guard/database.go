@@ -1,0 +1,94 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+	"golang.org/x/sync/errgroup"
+
+	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/failover/guard/builtin"
+	"tripod.dev/tripod/failover/guard/process"
+	"tripod.dev/tripod/failover/guard/volume"
+)
+
+// database is the flags that say which database runs where.
+type database struct {
+	kinds                []guard.Kind
+	driver, volume, user string
+	place                guard.Place
+}
+
+// addTo shows the defaults of the released driver; choose replaces them by another's.
+func (d *database) addTo(fs *pflag.FlagSet) {
+	d.kinds = builtin.Kinds()
+	var names []string
+	for _, kind := range d.kinds {
+		if names = append(names, kind.Name); kind.Flags != nil {
+			kind.Flags(fs)
+		}
+	}
+	released := d.kinds[slices.Index(names, guard.ReleasedDriver)]
+	fs.StringVar(&d.driver, "driver", cmp.Or(os.Getenv(guard.DriverVariable), released.Name),
+		"the dataset's driver, which has its own defaults for --programs, --port and --user: "+strings.Join(names, ", "))
+	fs.StringVar(&d.place.Secrets, "secrets", "/etc/tripod-db", "folder of the database's credentials")
+	fs.StringVar(&d.place.Programs, "programs", released.Programs, "folder of the database's programs")
+	fs.StringVar(&d.user, "user", released.User, "user the database runs as when the guard is root")
+}
+
+// choose returns the kind that --driver names, and completes the place with its defaults.
+func (d *database) choose(fs *pflag.FlagSet) (kind guard.Kind, err error) {
+	i := slices.IndexFunc(d.kinds, func(k guard.Kind) bool { return k.Name == d.driver })
+	if i < 0 {
+		return kind, fmt.Errorf("--driver is %q, which this guard cannot run: see tripod-guard run --help", d.driver)
+	}
+	if kind = d.kinds[i]; kind.Name != guard.ReleasedDriver {
+		for name, value := range map[string]string{"programs": kind.Programs, "port": fmt.Sprint(kind.Port), "user": kind.User} {
+			if !fs.Changed(name) {
+				err = errors.Join(err, fs.Set(name, value))
+			}
+		}
+	}
+	if err == nil {
+		d.place.User, err = lowerUser(d.user)
+	}
+	return kind, err
+}
+
+// with holds the volume and supervises the processes while work is done on the copy.
+func (d *database) with(ctx context.Context, kind guard.Kind, work func(guard.Database) error) (err error) {
+	at := d.place
+	// 1. The volume first: its lock says that no other guard runs this copy.
+	if at.Volume, err = volume.Open(d.volume); err != nil {
+		return err
+	}
+	defer at.Volume.Close()
+	var memory guard.Memory
+	if err := errors.Join(at.Volume.Load(&memory), memory.MayRun(kind.Name)); err != nil {
+		return err
+	}
+	if at.Processes, err = process.NewSupervisor(); err != nil {
+		return err
+	}
+	opened, err := kind.Open(at)
+	if err != nil {
+		return err
+	}
+	opened.Parts.Processes, opened.Parts.Store = at.Processes, at.Volume
+	// 2. The supervisor outlives the work: it forks and reaps for an orderly stop, and then
+	// kills what is left.
+	supervising, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var group errgroup.Group
+	group.Go(func() error { return at.Processes.Run(supervising) })
+	err = work(opened)
+	stop()
+	err = errors.Join(err, group.Wait())
+	opened.Wait()
+	return err
+}

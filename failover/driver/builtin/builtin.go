@@ -1,0 +1,16 @@
+// Package builtin is the one list of the dataset drivers that need nothing beside the agent.
+// Hub, agent and drills read it; the guard's list is generated from it, so that the guard links
+// no driver. See docs/checklists/new-driver.md.
+package builtin
+
+import (
+	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/postgresql"
+)
+
+// Drivers returns the list.
+func Drivers() catalog.List {
+	return catalog.List{
+		postgresql.Entry(),
+	}
+}

@@ -1,0 +1,169 @@
+// Package guardclient is the driver's end of the guard's protocol: what every driver of a database
+// under tripod-guard does in the same way.
+package guardclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"tripod.dev/tripod/failover/driver"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// The modes in which a guard runs its database.
+const (
+	Stopped = agentv1.DatabaseMode_DATABASE_MODE_STOPPED
+	Replica = agentv1.DatabaseMode_DATABASE_MODE_REPLICA
+	Primary = agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
+)
+
+const notConnected = "its guard is not connected; see that the pod runs tripod-guard and reaches the agent"
+
+// Host is the guard beside one database.
+type Host interface {
+	// Status is the guard's latest; ok is false while none is connected.
+	// address is where the database is reached from here.
+	Status() (status *agentv1.GuardStatus, address string, ok bool)
+	// Do has the guard carry a command out and waits for its result.
+	Do(ctx context.Context, command *agentv1.GuardCommand) (*agentv1.GuardResult, error)
+}
+
+// Hosts finds the guard of a dataset.
+type Hosts interface {
+	Host(namespace, name string) Host
+}
+
+// Copy is one dataset's copy during one call. It is not safe for concurrent use.
+type Copy struct {
+	Call driver.Call
+	// Status is the guard's as of the last command.
+	Status *agentv1.GuardStatus
+	// Address is where the database is reached from here.
+	Address string
+	// Options are the database's settings for a start.
+	Options map[string]string
+
+	host Host
+}
+
+// Begin finds the guard, and refuses an older call before anything happens. The guard refuses
+// it again, from the volume's own memory.
+func Begin(hosts Hosts, c driver.Call) (*Copy, error) {
+	host := hosts.Host(c.Dataset.Namespace, c.Dataset.Name)
+	status, address, ok := host.Status()
+	if !ok {
+		return nil, fmt.Errorf("dataset %s: %s", c.Dataset.Key(), notConnected)
+	}
+	if c.Incarnation < status.GetIncarnation() || c.Epoch < status.GetEpoch() {
+		return nil, fmt.Errorf("dataset %s: incarnation %d epoch %d, seen %d and %d: %w", c.Dataset.Key(),
+			c.Incarnation, c.Epoch, status.GetIncarnation(), status.GetEpoch(), driver.ErrOlder)
+	}
+	return &Copy{Call: c, Status: status, Address: address, host: host}, nil
+}
+
+// BeginIdle is Begin, once the guard has ended the work of an earlier call. That work goes on
+// after its caller's deadline, and the next command must be chosen by its result.
+func BeginIdle(ctx context.Context, hosts Hosts, c driver.Call) (*Copy, error) {
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		g, err := Begin(hosts, c)
+		if err != nil || g.Status.GetBusy() == "" {
+			return g, err
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return nil, fmt.Errorf("dataset %s: the guard's %s goes on, see tripodctl apps: %w", c.Dataset.Key(), g.Status.GetBusy(), ctx.Err())
+		}
+	}
+}
+
+// Do sends one command at the call's incarnation, epoch and revision. A refusal of the guard's
+// is driver.ErrRefused.
+func (g *Copy) Do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.GuardResult, error) {
+	key := g.Call.Dataset.Key()
+	cmd.Incarnation, cmd.Epoch, cmd.Revision = g.Call.Incarnation, g.Call.Epoch, g.Call.Revision
+	if deadline, ok := ctx.Deadline(); ok {
+		cmd.DeadlineMillis = max(1, time.Until(deadline).Milliseconds())
+	}
+	r, err := g.host.Do(ctx, cmd)
+	if err != nil {
+		return nil, fmt.Errorf("dataset %s: %w", key, err)
+	}
+	if s := r.GetStatus(); s != nil {
+		g.Status = s
+	}
+	switch r.GetOutcome() {
+	case agentv1.Outcome_OUTCOME_DONE:
+		return r, nil
+	case agentv1.Outcome_OUTCOME_REFUSED:
+		return r, fmt.Errorf("dataset %s: guard: %s: %w", key, r.GetMessage(), driver.ErrRefused)
+	}
+	return r, fmt.Errorf("dataset %s: guard: %s", key, r.GetMessage())
+}
+
+func (g *Copy) order(ctx context.Context, cmd *agentv1.GuardCommand) error {
+	_, err := g.Do(ctx, cmd)
+	return err
+}
+
+func (g *Copy) settings() *agentv1.DatabaseSettings {
+	return &agentv1.DatabaseSettings{Cluster: g.Call.Dataset.Cluster, Options: g.Options}
+}
+
+// Standbys is the call's sync set without this copy.
+func (g *Copy) Standbys() []string {
+	return slices.DeleteFunc(slices.Clone(g.Call.SyncSet), func(cluster string) bool { return cluster == g.Call.Dataset.Cluster })
+}
+
+// BecomePrimary forms, starts or promotes the copy, whichever it needs, to wait for Standbys.
+func (g *Copy) BecomePrimary(ctx context.Context) error {
+	s := g.settings()
+	s.WaitFor = g.Standbys()
+	if mode := g.Status.GetMode(); mode == Primary || mode == Stopped && (!g.Status.GetFormed() || !g.Status.GetStandby()) {
+		return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_StartPrimary{
+			StartPrimary: &agentv1.StartPrimary{Form: !g.Status.GetFormed(), Settings: s}}})
+	}
+	err := g.promote(ctx, s)
+	if errors.Is(err, driver.ErrRefused) && g.Status.GetMode() == Stopped {
+		// A resynchronisation that this call has interrupted had just stopped the copy.
+		err = g.promote(ctx, s)
+	}
+	return err
+}
+
+func (g *Copy) promote(ctx context.Context, s *agentv1.DatabaseSettings) error {
+	if g.Status.GetMode() == Stopped {
+		if err := g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_StartReplica{
+			StartReplica: &agentv1.StartReplica{Settings: g.settings()}}}); err != nil {
+			return err
+		}
+	}
+	return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Promote{Promote: &agentv1.PromoteReplica{Settings: s}}})
+}
+
+// Close stops the primary in order; Status then tells where its log ends.
+func (g *Copy) Close(ctx context.Context) error {
+	return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Close{Close: &agentv1.CloseDatabase{}}})
+}
+
+// Fence kills the database.
+func (g *Copy) Fence(ctx context.Context) error {
+	return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Fence{Fence: &agentv1.FenceDatabase{}}})
+}
+
+// WaitFor sets the standbys of a running primary. Unconfirmed it may only add; confirmed, the
+// volume remembers them as surely waited for.
+func (g *Copy) WaitFor(ctx context.Context, standbys []string, confirmed bool) error {
+	return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_WaitFor{
+		WaitFor: &agentv1.WaitFor{Standbys: standbys, Confirmed: confirmed}}})
+}
+
+// SetOptions gives Options to the running database.
+func (g *Copy) SetOptions(ctx context.Context) error {
+	return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_SetOptions{SetOptions: &agentv1.SetOptions{Options: g.Options}}})
+}

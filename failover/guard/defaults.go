@@ -1,0 +1,51 @@
+package guard
+
+import (
+	"context"
+	"errors"
+
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// withDefaults stands in for the parts that a database may do without.
+func (p Parts) withDefaults() Parts {
+	if p.Waits == nil {
+		p.Waits = absent{}
+	}
+	if p.Gate == nil {
+		p.Gate = absent{}
+	}
+	if p.Gauge == nil {
+		p.Gauge = absent{}
+	}
+	if p.Tuner == nil {
+		p.Tuner = absent{}
+	}
+	if p.Dialect == nil {
+		p.Dialect = absent{}
+	}
+	return p
+}
+
+// absent promises nothing and measures nothing.
+type absent struct{}
+
+func (absent) Prepare(context.Context) {}
+func (absent) Enforced() (bool, string) {
+	return false, "the guard does not watch this database's commits"
+}
+func (absent) Awaits() []string                        { return nil }
+func (absent) Progress() (*agentv1.WorkProgress, bool) { return nil, false }
+func (absent) Room() (size, free int64)                { return 0, 0 }
+func (absent) SettingFacts() *agentv1.SettingFacts     { return nil }
+func (absent) Hear(*agentv1.GuardCommand)              {}
+func (absent) Tell(*agentv1.GuardStatus)               {}
+
+func (absent) Cancelled(ctx context.Context) (int64, error) {
+	<-ctx.Done()
+	return 0, ctx.Err()
+}
+
+func (absent) SetOptions(context.Context, map[string]string) error {
+	return errors.New("this database takes new options at its next start")
+}
