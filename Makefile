@@ -17,7 +17,7 @@ KINE_VERSION := v0.16.4
 # Debian packages that building, tests and the lab need; bin/multikind installs
 # what the lab needs by itself too.
 PACKAGES := containerd runc containernetworking-plugins iproute2 iptables nftables conntrack \
-	postgresql-15 etcd-client protobuf-compiler libprotobuf-dev curl jq gcc libc6-dev xz-utils
+	postgresql-15 etcd-client protobuf-compiler libprotobuf-dev curl jq gcc libc6-dev xz-utils btrfs-progs
 
 # The next release. Other builds are called by their commit.
 RELEASE_VERSION ?= 0.1.0
@@ -264,6 +264,7 @@ verify: deps lint ## What CI runs beside the tests: formatting, vet, lint, gener
 	cd test/multikind/coredns && $(GO) vet ./...
 	$(GO) mod tidy -diff
 	cd test/multikind/coredns && $(GO) mod tidy -diff
+	cd test/multikind/storage/sidecars && $(GO) mod tidy -diff
 	$(MAKE) generate
 	@test -z "$$(git status --porcelain -- hub/api proto)" || { git status --short -- hub/api proto; echo 'generated code is stale: commit the result of `make generate`'; exit 1; }
 

@@ -17,7 +17,7 @@ import (
 func up(which *selection) *cobra.Command {
 	var centers []string
 	nodes, store := "", ""
-	hub := true
+	hub, storage := true, false
 	command := &cobra.Command{
 		Use:   "up",
 		Short: "Boot or repair the lab; return when all of it is ready",
@@ -28,6 +28,7 @@ func up(which *selection) *cobra.Command {
 				return err
 			}
 			config.Centers, config.Nodes, config.Store = centers, lab.Nodes(nodes), lab.Store(store)
+			config.Storage = storage
 			if cmd.Flags().Changed("hub") {
 				config.Hub = &hub
 			}
@@ -38,6 +39,7 @@ func up(which *selection) *cobra.Command {
 	command.Flags().StringSliceVar(&centers, "centers", nil, "centers as REGION-NUMBER (default north-1,north-2,south-1 in a new lab)")
 	command.Flags().StringVar(&store, "store", "", "etcd, or tripod: the clusters keep their objects in the hub's store (default etcd in a new lab)")
 	command.Flags().StringVar(&nodes, "nodes", "", "real: clusters run pods; none: control planes only (default real in a new lab)")
+	command.Flags().BoolVar(&storage, "storage", false, "add a CSI driver with snapshots and replication to each center")
 	command.Flags().BoolVar(&hub, "hub", true, "run a hub member and an agent in each center")
 	return command
 }

@@ -179,6 +179,7 @@ func users(p Plan) map[string]pki.Request {
 		"scheduler":          {CommonName: "system:kube-scheduler"},
 		"kubelet":            {CommonName: "system:node:" + p.Name, Organizations: []string{"system:nodes"}},
 		"proxy":              {CommonName: "system:kube-proxy"},
+		"storage":            {CommonName: "multikind:storage", Organizations: []string{"system:masters"}},
 	}
 }
 

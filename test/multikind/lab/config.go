@@ -51,6 +51,9 @@ type Config struct {
 	Store Store
 	// Hub says whether each center has a hub member and an agent; nil is "as it is now".
 	Hub *bool
+	// Storage adds a CSI driver with snapshots and replication to each center with real
+	// nodes. A lab that has it keeps it.
+	Storage bool
 }
 
 // Store is what an API server keeps its objects in.

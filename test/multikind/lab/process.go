@@ -95,7 +95,8 @@ func (l *Lab) victims(ctx context.Context, b *box, name string) ([]int, error) {
 
 func processNames() []string {
 	names := []string{center.Etcd, center.APIServer, center.ControllerManager, center.Scheduler,
-		center.Containerd, center.Kubelet, center.Proxy, center.Hub}
+		center.Containerd, center.Kubelet, center.Proxy, center.Hub,
+		center.Storage, center.Provisioner, center.Snapshotter, center.SnapshotController}
 	for name := range containerPrograms {
 		names = append(names, name)
 	}

@@ -1,10 +1,12 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -41,13 +43,19 @@ func (l *Lab) equip(ctx context.Context) error {
 	if err := l.installPackages(ctx); err != nil {
 		return err
 	}
-	return l.buildPrograms(ctx)
+	if err := l.buildPrograms(ctx); err != nil {
+		return err
+	}
+	return l.fetchSnapshotKinds(ctx)
 }
 
 // installPackages installs the packages that are missing.
 func (l *Lab) installPackages(ctx context.Context) error {
-	missing := map[string]bool{}
-	for path, name := range packages {
+	needed, missing := maps.Clone(packages), map[string]bool{}
+	if l.state.Storage {
+		maps.Copy(needed, storagePackages)
+	}
+	for path, name := range needed {
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 			missing[name] = true
 		} else if err != nil {
@@ -89,6 +97,8 @@ type program struct {
 	name string
 	// folder holds its main package, from the root of the source tree.
 	folder string
+	// imported is the path of a main package of another module, in folder's place.
+	imported string
 	// module is the folder of its own module, or empty.
 	module  string
 	ldflags string
@@ -124,7 +134,7 @@ func programs() []program {
 // buildPrograms builds what BinDir lacks. What is there is used as it is: keeping it
 // fresh is make's work.
 func (l *Lab) buildPrograms(ctx context.Context) error {
-	for _, p := range programs() {
+	for _, p := range append(programs(), storagePrograms()...) {
 		path := filepath.Join(l.state.BinDir, p.name)
 		if _, err := os.Stat(path); err == nil || !p.when(l.state) {
 			continue
@@ -134,7 +144,7 @@ func (l *Lab) buildPrograms(ctx context.Context) error {
 			return fmt.Errorf("program %s is missing: %w", path, err)
 		}
 		l.report("building " + p.name)
-		build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags", p.ldflags, "-o", path, "./"+p.folder)
+		build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags", p.ldflags, "-o", path, cmp.Or(p.imported, "./"+p.folder))
 		build.Dir = filepath.Join(source, p.module)
 		// Images hold nothing but the program.
 		build.Env = append(os.Environ(), "CGO_ENABLED=0")

@@ -28,6 +28,7 @@ type state struct {
 	Nodes   Nodes             `json:"nodes"`
 	Hub     bool              `json:"hub"`
 	Store   Store             `json:"store,omitempty"` // empty is etcd
+	Storage bool              `json:"storage,omitempty"`
 	Cuts    []fault.Direction `json:"cuts,omitempty"`
 }
 
@@ -104,6 +105,7 @@ func create(config Config) (*Lab, error) {
 		l.state.Hub = *config.Hub
 	}
 	l.state.Hub = l.state.Hub && l.state.Nodes != NodesBare
+	l.state.Storage = (l.state.Storage || config.Storage) && l.state.Nodes == NodesReal
 	l.state.BinDir = config.BinDir
 	if err := l.layOut(); err != nil {
 		return nil, err

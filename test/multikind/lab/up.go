@@ -169,6 +169,11 @@ func (l *Lab) bringUpNode(ctx context.Context, b *box, cluster *cluster, images 
 	if err := cluster.renew(ctx, replaced); err != nil {
 		return err
 	}
+	if l.state.Storage {
+		if err := l.bringUpStorage(ctx, b, cluster); err != nil {
+			return err
+		}
+	}
 	return cluster.awaitDNS(ctx, b)
 }
 
