@@ -27,6 +27,9 @@ import (
 // at a mistaken one, ever. So the agent looks before the stop, too. If nobody accepts
 // there while the driver says that the copy runs, no later refusal is believed, until
 // somebody has accepted at that address.
+//
+// A copy that listens nowhere, such as a volume, is looked for in the cluster's API
+// instead (driver.Onlooker). One that has an address as well must pass both looks.
 const (
 	// probeDials is how many connections must be refused, and probeEvery the time
 	// between two: something that is started again at once is not taken for stopped.
@@ -148,6 +151,15 @@ func (w *witness) stopped(ctx context.Context, o driver.Observation, message str
 // confirm returns how it is known that the copy has stopped, or an error: then it is
 // not known, and may be asked again.
 func (w *witness) confirm(ctx context.Context) (string, error) {
+	if onlooker, can := w.drv.(driver.Onlooker); can {
+		proof, err := onlooker.Unused(ctx, w.dataset)
+		if err != nil {
+			return "", w.unproven("%w", err)
+		}
+		if proof != "" && w.address == "" {
+			return proof, nil
+		}
+	}
 	switch {
 	case w.address == "":
 		return "", w.unproven("nothing says where to look for it: give the member of cluster %s an address in spec.members of the dataset, and see that no member of the hub is older than this agent", w.dataset.Cluster)
