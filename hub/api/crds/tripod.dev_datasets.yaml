@@ -361,6 +361,31 @@ spec:
                   Primary is the cluster with the primary role at Epoch, or the coming
                   one while Phase is Fencing or Promoting.
                 type: string
+              restored:
+                description: |-
+                  Restored is the backup that was chosen with the last role change of a dataset that
+                  moves by restore.
+                properties:
+                  cluster:
+                    description: Cluster has taken the backup.
+                    type: string
+                  epoch:
+                    description: Epoch begins with the backup.
+                    format: int64
+                    type: integer
+                  name:
+                    description: Name of the backup.
+                    type: string
+                  startedAt:
+                    description: StartedAt is an instant before the backup.
+                    format: date-time
+                    type: string
+                required:
+                - cluster
+                - epoch
+                - name
+                - startedAt
+                type: object
               returnedRun:
                 description: |-
                   ReturnedRun is the switchover that last gave the role back to Primary at

@@ -92,6 +92,13 @@ spec:
                 - name
                 - namespace
                 type: object
+              backup:
+                description: |-
+                  Backup makes a Failover a restore: the application is stopped wherever it runs, and
+                  begins in To with this backup. From must equal To, so that a hub member that does not
+                  know this field finds nothing to move.
+                maxLength: 63
+                type: string
               from:
                 description: From is the place that is left; empty in the drill or
                   failback of a whole plan.
@@ -186,6 +193,10 @@ spec:
                 and order another action without'
               rule: '!has(self.insteadOf) || self.action == ''Failover'' && has(self.application)
                 && size(self.application.name) > 0'
+            - message: 'backup is for the Failover of one application, with the cluster
+                that restores in both from and to: tripodctl restore writes it so'
+              rule: '!has(self.backup) || self.action == ''Failover'' && has(self.application)
+                && !has(self.insteadOf) && has(self.to.cluster) && self.from == self.to'
             - message: 'a run''s spec never changes: start another run'
               rule: self == oldSelf
           status:

@@ -155,6 +155,9 @@ type DatasetStatus struct {
 	// proof of its own that it has stopped. Empty while the dataset is Steady.
 	// +kubebuilder:validation:MaxLength=63
 	Lingers string `json:"lingers,omitempty"`
+	// Restored is the backup that was chosen with the last role change of a dataset that
+	// moves by restore.
+	Restored *RestoredBackup `json:"restored,omitempty"`
 	// CatchUp is what a switchover knows of the two copies, from the phase
 	// Closing until its target is the primary.
 	CatchUp *CatchUp `json:"catchUp,omitempty"`

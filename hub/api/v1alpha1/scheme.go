@@ -29,6 +29,7 @@ func addKnownTypes(s *runtime.Scheme) error {
 		&Dataset{}, &DatasetList{},
 		&Application{}, &ApplicationList{},
 		&GlobalService{}, &GlobalServiceList{},
+		&BackupPolicy{}, &BackupPolicyList{},
 		&RecoveryPlan{}, &RecoveryPlanList{},
 		&RecoveryRun{}, &RecoveryRunList{},
 		&Approval{}, &ApprovalList{},

@@ -32,6 +32,8 @@ const (
 	Run_FAILOVER           Run_Action = 2
 	Run_FAILBACK           Run_Action = 3
 	Run_DRILL              Run_Action = 4
+	// A failover to a named backup, which is the run's source.
+	Run_RESTORE Run_Action = 5
 )
 
 // Enum value maps for Run_Action.
@@ -42,6 +44,7 @@ var (
 		2: "FAILOVER",
 		3: "FAILBACK",
 		4: "DRILL",
+		5: "RESTORE",
 	}
 	Run_Action_value = map[string]int32{
 		"ACTION_UNSPECIFIED": 0,
@@ -49,6 +52,7 @@ var (
 		"FAILOVER":           2,
 		"FAILBACK":           3,
 		"DRILL":              4,
+		"RESTORE":            5,
 	}
 )
 
@@ -1191,7 +1195,9 @@ type StartRunRequest struct {
 	// runs/NAME: an aborted run whose order is given again, in place of the fields 2 to 9.
 	Repeat string `protobuf:"bytes,10,opt,name=repeat,proto3" json:"repeat,omitempty"`
 	// Checks the order and the caller's rights, and starts nothing.
-	ValidateOnly  bool `protobuf:"varint,11,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,11,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// The good backup with which a RESTORE begins.
+	Backup        string `protobuf:"bytes,12,opt,name=backup,proto3" json:"backup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1301,6 +1307,13 @@ func (x *StartRunRequest) GetValidateOnly() bool {
 		return x.ValidateOnly
 	}
 	return false
+}
+
+func (x *StartRunRequest) GetBackup() string {
+	if x != nil {
+		return x.Backup
+	}
+	return ""
 }
 
 type ListRunsRequest struct {
@@ -2635,7 +2648,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x06action\x18\x02 \x01(\x0e2\x19.tripod.hub.v1.Run.ActionR\x06action\x12\x1b\n" +
 	"\trun_count\x18\x03 \x01(\x05R\brunCount\x121\n" +
 	"\x06median\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x06median\x123\n" +
-	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\xe3\f\n" +
+	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\xf0\f\n" +
 	"\x03Run\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\tR\x03uid\x121\n" +
@@ -2688,14 +2701,15 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x04wave\x18\x02 \x01(\tR\x04wave\x12\x14\n" +
 	"\x05state\x18\x03 \x01(\tR\x05state\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x10\n" +
-	"\x03run\x18\x05 \x01(\tR\x03run\"W\n" +
+	"\x03run\x18\x05 \x01(\tR\x03run\"d\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
 	"SWITCHOVER\x10\x01\x12\f\n" +
 	"\bFAILOVER\x10\x02\x12\f\n" +
 	"\bFAILBACK\x10\x03\x12\t\n" +
-	"\x05DRILL\x10\x04\"_\n" +
+	"\x05DRILL\x10\x04\x12\v\n" +
+	"\aRESTORE\x10\x05\"_\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aRUNNING\x10\x01\x12\x16\n" +
@@ -2704,7 +2718,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\aABORTED\x10\x04\":\n" +
 	"\x04Loss\x12\x18\n" +
 	"\aseconds\x18\x01 \x01(\x03R\aseconds\x12\x18\n" +
-	"\aunknown\x18\x02 \x01(\bR\aunknown\"\x83\x03\n" +
+	"\aunknown\x18\x02 \x01(\bR\aunknown\"\x9b\x03\n" +
 	"\x0fStartRunRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x121\n" +
@@ -2722,7 +2736,8 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"instead_of\x18\t \x01(\tR\tinsteadOf\x12\x16\n" +
 	"\x06repeat\x18\n" +
 	" \x01(\tR\x06repeat\x12#\n" +
-	"\rvalidate_only\x18\v \x01(\bR\fvalidateOnly\"\xbb\x01\n" +
+	"\rvalidate_only\x18\v \x01(\bR\fvalidateOnly\x12\x16\n" +
+	"\x06backup\x18\f \x01(\tR\x06backup\"\xbb\x01\n" +
 	"\x0fListRunsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
