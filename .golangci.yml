@@ -76,6 +76,8 @@ linters:
             - "**/failover/pledge/*.go"
             - "**/failover/trail/*.go"
             - "**/syncer/*.go"
+            - "**/backup/*.go"
+            - "!**/hub/api/backup/*.go"
             - "**/member-agent/ownership/*.go"
             - "!$test"
           list-mode: original
@@ -83,6 +85,7 @@ linters:
             - $gostd
             - tripod.dev/tripod/failover/lease$
             - github.com/evanphx/json-patch/v5
+            - github.com/robfig/cron/v3
             - k8s.io/apimachinery
             - tripod.dev/tripod/hub/api/
             - tripod.dev/tripod/placement$
@@ -93,7 +96,7 @@ linters:
             - {pkg: net, desc: a pure core has no network}
             - {pkg: os, desc: a pure core knows no files and processes}
         below-hub:
-          files: ["**/placement/**", "**/failover/**", "**/syncer/**", "**/member-agent/**", "**/deploy/**", "**/automation/**"]
+          files: ["**/placement/**", "**/failover/**", "**/syncer/**", "**/backup/*/**", "**/member-agent/**", "**/deploy/**", "**/automation/**"]
           list-mode: lax
           allow: [tripod.dev/tripod/hub/api/]
           deny:
@@ -157,7 +160,7 @@ linters:
       - path: _test\.go
         linters: [bodyclose, containedctx, errcheck, funlen, interfacebloat]
       # The clock is forbidden in the pure cores, and in nothing else.
-      - path-except: ^(placement/|placement/render/|failover/|failover/lease/|failover/pledge/|failover/trail/|syncer/|member-agent/ownership/)[^/]+\.go$
+      - path-except: ^(backup/|placement/|placement/render/|failover/|failover/lease/|failover/pledge/|failover/trail/|syncer/|member-agent/ownership/)[^/]+\.go$
         text: a pure core
         linters: [forbidigo]
       # A bridge: the messages are those of raft and etcd.

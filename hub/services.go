@@ -132,6 +132,10 @@ func (m *Member) openLeaderWork(context.Context) error {
 	if err != nil {
 		return err
 	}
+	backups, err := m.newBackups()
+	if err != nil {
+		return err
+	}
 	status := term.NewClusterStatus(term.ClusterStatusConfig{
 		Fleet: m.senses.committed, Leases: m.senses.leases, Vantages: m.senses.vantages,
 		Facts: m.sessions, Writer: writer, Members: m.memberNames, Logger: m.logger,
@@ -151,6 +155,7 @@ func (m *Member) openLeaderWork(context.Context) error {
 		{Name: "signer", Run: inTerm(signer.Run)},
 		{Name: "placement", Run: inTerm(m.services.placements.Run)},
 		{Name: "notices", Run: inTerm(notices.Run)},
+		{Name: "backups", Run: inTerm(backups.Run)},
 		{Name: "evidence-key", Run: inTerm(m.publishEvidenceKey)},
 	}
 	for _, upstream := range m.apiserver.LeaderControllers() {

@@ -35,6 +35,7 @@ The agent's rights in the cluster are a role for each feature, never cluster-adm
 every agent sees the cluster; "datasets" keeps databases' certificates, "placement"
 applies templates, "roles" applies templates of Roles and RoleBindings,
 "clusterroles" of ClusterRoles, CRDs and other objects of the whole cluster (not without "roles"),
+"backups" has Velero back up and restore,
 "gateway" passes people on, as themselves. --without leaves out what you do not use; delete
 the ClusterRole and the ClusterRoleBinding tripod-agent-FEATURE of a cluster that
 had it.

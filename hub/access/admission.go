@@ -117,6 +117,7 @@ var kinds = map[string]func(ctx context.Context, j *judgement, before, after run
 	"placements":     decoded(judgePlacement),
 	"datasets":       decoded(judgeDataset),
 	"globalservices": decoded(judgeService),
+	"backuppolicies": decoded(judgeBackupPolicy),
 	"clusters":       decoded(judgeCluster),
 	"recoveryplans":  decoded(judgePlan),
 	"recoveryruns":   decoded(judgeOrder),

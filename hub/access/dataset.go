@@ -16,6 +16,9 @@ func judgeDataset(ctx context.Context, j *judgement, before, after *v1alpha1.Dat
 	if after == nil {
 		return nil
 	}
+	if after.MovesByRestore() {
+		judgeRestored(ctx, j, after)
+	}
 	j.need(ctx, right{Verb: "get", Resource: "secrets", Namespace: after.Namespace}, "having agents use a database's passwords")
 	j.need(ctx, right{Verb: "update", Group: "apps", Resource: "statefulsets", Namespace: after.Namespace}, "having agents restart a database's pod")
 	namespace, err := j.rules.namespace(ctx, after.Namespace)

@@ -76,7 +76,7 @@ var (
 	reading = []string{"get", "list", "watch"}
 	writing = []string{"create", "update", "patch", "delete"}
 	// teamsKinds are what a team declares in its namespace.
-	teamsKinds = []string{"placements", "datasets", "applications", "globalservices"}
+	teamsKinds = []string{"placements", "datasets", "applications", "globalservices", "backuppolicies"}
 )
 
 // viewerRules name each kind: "*" would include the ways through the gateway.

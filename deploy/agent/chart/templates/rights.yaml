@@ -37,7 +37,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: tripod-agent}
 subjects:
 - {kind: ServiceAccount, name: tripod-agent, namespace: tripod-system}
 ---
-{{- range $feature := list "datasets" "placement" "roles" "clusterroles" "gateway"}}
+{{- range $feature := list "datasets" "placement" "roles" "clusterroles" "backups" "gateway"}}
 {{- if not (or (has $feature $.Values.without) (and (eq $feature "clusterroles") (has "roles" $.Values.without)))}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -86,6 +86,19 @@ rules:
 - {apiGroups: [node.k8s.io], resources: [runtimeclasses], verbs: *write}
 - {apiGroups: [scheduling.k8s.io], resources: [priorityclasses], verbs: *write}
 - {apiGroups: [storage.k8s.io], resources: [csidrivers, storageclasses, volumeattributesclasses], verbs: *write}
+{{- else if eq $feature "backups"}}
+# Velero's work, and the lock of its stores. Who may order a restore has Velero's own rights.
+- {apiGroups: [velero.io], resources: [backups, restores], verbs: [create]}
+- {apiGroups: [velero.io], resources: [backupstoragelocations], verbs: [patch]}
+- {apiGroups: [""], resources: [configmaps], verbs: [create]}
+# The namespace in which a backup is checked, and the fence of an application that moves by restore.
+- {apiGroups: [""], resources: [namespaces, pods, resourcequotas], verbs: [create, delete]}
+- {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [create]}
+- {apiGroups: [batch], resources: [jobs], verbs: [create, delete]}
+# What a restore replaces. The volumes are kept.
+- {apiGroups: [apps, batch], resources: [cronjobs, daemonsets, deployments, replicasets, statefulsets], verbs: [delete]}
+- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [delete]}
+- {apiGroups: [""], resources: [persistentvolumes], verbs: [patch]}
 {{- else if eq $feature "gateway"}}
 # The gateway's callers: this API server judges them by their own rights. To be
 # anybody is as good as all rights, for who holds the agent's token.

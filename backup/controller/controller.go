@@ -1,0 +1,130 @@
+// Package controller carries out BackupPolicies on the hub's leader. For each policy it has the
+// clusters do what the committed status says, calls backup.Next, and commits the new status.
+// It decides nothing, and remembers nothing that the next leader would need.
+package controller
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
+	toolscache "k8s.io/client-go/tools/cache"
+	"k8s.io/client-go/util/workqueue"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+const (
+	workers = 8
+	// A policy is looked at every busyEvery while a cluster works for it, else every idleEvery.
+	busyEvery, idleEvery = time.Second, 5 * time.Second
+	// passWithin bounds one look at a policy, and callWithin what is asked of a cluster for one backup.
+	passWithin, callWithin = time.Minute, 10 * time.Second
+)
+
+// Config of the controller.
+type Config struct {
+	// RESTConfig reaches this member's own API server with full rights.
+	RESTConfig *rest.Config
+	// Feed lists and watches a kind.
+	Feed func(client.Object) (toolscache.ListerWatcher, error)
+	// Dial leads to a cluster's API server through its agent, which asks with its own rights.
+	Dial func(ctx context.Context, cluster string) (net.Conn, error)
+	Log  *slog.Logger
+}
+
+// Controller is made once, and run in each term of its member.
+type Controller struct {
+	cfg     Config
+	metrics *metrics
+}
+
+// New connects to nothing.
+func New(cfg Config) *Controller { return &Controller{cfg: cfg, metrics: &metrics{}} }
+
+// Collector tells of the policies while this member leads.
+func (c *Controller) Collector() prometheus.Collector { return c.metrics }
+
+// term is the controller from the beginning of a leadership to its end.
+type term struct {
+	Config
+	hub      client.Client
+	clusters *clusters
+	queue    workqueue.TypedDelayingInterface[types.NamespacedName]
+	// sweeps wakes the removal of checks that have ended.
+	sweeps chan struct{}
+}
+
+// Run works until ctx ends, and returns when all of its goroutines have.
+func (c *Controller) Run(ctx context.Context) error {
+	hub, err := connect(c.cfg.RESTConfig)
+	if err != nil {
+		return err
+	}
+	feed, err := c.cfg.Feed(&v1alpha1.BackupPolicy{})
+	if err != nil {
+		return fmt.Errorf("watch the backup policies: %w", err)
+	}
+	t := &term{Config: c.cfg, hub: hub, clusters: newClusters(c.cfg.Dial), sweeps: make(chan struct{}, 1),
+		queue: workqueue.NewTypedDelayingQueue[types.NamespacedName]()}
+	defer t.clusters.close()
+	policies, informer := toolscache.NewInformerWithOptions(toolscache.InformerOptions{
+		ListerWatcher: feed, ObjectType: &v1alpha1.BackupPolicy{},
+		Handler: toolscache.ResourceEventHandlerFuncs{AddFunc: t.enqueue, UpdateFunc: func(_, now any) { t.enqueue(now) }, DeleteFunc: func(any) { t.sweepSoon() }},
+	})
+	c.metrics.show(policies)
+	defer c.metrics.show(nil)
+	var work sync.WaitGroup
+	work.Go(func() { informer.RunWithContext(ctx) })
+	work.Go(func() { t.sweepAlways(ctx, policies) })
+	for range workers {
+		work.Go(func() { t.work(ctx) })
+	}
+	<-ctx.Done()
+	t.queue.ShutDown()
+	work.Wait()
+	return ctx.Err()
+}
+
+func connect(config *rest.Config) (client.Client, error) {
+	scheme, kinds := runtime.NewScheme(), runtime.NewSchemeBuilder(v1alpha1.AddToScheme, corev1.AddToScheme)
+	if err := kinds.AddToScheme(scheme); err != nil {
+		return nil, fmt.Errorf("register the kinds of backups: %w", err)
+	}
+	hub, err := client.New(config, client.Options{Scheme: scheme})
+	if err != nil {
+		return nil, fmt.Errorf("make the client of backups: %w", err)
+	}
+	return hub, nil
+}
+
+func (t *term) enqueue(policy any) { t.queue.Add(client.ObjectKeyFromObject(policy.(client.Object))) }
+
+func (t *term) work(ctx context.Context) {
+	for {
+		name, ended := t.queue.Get()
+		if ended {
+			return
+		}
+		bounded, cancel := context.WithTimeout(ctx, passWithin)
+		again, err := t.pass(bounded, name)
+		cancel()
+		if err != nil && ctx.Err() == nil {
+			t.Log.Warn("a backup policy could not be looked at", "policy", name.String(), "error", err)
+			again = idleEvery
+		}
+		if again > 0 {
+			t.queue.AddAfter(name, again)
+		}
+		t.queue.Done(name)
+	}
+}

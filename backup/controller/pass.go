@@ -1,0 +1,175 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	psa "k8s.io/pod-security-admission/api"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/backup"
+	"tripod.dev/tripod/backup/velero"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// pass is one look at one policy.
+type pass struct {
+	*term
+	policy    v1alpha1.BackupPolicy
+	namespace corev1.Namespace
+	fleet     v1alpha1.ClusterList
+}
+
+// pass returns when the policy is to be looked at again; 0 if it is gone.
+func (t *term) pass(ctx context.Context, name types.NamespacedName) (time.Duration, error) {
+	p := &pass{term: t}
+	if err := t.hub.Get(ctx, name, &p.policy); err != nil {
+		return 0, client.IgnoreNotFound(err)
+	}
+	if err := errors.Join(t.hub.Get(ctx, client.ObjectKey{Name: name.Namespace}, &p.namespace), t.hub.List(ctx, &p.fleet)); err != nil {
+		return 0, err
+	}
+	s := &backup.Snapshot{Policy: &p.policy, Reports: map[string]backup.Report{}}
+	for _, b := range p.policy.Status.Backups {
+		if backup.UnderWay(b) {
+			s.Reports[b.Name] = p.drive(ctx, b)
+		}
+	}
+	app, datasets, err := p.application(ctx)
+	if err != nil {
+		return 0, err
+	}
+	s.Source = backup.SourceOf(&p.policy, app, datasets, p.fleet.Items)
+	s.Locations = t.clusters.locations(ctx, backup.Concerned(&p.policy, s.Source, datasets))
+	s.Now = time.Now()
+	if err := p.commit(ctx, backup.Next(s)); err != nil {
+		return 0, err
+	}
+	if slices.ContainsFunc(p.policy.Status.Backups, backup.UnderWay) {
+		return busyEvery, nil
+	}
+	return idleEvery, nil
+}
+
+// drive has a cluster do what a committed backup's phase stands for. What cannot be asked now
+// is asked again until the backup's time is over.
+func (p *pass) drive(ctx context.Context, b v1alpha1.Backup) backup.Report {
+	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	defer cancel()
+	name, work := b.Cluster, p.take
+	if b.Phase == v1alpha1.BackupChecking {
+		name, work = b.CheckedIn, p.check
+	}
+	cluster, err := p.clusters.of(name)
+	var report backup.Report
+	if err == nil {
+		report, err = work(ctx, cluster, b)
+	}
+	switch {
+	case apierrors.IsForbidden(err):
+		return backup.Report{Message: fmt.Sprintf("cluster %s: %v. Its agent needs the feature backups: apply `tripodctl agent-manifest` again", name, err)}
+	case err != nil:
+		return backup.Report{Message: fmt.Sprintf("cluster %s: %v", name, err)}
+	}
+	return report
+}
+
+// take backs up no namespace that the cluster has not lent to the policy's.
+func (p *pass) take(ctx context.Context, cluster velero.Cluster, b v1alpha1.Backup) (backup.Report, error) {
+	var there corev1.Namespace
+	ours := v1alpha1.HubNamespace{Name: p.namespace.Name, UID: p.namespace.UID}
+	switch err := cluster.Get(ctx, client.ObjectKey{Name: ours.Name}, &there); {
+	case apierrors.IsNotFound(err):
+		return backup.Report{Outcome: backup.Failed, Message: fmt.Sprintf("cluster %s has no namespace %s", b.Cluster, ours.Name)}, nil
+	case err != nil:
+		return backup.Report{}, err
+	case !ours.Has(there.Labels):
+		return backup.Report{Outcome: backup.Failed, Message: fmt.Sprintf("in cluster %s, %s", b.Cluster, ours.Refusal(there.Labels))}, nil
+	}
+	return cluster.Take(ctx, &p.policy, b)
+}
+
+func (p *pass) check(ctx context.Context, cluster velero.Cluster, b v1alpha1.Backup) (backup.Report, error) {
+	return cluster.Check(ctx, velero.Check{Policy: &p.policy, Backup: b, Classes: p.classes(b.CheckedIn).Changes(p.classes(b.Cluster)),
+		Restricted: p.namespace.Labels[psa.EnforceLevelLabel] == string(psa.LevelRestricted)})
+}
+
+func (p *pass) classes(cluster string) v1alpha1.StorageClasses {
+	for i := range p.fleet.Items {
+		if c := &p.fleet.Items[i]; c.Name == cluster {
+			return c.Spec.StorageClasses
+		}
+	}
+	return nil
+}
+
+// application is nil if there is none; a dataset that is missing is left out.
+func (p *pass) application(ctx context.Context) (*v1alpha1.Application, []v1alpha1.Dataset, error) {
+	app := &v1alpha1.Application{}
+	if err := p.hub.Get(ctx, client.ObjectKey{Namespace: p.policy.Namespace, Name: p.policy.Spec.Application}, app); err != nil {
+		return nil, nil, client.IgnoreNotFound(err)
+	}
+	var datasets []v1alpha1.Dataset
+	for _, name := range app.DatasetNames() {
+		var d v1alpha1.Dataset
+		if err := p.hub.Get(ctx, client.ObjectKey{Namespace: app.Namespace, Name: name}, &d); err == nil {
+			datasets = append(datasets, d)
+		} else if !apierrors.IsNotFound(err) {
+			return nil, nil, err
+		}
+	}
+	return app, datasets, nil
+}
+
+// commit writes the status at the version that it was derived from, and then tells of it.
+func (p *pass) commit(ctx context.Context, next v1alpha1.BackupPolicyStatus) error {
+	before := p.policy.Status
+	if equality.Semantic.DeepEqual(&before, &next) {
+		return nil
+	}
+	p.policy.Status = next
+	if err := p.hub.Status().Update(ctx, &p.policy); apierrors.IsConflict(err) {
+		return nil // the change that came in between brings another pass
+	} else if err != nil {
+		return fmt.Errorf("write the status: %w", err)
+	}
+	for _, was := range before.Backups {
+		i := slices.IndexFunc(next.Backups, func(b v1alpha1.Backup) bool { return b.Name == was.Name })
+		if !backup.UnderWay(was) || i < 0 || next.Backups[i].Phase == was.Phase {
+			continue
+		}
+		switch b := next.Backups[i]; b.Phase {
+		case v1alpha1.BackupGood:
+			p.tell(ctx, corev1.EventTypeNormal, "BackupGood", fmt.Sprintf("backup %s was restored in %s, and has passed its check", b.Name, b.CheckedIn))
+		case v1alpha1.BackupFailed:
+			p.tell(ctx, corev1.EventTypeWarning, "BackupFailed", fmt.Sprintf("backup %s: %s", b.Name, b.Message))
+		}
+		p.sweepSoon()
+	}
+	return nil
+}
+
+// tell writes an event for people; one that cannot be written is dropped.
+func (p *pass) tell(ctx context.Context, kind, reason, message string) {
+	const most = 1024
+	now := metav1.Now()
+	err := p.hub.Create(ctx, &corev1.Event{
+		ObjectMeta: metav1.ObjectMeta{Namespace: p.policy.Namespace, GenerateName: p.policy.Name + "."},
+		InvolvedObject: corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "BackupPolicy",
+			Namespace: p.policy.Namespace, Name: p.policy.Name, UID: p.policy.UID},
+		Type: kind, Reason: reason, Message: strings.ToValidUTF8(message[:min(len(message), most)], ""),
+		Count: 1, FirstTimestamp: now, LastTimestamp: now, Source: corev1.EventSource{Component: "tripod-backup"},
+	})
+	if err != nil {
+		p.Log.Debug("event dropped", "about", p.policy.Name, "error", err)
+	}
+}

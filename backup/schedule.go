@@ -1,0 +1,88 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/robfig/cron/v3"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+const (
+	// MostKept bounds the backups that a policy keeps at one time: each is an entry of its status.
+	MostKept = 1000
+
+	// A failed backup is made up after firstRetry, and after twice as long with each
+	// failure in a row, up to lastRetry.
+	firstRetry, lastRetry = 15 * time.Second, time.Hour
+)
+
+// Validate names the first thing in a spec that the schema cannot refuse.
+func Validate(spec *v1alpha1.BackupPolicySpec) error {
+	kept := 0
+	for i, s := range spec.Schedules {
+		times, err := parse(s.Cron)
+		if err != nil {
+			return fmt.Errorf("spec.schedules[%d].cron %q: %w: write the five fields of a crontab line, such as \"0 */4 * * *\", or @hourly, @daily, @weekly or @monthly", i, s.Cron, err)
+		}
+		// Any start would do; this one has a leap day ahead.
+		first := times.Next(time.Date(2024, time.January, 1, 0, 0, 0, 0, time.UTC))
+		if first.IsZero() {
+			return fmt.Errorf("spec.schedules[%d].cron %q names a day that never comes", i, s.Cron)
+		}
+		for at := first; !at.IsZero() && at.Sub(first) < s.Keep() && kept <= MostKept; at = times.Next(at) {
+			kept += len(spec.Stores)
+		}
+	}
+	if kept > MostKept {
+		return fmt.Errorf("spec.schedules keep more than %d backups in all stores together: keep the frequent ones for fewer hours, and add a rarer schedule for the long term", MostKept)
+	}
+	return nil
+}
+
+func parse(text string) (cron.Schedule, error) {
+	text = strings.ToLower(strings.TrimSpace(text))
+	switch {
+	case strings.Contains(text, "="):
+		return nil, errors.New("schedules are in UTC")
+	case strings.HasPrefix(text, "@every"):
+		return nil, errors.New("@every has no fixed times")
+	}
+	return cron.ParseStandard(text)
+}
+
+// due is for how long a backup is kept that a store should get now; 0 if it should get none.
+// Times that have passed without a backup count once.
+func (t turn) due(store *v1alpha1.BackupStore) (keep time.Duration) {
+	last := t.newest(store.Name)
+	anew := store.LastStartedAt == nil || last != nil && t.moved(last)
+	for _, s := range t.spec.Schedules {
+		if anew || passed(s, store.LastStartedAt.Time, t.Now) {
+			keep = max(keep, s.Keep())
+		}
+	}
+	if t.Policy.Annotations[v1alpha1.AnnotationBackupRequest] != store.Request && len(t.status.Backups) < MostKept {
+		keep = max(keep, t.spec.Schedules[0].Keep())
+	}
+	if last != nil && last.Phase == v1alpha1.BackupFailed && (keep > 0 || t.Now.Sub(last.ChangedAt.Time) >= retryAfter(store.Failures)) {
+		keep = max(keep, last.ExpiresAt.Sub(last.StartedAt.Time))
+	}
+	return keep
+}
+
+// passed is true when a schedule has a time after since, up to now.
+func passed(s v1alpha1.BackupSchedule, since, now time.Time) bool {
+	times, err := parse(s.Cron)
+	if err != nil {
+		return false
+	}
+	next := times.Next(since.UTC())
+	return !next.IsZero() && !next.After(now)
+}
+
+func retryAfter(failures int32) time.Duration {
+	return min(firstRetry<<min(max(failures-1, 0), 10), lastRetry)
+}

@@ -1,0 +1,150 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// LabelCenter on a BackupStorageLocation offers it to policies, and says where its data is.
+const LabelCenter = "tripod.dev/center"
+
+// surveyStores writes what the clusters say of each store. The center and the lock of a
+// store that nobody sees stay as they were last known.
+func (t turn) surveyStores() {
+	for _, name := range t.spec.Stores {
+		if t.status.Store(name) == nil {
+			t.status.Stores = append(t.status.Stores, v1alpha1.BackupStore{Name: name})
+		}
+	}
+	for i := range t.status.Stores {
+		store := &t.status.Stores[i]
+		var centers []string
+		var locks []int32
+		store.AvailableIn = nil
+		for _, cluster := range slices.Sorted(maps.Keys(t.Locations)) {
+			l := t.Locations[cluster][store.Name]
+			if l.Center == "" {
+				continue
+			}
+			centers = append(centers, l.Center)
+			if l.Fault == "" {
+				store.AvailableIn, locks = append(store.AvailableIn, cluster), append(locks, l.LockedDays)
+			}
+		}
+		if len(locks) > 0 {
+			store.LockedDays = slices.Min(locks)
+		}
+		slices.Sort(centers)
+		switch centers = slices.Compact(centers); len(centers) {
+		case 0:
+		case 1:
+			store.Center = centers[0]
+		default:
+			store.Center = ""
+		}
+		store.Message = clip(t.unwritable(store.Name))
+	}
+}
+
+// unwritable says why a store can get no backup now, or is empty.
+func (t turn) unwritable(store string) string {
+	cluster := t.Source.Cluster
+	locations, answers := t.Locations[cluster]
+	switch l, found := locations[store]; {
+	case !slices.Contains(t.spec.Stores, store):
+		return "it has left spec.stores"
+	case t.Source.Obstacle != "":
+		return t.Source.Obstacle
+	case !answers:
+		return fmt.Sprintf("cluster %s does not answer", cluster)
+	case !found:
+		return fmt.Sprintf("cluster %s has no BackupStorageLocation velero/%s: install Velero there, and create it", cluster, store)
+	case l.Center == "":
+		return fmt.Sprintf("it is not offered to policies in cluster %s: there, kubectl -n velero label backupstoragelocation %s %s=CENTER", cluster, store, LabelCenter)
+	case l.Fault != "":
+		return fmt.Sprintf("Velero in cluster %s does not reach it: %s", cluster, l.Fault)
+	case l.ReadOnly:
+		return fmt.Sprintf("its BackupStorageLocation in cluster %s is read-only", cluster)
+	}
+	return ""
+}
+
+// away is true for a store that the loss of the application's center would leave.
+func (t turn) away(store *v1alpha1.BackupStore) bool {
+	return store.Center != "" && !slices.Contains(t.Source.Centers, store.Center)
+}
+
+func (t turn) judgeFresh() {
+	t.status.LastGood = nil
+	for _, b := range t.status.Backups {
+		if store := t.status.Store(b.Store); b.Phase == v1alpha1.BackupGood && t.away(store) && len(store.AvailableIn) > 0 {
+			t.status.LastGood = new(b.StartedAt)
+		}
+	}
+	see := fmt.Sprintf("see tripodctl backups %s/%s", t.Policy.Namespace, t.spec.Application)
+	switch last := t.status.LastGood; {
+	case last == nil:
+		t.condition(v1alpha1.ConditionFresh, "NoGoodBackup", "no backup outside the application's center has passed its check and can be read: "+see)
+	case t.Now.Sub(last.Time) > t.spec.MaxAge():
+		t.condition(v1alpha1.ConditionFresh, "TooOld", fmt.Sprintf("the newest good backup outside the application's center is of %s, more than %v ago: %s",
+			last.UTC().Format(time.RFC3339), t.spec.MaxAge(), see))
+	default:
+		t.condition(v1alpha1.ConditionFresh, "", "the newest good backup outside the application's center is of "+last.UTC().Format(time.RFC3339))
+	}
+}
+
+func (t turn) judgeStored() {
+	reason, message := t.misstored()
+	t.condition(v1alpha1.ConditionStored, reason, cmp.Or(message, "the stores are in different centers, available and locked"))
+}
+
+// misstored names the first promise that the stores do not keep.
+func (t turn) misstored() (reason, message string) {
+	var longest int32
+	for _, s := range t.spec.Schedules {
+		longest = max(longest, s.KeepHours)
+	}
+	centers := map[string]bool{}
+	for _, name := range t.spec.Stores {
+		store := t.status.Store(name)
+		switch failed := t.newest(name, v1alpha1.BackupFailed); {
+		case store.Message != "":
+			return "StoreUnavailable", fmt.Sprintf("store %s gets no backup: %s", name, store.Message)
+		case store.Center == "":
+			return "CenterUnknown", fmt.Sprintf("the clusters differ in the label %s of store %s: give it the same value in all", LabelCenter, name)
+		case store.Failures > 0 && failed != nil:
+			return "BackupsFail", fmt.Sprintf("backup %s has failed: %s", failed.Name, failed.Message)
+		case int64(store.LockedDays)*24 < int64(longest):
+			return "NotLocked", fmt.Sprintf("backups are kept for %d hours, and store %s locks them for %d days (%s): give its bucket a default retention in COMPLIANCE mode of %d days",
+				longest, name, store.LockedDays, cmp.Or(t.Locations[t.Source.Cluster][name].LockNote, "no agent has asked it yet"), (longest+23)/24)
+		}
+		centers[store.Center] = true
+	}
+	names := strings.Join(slices.Sorted(maps.Keys(centers)), ", ")
+	switch {
+	case len(centers) < 2:
+		return "OneCenter", fmt.Sprintf("all stores are in center %s: add a store of another center to spec.stores", names)
+	case !slices.ContainsFunc(t.spec.Stores, func(name string) bool { return t.away(t.status.Store(name)) }):
+		return "NoStoreAway", fmt.Sprintf("the application is in every center that has a store (%s): add a store of another center to spec.stores", names)
+	}
+	return "", ""
+}
+
+// condition is true without a reason.
+func (t turn) condition(kind, reason, message string) {
+	status := metav1.ConditionFalse
+	if reason == "" {
+		status, reason = metav1.ConditionTrue, "AsDeclared"
+	}
+	meta.SetStatusCondition(&t.status.Conditions, metav1.Condition{Type: kind, Status: status, Reason: reason, Message: message,
+		ObservedGeneration: t.Policy.Generation, LastTransitionTime: t.now})
+}
