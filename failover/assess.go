@@ -25,7 +25,10 @@ func Assess(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v
 	deciding, advisory := s.inspect().copyChecks(app, datasets)
 	st.Preflight = append(st.Preflight, deciding...)
 	ready, reason, message := readiness(st.Preflight, run, blocked, len(datasets))
-	st.Preflight = append(st.Preflight, advisory...)
+	if reason == "FenceCoverage" && datasets[0].MovesByRestore() {
+		reason, message = restoreReadiness(st.Preflight, datasets[0])
+	}
+	st.Preflight = slices.Concat(st.Preflight, advisory, s.backups().checks(app))
 	assessUpToDate(s, app, datasets)
 	assessObjectives(s, app, datasets)
 	if ready {
@@ -134,7 +137,9 @@ func preflightChecks(s *Snapshot, det Detection, app *v1alpha1.Application, data
 
 func fenceCoverage(s *Snapshot, d *v1alpha1.Dataset) v1alpha1.PreflightCheck {
 	c := v1alpha1.PreflightCheck{Check: "FenceCoverage", Target: d.Status.Primary, Result: v1alpha1.PreflightPassed}
-	if !s.copies().guarded(d, d.Status.Primary) {
+	if d.MovesByRestore() {
+		c.Result, c.Message = v1alpha1.PreflightWarning, "no guard stops an application that moves by restore: if its cluster is lost, two people attest that it is without power"
+	} else if !s.copies().guarded(d, d.Status.Primary) {
 		c.Result = v1alpha1.PreflightFailed
 		c.Message = fmt.Sprintf("not every process that can write to %s at %s is guarded: elapsed time could not prove that it stopped", d.Name, d.Status.Primary)
 	}
@@ -160,6 +165,8 @@ func syncMember(d *v1alpha1.Dataset, m v1alpha1.DatasetMember) v1alpha1.Prefligh
 	c := v1alpha1.PreflightCheck{Check: "SyncSet", Target: m.Cluster, Result: v1alpha1.PreflightPassed}
 	switch {
 	case inSyncSet(d, m.Cluster):
+	case d.MovesByRestore():
+		c.Result, c.Message = v1alpha1.PreflightWarning, "it would restore a backup: a recovery to it needs an approval that accepts the loss"
 	case m.Link == v1alpha1.LinkAsynchronous || d.Spec.Protection == v1alpha1.Asynchronous:
 		c.Result, c.Message = v1alpha1.PreflightWarning, "an asynchronous copy: a recovery to it needs an approval that accepts the loss"
 	default:

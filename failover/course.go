@@ -62,6 +62,9 @@ func (c course) moving() []*v1alpha1.Dataset {
 	if run.Spec.Action == v1alpha1.ActionFailback {
 		return slices.DeleteFunc(astray(c.was.Datasets), func(d *v1alpha1.Dataset) bool { return returnedBy(d, run) })
 	}
+	if run.Spec.Backup != "" {
+		return c.restored()
+	}
 	if run.Spec.InsteadOf != "" && !c.instead.madeWay() {
 		return c.instead.inherited()
 	}
@@ -76,6 +79,9 @@ func (c course) target(moving []*v1alpha1.Dataset) (Target, string) {
 	to := c.was.Run.Spec.To
 	if c.planned() {
 		return c.plannedTarget(moving)
+	}
+	if c.was.Run.Spec.Backup != "" {
+		return c.restoreTarget(moving)
 	}
 	if to.Cluster != "" {
 		t, why := weigh(c.Snapshot, c.det, c.was.App, moving, to.Cluster)

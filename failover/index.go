@@ -29,6 +29,10 @@ type index struct {
 	planVetoes map[string][]veto
 	// approvals are the words about the run that has a name now, or about a discard.
 	approvals map[string][]*v1alpha1.Approval
+	// policies are the BackupPolicies of each application.
+	policies map[types.NamespacedName][]*v1alpha1.BackupPolicy
+	// tenants are the datasets of each namespace, where one of them moves by restore.
+	tenants   map[string][]string
 	automatic []automaticPlan
 	graph     *graph // made when it is asked for
 }
@@ -64,7 +68,36 @@ func newIndex(s *Snapshot) *index {
 		ix.services[key(g)] = g
 	}
 	ix.fileRuns(s)
+	ix.fileBackups(s)
 	return ix
+}
+
+func (ix *index) fileBackups(s *Snapshot) {
+	ix.policies, ix.tenants = map[types.NamespacedName][]*v1alpha1.BackupPolicy{}, map[string][]string{}
+	for _, p := range s.Policies {
+		app := types.NamespacedName{Namespace: p.Namespace, Name: p.Spec.Application}
+		ix.policies[app] = append(ix.policies[app], p)
+	}
+	for _, d := range s.Datasets {
+		if d.MovesByRestore() {
+			ix.tenants[d.Namespace] = nil
+		}
+	}
+	for _, d := range s.Datasets {
+		if names, restored := ix.tenants[d.Namespace]; restored {
+			ix.tenants[d.Namespace] = append(names, d.Name)
+		}
+	}
+}
+
+// neighbour is another dataset in the namespace of one that moves by restore, or empty.
+func (ix *index) neighbour(d *v1alpha1.Dataset) string {
+	for _, name := range ix.tenants[d.Namespace] {
+		if name != d.Name {
+			return name
+		}
+	}
+	return ""
 }
 
 func (ix *index) fileRuns(s *Snapshot) {

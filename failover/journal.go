@@ -211,6 +211,9 @@ func (j *journal) follow(a *v1alpha1.Approval) {
 func (j *journal) takeRole(d *v1alpha1.Dataset, target string) {
 	j.note(NoteDecision, key(d).String(), fmt.Sprintf("epoch %d: primary moves from %s to %s", d.Status.Epoch+1, d.Status.Primary, target),
 		j.of.sinceHeard(d.Status.Primary, 0))
+	if d.MovesByRestore() {
+		j.commitBackup(d, target)
+	}
 	advance(d, target)
 	d.Status.Phase = v1alpha1.DatasetFencing
 	d.Status.Run, d.Status.RunUID = j.of.was.Run.Name, j.of.was.Run.UID

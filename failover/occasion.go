@@ -24,7 +24,7 @@ func (s *Snapshot) occasion() occasions { return occasions{s} }
 func (s occasions) leftBy(run *v1alpha1.RecoveryRun, cluster string) bool {
 	c, _ := s.Fleet.Cluster(cluster)
 	c.Name = cluster // it may have been removed from the fleet
-	return anywhere(run.Spec.From) || within(c, run.Spec.From)
+	return anywhere(run.Spec.Leaves()) || within(c, run.Spec.From)
 }
 
 // answers is true when a run is for the present loss of a cluster.
@@ -67,7 +67,7 @@ func (s occasions) revived(run *v1alpha1.RecoveryRun) []string {
 	}
 	var names []string
 	for _, c := range s.Fleet.Clusters {
-		if (anywhere(run.Spec.From) || within(c, run.Spec.From)) && !slices.Contains(run.Status.Alive, c.Name) && s.alive(run, c.Name) {
+		if (anywhere(run.Spec.Leaves()) || within(c, run.Spec.From)) && !slices.Contains(run.Status.Alive, c.Name) && s.alive(run, c.Name) {
 			names = append(names, c.Name)
 		}
 	}

@@ -72,7 +72,8 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	case rd.Promoted:
 		return // it waits for the others of the run
 	}
-	c := Command{Cluster: rd.Target, Dataset: key(d), Verb: VerbPromote, Epoch: d.Status.Epoch, Primary: rd.Target, SyncSet: []string{rd.Target}}
+	c := Command{Cluster: rd.Target, Dataset: key(d), Verb: VerbPromote, Epoch: d.Status.Epoch, Primary: rd.Target, SyncSet: []string{rd.Target},
+		Parameters: x.backups().parameters(d)}
 	if catchUp != nil {
 		// Until it is opened it acknowledges nothing that the source lacks: so
 		// the run can still return without a loss.
@@ -102,7 +103,7 @@ func (x promoting) tookOver(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, result
 		settle(x.now.dataset(d.Name), x.mark())
 	}
 	rd.Promoted = true
-	text := fmt.Sprintf("proven by a write at %s, timeline %d, in %v", result.Position, result.Timeline, result.Elapsed)
+	text := proofOfService(d, result)
 	x.finish(stepPromote, rd.Target, d.Name, text)
 	x.milestone(MarkPromoted, NoteResult, rd.Target, text, x.sinceHeard(rd.PreviousPrimary, rd.FencingRevision))
 }

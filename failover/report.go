@@ -171,6 +171,9 @@ func (p *protection) leaveOut() string {
 }
 
 func (p *protection) protected() (bool, string, string) {
+	if p.was.MovesByRestore() {
+		return p.backups().protects(p.was, p.app)
+	}
 	if p.was.Spec.Protection == v1alpha1.Asynchronous {
 		return true, "Asynchronous", "no sync set is declared"
 	}

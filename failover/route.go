@@ -110,7 +110,7 @@ func settle(d *v1alpha1.Dataset, at *metav1.MicroTime) {
 	st.SyncGeneration++
 	planned := st.CatchUp != nil
 	st.Run, st.RunUID, st.CatchUp, st.UnsettledAfter, st.Lingers = "", "", nil, 0, ""
-	if st.PreviousPrimary == "" || planned || at == nil {
+	if st.PreviousPrimary == "" || st.PreviousPrimary == st.Primary || planned || at == nil {
 		return
 	}
 	ms := memberStatus(d, st.PreviousPrimary)

@@ -84,6 +84,7 @@ type Snapshot struct {
 	Plans        []*v1alpha1.RecoveryPlan
 	Approvals    []*v1alpha1.Approval
 	Placements   []*v1alpha1.Placement
+	Policies     []*v1alpha1.BackupPolicy
 	// Kubernetes is what each cluster's agent last told of it.
 	Kubernetes map[string]*v1alpha1.KubernetesStatus
 	// StorageClasses is each cluster's mapping of the fleet's classes.
@@ -148,6 +149,8 @@ type Command struct {
 	// PositionBytes is what a CATCH_UP waits for.
 	PositionBytes int64
 	Bound         time.Duration
+	// Parameters say what the PROMOTE of a dataset that moves by restore begins with.
+	Parameters map[string]string
 }
 
 // Outcome of a command.

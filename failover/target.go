@@ -21,7 +21,7 @@ type Target struct {
 // candidate ranks one cluster for all datasets of an application.
 type candidate struct {
 	Target
-	sync, sameRegion bool
+	sync, sameRegion, restores bool
 	// unsettled is who was named the primary last and may have acknowledged what this
 	// one lacks, or empty; inSet is true where that is all that it may lack.
 	unsettled string
@@ -106,7 +106,7 @@ func weigh(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v1
 		if unsettled(d) {
 			c.unsettled = d.Status.Primary
 		}
-		c.inSet = c.inSet && inSyncSet(d, name)
+		c.inSet, c.restores = c.inSet && inSyncSet(d, name), c.restores || d.MovesByRestore()
 		if !inSyncSet(d, name) || unsettled(d) {
 			c.sync = false
 			loss, soFar := s.estimate().loss(d, name)
@@ -121,6 +121,8 @@ func weigh(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v1
 func needsApproval(app *v1alpha1.Application, c candidate, to Cluster) string {
 	policy := app.Spec.Failover
 	switch {
+	case c.restores:
+		return c.Cluster + " would begin with a backup: what was written after it is lost"
 	case c.unsettled != "" && c.inSet:
 		return fmt.Sprintf("%s was named the primary before %s: what it may have acknowledged may be lost", c.unsettled, c.Cluster)
 	case !c.sync:

@@ -96,6 +96,9 @@ func (o *order) ofApplication(ctx context.Context) error {
 			return invalid("to", "the target %s holds no copy of dataset %s of application %s: its members are %s", to, d.Name, name, strings.Join(membersOf(d), ", "))
 		}
 	}
+	if o.spec.Backup != "" {
+		return o.ofRestore(ctx, app, datasets)
+	}
 	if o.spec.Action == v1alpha1.ActionFailback {
 		d := datasets[max(0, slices.IndexFunc(datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Primary != "" && d.Status.Primary != d.Home() }))]
 		from, to, already = d.Status.Primary, d.Home(), "every dataset of application %s is at home, the first in %s: there is nothing to bring back"

@@ -40,6 +40,9 @@ func showRun(run *v1alpha1.RecoveryRun, view hubv1.View) *hubv1.Run {
 		Application: ApplicationName(spec.Application.Namespace, spec.Application.Name), Plan: named(plans, spec.Plan),
 		Source: spec.From.Name(), Target: run.Destination().Name(), State: stateOf(run), Phase: string(st.Phase), Reason: st.Reason, Message: run.BareMessage(),
 		CreateTime: timestamppb.New(run.CreationTimestamp.Time), EndTime: showTime(st.Timeline.FinishedAt), Object: whole(run, view)}
+	if spec.Backup != "" {
+		shown.Action, shown.Source = hubv1.Run_RESTORE, spec.Backup
+	}
 	for _, s := range st.Steps {
 		shown.Steps = append(shown.Steps, &hubv1.Run_Step{Name: s.Name, Cluster: s.Cluster, Dataset: s.Dataset, State: string(s.State), Attempt: s.Attempt,
 			IdempotencyKey: s.Key, Message: s.Message, StartTime: showTime(&s.StartedAt), EndTime: showTime(s.FinishedAt), Run: named(runs, s.Run)})

@@ -91,6 +91,7 @@ nothing was moved, 3 a run waits for a person, 4 what became of a run is not kno
 		newSwitchoverCommand(&door),
 		newFailoverCommand(&door),
 		newFailbackCommand(&door),
+		newBackupsCommand(&door), newBackupCommand(&door), newRestoreCommand(&door),
 		newHoldCommand(&door),
 		newDrillCommand(&door),
 		newRunsCommand(&door),

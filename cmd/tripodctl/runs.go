@@ -37,7 +37,7 @@ func newRunsCommand(door *connection) *cobra.Command {
 					rto = r.Status.Measured.RTOSeconds
 				}
 				rows = append(rows, []string{
-					r.Name, string(r.Spec.Action), subject(&r), r.Spec.From.Name(), r.Destination().Name(), string(r.Status.Phase), r.Status.Reason, rto, age(r.CreationTimestamp.Time),
+					r.Name, r.Spec.Deed(), subject(&r), r.Spec.Leaves().Name(), r.Destination().Name(), string(r.Status.Phase), r.Status.Reason, rto, age(r.CreationTimestamp.Time),
 				})
 			}
 			return printTable(cmd.OutOrStdout(), []string{"NAME", "ACTION", "APPLICATION", "FROM", "TO", "PHASE", "REASON", "RTO", "AGE"}, rows)

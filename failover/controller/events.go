@@ -41,7 +41,7 @@ func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 		about = corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "RecoveryRun", Name: run.Name}
 	}
 	c.record(ctx, about, kind, "Recovery"+string(phase),
-		fmt.Sprintf("run %s: %s -> %s is %s %s %s", run.Name, orPlace(run.Spec.From), orPlace(run.Spec.To), phase, run.Status.Reason, run.Status.Message))
+		fmt.Sprintf("run %s: %s -> %s is %s %s %s", run.Name, cmp.Or(run.Spec.Backup, orPlace(run.Spec.From)), orPlace(run.Spec.To), phase, run.Status.Reason, run.Status.Message))
 }
 
 // tellOf records an event about an application or a plan.

@@ -35,6 +35,7 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	var pl v1alpha1.RecoveryPlanList
 	var vl v1alpha1.ApprovalList
 	var ml v1alpha1.PlacementList
+	var bl v1alpha1.BackupPolicyList
 	read(func() (e error) { clusters, e = list(ctx, c.objects, &cl, pointers(&cl.Items)); return })
 	read(func() (e error) { s.Applications, e = list(ctx, c.objects, &al, pointers(&al.Items)); return })
 	read(func() (e error) { s.Datasets, e = list(ctx, c.objects, &dl, pointers(&dl.Items)); return })
@@ -43,6 +44,7 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	read(func() (e error) { s.Plans, e = list(ctx, c.objects, &pl, pointers(&pl.Items)); return })
 	read(func() (e error) { s.Approvals, e = list(ctx, c.objects, &vl, pointers(&vl.Items)); return })
 	read(func() (e error) { s.Placements, e = list(ctx, c.objects, &ml, pointers(&ml.Items)); return })
+	read(func() (e error) { s.Policies, e = list(ctx, c.objects, &bl, pointers(&bl.Items)); return })
 	if err != nil {
 		return nil, fmt.Errorf("gather the engine's snapshot: %w", err)
 	}
@@ -54,6 +56,7 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	s.Placements = namedBy(s.Applications, s.Placements)
 	byName(s.Placements)
 	byName(s.Plans)
+	byName(s.Policies)
 	c.prober.show(s)
 	s.Kubernetes, s.StorageClasses = map[string]*v1alpha1.KubernetesStatus{}, map[string]v1alpha1.StorageClasses{}
 	for _, cl := range clusters {

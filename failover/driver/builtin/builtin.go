@@ -6,11 +6,13 @@ package builtin
 import (
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/postgresql"
+	"tripod.dev/tripod/failover/driver/restore"
 )
 
 // Drivers returns the list.
 func Drivers() catalog.List {
 	return catalog.List{
 		postgresql.Entry(),
+		restore.Entry(),
 	}
 }

@@ -1,0 +1,37 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// ofRestore refuses at once what the engine would wait for in vain.
+func (o *order) ofRestore(ctx context.Context, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) error {
+	name, see := o.spec.Backup, "`tripodctl backups "+client.ObjectKeyFromObject(app).String()+"`"
+	if i := slices.IndexFunc(datasets, func(d *v1alpha1.Dataset) bool { return !d.MovesByRestore() }); i >= 0 {
+		return Failure(codes.FailedPrecondition, "", "dataset %s has the driver %s, whose copies no backup can replace. To restore beside the application, and take from there what is needed: "+
+			"velero restore create --from-backup %s --namespace-mappings %s:%[4]s-restored", datasets[i].Name, datasets[i].Spec.Driver, name, app.Namespace)
+	}
+	var policies v1alpha1.BackupPolicyList
+	if err := o.Objects.List(ctx, &policies, client.InNamespace(app.Namespace)); err != nil {
+		return fmt.Errorf("list the backup policies: %w", err)
+	}
+	for _, p := range policies.Items {
+		i := slices.IndexFunc(p.Status.Backups, func(b v1alpha1.Backup) bool { return b.Name == name })
+		switch {
+		case i < 0 || p.Spec.Application != app.Name:
+		case p.Status.Backups[i].Phase != v1alpha1.BackupGood:
+			return Failure(codes.FailedPrecondition, "", "backup %s is %s, and only a good one is restored: see %s", name, p.Status.Backups[i].Phase, see)
+		default:
+			o.spec.From = o.spec.To
+			return nil
+		}
+	}
+	return invalid("backup", "the application has no backup %s: %s lists them", name, see)
+}

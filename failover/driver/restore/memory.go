@@ -1,0 +1,112 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/failover/driver"
+)
+
+// part is what this cluster is to a dataset.
+type part string
+
+const (
+	partNone     part = ""
+	partReplica  part = "Replica"
+	partStopping part = "Stopping"
+	partFenced   part = "Fenced"
+	// A promotion goes through these three to partPrimary.
+	partClearing  part = "Clearing"
+	partRestoring part = "Restoring"
+	partStarting  part = "Starting"
+	partPrimary   part = "Primary"
+)
+
+// memory is a ConfigMap in the agent's namespace. Each write names the version that was read,
+// so of two calls that overlap the older one fails.
+type memory struct {
+	Incarnation uint64 `json:"incarnation"`
+	Epoch       int64  `json:"epoch"`
+	Revision    int64  `json:"revision"`
+	Part        part   `json:"part"`
+	// Used is true once the namespace has been the dataset's here. Only then may the driver
+	// remove what is in it.
+	Used bool `json:"used,omitempty"`
+	// Backup is the one that the last promotion restores, and Restore its present try.
+	Backup  string `json:"backup,omitempty"`
+	Restore string `json:"restore,omitempty"`
+	// Failures counts the tries of that promotion that have failed.
+	Failures int `json:"failures,omitempty"`
+
+	version string
+}
+
+const memoryKey = "memory"
+
+func (d *Driver) memoryName(set driver.Dataset) metav1.ObjectMeta {
+	sum := sha256.Sum256([]byte(set.Name))
+	return metav1.ObjectMeta{Namespace: d.home, Name: fmt.Sprintf("restore.%s.%x", set.Namespace, sum[:8])}
+}
+
+func (d *Driver) recall(ctx context.Context, set driver.Dataset) (*memory, error) {
+	if d.cluster.Client == nil {
+		return nil, fmt.Errorf("dataset %s: this agent has no cluster: %w", set.Key(), driver.ErrRefused)
+	}
+	stored := &corev1.ConfigMap{ObjectMeta: d.memoryName(set)}
+	err := d.cluster.Get(ctx, client.ObjectKeyFromObject(stored), stored)
+	if apierrors.IsNotFound(err) {
+		return &memory{}, nil
+	}
+	m := &memory{version: stored.ResourceVersion}
+	if err := cmp.Or(err, json.Unmarshal([]byte(stored.Data[memoryKey]), m)); err != nil {
+		return nil, fmt.Errorf("dataset %s: read ConfigMap %s/%s: %w", set.Key(), stored.Namespace, stored.Name, err)
+	}
+	return m, nil
+}
+
+// remember returns when m is durable.
+func (d *Driver) remember(ctx context.Context, set driver.Dataset, m *memory) (err error) {
+	defer d.lookAgain(set)
+	text, _ := json.Marshal(m) // of numbers and strings
+	stored := &corev1.ConfigMap{ObjectMeta: d.memoryName(set), Data: map[string]string{memoryKey: string(text), "dataset": set.Key()}}
+	if stored.ResourceVersion = m.version; m.version == "" {
+		err = d.cluster.Create(ctx, stored)
+	} else {
+		err = d.cluster.Update(ctx, stored)
+	}
+	if err != nil {
+		return fmt.Errorf("dataset %s: write ConfigMap %s/%s: %w", set.Key(), stored.Namespace, stored.Name, err)
+	}
+	m.version = stored.ResourceVersion
+	return nil
+}
+
+// admit refuses a call that is older than one before it. The memory that it returns is at the
+// call's epoch, and not yet written.
+func (d *Driver) admit(ctx context.Context, c driver.Call) (*memory, error) {
+	m, err := d.recall(ctx, c.Dataset)
+	if err != nil {
+		return nil, err
+	}
+	same := c.Incarnation == m.Incarnation && c.Epoch == m.Epoch
+	if c.Incarnation < m.Incarnation || c.Epoch < m.Epoch || same && c.Revision != 0 && c.Revision < m.Revision {
+		return nil, fmt.Errorf("dataset %s: incarnation %d, epoch %d and revision %d, after %d, %d and %d: %w",
+			c.Dataset.Key(), c.Incarnation, c.Epoch, c.Revision, m.Incarnation, m.Epoch, m.Revision, driver.ErrOlder)
+	}
+	if !same {
+		m.Revision = 0
+	}
+	if c.Epoch > m.Epoch { // whatever it was, it was so at another epoch
+		m.Part, m.Backup, m.Failures = partNone, "", 0
+	}
+	m.Incarnation, m.Epoch, m.Revision = c.Incarnation, c.Epoch, max(m.Revision, c.Revision)
+	return m, nil
+}

@@ -1,0 +1,256 @@
+package restore
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	velerov1 "github.com/vmware-tanzu/velero/pkg/apis/velero/v1"
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/backup"
+	"tripod.dev/tripod/backup/velero"
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+const (
+	// tries is how many restores in a row may fail before a person is asked.
+	tries = 3
+	// LabelSetAside on a PersistentVolume names the namespace in which a restore has taken its
+	// place. The volume stays until a person deletes it.
+	LabelSetAside = "tripod.dev/set-aside"
+)
+
+// Promote implements driver.Driver. The first primary is what runs in the namespace; every
+// later one begins with a backup. A call that ends before the restore does leaves it at work,
+// and the next call goes on.
+func (d *Driver) Promote(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	m, err := d.admit(ctx, c)
+	if err != nil {
+		return driver.Observation{}, err
+	}
+	p := &promotion{Driver: d, call: c, memory: m, stopper: &stopper{Driver: d, namespace: c.Dataset.Namespace, restore: m.Restore}}
+	if err := d.await(ctx, c.Dataset, p.step); err != nil {
+		return driver.Observation{}, err
+	}
+	return d.Observe(ctx, c.Dataset), nil
+}
+
+// promotion is one call of Promote. Each of its steps is remembered before the next begins.
+type promotion struct {
+	*Driver
+	*memory
+	call    driver.Call
+	stopper *stopper
+	// failure is why the present try has failed, or empty.
+	failure string
+}
+
+func (p *promotion) step(ctx context.Context) (waits string, err error) {
+	// A fence does not wait for this call: it writes the memory.
+	if now, err := p.recall(ctx, p.call.Dataset); err != nil {
+		return "", err
+	} else if now.version != p.version {
+		return "", fmt.Errorf("another call has come in between at epoch %d", now.Epoch)
+	}
+	steps := map[part]func(context.Context) (string, error){partClearing: p.clear, partRestoring: p.restore, partStarting: p.start}
+	for p.Part != partPrimary && waits == "" && err == nil {
+		next, begun := steps[p.Part]
+		if !begun {
+			next = p.begin
+		}
+		waits, err = next(ctx)
+	}
+	return waits, err
+}
+
+func (p *promotion) enter(ctx context.Context, next part) (string, error) {
+	p.Part = next
+	return "", p.remember(ctx, p.call.Dataset, p.memory)
+}
+
+// begin changes nothing in the namespace, and goes on only when the backup can be read.
+func (p *promotion) begin(ctx context.Context) (string, error) {
+	set, name := p.call.Dataset, p.call.Dataset.Parameters[v1alpha1.ParameterBackup]
+	if p.Epoch == 1 && !p.Used {
+		return p.adopt(ctx)
+	}
+	if name == "" {
+		return "", fmt.Errorf("the promotion names no backup, as that of a hub member of an older version does; upgrade the hub, and order a failover instead of this run: %w", driver.ErrRefused)
+	}
+	if why, err := p.occupied(ctx, set.Namespace, p.Used); err != nil {
+		return "", err
+	} else if why != "" {
+		return "", fmt.Errorf("%s: %w", why, driver.ErrRefused)
+	}
+	switch _, report, err := p.cluster.Readable(ctx, name, set.Namespace); {
+	case err != nil || report.Outcome == backup.Pending:
+		return report.Message, err
+	case report.Outcome == backup.Failed:
+		return "", fmt.Errorf("%s: %w", report.Message, driver.ErrRefused)
+	}
+	p.Backup = name
+	if p.Used {
+		return p.enter(ctx, partClearing)
+	}
+	return p.order(ctx)
+}
+
+// adopt takes the namespace as it is for the first primary.
+func (p *promotion) adopt(ctx context.Context) (string, error) {
+	name := p.call.Dataset.Namespace
+	switch namespace, err := p.namespaceNamed(ctx, name); {
+	case err != nil:
+		return "", err
+	case namespace == nil:
+		return "", fmt.Errorf("the first member has no namespace %s: deploy the application there: %w", name, driver.ErrRefused)
+	case !lent(namespace):
+		return "", fmt.Errorf("%s: %w", notLent(name), driver.ErrRefused)
+	}
+	p.Used = true
+	return p.enter(ctx, partPrimary)
+}
+
+// clear takes away what an earlier epoch or try has left: Velero would pass over a claim that
+// exists, and the application would start on old data.
+func (p *promotion) clear(ctx context.Context) (string, error) {
+	if waits, err := p.stopper.step(ctx); waits != "" || err != nil {
+		return waits, err
+	}
+	in := client.InNamespace(p.call.Dataset.Namespace)
+	// A StatefulSet would make its claims again, empty. Its claims must outlive it, whatever it says.
+	var claims corev1.PersistentVolumeClaimList
+	if err := p.cluster.List(ctx, &claims, in); err != nil {
+		return "", fmt.Errorf("list the claims: %w", err)
+	}
+	for i := range claims.Items {
+		if err := p.setAside(ctx, &claims.Items[i]); err != nil {
+			return "", err
+		}
+	}
+	for _, list := range []client.ObjectList{&batchv1.CronJobList{}, &batchv1.JobList{}, &appsv1.DaemonSetList{}, &appsv1.DeploymentList{}, &appsv1.ReplicaSetList{}, &appsv1.StatefulSetList{}} {
+		if err := p.cluster.List(ctx, list, in); err != nil {
+			return "", fmt.Errorf("list the workloads: %w", err)
+		}
+		if err := p.deleteAll(ctx, list); err != nil {
+			return "", err
+		}
+	}
+	if len(claims.Items) > 0 {
+		return fmt.Sprintf("claim %s makes way for the backup's", claims.Items[0].Name), p.deleteAll(ctx, &claims)
+	}
+	return p.order(ctx)
+}
+
+// setAside keeps the volume of a claim that is about to be deleted, unless a try of this
+// promotion has made it.
+func (p *promotion) setAside(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
+	if claim.Spec.VolumeName == "" || p.Failures > 0 && claim.Labels[velerov1.RestoreNameLabel] == p.Restore {
+		return nil
+	}
+	keep := fmt.Appendf(nil, `{"metadata":{"labels":{%q:%q}},"spec":{"persistentVolumeReclaimPolicy":"Retain"}}`, LabelSetAside, claim.Namespace)
+	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: claim.Spec.VolumeName}}
+	if err := p.cluster.Get(ctx, client.ObjectKeyFromObject(volume), volume); err != nil || volume.Spec.ClaimRef == nil || volume.Spec.ClaimRef.UID != claim.UID {
+		return client.IgnoreNotFound(err) // a claim may name a volume that is another one's
+	}
+	if err := p.cluster.Patch(ctx, volume, client.RawPatch(types.MergePatchType, keep)); err != nil {
+		return fmt.Errorf("keep volume %s of claim %s: %w", volume.Name, claim.Name, err)
+	}
+	return nil
+}
+
+// deleteAll leaves what the hub places.
+func (p *promotion) deleteAll(ctx context.Context, list client.ObjectList) error {
+	return meta.EachListItem(list, func(item runtime.Object) error {
+		o := item.(client.Object)
+		if o.GetLabels()[v1alpha1.LabelManagedBy] != "" || o.GetDeletionTimestamp() != nil {
+			return nil
+		}
+		err := p.cluster.Delete(ctx, o, client.Preconditions{UID: new(o.GetUID())}, client.PropagationPolicy(metav1.DeletePropagationBackground))
+		if client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("delete %s: %w", o.GetName(), err)
+		}
+		return nil
+	})
+}
+
+// order names the next try. The name is new also where a dataset of this name was there before.
+func (p *promotion) order(ctx context.Context) (string, error) {
+	set := p.call.Dataset
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%d/%s/%s", set.Key(), p.Incarnation, p.Backup, p.version))
+	p.Used, p.Restore = true, fmt.Sprintf("%.30s-%d-%x", set.Namespace, p.Epoch, sum[:4])
+	return p.enter(ctx, partRestoring)
+}
+
+func (p *promotion) restore(ctx context.Context) (string, error) {
+	set := p.call.Dataset
+	if p.failure != "" {
+		return p.giveUp(ctx)
+	}
+	if waits, err := p.open(ctx); waits != "" || err != nil {
+		return waits, err
+	}
+	order := velero.Order{Name: p.Restore, Backup: p.Backup, Namespace: set.Namespace, Classes: map[string]string{}}
+	for name, value := range set.Parameters {
+		if class, ok := strings.CutPrefix(name, v1alpha1.ParameterClass); ok {
+			order.Classes[class] = value
+		}
+	}
+	report, _, err := p.cluster.Restore(ctx, order)
+	switch {
+	case err != nil || report.Outcome == backup.Pending:
+		return "restores backup " + p.Backup + ": " + report.Message, err
+	case report.Outcome == backup.Succeeded:
+		return p.enter(ctx, partStarting)
+	}
+	p.failure = report.Message
+	return "", nil
+}
+
+// giveUp ends a try that has failed. What has started on a part of the backup is stopped first.
+func (p *promotion) giveUp(ctx context.Context) (string, error) {
+	if waits, err := p.stopper.step(ctx); waits != "" || err != nil {
+		return waits, err
+	}
+	p.Failures++
+	if _, err := p.enter(ctx, partNone); err != nil {
+		return "", err
+	}
+	if p.Failures%tries == 0 {
+		return "", fmt.Errorf("%d restores of backup %s have failed, the last one so: %s: %w", p.Failures, p.Backup, p.failure, driver.ErrRefused)
+	}
+	return "", fmt.Errorf("restore backup %s: %s", p.Backup, p.failure)
+}
+
+// open takes the fence away before the restore is ordered, and never afterwards.
+func (p *promotion) open(ctx context.Context) (string, error) {
+	namespace := p.call.Dataset.Namespace
+	err := p.cluster.Get(ctx, client.ObjectKey{Namespace: velero.Namespace, Name: p.Restore}, &velerov1.Restore{})
+	if err == nil || client.IgnoreNotFound(err) != nil {
+		return "", err
+	}
+	p.stopper.empty = false
+	if err := p.cluster.Delete(ctx, fenceOf(namespace)); client.IgnoreNotFound(err) != nil {
+		return "", fmt.Errorf("allow pods again: %w", err)
+	}
+	if err := p.tryPod(ctx, namespace); err != nil && strings.Contains(err.Error(), "quota: "+fenceName) {
+		return "the API server still refuses pods", nil
+	}
+	return "", nil
+}
+
+func (p *promotion) start(ctx context.Context) (string, error) {
+	if waits, err := p.unavailable(ctx, p.call.Dataset.Namespace); waits != "" || err != nil {
+		return "has restored backup " + p.Backup + ", and " + waits, err
+	}
+	return p.enter(ctx, partPrimary)
+}
