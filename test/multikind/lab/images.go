@@ -58,7 +58,26 @@ func (i *imagery) make(ctx context.Context) error {
 		return err
 	}
 	i.archives = append(i.archives, archive)
+	if err := i.hold(); err != nil {
+		return err
+	}
 	close(i.done)
+	return nil
+}
+
+// hold links the archives into the lab's own folder while the cache is locked: a lab with other
+// programs removes them from the cache, perhaps before every center has imported them.
+func (i *imagery) hold() error {
+	folder := i.lab.path("images")
+	if err := errors.Join(os.RemoveAll(folder), os.MkdirAll(folder, 0o755)); err != nil {
+		return fmt.Errorf("make the lab's folder of images: %w", err)
+	}
+	for n, archive := range i.archives {
+		i.archives[n].Path = filepath.Join(folder, filepath.Base(archive.Path))
+		if err := os.Link(archive.Path, i.archives[n].Path); err != nil {
+			return fmt.Errorf("hold image %s: %w", archive.Reference, err)
+		}
+	}
 	return nil
 }
 
