@@ -68,6 +68,10 @@ build: programs ## Build every program into bin/, the lab's, too
 	$(GO) build -ldflags '-s -w' -o bin/register ./test/register
 	cd test/multikind/coredns && $(GO) build -ldflags '-s -w' -o ../../../bin/coredns .
 
+.PHONY: velero
+velero: ## Build Velero, its AWS plugin and an S3 server for the lab's backups (about 5 minutes on 2 cores)
+	cd test/multikind/velero && $(GO) build -ldflags '-s -w -X github.com/vmware-tanzu/velero/pkg/buildinfo.Version=v1.18.3' -o ../../../bin/ tool
+
 .PHONY: clients
 clients: ## Build others' programs that tests point at the gateway (helm, a sample of an aggregated API)
 	cd test/clients && $(GO) build -o ../../bin/ tool
@@ -145,7 +149,7 @@ release-surface: programs ## Write down in test/released/RELEASE what this commi
 	TRIPOD_PROGRAMS=$(CURDIR)/bin TRIPOD_RELEASE_FOLDER=$(CURDIR)/test/released/$(RELEASE) $(GO) test -count 1 -run '^TestReleased' ./cmd/... ./failover/... ./hub ./member-agent/... ./test/released/...
 
 .PHONY: scenarios
-scenarios: deps build clients ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md
+scenarios: deps build clients velero ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md
 	$(GO) test ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
 
 .PHONY: performance
