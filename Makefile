@@ -17,7 +17,7 @@ KINE_VERSION := v0.16.4
 # Debian packages that building, tests and the lab need; bin/multikind installs
 # what the lab needs by itself too.
 PACKAGES := containerd runc containernetworking-plugins iproute2 iptables nftables conntrack \
-	postgresql-15 etcd-client protobuf-compiler libprotobuf-dev curl jq gcc libc6-dev xz-utils btrfs-progs
+	postgresql-15 mariadb-server-core mariadb-client etcd-client protobuf-compiler libprotobuf-dev curl jq gcc libc6-dev xz-utils btrfs-progs
 
 # The next release. Other builds are called by their commit.
 RELEASE_VERSION ?= 0.1.0
@@ -202,6 +202,10 @@ bench-peers: deps build ## Six disasters on Tripod, Patroni, pg_auto_failover an
 .PHONY: patience
 patience: deps module ## A replay, a base copy and a reader stand still for 70 s under a real guard: none is ended
 	$(GO) test ./member-agent/effector -run Patience -count 1 -v -standstill 70s
+
+.PHONY: mariadb
+mariadb: deps ## Real MariaDBs under real guards: losses, killed waits, restarts, divergence, switchover and drill
+	$(GO) test ./member-agent/effector -run MariaDB -count 1 -v -mariadb
 
 .PHONY: noise
 noise: deps build ## Disturb a healthy fleet: no role may move; DURATION=2h SEED=7

@@ -85,6 +85,7 @@ func (f *flags) addTo(c *cobra.Command) {
 
 func run(ctx context.Context, f flags, kind guard.Kind) error {
 	log := slog.New(slog.NewJSONHandler(os.Stderr, nil))
+	slog.SetDefault(log)
 	credentials := guard.Credentials{
 		Certificate: filepath.Join(f.credentials, "tls.crt"),
 		Key:         filepath.Join(f.credentials, "tls.key"),

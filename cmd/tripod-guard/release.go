@@ -25,7 +25,7 @@ func releaseCommand() *cobra.Command {
 			case err != nil:
 				return err
 			case kind.Unguarded == nil:
-				return fmt.Errorf("a database of driver %s is not released by the guard: docs/leaving.md says what to do", kind.Name)
+				return fmt.Errorf("a database of driver %s is not released by the guard: restore a dump of it elsewhere", kind.Name)
 			case check:
 				return checkRelease(f, kind, epoch, c.OutOrStdout())
 			}

@@ -42,7 +42,8 @@ type Driver interface { //nolint:interfacebloat // the contract of a package of 
 	Resync(ctx context.Context, c Call, discard bool) (Resynced, error)
 	// SetSyncSet makes this primary wait for exactly the call's sync set,
 	// itself left out. On return every standby in it surely holds every write
-	// acknowledged so far.
+	// acknowledged so far. A driver that cannot wait for so many waits for some:
+	// the observation's Acknowledges names them, and the hub commits no other.
 	SetSyncSet(ctx context.Context, c Call) (Observation, error)
 }
 

@@ -172,6 +172,9 @@ type fleet struct {
 	// failsafe: the grants of the primary role offer pledges.
 	failsafe   bool
 	parameters map[string]string
+	// driver is the dataset's, postgresql if empty; guardFlags are added to each guard's.
+	driver     string
+	guardFlags []string
 }
 
 func newFleet(t *testing.T, names ...string) *fleet {
@@ -248,6 +251,7 @@ func (f *fleet) powerOn(name string) {
 	c.guard = exec.Command("unshare", "--pid", "--fork", "--kill-child", "--mount-proc", guardBinary, "run",
 		"--agents", c.effector.Addr().String(), "--address", c.address, "--port", port, "--tick", tick.String(), "--margin", margin.String(),
 		"--volume", filepath.Join(c.dir, "volume"), "--credentials", filepath.Join(c.dir, "credentials"), "--secrets", filepath.Join(c.dir, "secrets"))
+	c.guard.Args = append(c.guard.Args, f.guardFlags...)
 	c.guard.Stdout, c.guard.Stderr = log, log
 	must(f.t, c.guard.Start())
 }
@@ -337,7 +341,7 @@ func (f *fleet) grantAll() {
 }
 
 func (f *fleet) roleLocked(name string) *agentv1.RoleGrant {
-	r := &agentv1.RoleGrant{Dataset: dataset, Epoch: f.epoch, Role: agentv1.Role_ROLE_REPLICA, Driver: "postgresql",
+	r := &agentv1.RoleGrant{Dataset: dataset, Epoch: f.epoch, Role: agentv1.Role_ROLE_REPLICA, Driver: cmp.Or(f.driver, "postgresql"),
 		Parameters: f.parameters, Primary: f.primary, SyncSet: f.syncSet, Protection: agentv1.Protection_PROTECTION_ZERO_LOSS}
 	if c := f.centers[f.primary]; c != nil {
 		r.PrimaryAddress = c.address

@@ -5,6 +5,7 @@ package builtin
 
 import (
 	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/mariadb"
 	"tripod.dev/tripod/failover/driver/postgresql"
 	"tripod.dev/tripod/failover/driver/restore"
 )
@@ -14,5 +15,6 @@ func Drivers() catalog.List {
 	return catalog.List{
 		postgresql.Entry(),
 		restore.Entry(),
+		mariadb.Entry(),
 	}
 }

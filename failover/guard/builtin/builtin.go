@@ -5,6 +5,7 @@ package builtin
 
 import (
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/failover/guard/mariadb"
 	"tripod.dev/tripod/failover/guard/postgresql"
 )
 
@@ -12,5 +13,6 @@ import (
 func Kinds() []guard.Kind {
 	return []guard.Kind{
 		postgresql.Kind(),
+		mariadb.Kind(),
 	}
 }

@@ -1,0 +1,37 @@
+package mariadb
+
+import (
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// choice is what a resynchronisation does next; refusal is empty if it may.
+type choice struct {
+	method    driver.Method
+	keepAside bool
+	refusal   string
+}
+
+// decide is pure. Without an approval it allows one way to take transactions back: the rewind of
+// a primary that crashed, which removes only what the storage engine had not committed. No client
+// was told of that, whomever the primary waited for.
+func decide(status *agentv1.GuardStatus, found *agentv1.Divergence, discard bool) choice {
+	switch {
+	case found.GetEmpty():
+		return choice{method: driver.MethodCopy}
+	case found.GetMeasured() && !found.GetForeign() && found.GetCommits() == 0:
+		return choice{method: driver.MethodAttach}
+	case discard:
+		return choice{method: driver.MethodCopy, keepAside: true}
+	case found.GetForeign():
+		return choice{refusal: "it is not of the primary's lineage"}
+	case !found.GetMeasured():
+		return choice{refusal: "what it holds cannot be counted"}
+	case status.GetStandby() || status.GetHeldEpoch() == 0:
+		return choice{refusal: "its former primary may have told clients of them"}
+	case string(found.GetFacts()) != server.Unclean:
+		return choice{refusal: "it had committed them, so clients may have been told of them"}
+	}
+	return choice{method: driver.MethodRewind}
+}

@@ -1,0 +1,67 @@
+package mariadb
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+func TestDecide(t *testing.T) {
+	primary, replica := &agentv1.GuardStatus{HeldEpoch: 1}, &agentv1.GuardStatus{HeldEpoch: 1, Standby: true}
+	crashed := &agentv1.Divergence{Measured: true, Commits: 2, Facts: []byte(server.Unclean)}
+	stopped, foreign := &agentv1.Divergence{Measured: true, Commits: 2}, &agentv1.Divergence{Measured: true, Foreign: true}
+	for name, c := range map[string]struct {
+		status *agentv1.GuardStatus
+		found  *agentv1.Divergence
+		want   driver.Method
+	}{
+		"an empty volume is copied":                          {replica, &agentv1.Divergence{Empty: true}, driver.MethodCopy},
+		"a copy with nothing of its own follows":             {primary, &agentv1.Divergence{Measured: true}, driver.MethodAttach},
+		"a primary that crashed loses what was only waiting": {primary, crashed, driver.MethodRewind},
+		"a primary that stopped in order had committed":      {primary, stopped, ""},
+		"a replica's transactions were answered elsewhere":   {replica, crashed, ""},
+		"another database is never taken for a part":         {primary, foreign, ""},
+		"a torn copy is not known":                           {primary, &agentv1.Divergence{}, ""},
+	} {
+		got := decide(c.status, c.found, false)
+		if got.method != c.want || (got.refusal == "") != (c.want != "") {
+			t.Errorf("%s: %+v", name, got)
+		}
+		if approved := decide(c.status, c.found, true); c.want == "" && approved != (choice{method: driver.MethodCopy, keepAside: true}) {
+			t.Errorf("%s, with an approval: %+v", name, approved)
+		}
+	}
+}
+
+func TestOfSeveralStandbysThePresentOneIsKept(t *testing.T) {
+	for _, c := range []struct{ wanted, present, ready, want string }{
+		{"a b", "b", "a b", "b"}, {"a b", "", "b", "b"}, {"a", "b", "a b", "a"}, {"", "b", "a", ""}, {"a", "", "b", ""},
+	} {
+		if got := choose(strings.Fields(c.wanted), strings.Fields(c.present), strings.Fields(c.ready)); !slices.Equal(got, strings.Fields(c.want)) {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}
+
+func TestTheHubRefusesWhatMariaDBCannotKeep(t *testing.T) {
+	with := func(name, value string) []v1alpha1.DatasetMember {
+		return []v1alpha1.DatasetMember{{Parameters: map[string]string{"statefulSet": "db", name: value}}, {}, {Link: v1alpha1.LinkAsynchronous}}
+	}
+	for want, spec := range map[string]v1alpha1.DatasetSpec{
+		"":                      {Members: with("innodb_buffer_pool_size", "4G")},
+		"no such option":        {Members: with("sync_binlog", "0")},
+		"a size such as":        {Members: with("innodb_buffer_pool_size", "4GB")},
+		"from 30":               {Members: with("max_connections", "10")},
+		"waits for one standby": {Members: make([]v1alpha1.DatasetMember, 3)},
+	} {
+		err := check(&v1alpha1.Dataset{Spec: spec}).ToAggregate()
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

@@ -1,0 +1,146 @@
+// Package mariadb is the driver of MariaDB's replication by GTID. The guard does what needs the
+// files or the process; the driver looks from outside, by SQL over TLS, and decides. DESIGN.md
+// says on what each promise rests.
+package mariadb
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/guardclient"
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+)
+
+// Driver implements driver.Driver.
+type Driver struct {
+	*monitors
+	guards guardclient.Hosts
+	// findings hold a finding for each dataset's key.
+	findings sync.Map
+}
+
+// finding is what the last promotion or resynchronisation has left for later observations.
+type finding struct {
+	diverged *driver.Diverged
+	// account says what was taken back, and failure why the call failed.
+	account, failure string
+}
+
+// New returns a driver that connects to nothing yet.
+func New(guards guardclient.Hosts, secrets catalog.Secrets) *Driver {
+	return &Driver{guards: guards, monitors: &monitors{secrets: secrets, open: map[string]monitor{}}}
+}
+
+// Identity says what the driver can do.
+func (*Driver) Identity() driver.Identity {
+	return driver.Identity{Name: server.Name, Version: "10.11", ZeroLoss: true}
+}
+
+func (d *Driver) beginIdle(ctx context.Context, c driver.Call) (*guardclient.Copy, error) {
+	g, err := guardclient.BeginIdle(ctx, d.guards, c)
+	if err == nil {
+		g.Options = server.Options(c.Dataset.Parameters)
+	}
+	return g, err
+}
+
+// Promote makes this copy the primary at the call's epoch. Of several standbys it waits for one.
+func (d *Driver) Promote(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	g, err := d.beginIdle(ctx, c)
+	if err != nil {
+		return driver.Observation{}, err
+	}
+	g.Call.SyncSet = choose(g.Standbys(), g.Status.GetWaitsFor(), g.Standbys())
+	if err = g.BecomePrimary(ctx); err == nil {
+		err = d.prove(ctx, g)
+	}
+	d.note(ctx, c.Dataset, finding{}, err)
+	if err != nil {
+		return driver.Observation{}, err
+	}
+	return d.Observe(ctx, c.Dataset), nil
+}
+
+// prove writes past the log, because the standby may not be there yet.
+func (d *Driver) prove(ctx context.Context, g *guardclient.Copy) error {
+	set := g.Call.Dataset
+	err := d.ask(ctx, set, g.Address, func(c *server.Client) error {
+		return c.Exec(ctx, "REPLACE INTO tripod.probe VALUES (?, ?, UTC_TIMESTAMP(6))", set.Cluster, g.Call.Epoch)
+	})
+	if err != nil {
+		return fmt.Errorf("dataset %s: write to the copy: %w", set.Key(), err)
+	}
+	return nil
+}
+
+// Demote stops this primary in order.
+func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	g, err := guardclient.Begin(d.guards, c)
+	if err != nil {
+		return driver.Observation{}, err
+	}
+	if err := g.Close(ctx); err != nil {
+		return driver.Observation{}, err
+	}
+	o := fromStatus(g.Status)
+	if o.State != driver.StateClosed || o.Position.Bytes <= 0 {
+		return o, fmt.Errorf("dataset %s: its guard closed it, and reports it as %s with its log's end at %q", c.Dataset.Key(), o.State, o.Position.Text)
+	}
+	return o, nil
+}
+
+// Fence kills the database and then asks from outside whether it is gone.
+func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	g, err := guardclient.Begin(d.guards, c)
+	if err != nil {
+		return driver.Observation{}, err
+	}
+	if err := g.Fence(ctx); err != nil {
+		return driver.Observation{}, err
+	}
+	if dial(ctx, g.Address) == nil {
+		return driver.Observation{}, fmt.Errorf("dataset %s: the guard says fenced, and %s still answers", c.Dataset.Key(), g.Address)
+	}
+	return d.Observe(ctx, c.Dataset), nil
+}
+
+// Probe tries a write.
+func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error) {
+	g, err := guardclient.Begin(d.guards, c)
+	if err != nil {
+		return driver.Probed{}, err
+	}
+	if err := d.prove(ctx, g); err != nil {
+		return driver.Probed{Listening: dial(ctx, g.Address) == nil, Message: err.Error()}, nil
+	}
+	return driver.Probed{Listening: true, Writable: true}, nil
+}
+
+func dial(ctx context.Context, address string) error {
+	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", address)
+	if err == nil {
+		_ = conn.Close()
+	}
+	return err
+}
+
+// within asks until met says yes, or for limit.
+func within(ctx context.Context, limit time.Duration, met func() bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	for !met() {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,133 @@
+package mariadb
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/guardclient"
+	"tripod.dev/tripod/failover/driver/mariadb/gtid"
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+const (
+	observationTimeout = 2 * time.Second
+	// caughtUpTransactions is how little behind counts as without lag: a standby reports only a
+	// few times a second.
+	caughtUpTransactions = 1000
+)
+
+// standbysQuery lists the standbys whose guards have lately reported that they receive the log.
+const standbysQuery = "SELECT cluster, received FROM tripod.standbys WHERE at > UTC_TIMESTAMP(6) - INTERVAL 3 SECOND ORDER BY cluster"
+
+// awaitedQuery names the standby for which commits wait now, if there is one.
+const awaitedQuery = `SELECT cluster FROM tripod.awaited, information_schema.GLOBAL_STATUS
+	WHERE variable_name = 'RPL_SEMI_SYNC_MASTER_STATUS' AND variable_value = 'ON'`
+
+// Observe asks the guard's status and then the database itself.
+func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Observation) {
+	status, address, _ := d.guards.Host(set.Namespace, set.Name).Status()
+	o = fromStatus(status)
+	defer d.explain(set, &o)
+	switch {
+	case o.Role == driver.RoleNone:
+		d.keep(set.Key(), monitor{})
+		return o
+	case strings.HasPrefix(status.GetBusy(), "Start"):
+		o.State, o.Message = driver.StateStopped, "it is starting"
+		return o
+	}
+	ctx, cancel := context.WithTimeout(ctx, observationTimeout)
+	defer cancel()
+	if err := d.ask(ctx, set, address, func(c *server.Client) error { return observe(ctx, c, &o) }); err != nil {
+		o.State, o.Message = driver.StateUnknown, err.Error()
+	}
+	return o
+}
+
+func fromStatus(s *agentv1.GuardStatus) driver.Observation {
+	o := guardclient.Observation(s)
+	if end, err := gtid.Parse(o.Position.Text); err == nil {
+		o.Position.Bytes = end.End().Sequence
+	}
+	return o
+}
+
+// positionOf counts in transactions. Each start of a primary begins a branch.
+func positionOf(h gtid.History) driver.Position {
+	return driver.Position{Text: h.End().String(), Bytes: h.End().Sequence, Timeline: int64(len(h))}
+}
+
+func observe(ctx context.Context, c *server.Client, o *driver.Observation) error {
+	state, err := c.State(ctx)
+	if err != nil {
+		return err
+	}
+	if state.Writable {
+		o.Role, o.State, o.Position = driver.RolePrimary, driver.StateRunning, positionOf(state.History)
+		return observeStandbys(ctx, c, o)
+	}
+	r, err := c.Replication(ctx)
+	if err != nil {
+		return err
+	}
+	o.Role, o.Position, o.LagSeconds = driver.RoleReplica, positionOf(state.History.With(r.Received)), r.Behind
+	if r.Behind != nil {
+		o.Replay = new(time.Duration(*r.Behind) * time.Second)
+	}
+	if o.State = driver.StateStreaming; !r.Receives || !r.Applies {
+		o.State, o.Message = driver.StateDetached, cmp.Or(r.Error, "it receives no log")
+	}
+	return nil
+}
+
+func observeStandbys(ctx context.Context, c *server.Client, o *driver.Observation) error {
+	awaited, err := c.Row(ctx, awaitedQuery)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(o.HeldSyncSet, awaited["cluster"]) {
+		o.Acknowledges = []string{awaited["cluster"]}
+	}
+	standbys, err := c.Rows(ctx, standbysQuery)
+	for _, standby := range standbys {
+		o.Streaming = append(o.Streaming, standby["cluster"])
+		if standby.Int("received") >= o.Position.Bytes-caughtUpTransactions {
+			o.CaughtUp = append(o.CaughtUp, standby["cluster"])
+		}
+	}
+	return err
+}
+
+// note keeps what a call has found. A caller that has stopped waiting has seen no failure.
+func (d *Driver) note(ctx context.Context, set driver.Dataset, f finding, err error) {
+	if !errors.As(err, &f.diverged) && err != nil {
+		if f.diverged = d.found(set).diverged; ctx.Err() == nil {
+			f.failure = "cannot go on: " + strings.TrimPrefix(err.Error(), "dataset "+set.Key()+": ")
+		}
+	}
+	d.findings.Store(set.Key(), f)
+}
+
+func (d *Driver) found(set driver.Dataset) finding {
+	stored, _ := d.findings.Load(set.Key())
+	f, _ := stored.(finding)
+	return f
+}
+
+func (d *Driver) explain(set driver.Dataset, o *driver.Observation) {
+	switch f := d.found(set); {
+	case !o.GuardKnown:
+	case f.diverged != nil && o.Role == driver.RoleNone && o.State != driver.StateCopying:
+		o.State, o.Message = driver.StateDiverged, f.diverged.Error()
+	case o.State == driver.StateStreaming:
+		o.Message = f.account
+	case o.State != driver.StateRunning:
+		o.Waits = f.failure
+	}
+}

@@ -1,0 +1,160 @@
+package mariadb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/guardclient"
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// attachGrace is how long a replica that was started may take to receive.
+const attachGrace = 3 * time.Second
+
+// Resync makes this copy a replica of the call's primary: it asks the source, stops this copy,
+// measures, decides, and only then changes anything.
+func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (driver.Resynced, error) {
+	g, err := d.beginIdle(ctx, c)
+	if err == nil {
+		err = g.MayFollow()
+	}
+	if err != nil {
+		return driver.Resynced{}, err
+	}
+	// MariaDB itself refuses a replica whose last transaction the source does not hold.
+	if g.Follows() && d.streams(ctx, c.Dataset) {
+		return driver.Resynced{Method: driver.MethodNone, Observation: d.Observe(ctx, c.Dataset)}, nil
+	}
+	r := resync{Driver: d, copy: g, discard: discard}
+	err = r.run(ctx)
+	d.note(ctx, c.Dataset, finding{account: r.account()}, err)
+	r.result.Observation = d.Observe(ctx, c.Dataset)
+	return r.result, err
+}
+
+func (d *Driver) streams(ctx context.Context, set driver.Dataset) bool {
+	return within(ctx, attachGrace, func() bool { return d.Observe(ctx, set).State == driver.StateStreaming })
+}
+
+// resync is one call of Resync.
+type resync struct {
+	*Driver
+	copy    *guardclient.Copy
+	discard bool
+	source  *agentv1.SourceFacts
+	result  driver.Resynced
+}
+
+func (r *resync) run(ctx context.Context) error {
+	if err := r.readSource(ctx); err != nil {
+		return err
+	}
+	if err := r.mend(ctx); err != nil {
+		return err
+	}
+	if err := r.copy.Follow(ctx, nil); err != nil || r.streams(ctx, r.copy.Call.Dataset) || !r.logGone(ctx) {
+		return err
+	}
+	// It was measured that the copy holds nothing of its own.
+	r.result.Method = driver.MethodCopy
+	if err := r.copy.Halt(ctx); err != nil {
+		return err
+	}
+	if err := r.copy.Replace(ctx, r.source, false); err != nil {
+		return err
+	}
+	return r.copy.Follow(ctx, nil)
+}
+
+// readSource believes only the primary that has proven the call's epoch: an address says little
+// about who is behind it.
+func (r *resync) readSource(ctx context.Context) error {
+	c := r.copy.Call
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	login, err := r.login(ctx, c.Dataset, c.PrimaryAddress)
+	if err != nil {
+		return err
+	}
+	source := server.Open(login)
+	defer source.Close()
+	proof, err := source.Row(ctx, "SELECT epoch FROM tripod.probe WHERE cluster = ?", c.Primary)
+	var state server.State
+	if err == nil {
+		state, err = source.State(ctx)
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("dataset %s: ask the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
+	case !state.Writable || proof.Int("epoch") != c.Epoch:
+		return fmt.Errorf("dataset %s: the copy at %s is not %s's primary of epoch %d yet", c.Dataset.Key(), c.PrimaryAddress, c.Primary, c.Epoch)
+	}
+	r.source = &agentv1.SourceFacts{Address: c.PrimaryAddress, Position: state.History.End().String(), Facts: []byte(state.History.String())}
+	return nil
+}
+
+// mend leaves a stopped copy that holds nothing but the source's history.
+func (r *resync) mend(ctx context.Context) error {
+	if err := r.copy.Halt(ctx); err != nil {
+		return err
+	}
+	// A replica has received on until it stopped.
+	if err := r.readSource(ctx); err != nil {
+		return err
+	}
+	chosen, err := r.measure(ctx)
+	if err != nil {
+		return err
+	}
+	switch r.result.Method = chosen.method; chosen.method {
+	case driver.MethodAttach:
+		return nil
+	case driver.MethodCopy:
+		return r.copy.Replace(ctx, r.source, chosen.keepAside)
+	case driver.MethodRewind:
+		failure := r.copy.Rewind(ctx, r.source)
+		if failure == nil || ctx.Err() != nil || errors.Is(failure, driver.ErrRefused) {
+			return failure
+		}
+		if chosen, err = r.measure(ctx); err != nil || chosen.method == driver.MethodAttach {
+			return errors.Join(failure, err)
+		}
+		if chosen.refusal == "" {
+			chosen.refusal = fmt.Sprintf("they could not be taken back (%v)", failure)
+		}
+	}
+	return &driver.Diverged{Dataset: r.copy.Call.Dataset.Key(), Divergence: r.result.Divergence, Reason: chosen.refusal}
+}
+
+func (r *resync) measure(ctx context.Context) (choice, error) {
+	found, err := r.copy.Measure(ctx, r.source)
+	r.result.Divergence = driver.Divergence{Measured: found.GetMeasured() && !found.GetForeign(), Fork: found.GetForkPosition(),
+		Bytes: found.GetBytes(), Commits: found.GetCommits()}
+	return decide(r.copy.Status, found, r.discard), err
+}
+
+func (r *resync) logGone(ctx context.Context) (gone bool) {
+	_ = r.ask(ctx, r.copy.Call.Dataset, r.copy.Address, func(c *server.Client) error { // the next call looks again
+		replication, err := c.Replication(ctx)
+		gone = replication.LogGone && r.result.Method != driver.MethodCopy
+		return err
+	})
+	return gone
+}
+
+// account says what was taken back.
+func (r *resync) account() string {
+	found, why := r.result.Divergence, "none of them can have been acknowledged"
+	if found.Commits == 0 {
+		return ""
+	}
+	if r.discard {
+		why = "their loss was approved"
+	}
+	return fmt.Sprintf("found %d transactions in %d bytes after %s that %s does not have, %s; kept aside in tripod/aside on its volume",
+		found.Commits, found.Bytes, found.Fork, r.copy.Call.Primary, why)
+}

@@ -1,0 +1,178 @@
+// Package server is what driver and guard both know of a running MariaDB: its accounts, the
+// options that a dataset may set, and how it is asked.
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"tripod.dev/tripod/failover/driver/mariadb/gtid"
+)
+
+// Name is the driver's.
+const Name = "mariadb"
+
+// The accounts that the guard makes when it forms a dataset.
+const (
+	// MonitorUser is the agent's. It reads nobody's tables.
+	MonitorUser = "tripod_monitor"
+	// ReplicationUser receives the log without confirming it, and makes copies.
+	ReplicationUser = "tripod_replication"
+)
+
+// Unclean, as the facts of a Divergence, says that the copy's database did not stop in order.
+const Unclean = "unclean"
+
+// Mark is a write that goes into the log. It returns when the awaited standby has it, and so
+// everything before it.
+const Mark = "REPLACE INTO tripod.mark VALUES (1, UUID())"
+
+const dialTimeout = 2 * time.Second
+
+// Login says how a server is reached.
+type Login struct {
+	// Address is HOST:PORT, for TLS; or, with Local, the path of the server's socket.
+	Address        string
+	Local          bool
+	User, Password string
+	// Logged lets writes into the log. Others stay on this copy, and wait for no standby.
+	Logged bool
+}
+
+// Client asks one server. It connects when it needs to, and is safe for concurrent use.
+type Client struct{ db *sql.DB }
+
+// Open connects to nothing yet.
+func Open(l Login) *Client {
+	cfg := mysql.NewConfig()
+	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd = "unix", l.Address, l.User, l.Password
+	cfg.Timeout, cfg.InterpolateParams, cfg.Logger = dialTimeout, true, &mysql.NopLogger{}
+	if !l.Local {
+		// Each copy makes its own certificate.
+		cfg.Net, cfg.TLS = "tcp", &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}
+	}
+	if !l.Logged {
+		cfg.Params = map[string]string{"sql_log_bin": "0"}
+	}
+	connector, err := mysql.NewConnector(cfg)
+	if err != nil {
+		panic(err) // only for a collation or a network that is not set here
+	}
+	return &Client{sql.OpenDB(connector)}
+}
+
+// Close ends the connections.
+func (c *Client) Close() { _ = c.db.Close() }
+
+// Exec runs a statement; each ? in it takes an argument as a literal.
+func (c *Client) Exec(ctx context.Context, statement string, args ...any) error {
+	_, err := c.db.ExecContext(ctx, statement, args...)
+	return err
+}
+
+// All runs statements up to the first error.
+func (c *Client) All(ctx context.Context, statements ...string) error {
+	for _, statement := range statements {
+		if err := c.Exec(ctx, statement); err != nil {
+			return fmt.Errorf("%s: %w", statement, err)
+		}
+	}
+	return nil
+}
+
+// Row is a row by its columns' names. NULL is empty.
+type Row map[string]string
+
+// Int is 0 for what is no number.
+func (r Row) Int(column string) int64 {
+	n, _ := strconv.ParseInt(r[column], 10, 64)
+	return n
+}
+
+// Rows returns the whole answer to a query.
+func (c *Client) Rows(ctx context.Context, query string, args ...any) ([]Row, error) {
+	rows, err := c.db.QueryContext(ctx, query, args...)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	columns, err := rows.Columns()
+	var all []Row
+	for err == nil && rows.Next() {
+		values := make([]any, len(columns))
+		for i := range values {
+			values[i] = new(sql.NullString)
+		}
+		err = rows.Scan(values...)
+		row := Row{}
+		for i, name := range columns {
+			row[name] = values[i].(*sql.NullString).String
+		}
+		all = append(all, row)
+	}
+	return all, errors.Join(err, rows.Err())
+}
+
+// Row returns the first row of the answer, or nil.
+func (c *Client) Row(ctx context.Context, query string, args ...any) (Row, error) {
+	rows, err := c.Rows(ctx, query, args...)
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	return rows[0], nil
+}
+
+// State is what a server says of itself.
+type State struct {
+	Writable bool
+	// History is of the server's own log; a replica may have received more.
+	History gtid.History
+}
+
+// State takes no lock that a waiting commit holds.
+func (c *Client) State(ctx context.Context) (State, error) {
+	row, err := c.Row(ctx, "SELECT NOT @@read_only AS writable, @@gtid_binlog_state AS history")
+	if err != nil {
+		return State{}, err
+	}
+	history, err := gtid.Parse(row["history"])
+	return State{Writable: row.Int("writable") == 1, History: history}, err
+}
+
+// Replication is how a replica does; zero if it follows nobody.
+type Replication struct {
+	Receives, Applies bool
+	// Received is the last whole transaction in the relay log.
+	Received gtid.ID
+	// Behind is in seconds, nil if not known.
+	Behind *int64
+	// LogGone: the source no longer has the log that comes next.
+	LogGone bool
+	Error   string
+}
+
+// Replication reads SHOW SLAVE STATUS.
+func (c *Client) Replication(ctx context.Context) (Replication, error) {
+	const fatalErrorReadingBinlog = 1236
+	row, err := c.Row(ctx, "SHOW SLAVE STATUS")
+	if err != nil {
+		return Replication{}, err
+	}
+	received, err := gtid.Parse(row["Gtid_IO_Pos"])
+	r := Replication{Receives: row["Slave_IO_Running"] == "Yes", Applies: row["Slave_SQL_Running"] == "Yes", Received: received.End(),
+		LogGone: row.Int("Last_IO_Errno") == fatalErrorReadingBinlog, Error: row["Last_SQL_Error"]}
+	if r.Error == "" {
+		r.Error = row["Last_IO_Error"]
+	}
+	if row["Seconds_Behind_Master"] != "" {
+		r.Behind = new(row.Int("Seconds_Behind_Master"))
+	}
+	return r, err
+}

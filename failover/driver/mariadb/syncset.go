@@ -1,0 +1,97 @@
+package mariadb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/guardclient"
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+)
+
+const (
+	// readyGrace is how long a standby may take to be nearly caught up.
+	readyGrace = 3 * time.Second
+	// confirmTimeout bounds the time for which writes wait for a standby that is not proven yet.
+	confirmTimeout = 5 * time.Second
+)
+
+// choose picks the one standby that MariaDB can wait for: the present one while it is wanted, else
+// the first that is ready.
+func choose(wanted, present, ready []string) []string {
+	for _, standby := range slices.Concat(present, ready) {
+		if slices.Contains(wanted, standby) {
+			return []string{standby}
+		}
+	}
+	return nil
+}
+
+// SetSyncSet makes this primary wait for one standby of the call's sync set, or for none if the
+// set has none. The observation's Acknowledges names it, and the hub commits no other.
+func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	g, err := guardclient.Begin(d.guards, c)
+	if err != nil {
+		return driver.Observation{}, err
+	}
+	if g.Status.GetMode() != guardclient.Primary || g.Status.GetHeldEpoch() != c.Epoch {
+		return driver.Observation{}, fmt.Errorf("dataset %s: this copy is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
+	}
+	kept := choose(g.Standbys(), g.Status.GetWaitsFor(), nil)
+	if err := g.WaitFor(ctx, kept, true); err != nil {
+		return driver.Observation{}, err
+	}
+	if len(kept) == 0 && len(g.Standbys()) > 0 {
+		if err := d.grow(ctx, g); err != nil {
+			return driver.Observation{}, fmt.Errorf("dataset %s: wait for %v: %w", c.Dataset.Key(), g.Standbys(), err)
+		}
+	}
+	return d.Observe(ctx, c.Dataset), nil
+}
+
+// grow leaves no gap: a standby has caught up; the primary waits for it; it has confirmed a write
+// made after that, and so has all before; then that is remembered.
+func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
+	var standby []string
+	if !within(ctx, readyGrace, func() bool {
+		standby = choose(g.Standbys(), nil, d.Observe(ctx, g.Call.Dataset).CaughtUp)
+		return standby != nil
+	}) {
+		return fmt.Errorf("no standby receives the log of this primary within %d transactions: one must follow and catch up first", caughtUpTransactions)
+	}
+	err := g.WaitFor(ctx, standby, false)
+	if err == nil {
+		err = d.confirm(ctx, g, standby[0])
+	}
+	if err == nil {
+		return g.WaitFor(ctx, standby, true)
+	}
+	// Nothing has relied on the standby yet, and writes must not wait for one that does not come.
+	back, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmTimeout)
+	defer cancel()
+	return errors.Join(err, g.WaitFor(back, nil, false))
+}
+
+func (d *Driver) confirm(ctx context.Context, g *guardclient.Copy, standby string) error {
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	login, err := d.login(ctx, g.Call.Dataset, g.Address)
+	if err != nil {
+		return err
+	}
+	login.Logged = true
+	c := server.Open(login)
+	defer c.Close()
+	if err := c.Exec(ctx, server.Mark); err != nil {
+		return fmt.Errorf("%s did not confirm a write: %w", standby, err)
+	}
+	// A primary that has restarted meanwhile has answered without waiting.
+	awaited, err := c.Row(ctx, awaitedQuery)
+	if err == nil && awaited["cluster"] != standby {
+		err = fmt.Errorf("the primary does not wait for %s", standby)
+	}
+	return err
+}

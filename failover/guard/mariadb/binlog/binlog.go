@@ -1,0 +1,154 @@
+// Package binlog reads where the transactions are in MariaDB's binary logs and relay logs, and
+// nothing of their content. The format is in "Replication Protocol" of MariaDB's documentation;
+// events must have checksums.
+package binlog
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+
+	"tripod.dev/tripod/failover/driver/mariadb/gtid"
+)
+
+// Magic begins every file.
+const Magic = "\xfebin"
+
+const headerSize, checksumSize = 19, 4
+
+// Types of events.
+const (
+	query             = 2
+	stop              = 3
+	rotate            = 4
+	formatDescription = 15
+	xid               = 16
+	xaPrepare         = 38
+	checkpoint        = 161
+	gtidEvent         = 162
+	gtidList          = 163
+)
+
+// Log reads files that continue one another. Its zero value is ready.
+type Log struct {
+	// Whole, if set, is shown each transaction that is complete, with its events. These are
+	// valid until it returns.
+	Whole func(id gtid.ID, events []byte) error
+
+	// Before is the history at the beginning of the last file, which only a binary log tells.
+	Before gtid.History
+	// Begun is true once the last file has told Before.
+	Begun bool
+	// InUse is true when the last file was not closed in order.
+	InUse bool
+	// Format is the event that describes the first file.
+	Format []byte
+
+	open       gtid.ID // the transaction under way, or zero
+	standalone bool
+	events     []byte
+}
+
+// Read goes through a file up to its end, or to the first event that is torn, as a crash leaves it.
+func (l *Log) Read(ctx context.Context, path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	l.Before, l.Begun, l.InUse = nil, false, true
+	in := bufio.NewReaderSize(file, 1<<16)
+	if magic, _ := in.Peek(len(Magic)); string(magic) != Magic {
+		return nil
+	}
+	_, _ = in.Discard(len(Magic))
+	var event bytes.Buffer
+	for ctx.Err() == nil {
+		switch err := next(in, &event, info.Size()); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return fmt.Errorf("read %s: %w", path, err)
+		}
+		if err := l.take(event.Bytes()); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// next returns io.EOF where the whole events end.
+func next(in *bufio.Reader, event *bytes.Buffer, limit int64) error {
+	header, err := in.Peek(headerSize)
+	if err != nil {
+		return err
+	}
+	size := int64(binary.LittleEndian.Uint32(header[9:]))
+	if size < headerSize+checksumSize || size > limit {
+		return io.EOF
+	}
+	event.Reset()
+	if _, err := io.CopyN(event, in, size); err != nil {
+		return err
+	}
+	content, sum := event.Bytes()[:size-checksumSize], binary.LittleEndian.Uint32(event.Bytes()[size-checksumSize:])
+	// The flag of a file in use is set after the description's checksum was made.
+	if content[4] != formatDescription && crc32.ChecksumIEEE(content) != sum {
+		return io.EOF
+	}
+	return nil
+}
+
+func (l *Log) take(event []byte) error {
+	const inUse, standalone = 1, 1
+	kind, body := event[4], event[headerSize:len(event)-checksumSize]
+	switch {
+	case kind == formatDescription:
+		if l.InUse = event[17]&inUse != 0; l.Format == nil {
+			l.Format = bytes.Clone(event)
+			l.Format[17] &^= inUse
+		}
+		return nil
+	case kind == gtidList && !l.Begun:
+		l.Before, l.Begun = list(body), true
+		return nil
+	case kind == gtidEvent && len(body) > 12:
+		l.open = gtid.ID{Sequence: int64(binary.LittleEndian.Uint64(body)), Domain: binary.LittleEndian.Uint32(body[8:]), Server: binary.LittleEndian.Uint32(event[5:])}
+		l.standalone, l.events = body[12]&standalone != 0, l.events[:0]
+	case l.open == gtid.ID{}, kind == rotate, kind == stop, kind == checkpoint, kind == gtidList:
+		return nil // a relay log may have these in the middle of a transaction
+	}
+	l.events = append(l.events, event...)
+	ends := kind == xid || kind == xaPrepare ||
+		kind == query && (l.standalone || bytes.HasSuffix(body, []byte("\x00COMMIT")) || bytes.HasSuffix(body, []byte("\x00ROLLBACK")))
+	if !ends {
+		return nil
+	}
+	id := l.open
+	if l.open = (gtid.ID{}); l.Whole == nil {
+		return nil
+	}
+	return l.Whole(id, l.events)
+}
+
+func list(body []byte) (h gtid.History) {
+	const entry, countBits = 16, 1<<28 - 1
+	if len(body) < 4 {
+		return nil
+	}
+	count := binary.LittleEndian.Uint32(body) & countBits
+	for body = body[4:]; count > 0 && len(body) >= entry; body, count = body[entry:], count-1 {
+		h = h.With(gtid.ID{Domain: binary.LittleEndian.Uint32(body), Server: binary.LittleEndian.Uint32(body[4:]), Sequence: int64(binary.LittleEndian.Uint64(body[8:]))})
+	}
+	return h
+}

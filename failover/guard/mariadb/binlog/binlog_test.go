@@ -1,0 +1,54 @@
+package binlog
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"tripod.dev/tripod/failover/driver/mariadb/gtid"
+)
+
+func event(kind byte, body string) []byte {
+	e := make([]byte, headerSize)
+	e[4], e[5] = kind, 9
+	binary.LittleEndian.PutUint32(e[9:], uint32(headerSize+len(body)+checksumSize))
+	e = append(e, body...)
+	return binary.LittleEndian.AppendUint32(e, crc32.ChecksumIEEE(e))
+}
+
+func begin(sequence, flags byte) []byte {
+	return event(gtidEvent, string([]byte{sequence, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, flags}))
+}
+
+// The tests of member-agent/effector read the logs of real servers. These are the ends that a
+// power loss leaves: cut anywhere, with or without zeros after the cut.
+func TestOnlyWholeTransactionsCount(t *testing.T) {
+	const rows = 23
+	content := slices.Concat([]byte(Magic), event(formatDescription, "format"))
+	var ends []int
+	for _, transaction := range [][]byte{
+		slices.Concat(begin(1, 0), event(rows, "a"), event(xid, "x")),
+		slices.Concat(begin(2, 1), event(query, "db\x00CREATE TABLE t")),
+		slices.Concat(begin(3, 0), event(query, "db\x00SAVEPOINT s"), event(rotate, "r"), event(formatDescription, "f"), event(rows, "b"), event(query, "db\x00COMMIT")),
+	} {
+		content = append(content, transaction...)
+		ends = append(ends, len(content))
+	}
+	path := filepath.Join(t.TempDir(), "relay.000001")
+	for cut := range len(content) + 1 {
+		for _, zeros := range []int{0, 64} {
+			if err := os.WriteFile(path, append(content[:cut:cut], make([]byte, zeros)...), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			var last gtid.ID
+			log := Log{Whole: func(id gtid.ID, _ []byte) error { last = id; return nil }}
+			whole, _ := slices.BinarySearch(ends, cut+1)
+			if err := log.Read(t.Context(), path); err != nil || last.Sequence != int64(whole) || whole > 0 && (last.Domain != 7 || last.Server != 9) {
+				t.Fatalf("cut after %d bytes, with %d zeros, it ends at %v (%v), want transaction %d", cut, zeros, last, err, whole)
+			}
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package mariadb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"syscall"
+	"time"
+
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/failover/guard/process"
+)
+
+// daemon is one mariadbd, and the guard's client of it.
+type daemon struct {
+	*server.Client
+	child *process.Process
+}
+
+// launch returns when the server has recovered and answers. After an error it has ended.
+func (p *place) launch(ctx context.Context, args []string) (*daemon, error) {
+	spec := p.tool("sbin/mariadbd", args...)
+	spec.Files[1], spec.Files[2] = os.Stderr, os.Stderr
+	child, err := p.Processes.Start(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	d := &daemon{Client: server.Open(p.local()), child: child}
+	err = every(ctx, 20*time.Millisecond, func() (bool, error) {
+		if d.ended() {
+			return false, errors.Join(errors.New("MariaDB did not start: the log of the pod says why"), child.Err())
+		}
+		return d.Exec(ctx, "DO 1") == nil, nil
+	})
+	if err != nil {
+		d.kill()
+		return nil, err
+	}
+	return d, nil
+}
+
+func (d *daemon) ended() bool {
+	select {
+	case <-d.child.Done():
+		return true
+	default:
+		return false
+	}
+}
+
+func (d *daemon) kill() {
+	d.child.Signal(syscall.SIGKILL)
+	<-d.child.Done()
+	d.Close()
+}
+
+// shutDown returns when the server has ended, after it has sent its log to every replica that is
+// connected. A commit that waits for its standby holds that up.
+func (d *daemon) shutDown(ctx context.Context) error {
+	refused := d.Exec(ctx, "SHUTDOWN WAIT FOR ALL SLAVES") // the answer may be lost in the shutdown
+	select {
+	case <-d.child.Done():
+		return d.child.Err()
+	case <-ctx.Done():
+		return fmt.Errorf("wait for MariaDB to end: %w", errors.Join(ctx.Err(), refused))
+	}
+}
+
+// apart runs a server on the copy in folder that nobody else can reach, for the time of work.
+func (p *place) apart(ctx context.Context, folder string, domain uint32, more []string, work func(*daemon) error) error {
+	args, err := p.arguments(folder, domain, nil)
+	if err != nil {
+		return err
+	}
+	d, err := p.launch(ctx, append(append(args, "--skip-networking"), more...))
+	if err != nil {
+		return err
+	}
+	defer d.kill()
+	if err := work(d); err != nil {
+		return err
+	}
+	return d.shutDown(ctx)
+}

@@ -1,0 +1,191 @@
+package mariadb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// lookEvery is how often the guard looks at its running database, and a standby at its primary.
+const lookEvery = 250 * time.Millisecond
+
+const letClientsIn = "SET GLOBAL init_connect = ''"
+
+// engine implements guard.Engine and guard.Gate.
+type engine struct {
+	*place
+	early      *earlyAnswers
+	goroutines sync.WaitGroup
+	// current is nil before the first start.
+	current atomic.Pointer[life]
+}
+
+// life is one start of the database.
+type life struct {
+	*daemon
+	writable atomic.Bool
+	// gate names the standby that clients wait for; nil when they are let in.
+	gate atomic.Pointer[[]string]
+	// unfollow returns when the guard no longer steers the replica. It is the worker's alone.
+	unfollow func()
+}
+
+func newEngine(p *place) *engine { return &engine{place: p, early: newEarlyAnswers()} }
+
+// Start runs the copy as mode and returns when it accepts connections.
+func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) error {
+	args, err := e.arrange(ctx, s)
+	if err != nil {
+		return err
+	}
+	d, err := e.launch(ctx, args)
+	if err != nil {
+		return err
+	}
+	l := &life{daemon: d, unfollow: func() {}}
+	e.current.Store(l)
+	e.early.reset()
+	e.goroutines.Go(func() {
+		<-d.child.Done()
+		exited(d.child.Err())
+		d.Close()
+	})
+	e.beside(l, func(ctx context.Context) { e.watch(ctx, l) })
+	if err := e.applySalvage(ctx); err != nil {
+		return err
+	}
+	if mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY {
+		return e.startPrimary(ctx, l, s.GetWaitFor())
+	}
+	e.follow(l, s.GetPrimaryAddress())
+	return l.Exec(ctx, letClientsIn)
+}
+
+// arrange readies the stopped copy, and returns the arguments of its server.
+func (e *engine) arrange(ctx context.Context, s *agentv1.DatabaseSettings) ([]string, error) {
+	held, err := e.salvage(ctx)
+	if err != nil {
+		return nil, err
+	}
+	args, err := e.arguments(e.data(), held.End().Domain, s.GetOptions())
+	if err != nil {
+		return nil, err
+	}
+	network, err := e.network()
+	return append(args, network...), errors.Join(err, os.RemoveAll(e.data(unused)))
+}
+
+// beside runs work until the database ends, or until stop is called; stop waits for it.
+func (e *engine) beside(l *life, work func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	e.goroutines.Go(func() {
+		defer close(done)
+		defer cancel()
+		work(ctx)
+	})
+	e.goroutines.Go(func() {
+		select {
+		case <-l.child.Done():
+			cancel()
+		case <-done:
+		}
+	})
+	return func() { cancel(); <-done }
+}
+
+func (e *engine) watch(ctx context.Context, l *life) {
+	_ = every(ctx, lookEvery, func() (bool, error) { // until ctx ends
+		if row, err := l.Row(ctx, "SELECT NOT @@read_only AS writable"); err == nil {
+			l.writable.Store(row.Int("writable") == 1)
+		}
+		e.early.look(ctx, l.Client)
+		return false, nil
+	})
+}
+
+// startPrimary keeps clients away until the standby has the log up to here: the recovery has made
+// every logged commit visible, those that waited, too.
+func (e *engine) startPrimary(ctx context.Context, l *life, standbys []string) error {
+	if err := e.waitFor(ctx, l, standbys, 0); err != nil {
+		return err
+	}
+	if len(standbys) == 0 {
+		return l.All(ctx, letClientsIn, "SET GLOBAL read_only = OFF")
+	}
+	if err := l.Exec(ctx, "SET GLOBAL read_only = OFF"); err != nil {
+		return err
+	}
+	l.gate.Store(&standbys)
+	e.beside(l, func(ctx context.Context) {
+		login := e.local()
+		login.Logged = true
+		c := server.Open(login)
+		defer c.Close()
+		if every(ctx, lookEvery, func() (bool, error) { return c.All(ctx, server.Mark, letClientsIn) == nil, nil }) == nil {
+			l.gate.Store(nil)
+		}
+	})
+	return nil
+}
+
+// Promote applies all that the replica has received, and then makes it writable.
+func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error {
+	l := e.current.Load()
+	l.unfollow()
+	if err := detach(ctx, l.Client); err != nil {
+		return err
+	}
+	if err := e.waitFor(ctx, l, s.GetWaitFor(), 0); err != nil {
+		return err
+	}
+	return l.Exec(ctx, "SET GLOBAL read_only = OFF")
+}
+
+// Configure makes a replica follow another address, or a primary wait for another standby.
+func (e *engine) Configure(ctx context.Context, s *agentv1.DatabaseSettings) error {
+	l := e.current.Load()
+	if s.GetPrimaryAddress() != "" {
+		e.follow(l, s.GetPrimaryAddress())
+		return nil
+	}
+	return e.waitFor(ctx, l, s.GetWaitFor(), standbyGrace)
+}
+
+// Stop ends the database in order, and fails if it has ended otherwise.
+func (e *engine) Stop(ctx context.Context) error {
+	if l := e.current.Load(); l != nil && !l.ended() {
+		l.unfollow()
+		if err := l.shutDown(ctx); err != nil {
+			return err
+		}
+	}
+	log, err := e.readLog(ctx)
+	if err == nil && log.unclean {
+		err = fmt.Errorf("MariaDB has ended after %s without closing its log", log.history.End())
+	}
+	return err
+}
+
+// Writable is as of the last look.
+func (e *engine) Writable() (bool, error) {
+	l := e.current.Load()
+	return l != nil && !l.ended() && l.writable.Load(), nil
+}
+
+// Awaits names the standby that must have the log before clients are let in.
+func (e *engine) Awaits() []string {
+	if l := e.current.Load(); l != nil && !l.ended() {
+		if standbys := l.gate.Load(); standbys != nil {
+			return *standbys
+		}
+	}
+	return nil
+}

@@ -1,0 +1,30 @@
+// Package mariadb runs a MariaDB for the guard: its files, its programs, and SQL over its local
+// socket. failover/driver/mariadb/DESIGN.md says on what each promise rests.
+package mariadb
+
+import (
+	"fmt"
+
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/failover/guard"
+)
+
+// Kind is MariaDB as tripod-guard knows it. Programs is the folder above bin and sbin.
+func Kind() guard.Kind {
+	return guard.Kind{Name: server.Name, Programs: "/usr", Port: 3306, User: "mysql", Open: open}
+}
+
+func open(at guard.Place) (guard.Database, error) {
+	p, err := newPlace(at)
+	if err != nil {
+		return guard.Database{}, err
+	}
+	e, c := newEngine(p), copies{p}
+	if err := c.finishSwap(); err != nil {
+		return guard.Database{}, fmt.Errorf("recover the volume: %w", err)
+	}
+	return guard.Database{
+		Parts: guard.Parts{Engine: e, Copier: c, Probe: p.listening, Waits: e.early, Gate: e, Gauge: &gauge{place: p}, Vacant: c.vacant},
+		Wait:  e.goroutines.Wait, Rehearse: rehearsal{e, c}.run,
+	}, nil
+}

@@ -1,0 +1,132 @@
+package mariadb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"tripod.dev/tripod/failover/driver/mariadb/gtid"
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/failover/guard/mariadb/binlog"
+	"tripod.dev/tripod/failover/guard/volume"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// holds reads all that the stopped copy has, applied or only received; unapplied is in bytes.
+func (c copies) holds(ctx context.Context) (own ownLog, unapplied int64, err error) {
+	if own, err = c.readLog(ctx); err != nil {
+		return own, 0, err
+	}
+	own.history, err = c.readUnapplied(ctx, own.history, func(_, events []byte) error {
+		unapplied += int64(len(events))
+		return nil
+	})
+	return own, unapplied, err
+}
+
+// Position is the last transaction of the stopped copy.
+func (c copies) Position(ctx context.Context) (position string, branch int64, err error) {
+	own, _, err := c.holds(ctx)
+	return own.history.End().String(), int64(len(own.history)), err
+}
+
+// Measure compares the copy's logs with the source's history, and starts no server.
+func (c copies) Measure(ctx context.Context, source *agentv1.SourceFacts) (*agentv1.Divergence, error) {
+	found, _, err := c.measure(ctx, source)
+	return found, err
+}
+
+// measure also returns the binary logs that hold transactions after the fork.
+func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found *agentv1.Divergence, files []string, err error) {
+	theirs, err := gtid.Parse(string(source.GetFacts()))
+	if err != nil {
+		return nil, nil, fmt.Errorf("the source's history: %w", err)
+	}
+	own, unapplied, err := c.holds(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	end := own.history.End()
+	fork, related := own.history.Fork(theirs)
+	found = &agentv1.Divergence{Measured: true, Foreign: !related, ForkPosition: fork.String(), EndPosition: end.String()}
+	if !related || fork == end {
+		return found, nil, nil
+	}
+	if own.unclean {
+		found.Facts = []byte(server.Unclean)
+	}
+	files, found.Bytes, err = c.after(ctx, fork)
+	found.Commits, found.Bytes = end.Sequence-fork.Sequence, found.Bytes+unapplied
+	return found, files, err
+}
+
+// after lists the binary logs from the fork on, and counts the bytes of its transactions there.
+func (c copies) after(ctx context.Context, fork gtid.ID) (files []string, bytes int64, err error) {
+	log := binlog.Log{Whole: func(id gtid.ID, events []byte) error {
+		if id.Sequence > fork.Sequence {
+			bytes += int64(len(events))
+		}
+		return nil
+	}}
+	all, err := c.series(binaryLogs)
+	for _, file := range slices.Backward(all) {
+		files = append(files, file)
+		if err = log.Read(ctx, file); err != nil || log.Begun && log.Before.End().Sequence <= fork.Sequence {
+			break
+		}
+	}
+	return files, bytes, err
+}
+
+// Rewind keeps the logs after the fork aside, and lets MariaDB recover as a replica: that takes
+// back the transactions that InnoDB had only prepared, and no others. It fails if more is left
+// after the fork. A recovery that is cut short can be repeated, so the copy is never torn.
+func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch int64) (torn bool, err error) {
+	_, files, err := c.measure(ctx, source)
+	for _, file := range files {
+		if err == nil {
+			err = keep(file, c.aside(epoch))
+		}
+	}
+	if err != nil {
+		return false, fmt.Errorf("keep the log aside: %w", err)
+	}
+	if err := c.apart(ctx, c.data(), 0, []string{"--init-rpl-role=SLAVE"}, func(*daemon) error { return nil }); err != nil {
+		return false, err
+	}
+	left, err := c.Measure(ctx, source)
+	if err == nil && (left.GetCommits() > 0 || left.GetForeign()) {
+		err = fmt.Errorf("%d transactions after %s were committed", left.GetCommits(), left.GetForkPosition())
+	}
+	return false, err
+}
+
+func (c copies) aside(epoch int64) string {
+	return c.Volume.Path("tripod", "aside", fmt.Sprint("epoch-", epoch))
+}
+
+// keep copies a file into folder, unless an earlier attempt has: that copy may hold more.
+func keep(file, folder string) error {
+	kept := filepath.Join(folder, filepath.Base(file))
+	if err := os.MkdirAll(folder, 0o700); err != nil || exists(kept) {
+		return err
+	}
+	in, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := os.Create(kept + ".new")
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, in)
+	if err := errors.Join(err, out.Sync(), out.Close()); err != nil {
+		return err
+	}
+	return errors.Join(os.Rename(out.Name(), kept), volume.SyncDir(folder), volume.SyncDir(filepath.Dir(folder)))
+}

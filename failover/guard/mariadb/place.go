@@ -1,0 +1,134 @@
+package mariadb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/failover/guard/process"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// place is one copy's volume and what is around it.
+type place struct {
+	guard.Place
+	// admin is the guard's own user. MariaDB lets it in over the local socket, by its uid.
+	admin string
+}
+
+func newPlace(at guard.Place) (*place, error) {
+	self, err := user.LookupId(strconv.Itoa(os.Geteuid()))
+	if err != nil {
+		return nil, fmt.Errorf("the guard's user needs a name in /etc/passwd to log in to MariaDB: %w", err)
+	}
+	p := &place{Place: at, admin: self.Username}
+	return p, p.makeFolder(p.Volume.Path("run"))
+}
+
+func (p *place) data(names ...string) string {
+	return p.Volume.Path(append([]string{"data"}, names...)...)
+}
+
+func (p *place) socket() string { return p.Volume.Path("run", "mariadb.sock") }
+
+// local is the guard's login; its writes stay out of the log.
+func (p *place) local() server.Login {
+	return server.Login{Address: p.socket(), Local: true, User: p.admin}
+}
+
+// makeFolder makes one that belongs to the database's user.
+func (p *place) makeFolder(path string) error {
+	return errors.Join(os.MkdirAll(path, 0o700), p.own(path))
+}
+
+func (p *place) own(path string) error {
+	if p.User == nil {
+		return nil
+	}
+	return os.Chown(path, int(p.User.Uid), int(p.User.Gid))
+}
+
+func (p *place) secret(name string) (string, error) {
+	content, err := os.ReadFile(filepath.Join(p.Secrets, name))
+	value := strings.TrimRight(string(content), "\r\n")
+	if err != nil || value == "" {
+		return "", errors.Join(fmt.Errorf("the credentials Secret, mounted at %s, needs the key %s", p.Secrets, name), err)
+	}
+	return value, nil
+}
+
+// tool describes a program of MariaDB's that reads no configuration file.
+func (p *place) tool(program string, args ...string) process.Spec {
+	return process.Spec{Path: filepath.Join(p.Programs, program), Args: append([]string{"--no-defaults"}, args...),
+		Dir: p.Volume.Path("run"), User: p.User,
+		Env: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", "TMPDIR=" + p.Volume.Path("run")}}
+}
+
+// load runs the statements that a tool prints. In binary mode the client obeys none of its own
+// commands in them.
+func (p *place) load(ctx context.Context, from process.Spec, logged bool) error {
+	into := p.tool("bin/mariadb", "--binary-mode", "--max-allowed-packet=1G", "--socket="+p.socket(), "--user="+p.admin,
+		fmt.Sprintf("--init-command=SET sql_log_bin = %t", logged))
+	into.User = nil
+	return p.Processes.Pipe(ctx, from, into)
+}
+
+func (p *place) listening(ctx context.Context) bool {
+	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(p.Port)))
+	if err == nil {
+		_ = conn.Close()
+	}
+	return !errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// gauge implements guard.Gauge. A dump does not know its size.
+type gauge struct {
+	*place
+	activity process.Activity
+}
+
+func (g *gauge) Progress() (*agentv1.WorkProgress, bool) {
+	_, active := g.activity.Look()
+	return nil, active
+}
+
+func (g *gauge) Room() (size, free int64) {
+	var stat unix.Statfs_t
+	if err := unix.Statfs(g.Volume.Path(), &stat); err != nil {
+		return 0, 0
+	}
+	return int64(stat.Blocks) * stat.Frsize, int64(stat.Bavail) * stat.Frsize
+}
+
+// every calls step until it is done or fails, or ctx ends.
+func every(ctx context.Context, pause time.Duration, step func() (done bool, err error)) error {
+	tick := time.NewTicker(pause)
+	defer tick.Stop()
+	for {
+		if done, err := step(); done || err != nil {
+			return err
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}

@@ -1,0 +1,101 @@
+package mariadb
+
+import (
+	"cmp"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"fmt"
+	"maps"
+	"math"
+	mathrand "math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/failover/guard/volume"
+)
+
+// ownConnections are kept from the clients' user, for guard, agent and standbys.
+const ownConnections = 20
+
+// defaults come first: a dataset's options may replace them.
+var defaults = []string{
+	"--character-set-server=utf8mb4", "--innodb-log-file-size=32M", "--binlog-expire-logs-seconds=259200", "--slave-parallel-threads=4",
+}
+
+// owned are the settings that the promises rest on. They come last, and the last one counts.
+var owned = []string{
+	// Every copy logs every transaction, under the ID that its primary gave it.
+	"--log-bin=" + binaryLogs, "--log-slave-updates", "--binlog-format=ROW", "--binlog-checksum=CRC32", "--gtid-strict-mode",
+	"--max-binlog-size=64M", "--skip-binlog-annotate-row-events", "--log-bin-trust-function-creators",
+	// Nothing is sent or confirmed before it is on the disk. With 3, InnoDB flushes the commit
+	// itself: what a recovery finds only prepared was answered to nobody.
+	"--sync-binlog=1", "--relay-log=" + relayLogs, "--sync-relay-log=1", "--innodb-flush-log-at-trx-commit=3",
+	// A commit waits before others see it, also while no standby is there, and for ten years.
+	"--rpl-semi-sync-master-wait-point=AFTER_SYNC", "--rpl-semi-sync-master-wait-no-slave", "--rpl-semi-sync-master-timeout=315360000000",
+	// A promotion must not wait long for the dead primary.
+	"--rpl-semi-sync-slave-kill-conn-timeout=1", "--slave-net-timeout=4",
+	// The guard says when the copy follows, is written to, and lets clients in.
+	"--skip-slave-start", "--read-only", "--init-connect=SIGNAL SQLSTATE '08004' SET MESSAGE_TEXT = 'the guard lets no client in yet'",
+	"--skip-name-resolve", "--log-warnings=1",
+}
+
+// freshID is a server's or a domain's ID that no other has, but for a chance of one in 2^32.
+func freshID() uint32 { return 1 + mathrand.Uint32N(math.MaxUint32) }
+
+// arguments are those of a server on the copy in folder.
+func (p *place) arguments(folder string, domain uint32, options map[string]string) ([]string, error) {
+	args := slices.Clone(defaults)
+	for _, name := range slices.Sorted(maps.Keys(options)) {
+		if err := server.CheckOption(name, options[name]); err != nil {
+			return nil, fmt.Errorf("parameter %s: %w", name, err)
+		}
+		args = append(args, "--"+name+"="+options[name])
+	}
+	connections, _ := strconv.Atoi(cmp.Or(options["max_connections"], "200"))
+	return slices.Concat(args, owned, []string{
+		fmt.Sprint("--max-connections=", connections), fmt.Sprint("--max-user-connections=", connections-ownConnections),
+		fmt.Sprint("--server-id=", freshID()), fmt.Sprint("--gtid-domain-id=", domain),
+		"--datadir=" + folder, "--socket=" + p.socket(), "--pid-file=" + p.Volume.Path("run", "mariadb.pid"),
+	}), nil
+}
+
+// network returns the arguments of a server that others reach, by TLS alone.
+func (p *place) network() ([]string, error) {
+	if p.Apart {
+		return []string{"--skip-networking"}, nil
+	}
+	pair := p.Volume.Path("tripod", "mariadb.pem")
+	if !exists(pair) {
+		content, err := selfSigned(p.Cluster)
+		if err == nil {
+			err = volume.WriteFile(pair, content, 0o600)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("make the database's certificate: %w", err)
+		}
+	}
+	return []string{fmt.Sprint("--port=", p.Port), "--ssl-cert=" + pair, "--ssl-key=" + pair, "--require-secure-transport"}, p.own(pair)
+}
+
+// selfSigned returns a certificate and its key.
+func selfSigned(name string) ([]byte, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(20, 0, 0)}
+	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, err
+	}
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...), err
+}

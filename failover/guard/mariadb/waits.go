@@ -1,0 +1,148 @@
+package mariadb
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+)
+
+// MariaDB takes the confirmation of whichever replica offers one. So the primary decides who may:
+// a replica's guard offers confirmations only while it logs in to an account of its own, and the
+// primary has that account for the one standby that it waits for.
+
+const (
+	standbyPrefix = "tripod_standby_"
+	// standbyGrace is how long a new standby may take to log in to its account, while commits do
+	// not wait for it yet.
+	standbyGrace = 2 * time.Second
+)
+
+// waitFor makes every later commit wait for the standby, or for none.
+func (e *engine) waitFor(ctx context.Context, l *life, standbys []string, grace time.Duration) error {
+	switch len(standbys) {
+	case 0:
+		e.early.pause(ctx, l.Client)
+		if err := l.All(ctx, "SET GLOBAL rpl_semi_sync_master_enabled = OFF", "DELETE FROM tripod.awaited"); err != nil {
+			return err
+		}
+		return dropStandbys(ctx, l.Client, "")
+	case 1:
+		return e.waitForOne(ctx, l, standbys[0], grace)
+	}
+	return fmt.Errorf("MariaDB waits for one standby, not for %v", standbys)
+}
+
+func (e *engine) waitForOne(ctx context.Context, l *life, standby string, grace time.Duration) error {
+	awaited, err := l.Row(ctx, "SELECT cluster FROM tripod.awaited WHERE @@rpl_semi_sync_master_enabled")
+	if err != nil || awaited["cluster"] == standby {
+		return err
+	}
+	password, err := e.secret("replication-password")
+	if err != nil {
+		return err
+	}
+	account := standbyPrefix + standby
+	if err := dropStandbys(ctx, l.Client, account); err != nil {
+		return err
+	}
+	if err := l.Exec(ctx, "GRANT REPLICATION SLAVE, CONNECTION ADMIN ON *.* TO ? IDENTIFIED BY ?", account, password); err != nil {
+		return fmt.Errorf("make the account %s: %w", account, err)
+	}
+	if err := l.Exec(ctx, "REPLACE INTO tripod.awaited VALUES (1, ?)", standby); err != nil {
+		return err
+	}
+	waiting, cancel := context.WithTimeout(ctx, grace)
+	defer cancel()
+	_ = every(waiting, 20*time.Millisecond, func() (bool, error) { // commits wait for a standby that comes later
+		row, err := l.Row(ctx, "SELECT id FROM information_schema.PROCESSLIST WHERE user = ? AND command = 'Binlog Dump'", account)
+		return row != nil, err
+	})
+	if err := e.early.resume(ctx, l.Client); err != nil {
+		return err
+	}
+	return l.Exec(ctx, "SET GLOBAL rpl_semi_sync_master_enabled = ON")
+}
+
+// dropStandbys removes the standbys' accounts but one, and ends their sessions. A copy has those
+// of its source.
+func dropStandbys(ctx context.Context, c *server.Client, but string) error {
+	accounts, err := c.Rows(ctx, `SELECT user FROM mysql.global_priv WHERE LOCATE(?, user) = 1 AND user <> ?`, standbyPrefix, but)
+	for _, account := range accounts {
+		for _, statement := range []string{"DROP USER ?", "KILL CONNECTION USER ?"} {
+			if err := c.Exec(ctx, statement, account["user"]); err != nil {
+				return fmt.Errorf("remove the account %s: %w", account["user"], err)
+			}
+		}
+	}
+	return err
+}
+
+// earlyAnswers implements guard.Waits. MariaDB counts the commits that went on without a
+// confirmation. Those that a smaller sync set has let go are not early.
+type earlyAnswers struct {
+	// seen is MariaDB's count at the last look, or paused while commits wait for nobody.
+	seen   atomic.Int64
+	unread atomic.Int64
+	grown  chan struct{}
+}
+
+const paused = -1
+
+func newEarlyAnswers() *earlyAnswers { return &earlyAnswers{grown: make(chan struct{}, 1)} }
+
+func unconfirmed(ctx context.Context, c *server.Client) (int64, error) {
+	row, err := c.Row(ctx, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_no_tx'")
+	return row.Int("Value"), err
+}
+
+func (a *earlyAnswers) reset() { a.seen.Store(paused) }
+
+func (a *earlyAnswers) pause(ctx context.Context, c *server.Client) {
+	a.look(ctx, c)
+	a.reset()
+}
+
+func (a *earlyAnswers) resume(ctx context.Context, c *server.Client) error {
+	n, err := unconfirmed(ctx, c)
+	if err == nil {
+		a.seen.CompareAndSwap(paused, n)
+	}
+	return err
+}
+
+func (a *earlyAnswers) look(ctx context.Context, c *server.Client) {
+	before := a.seen.Load()
+	if before == paused {
+		return
+	}
+	// FLUSH STATUS sets MariaDB's count back.
+	if n, err := unconfirmed(ctx, c); err == nil && a.seen.CompareAndSwap(before, n) && n > before {
+		a.unread.Add(n - before)
+		select {
+		case a.grown <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (*earlyAnswers) Prepare(context.Context) {}
+
+func (*earlyAnswers) Enforced() (bool, string) {
+	return false, "MariaDB lets KILL end the wait of a commit, and of those in its group"
+}
+
+func (a *earlyAnswers) Cancelled(ctx context.Context) (int64, error) {
+	for {
+		if n := a.unread.Swap(0); n > 0 {
+			return n, nil
+		}
+		select {
+		case <-a.grown:
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+	}
+}
