@@ -35,6 +35,10 @@ func (l *Lab) LoadImage(ctx context.Context, reference, program string) error {
 	if err != nil {
 		return err
 	}
+	return l.loadEverywhere(ctx, archive)
+}
+
+func (l *Lab) loadEverywhere(ctx context.Context, archive image.Archive) error {
 	images := newImagery(l)
 	images.archives = []image.Archive{archive}
 	close(images.done)

@@ -194,8 +194,7 @@ func (b *Business) Audit(ctx context.Context, gone ...string) (validate.Report, 
 		if slices.Contains(gone, c.Name) {
 			continue
 		}
-		copied, err := validate.ReadCopy(ctx, validate.Endpoint{Name: c.Name, Address: c.Address.String() + ":" + ledger.Port},
-			config.User, config.Password, config.Database)
+		copied, err := validate.ReadCopyAs(ctx, validate.Endpoint{Name: c.Name, Address: c.Address.String() + ":" + config.Port}, config)
 		if err != nil {
 			return validate.Report{}, err
 		}

@@ -7,9 +7,6 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
-
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // Counters are live totals over all clients.
@@ -119,54 +116,25 @@ func (c *client) try(ctx context.Context, r Record) error {
 // error before COMMIT was sent wraps errRefused: the server rolls back what was never
 // committed.
 func (c *client) transfer(ctx context.Context, r Record) (timeline int64, err error) {
-	tx, err := c.conn.Begin(ctx)
+	tx, err := c.conn.begin(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("%w: begin: %w", errRefused, err)
 	}
 	if err := c.habit.begin(ctx, tx); err != nil {
 		return 0, fmt.Errorf("%w: %w", errRefused, err)
 	}
-	made, err := tx.Exec(ctx, `INSERT INTO requests (id) VALUES ($1) ON CONFLICT DO NOTHING`, r.ID)
+	fresh, err := tx.request(ctx, r.ID)
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", errRefused, err)
 	}
-	if made.RowsAffected() == 0 {
-		_ = tx.Rollback(ctx) // there is nothing to undo
+	if !fresh {
 		return 0, errFound
 	}
-	if timeline, err = move(ctx, tx, r); err != nil {
+	if timeline, err = tx.move(ctx, r); err != nil {
 		return 0, fmt.Errorf("%w: %w", errRefused, err)
 	}
 	if err := c.habit.commit(ctx, tx); err != nil {
-		var pg *pgconn.PgError
-		if errors.Is(err, pgx.ErrTxCommitRollback) || errors.As(err, &pg) && pg.Code[:2] == "25" { // read-only or aborted: it said no
-			return 0, fmt.Errorf("%w: commit: %w", errRefused, err)
-		}
 		return 0, fmt.Errorf("commit: %w", err)
 	}
 	return timeline, nil
 }
-
-// move books a transfer and returns the timeline of the PostgreSQL that does it.
-func move(ctx context.Context, tx pgx.Tx, r Record) (timeline int64, err error) {
-	// Accounts are locked in one order by all clients: no deadlocks.
-	first, second := r.From, r.To
-	deltaFirst, deltaSecond := -r.Amount, r.Amount
-	if first > second {
-		first, second, deltaFirst, deltaSecond = second, first, deltaSecond, deltaFirst
-	}
-	batch := &pgx.Batch{}
-	batch.Queue(`UPDATE accounts SET balance = balance + $2 WHERE id = $1`, first, deltaFirst)
-	batch.Queue(`UPDATE accounts SET balance = balance + $2 WHERE id = $1`, second, deltaSecond)
-	batch.Queue(`INSERT INTO transfers (id, source, target, amount, timeline)
-		SELECT $1, $2, $3, $4, ('x' || substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8))::bit(32)::bigint
-		RETURNING timeline`, r.ID, r.From, r.To, r.Amount).QueryRow(func(row pgx.Row) error { return row.Scan(&timeline) })
-	return timeline, tx.SendBatch(ctx, batch).Close()
-}
-
-var (
-	// errRefused marks a transfer that surely did not happen in this attempt.
-	errRefused = errors.New("refused")
-	// errFound marks a transfer that an earlier attempt has made, as the database says.
-	errFound = errors.New("the database has it already")
-)

@@ -3,7 +3,7 @@
 //
 // It is a black box: it finds the database through the global service's name,
 // asks the hub nothing else, and knows nothing of roles or epochs but the
-// PostgreSQL timeline that accepted a transfer.
+// timeline that accepted a transfer. The database is a PostgreSQL or a MariaDB.
 //
 // Its clients are as real ones are: they time out, hang up and come through a
 // pooler (habit.go, mix.go), ask again for what they do not know (client.go), and

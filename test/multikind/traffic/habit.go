@@ -2,20 +2,17 @@ package traffic
 
 import (
 	"context"
-	"crypto/tls"
 	"math/rand/v2"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // habit is how a client treats its transactions. Each is what some driver, framework
 // or person does every day.
 type habit interface {
 	// begin is what the client does before it moves money.
-	begin(ctx context.Context, tx pgx.Tx) error
+	begin(ctx context.Context, tx transaction) error
 	// commit ends the transaction. No error means: the client was told that it is done.
-	commit(ctx context.Context, tx pgx.Tx) error
+	commit(ctx context.Context, tx transaction) error
 }
 
 // habits are all but patience, by the words that name the clients.
@@ -34,8 +31,8 @@ var habits = []struct {
 // patient waits for the answer as long as an attempt may take.
 type patient struct{}
 
-func (patient) begin(context.Context, pgx.Tx) error         { return nil }
-func (patient) commit(ctx context.Context, tx pgx.Tx) error { return tx.Commit(ctx) }
+func (patient) begin(context.Context, transaction) error         { return nil }
+func (patient) commit(ctx context.Context, tx transaction) error { return tx.commit(ctx) }
 
 // patience is how long a client waits that has little of it: mostly longer than a
 // commit takes while all is well.
@@ -49,10 +46,10 @@ type leaving struct {
 	random *rand.Rand
 }
 
-func (l leaving) commit(ctx context.Context, tx pgx.Tx) error {
+func (l leaving) commit(ctx context.Context, tx transaction) error {
 	ctx, cancel := context.WithTimeout(ctx, patience(l.random))
 	defer cancel()
-	return tx.Commit(ctx)
+	return tx.commit(ctx)
 }
 
 // cancelling sends a cancel request, as psql does at Ctrl-C and JDBC at a query
@@ -62,14 +59,13 @@ type cancelling struct {
 	random *rand.Rand
 }
 
-func (c cancelling) commit(ctx context.Context, tx pgx.Tx) error {
-	server := tx.Conn().PgConn()
+func (c cancelling) commit(ctx context.Context, tx transaction) error {
 	asked := make(chan struct{})
 	cancel := time.AfterFunc(patience(c.random), func() {
 		defer close(asked)
-		_ = server.CancelRequest(ctx) // a request that is lost cancels nothing
+		tx.cancel(ctx)
 	})
-	err := tx.Commit(ctx)
+	err := tx.commit(ctx)
 	if !cancel.Stop() {
 		<-asked // or it would meet the next statement
 	}
@@ -79,10 +75,7 @@ func (c cancelling) commit(ctx context.Context, tx pgx.Tx) error {
 // careless has read that synchronous_commit is slow.
 type careless struct{ patient }
 
-func (careless) begin(ctx context.Context, tx pgx.Tx) error {
-	_, err := tx.Exec(ctx, `SET LOCAL synchronous_commit = off`)
-	return err
-}
+func (careless) begin(ctx context.Context, tx transaction) error { return tx.hurry(ctx) }
 
 // dropping loses its connection without a word, as a process does that is killed.
 type dropping struct {
@@ -90,24 +83,17 @@ type dropping struct {
 	random *rand.Rand
 }
 
-func (d dropping) commit(ctx context.Context, tx pgx.Tx) error {
-	socket := tx.Conn().PgConn().Conn()
-	if secured, ok := socket.(*tls.Conn); ok {
-		socket = secured.NetConn()
-	}
-	drop := time.AfterFunc(patience(d.random), func() { _ = socket.Close() })
+func (d dropping) commit(ctx context.Context, tx transaction) error {
+	drop := time.AfterFunc(patience(d.random), tx.drop)
 	defer drop.Stop()
-	return tx.Commit(ctx)
+	return tx.commit(ctx)
 }
 
 // limited has a statement_timeout. It ends a statement that waits for a lock, and no
 // commit.
 type limited struct{ patient }
 
-func (limited) begin(ctx context.Context, tx pgx.Tx) error {
-	_, err := tx.Exec(ctx, `SET LOCAL statement_timeout = '500ms'`)
-	return err
-}
+func (limited) begin(ctx context.Context, tx transaction) error { return tx.limit(ctx) }
 
 // slow reads first and thinks, with its transaction open.
 type slow struct {
@@ -115,9 +101,8 @@ type slow struct {
 	random *rand.Rand
 }
 
-func (s slow) begin(ctx context.Context, tx pgx.Tx) error {
-	var sum int64
-	if err := tx.QueryRow(ctx, `SELECT coalesce(sum(balance), 0)::bigint FROM accounts`).Scan(&sum); err != nil {
+func (s slow) begin(ctx context.Context, tx transaction) error {
+	if err := tx.look(ctx); err != nil {
 		return err
 	}
 	thinking := time.NewTimer(patience(s.random))

@@ -42,7 +42,7 @@ type Record struct {
 	From      int    `json:"from,omitempty"`
 	To        int    `json:"to,omitempty"`
 	Amount    int64  `json:"amount,omitempty"`
-	// Timeline of the PostgreSQL that accepted an acknowledged transfer.
+	// Timeline of the database that accepted an acknowledged transfer.
 	Timeline int64  `json:"timeline,omitempty"`
 	Server   string `json:"server,omitempty"`
 	Error    string `json:"error,omitempty"`

@@ -22,7 +22,11 @@ type Config struct {
 	// Copies, if set, take the place of Host: clients try these HOST:PORT by chance, and
 	// stay with one that accepts writes.
 	Copies []string
-	// User, Password and Database as PostgreSQL wants them. TLS is required.
+	// MariaDB says that the database is one, and no PostgreSQL; it has no pooler and no Copies.
+	MariaDB bool
+	// NoCancel makes the clients that would send cancel requests patient.
+	NoCancel bool
+	// User, Password and Database are the clients'. TLS is required.
 	User, Password, Database string
 	// Accounts all start with Balance units.
 	Accounts int
@@ -80,7 +84,7 @@ func New(config Config) *Ledger {
 	config = config.Defaults()
 	return &Ledger{
 		config:   config,
-		roles:    cast(config.Seed, config.Clients, config.PoolerPort != ""),
+		roles:    cast(config),
 		resolver: &Resolver{Servers: config.Resolvers, Timeout: 250 * time.Millisecond},
 	}
 }
@@ -97,26 +101,9 @@ func (l *Ledger) Open(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("open the ledger: %w", err)
 	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	// What makes a transfer that is asked for again happen once is the table of
-	// requests. There is no unique constraint on transfers.id: a constraint would hide
-	// what the audit is there to find.
-	_, err = conn.Exec(ctx, `
-		CREATE TABLE IF NOT EXISTS accounts (id int PRIMARY KEY, balance bigint NOT NULL);
-		CREATE TABLE IF NOT EXISTS requests (id text PRIMARY KEY);
-		CREATE TABLE IF NOT EXISTS transfers (
-			id text NOT NULL, source int NOT NULL, target int NOT NULL, amount bigint NOT NULL,
-			timeline bigint NOT NULL, at timestamptz NOT NULL DEFAULT now());
-		CREATE INDEX IF NOT EXISTS transfers_id ON transfers (id);
-		CREATE INDEX IF NOT EXISTS transfers_at ON transfers (at)`)
-	if err != nil {
-		return fmt.Errorf("make the ledger's tables: %w", err)
-	}
-	_, err = conn.Exec(ctx,
-		`INSERT INTO accounts SELECT n, $2 FROM generate_series(0, $1 - 1) AS n ON CONFLICT DO NOTHING`,
-		l.config.Accounts, l.config.Balance)
-	if err != nil {
-		return fmt.Errorf("make the ledger's accounts: %w", err)
+	defer conn.close(context.WithoutCancel(ctx))
+	if err := conn.furnish(ctx, l.config.Accounts, l.config.Balance); err != nil {
+		return fmt.Errorf("make the ledger's tables and accounts: %w", err)
 	}
 	return nil
 }

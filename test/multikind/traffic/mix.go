@@ -17,7 +17,8 @@ type role struct {
 // cast gives each client of a run its role. Two are patient, so that an outage is
 // measured by clients that do nothing but wait; then comes each other habit once, and then
 // what chance brings. One in three goes through the pooler, where there is one.
-func cast(seed uint64, clients int, pooler bool) []role {
+func cast(c Config) []role {
+	seed, clients, pooler := c.Seed, c.Clients, c.PoolerPort != ""
 	random := rand.New(rand.NewPCG(seed, 0))
 	order := random.Perm(len(habits))
 	first := random.IntN(3)
@@ -29,7 +30,9 @@ func cast(seed uint64, clients int, pooler bool) []role {
 			if other < len(order) {
 				i = order[other]
 			}
-			r.name, r.habit = habits[i].name, habits[i].of(r.random)
+			if habits[i].name != "cancelling" || !c.NoCancel {
+				r.name, r.habit = habits[i].name, habits[i].of(r.random)
+			}
 		}
 		if r.pooled = pooler && n%3 == first; r.pooled {
 			r.name += "-pooled"

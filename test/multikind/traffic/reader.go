@@ -3,8 +3,6 @@ package traffic
 import (
 	"context"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // reader looks at the newest transfers of all clients and remembers what it saw: what
@@ -51,11 +49,7 @@ func (r *reader) run(ctx context.Context) error {
 func (r *reader) newest(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.ledger.config.Attempt)
 	defer cancel()
-	rows, err := r.conn.Query(ctx, `SELECT id FROM transfers ORDER BY at DESC LIMIT 200`)
-	if err != nil {
-		return nil, err
-	}
-	return pgx.CollectRows(rows, pgx.RowTo[string])
+	return r.conn.newest(ctx)
 }
 
 func (r *reader) remember(ids []string) error {

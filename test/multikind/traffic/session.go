@@ -20,7 +20,7 @@ type session struct {
 	// session of the database.
 	pooled bool
 
-	conn     *pgx.Conn
+	conn     connection
 	endpoint string
 }
 
@@ -44,12 +44,12 @@ func (s *session) hangUp() {
 	// The other side may be a center without power: no polite goodbye.
 	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
-	_ = s.conn.Close(ctx)
+	s.conn.close(ctx)
 	s.conn = nil
 }
 
 // connect resolves the name and opens one session with its own deadline.
-func (l *Ledger) connect(ctx context.Context, pooled bool) (*pgx.Conn, string, error) {
+func (l *Ledger) connect(ctx context.Context, pooled bool) (connection, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.config.Connect+l.resolver.Timeout*time.Duration(len(l.config.Resolvers)))
 	defer cancel()
 	if len(l.config.Copies) > 0 {
@@ -64,13 +64,17 @@ func (l *Ledger) connect(ctx context.Context, pooled bool) (*pgx.Conn, string, e
 	if err != nil {
 		return nil, "", err
 	}
+	if l.config.MariaDB {
+		conn, err := DialMariaDB(ctx, endpoint, l.config)
+		return mariadb{conn}, endpoint, err
+	}
 	conn, err := dial(ctx, endpoint, l.config.User, l.config.Password, l.config.Database, l.config.Connect, mode)
-	return conn, endpoint, err
+	return postgres{conn}, endpoint, err
 }
 
 // connectWritable tries one copy, as libpq does with load_balance_hosts=random and
 // target_session_attrs=read-write.
-func (l *Ledger) connectWritable(ctx context.Context) (*pgx.Conn, string, error) {
+func (l *Ledger) connectWritable(ctx context.Context) (connection, string, error) {
 	endpoint := l.config.Copies[rand.IntN(len(l.config.Copies))]
 	conn, err := Dial(ctx, endpoint, l.config.User, l.config.Password, l.config.Database, l.config.Connect)
 	if err != nil {
@@ -80,7 +84,7 @@ func (l *Ledger) connectWritable(ctx context.Context) (*pgx.Conn, string, error)
 		_ = conn.Close(ctx)
 		return nil, "", fmt.Errorf("connect to %s: %w", endpoint, err)
 	}
-	return conn, endpoint, nil
+	return postgres{conn}, endpoint, nil
 }
 
 // Dial opens a session to one PostgreSQL at HOST:PORT over TLS. Statements are prepared
