@@ -149,6 +149,8 @@ linters:
           allow:
             - tripod.dev/tripod/deploy
             - tripod.dev/tripod/hub/api/
+            - tripod.dev/tripod/test/browser
+            - tripod.dev/tripod/test/directory
             - tripod.dev/tripod/test/freeport
             - tripod.dev/tripod/test/multikind
           deny:

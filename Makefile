@@ -274,7 +274,8 @@ verify: deps lint ## What CI runs beside the tests: formatting, vet, lint, gener
 	cd test/multikind/coredns && $(GO) mod tidy -diff
 	cd test/multikind/storage/sidecars && $(GO) mod tidy -diff
 	$(MAKE) generate
-	@test -z "$$(git status --porcelain -- hub/api proto)" || { git status --short -- hub/api proto; echo 'generated code is stale: commit the result of `make generate`'; exit 1; }
+	cd $(WEB) && npm run --silent check
+	@test -z "$$(git status --porcelain -- hub/api proto hub/console/dist)" || { git status --short -- hub/api proto hub/console/dist; echo 'generated code is stale: commit the result of `make generate`'; exit 1; }
 
 .PHONY: lint
 lint: $(GOLANGCI_LINT) ## Import rules, sizes and the usual checks
@@ -285,11 +286,37 @@ $(GOLANGCI_LINT):
 	mv bin/golangci-lint $@
 
 .PHONY: generate
-generate: ## Regenerate deepcopy, CRDs, protobuf code and the guard's list of databases
+generate: console ## Regenerate deepcopy, CRDs, protobuf code, the guard's list of databases and the console
 	$(CONTROLLER_GEN) object paths=./hub/api/v1alpha1
 	$(CONTROLLER_GEN) crd:crdVersions=v1 output:crd:artifacts:config=hub/api/crds paths=./hub/api/v1alpha1
 	./proto/generate.sh
 	$(GO) test ./failover/driver/builtin -count 1 -run TheGuardsList -update
+
+# Only these targets need Node.js: what they make for the browser is committed.
+WEB := hub/console/web
+
+$(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
+	@command -v npm >/dev/null || $(MAKE) --no-print-directory deps PACKAGES='nodejs npm'
+	cd $(WEB) && npm ci
+
+.PHONY: console
+console: $(WEB)/node_modules/.package-lock.json ## Generate hub/console/dist from hub/console/web
+	cd $(WEB) && node tools/build.js
+
+.PHONY: browser
+browser: $(WEB)/node_modules/.package-lock.json ## Install Chromium and build the console's tests; S62 and test-console do this themselves
+	@$(MAKE) --no-print-directory deps PACKAGES='chromium fonts-inter fonts-noto-cjk'
+	cd $(WEB) && node tools/build.js tests
+
+.PHONY: test-console
+test-console: programs ## The console in Chromium at a hub of one member: sign-in, rights, and 500 clusters with 2,000 applications
+	$(GO) test ./test/console -count 1 -timeout 20m -v -browser
+
+.PHONY: console-pictures
+console-pictures: deps build ## Play S62; every page goes into _scenarios/console, and those of docs/console.md into docs/pictures
+	@$(MAKE) --no-print-directory deps PACKAGES=pngquant
+	$(GO) test ./test/multikind/scenario -count 1 -timeout 30m -v -run '^TestS62' -pictures $(CURDIR)/_scenarios/console
+	for p in docs/pictures/console-*.png; do pngquant --force --strip --nofs --output $$p _scenarios/console/$${p##*/console-}; done
 
 .PHONY: clean
 clean: ## Remove the lab and what was built

@@ -28,7 +28,7 @@ func (m *Member) openEntrance(ctx context.Context) (err error) {
 
 // front is the first handler of every request to the API server's port.
 func (m *Member) front(filters http.Handler) http.Handler {
-	return m.entrance.Front(m.routes.Front(filters))
+	return m.console.Front(m.entrance.Front(m.routes.Front(filters)))
 }
 
 // newNotices makes the leader's sender of notices.

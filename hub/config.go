@@ -23,6 +23,7 @@ import (
 	"tripod.dev/tripod/failover/lease"
 	"tripod.dev/tripod/hub/api/endpoint"
 	"tripod.dev/tripod/hub/api/textfile"
+	"tripod.dev/tripod/hub/console"
 )
 
 // Ports of every hub member.
@@ -78,6 +79,8 @@ type Config struct {
 	// same on every member; changes act without a restart, but for anonymous. Empty
 	// believes certificates and tokens of the hub's own only.
 	AuthenticationConfigFile string `json:"authenticationConfigFile,omitempty"`
+	// Console says how the console signs people in, and what its reports compare with.
+	Console console.Settings `json:"console,omitempty,omitzero"`
 	// AuditPolicyFile is an audit.k8s.io/v1 Policy (--audit-policy-file); empty
 	// records metadata of all requests, and plans, runs and approvals with content.
 	AuditPolicyFile string `json:"auditPolicyFile,omitempty"`

@@ -14,6 +14,7 @@ import (
 	"tripod.dev/tripod/hub/access"
 	"tripod.dev/tripod/hub/apiserver"
 	"tripod.dev/tripod/hub/audit"
+	"tripod.dev/tripod/hub/console"
 	"tripod.dev/tripod/hub/encryption"
 	"tripod.dev/tripod/hub/fleetstate"
 	"tripod.dev/tripod/hub/gateway"
@@ -57,6 +58,7 @@ type Member struct {
 	audit        *audit.Log
 	routes       *gateway.Routes
 	entrance     *entrance.Entrance
+	console      *console.Console
 	apiserver    *apiserver.Server
 	sessions     *session.Server
 	services     services
@@ -100,6 +102,7 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		{"audit log", m.openAudit},
 		// 5. The Kubernetes API with the gateway in it.
 		{"automation API", m.openEntrance},
+		{"console", m.openConsole},
 		{"API server", m.openAPIServer},
 		// 6. What every member does with the API: catalog, desired state, DNS, rules of access.
 		{"services", m.openServices},

@@ -24,8 +24,9 @@ func (m *Member) openRules(context.Context) error {
 	return err
 }
 
-// serveRules adds the routes below /access.
+// serveRules adds the routes below /access, and the console's reads.
 func (m *Member) serveRules(next http.Handler) http.Handler {
+	next = m.console.Reads(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !m.rules.Serve(w, r) && !m.explainPlacement(w, r) {
 			next.ServeHTTP(w, r)

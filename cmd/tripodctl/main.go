@@ -80,6 +80,7 @@ nothing was moved, 3 a run waits for a person, 4 what became of a run is not kno
 		newHubCommand(&door),
 		newJoinTokenCommand(&door),
 		newAgentManifestCommand(&door),
+		newConsoleCommand(&door),
 		newClustersCommand(&door),
 		newAppsCommand(&door),
 		newPlacementForCommand(&door),

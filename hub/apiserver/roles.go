@@ -55,7 +55,7 @@ func clusterRoles() []rbacv1.ClusterRole {
 		role(RoleViewer, map[string]string{"rbac.authorization.k8s.io/aggregate-to-view": "true"}, viewerRules()...),
 		role(RoleAuditor, nil, append(viewerRules(),
 			rule(rbacv1.GroupName, []string{"roles", "rolebindings", "clusterroles", "clusterrolebindings"}, reading...),
-			rbacv1.PolicyRule{NonResourceURLs: []string{accessreview.Path}, Verbs: []string{"get"}},
+			rbacv1.PolicyRule{NonResourceURLs: []string{accessreview.Path, "/audit/events"}, Verbs: []string{"get"}},
 		)...),
 		role(RoleOperator, nil, append(viewerRules(),
 			ownRule([]string{"clusters", "recoveryplans"}, writing...),

@@ -17,7 +17,7 @@ func Pages(t *testing.T, root string) map[string]string {
 	err := fs.WalkDir(os.DirFS(root), ".", func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
-		case entry.IsDir() && (path == "bin" || path == "dist" || path == ".git" || path[0] == '_'):
+		case entry.IsDir() && (path == "bin" || path == "dist" || path == ".git" || entry.Name() == "node_modules" || path[0] == '_'):
 			return fs.SkipDir
 		case strings.HasSuffix(path, ".md"):
 			var text []byte

@@ -23,7 +23,13 @@ type hubConfig struct {
 	Members      []hubMember `json:"members"`
 	DNS          hubDNS      `json:"dns"`
 	Drivers      []string    `json:"drivers"`
+
+	AuthenticationConfigFile string `json:"authenticationConfigFile,omitempty"`
 }
+
+// HubAuthentication is the file below lib that a member takes as its AuthenticationConfiguration,
+// if the file is there when the member starts.
+const HubAuthentication = hubDir + "/authentication.yaml"
 
 type hubMember struct {
 	Name    string `json:"name"`
@@ -52,6 +58,9 @@ func (p Plan) PrepareHub(lib string, members []Plan, token []byte) error {
 		HubTokenFile: inside + "/hub-token",
 		DNS:          hubDNS{Listen: p.Address.String() + ":53", Zones: []string{DNSZone}},
 		Drivers:      []string{"register"}, // test/register; it runs where a scenario puts it
+	}
+	if _, err := os.Stat(filepath.Join(lib, HubAuthentication)); err == nil {
+		config.AuthenticationConfigFile = "/var/lib/" + HubAuthentication
 	}
 	for _, member := range members {
 		config.Members = append(config.Members, hubMember{

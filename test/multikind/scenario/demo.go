@@ -89,7 +89,16 @@ func Demo(ctx context.Context, config DemoConfig) error {
 	}
 	result.print(config.Out)
 	fmt.Fprint(config.Out, next)
-	return result.judge()
+	return errors.Join(fleet.offerConsole(ctx, config.Out), result.judge())
+}
+
+// offerConsole leaves a console running, and prints its address.
+func (f *Fleet) offerConsole(ctx context.Context, out io.Writer) error {
+	address, err := f.Lab.StartConsole(ctx, filepath.Join(f.config.BinDir, "tripodctl"))
+	if err == nil {
+		fmt.Fprintf(out, "\nThe console, for a browser on this machine:\n  %s\n", address)
+	}
+	return err
 }
 
 func (f *Fleet) demoRound(ctx context.Context, business *Business, round int, out io.Writer) (Result, error) {

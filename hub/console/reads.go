@@ -1,0 +1,79 @@
+package console
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"tripod.dev/tripod/hub/audit"
+)
+
+const (
+	// membersPath is judged as a list of the resource members, which every viewer may read.
+	membersPath = "/apis/tripod.dev/v1alpha1/members"
+	// auditPath is judged as a route, which the role tripod:auditor may get.
+	auditPath = "/audit/events"
+)
+
+// Reads serves the hub's members and this member's audit log, and leaves the rest to next.
+// Its place is behind the API server's authorization and audit.
+func (c *Console) Reads(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		read := c.members
+		if r.URL.Path == auditPath {
+			read = c.events
+		}
+		if r.Method != http.MethodGet || r.URL.Path != membersPath && r.URL.Path != auditPath {
+			next.ServeHTTP(w, r)
+		} else if found, err := read(r); err != nil {
+			fail(w, err)
+		} else {
+			answer(w, found)
+		}
+	})
+}
+
+func (c *Console) members(r *http.Request) (any, error) {
+	if r.URL.RawQuery != "" { // a selector or a watch would be judged as another request than this one
+		return nil, refusal{http.StatusBadRequest, fmt.Errorf("%s takes no parameters", membersPath)}
+	}
+	status, err := c.config.Members(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	text, err := protojson.MarshalOptions{EmitDefaultValues: true}.Marshal(status)
+	return json.RawMessage(text), err
+}
+
+func (c *Console) events(r *http.Request) (any, error) {
+	query, err := auditQuery(r.URL.Query())
+	if err != nil {
+		return nil, refusal{http.StatusBadRequest, err}
+	}
+	return c.config.Audit(r.Context(), query)
+}
+
+func auditQuery(values url.Values) (query audit.Query, err error) {
+	for name := range values {
+		switch value := values.Get(name); name {
+		case "user":
+			query.User = value
+		case "text":
+			query.Text = value
+		case "reads":
+			query.Reads = value == "true"
+		case "before":
+			query.Before, err = time.Parse(time.RFC3339, value)
+			if err != nil {
+				return query, fmt.Errorf("before is %q: give a time such as 2026-11-21T18:00:00Z", value)
+			}
+		default:
+			return query, fmt.Errorf("there is no parameter %q: use user, text, reads and before", name)
+		}
+	}
+	return query, nil
+}

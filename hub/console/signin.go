@@ -1,0 +1,114 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"golang.org/x/oauth2"
+	"golang.org/x/time/rate"
+
+	"tripod.dev/tripod/hub/api/consoledoor"
+)
+
+// Anybody can make a member ask a directory, so how often and with how much is bounded.
+const (
+	signInsPerSecond, signInBurst = 20, 100
+	signInBytes                   = 32 << 10
+)
+
+// signIn relays the authorization code flow with PKCE (RFC 7636), so that the page asks no host
+// but the hub. It keeps nothing: state, verifier and tokens are the page's, and any member can go
+// on with a sign-in. The API server alone judges the token.
+type signIn struct {
+	file    string
+	clients []Client
+	limit   *rate.Limiter
+}
+
+func newSignIn(file string, clients []Client) *signIn {
+	return &signIn{file: file, clients: clients, limit: rate.NewLimiter(signInsPerSecond, signInBurst)}
+}
+
+// step is a page's request: State and Verifier to begin, Code and Verifier to finish, or RefreshToken.
+type step struct {
+	Issuer       string `json:"issuer"`
+	State        string `json:"state"`
+	Verifier     string `json:"verifier"`
+	Code         string `json:"code"`
+	RefreshToken string `json:"refreshToken"`
+}
+
+func (s *signIn) serveIssuers(w http.ResponseWriter, _ *http.Request) {
+	all, err := readDirectories(s.file, s.clients)
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	issuers := []string{}
+	for _, d := range all {
+		issuers = append(issuers, d.issuer.URL)
+	}
+	answer(w, issuers)
+}
+
+// serveAuthorize answers with the directory's page for the person.
+func (s *signIn) serveAuthorize(w http.ResponseWriter, r *http.Request) {
+	asked, _, flow, err := s.begin(w, r)
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	answer(w, map[string]string{"address": flow.AuthCodeURL(asked.State, oauth2.S256ChallengeOption(asked.Verifier))})
+}
+
+// serveToken trades a code or a refresh token for an ID token.
+func (s *signIn) serveToken(w http.ResponseWriter, r *http.Request) {
+	asked, d, flow, err := s.begin(w, r)
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	ctx := context.WithValue(r.Context(), oauth2.HTTPClient, d.transport())
+	var token *oauth2.Token
+	if asked.RefreshToken != "" {
+		token, err = flow.TokenSource(ctx, &oauth2.Token{RefreshToken: asked.RefreshToken}).Token()
+	} else {
+		token, err = flow.Exchange(ctx, asked.Code, oauth2.VerifierOption(asked.Verifier))
+	}
+	var refused *oauth2.RetrieveError
+	switch {
+	case errors.As(err, &refused) && refused.ErrorCode != "":
+		fail(w, refusal{http.StatusForbidden, fmt.Errorf("the directory %s refuses the sign-in: %s", asked.Issuer, cmp.Or(refused.ErrorDescription, refused.ErrorCode))})
+	case err != nil:
+		fail(w, fmt.Errorf("ask the directory %s: %w", asked.Issuer, err))
+	case token.Extra("id_token") == nil:
+		fail(w, refusal{http.StatusForbidden, fmt.Errorf("the directory %s gives no ID token: allow the client %s the scope openid", asked.Issuer, flow.ClientID)})
+	default:
+		answer(w, map[string]any{"token": token.Extra("id_token"), "refreshToken": token.RefreshToken})
+	}
+}
+
+func (s *signIn) begin(w http.ResponseWriter, r *http.Request) (asked step, d directory, flow *oauth2.Config, err error) {
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, signInBytes)).Decode(&asked); err != nil {
+		return asked, d, nil, refusal{http.StatusBadRequest, fmt.Errorf("send JSON of at most %d bytes: %w", signInBytes, err)}
+	}
+	if !s.limit.Allow() {
+		return asked, d, nil, refusal{http.StatusTooManyRequests, errors.New("too many people sign in at this member: try again in a second")}
+	}
+	all, err := readDirectories(s.file, s.clients)
+	if err != nil {
+		return asked, d, nil, err
+	}
+	i := slices.IndexFunc(all, func(d directory) bool { return d.issuer.URL == asked.Issuer })
+	if i < 0 {
+		return asked, d, nil, refusal{http.StatusBadRequest, fmt.Errorf("%q is no issuer of the hub's AuthenticationConfiguration", asked.Issuer)}
+	}
+	// The directory compares this address with those that the client has registered.
+	flow, err = all[i].flow(r.Context(), "https://"+r.Host+consoledoor.Root)
+	return asked, all[i], flow, err
+}

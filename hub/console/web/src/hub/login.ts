@@ -1,0 +1,104 @@
+// Who the person is. The token stays in this tab's sessionStorage, and goes to the hub alone.
+import { effect, signal } from "@preact/signals";
+import { t } from "../language";
+import { doors, openDoors } from "./doors";
+import { base64url, bearer, Refusal, refusedBearer, request } from "./request";
+
+type Login = { token: string; issuer?: string; refreshToken?: string };
+type Begun = { issuer: string; state: string; verifier: string; page: string };
+
+export const person = signal<{ username: string; groups?: string[] } | undefined>(undefined);
+/** Why nobody is signed in. */
+export const loginProblem = signal<unknown>(undefined);
+
+const stored = <T>(name: string) => (JSON.parse(sessionStorage.getItem(name) ?? "null") as T | null) ?? undefined;
+const chance = () => base64url(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(32))));
+
+/** Finds the hub and the person, as far as the address and the tab know them. */
+export async function enter(): Promise<void> {
+  const given = /^#key=(\w+)$/.exec(location.hash)?.[1];
+  if (given) {
+    localStorage.setItem("key", given); // for further tabs; the key is worthless once tripodctl has ended
+    location.replace("#/");
+  }
+  const key = localStorage.getItem("key");
+  try {
+    await openDoors(key);
+    const login = key ? { token: key } : ((await finishSignIn()) ?? stored<Login>("login"));
+    if (login) await signInWith(login);
+  } catch (error) {
+    loginProblem.value = error;
+  }
+}
+
+export async function signInWith(login: Login): Promise<void> {
+  keep(login);
+  try {
+    const review = { apiVersion: "authentication.k8s.io/v1", kind: "SelfSubjectReview" };
+    type Answer = { status: { userInfo: { username: string; groups?: string[] } } };
+    person.value = (await request<Answer>("/apis/authentication.k8s.io/v1/selfsubjectreviews", { body: review })).status.userInfo;
+  } catch (error) {
+    if (!(error instanceof Refusal) || error.status !== 401) throw error;
+    sessionStorage.removeItem("login");
+    throw new Error(t("The hub does not accept this login. It may have expired.", "Hub 不接受此登录凭据，可能已过期。"));
+  }
+}
+
+export async function beginSignIn(issuer: string): Promise<void> {
+  const begun: Begun = { issuer, state: chance(), verifier: chance(), page: location.hash };
+  const { address } = await request<{ address: string }>("/console/authorize", { body: begun, prefix: "" });
+  sessionStorage.setItem("begun", JSON.stringify(begun));
+  location.assign(address);
+}
+
+/** Takes up the directory's answer, if the address has one. */
+async function finishSignIn(): Promise<Login | undefined> {
+  const [answer, begun] = [new URLSearchParams(location.search), stored<Begun>("begun")];
+  if (!answer.has("state")) return undefined;
+  sessionStorage.removeItem("begun");
+  history.replaceState(null, "", location.pathname);
+  if (!begun || answer.get("state") !== begun.state || (answer.get("iss") ?? begun.issuer) !== begun.issuer) {
+    throw new Error(t("This answer belongs to no sign-in of this tab. Sign in again.", "此应答不属于本标签页发起的登录，请重新登录。"));
+  }
+  if (!answer.has("code")) throw new Error(answer.get("error_description") ?? answer.get("error") ?? "no code");
+  location.replace(begun.page || "#/");
+  return { issuer: begun.issuer, ...(await request<Login>("/console/token", { body: { ...begun, code: answer.get("code") }, prefix: "" })) };
+}
+
+export function signOut(): void {
+  sessionStorage.removeItem("login");
+  location.reload();
+}
+
+let renewal: ReturnType<typeof setTimeout> | undefined;
+
+function keep(login: Login) {
+  bearer.value = login.token;
+  if (!doors.peek().kubeconfig) sessionStorage.setItem("login", JSON.stringify(login));
+  clearTimeout(renewal);
+  if (login.refreshToken) renewal = setTimeout(renew, Math.min(Math.max(lifeOf(login.token) / 2, 1000), 3_600_000), login);
+}
+
+/** Milliseconds until a JSON web token expires. */
+function lifeOf(token: string): number {
+  try {
+    const claims = JSON.parse(atob((token.split(".")[1] ?? "").replaceAll("-", "+").replaceAll("_", "/"))) as { exp: number };
+    return claims.exp * 1000 - Date.now();
+  } catch {
+    return Infinity;
+  }
+}
+
+/** A screen on a wall stays signed in for as long as the directory agrees. */
+async function renew(login: Login) {
+  try {
+    keep({ ...login, ...(await request<Login>("/console/token", { body: { issuer: login.issuer, refreshToken: login.refreshToken } })) });
+  } catch (error) {
+    if (!(error instanceof Refusal) || error.status !== 403) renewal = setTimeout(renew, 5000, login);
+  }
+}
+
+// A login that has ended takes all that was read with it.
+effect(() => {
+  if (person.value && refusedBearer.value === bearer.value) signOut();
+});

@@ -1,0 +1,137 @@
+// How one thing is, in a tone and a few words. Each tone has a shape of its own beside its colour.
+import type { Application, Cluster, Dataset, RecoveryRun } from "api-types";
+import { duration, t } from "../language";
+import { phaseName, reasonText } from "./words";
+
+/** From the worst to the best. */
+export const tones = ["bad", "ask", "warn", "busy", "held", "unknown", "good"] as const;
+export type Tone = (typeof tones)[number];
+export const worstFirst = (a: { tone: Tone }, b: { tone: Tone }): number => tones.indexOf(a.tone) - tones.indexOf(b.tone);
+
+/** message is the hub's own sentence. */
+export type Health = { tone: Tone; label: string; message?: string | undefined };
+
+export type Condition = { type: string; status: string; reason: string; message: string };
+type Conditioned = { status?: { conditions?: Condition[] } };
+export const condition = (of: Conditioned, type: string): Condition | undefined => of.status?.conditions?.find((c) => c.type === type);
+
+function failed(of: Conditioned, type: string): Condition | undefined {
+  const found = condition(of, type);
+  return found?.status === "False" ? found : undefined;
+}
+
+export const isLost = (cluster: Cluster): boolean => failed(cluster, "Leased")?.reason === "Expired";
+export const isHeld = ({ spec: { hold } }: Cluster, now: number): boolean => hold !== undefined && (!hold.until || Date.parse(hold.until) > now);
+
+/** That the members in down do not hear a cluster is no news about the cluster. */
+export function clusterHealth(cluster: Cluster, down: readonly string[], now: number): Health {
+  const ready = condition(cluster, "Ready");
+  const deaf = cluster.status?.vantages?.some((v) => !v.connected && !down.includes(v.member)) || down.length === 0;
+  const partial = deaf ? failed(cluster, "Connected") : undefined;
+  if (cluster.spec.admission === "Pending") return { tone: "ask", label: t("Waits for admission", "等待准入") };
+  if (!ready || ready.reason === "NotJoined") return { tone: "unknown", label: t("Has not joined", "尚未加入"), message: ready?.message };
+  if (isLost(cluster)) return { tone: "bad", label: t("Lost", "失联"), message: ready.message };
+  if (ready.status === "False") return { tone: "bad", label: t("Not ready", "未就绪"), message: ready.message };
+  if (ready.status !== "True") return { tone: "warn", label: t("Silent", "无心跳"), message: ready.message };
+  if (partial) return { tone: "warn", label: t("Partly heard", "部分连通"), message: partial.message };
+  if (isHeld(cluster, now)) return { tone: "held", label: t("Held", "已锁定"), message: cluster.spec.hold?.reason };
+  return { tone: "good", label: t("Ready", "就绪") };
+}
+
+export const isOpen = (run: RecoveryRun): boolean => run.status?.phase !== "Completed" && run.status?.phase !== "Aborted";
+export const waitsForPerson = (run: RecoveryRun): boolean => isOpen(run) && condition(run, "WaitsForPerson")?.status === "True";
+
+export function runHealth(run: RecoveryRun): Health {
+  const phase = run.status?.phase;
+  const message = run.status?.message?.split(". Next: `")[0]; // the commands for a shell are buttons here
+  if (waitsForPerson(run)) return { tone: "ask", label: t("Waits for a person", "等待人工处理"), message };
+  return { tone: phase === "Completed" ? "good" : phase === "Aborted" || phase === "Paused" ? "warn" : "busy", label: phaseName(phase), message };
+}
+
+/** move is the application's run under way. An approval that its own policy asks for is no fault. */
+export function applicationHealth(app: Application, move: RecoveryRun | undefined): Health {
+  const [down, exposed, unready, missed] = [
+    failed(app, "Available") ?? failed(app, "Running"),
+    failed(app, "Protected"),
+    failed(app, "Ready"),
+    failed(app, "ObjectivesMet"),
+  ];
+  const planned = move !== undefined && move.spec.action !== "Failover";
+  if (down && !(planned && runHealth(move).tone === "busy")) {
+    const writesWait = down.reason === "WritesAwaitStandby";
+    return { tone: "bad", label: writesWait ? t("Writes wait", "写入阻塞") : t("Not serving", "服务中断"), message: down.message };
+  }
+  if (move) return waitsForPerson(move) ? runHealth(move) : { ...runHealth(move), label: t("Moving", "切换中") };
+  if (!condition(app, "Available")) return { tone: "unknown", label: t("Not assessed", "尚未评估") };
+  if (exposed) return { tone: "warn", label: t("Less protected", "保护降级"), message: exposed.message };
+  if (unready && !byPolicy(unready)) return { tone: "warn", label: t("Could not recover now", "暂不能自动恢复"), message: unready.message };
+  if (missed) return { tone: "warn", label: t("Misses its objective", "未达目标"), message: missed.message };
+  return { tone: "good", label: t("Serving", "运行正常") };
+}
+
+const byPolicy = (ready: Condition) => ready.reason === "Manual" || ready.reason === "ApprovalNeeded";
+
+/** Whether the next loss would be answered, by the condition Ready of an application or a plan. */
+export function readiness(of: Conditioned): Health {
+  const ready = condition(of, "Ready");
+  if (!ready) return { tone: "unknown", label: t("Not assessed", "尚未评估") };
+  if (ready.status === "True") return { tone: "good", label: t("Ready", "就绪"), message: ready.message };
+  return { tone: byPolicy(ready) ? "ask" : "warn", label: reasonText(ready.reason), message: ready.message };
+}
+
+export type Copy = Health & { cluster: string; dataset: string; primary: boolean; inSync: boolean; role: string; lagSeconds: number | undefined };
+
+export function copiesOf(dataset: Dataset): Copy[] {
+  const status = dataset.status;
+  return dataset.spec.members.map(({ cluster, link }) => {
+    const seen = status?.members?.find((m) => m.cluster === cluster);
+    const primary = seen?.role === "Primary";
+    const inSync = !primary && (status?.syncSet?.includes(cluster) ?? false);
+    const standby = link === "Asynchronous" ? t("Async copy", "异步副本") : inSync ? t("Sync copy", "同步副本") : t("Copy", "副本");
+    const copy = { cluster, dataset: dataset.metadata.name, primary, inSync, lagSeconds: seen?.lagSeconds, message: seen?.waits ?? seen?.message };
+    if (holdsNoCopies(dataset)) return { ...copy, ...standingBy(dataset, primary, copyState(seen?.state, inSync, undefined)) };
+    return { ...copy, role: primary ? t("Primary", "主库") : standby, ...copyState(seen?.state, inSync, seen?.lagSeconds) };
+  });
+}
+
+/** Such a dataset only says where its application runs: that has no data, or comes back from a backup. */
+export const holdsNoCopies = ({ spec }: Dataset): boolean => spec.driver === "place" || spec.driver === "velero";
+
+function standingBy({ spec }: Dataset, active: boolean, seen: Health): Health & { role: string } {
+  const waits = spec.driver === "place" ? t("stands by", "待命") : t("would restore a backup", "可从备份恢复");
+  const label = seen.tone !== "good" ? seen.label : active ? t("takes requests", "承载流量") : waits;
+  return { tone: seen.tone, label, role: active ? t("Active", "运行中") : t("Standby", "备用") };
+}
+
+function copyState(state: string | undefined, inSync: boolean, lag: number | undefined): Health {
+  const behind = lag === undefined ? t("lag unknown", "延迟未知") : t(`${duration(lag)} behind`, `落后 ${duration(lag)}`);
+  const states: Record<string, Health> = {
+    Running: { tone: "good", label: t("takes writes", "接受写入") },
+    Streaming: { tone: "good", label: inSync ? t("has every write", "数据一致") : behind },
+    CatchingUp: { tone: "busy", label: t(`catches up, ${behind}`, `追赶中，${behind}`) },
+    Copying: { tone: "busy", label: t("is being copied", "正在复制") },
+    Closed: { tone: "busy", label: t("closed for a move", "已停写，待切换") },
+    Detached: { tone: "warn", label: t("receives nothing", "复制中断") },
+    Stopped: { tone: "bad", label: t("stopped", "已停止") },
+    Fenced: { tone: "warn", label: t("fenced", "已隔离") },
+    Diverged: { tone: "ask", label: t("diverged", "数据分叉") },
+  };
+  return states[state ?? ""] ?? { tone: "unknown", label: t("not seen", "状态未知") };
+}
+
+/** Of a check or a step. */
+export function outcome(result: string | undefined): Health {
+  const outcomes: Record<string, Health> = {
+    Passed: { tone: "good", label: t("Passed", "通过") },
+    Warning: { tone: "warn", label: t("Warning", "警告") },
+    Failed: { tone: "bad", label: t("Failed", "失败") },
+    Running: { tone: "busy", label: t("Under way", "进行中") },
+    Succeeded: { tone: "good", label: t("Done", "完成") },
+    Completed: { tone: "good", label: t("Done", "完成") },
+    Skipped: { tone: "unknown", label: t("Skipped", "已跳过") },
+    Abandoned: { tone: "warn", label: t("Abandoned", "已放弃") },
+    Stuck: { tone: "ask", label: t("Stuck", "受阻") },
+    Held: { tone: "held", label: t("Waits for another", "等待依赖") },
+  };
+  return outcomes[result ?? ""] ?? { tone: "unknown", label: result || t("Waits for its turn", "排队中") };
+}

@@ -1,0 +1,201 @@
+// The fleet at one moment, and the verdict on it. "All is well" is said only of what is known to be current.
+import type { Application, Cluster, Dataset, RecoveryRun } from "api-types";
+import { clock, many, some, t } from "../language";
+import { applicationHealth, clusterHealth, condition, isLost, isOpen, runHealth, waitsForPerson, worstFirst, type Health, type Tone } from "./health";
+import { runTitle } from "./words";
+
+export type Member = { name: string; region: string; center: string; reachable: boolean; leader: boolean; error: string; problems: string[] };
+export type Members = { member: string; sealed: boolean; members: Member[] };
+
+export type Facts = {
+  clusters: Cluster[];
+  applications: Application[];
+  datasets: ReadonlyMap<string, Dataset>;
+  runs: RecoveryRun[];
+  members: Members | undefined;
+  led: boolean;
+  silentSince: number | undefined;
+  /** Some kind has not been read yet, cannot be read now, or applications may not be read at all. */
+  loading: boolean;
+  failing: boolean;
+  allowed: boolean;
+  now: number;
+};
+
+export type ClusterRow = Health & { name: string; cluster: Cluster };
+export type ApplicationRow = Health & { key: string; app: Application; datasets: Dataset[]; move: RecoveryRun | undefined };
+export type Center = { name: string; region: string; lost: boolean; clusters: ClusterRow[]; members: Member[] };
+/** page is where a person goes on. */
+export type Finding = Health & { page?: string[] | undefined };
+
+export type Survey = {
+  centers: Center[];
+  clusters: ReadonlyMap<string, ClusterRow>;
+  /** The worst first, as the findings. */
+  applications: ApplicationRow[];
+  findings: Finding[];
+  verdict: Health;
+  /** False when what is shown may be old. */
+  current: boolean;
+};
+
+export const byName = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+export const newestFirst = (a: { metadata: { creationTimestamp: string } }, b: typeof a): number =>
+  byName(b.metadata.creationTimestamp, a.metadata.creationTimestamp);
+export const applicationOf = ({ spec: { application } }: RecoveryRun): string => (application ? `${application.namespace}/${application.name}` : "");
+
+export function groupBy<T>(items: Iterable<T>, key: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) groups.get(key(item))?.push(item) ?? groups.set(key(item), [item]);
+  return groups;
+}
+
+export function survey(facts: Facts): Survey {
+  const members = facts.members?.members ?? [];
+  const down = members.filter((m) => !m.reachable).map((m) => m.name);
+  const clusters = facts.clusters.map((cluster) => ({ name: cluster.metadata.name, cluster, ...clusterHealth(cluster, down, facts.now) }));
+  const [centers, applications] = [centersOf(clusters, members), applicationsOf(facts)];
+  const findings = [...ofHub(facts), ...ofPlaces(centers), ...ofApplications(applications), ...ofRuns(facts.runs), ...ofMembers(centers)].sort(
+    worstFirst,
+  );
+  const doubt = doubtOf(facts);
+  const verdict = doubt ?? verdictOf(findings, clusters.length + applications.length);
+  return { centers, clusters: new Map(clusters.map((row) => [row.name, row])), applications, findings, verdict, current: !doubt };
+}
+
+function centersOf(clusters: ClusterRow[], members: Member[]): Center[] {
+  const centers = new Map<string, Center>();
+  const at = ({ region, center: name }: { region: string; center: string }) => {
+    const key = `${region}\n${name}`;
+    return centers.get(key) ?? centers.set(key, { name, region, lost: false, clusters: [], members: [] }).get(key)!;
+  };
+  for (const row of clusters.sort((a, b) => worstFirst(a, b) || byName(a.name, b.name))) at(row.cluster.spec).clusters.push(row);
+  for (const member of members) at(member).members.push(member);
+  for (const center of centers.values()) {
+    const joined = center.clusters.filter((row) => row.tone !== "unknown");
+    center.lost = joined.length > 0 && joined.every((row) => isLost(row.cluster));
+  }
+  return [...centers].sort(([a], [b]) => byName(a, b)).map(([, center]) => center);
+}
+
+/** As Application.DatasetNames in hub/api/v1alpha1. */
+function datasetNames({ metadata: { name, uid }, spec: { datasets = [], standby } }: Application): string[] {
+  return standby && datasets.length === 0 ? [`${name.slice(0, 40).replace(/[.-]+$/, "")}-place-${uid.slice(0, 5)}`] : datasets;
+}
+
+function applicationsOf({ applications, datasets, runs }: Facts): ApplicationRow[] {
+  const moves = new Map(runs.filter((run) => isOpen(run) && run.spec.action !== "Drill").map((run) => [applicationOf(run), run]));
+  const rows = applications.map((app) => {
+    const key = `${app.metadata.namespace}/${app.metadata.name}`;
+    const own = datasetNames(app).flatMap((name) => datasets.get(`${app.metadata.namespace}/${name}`) ?? []);
+    return { key, app, datasets: own, move: moves.get(key), ...applicationHealth(app, moves.get(key)) };
+  });
+  return rows.sort((a, b) => worstFirst(a, b) || byName(a.key, b.key));
+}
+
+function doubtOf({ silentSince, loading, failing, allowed }: Facts): Health | undefined {
+  const tone = "unknown";
+  if (silentSince !== undefined)
+    return { tone, label: t(`No contact with the hub since ${clock(silentSince)}`, `自 ${clock(silentSince)} 起与 Hub 失去联系`) };
+  if (failing) return { tone, label: t("The hub does not tell its state", "Hub 无法提供最新状态") };
+  if (loading) return { tone, label: t("Reading the fleet…", "正在读取…") };
+  return allowed
+    ? undefined
+    : { tone, label: t("You may not read applications: ask for the role tripod:viewer", "您无权查看应用，请申请 tripod:viewer 角色") };
+}
+
+function verdictOf(findings: Finding[], things: number): Health {
+  const worst = findings[0];
+  if (worst && worst.tone !== "held" && worst.tone !== "unknown") return { tone: worst.tone, label: worst.label };
+  return things > 0
+    ? { tone: "good", label: t("All is well", "一切正常") }
+    : { tone: "unknown", label: t("No cluster has joined yet", "尚无集群加入") };
+}
+
+function ofHub({ led, members }: Facts): Finding[] {
+  const findings: Finding[] = [];
+  if (!led) findings.push({ tone: "bad", label: t("The hub has no leader: nothing is decided now", "Hub 没有主节点，暂时无法决策") });
+  if (members?.sealed)
+    findings.push({
+      tone: "ask",
+      label: t("The restored hub waits for an approval", "已恢复的 Hub 等待批准"),
+      message: "`tripodctl hub restore diff`",
+    });
+  return findings;
+}
+
+function ofMembers(centers: Center[]): Finding[] {
+  const finding = ({ name, reachable, problems }: Member): Finding[] =>
+    reachable
+      ? problems.map((message) => ({ tone: "warn", label: t(`Hub member ${name} has a problem`, `Hub 成员 ${name} 存在问题`), message }))
+      : [{ tone: "warn", label: t(`Hub member ${name} does not answer`, `Hub 成员 ${name} 无应答`) }];
+  return centers.flatMap((center) => center.members.flatMap(finding));
+}
+
+/** One finding for all things in the same state, so that a thousand of them fit on the screen. */
+function together<T extends Health>(rows: T[], one: (row: T) => Finding, all: (rows: T[], label: string) => Finding): Finding[] {
+  const troubled = groupBy(
+    rows.filter((row) => row.tone !== "good"),
+    (row) => row.label,
+  );
+  return [...troubled].flatMap(([label, same]) => (same.length > 2 ? all(same, label) : same.map(one)));
+}
+
+function ofPlaces(centers: Center[]): Finding[] {
+  const lost = centers.filter((center) => center.lost).map((center) => center.name);
+  const label = t(lost.length > 1 ? `Centers ${some(lost)} are lost` : `Center ${some(lost)} is lost`, `数据中心 ${some(lost)} 失联`);
+  const rest = together(
+    centers.flatMap((center) => (center.lost ? [] : center.clusters)),
+    ({ tone, label, message, name }) => ({
+      tone,
+      message,
+      label: t(`Cluster ${name}: ${label}`, `集群 ${name}：${label}`),
+      page: ["clusters", name],
+    }),
+    (rows, label) => ({
+      ...summary(rows, (row) => row.name),
+      label: t(`${many(rows.length, "cluster")}: ${label}`, `${rows.length} 个集群：${label}`),
+      page: ["clusters"],
+    }),
+  );
+  return lost.length > 0 ? [{ tone: "bad", label, page: ["clusters"] }, ...rest] : rest;
+}
+
+function ofApplications(rows: ApplicationRow[]): Finding[] {
+  const diverged = rows.flatMap(({ key, datasets }) =>
+    datasets.some((d) => condition(d, "Diverged")) ? { tone: "ask" as Tone, key, label: t("A copy has diverged", "副本数据分叉") } : [],
+  );
+  return together<Health & { key: string }>(
+    [...rows.filter((row) => !row.move || row.tone === "bad"), ...diverged], // a move is a finding of its own
+    ({ tone, label, message, key }) => ({
+      tone,
+      message,
+      label: t(`${key}: ${label}`, `${key}：${label}`),
+      page: ["applications", ...key.split("/")],
+    }),
+    (rows, label) => ({
+      ...summary(rows, (row) => row.key),
+      label: t(`${many(rows.length, "application")}: ${label}`, `${rows.length} 个应用：${label}`),
+      page: ["applications"],
+    }),
+  );
+}
+
+function ofRuns(runs: RecoveryRun[]): Finding[] {
+  return together(
+    runs.filter((run) => isOpen(run) && (!run.spec.parent || waitsForPerson(run))).map((run) => ({ run, ...runHealth(run) })),
+    ({ run, tone, label, message }) => ({
+      tone,
+      message,
+      label: t(`${runTitle(run)}: ${label}`, `${runTitle(run)}：${label}`),
+      page: ["runs", run.metadata.name],
+    }),
+    (rows, label) => ({
+      ...summary(rows, (row) => applicationOf(row.run) || row.run.metadata.name),
+      label: t(`${many(rows.length, "run")}: ${label}`, `${rows.length} 个任务：${label}`),
+      page: ["runs"],
+    }),
+  );
+}
+
+const summary = <T extends Health>(rows: T[], name: (row: T) => string) => ({ tone: rows[0]!.tone, message: some(rows.map(name)) });

@@ -1,0 +1,45 @@
+// A run's journal as one list in the order of time.
+import type { RecoveryRun } from "api-types";
+import { t } from "../language";
+import { isOpen, outcome, type Health } from "./health";
+import { proofText, stepName } from "./words";
+
+/** Times are milliseconds. A moment has no end; run is that of a plan which the step calls. */
+export type Entry = Health & { title: string; start: number; end?: number; where?: string; run?: string | undefined };
+
+export function timelineOf(run: RecoveryRun, now: number): Entry[] {
+  const { timeline: line = {}, steps = [], orders = [], datasets = [] } = run.status ?? {};
+  const end = (at: string | undefined) => (at ? Date.parse(at) : isOpen(run) ? now : Date.parse(line.finishedAt ?? run.metadata.creationTimestamp));
+  const entries: Entry[] = [];
+  const moment = (at: string | undefined, title: string, tone: Entry["tone"] = "good") =>
+    at && entries.push({ title, tone, label: "", start: Date.parse(at) });
+  const proof = proofText(datasets[0]?.fenceProof);
+
+  if (run.spec.action === "Failover" && !run.spec.requester)
+    moment(line.lastHeard, t("The source is heard for the last time", "源端最后一次心跳"), "bad");
+  moment(line.detectedAt, run.spec.requester ? t("The order is taken up", "指令已受理") : t("The hub decides to act", "Hub 决定处置"));
+  if (line.awaitingSince) {
+    const state = line.approvedAt ? outcome("Succeeded") : isOpen(run) ? { tone: "ask" as const, label: t("Waits", "等待中") } : outcome("Abandoned");
+    entries.push({ ...state, title: t("Approval by people", "人工审批"), start: Date.parse(line.awaitingSince), end: end(line.approvedAt) });
+  }
+  for (const step of steps) {
+    entries.push({
+      ...outcome(step.state),
+      title: step.name.startsWith("hook.") ? t(`Own step ${step.name.slice(5)}`, `自定义步骤 ${step.name.slice(5)}`) : stepName(step.name),
+      where: [step.dataset, step.cluster, (step.attempt ?? 1) > 1 && t(`attempt ${step.attempt}`, `第 ${step.attempt} 次`)]
+        .filter(Boolean)
+        .join(" · "),
+      message: step.message,
+      run: step.run,
+      start: Date.parse(step.startedAt ?? run.metadata.creationTimestamp),
+      end: end(step.finishedAt),
+    });
+  }
+  for (const order of orders) moment(order.at, `${stepName(order.step)} · ${order.by}`, "ask");
+  moment(line.pausedAt, t("The run pauses", "任务暂停"), "held");
+  moment(line.fencedAt, t(`The old primary has stopped: ${proof}`, `原主库已停止：${proof}`));
+  moment(line.routedAt, t("Clients reach the new primary", "流量已到达新主库"));
+  if (run.status?.phase === "Aborted") moment(line.finishedAt, t("The run is aborted", "任务中止"), "warn");
+  else moment(line.finishedAt, t("The run is completed", "任务完成"));
+  return entries.sort((a, b) => a.start - b.start);
+}

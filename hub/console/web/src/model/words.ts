@@ -1,0 +1,159 @@
+// The API's words for people. A word that a newer hub brings is shown as it is.
+import type { RecoveryRun } from "api-types";
+import { t } from "../language";
+
+const dictionary =
+  (entries: Record<string, [english: string, chinese: string]>) =>
+  (word: string | undefined = ""): string =>
+    Object.hasOwn(entries, word) ? t(...entries[word]!) : word;
+
+export const actionName = dictionary({
+  Switchover: ["Planned move", "计划切换"],
+  Failover: ["Failover", "故障切换"],
+  Failback: ["Failback", "回切"],
+  Drill: ["Drill", "演练"],
+});
+
+export const phaseName = dictionary({
+  "": ["Ordered", "已下达"],
+  Preflight: ["Checking", "预检中"],
+  AwaitingApproval: ["Waits for approval", "等待审批"],
+  Waves: ["Waves under way", "分批执行中"],
+  Closing: ["Closing for writes", "正在停写"],
+  Fencing: ["Proving the stop", "正在隔离原主库"],
+  Promoting: ["Promoting", "正在提升新主库"],
+  Routing: ["Routing clients", "正在切换流量"],
+  Verifying: ["Verifying", "正在验证"],
+  Returning: ["Returning", "正在回退"],
+  Drilling: ["Drilling", "演练中"],
+  Cleaning: ["Cleaning up", "正在清理"],
+  Paused: ["Paused", "已暂停"],
+  Completed: ["Completed", "已完成"],
+  Aborted: ["Aborted", "已中止"],
+});
+
+export const stepName = dictionary({
+  close: ["Close the primary for writes", "原主库停止写入"],
+  "catch-up": ["Let the target catch up", "目标副本追平数据"],
+  fence: ["Prove that the old primary has stopped", "确认原主库已停止"],
+  "fence-earlier": ["Prove that an earlier primary has stopped", "确认更早的主库已停止"],
+  withhold: ["Withhold the pledge from the old primary", "撤回对原主库的担保"],
+  loss: ["Bound the loss", "核定数据损失"],
+  promote: ["Promote the target", "提升目标副本为主库"],
+  route: ["Lead clients to the target", "将流量切至目标"],
+  open: ["Open for writes", "开放写入"],
+  verify: ["Verify the service", "验证服务"],
+  resume: ["Go on", "继续执行"],
+  "fence-back": ["Stop the target again", "重新隔离目标"],
+  "promote-back": ["Promote the source again", "重新提升原主库"],
+  reopen: ["Open the source again", "重新开放原主库"],
+  drill: ["Promote and probe a separate copy", "提升并探测隔离副本"],
+  clean: ["Remove the drill's copy", "清除演练副本"],
+  approve: ["Approval", "审批"],
+  "attest-stopped": ["Oath that the power is off", "断电确认"],
+  pause: ["Pause", "暂停"],
+  retry: ["Try again", "重试"],
+  abort: ["Abort", "中止"],
+});
+
+export const checkName = dictionary({
+  FenceCoverage: ["Guard of the primary", "主库守护"],
+  TargetReachable: ["Contact with the target", "目标连通性"],
+  SyncSet: ["Completeness of the copy", "副本完整性"],
+  ReplicationLag: ["Replication", "复制状态"],
+  Replay: ["Log to replay", "日志回放"],
+  Settings: ["Settings", "数据库参数"],
+  Credentials: ["Passwords", "凭据"],
+  Connections: ["Connections", "连接数"],
+  Room: ["Disk space", "磁盘空间"],
+  Rollout: ["Planned changes", "计划变更"],
+  Hold: ["Holds", "锁定"],
+  Capacity: ["Capacity", "容量"],
+  StorageClass: ["Storage classes", "存储类"],
+  CustomKinds: ["Custom kinds", "自定义资源"],
+  Images: ["Images", "镜像"],
+  Applications: ["Applications", "应用范围"],
+  Application: ["Application", "应用"],
+  Names: ["Names", "名称"],
+  Overlap: ["Overlap with other plans", "预案重叠"],
+  Order: ["Order", "执行顺序"],
+  Approvals: ["Approvers", "审批人"],
+  Safety: ["Safety rules", "安全规则"],
+  Hook: ["Own step", "自定义步骤"],
+});
+
+export const reasonText = dictionary({
+  NoTargetReady: ["No target is ready", "没有就绪的目标"],
+  FenceCoverage: ["The primary is not guarded", "主库未受守护"],
+  Manual: ["A person must order it", "需人工下达"],
+  ApprovalNeeded: ["A person must approve", "需人工审批"],
+  PlanWouldStop: ["Its plan would stop", "预案会中途停止"],
+  BreakerOpen: ["Another center was just lost", "另一中心刚刚失联"],
+  TooFewVantages: ["Too few witnesses", "仲裁成员不足"],
+  DependencyNotReady: ["A dependency is not ready", "依赖的应用未就绪"],
+  RunInProgress: ["A move is under way", "正在切换"],
+  NotActing: ["A loss is not acted upon", "故障尚未处置"],
+});
+
+export const modeText = dictionary({
+  Automatic: ["by itself", "自动执行"],
+  Approval: ["after an approval", "审批后执行"],
+  Manual: ["when a person orders it", "人工下达后执行"],
+});
+
+export const protectionText = dictionary({
+  ZeroLoss: [
+    "A write counts only once a second center has it. While that copy is away, writes wait.",
+    "每笔写入须经另一中心确认后才生效；同步副本不可用时，写入将等待。",
+  ],
+  MaxAvailability: [
+    "A write counts once a second center has it. If that copy stays away, writes go on without it.",
+    "每笔写入经另一中心确认后生效；同步副本持续不可用时，写入将不再等待它。",
+  ],
+  place: [
+    "It has no data to lose. The hub keeps its objects, stopped, in the other clusters.",
+    "该应用没有数据。Hub 在其他集群保存其对象的停用副本。",
+  ],
+  velero: [
+    "Its data has backups and no copies, so a failover loses what was written since the last good backup.",
+    "其数据只有备份、没有副本，故障切换将丢失最近一次可用备份之后的写入。",
+  ],
+  Asynchronous: ["Copies follow a little later, so a failover may lose the last writes.", "副本异步跟随，故障切换可能丢失最后的写入。"],
+});
+
+export const proofText = dictionary({
+  Acknowledged: ["its agent has confirmed the stop", "代理已确认停止"],
+  ElapsedTime: ["its lease has run out", "租约已到期"],
+  Attested: ["two people have sworn that the power is off", "两人确认已断电"],
+  NotGranted: ["it never had the role", "从未获得主库角色"],
+});
+
+export const conditionName = dictionary({
+  Ready: ["Ready", "就绪"],
+  Leased: ["Holds a lease", "持有租约"],
+  Observable: ["Observable", "可观测"],
+  Connected: ["Heard by all members", "与所有成员连通"],
+  Scheduled: ["Decided", "已调度"],
+  Applied: ["Applied", "已下发"],
+  Healthy: ["Healthy", "健康"],
+  Conflict: ["Conflict", "冲突"],
+  NamesTaken: ["Names are taken", "名称被占用"],
+  LeftBehind: ["Objects left behind", "有遗留对象"],
+  Notice: ["Notice", "提示"],
+  Available: ["Serving", "服务可用"],
+  Protected: ["Protected as declared", "保护符合声明"],
+  UpToDate: ["Up to date", "已是最新"],
+  ObjectivesMet: ["Objectives met", "达到目标"],
+  StandbyReady: ["Standby ready", "备用端就绪"],
+  Running: ["Running", "运行中"],
+});
+
+export const placeName = (place: { cluster?: string; center?: string; region?: string } | undefined): string =>
+  place?.cluster ?? place?.center ?? place?.region ?? "";
+
+export const targetOf = (run: RecoveryRun): string => run.status?.datasets?.[0]?.target ?? placeName(run.spec.to);
+
+export function runTitle({ spec }: RecoveryRun): string {
+  const subject = spec.application ? `${spec.application.namespace}/${spec.application.name}` : placeName(spec.from) || spec.plan;
+  return t(`${actionName(spec.action)} of ${subject}`, `${subject} ${actionName(spec.action)}`);
+}

@@ -1,0 +1,131 @@
+// A person's word on a run: an answer to its question, or a word that steers it.
+import type { RecoveryRun, RunQuestion } from "api-types";
+import { useState } from "preact/hooks";
+import { second } from "../hub/fleet";
+import { person } from "../hub/login";
+import { request } from "../hub/request";
+import { duration, some, t } from "../language";
+import { runTitle, stepName } from "../model/words";
+import { Dialog, Field } from "../parts/form";
+import { Facts } from "../parts/layout";
+import { wayOf } from "../parts/runtable";
+import { Mark, Said } from "../parts/state";
+
+const attest = "attest-stopped";
+
+/** Says one word, which counts once however often it is sent, and for no later run of the same name. */
+function useWord(run: RecoveryRun) {
+  const [about] = useState(() => ({ uid: run.metadata.uid, requestId: crypto.randomUUID() }));
+  return (verb: string, body: object) => request(`/v1/runs/${run.metadata.name}:${verb}`, { body: { ...about, ...body } });
+}
+
+const lossOf = ({ loss }: RunQuestion) =>
+  loss &&
+  (loss.unknown
+    ? t("an unknown amount of writes", "数量未知的写入")
+    : t(`up to ${duration(Number(loss.seconds))} of writes`, `最多 ${duration(Number(loss.seconds))}内的写入`));
+
+export function Question({ run, question }: { run: RecoveryRun; question: RunQuestion }) {
+  // The dialog keeps the question as it was read: a yes accepts that loss, and the hub refuses it for a greater one.
+  const [answering, setAnswering] = useState<{ yes: boolean; question: RunQuestion }>();
+  const { requiredCount, agreed, groups, step } = question;
+  const [me, requester] = [person.value?.username ?? "", run.spec.requester];
+  const who = groups.length > 0 ? t(`approvers in ${some(groups)}`, `${some(groups)} 组的审批人`) : t("any approver", "任一审批人");
+  const since = step === "approve" ? run.status?.timeline?.awaitingSince : undefined;
+  const remarks = run.status?.answers?.find((answers) => answers.step === step)?.remarks;
+  return (
+    <section class="question ask">
+      <Mark tone="ask" />
+      <div class="stack">
+        <h2>
+          {step === attest
+            ? t("Is the old primary's cluster without power?", "原主库所在集群是否已断电？")
+            : t("May this run go on?", "是否批准继续执行？")}
+        </h2>
+        <Said text={question.text} />
+        <Facts
+          of={[
+            [t("May lose", "可能丢失"), question.loss && <strong>{lossOf(question)}</strong>],
+            [t("Waits for", "等待"), who + (requester ? t(`, but not ${requester}`, `（发起人 ${requester} 除外）`) : "")],
+            [t("Agreed", "已同意"), `${agreed.length} / ${requiredCount} ${some(agreed, 9)}`],
+            [t("Has waited", "已等待"), since && <Elapsed since={since} />],
+            [t("Not counted", "未计入"), remarks && <Said text={remarks.join("; ")} />],
+          ]}
+        />
+        <div class="actions">
+          {me !== requester && !agreed.includes(me) && (
+            <button class="primary" onClick={() => setAnswering({ yes: true, question })}>
+              {step === attest ? t("Confirm", "确认") : t("Approve", "批准")}
+            </button>
+          )}
+          {step !== attest && <button onClick={() => setAnswering({ yes: false, question })}>{t("Reject", "驳回")}</button>}
+          {me === requester && <span>{t("You have ordered this run, so another person must agree.", "您是发起人，须由他人批准。")}</span>}
+        </div>
+      </div>
+      {answering && <AnswerDialog run={run} {...answering} close={() => setAnswering(undefined)} />}
+    </section>
+  );
+}
+
+const Elapsed = ({ since }: { since: string }) => <>{duration(Math.max(0, Math.round((second.value - Date.parse(since)) / 1000)))}</>;
+
+function AnswerDialog({ run, question, yes, close }: { run: RecoveryRun; question: RunQuestion; yes: boolean; close: () => void }) {
+  const say = useWord(run);
+  const oath = question.step === attest;
+  const act = ({ comment, poweredOff }: Record<string, string>) =>
+    say(yes ? "approve" : "reject", { step: question.step, comment, poweredOff, acceptLoss: yes ? question.loss : undefined });
+  const confirm = yes ? t("Approve the run", "批准任务") : t("Reject the run", "驳回任务");
+  return (
+    <Dialog title={`${runTitle(run)} · ${wayOf(run)}`} confirm={confirm} danger={!yes || oath || Boolean(question.loss)} act={act} close={close}>
+      <Said text={question.text} />
+      {yes && question.loss && (
+        <label class="consent">
+          <input type="checkbox" required />
+          {t(`I accept the loss of ${lossOf(question)}.`, `我接受丢失${lossOf(question)}。`)}
+        </label>
+      )}
+      {oath && (
+        <>
+          <Field name={t("Type the name of the cluster that is without power", "请输入已断电的集群名称")}>
+            <input name="poweredOff" required autocomplete="off" />
+          </Field>
+          <label class="consent">
+            <input type="checkbox" required />
+            {t(
+              "I have made sure that every machine of this cluster is without power, and stays so.",
+              "我已确认该集群的所有机器均已断电，并将保持断电。",
+            )}
+          </label>
+        </>
+      )}
+      <Comment />
+    </Dialog>
+  );
+}
+
+export function SteerDialog({ run, step, close }: { run: RecoveryRun; step: string; close: () => void }) {
+  const say = useWord(run);
+  const effects: Record<string, string> = {
+    pause: t("The run begins nothing new until somebody lets it go on.", "任务不再开始新的步骤，直至有人让其继续。"),
+    resume: t("The run goes on where it has paused.", "任务从暂停处继续执行。"),
+    retry: t("The applications that have failed are tried again.", "重试失败的应用。"),
+    abort: t(
+      "The run ends. A planned move under way returns to its source; steps that are done stay done.",
+      "任务将结束。进行中的计划切换会回退到源端；已完成的步骤不会撤销。",
+    ),
+  };
+  return (
+    <Dialog title={runTitle(run)} confirm={stepName(step)} danger={step === "abort"} act={({ comment }) => say(step, { comment })} close={close}>
+      <p>{effects[step]}</p>
+      <Comment />
+    </Dialog>
+  );
+}
+
+function Comment() {
+  return (
+    <Field name={t(`Comment, recorded under the name ${person.value?.username}`, `备注（将以 ${person.value?.username} 的名义记录）`)}>
+      <input name="comment" maxLength={200} autocomplete="off" />
+    </Field>
+  );
+}

@@ -1,0 +1,200 @@
+import type { Application, Dataset, RecoveryRun } from "api-types";
+import { useState } from "preact/hooks";
+import { applications, fleet, runs, services } from "../hub/fleet";
+import { request, tripod } from "../hub/request";
+import { duration, moment, t } from "../language";
+import { condition, copiesOf, holdsNoCopies, readiness, runHealth } from "../model/health";
+import { lossSeconds } from "../model/levels";
+import { applicationOf, newestFirst, type ApplicationRow } from "../model/survey";
+import { modeText, phaseName, protectionText, runTitle } from "../model/words";
+import { Checks, type Check } from "../parts/checks";
+import { Dialog } from "../parts/form";
+import { Card, Facts, Figure, Links, Missing, Page, Table } from "../parts/layout";
+import { outageOf, runColumns } from "../parts/runtable";
+import { Notice, Said, State } from "../parts/state";
+import { to } from "../route";
+import { HoldDialog } from "./clusters";
+import { CopyChip } from "./map";
+import { OrderDialog, type Action } from "./order";
+
+export function ApplicationPage({ name }: { name: string }) {
+  const [dialog, setDialog] = useState<Action | "Hold">();
+  const row = fleet.value.applications.find((one) => one.key === name);
+  if (!row) return <Missing name={name} among={applications} />;
+  const history = runs.all.filter((run) => applicationOf(run) === name).sort(newestFirst);
+  const places = [...new Set(row.datasets.flatMap((d) => d.spec.members.map((m) => m.cluster)))];
+  const away = row.datasets.some((d) => d.status?.primary && d.status.primary !== d.spec.members[0]?.cluster);
+  const close = () => setDialog(undefined);
+  const actions = row.datasets.length > 0 && (
+    <>
+      <button onClick={() => setDialog("Drill")}>{t("Drill", "演练")}</button>
+      <button onClick={() => setDialog("Hold")}>{t("Hold", "锁定")}</button>
+      {away && <button onClick={() => setDialog("Failback")}>{t("Bring home", "回切")}</button>}
+      <button onClick={() => setDialog("Failover")}>{t("Fail over", "故障切换")}</button>
+      <button class="primary" onClick={() => setDialog("Switchover")}>
+        {t("Move", "计划切换")}
+      </button>
+    </>
+  );
+  return (
+    <Page title={name} up={[t("Applications", "应用"), "#/applications"]} state={row} actions={actions}>
+      {dialog === "Hold" ? <HoldDialog among={places} close={close} /> : dialog && <OrderDialog action={dialog} row={row} close={close} />}
+      {row.move && (
+        <Notice tone={runHealth(row.move).tone}>
+          <a href={to(["runs", row.move.metadata.name])}>{`${runTitle(row.move)} · ${runHealth(row.move).label}`}</a>
+        </Notice>
+      )}
+      {!row.move && row.message && (
+        <Notice tone={row.tone}>
+          <strong>{row.label}</strong>
+          <Said text={row.message} />
+        </Notice>
+      )}
+      <Measures row={row} history={history} />
+      <div class="halves">
+        <Protection row={row} />
+        <Card title={t("Could it move now?", "现在能否切换？")} aside={<State of={readiness(row.app)} />}>
+          <p>
+            <Said text={readiness(row.app).message} />
+          </p>
+          <Checks of={row.app.status?.preflight} />
+        </Card>
+      </div>
+      {row.app.spec.standby && <Standby app={row.app} />}
+      <Card title={t("Moves and drills", "切换与演练记录")}>
+        <Table rows={history} columns={runColumns()} pageSize={10} empty={t("It has never moved or been drilled.", "尚未切换或演练过。")} />
+      </Card>
+    </Page>
+  );
+}
+
+/** What was measured, beside what was promised. */
+function Measures({ row: { app }, history }: { row: ApplicationRow; history: RecoveryRun[] }) {
+  const last = history.find((run) => outageOf(run) !== undefined);
+  const [rto, rpo] = [last && outageOf(last), last && lossSeconds(last.status?.measured?.rpo ?? "")];
+  const drill = app.status?.lastDrill;
+  const none = t("Not measured", "尚未测量");
+  const drilled = drill && { tone: drill.phase === "Completed" ? ("good" as const) : ("warn" as const), label: phaseName(drill.phase) };
+  return (
+    <div class="figures">
+      <Figure name={t("Active in", "运行于")} value={app.status?.active?.join(", ") ?? "–"} />
+      <Figure name={t("Time without writes (RTO)", "恢复时间（RTO）")} value={rto === undefined ? none : duration(rto)}>
+        <Promised measured={rto} promised={app.spec.objectives?.rtoSeconds} />
+      </Figure>
+      <Figure name={t("Writes lost (RPO)", "数据损失（RPO）")} value={last ? lossText(rpo) : none}>
+        <Promised measured={last && (rpo ?? Infinity)} promised={app.spec.objectives?.rpoSeconds} />
+      </Figure>
+      <Figure
+        name={t("Last drill", "最近演练")}
+        value={drill?.finishedAt ? <a href={to(["runs", drill.name])}>{moment(drill.finishedAt).slice(0, 16)}</a> : drill ? "–" : t("Never", "从未")}
+      >
+        {drilled && <State of={drilled} />}
+      </Figure>
+    </div>
+  );
+}
+
+export const lossText = (seconds: number | undefined): string =>
+  seconds === undefined ? t("Not bounded", "无法确定") : seconds === 0 ? t("None", "零丢失") : `≤ ${duration(seconds)}`;
+
+export function Promised({ measured, promised }: { measured: number | undefined; promised: number | undefined }) {
+  if (promised === undefined) return <>{t("Nothing is promised", "未设定目标")}</>;
+  const goal = duration(promised);
+  if (measured === undefined) return <>{t(`Promised: ${goal}`, `目标：${goal}`)}</>;
+  return (
+    <State
+      of={
+        measured <= promised
+          ? { tone: "good", label: t(`Within the promised ${goal}`, `达到目标 ${goal}`) }
+          : { tone: "warn", label: t(`Over the promised ${goal}`, `超出目标 ${goal}`) }
+      }
+    />
+  );
+}
+
+function Protection({ row: { app, datasets } }: { row: ApplicationRow }) {
+  const { failover, dependsOn, placements } = app.spec;
+  const own = (name: string) => `${app.metadata.namespace}/${name}`;
+  const names = (app.spec.services ?? []).flatMap((name) => services.items?.get(own(name)) ?? []);
+  return (
+    <Card title={t("What protects it", "保护方式")}>
+      {datasets.length === 0 && (
+        <p>{t("It has no data of its own. Its names lead to the clusters that are well.", "该应用没有自己的数据，其域名始终指向健康的集群。")}</p>
+      )}
+      {datasets.map((dataset) => (
+        <Copies key={dataset.metadata.uid} dataset={dataset} />
+      ))}
+      <Facts
+        of={[
+          [t("Failover inside the region", "同城故障切换"), datasets.length > 0 && modeText(failover?.withinRegion)],
+          [t("Failover to another region", "异地故障切换"), datasets.length > 0 && modeText(failover?.acrossRegions)],
+          [t("The way home", "回切"), datasets.length > 0 && modeText(failover?.failback ?? "Manual")],
+          [t("Clients find it at", "访问域名"), names.map((s) => `${s.spec.host} → ${s.status?.active?.join(", ") ?? "–"}`).join("; ")],
+          [t("Moves after", "依赖"), dependsOn && <Links page="applications" names={dependsOn.map((d) => `${d.namespace}/${d.name}`)} />],
+          [t("Placements", "分发策略"), placements && <Links page="placements" names={placements.map(own)} />],
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Standby({ app }: { app: Application }) {
+  const { active, clusters = [] } = app.status?.standby ?? {};
+  const lacks = (checks: Check[] = []) => checks.filter((check) => check.result !== "Passed").map((check) => <Said text={check.message} />);
+  return (
+    <Card title={t("Standby objects", "备用对象")}>
+      <Said text={condition(app, "StandbyReady")?.message} />
+      <Table
+        rows={clusters}
+        columns={[
+          [t("Cluster", "集群"), ({ name }) => name],
+          [t("Workloads", "工作负载"), ({ name }) => (name === active ? t("run here", "在此运行") : t("kept stopped", "保持停止"))],
+          [
+            t("Objects", "对象数"),
+            ({ name, objects }) => <a href={to(["objects"], { cluster: name, namespace: app.metadata.namespace })}>{objects}</a>,
+          ],
+          [t("Lacks", "缺少"), ({ checks }) => (lacks(checks).length > 0 ? lacks(checks) : "–")],
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Copies({ dataset }: { dataset: Dataset }) {
+  const [discarding, setDiscarding] = useState<string>();
+  const copies = copiesOf(dataset);
+  const diverged = condition(dataset, "Diverged");
+  const subject = diverged?.message.split("tripodctl approve ")[1];
+  const discard = () =>
+    request(`${tripod}/approvals`, {
+      body: {
+        apiVersion: "tripod.dev/v1alpha1",
+        kind: "Approval",
+        metadata: { generateName: `${discarding}-` },
+        spec: { run: discarding, decision: "Approve" },
+      },
+    });
+  return (
+    <div class="stack">
+      <h3>
+        {dataset.metadata.name} <span class="quiet">{dataset.spec.driver}</span>
+      </h3>
+      <p>{protectionText(holdsNoCopies(dataset) ? dataset.spec.driver : dataset.spec.protection)}</p>
+      <div class="copies">
+        {copies.map((copy) => (
+          <CopyChip copy={copy} />
+        ))}
+      </div>
+      {copies.map((copy) => copy.tone !== "good" && copy.message && <Said text={`${copy.cluster}: ${copy.message}`} />)}
+      {subject && <button onClick={() => setDiscarding(subject)}>{t("Copy the diverged copy anew", "重建分叉副本")}</button>}
+      {discarding && (
+        <Dialog title={t("Copy anew", "重建副本")} confirm={t("Approve", "批准")} danger act={discard} close={() => setDiscarding(undefined)}>
+          <Said text={diverged?.message} />
+          <p>
+            {t("What the copy holds is kept aside, and the copy is made anew from the primary.", "该副本现有数据将另行保留，随后从主库重新复制。")}
+          </p>
+        </Dialog>
+      )}
+    </div>
+  );
+}

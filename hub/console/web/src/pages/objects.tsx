@@ -1,0 +1,172 @@
+// Search over all clusters: now, as of a moment, or what has changed since.
+import { second } from "../hub/fleet";
+import { useRead } from "../hub/hooks";
+import { duration, many, moment, some, t } from "../language";
+import type { Health } from "../model/health";
+import { instant, QueryField, QueryForm } from "../parts/form";
+import { Page, Pager, Table, Tabs, type Column } from "../parts/layout";
+import { Notice, State, Waiting } from "../parts/state";
+import { queryOf, route, to, withQuery } from "../route";
+
+/** As hub/api/search. */
+type Hit = {
+  cluster: string;
+  apiVersion: string;
+  kind: string;
+  resource: string;
+  namespace?: string;
+  name: string;
+  created?: string;
+  status?: string;
+  now?: { cluster: string; status?: string; ageSeconds?: number }[];
+};
+type Freshness = { name: string; whole?: boolean; ageSeconds?: number; reason?: string };
+type Group = { by: string; values?: { value: string; count: number }[] };
+type Result = { total?: number; items?: Hit[]; groups?: Group[]; clusters?: Freshness[] };
+type Change = { change: "Added" | "Removed" | "Changed"; before?: Hit; after?: Hit; fields?: string[] };
+type Difference = { added?: number; removed?: number; changed?: number; items?: Change[]; clusters?: Freshness[] };
+
+const pageSize = 50;
+const askEvery = 5000;
+const filters = ["q", "kind", "cluster", "namespace", "name", "labelSelector", "status", "offset"];
+
+export function Objects() {
+  const query = route.value.query;
+  const asOf = instant(query.get("at"));
+  const asked = { ...Object.fromEntries(filters.map((name) => [name, query.get(name) ?? undefined])), limit: String(pageSize) };
+  const changes = asOf !== undefined && query.has("changes");
+  return (
+    <Page title={t("Objects", "对象")}>
+      <QueryForm>
+        <QueryField name={t("Words", "关键词")} parameter="q" hint={t("name, image, node, IP…", "名称、镜像、节点、IP…")} />
+        <QueryField name={t("Kind", "类型")} parameter="kind" hint="Pod" />
+        <QueryField name={t("Cluster", "集群")} parameter="cluster" />
+        <QueryField name={t("Namespace", "命名空间")} parameter="namespace" />
+        <QueryField name={t("Labels", "标签")} parameter="labelSelector" hint="app=web" />
+        <QueryField name={t("As of", "历史时刻")} parameter="at" type="datetime-local" />
+      </QueryForm>
+      {["name", "status"].map(
+        (name) =>
+          query.has(name) && (
+            <a href={withQuery({ [name]: "", offset: "" })}>{t(`Only ${query.get(name)}: show all`, `仅显示 ${query.get(name)}，点击取消`)}</a>
+          ),
+      )}
+      {asOf && (
+        <Tabs
+          name={t("History", "历史")}
+          tabs={[
+            [t(`As of ${moment(asOf)}`, `${moment(asOf)} 的状态`), withQuery({ changes: "", offset: "" }), !changes],
+            [t("What has changed since", "此后的变化"), withQuery({ changes: "true", offset: "" }), changes],
+          ]}
+        />
+      )}
+      {changes ? (
+        <Changes path={`/fleet/difference${queryOf({ ...asked, from: asOf })}`} since={asOf} />
+      ) : (
+        <Hits path={`/fleet/search${queryOf({ ...asked, asOf, groupBy: "kind,cluster,namespace" })}`} asOf={asOf} />
+      )}
+    </Page>
+  );
+}
+
+const ObjectLink = ({ hit: { cluster, apiVersion, kind, resource, namespace, name }, asOf }: { hit: Hit; asOf: string | undefined }) => (
+  <a href={to(["objects", cluster, name], { apiVersion, kind, resource, namespace, asOf })}>{name}</a>
+);
+
+function Hits({ path, asOf }: { path: string; asOf: string | undefined }) {
+  const { value, error } = useRead<Result>(path, asOf ? route.value.query.get("asked") : Math.floor(second.value / askEvery));
+  if (!value) return <Waiting error={error} />;
+  const total = value.total ?? 0;
+  const running = (hit: Hit) => hit.now?.filter((place) => !place.ageSeconds).map((place) => `${place.cluster} ${place.status ?? ""}`.trim()) ?? [];
+  const columns: Column<Hit>[] = [
+    [t("Name", "名称"), (hit) => <ObjectLink hit={hit} asOf={asOf} />],
+    [t("Kind", "类型"), (hit) => hit.kind],
+    [t("Cluster", "集群"), (hit) => <span class="name">{hit.cluster}</span>],
+    [t("Namespace", "命名空间"), (hit) => hit.namespace],
+    [t("Status", "状态"), (hit) => hit.status],
+    asOf
+      ? [t("Now in", "当前位于"), (hit) => some(running(hit)) || t("no cluster that is heard", "不在任何连通的集群")]
+      : [t("Made", "创建时间"), (hit) => <time>{moment(hit.created)}</time>],
+  ];
+  return (
+    <>
+      <Old of={value.clusters} />
+      <div class="results">
+        <div class="card">
+          {value.groups?.map((group) => (
+            <Facet group={group} />
+          ))}
+        </div>
+        <div class="card">
+          <h2 aria-live="polite">{t(many(total, "object"), `${total} 个对象`)}</h2>
+          <Table rows={value.items ?? []} columns={columns} empty={t("Nothing matches.", "没有匹配项。")} />
+          <Pages total={total} />
+        </div>
+      </div>
+    </>
+  );
+}
+
+function Facet({ group: { by, values = [] } }: { group: Group }) {
+  const names: Record<string, string> = { kind: t("Kinds", "类型"), cluster: t("Clusters", "集群"), namespace: t("Namespaces", "命名空间") };
+  return (
+    <div>
+      <h2>{names[by]}</h2>
+      <ul class="facet">
+        {values.slice(0, 8).map(
+          ({ value, count }) =>
+            value && (
+              <li key={value}>
+                <a href={withQuery({ [by]: value, offset: "" })}>{value}</a> {count}
+              </li>
+            ),
+        )}
+      </ul>
+    </div>
+  );
+}
+
+function Changes({ path, since }: { path: string; since: string }) {
+  const { value, error } = useRead<Difference>(path, route.value.query.get("asked"));
+  if (!value) return <Waiting error={error} />;
+  const { added = 0, removed = 0, changed = 0 } = value;
+  const states: Record<Change["change"], Health> = {
+    Added: { tone: "good", label: t("Added", "新增") },
+    Removed: { tone: "warn", label: t("Removed", "已删除") },
+    Changed: { tone: "busy", label: t("Changed", "已变更") },
+  };
+  const hitOf = (change: Change) => (change.after ?? change.before)!;
+  return (
+    <>
+      <Old of={value.clusters} />
+      <div class="card">
+        <h2>{t(`${added} added, ${removed} removed, ${changed} changed`, `新增 ${added}，删除 ${removed}，变更 ${changed}`)}</h2>
+        <Table
+          rows={value.items ?? []}
+          columns={[
+            [t("Change", "变化"), (change) => <State of={states[change.change]} />],
+            [t("Name", "名称"), (change) => <ObjectLink hit={hitOf(change)} asOf={change.after ? undefined : since} />],
+            [t("Kind", "类型"), (change) => hitOf(change).kind],
+            [t("Cluster", "集群"), (change) => <span class="name">{hitOf(change).cluster}</span>],
+            [t("Namespace", "命名空间"), (change) => hitOf(change).namespace],
+            [t("Fields", "字段"), (change) => change.fields && <code>{some(change.fields)}</code>],
+          ]}
+        />
+        <Pages total={added + removed + changed} />
+      </div>
+    </>
+  );
+}
+
+function Pages({ total }: { total: number }) {
+  const turn = (first: number) => (location.hash = withQuery({ offset: String(first) }));
+  return <Pager first={Number(route.value.query.get("offset")) || 0} size={pageSize} total={total} turn={turn} />;
+}
+
+function Old({ of = [] }: { of: Freshness[] | undefined }) {
+  const age = ({ name, whole, ageSeconds = 0 }: Freshness) => `${name} (${whole ? duration(Math.round(ageSeconds)) : t("incomplete", "不完整")})`;
+  const old = of.filter((cluster) => cluster.reason || !cluster.whole).map(age);
+  return old.length > 0 ? (
+    <Notice tone="warn">{t(`What is shown of these clusters is old: ${some(old, 5)}`, `以下集群的数据不是最新的：${some(old, 5)}`)}</Notice>
+  ) : null;
+}

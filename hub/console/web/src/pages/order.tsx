@@ -1,0 +1,179 @@
+// An order is given in two steps: what it would do and cost, and then the order itself.
+import type { RecoveryPlan, RecoveryRun, v1PreflightResponse, v1Run, v1StartRunRequest } from "api-types";
+import type { ComponentChildren } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import { fleet, runs } from "../hub/fleet";
+import { useLoad } from "../hub/hooks";
+import { request } from "../hub/request";
+import { duration, many, some, t } from "../language";
+import { copiesOf, type Copy } from "../model/health";
+import { applicationOf, newestFirst, type ApplicationRow } from "../model/survey";
+import { selects } from "../model/waves";
+import { actionName } from "../model/words";
+import { Checks } from "../parts/checks";
+import { Choice, Dialog } from "../parts/form";
+import { Facts } from "../parts/layout";
+import { outageOf } from "../parts/runtable";
+import { Problem, State } from "../parts/state";
+import { to } from "../route";
+
+export type Action = RecoveryRun["spec"]["action"];
+type Order = Partial<Omit<v1StartRunRequest, "action">>;
+
+/** Has the hub check an order and the person's rights, and gives it under one key however often it is sent. */
+export function Ordering(props: { title: string; action?: Action; order: Order; close: () => void; children: ComponentChildren }) {
+  const body = { ...props.order, action: props.action?.toUpperCase() };
+  const subject = JSON.stringify(body);
+  const requestId = useMemo(() => crypto.randomUUID(), [subject]);
+  const check = useLoad(subject, (signal) => request("/v1/runs:start", { body: { ...body, validateOnly: true }, signal }));
+  const act = async () => {
+    const run = await request<v1Run>("/v1/runs:start", { body: { ...body, requestId } });
+    location.hash = to(run.name.split("/"));
+  };
+  return (
+    <Dialog
+      title={props.title}
+      confirm={t("Give the order", "下达指令")}
+      danger={props.action === "Failover"}
+      disabled={!check.value}
+      act={act}
+      close={props.close}
+    >
+      {props.children}
+      <Problem error={check.error} />
+    </Dialog>
+  );
+}
+
+export function OrderDialog({ action, row, insteadOf, close }: { action: Action; row: ApplicationRow; insteadOf?: string; close: () => void }) {
+  const copies = row.datasets.flatMap(copiesOf);
+  const [source, home] = [row.datasets[0]?.status?.primary ?? "", row.datasets[0]?.spec.members[0]?.cluster ?? ""];
+  const rank = (copy: Copy) => (copy.tone === "good" ? 0 : 2) + (copy.inSync ? 0 : 1);
+  const standbys = [...new Set(copies.toSorted((a, b) => rank(a) - rank(b)).map((copy) => copy.cluster))].filter((cluster) => cluster !== source);
+  const [target, setTarget] = useState(action === "Failback" ? home : (standbys[0] ?? ""));
+  const [namespace, name] = row.key.split("/");
+  const order = {
+    application: `namespaces/${namespace}/applications/${name}`,
+    to: action === "Failback" ? "" : target,
+    insteadOf: insteadOf && `runs/${insteadOf}`,
+  };
+  const last = runs.all
+    .filter((run) => applicationOf(run) === row.key && run.spec.action === action && outageOf(run) !== undefined)
+    .sort(newestFirst)[0];
+  const lastTook = last ? t(`${duration(outageOf(last)!)} the last time`, `上次为 ${duration(outageOf(last)!)}`) : t("not measured yet", "尚未测量");
+  const limit = action === "Failover" ? "" : t("; after 10 s it returns by itself", "；超过 10 秒将自动回退");
+  const arriving = copies.filter((copy) => copy.cluster === target);
+  return (
+    <Ordering title={t(`${actionName(action)} of ${row.key}`, `${row.key} ${actionName(action)}`)} action={action} order={order} close={close}>
+      {action !== "Failback" && (
+        <Choice name={t("Target", "目标集群")} value={target} choose={setTarget} options={standbys.map((one) => [one, one])} />
+      )}
+      <Steps action={action} source={source} target={target} />
+      <h3>{t("What it would cost", "代价")}</h3>
+      <Facts
+        of={[
+          [t("Time without writes", "写入中断"), action === "Drill" ? t("none: production goes on", "无，生产不受影响") : lastTook + limit],
+          [t("Writes lost", "数据损失"), <Loss action={action} copies={arriving} />],
+        ]}
+      />
+      <Checks of={row.app.status?.preflight?.filter((check) => !check.target || check.target === target || check.target === source)} />
+    </Ordering>
+  );
+}
+
+function Loss({ action, copies }: { action: Action; copies: Copy[] }) {
+  if (action !== "Failover" || copies.every((copy) => copy.inSync)) return <State of={{ tone: "good", label: t("None", "零丢失") }} />;
+  const behind = some(copies.filter((copy) => !copy.inSync).map((copy) => copy.label));
+  return (
+    <>
+      <State of={{ tone: "warn", label: t(`Possible (${behind})`, `可能丢失（${behind}）`) }} />
+      <span class="said">
+        {t("The run names the bound, and waits until another person accepts it.", "任务将给出损失上限，并等待另一人确认接受。")}
+      </span>
+    </>
+  );
+}
+
+function Steps({ action, source, target }: { action: Action; source: string; target: string }) {
+  const route = t(`Clients are led to ${target}, and the service is verified.`, `将流量切至 ${target} 并验证服务。`);
+  const planned = [
+    t(`${source} stops taking writes.`, `${source} 停止接受写入。`),
+    t(`${target} proves that it holds every write, and takes over.`, `${target} 证明已持有全部写入后接管。`),
+    route,
+  ];
+  const steps = {
+    Switchover: planned,
+    Failback: planned,
+    Failover: [
+      t(`The primary in ${source} is proven stopped. From then on the run cannot be undone.`, `确认 ${source} 的主库已停止，此后任务不可撤销。`),
+      t(`${target} takes over with what it holds.`, `${target} 以其现有数据接管。`),
+      route,
+    ],
+    Drill: [
+      t(`The standby in ${target} is copied, apart from production.`, `在与生产隔离的环境中复制 ${target} 的备用副本。`),
+      t("The copy is promoted, written to and read.", "提升该副本并验证读写。"),
+      t("The copy is removed.", "清除演练副本。"),
+    ],
+  }[action];
+  return (
+    <>
+      <h3>{t("What it would do", "执行内容")}</h3>
+      <ol class="steps">
+        {steps.map((step) => (
+          <li>{step}</li>
+        ))}
+      </ol>
+    </>
+  );
+}
+
+export function PlanOrderDialog(props: { action: Action; plan: RecoveryPlan; forecast: v1PreflightResponse | undefined; close: () => void }) {
+  const { action, plan, forecast } = props;
+  const { centers, applications } = fleet.value;
+  const moves = action === "Switchover" || action === "Failover";
+  const selected = applications.filter(({ app, datasets }) => datasets.length > 0 && selects(plan.spec.applications, app));
+  const activeIn = (center: string) =>
+    selected.filter(({ app }) => app.status?.active?.some((name) => fleet.value.clusters.get(name)?.cluster.spec.center === center));
+  const names = centers.map((center) => center.name);
+  const [from, setFrom] = useState(names.find((name) => activeIn(name).length > 0) ?? names[0] ?? "");
+  const [chosen, setChosen] = useState("");
+  const target = chosen === from ? "" : chosen;
+  const touched = (moves ? activeIn(from) : selected).map((row) => row.key);
+  const estimate = forecast?.estimates.find((one) => one.part === "plan" && one.action === action.toUpperCase());
+  const order = { plan: `plans/${plan.metadata.name}`, ...(moves && { fromCenter: from, to: target }) };
+  const others = names.filter((name) => name !== from).map((name): [string, string] => [name, name]);
+  return (
+    <Ordering
+      title={t(`${actionName(action)} by plan ${plan.metadata.name}`, `按预案 ${plan.metadata.name} ${actionName(action)}`)}
+      action={action}
+      order={order}
+      close={props.close}
+    >
+      {moves && <Choice name={t("Center to leave", "撤出的数据中心")} value={from} choose={setFrom} options={names.map((name) => [name, name])} />}
+      {moves && (
+        <Choice
+          name={t("Target", "目标")}
+          value={target}
+          choose={setChosen}
+          options={[["", t("the best copy of each", "各应用的最佳副本")], ...others]}
+        />
+      )}
+      <Facts
+        of={[
+          [t("Applications", "涉及应用"), t(`${touched.length}: ${some(touched, 5)}`, `${touched.length} 个：${some(touched, 5)}`)],
+          [t("Takes", "预计耗时"), estimate ? estimateText(estimate) : t("not measured yet", "尚未测量")],
+          [
+            t("Writes lost", "数据损失"),
+            action === "Failover" ? t("where a loss is possible, the run asks first", "可能丢失数据时，任务会先请求审批") : t("None", "零丢失"),
+          ],
+        ]}
+      />
+      <Checks of={plan.status?.preflight} />
+    </Ordering>
+  );
+}
+
+export function estimateText({ median, longest, runCount }: v1PreflightResponse["estimates"][number]): string {
+  const [usual, most] = [median, longest].map((text) => duration(parseFloat(text) || 0));
+  return t(`${usual}, at most ${most}, in ${many(runCount, "run")}`, `通常 ${usual}，最长 ${most}（${runCount} 次）`);
+}

@@ -1,0 +1,123 @@
+import type { RecoveryPlan, v1PreflightResponse } from "api-types";
+import { useState } from "preact/hooks";
+import { fleet, plans, runs } from "../hub/fleet";
+import { useRead } from "../hub/hooks";
+import { some, t } from "../language";
+import { isOpen, readiness } from "../model/health";
+import { newestFirst } from "../model/survey";
+import { columnsOf, selects, wavesOf } from "../model/waves";
+import { actionName } from "../model/words";
+import { Checks } from "../parts/checks";
+import { Card, Facts, FilteredTable, Link, Missing, Page, Table, type Column } from "../parts/layout";
+import { runColumns } from "../parts/runtable";
+import { Said, State } from "../parts/state";
+import { Waves } from "../parts/waves";
+import { to } from "../route";
+import { estimateText, PlanOrderDialog, type Action } from "./order";
+
+type Hook = NonNullable<RecoveryPlan["spec"]["hooks"]>[number];
+
+const useOf = ({ spec }: RecoveryPlan) =>
+  spec.use === "Automatic" ? t("by the hub, when a center is lost", "中心失联时自动执行") : t("when a person orders it", "人工下达后执行");
+
+export function Plans() {
+  const columns: Column<RecoveryPlan>[] = [
+    [t("Plan", "预案"), (plan) => <Link page="plans" name={plan.metadata.name} />],
+    [t("Preflight", "预检"), (plan) => <State of={readiness(plan)} />],
+    [t("Used", "启用方式"), useOf],
+    [t("Applications", "应用数"), (plan) => fleet.value.applications.filter(({ app }) => selects(plan.spec.applications, app)).length],
+    [t("Waves", "批次"), (plan) => plan.spec.waves?.map((wave) => wave.name).join(" → ") ?? "–"],
+  ];
+  return (
+    <Page title={t("Plans", "预案")}>
+      <FilteredTable
+        from={plans}
+        rows={plans.all}
+        columns={columns}
+        words={(plan) => plan.metadata.name}
+        empty={t("No plan is written yet.", "尚未编写预案。")}
+      />
+    </Page>
+  );
+}
+
+export function PlanPage({ name }: { name: string }) {
+  const [action, setAction] = useState<Action>();
+  const plan = plans.items?.get(name);
+  const history = runs.all.filter((run) => run.spec.plan === name && !run.spec.application).sort(newestFirst);
+  const forecast = useRead<v1PreflightResponse>(plan && `/v1/plans/${name}:preflight`, history.filter(isOpen).length).value;
+  if (!plan) return <Missing name={name} among={plans} />;
+  const waves = wavesOf(plan, fleet.value.applications).map((wave) => ({
+    ...wave,
+    columns: columnsOf(
+      wave.nodes.map(({ key, after, app }) => ({ key, after, address: to(["applications", ...key.split("/")]), ...readiness(app) })),
+    ),
+  }));
+  const { required = 1, groups = [] } = plan.spec.approvals ?? {};
+  const buttons: [Action, string][] = [
+    ["Drill", t("Drill", "演练")],
+    ["Failback", t("Bring home", "回切")],
+    ["Failover", t("Fail over", "故障切换")],
+    ["Switchover", t("Move", "计划切换")],
+  ];
+  const actions = buttons.map(([one, label]) => (
+    <button class={one === "Switchover" ? "primary" : ""} onClick={() => setAction(one)}>
+      {label}
+    </button>
+  ));
+  return (
+    <Page title={name} up={[t("Plans", "预案"), "#/plans"]} state={readiness(plan)} actions={actions}>
+      {action && <PlanOrderDialog action={action} plan={plan} forecast={forecast} close={() => setAction(undefined)} />}
+      <Card title={t("Waves and dependencies", "批次与依赖")}>
+        <Waves waves={waves} />
+      </Card>
+      <div class="halves">
+        <Card title={t("Would a run succeed now?", "现在执行能否成功？")}>
+          <Said text={readiness(plan).message} />
+          <Checks of={plan.status?.preflight} />
+        </Card>
+        <Card title={t("Rules and times", "规则与耗时")}>
+          <Facts
+            of={[
+              [t("Used", "启用方式"), useOf(plan)],
+              [t("People who must agree", "须同意人数"), `${required} ${groups.length > 0 ? `(${some(groups)})` : ""}`],
+            ]}
+          />
+          <Table
+            rows={forecast?.estimates.filter((estimate) => estimate.runCount > 0) ?? []}
+            pageSize={8}
+            empty={t("No run has been timed yet.", "尚无耗时记录。")}
+            columns={[
+              [t("Part", "环节"), (estimate) => <Said text={estimate.part} />],
+              [t("Action", "操作"), ({ action = "" }) => actionName(action.charAt(0) + action.slice(1).toLowerCase())],
+              [t("Took", "耗时"), estimateText],
+            ]}
+          />
+        </Card>
+      </div>
+      {plan.spec.hooks && <Hooks of={plan.spec.hooks} />}
+      <Card title={t("Runs", "执行记录")}>
+        <Table rows={history} columns={runColumns()} pageSize={10} empty={t("The plan has never run.", "该预案尚未执行过。")} />
+      </Card>
+    </Page>
+  );
+}
+
+function Hooks({ of }: { of: Hook[] }) {
+  const kindOf = (hook: Hook) => Object.entries(hook).find(([field, value]) => typeof value === "object" && field !== "applications")?.[0];
+  const failures = { Pause: t("pause", "暂停"), Continue: t("go on", "继续"), Abort: t("abort", "中止") };
+  return (
+    <Card title={t("Own steps", "自定义步骤")}>
+      <Table
+        rows={of}
+        columns={[
+          [t("Step", "步骤"), (hook) => hook.name],
+          [t("When", "时机"), (hook) => <code>{[hook.at, hook.wave].filter(Boolean).join(" ")}</code>],
+          [t("Kind", "类型"), (hook) => [<code>{kindOf(hook)}</code>, " ", hook.ask?.text]],
+          [t("If it fails", "失败时"), (hook) => failures[hook.onFailure ?? "Pause"]],
+          [t("In drills", "演练时执行"), (hook) => (hook.drills === "Also" || hook.drills === "Only" ? t("Yes", "是") : t("No", "否"))],
+        ]}
+      />
+    </Card>
+  );
+}

@@ -1,0 +1,168 @@
+// The report of a run, made to be printed. Its figures are those that the hub has computed from the verified evidence.
+import type { RecoveryRun, v1Report } from "api-types";
+import { applications, runs } from "../hub/fleet";
+import { useLoad, useRead } from "../hub/hooks";
+import { person } from "../hub/login";
+import { request } from "../hub/request";
+import { duration, exactClock, moment, t, zone } from "../language";
+import { isOpen, outcome, runHealth } from "../model/health";
+import { levelReached, lossSeconds, type Level, type Standard } from "../model/levels";
+import { applicationOf } from "../model/survey";
+import { proofText, runTitle } from "../model/words";
+import { Card, Facts, Figure, Link, Missing, Page, Table } from "../parts/layout";
+import { requesterOf, wayOf } from "../parts/runtable";
+import { Notice, Said, State, Waiting } from "../parts/state";
+import { Timeline } from "../parts/timeline";
+import { to } from "../route";
+import { lossText, Promised } from "./application";
+
+type EvidenceRecord = { sequence: number; at: string; by: string; kind: string; subject: string; text: string };
+
+async function readReport(name: string, signal: AbortSignal): Promise<v1Report> {
+  const report = await request<v1Report>(`/v1/runs/${name}/report`, { signal });
+  for (let token = report.nextPageToken; token;) {
+    const page = await request<v1Report>(`/v1/runs/${name}/report?pageToken=${encodeURIComponent(token)}`, { signal });
+    [report.records, token] = [report.records.concat(page.records), page.nextPageToken];
+  }
+  return report;
+}
+
+export function Report({ name }: { name: string }) {
+  const run = runs.items?.get(name);
+  const { value: report, error } = useLoad(run && name, (signal) => readReport(name, signal), run?.metadata.resourceVersion);
+  if (!run) return <Missing name={name} among={runs} />;
+  const title = t(`Report: ${runTitle(run)}`, `${runTitle(run)}报告`);
+  const print = report && (
+    <button class="primary" onClick={() => window.print()}>
+      {t("Print", "打印")}
+    </button>
+  );
+  return (
+    <Page title={title} up={[t("Run", "任务"), to(["runs", name])]} actions={print}>
+      {report ? <Sheets run={run} report={report} /> : <Waiting error={error} />}
+    </Page>
+  );
+}
+
+function Sheets({ run, report }: { run: RecoveryRun; report: v1Report }) {
+  const records = report.records.map((line) => JSON.parse(line) as EvidenceRecord);
+  const words = records.filter((record) => record.kind.toLowerCase() === "approval");
+  const began = run.metadata.creationTimestamp;
+  return (
+    <>
+      <Notice tone={report.verified ? "good" : "bad"}>
+        <strong>{report.verified ? t("The evidence is verified", "证据已验证") : t("The evidence does not hold", "证据验证未通过")}</strong>
+        {report.verified && (
+          <span class="said">
+            {t(`${records.length} records in one unbroken chain, signed by the hub.`, `共 ${records.length} 条记录，哈希链完整，Hub 签名有效。`)}
+          </span>
+        )}
+        <Said text={report.problem} />
+      </Notice>
+      {isOpen(run) && <Notice tone="warn">{t("The run has not ended: this report is not final.", "任务尚未结束，本报告不是最终版本。")}</Notice>}
+      <Card title={t("Summary", "概要")}>
+        <Facts
+          of={[
+            [t("Result", "结果"), <State of={runHealth(run)} />],
+            [t("Run", "任务名称"), run.metadata.name],
+            [t("Plan", "预案"), run.spec.plan],
+            [t("Way", "方向"), wayOf(run)],
+            [t("Ordered by", "发起人"), requesterOf(run)],
+            [t("Began", "开始时间"), `${moment(began)} ${zone(began)}`],
+            [t("Ended", "结束时间"), run.status?.timeline?.finishedAt && moment(run.status.timeline.finishedAt)],
+            [t("The old primary has stopped", "原主库停止依据"), proofText(run.status?.datasets?.[0]?.fenceProof)],
+            [t("Approvals", "审批"), words.length > 0 && words.map((word) => <Said text={`${word.subject}: ${word.text}`} />)],
+          ]}
+        />
+      </Card>
+      <Measured run={run} report={report} />
+      {run.status?.applications && (
+        <Card title={t("Applications", "应用")}>
+          <Table
+            rows={run.status.applications}
+            pageSize={Infinity}
+            columns={[
+              [t("Application", "应用"), (part) => `${part.namespace}/${part.name}`],
+              [t("Result", "结果"), (part) => <State of={outcome(part.state)} />],
+              [t("Run", "任务"), (part) => <Link page="runs" name={part.run} />],
+            ]}
+          />
+        </Card>
+      )}
+      <Card title={t("Steps", "步骤")}>
+        <Timeline run={run} />
+      </Card>
+      <Card title={t("Evidence", "证据")}>
+        <Table
+          rows={records}
+          pageSize={Infinity}
+          columns={[
+            [t("No.", "序号"), (record) => record.sequence],
+            [t("Time", "时间"), (record) => <time>{exactClock(record.at)}</time>],
+            [t("Kind", "类型"), (record) => <span class="name">{record.kind}</span>],
+            [t("Record", "记录"), (record) => <Said text={`${record.subject}: ${record.text}`} />],
+          ]}
+        />
+        <Facts
+          of={[
+            [t("Head of the chain", "链头哈希"), <code>{report.head}</code>],
+            [t("Signature", "签名"), <code>{report.signature}</code>],
+            [t("To verify it yourself", "自行验证"), <code>tripodctl report {run.metadata.name}</code>],
+            [t("Read by", "导出人"), `${person.value?.username}, ${moment(Date.now())}`],
+          ]}
+        />
+      </Card>
+    </>
+  );
+}
+
+function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
+  const standards = useRead<{ standards: Standard[] }>("/console/levels").value?.standards ?? [];
+  const objectives = applications.items?.get(applicationOf(run))?.spec.objectives;
+  const title = t("Measured", "实测结果");
+  if (!report.verified || !report.rto) {
+    const why = report.verified
+      ? t(
+          "This run has moved no primary itself, so it measures no recovery and reaches no level.",
+          "本任务自身未切换主库，因此没有实测恢复指标，也不评定等级。",
+        )
+      : t("Nothing is computed from evidence that does not hold.", "证据未通过验证，不计算任何指标。");
+    return <Card title={title}>{why}</Card>;
+  }
+  const [rto, rpo] = [parseFloat(report.rto), lossSeconds(report.rpo)];
+  const rows = standards.map((standard) => ({ standard, level: rpo === undefined ? undefined : levelReached(standard, rto, rpo) }));
+  const bounds = ({ rtoSeconds, rpoSeconds }: Level) =>
+    Object.entries({ RTO: rtoSeconds, RPO: rpoSeconds })
+      .flatMap(([name, bound]) => (bound === undefined ? [] : `${name} ≤ ${duration(bound)}`))
+      .join(", ");
+  return (
+    <Card title={title}>
+      <div class="figures">
+        <Figure name={t("Recovery time (RTO)", "恢复时间（RTO）")} value={duration(rto)}>
+          <Promised measured={rto} promised={objectives?.rtoSeconds} />
+        </Figure>
+        <Figure name={t("Writes lost (RPO)", "数据损失（RPO）")} value={lossText(rpo)}>
+          <Promised measured={rpo ?? Infinity} promised={objectives?.rpoSeconds} />
+        </Figure>
+      </div>
+      {report.rpo !== "0" && <Said text={`RPO ${report.rpo}`} />}
+      <Table
+        rows={rows}
+        columns={[
+          [t("Standard", "标准"), ({ standard }) => standard.name],
+          [
+            t("Level reached", "达到等级"),
+            ({ level }) => <strong>{level ? t(`Level ${level.name}`, `${level.name} 级`) : t("None", "未达到")}</strong>,
+          ],
+          [t("Bounds of that level", "该等级的指标"), ({ level }) => (level ? bounds(level) : "–")],
+        ]}
+      />
+      <p class="quiet">
+        {t(
+          "The level compares only these two times with the hub's configured table; a standard asks for more. The promises are those of today.",
+          "等级仅依据以上两项实测指标与 Hub 所配置的等级表比对得出，标准另有其他要求。目标值为当前设定。",
+        )}
+      </p>
+    </Card>
+  );
+}

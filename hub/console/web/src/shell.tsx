@@ -1,0 +1,133 @@
+// What stands around every page, and which page an address means.
+import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
+import { doors } from "./hub/doors";
+import { fleet } from "./hub/fleet";
+import { person, signOut } from "./hub/login";
+import { language, t } from "./language";
+import { ApplicationPage } from "./pages/application";
+import { Applications } from "./pages/applications";
+import { Audit } from "./pages/audit";
+import { ClusterPage, Clusters } from "./pages/clusters";
+import { FleetMap } from "./pages/map";
+import { ObjectPage } from "./pages/object";
+import { Objects } from "./pages/objects";
+import { PlacementPage, Placements } from "./pages/placements";
+import { PlanPage, Plans } from "./pages/plans";
+import { Report } from "./pages/report";
+import { RunPage, Runs } from "./pages/run";
+import { SessionPage } from "./pages/sessions";
+import { SignIn } from "./pages/signin";
+import { Page } from "./parts/layout";
+import { Mark, Problem } from "./parts/state";
+import { route } from "./route";
+
+function pageOf([section = "", first, second]: string[]) {
+  switch (section) {
+    case "":
+      return <FleetMap on="desk" />;
+    case "wall":
+      return <FleetMap on="wall" />;
+    case "clusters":
+      return first ? <ClusterPage name={first} /> : <Clusters />;
+    case "applications":
+      return second ? <ApplicationPage name={`${first}/${second}`} /> : <Applications />;
+    case "runs":
+      return !first ? <Runs /> : second === "report" ? <Report name={first} /> : <RunPage name={first} />;
+    case "plans":
+      return first ? <PlanPage name={first} /> : <Plans />;
+    case "placements":
+      return second ? <PlacementPage name={`${first}/${second}`} /> : <Placements />;
+    case "objects":
+      return first && second ? <ObjectPage cluster={first} name={second} /> : <Objects />;
+    case "audit":
+      return second ? <SessionPage name={second} /> : <Audit part={first} />;
+    default:
+      return <Page title={t("There is no such page", "页面不存在")}>{null}</Page>;
+  }
+}
+
+/** A page that fails says so, and leaves the others usable. */
+function Guarded({ path }: { path: string[] }) {
+  const [error] = useErrorBoundary() as [unknown, unknown];
+  return error ? <Problem error={error} /> : pageOf(path);
+}
+
+export function Shell() {
+  const { path } = route.value;
+  const [page, main, first] = [path.join("/"), useRef<HTMLElement>(null), useRef(true)];
+  const wall = path[0] === "wall" && person.value !== undefined;
+  useEffect(() => void document.documentElement.classList.toggle("wall", wall), [wall]);
+  useEffect(() => {
+    if (!first.current) main.current?.focus({ preventScroll: true }); // a screen reader goes on at the new page
+    first.current = false;
+    scrollTo(0, 0);
+  }, [page]);
+  return (
+    <>
+      <header class="bar">
+        <button class="skip" onClick={() => main.current?.focus()}>
+          {t("Skip to the content", "跳到正文")}
+        </button>
+        <a class="brand" href="#/">
+          <img src="icon.svg" alt="" />
+          Tripod
+        </a>
+        {person.value && !wall && <Sections current={path[0] ?? ""} />}
+        <Own wall={wall} />
+        {person.value && <Standing quiet={page === "" || wall} />}
+      </header>
+      <main ref={main} tabIndex={-1}>
+        {person.value ? <Guarded key={page} path={path} /> : <SignIn />}
+      </main>
+    </>
+  );
+}
+
+function Sections({ current }: { current: string }) {
+  const sections = {
+    "": t("Map", "总览"),
+    applications: t("Applications", "应用"),
+    runs: t("Runs", "任务"),
+    plans: t("Plans", "预案"),
+    clusters: t("Clusters", "集群"),
+    placements: t("Placements", "分发"),
+    objects: t("Objects", "对象"),
+    audit: t("Audit", "审计"),
+  };
+  return (
+    <nav aria-label={t("Pages", "页面")}>
+      {Object.entries(sections).map(([name, label]) => (
+        <a href={`#/${name}`} aria-current={name === current ? "page" : undefined}>
+          {label}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+function Own({ wall }: { wall: boolean }) {
+  const other = language.value === "en" ? "zh-CN" : "en";
+  const speak = () => localStorage.setItem("language", (language.value = other));
+  return (
+    <div class="own">
+      {person.value && <span class="person">{person.value.username}</span>}
+      {person.value && <a href={wall ? "#/" : "#/wall"}>{wall ? t("Leave the wall", "退出大屏") : t("Wall", "大屏")}</a>}
+      <button lang={other} onClick={speak}>
+        {other === "en" ? "English" : "中文"}
+      </button>
+      {person.value && !doors.value.kubeconfig && <button onClick={signOut}>{t("Sign out", "退出登录")}</button>}
+    </div>
+  );
+}
+
+/** The map's verdict on every other page while it is not good, and for screen readers always. */
+function Standing({ quiet }: { quiet: boolean }) {
+  const { tone, label } = fleet.value.verdict;
+  const shown = !quiet && tone !== "good";
+  return (
+    <div class={shown ? `standing ${tone}` : "unseen"} role="status">
+      {shown && <Mark tone={tone} />}
+      {shown ? <a href="#/">{label}</a> : label}
+    </div>
+  );
+}

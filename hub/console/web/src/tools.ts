@@ -1,0 +1,44 @@
+// The two large libraries, in a file of their own that the map does not wait for.
+import { FitAddon } from "@xterm/addon-fit";
+import { Terminal } from "@xterm/xterm";
+import { stringify } from "yaml";
+
+export type { Terminal };
+
+export const yamlOf = (object: unknown): string => stringify(object, { lineWidth: 0, indentSeq: false, version: "1.1", directives: false });
+
+/** The document, but its new style sheets have the nonce that the page's policy asks for. */
+const documentWithNonce = new Proxy(document, {
+  get(real, name) {
+    if (name === "createElement") {
+      const nonce = real.querySelector("script")?.nonce;
+      return (tag: string) => Object.assign(real.createElement(tag), tag === "style" && { nonce });
+    }
+    const value: unknown = Reflect.get(real, name);
+    return typeof value === "function" ? value.bind(real) : value;
+  },
+});
+
+/** A screen for typing fits its box. One for watching has the size that the recording names. */
+export function openScreen(box: HTMLElement, typing: boolean): Terminal {
+  const screen = new Terminal({
+    documentOverride: documentWithNonce,
+    disableStdin: !typing,
+    screenReaderMode: true,
+    minimumContrastRatio: 4.5,
+    fontFamily: getComputedStyle(box).fontFamily,
+    fontSize: 14,
+    theme: { background: "#0d1522" },
+    linkHandler: { activate: () => undefined },
+  });
+  screen.open(box);
+  // Shift+Tab leaves the screen, so that the keyboard is never trapped.
+  screen.attachCustomKeyEventHandler((event) => typing && !(event.key === "Tab" && event.shiftKey));
+  if (typing) {
+    const fit = new FitAddon();
+    screen.loadAddon(fit);
+    fit.fit();
+    new ResizeObserver(() => box.isConnected && fit.fit()).observe(box);
+  }
+  return screen;
+}

@@ -1,0 +1,111 @@
+// The console at a hub of one member, which test/console/browser_test.go has set up. Its clusters have no agents.
+import assert from "node:assert/strict";
+import { ask, Person, play, setting, tell } from "./browser";
+
+const { local = "", atMember = "" } = setting;
+const markup = `<img src="https://elsewhere.invalid/x"><b>works</b> \`<script>\``;
+
+await play(async () => {
+  const [admin, guest] = [await Person.open(local), await Person.open(`${atMember}#/clusters/cluster-1`)];
+  await signingIn(guest);
+  await holding(admin, guest);
+  await aTeam(guest);
+  await withoutTheKey(guest);
+  await withoutTheHub(admin);
+  await atSize(admin);
+  assert.deepEqual([...admin.hosts], [new URL(local).host]);
+});
+
+async function signingIn(guest: Person) {
+  await guest.signIn("stranger");
+  await guest.sees("the directory does not know stranger");
+  await guest.page.goto(`${atMember}?code=of-another-person&state=made-up`);
+  await guest.sees("This answer belongs to no sign-in of this tab");
+  await guest.go("clusters/cluster-1");
+  await guest.signIn("viewer");
+  await guest.heading("cluster-1").waitFor();
+  assert.equal(guest.page.url(), `${atMember}#/clusters/cluster-1`);
+  await guest.page.waitForResponse((response) => response.url().endsWith("/console/token") && response.ok());
+  tell("the login was renewed");
+}
+
+/** One person's click reaches the other's page, as text; a viewer's click is refused by the hub. */
+async function holding(admin: Person, viewer: Person) {
+  await viewer.button("Hold").click();
+  await viewer.button("Hold the cluster").click();
+  await viewer.sees(/"oidc:viewer" cannot patch/);
+  await viewer.inspect("refused");
+  await viewer.page.keyboard.press("Escape");
+  await admin.go("clusters/cluster-1");
+  await admin.byKeyboard(admin.button("Hold"));
+  await admin.page.getByLabel("Reason").fill(markup);
+  await admin.byKeyboard(admin.button("Hold the cluster"));
+  await viewer.sees("<b>works</b>");
+  assert.equal(await viewer.page.locator("main :is(img, b, script)").count(), 0);
+  assert.equal(await admin.page.evaluate(() => document.activeElement?.textContent), "End the hold");
+  await ask("end the logins");
+  await viewer.heading("Sign in").waitFor();
+}
+
+async function aTeam(guest: Person) {
+  await guest.go("applications");
+  await guest.signIn("team");
+  await guest.link("pay/app-0").waitFor();
+  assert.equal(await guest.page.locator("tbody tr").count(), 1);
+  await guest.go("");
+  await guest.inspect("team");
+  await guest.button("Sign out").click();
+  await guest.signIn("nobody");
+  await guest.heading(/^You may not read applications/).waitFor();
+}
+
+async function withoutTheKey(guest: Person) {
+  await guest.page.goto(local.split("#")[0]!);
+  await guest.sees("with its key");
+  await guest.page.goto(local);
+  await guest.link("pay/app-0").waitFor();
+  await guest.page.goto("about:blank");
+}
+
+async function withoutTheHub(admin: Person) {
+  await admin.go("");
+  await ask("kill the hub");
+  await admin.heading(/^No contact with the hub since/).waitFor();
+  await admin.inspect("no-contact");
+  await ask("start the hub");
+  await admin.page.getByText("What is shown below may be old.").waitFor({ state: "detached" });
+}
+
+/** The page's size must not follow the fleet's. Times are printed, not judged. */
+async function atSize(admin: Person) {
+  const { page } = admin;
+  const session = await page.context().newCDPSession(page);
+  await session.send("Performance.enable", { timeDomain: "threadTicks" });
+  const busy = async () => (await session.send("Performance.getMetrics")).metrics.find(({ name }) => name === "TaskDuration")!.value * 1000;
+  const timed = async (what: string, action: () => Promise<unknown>) => {
+    const [start, before] = [Date.now(), what.startsWith("load") ? 0 : await busy()];
+    await action();
+    tell(`${what}: ${Date.now() - start} ms, of which the page has computed ${Math.round((await busy()) - before)} ms`);
+    const elements = await page.locator("*").count();
+    assert(elements < 3000, `${what}: the page has ${elements} elements`);
+  };
+  const all = page.getByText("All 2,000 applications");
+  await timed("follow the making of 500 clusters and 2,000 applications", () => ask("grow").then(() => all.waitFor()));
+  await timed("load the map", () => page.reload().then(() => all.waitFor()));
+  await admin.inspect("large");
+  await timed("open the list", () => admin.go("applications").then(() => admin.sees("1 to 50 of 2000")));
+  await timed("filter it", () =>
+    page
+      .getByLabel("Filter")
+      .fill("app-1999")
+      .then(() => admin.link("default/app-1999").waitFor()),
+  );
+  await admin.go("clusters/cluster-499");
+  await admin.button("Hold").click();
+  await timed("hold a cluster and see it held", () =>
+    admin
+      .button("Hold the cluster")
+      .click()
+      .then(() => admin.sees("Held until")),
+  );
+}

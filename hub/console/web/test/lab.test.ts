@@ -1,0 +1,131 @@
+// Scenario S62: test/multikind/scenario/console_test.go has set the lab up.
+import assert from "node:assert/strict";
+import { ask, Person, play, setting, tell } from "./browser";
+
+const { local = "", atMember = "", archive = "", pictures } = setting;
+const wall = { width: 1920, height: 1080 };
+
+await play(async () => {
+  const [operator, approver] = [await Person.open(local), await Person.open(`${atMember}#/wall`)];
+  await approver.inspect("sign-in");
+  await approver.signIn("approver");
+  await drill(operator);
+  await operator.go("");
+  await operator.heading("All is well").waitFor({ timeout: 120_000 });
+  await operator.inspect("map");
+
+  const lostAt = Date.parse(await ask("power off"));
+  for (const person of [operator, approver]) await person.heading("Center north-1 is lost").waitFor();
+  for (const [name, person] of Object.entries({ operator, approver })) {
+    const moved = person.sockets.find(({ at }) => at > lostAt);
+    tell(
+      moved
+        ? `the ${name}'s page watches at another member ${moved.at - lostAt} ms after the loss`
+        : `the ${name}'s page was at another member already`,
+    );
+  }
+  assert(!approver.sockets.at(-1)!.url.includes(new URL(atMember).host), "the approver's page has left its member");
+
+  const question = `Failover of ${archive}: Waits for a person`;
+  await approver.link(question).waitFor();
+  await approver.inspect("wall", wall);
+  await operator.link(question).click();
+  await approve(approver, question);
+  await operator.sees("The run is completed");
+  await operator.inspect("run");
+  await report(operator);
+  await tour(operator);
+  await objects(operator, lostAt);
+
+  assert.deepEqual([...operator.hosts], [new URL(local).host]);
+});
+
+async function drill(person: Person) {
+  await person.go("applications/pay/ledger");
+  await person.button("Move").click();
+  await person.sees("stops taking writes");
+  await person.page.locator("dialog button.primary:enabled").waitFor();
+  await person.inspect("order");
+  await person.page.keyboard.press("Escape");
+  await person.byKeyboard(person.button("Drill"));
+  await person.page.locator("dialog button.primary:enabled").waitFor();
+  await person.byKeyboard(person.button("Give the order"));
+  await person.heading("Drill of pay/ledger").waitFor();
+  await person.link("Report").waitFor({ timeout: 120_000 });
+  await person.sees("The run is completed");
+}
+
+/** With the keyboard alone. */
+async function approve(person: Person, question: string) {
+  await person.byKeyboard(person.link(question));
+  await person.heading("May this run go on?").waitFor();
+  await person.inspect("question");
+  await person.byKeyboard(person.button("Approve"));
+  await person.byKeyboard(person.button("Approve the run"));
+  await person.page.locator("dialog input:invalid").waitFor(); // no yes without the loss
+  await person.byKeyboard(person.page.getByLabel(/^I accept the loss of up to/), "Space");
+  await person.page.keyboard.press("Tab");
+  await person.page.keyboard.type("north-1 has no power");
+  await person.inspect("approval");
+  await person.byKeyboard(person.button("Approve the run"));
+  await person.sees("The run is completed");
+}
+
+async function report(person: Person) {
+  await person.link("Report").click();
+  for (const text of ["The evidence is verified", "oidc:approver", "GB/T 20988-2025", "Level 5"]) await person.sees(text);
+  await person.inspect("report");
+  const printed = await person.page.pdf({ format: "A4", ...(pictures && { path: `${pictures}/report.pdf` }) });
+  const pages = printed.toString("latin1").match(/\/Type\s*\/Page\b/g)?.length ?? 0;
+  assert(pages >= 1 && pages <= 4, `the report has ${pages} pages`);
+}
+
+async function tour(person: Person) {
+  const pages = [
+    ["applications", "applications", archive],
+    ["application", "applications/pay/ledger", "What protects it"],
+    ["runs", "runs", "Drill of pay/ledger"],
+    ["plans", "plans", "payments → archives"],
+    ["plan", "plans/city", "Are the day's books closed?"],
+    ["clusters", "clusters", "Lost"],
+    ["cluster", "clusters/north-1", "Not since"],
+    ["placements", "placements", "pay/ledger-db"],
+    ["placement", "placements/pay/ledger", "Deployment/ledger-api"],
+    ["audit", "audit", "north-1 has no power"],
+    ["requests", "audit/requests?user=approver", "approvals"],
+  ] as const;
+  for (const [name, page, text] of pages) {
+    await person.go(page);
+    await person.sees(text);
+    await person.inspect(name);
+  }
+}
+
+async function objects(person: Person, lostAt: number) {
+  await person.go(`objects?kind=Pod&cluster=north-1&namespace=pay&at=${new Date(lostAt - 5000).toISOString()}`);
+  await person.link("ledger-db-0").waitFor();
+  await person.inspect("as-of");
+  await person.go("objects");
+  await person.page.getByLabel("Words").fill("ledger");
+  await person.byKeyboard(person.button("Search"));
+  await person.sees("What is shown of these clusters is old: north-1");
+  await person.inspect("objects");
+  await person.go("objects?kind=Pod&cluster=north-2&namespace=pay&q=ledger-db");
+  await person.heading("1 object").waitFor();
+  await person.link("ledger-db-0").click();
+  for (const [tab, text] of [
+    ["YAML", "kind: Pod"],
+    ["Events", "Scheduled"],
+    ["Logs", "database system is ready"],
+  ] as const) {
+    await person.link(tab).click();
+    await person.sees(text);
+    await person.inspect(tab.toLowerCase());
+  }
+  await person.link("Terminal").click();
+  await person.button("Open").click();
+  await person.page.locator(".xterm textarea:focus").waitFor();
+  await person.page.keyboard.type("echo $((6 * 7))nd\n");
+  await person.sees("42nd");
+  await person.inspect("terminal");
+}

@@ -1,0 +1,103 @@
+import type { Application, Cluster, RecoveryPlan, RecoveryRun } from "api-types";
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { duration, language } from "../src/language";
+import { levelReached, lossSeconds } from "../src/model/levels";
+import { survey, type Facts } from "../src/model/survey";
+import { columnsOf, wavesOf } from "../src/model/waves";
+
+/** Conditions as "Ready=False:Reason". */
+const status = (...all: string[]) => ({
+  conditions: all.map((text) => text.split(/[=:]/)).map(([type, status, reason]) => ({ type, status, reason, message: "" })),
+});
+const cluster = (name: string, ...conditions: string[]) =>
+  ({ metadata: { name }, spec: { region: "r", center: name }, status: status(...conditions) }) as Cluster;
+const app = (name: string, ...conditions: string[]) =>
+  ({ metadata: { namespace: "pay", name }, spec: {}, status: status(...conditions) }) as Application;
+const run = (action: string, ...conditions: string[]) =>
+  ({ metadata: { name: "r" }, spec: { action, application: { namespace: "pay", name: "a" } }, status: status(...conditions) }) as RecoveryRun;
+
+const well: Facts = {
+  ...{ clusters: [cluster("north-1", "Ready=True")], applications: [app("a", "Available=True")], datasets: new Map(), runs: [], members: undefined },
+  ...{ led: true, silentSince: undefined, loading: false, failing: false, allowed: true, now: 0 },
+};
+const lost = cluster("north-1", "Ready=Unknown", "Leased=False:Expired");
+
+const verdicts: [string, Partial<Facts>, string, RegExp][] = [
+  ["a fleet that is well", {}, "good", /All is well/],
+  ["a page without contact does not say so", { silentSince: 0 }, "unknown", /No contact/],
+  ["nor a page that cannot read", { failing: true }, "unknown", /does not tell/],
+  ["nor one that has not read yet", { loading: true }, "unknown", /Reading/],
+  ["nor one without rights", { allowed: false }, "unknown", /may not/],
+  ["a hub without a leader", { led: false }, "bad", /no leader/],
+  [
+    "a lost center comes before what follows from it",
+    { clusters: [lost], applications: [app("a", "Available=False")] },
+    "bad",
+    /Center north-1 is lost/,
+  ],
+  ["an approval that the policy asks for is no fault", { applications: [app("a", "Available=True", "Ready=False:ApprovalNeeded")] }, "good", /well/],
+  ["a missing target is one", { applications: [app("a", "Available=True", "Ready=False:NoTargetReady")] }, "warn", /Could not recover/],
+  ["the pause of a planned move is no outage", { applications: [app("a", "Available=False")], runs: [run("Switchover")] }, "busy", /Planned move/],
+  ["that of a failover is", { applications: [app("a", "Available=False")], runs: [run("Failover")] }, "bad", /Not serving/],
+  ["a question", { runs: [run("Switchover", "WaitsForPerson=True")] }, "ask", /Waits for a person/],
+  ["many alike are one finding", { applications: [..."abcd"].map((name) => app(name, "Available=False")) }, "bad", /^4 applications/],
+];
+for (const [name, change, tone, label] of verdicts) {
+  test(`verdict: ${name}`, () => {
+    const { verdict } = survey({ ...well, ...change });
+    assert.equal(verdict.tone, tone);
+    assert.match(verdict.label, label);
+  });
+}
+
+test("only a sure bound of the loss counts", () => {
+  const texts = [
+    "0",
+    "at most 12 s (300 bytes when last observed); 12 s accepted by approval",
+    "0 of what had waited for the sync set; …",
+    "unknown, accepted by approval",
+    "",
+  ];
+  assert.deepEqual(texts.map(lossSeconds), [0, 12, undefined, undefined, undefined]);
+});
+
+test("a level takes both of its bounds", () => {
+  const standard = {
+    name: "",
+    levels: [
+      { name: "6", rtoSeconds: 600, rpoSeconds: 0 },
+      { name: "1", rpoSeconds: 60 },
+    ],
+  };
+  const reached = (rto: number, rpo: number) => levelReached(standard, rto, rpo)?.name;
+  assert.deepEqual([reached(600, 0), reached(601, 0), reached(5, 1), reached(5, 61)], ["6", "1", "1", undefined]);
+});
+
+test("an application is in the first wave that selects it, and else in the last", () => {
+  const waves = [
+    { name: "named", applications: { names: [{ namespace: "pay", name: "a" }] } },
+    { name: "not b", applications: { labelSelector: { matchExpressions: [{ key: "is", operator: "NotIn", values: ["b"] }] } } },
+  ];
+  const rows = [..."abc"].map((key) => ({ key, app: { ...app(key), metadata: { ...app(key).metadata, labels: { is: key } } } }));
+  const found = wavesOf({ spec: { applications: {}, waves } } as RecoveryPlan, rows);
+  assert.deepEqual(
+    found.map((wave) => `${wave.name}: ${wave.nodes.map((node) => node.key)}`),
+    ["named: a", "not b: c", "undefined: b"],
+  );
+});
+
+test("dependencies make columns, also in a circle", () => {
+  const columns = (...nodes: string[]) =>
+    columnsOf(nodes.map(([key, ...after]) => ({ key: key!, after }))).map((column) => column.map((node) => node.key).join(""));
+  assert.deepEqual(columns("cab", "ba", "a", "dx"), ["ad", "b", "c"]);
+  assert.deepEqual(columns("ab", "ba"), ["b", "a"]);
+});
+
+test("durations in both languages", () => {
+  const said = () => [0.456, 59.94, 312, 7260, 604800].map(duration).join("|").replaceAll("\u00a0", " ");
+  assert.equal(said(), "0.46 s|59.9 s|5 min 12 s|2 h 1 min|7 days");
+  language.value = "zh-CN";
+  assert.equal(said(), "0.46 秒|59.9 秒|5 分钟 12 秒|2 小时 1 分钟|7 天");
+  language.value = "en";
+});

@@ -1,0 +1,31 @@
+// Writes ../dist, which the hub embeds; with the argument "tests", the tests into .build.
+import { build } from "esbuild";
+import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+
+if (process.argv[2] === "tests") {
+  await build({ entryPoints: ["test/*.test.ts"], outdir: ".build", bundle: true, packages: "external", platform: "node", format: "esm" });
+} else {
+  rmSync("../dist", { recursive: true, force: true });
+  await build({
+    entryPoints: { console: "src/main.tsx" },
+    outdir: "../dist",
+    bundle: true,
+    splitting: true,
+    minify: true,
+    format: "esm",
+    charset: "utf8",
+    legalComments: "none",
+    lineLimit: 500,
+    target: ["chrome117", "firefox124", "safari17.4"],
+  });
+  for (const file of ["index.html", "icon.svg"]) copyFileSync(`src/${file}`, `../dist/${file}`);
+  writeFileSync("../dist/licenses.txt", licenses());
+}
+
+/** The licenses of all packages that are not only for development. */
+function licenses() {
+  const { packages } = JSON.parse(readFileSync("package-lock.json", "utf8"));
+  const shipped = Object.entries(packages).filter(([folder, { dev }]) => folder && !dev);
+  const text = (folder) => readFileSync(`${folder}/${readdirSync(folder).find((name) => /^licen[sc]e/i.test(name))}`, "utf8");
+  return shipped.map(([folder, { version }]) => `${folder.replace("node_modules/", "")} ${version}\n\n${text(folder)}`).join("\n\n");
+}
