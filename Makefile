@@ -17,7 +17,7 @@ KINE_VERSION := v0.16.4
 # Debian packages that building, tests and the lab need; bin/multikind installs
 # what the lab needs by itself too.
 PACKAGES := containerd runc containernetworking-plugins iproute2 iptables nftables conntrack \
-	postgresql-15 mariadb-server-core mariadb-client etcd-client protobuf-compiler libprotobuf-dev curl jq gcc libc6-dev xz-utils btrfs-progs
+	postgresql-15 mariadb-server-core mariadb-client etcd-client protobuf-compiler libprotobuf-dev curl jq gcc libc6-dev xz-utils btrfs-progs unbound-host
 
 # The next release. Other builds are called by their commit.
 RELEASE_VERSION ?= 0.1.0

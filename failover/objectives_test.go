@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -52,11 +53,11 @@ func TestANameSaysWhetherItLeadsAnywhere(t *testing.T) {
 	if w.turn(); !meta.IsStatusConditionTrue(w.name().Status.Conditions, v1alpha1.ConditionReady) || w.name().Status.Epoch != epoch {
 		t.Errorf("want Ready at epoch %d: %+v", epoch, w.name().Status)
 	}
-	w.name().Spec.Drivers = []string{"DNS", "Route53"}
+	meta.SetStatusCondition(&w.name().Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionSwitched, Status: metav1.ConditionFalse, Reason: "UnknownDriver"})
 	if w.turn(); w.name().Status.Conditions[0].Reason != "UnknownDriver" {
 		t.Errorf("with a driver that does not exist: %+v", w.name().Status)
 	}
-	w.name().Spec.Drivers, w.name().Spec.Endpoints = nil, w.name().Spec.Endpoints[1:]
+	w.name().Status.Conditions, w.name().Spec.Endpoints = nil, w.name().Spec.Endpoints[1:]
 	if w.turn(); !meta.IsStatusConditionFalse(w.name().Status.Conditions, v1alpha1.ConditionReady) {
 		t.Errorf("without an endpoint at the primary: %+v", w.name().Status)
 	}

@@ -3,7 +3,6 @@ package failover
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -17,45 +16,71 @@ import (
 // first endpoint whose cluster is not lost, and it stays there until that one
 // is. AllHealthy leads to every cluster that is not lost; when none is left the
 // last answer stands (an empty answer helps nobody).
+//
+// Drained and silent endpoints are left out only after the clusters have been chosen, so that
+// neither leads a name to a standby.
 func Route(s *Snapshot, det Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) *v1alpha1.GlobalService {
+	st := g.Status
 	active, epoch, decided := destination(s, det, datasets, g)
+	endpoints := g.EndpointsIn(active)
 	if !decided {
-		return nil
-	}
-	var answers []string
-	for _, e := range g.Spec.Endpoints {
-		if slices.Contains(active, e.Cluster) {
-			answers = append(answers, e.Address)
+		if st.Epoch > 0 || len(strangers(det, g)) < len(g.Spec.Endpoints) {
+			return nil
+		}
+		// The status tells what drivers make of a route that was never decided.
+		if g.Spec.Mode == v1alpha1.AllHealthy {
+			endpoints = g.Spec.Endpoints
 		}
 	}
-	st := g.Status
-	same := slices.Equal(st.Active, active) && slices.Equal(st.Answers, answers) && st.Epoch > 0
-	if same && st.ObservedGeneration == g.Generation && meta.IsStatusConditionPresentAndEqual(st.Conditions, v1alpha1.ConditionReady, answering(g, answers).Status) {
+	var answers []string
+	for _, e := range g.Preferred(endpoints) {
+		answers = append(answers, e.Address)
+	}
+	ready := answering(det, g, decided, answers)
+	ready.Type, ready.ObservedGeneration, ready.LastTransitionTime = v1alpha1.ConditionReady, g.Generation, metav1.NewTime(s.Now)
+	same := slices.Equal(st.Active, active) && slices.Equal(st.Answers, answers) && (st.Epoch > 0 || !decided)
+	told := meta.FindStatusCondition(st.Conditions, ready.Type)
+	if same && st.ObservedGeneration == g.Generation && told != nil && told.Status == ready.Status && told.Message == ready.Message {
 		return nil
 	}
 	next := g.DeepCopy()
-	if !same {
-		next.Status.Active, next.Status.Answers = slices.Clone(active), answers
+	next.Status.Active, next.Status.Answers = slices.Clone(active), answers
+	if !same && decided {
 		next.Status.Epoch = max(g.Status.Epoch+1, epoch)
 	}
 	next.Status.ObservedGeneration = g.Generation
-	ready := answering(g, answers)
-	ready.ObservedGeneration, ready.LastTransitionTime = g.Generation, metav1.NewTime(s.Now)
 	meta.SetStatusCondition(&next.Status.Conditions, ready)
 	return next
 }
 
 // answering is the condition Ready of a name with these answers.
-func answering(g *v1alpha1.GlobalService, answers []string) metav1.Condition {
-	if len(answers) == 0 {
-		return metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: "NoEndpoint",
-			Message: "the name has no address: add the cluster of status.active to spec.endpoints"}
+func answering(det Detection, g *v1alpha1.GlobalService, decided bool, answers []string) metav1.Condition {
+	unknown := ""
+	if clusters := strangers(det, g); len(clusters) > 0 {
+		unknown = fmt.Sprintf("spec.endpoints names %s, which has not joined the fleet: see kubectl get clusters", clusters[0])
 	}
-	if i := slices.IndexFunc(g.Spec.Drivers, func(name string) bool { return !strings.EqualFold(name, "DNS") }); i >= 0 {
-		return metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: "UnknownDriver",
-			Message: fmt.Sprintf("only DNS switches the name: take %.63q out of spec.drivers, and switch other routes by a plan's hook", g.Spec.Drivers[i])}
+	switched := meta.FindStatusCondition(g.Status.Conditions, v1alpha1.ConditionSwitched)
+	switch {
+	case !decided:
+		return metav1.Condition{Status: metav1.ConditionFalse, Reason: "UnknownCluster", Message: unknown}
+	case len(answers) == 0:
+		return metav1.Condition{Status: metav1.ConditionFalse, Reason: "NoEndpoint", Message: "the name has no address: add the cluster of status.active to spec.endpoints"}
+	case switched != nil && switched.Status == metav1.ConditionFalse:
+		return metav1.Condition{Status: metav1.ConditionFalse, Reason: switched.Reason, Message: switched.Message}
+	case unknown != "":
+		return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the name leads to status.answers; " + unknown}
 	}
-	return metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionTrue, Reason: "Routed", Message: "the name leads to status.answers"}
+	return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the name leads to status.answers"}
+}
+
+// strangers has the cluster of each endpoint that is outside of the fleet.
+func strangers(det Detection, g *v1alpha1.GlobalService) (clusters []string) {
+	for _, e := range g.Spec.Endpoints {
+		if det.Classes[e.Cluster] == "" {
+			clusters = append(clusters, e.Cluster)
+		}
+	}
+	return clusters
 }
 
 func destination(s *Snapshot, det Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) (active []string, epoch int64, decided bool) {

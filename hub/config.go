@@ -62,6 +62,9 @@ type Config struct {
 	Profile string `json:"profile,omitempty"`
 	// DNS serves the global services.
 	DNS DNSConfig `json:"dns,omitempty"`
+	// Probes are where the leader may ask whether the endpoints of global services answer;
+	// the same on every member. Empty probes nothing.
+	Probes []ProbeConfig `json:"probes,omitempty"`
 	// StoreQuota bounds what is in use of the database, for instance 8Gi, which is
 	// the default; the same on every member. Over it the hub refuses what grows.
 	StoreQuota *resource.Quantity `json:"storeQuota,omitempty"`
@@ -235,6 +238,9 @@ func (c Config) validateListeners() error {
 	add := func(format string, args ...any) { wrong = append(wrong, fmt.Errorf(format, args...)) }
 	if _, err := netip.ParseAddr(c.Listen); err != nil && c.Listen != "" {
 		add("listen is %q: write an IP address without a port, such as 0.0.0.0, or leave it out", c.Listen)
+	}
+	if _, err := c.probeable(); err != nil {
+		wrong = append(wrong, err)
 	}
 	if c.DNS.Listen != "" {
 		if _, _, err := net.SplitHostPort(c.DNS.Listen); err != nil {

@@ -11,7 +11,7 @@ import (
 
 	"tripod.dev/tripod/failover"
 	failovercontroller "tripod.dev/tripod/failover/controller"
-	"tripod.dev/tripod/failover/traffic/dns"
+	"tripod.dev/tripod/failover/traffic/switchboard"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/identity"
 	"tripod.dev/tripod/hub/reach"
@@ -32,20 +32,16 @@ type services struct {
 	renderer   *desired.Renderer
 	placements *placementcontroller.Controller
 	engine     *failovercontroller.Controller
-	// names is nil when no DNS is configured.
-	names *dns.Server
+	traffic    *switchboard.Board
 }
 
 func (s *services) parts(m *Member) []part {
-	parts := []part{
+	return []part{
 		{"leader's name", func(ctx context.Context) error { return s.leader.follow(ctx, m.store) }},
 		{"catalog", m.whenServed(s.catalog.Run)},
 		{"engine's caches", m.whenServed(s.engine.Warm)},
+		{"traffic drivers", s.traffic.Run},
 	}
-	if s.names != nil {
-		parts = append(parts, part{"DNS", s.names.Run})
-	}
-	return parts
 }
 
 func (m *Member) openServices(context.Context) (err error) {
@@ -82,30 +78,7 @@ func (m *Member) openServices(context.Context) (err error) {
 			return fmt.Errorf("register the engine's metrics: %w", err)
 		}
 	}
-	return m.openDNS()
-}
-
-// openDNS makes the authoritative DNS server of the global services.
-func (m *Member) openDNS() (err error) {
-	if m.config.DNS.Listen == "" {
-		return nil
-	}
-	config := dns.Config{
-		Listen: m.config.DNS.Listen, Zones: m.config.DNS.Zones, RESTConfig: m.apiserver.Loopback(),
-		Stored: storedRoutes{m.store, m.senses.committed}, Registerer: m.metrics, Log: m.logger,
-	}
-	config.Current = func() []dns.Nameserver {
-		var servers []dns.Nameserver
-		for _, member := range m.store.Membership().List() {
-			servers = append(servers, dns.Nameserver{Name: member.Name, Address: member.Address})
-		}
-		return servers
-	}
-	for _, member := range m.config.Members {
-		config.Nameservers = append(config.Nameservers, dns.Nameserver{Name: member.Name, Address: member.Address})
-	}
-	m.services.names, err = dns.New(config)
-	return err
+	return m.openTraffic()
 }
 
 // directives is a function that carries a directive to an agent; the sessions
@@ -152,6 +125,7 @@ func (m *Member) openLeaderWork(context.Context) error {
 		{Name: "cluster-status", Run: func(ctx context.Context, term uint64) error {
 			return m.whenServed(func(ctx context.Context) error { return status.Run(ctx, term) })(ctx)
 		}},
+		{Name: "traffic", Run: inTerm(m.services.traffic.Lead)},
 		{Name: "signer", Run: inTerm(signer.Run)},
 		{Name: "placement", Run: inTerm(m.services.placements.Run)},
 		{Name: "notices", Run: inTerm(notices.Run)},

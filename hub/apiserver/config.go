@@ -74,6 +74,8 @@ type Hooks struct {
 	Front func(http.Handler) http.Handler
 	// Rules returns the rules beyond RBAC. It is first called when the server serves.
 	Rules func() Rules
+	// Services says why a GlobalService is refused. Optional.
+	Services admit.ServiceRefusals
 	// Ready adds checks to /readyz: a check's name, and what is not ready.
 	Ready map[string]func(*http.Request) error
 }

@@ -24,7 +24,7 @@ func upstreamOptions(ctx context.Context, c Config, listener net.Listener, secre
 	o := options.NewOptions()
 	serve(o, c, listener)
 	authenticate(o, c, secrets)
-	admit.Install(o.Admission.GenericAdmission, admit.Config{Drivers: c.Drivers, CheckDataset: c.CheckDataset, Runs: runs, Rules: rulesPlugin(c.Hooks.Rules), Policies: installed})
+	admit.Install(o.Admission.GenericAdmission, admit.Config{Drivers: c.Drivers, CheckDataset: c.CheckDataset, Runs: runs, Rules: rulesPlugin(c.Hooks.Rules), Services: c.Hooks.Services, Policies: installed})
 
 	o.Etcd.StorageConfig.Prefix = c.Store.Prefix
 	o.Etcd.StorageConfig.Transport.ServerList = c.Store.Endpoints

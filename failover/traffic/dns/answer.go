@@ -16,6 +16,9 @@ import (
 // has no address: not longer than a switch may take to be seen.
 const negativeTTL = 1
 
+// nameserverTTL is that of the NS records and of their addresses, wherever they stand.
+const nameserverTTL = 3600
+
 // Nameserver is a hub member that serves the zones.
 type Nameserver struct {
 	// Name is a label: the server is NAME.ZONE in each zone.
@@ -53,7 +56,11 @@ func (s *Server) answer(query *dns.Msg) *dns.Msg {
 	}
 	reply.SetReply(query)
 	if edns := query.IsEdns0(); edns != nil {
-		reply.SetEdns0(1232, false)
+		reply.SetEdns0(1232, edns.Do()) // RFC 3225, 3
+		if edns.Version() != 0 {        // RFC 6891, 6.1.3
+			reply.Rcode = dns.RcodeBadVers
+			return reply
+		}
 	}
 	question := query.Question[0]
 	name := dns.CanonicalName(question.Name)
@@ -99,16 +106,11 @@ func (s *Server) resolve(reply *dns.Msg, snapshot *names, zone, name string, q d
 		return true
 	}
 	if address, ok := s.nameserver(zone, name); ok {
-		addresses(reply, q, []string{address}, negativeTTL)
+		addresses(reply, q, []string{address}, nameserverTTL)
 		return true
 	}
 	if route, ok := snapshot.hosts[name]; ok && !usurps(snapshot, name, route) {
-		ttl := uint32(route.TTL.Seconds())
-		if q.Qtype == dns.TypeSRV {
-			services(reply, q, route, ttl)
-			return true
-		}
-		addresses(reply, q, ordered(route.Endpoints), ttl)
+		host(reply, q, route)
 		return true
 	}
 	if route, ok := serviceName(snapshot, name); ok {
@@ -129,22 +131,35 @@ func (s *Server) resolve(reply *dns.Msg, snapshot *names, zone, name string, q d
 			return true
 		}
 	}
-	return snapshot.parents[name]
+	return snapshot.parents[name] || aboveServiceName(snapshot, name)
+}
+
+// host answers for a route's own name.
+func host(reply *dns.Msg, q dns.Question, route traffic.Route) {
+	ttl := uint32(route.TTL.Seconds())
+	if q.Qtype == dns.TypeSRV {
+		services(reply, q, route, ttl)
+		return
+	}
+	addresses(reply, q, ordered(route.Endpoints), ttl)
+	if route.MaxAddresses > 0 && len(reply.Answer) > route.MaxAddresses {
+		reply.Answer = reply.Answer[:route.MaxAddresses]
+	}
 }
 
 // apex answers for the zone itself.
 func (s *Server) apex(reply *dns.Msg, snapshot *names, zone string, q dns.Question) {
 	if route, ok := snapshot.hosts[zone]; ok {
-		addresses(reply, q, ordered(route.Endpoints), uint32(route.TTL.Seconds()))
+		host(reply, q, route)
 	}
 	switch q.Qtype {
 	case dns.TypeSOA:
 		reply.Answer = append(reply.Answer, s.soa(q.Name, zone, snapshot.serial))
 	case dns.TypeNS:
 		for _, server := range s.config.nameservers() {
-			reply.Answer = append(reply.Answer, &dns.NS{Hdr: header(q.Name, dns.TypeNS, 3600), Ns: server.host(zone)})
+			reply.Answer = append(reply.Answer, &dns.NS{Hdr: header(q.Name, dns.TypeNS, nameserverTTL), Ns: server.host(zone)})
 			if server.hasIP() {
-				reply.Extra = append(reply.Extra, record(server.host(zone), server.Address, 3600))
+				reply.Extra = append(reply.Extra, record(server.host(zone), server.Address, nameserverTTL))
 			}
 		}
 	}
@@ -178,6 +193,13 @@ func serviceName(snapshot *names, name string) (traffic.Route, bool) {
 	return route, ok
 }
 
+// aboveServiceName is true for _proto.HOST. It exists, or a resolver that goes down a name
+// label by label would conclude that nothing exists below it (RFC 8020).
+func aboveServiceName(snapshot *names, name string) bool {
+	_, found := serviceName(snapshot, "_service."+name)
+	return found
+}
+
 // clusterName resolves CLUSTER.HOST, the target of a service record.
 func clusterName(snapshot *names, name string) (traffic.Route, string, bool) {
 	cluster, host, _ := strings.Cut(name, ".")
@@ -194,7 +216,7 @@ func usurps(snapshot *names, name string, route traffic.Route) bool {
 		owner, cluster, _ = clusterName(snapshot, name)
 		found = slices.ContainsFunc(owner.Endpoints, func(e traffic.Endpoint) bool { return e.Cluster == cluster })
 	}
-	return found && path.Dir(owner.Service) != path.Dir(route.Service) && older(owner, route)
+	return found && path.Dir(owner.Service) != path.Dir(route.Service) && owner.Older(route)
 }
 
 // addresses adds the addresses of the family asked for.
@@ -202,19 +224,33 @@ func addresses(reply *dns.Msg, q dns.Question, list []string, ttl uint32) {
 	for _, address := range list {
 		rr := record(q.Name, address, ttl)
 		if q.Qtype == rr.Header().Rrtype || q.Qtype == dns.TypeANY {
-			reply.Answer = append(reply.Answer, rr)
+			reply.Answer = addOnce(reply.Answer, rr)
 		}
 	}
 }
 
+// addOnce keeps a set of records free of doubles (RFC 2181, 5): endpoints may share an address.
+func addOnce(records []dns.RR, rr dns.RR) []dns.RR {
+	if slices.ContainsFunc(records, func(other dns.RR) bool { return dns.IsDuplicate(other, rr) }) {
+		return records
+	}
+	return append(records, rr)
+}
+
+// services adds a record for each cluster and port, with the weights of its addresses together.
 func services(reply *dns.Msg, q dns.Question, route traffic.Route, ttl uint32) {
-	host := dns.CanonicalName(route.Host)
 	for _, e := range route.Endpoints {
-		target := e.Cluster + "." + host
-		reply.Answer = append(reply.Answer, &dns.SRV{
-			Hdr: header(q.Name, dns.TypeSRV, ttl), Priority: 0, Weight: uint16(min(e.Weight, 65535)), Port: e.Port, Target: target,
+		var weight int64
+		for _, other := range route.Endpoints {
+			if other.Cluster == e.Cluster && other.Port == e.Port {
+				weight += int64(other.Weight)
+			}
+		}
+		target := e.Cluster + "." + dns.CanonicalName(route.Host)
+		reply.Answer = addOnce(reply.Answer, &dns.SRV{
+			Hdr: header(q.Name, dns.TypeSRV, ttl), Priority: 0, Weight: uint16(min(weight, 65535)), Port: e.Port, Target: target,
 		})
-		reply.Extra = append(reply.Extra, record(target, e.Address, ttl))
+		reply.Extra = addOnce(reply.Extra, record(target, e.Address, ttl))
 	}
 }
 

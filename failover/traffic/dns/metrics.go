@@ -39,7 +39,11 @@ func (m *metrics) answered(query, reply *dns.Msg) {
 			kind = dns.TypeToString[q]
 		}
 	}
-	m.queries.WithLabelValues(kind, dns.RcodeToString[reply.Rcode]).Inc()
+	rcode := dns.RcodeToString[reply.Rcode]
+	if reply.Rcode == dns.RcodeBadVers { // BADSIG has the same number
+		rcode = "BADVERS"
+	}
+	m.queries.WithLabelValues(kind, rcode).Inc()
 }
 
 func (m *metrics) switched(err error) {

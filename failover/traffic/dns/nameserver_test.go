@@ -9,7 +9,7 @@ import (
 
 func TestAMemberWithAHostNameIsANameserverWithoutGlue(t *testing.T) {
 	s, err := New(Config{
-		Listen: "127.0.0.1:0", Zones: []string{"pay.test"}, RESTConfig: silent(t), Registerer: prometheus.NewRegistry(),
+		Listen: "127.0.0.1:0", Zones: []string{"pay.test"}, Registerer: prometheus.NewRegistry(),
 		Nameservers: []Nameserver{{"hub-a", "a.example.test"}, {"hub-b", "10.0.0.2"}},
 	})
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/prometheus/client_golang/prometheus"
-	"k8s.io/client-go/dynamic"
-	"k8s.io/client-go/rest"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // Config of a Server.
@@ -34,10 +34,10 @@ type Config struct {
 	// Current are the hub members now, in the place of Nameservers unless empty.
 	// It is asked for every answer that needs it. Optional.
 	Current func() []Nameserver
-	// RESTConfig reaches the member's own API server.
-	RESTConfig *rest.Config
-	// Stored is answered from until the API has been read. Optional.
+	// Stored is answered from until the server has been given all routes. Optional.
 	Stored Stored
+	// Carries chooses the services of Stored that are answered. Optional.
+	Carries func(*v1alpha1.GlobalService) bool
 	// Registerer takes the metrics; nil registers none.
 	Registerer prometheus.Registerer
 	Log        *slog.Logger
@@ -65,17 +65,13 @@ func (c Config) Validate() error {
 			wrong = append(wrong, fmt.Errorf("dns: nameserver %s has address %q: give an IP address or a host name", n.Name, n.Address))
 		}
 	}
-	if c.RESTConfig == nil {
-		wrong = append(wrong, errors.New("dns: RESTConfig is missing: give the rest.Config of the member's own API server"))
-	}
 	return errors.Join(wrong...)
 }
 
-// Server answers DNS queries.
+// Server answers DNS queries. It is the traffic driver DNS.
 type Server struct {
 	config Config
 	zones  []string
-	client dynamic.Interface
 	table  *Table
 	// stored stands in for a table that is not ready; nil while the disk must not answer.
 	stored  atomic.Pointer[names]
@@ -93,14 +89,11 @@ func New(config Config) (*Server, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}
-	client, err := dynamic.NewForConfig(config.RESTConfig)
-	if err != nil {
-		return nil, fmt.Errorf("make a client of the hub's API for DNS: %w", err)
-	}
-	s := &Server{config: config, client: client, table: NewTable(), metrics: newMetrics(config.Registerer)}
+	s := &Server{config: config, table: NewTable(), metrics: newMetrics(config.Registerer)}
 	for _, z := range config.Zones {
 		s.zones = append(s.zones, dns.CanonicalName(z))
 	}
+	var err error
 	if s.udp, s.tcp, err = listen(config.Listen); err != nil {
 		return nil, err
 	}
@@ -157,7 +150,6 @@ func (s *Server) Run(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
-	running.Go(func() { s.follow(ctx) })
 	if s.config.Stored != nil {
 		running.Go(func() { s.followStored(ctx) })
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -17,15 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"go.uber.org/goleak"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/rest"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/failover/traffic"
-	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/test/multikind/kubeapi"
 )
 
 func TestMain(m *testing.M) {
@@ -33,10 +24,10 @@ func TestMain(m *testing.M) {
 }
 
 // serve runs a server on loopback for the test.
-func serve(t *testing.T, config *rest.Config) *Server {
+func serve(t *testing.T) *Server {
 	t.Helper()
 	s, err := New(Config{
-		Listen: "127.0.0.1:0", Zones: []string{"example.test", "deep.example.test"}, RESTConfig: config,
+		Listen: "127.0.0.1:0", Zones: []string{"example.test", "deep.example.test"},
 		Nameservers: []Nameserver{{"hub-north-1", "10.0.0.1"}, {"hub-south-1", "fd00::1"}},
 		Registerer:  prometheus.NewRegistry(),
 	})
@@ -53,15 +44,6 @@ func serve(t *testing.T, config *rest.Config) *Server {
 		}
 	})
 	return s
-}
-
-// silent is an API server that never answers a list.
-func silent(t *testing.T) *rest.Config {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(http.StatusServiceUnavailable)
-	}))
-	t.Cleanup(server.Close)
-	return &rest.Config{Host: server.URL}
 }
 
 func ask(t *testing.T, s *Server, network, name string, kind uint16) *dns.Msg {
@@ -109,7 +91,7 @@ func ledger(epoch int64, addresses ...string) traffic.Route {
 }
 
 func TestAnswers(t *testing.T) {
-	s := serve(t, silent(t))
+	s := serve(t)
 	ctx := t.Context()
 	for _, r := range []traffic.Route{
 		ledger(1, "10.210.0.11", "fd00::12"),
@@ -162,6 +144,12 @@ func TestAnswers(t *testing.T) {
 		"a name above a host": {"pay.example.test.", dns.TypeA, []string{
 			"NOERROR authoritative", "authority: " + soa,
 		}},
+		"the name between a host and its service records": {"_tcp.ledger.pay.example.test.", dns.TypeA, []string{
+			"NOERROR authoritative", "authority: " + soa,
+		}},
+		"a protocol below a host that does not exist": {"_tcp.nothing.example.test.", dns.TypeA, []string{
+			"NXDOMAIN authoritative", "authority: " + soa,
+		}},
 		"a name that does not exist": {"nothing.example.test.", dns.TypeA, []string{
 			"NXDOMAIN authoritative", "authority: " + soa,
 		}},
@@ -177,7 +165,7 @@ func TestAnswers(t *testing.T) {
 			"extra: hub-north-1.example.test. 3600 IN A 10.0.0.1", "extra: hub-south-1.example.test. 3600 IN AAAA fd00::1",
 		}},
 		"a name server": {"hub-south-1.example.test.", dns.TypeAAAA, []string{
-			"NOERROR authoritative", "hub-south-1.example.test. 1 IN AAAA fd00::1",
+			"NOERROR authoritative", "hub-south-1.example.test. 3600 IN AAAA fd00::1",
 		}},
 	}
 	for name, test := range tests {
@@ -195,7 +183,7 @@ func TestAnswers(t *testing.T) {
 }
 
 func TestALargeAnswerIsTruncatedOverUDPAndWholeOverTCP(t *testing.T) {
-	s := serve(t, silent(t))
+	s := serve(t)
 	route := ledger(1)
 	for i := range 64 {
 		route.Endpoints = append(route.Endpoints, traffic.Endpoint{Cluster: fmt.Sprint("c", i), Address: fmt.Sprintf("10.0.0.%d", i+1), Weight: 1})
@@ -271,60 +259,6 @@ func TestOrderFollowsTheWeights(t *testing.T) {
 	}
 	if first["a"] < 2800 || first["a"] > 3200 {
 		t.Errorf("weight 3 of 4 is first in %d of 4000", first["a"])
-	}
-}
-
-// A committed switch is seen by a resolver that keeps answers as long as it is
-// told to, a second. How soon the server answers anew is logged here; the demo
-// measures it as routeSeconds.
-func TestASwitchIsSeenByAResolver(t *testing.T) {
-	config := kubeapi.Start(t)
-	kubeapi.InstallKinds(t, config)
-	scheme := runtime.NewScheme()
-	_, _ = v1alpha1.AddToScheme(scheme), corev1.AddToScheme(scheme)
-	c, err := client.New(config, client.Options{Scheme: scheme})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := serve(t, config)
-	g := &v1alpha1.GlobalService{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "ledger"},
-		Spec: v1alpha1.GlobalServiceSpec{Host: "ledger.pay.example.test", Mode: v1alpha1.ActiveOnly, TTLSeconds: 1, Endpoints: []v1alpha1.ServiceEndpoint{
-			{Cluster: "north-1", Address: "10.210.0.11", Weight: 1}, {Cluster: "north-2", Address: "10.210.0.12", Weight: 1},
-		}},
-	}
-	if err := c.Create(t.Context(), g); err != nil {
-		t.Fatal(err)
-	}
-	leadsTo := func(want string) time.Duration {
-		t.Helper()
-		start := time.Now()
-		for time.Since(start) < 10*time.Second {
-			m := ask(t, s, "udp", "ledger.pay.example.test.", dns.TypeA)
-			if len(m.Answer) == 1 && m.Answer[0].(*dns.A).A.String() == want {
-				if ttl := m.Answer[0].Header().Ttl; ttl != 1 {
-					t.Errorf("a resolver may keep the answer for %d s", ttl)
-				}
-				return time.Since(start)
-			}
-		}
-		t.Fatalf("the name does not lead to %s", want)
-		return 0
-	}
-	for epoch, address := range []string{"10.210.0.11", "10.210.0.12", "10.210.0.11"} {
-		g.Status = v1alpha1.GlobalServiceStatus{Epoch: int64(epoch + 1), Answers: []string{address}}
-		if err := c.Status().Update(t.Context(), g); err != nil {
-			t.Fatal(err)
-		}
-		t.Logf("epoch %d is seen after %s", epoch+1, leadsTo(address))
-	}
-	if err := c.Delete(t.Context(), g); err != nil {
-		t.Fatal(err)
-	}
-	for start := time.Now(); ask(t, s, "udp", "ledger.pay.example.test.", dns.TypeA).Rcode != dns.RcodeNameError; {
-		if time.Since(start) > 5*time.Second {
-			t.Fatal("the name of a deleted service still answers")
-		}
 	}
 }
 

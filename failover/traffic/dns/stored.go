@@ -70,7 +70,7 @@ func (s *Server) readStored(ctx context.Context) *names {
 	}
 	routes := map[string]traffic.Route{}
 	for _, service := range services {
-		if route := traffic.RouteOf(service); checkAddresses(route) == nil {
+		if route := traffic.RouteOf(service); checkAddresses(route) == nil && (s.config.Carries == nil || s.config.Carries(service)) {
 			route.TTL = min(route.TTL, storedTTL)
 			routes[route.Service] = route
 		}

@@ -3,6 +3,7 @@ package dns
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"strings"
 	"sync"
@@ -13,8 +14,7 @@ import (
 	"tripod.dev/tripod/failover/traffic"
 )
 
-// Table holds the routes in effect. It is the DNS traffic driver: a route is
-// effective when Switch returns. Readers take a snapshot and never wait.
+// Table holds the routes in effect. Readers take a snapshot and never wait.
 type Table struct {
 	// current is copied on every write.
 	current atomic.Pointer[names]
@@ -23,8 +23,6 @@ type Table struct {
 	mu       sync.Mutex
 	services map[string]traffic.Route
 }
-
-var _ traffic.Driver = (*Table)(nil)
 
 // names is an immutable snapshot by canonical host name.
 type names struct {
@@ -45,7 +43,7 @@ func NewTable() *Table {
 // filled. Before, a name that is not in it is not known not to exist.
 func (t *Table) Ready() { t.ready.Store(true) }
 
-// Switch implements traffic.Driver.
+// Switch has the contract of traffic.Driver.
 func (t *Table) Switch(_ context.Context, route traffic.Route) error {
 	if err := checkAddresses(route); err != nil {
 		return err
@@ -70,13 +68,12 @@ func checkAddresses(route traffic.Route) error {
 	return nil
 }
 
-// Withdraw implements traffic.Driver.
-func (t *Table) Withdraw(_ context.Context, service string) error {
+// Forget drops the routes of the services for which gone is true.
+func (t *Table) Forget(gone func(service string) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.services, service)
+	maps.DeleteFunc(t.services, func(service string, _ traffic.Route) bool { return gone(service) })
 	t.publishLocked()
-	return nil
 }
 
 func (t *Table) publishLocked() {
@@ -87,7 +84,7 @@ func namesOf(services map[string]traffic.Route, serial uint32) *names {
 	next := &names{hosts: map[string]traffic.Route{}, parents: map[string]bool{}, serial: serial}
 	for _, r := range services {
 		host := dns.CanonicalName(r.Host)
-		if other, taken := next.hosts[host]; taken && older(other, r) {
+		if other, taken := next.hosts[host]; taken && other.Older(r) {
 			continue
 		}
 		next.hosts[host] = r
@@ -101,12 +98,4 @@ func namesOf(services map[string]traffic.Route, serial uint32) *names {
 		}
 	}
 	return next
-}
-
-// older decides between two services with one host the same way everywhere.
-func older(a, b traffic.Route) bool {
-	if !a.Created.Equal(b.Created) {
-		return a.Created.Before(b.Created)
-	}
-	return a.Service < b.Service
 }

@@ -57,8 +57,8 @@ spec:
               drivers:
                 default:
                 - DNS
-                description: Drivers carry the switch out. DNS is the only one; another
-                  name makes Ready False.
+                description: Drivers are the traffic drivers that carry the route
+                  out. DNS is built in.
                 items:
                   type: string
                 maxItems: 8
@@ -84,6 +84,13 @@ spec:
                       maximum: 65535
                       minimum: 0
                       type: integer
+                    state:
+                      description: State Drained leaves the endpoint out of answers
+                        while a serving one answers.
+                      enum:
+                      - Serving
+                      - Drained
+                      type: string
                     weight:
                       default: 1
                       description: Weight is the address's share of first places in
@@ -103,6 +110,14 @@ spec:
                 maxLength: 253
                 minLength: 1
                 type: string
+              maxAddresses:
+                description: |-
+                  MaxAddresses is how many addresses one answer has, drawn by weight; all, if it is absent.
+                  With 1 the weights also hold behind resolvers that change the order of an answer.
+                format: int32
+                maximum: 64
+                minimum: 1
+                type: integer
               mode:
                 default: ActiveOnly
                 description: Mode ActiveOnly leads to the active cluster, AllHealthy
@@ -110,6 +125,14 @@ spec:
                 enum:
                 - ActiveOnly
                 - AllHealthy
+                type: string
+              probe:
+                description: |-
+                  Probe TCP, which is also the meaning of none given, has the hub connect to the endpoints
+                  that its configuration allows, and leave out those that do not answer. None is for UDP.
+                enum:
+                - TCP
+                - None
                 type: string
               ttlSeconds:
                 default: 1
@@ -128,18 +151,19 @@ spec:
               name whose route was never decided (epoch 0) has no answers in ActiveOnly.
             properties:
               active:
-                description: Active are the clusters the name leads to.
+                description: Active are the clusters that the name may lead to.
                 items:
                   type: string
                 type: array
               answers:
-                description: Answers are their addresses.
+                description: Answers are their addresses, without drained and silent
+                  ones while there are others.
                 items:
                   type: string
                 type: array
               conditions:
-                description: 'Conditions has Ready: the name has an address, and its
-                  drivers exist.'
+                description: Conditions are Ready (the name has an address, and no
+                  driver is behind), Switched and Answering.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -207,6 +231,15 @@ spec:
                   status answers.
                 format: int64
                 type: integer
+              silent:
+                description: Silent are the endpoints that do not answer the hub's
+                  probes, as ADDRESS:PORT.
+                items:
+                  maxLength: 53
+                  type: string
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: set
             type: object
         required:
         - spec

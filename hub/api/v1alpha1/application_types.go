@@ -237,7 +237,15 @@ type GlobalServiceSpec struct {
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	Endpoints []ServiceEndpoint `json:"endpoints"`
-	// Drivers carry the switch out. DNS is the only one; another name makes Ready False.
+	// MaxAddresses is how many addresses one answer has, drawn by weight; all, if it is absent.
+	// With 1 the weights also hold behind resolvers that change the order of an answer.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=64
+	MaxAddresses int32 `json:"maxAddresses,omitempty"`
+	// Probe TCP, which is also the meaning of none given, has the hub connect to the endpoints
+	// that its configuration allows, and leave out those that do not answer. None is for UDP.
+	Probe ServiceProbe `json:"probe,omitempty"`
+	// Drivers are the traffic drivers that carry the route out. DNS is built in.
 	// +kubebuilder:default={DNS}
 	// +kubebuilder:validation:MaxItems=8
 	Drivers []string `json:"drivers,omitempty"`
@@ -261,6 +269,8 @@ type ServiceEndpoint struct {
 	// +kubebuilder:default=1
 	// +kubebuilder:validation:Minimum=0
 	Weight int32 `json:"weight,omitempty"`
+	// State Drained leaves the endpoint out of answers while a serving one answers.
+	State EndpointState `json:"state,omitempty"`
 }
 
 // GlobalServiceStatus is what resolvers are told, decided by the engine. A
@@ -268,13 +278,18 @@ type ServiceEndpoint struct {
 type GlobalServiceStatus struct {
 	// ObservedGeneration is the metadata.generation that this status answers.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// Active are the clusters the name leads to.
+	// Active are the clusters that the name may lead to.
 	Active []string `json:"active,omitempty"`
-	// Answers are their addresses.
+	// Answers are their addresses, without drained and silent ones while there are others.
 	Answers []string `json:"answers,omitempty"`
+	// Silent are the endpoints that do not answer the hub's probes, as ADDRESS:PORT.
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MaxLength=53
+	// +listType=set
+	Silent []string `json:"silent,omitempty"`
 	// Epoch of the route; an older one is refused.
 	Epoch int64 `json:"epoch,omitempty"`
-	// Conditions has Ready: the name has an address, and its drivers exist.
+	// Conditions are Ready (the name has an address, and no driver is behind), Switched and Answering.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`

@@ -45,6 +45,8 @@ type Config struct {
 	Drivers      []string
 	CheckDataset DriverCheck
 	Runs         *direct.StoredRuns
+	// Services is optional.
+	Services ServiceRefusals
 	// Rules are those of hub/access.
 	Rules admission.Interface
 	// Policies is told the plugins that judge by what people have installed.
@@ -66,6 +68,7 @@ func Install(o *genericoptions.AdmissionOptions, c Config) {
 		add(admissionRights, newRightsCheck()),
 		add("TripodAccess", strangersOnly{c.Rules}),
 		add("TripodDataset", newDatasetCheck(c.Drivers, c.CheckDataset)),
+		add("TripodService", newServiceCheck(c.Services)),
 		add("TripodPlan", newPlanCheck()),
 		add(admissionRun, newRunCheck(c.Runs)),
 		add("TripodOrder", newOrderCheck(c.Runs)),

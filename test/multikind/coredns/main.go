@@ -6,6 +6,7 @@ import (
 	"github.com/coredns/coredns/core/dnsserver"
 	"github.com/coredns/coredns/coremain"
 
+	_ "github.com/coredns/coredns/plugin/bind"
 	_ "github.com/coredns/coredns/plugin/cache"
 	_ "github.com/coredns/coredns/plugin/errors"
 	_ "github.com/coredns/coredns/plugin/forward"
@@ -16,7 +17,7 @@ import (
 )
 
 // directives is the order in which plugins see a query.
-var directives = []string{"health", "ready", "errors", "loadbalance", "cache", "kubernetes", "forward"}
+var directives = []string{"bind", "health", "ready", "errors", "loadbalance", "cache", "kubernetes", "forward"}
 
 func main() {
 	dnsserver.Directives = directives

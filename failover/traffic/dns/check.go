@@ -1,0 +1,88 @@
+package dns
+
+import (
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/miekg/dns"
+
+	"tripod.dev/tripod/failover/traffic"
+)
+
+// longestName is that of RFC 1035, written with dots and without the final one.
+const longestName = 253
+
+var label = regexp.MustCompile(`^[A-Za-z0-9_]([-A-Za-z0-9_]{0,61}[A-Za-z0-9_])?$`)
+
+// Check implements traffic.Driver.
+func (s *Server) Check(route traffic.Route) []string {
+	faults := malformed(route)
+	name := dns.CanonicalName(route.Host)
+	switch zone := s.zoneOf(name); {
+	case hostFault(route.Host) != "":
+	case zone == "":
+		faults = append(faults, fmt.Sprintf("spec.host %q is in none of the hub's zones (%s): choose a host in one, or add its zone to dns.zones in every member's hub.yaml",
+			route.Host, strings.Join(s.config.Zones, ", ")))
+	default:
+		if _, taken := s.nameserver(zone, name); taken {
+			faults = append(faults, fmt.Sprintf("spec.host %q is the name of a hub member as the zone's name server: choose another host", route.Host))
+		}
+	}
+	return faults
+}
+
+// malformed says what of a route no DNS server could answer.
+func malformed(route traffic.Route) []string {
+	var faults []string
+	add := func(fault string) {
+		if fault != "" && !slices.Contains(faults, fault) {
+			faults = append(faults, fault)
+		}
+	}
+	add(hostFault(route.Host))
+	for _, e := range route.Endpoints {
+		add(addressFault(e.Address))
+		add(targetFault(e.Cluster, route.Host))
+	}
+	return faults
+}
+
+func hostFault(host string) string {
+	for part := range strings.SplitSeq(strings.TrimSuffix(host, "."), ".") {
+		switch {
+		case label.MatchString(part):
+		case strings.Contains(part, "*"):
+			return fmt.Sprintf("spec.host %q has a wildcard, which the hub does not answer: declare a GlobalService for each name", host)
+		case strings.ContainsFunc(part, func(r rune) bool { return r > '~' }):
+			return fmt.Sprintf("spec.host %+q is not ASCII: write an international name in its xn-- form", host)
+		default:
+			return fmt.Sprintf("spec.host %q is no DNS name: write labels of up to 63 letters, digits and inner '-' between single dots, without scheme, port or space", host)
+		}
+	}
+	return ""
+}
+
+func addressFault(address string) string {
+	ip, err := netip.ParseAddr(address)
+	switch {
+	case err != nil:
+		return fmt.Sprintf("spec.endpoints has the address %q: give an IPv4 or IPv6 address, without port, brackets or host name", address)
+	case ip.Zone() != "" || ip.Unmap().IsUnspecified() || ip.IsMulticast():
+		return fmt.Sprintf("spec.endpoints has the address %q, to which no client can connect: give the address of a node or a load balancer", address)
+	}
+	return ""
+}
+
+// targetFault is about CLUSTER.HOST, the target of a service record.
+func targetFault(cluster, host string) string {
+	switch {
+	case !label.MatchString(cluster):
+		return fmt.Sprintf("spec.endpoints has the cluster %q, which cannot be a cluster's name: take one from `kubectl get clusters`", cluster)
+	case len(cluster)+1+len(traffic.CanonicalHost(host)) > longestName:
+		return fmt.Sprintf("spec.host %q leaves no room for the SRV target %s.HOST within %d characters: shorten the host", host, cluster, longestName)
+	}
+	return ""
+}

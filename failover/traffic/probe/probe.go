@@ -1,0 +1,212 @@
+// Package probe finds the endpoints of global services that do not answer. It opens a TCP
+// connection, sends nothing and closes it. It asks only endpoints of the clusters that a name
+// leads to, only where there is a choice, and only what the hub's configuration allows.
+package probe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+const (
+	every   = time.Second
+	timeout = time.Second
+	// An endpoint is silent after so many failures in a row, and answers again after so many successes.
+	failures, successes = 3, 2
+	atOnce              = 256
+)
+
+// Config of a Prober.
+type Config struct {
+	// Refusal says why an endpoint of a cluster is not probed; nil if it is. Without it nothing is.
+	Refusal func(cluster string, target netip.AddrPort) error
+	// Dial is optional.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// Prober remembers one term's probes. It is safe for concurrent use.
+type Prober struct {
+	config Config
+
+	mu      sync.Mutex
+	tallies map[netip.AddrPort]tally
+}
+
+// tally is the latest run of equal results of one target, and the verdict so far.
+type tally struct {
+	answered bool
+	inARow   int
+	// silent counts once judged is true.
+	judged, silent bool
+}
+
+func (t tally) after(answered bool) tally {
+	if answered != t.answered {
+		t.answered, t.inARow = answered, 0
+	}
+	if t.inARow++; answered && t.inARow >= successes || !answered && t.inARow >= failures {
+		t.judged, t.silent = true, !answered
+	}
+	return t
+}
+
+// New starts nothing.
+func New(config Config) *Prober {
+	if config.Dial == nil {
+		config.Dial = (&net.Dialer{}).DialContext
+	}
+	return &Prober{config: config}
+}
+
+// Run probes until ctx ends, and calls changed for a service whose Finding may have changed.
+func (p *Prober) Run(ctx context.Context, services func() []*v1alpha1.GlobalService, changed func(*v1alpha1.GlobalService)) {
+	if p.config.Refusal == nil {
+		return
+	}
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	for {
+		p.round(ctx, services(), changed)
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+// round asks each target once, however many services have it.
+func (p *Prober) round(ctx context.Context, services []*v1alpha1.GlobalService, changed func(*v1alpha1.GlobalService)) {
+	users := map[netip.AddrPort][]*v1alpha1.GlobalService{}
+	for _, g := range services {
+		for _, e := range p.choice(g) {
+			if target, err := p.target(e); err == nil {
+				users[target] = append(users[target], g)
+			}
+		}
+	}
+	p.keepOnly(users)
+	var group errgroup.Group
+	group.SetLimit(atOnce)
+	for target, services := range users {
+		group.Go(func() error {
+			if answered := p.ask(ctx, target); ctx.Err() == nil && p.note(target, answered) {
+				for _, g := range services {
+					changed(g)
+				}
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // the functions return nil
+}
+
+func (p *Prober) keepOnly(users map[netip.AddrPort][]*v1alpha1.GlobalService) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	kept := make(map[netip.AddrPort]tally, len(users))
+	for target := range users {
+		kept[target] = p.tallies[target]
+	}
+	p.tallies = kept
+}
+
+// note is true if the result changes the target's verdict.
+func (p *Prober) note(target netip.AddrPort, answered bool) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	before := p.tallies[target]
+	after := before.after(answered)
+	p.tallies[target] = after
+	return after.judged != before.judged || after.silent != before.silent
+}
+
+func (p *Prober) ask(ctx context.Context, target netip.AddrPort) bool {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	conn, err := p.config.Dial(ctx, "tcp", target.String())
+	if err == nil {
+		_ = conn.Close()
+	}
+	return err == nil
+}
+
+// choice are the endpoints between which probes decide. A standby's are never among them.
+func (p *Prober) choice(g *v1alpha1.GlobalService) []v1alpha1.ServiceEndpoint {
+	if p.config.Refusal == nil || g.Spec.Probe == v1alpha1.ProbeNone {
+		return nil
+	}
+	if endpoints := g.EndpointsIn(g.Status.Active); len(endpoints) > 1 {
+		return endpoints
+	}
+	return nil
+}
+
+// target is an IP address, so that what was allowed is what is dialled.
+func (p *Prober) target(e v1alpha1.ServiceEndpoint) (netip.AddrPort, error) {
+	target, err := netip.ParseAddrPort(e.Target())
+	if err != nil || target.Port() == 0 {
+		return target, errors.New("it needs an IP address and a port")
+	}
+	return target, p.config.Refusal(e.Cluster, target)
+}
+
+// Finding is what the probes say of one service.
+type Finding struct {
+	// Silent is for status.silent.
+	Silent []string
+	// Unprobed says of each endpoint that is not probed why not.
+	Unprobed []string
+	// Pending is true while an endpoint has been asked too seldom for a verdict.
+	Pending bool
+	asked   bool
+}
+
+// Finding keeps an earlier leader's word on an endpoint until the prober has a verdict of its own.
+func (p *Prober) Finding(g *v1alpha1.GlobalService) Finding {
+	var f Finding
+	for _, e := range p.choice(g) {
+		target, err := p.target(e)
+		if err != nil {
+			f.Unprobed = append(f.Unprobed, fmt.Sprintf("%s is not probed: %v", e.Target(), err))
+			continue
+		}
+		p.mu.Lock()
+		t := p.tallies[target]
+		p.mu.Unlock()
+		f.asked, f.Pending = true, f.Pending || !t.judged
+		if t.silent || !t.judged && slices.Contains(g.Status.Silent, e.Target()) {
+			f.Silent = append(f.Silent, e.Target())
+		}
+	}
+	slices.Sort(f.Silent)
+	f.Silent = slices.Compact(f.Silent)
+	return f
+}
+
+// Condition is Answering, if the finding says anything.
+func (f Finding) Condition() (c metav1.Condition, present bool) {
+	c.Type = v1alpha1.ConditionAnswering
+	switch {
+	case len(f.Silent) > 0:
+		c.Status, c.Reason = metav1.ConditionFalse, "Silent"
+		c.Message = "the hub's leader cannot connect to " + strings.Join(f.Silent, ", ") + ": the name leads there only while no other endpoint answers"
+	case len(f.Unprobed) > 0:
+		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "NotProbed", strings.Join(f.Unprobed, "; ")
+	case f.asked && !f.Pending:
+		c.Status, c.Reason, c.Message = metav1.ConditionTrue, "Answering", "every endpoint of the active clusters answers"
+	}
+	return c, c.Reason != ""
+}

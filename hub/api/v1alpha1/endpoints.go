@@ -1,0 +1,75 @@
+package v1alpha1
+
+import (
+	"net"
+	"slices"
+	"strconv"
+)
+
+// Conditions of a GlobalService, beside Ready.
+const (
+	// ConditionSwitched is True while every traffic driver has carried the route out.
+	ConditionSwitched = "Switched"
+	// ConditionAnswering is False while an endpoint does not answer the hub's probes. It is
+	// absent where the hub has no choice between endpoints, or probes nothing.
+	ConditionAnswering = "Answering"
+)
+
+// EndpointState says whether an endpoint is to get new clients.
+// +kubebuilder:validation:Enum=Serving;Drained
+type EndpointState string
+
+// States of an endpoint.
+const (
+	EndpointServing EndpointState = "Serving"
+	EndpointDrained EndpointState = "Drained"
+)
+
+// ServiceProbe is how the hub asks whether an endpoint answers.
+// +kubebuilder:validation:Enum=TCP;None
+type ServiceProbe string
+
+// Probes of a service.
+const (
+	ProbeTCP  ServiceProbe = "TCP"
+	ProbeNone ServiceProbe = "None"
+)
+
+// Target is ADDRESS:PORT, as status.silent lists an endpoint.
+func (e ServiceEndpoint) Target() string {
+	return net.JoinHostPort(e.Address, strconv.Itoa(int(e.Port)))
+}
+
+// EndpointsIn are the service's endpoints in some clusters.
+func (g *GlobalService) EndpointsIn(clusters []string) []ServiceEndpoint {
+	var found []ServiceEndpoint
+	for _, e := range g.Spec.Endpoints {
+		if slices.Contains(clusters, e.Cluster) {
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+// Preferred are the best of some of the service's endpoints, and none only of none. An
+// endpoint that answers is better than a silent one, and then a serving one than a drained one.
+func (g *GlobalService) Preferred(among []ServiceEndpoint) []ServiceEndpoint {
+	var best []ServiceEndpoint
+	var least int
+	for _, e := range among {
+		flaws := 0
+		if e.State == EndpointDrained {
+			flaws++
+		}
+		if len(g.Status.Silent) > 0 && slices.Contains(g.Status.Silent, e.Target()) {
+			flaws += 2
+		}
+		switch {
+		case len(best) == 0 || flaws < least:
+			best, least = append(best[:0], e), flaws
+		case flaws == least:
+			best = append(best, e)
+		}
+	}
+	return best
+}

@@ -1,0 +1,92 @@
+package hub
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+
+	"tripod.dev/tripod/failover/traffic/builtin"
+	"tripod.dev/tripod/failover/traffic/dns"
+	"tripod.dev/tripod/failover/traffic/probe"
+	"tripod.dev/tripod/failover/traffic/switchboard"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/hub/reach"
+)
+
+// ProbeConfig lets the leader probe the endpoints that global services have in one cluster.
+type ProbeConfig struct {
+	Cluster string `json:"cluster"`
+	// Networks (CIDR) hold the cluster's nodes and load balancers.
+	Networks []string `json:"networks"`
+	// Ports is one port or a range, as text: "443", "30000-32767".
+	Ports string `json:"ports"`
+}
+
+// probeable reads Probes, and names every field that is wrong.
+func (c Config) probeable() ([]reach.Probeable, error) {
+	var all []reach.Probeable
+	var wrong []error
+	for i, p := range c.Probes {
+		prefixes, err := networks(fmt.Sprintf("probes[%d].networks", i), p.Networks)
+		wrong = append(wrong, err)
+		if !memberName.MatchString(p.Cluster) || len(p.Networks) == 0 {
+			wrong = append(wrong, fmt.Errorf("probes[%d] needs the name of a cluster, and its networks", i))
+		}
+		ports, err := utilnet.ParsePortRange(p.Ports)
+		if err != nil || ports.Size == 0 {
+			wrong = append(wrong, fmt.Errorf(`probes[%d].ports is %q: write a port or a range, such as "30000-32767"`, i, p.Ports))
+			continue
+		}
+		all = append(all, reach.Probeable{Cluster: p.Cluster, Networks: prefixes, FirstPort: uint16(ports.Base), LastPort: uint16(ports.Base + ports.Size - 1)})
+	}
+	return all, errors.Join(wrong...)
+}
+
+// openTraffic makes the traffic drivers and the watch that gives them routes.
+func (m *Member) openTraffic() error {
+	allowed, err := m.config.probeable()
+	if err != nil {
+		return err
+	}
+	var probes probe.Config
+	if len(allowed) > 0 {
+		probes.Refusal = func(cluster string, target netip.AddrPort) error { return m.limits.Probe(allowed, cluster, target) }
+	}
+	services, err := switchboard.ServicesAt(m.apiserver.Loopback())
+	if err != nil {
+		return err
+	}
+	drivers, err := builtin.Open(builtin.Config{DNS: m.dnsConfig()})
+	if err != nil {
+		return err
+	}
+	m.services.traffic, err = switchboard.New(switchboard.Config{
+		Drivers: drivers, Services: services, WriteStatus: m.apiserver.Statuses().Update, Probes: probes, Registerer: m.metrics, Log: m.logger,
+	})
+	return err
+}
+
+// serviceRefusals asks the traffic drivers, which are opened after the API server.
+func (m *Member) serviceRefusals(before, after *v1alpha1.GlobalService) []string {
+	return m.services.traffic.Refusals(before, after)
+}
+
+func (m *Member) dnsConfig() dns.Config {
+	config := dns.Config{
+		Listen: m.config.DNS.Listen, Zones: m.config.DNS.Zones,
+		Stored: storedRoutes{m.store, m.senses.committed}, Registerer: m.metrics, Log: m.logger,
+	}
+	config.Current = func() []dns.Nameserver {
+		var servers []dns.Nameserver
+		for _, member := range m.store.Membership().List() {
+			servers = append(servers, dns.Nameserver{Name: member.Name, Address: member.Address})
+		}
+		return servers
+	}
+	for _, member := range m.config.Members {
+		config.Nameservers = append(config.Nameservers, dns.Nameserver{Name: member.Name, Address: member.Address})
+	}
+	return config
+}
