@@ -107,3 +107,9 @@ func TestCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestAServerThatIsStoppedBeforeItHasStartedEnds(t *testing.T) {
+	for range 100 {
+		t.Run("at once", func(t *testing.T) { serve(t) })
+	}
+}

@@ -136,9 +136,10 @@ func (s *Server) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	failed := make(chan error, len(servers))
 	for _, server := range servers {
-		started := make(chan struct{})
+		started, ended := make(chan struct{}), make(chan struct{})
 		server.NotifyStartedFunc = func() { close(started) }
 		running.Go(func() {
+			defer close(ended)
 			if err := server.ActivateAndServe(); err != nil && ctx.Err() == nil {
 				failed <- fmt.Errorf("serve DNS on %s: %w", s.Addr(), err)
 				cancel()
@@ -147,7 +148,7 @@ func (s *Server) Run(ctx context.Context) error {
 		// Shutdown does nothing to a server that has not started.
 		select {
 		case <-started:
-		case <-ctx.Done():
+		case <-ended:
 		}
 	}
 	if s.config.Stored != nil {
