@@ -72,8 +72,15 @@ build: programs ## Build every program into bin/, the lab's, too
 velero: ## Build Velero, its AWS plugin and an S3 server for the lab's backups (about 5 minutes on 2 cores)
 	cd test/multikind/velero && $(GO) build -ldflags '-s -w -X github.com/vmware-tanzu/velero/pkg/buildinfo.Version=v1.18.3' -o ../../../bin/ tool
 
+# Unpacked and not installed: the package would start a service.
+.PHONY: prometheus
+prometheus: ## Put Debian's prometheus and promtool into bin/, for the tests of alerts and dashboards
+	@[ -x bin/promtool ] || { mkdir -p bin && work=$$(mktemp -d) && trap 'rm -rf $$work' EXIT && \
+		(cd $$work && { apt-get download -qq prometheus || { apt-get update -qq && apt-get download -qq prometheus; }; } && dpkg-deb -x *.deb .) && \
+		install $$work/usr/bin/prometheus $$work/usr/bin/promtool bin/; }
+
 .PHONY: clients
-clients: ## Build others' programs that tests point at the gateway (helm, a sample of an aggregated API)
+clients: prometheus ## Build others' programs that tests point at the gateway (helm, a sample of an aggregated API)
 	cd test/clients && $(GO) build -o ../../bin/ tool
 	[ -x bin/grpcurl ] || GOBIN=$(CURDIR)/bin $(GO) install github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3
 
@@ -150,6 +157,7 @@ release-surface: programs ## Write down in test/released/RELEASE what this commi
 
 .PHONY: scenarios
 scenarios: deps build clients velero ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md
+	cd test/multikind/otlpreceiver && $(GO) build -ldflags '-s -w' -o ../../../bin/ .
 	$(GO) test ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
 
 .PHONY: performance
@@ -291,6 +299,7 @@ generate: console ## Regenerate deepcopy, CRDs, protobuf code, the guard's list 
 	$(CONTROLLER_GEN) crd:crdVersions=v1 output:crd:artifacts:config=hub/api/crds paths=./hub/api/v1alpha1
 	./proto/generate.sh
 	$(GO) test ./failover/driver/builtin -count 1 -run TheGuardsList -update
+	$(GO) run ./deploy/hub/dashboards deploy/hub/dashboards
 
 # Only these targets need Node.js: what they make for the browser is committed.
 WEB := hub/console/web

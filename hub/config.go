@@ -24,6 +24,7 @@ import (
 	"tripod.dev/tripod/hub/api/endpoint"
 	"tripod.dev/tripod/hub/api/textfile"
 	"tripod.dev/tripod/hub/console"
+	"tripod.dev/tripod/hub/tracing"
 )
 
 // Ports of every hub member.
@@ -89,6 +90,8 @@ type Config struct {
 	AuditPolicyFile string `json:"auditPolicyFile,omitempty"`
 	// Audit says where audit events go.
 	Audit AuditConfig `json:"audit,omitempty,omitzero"`
+	// Tracing says where traces go; empty makes none.
+	Tracing tracing.Config `json:"tracing,omitempty,omitzero"`
 	// DirectAccess limits where clusters in mode Direct may be.
 	DirectAccess DirectAccessConfig `json:"directAccess,omitempty,omitzero"`
 	// StepAccess lets steps of plans call servers on the members' own machines.
@@ -221,7 +224,7 @@ func (c Config) Validate() error {
 	if quota := c.StoreQuota; quota != nil && quota.Value() < smallestQuota {
 		add("storeQuota is %v: there is no database without a limit, and one under 64Mi is full of the hub's own objects; leave it out for 8Gi", quota)
 	}
-	if err := c.Audit.validate(); err != nil {
+	if err := errors.Join(c.Audit.validate(), c.Tracing.Validate()); err != nil {
 		wrong = append(wrong, err)
 	}
 	if _, err := c.allowedNetworks(); err != nil {

@@ -56,6 +56,7 @@ type Member struct {
 	progress     *progress
 	senses       senses
 	audit        *audit.Log
+	monitoring   monitoring
 	routes       *gateway.Routes
 	entrance     *entrance.Entrance
 	console      *console.Console
@@ -100,6 +101,7 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		{"senses", m.openSenses},
 		// 4. What is remembered of every request.
 		{"audit log", m.openAudit},
+		{"monitoring", m.openMonitoring},
 		// 5. The Kubernetes API with the gateway in it.
 		{"automation API", m.openEntrance},
 		{"console", m.openConsole},
@@ -130,6 +132,7 @@ func (m *Member) Run(ctx context.Context) error {
 		{"autopilot", m.autopilot.Run},
 		{"defragmenter", m.defragmenter.Run},
 		{"seal", m.seal.run},
+		{"traces", m.monitoring.tracer.Run},
 		{"gateway", m.routes.Run},
 		{"API server", m.apiserver.Run},
 		{"sessions", m.sessions.Run},

@@ -130,6 +130,8 @@ func (m *Member) openLeaderWork(context.Context) error {
 		{Name: "placement", Run: inTerm(m.services.placements.Run)},
 		{Name: "notices", Run: inTerm(notices.Run)},
 		{Name: "backups", Run: inTerm(backups.Run)},
+		{Name: "fleet-metrics", Run: inTerm(m.monitoring.fleet.Lead)},
+		{Name: "traces", Run: inTerm(m.traceRuns)},
 		{Name: "evidence-key", Run: inTerm(m.publishEvidenceKey)},
 	}
 	for _, upstream := range m.apiserver.LeaderControllers() {

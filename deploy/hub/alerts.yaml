@@ -1,4 +1,4 @@
-# Rules for Prometheus: recoveries that would not succeed now, and a hub that needs a person.
+# Rules for Prometheus; docs/monitoring.md says how to load them, and alerts_test.yaml tests them.
 # Most of these metrics only the leader tells: aggregate over the hub's members.
 groups:
 - name: tripod
@@ -56,3 +56,116 @@ groups:
     annotations:
       summary: Members of the hub hold different data, and no majority of them agrees which are right.
       runbook: tripodctl hub status names the members and says what to do
+  - alert: TripodRunWaitsForPerson
+    expr: max by (run) (tripod_run_waits_for_person) == 1
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: Run {{ $labels.run }} waits for a person.
+      runbook: tripodctl run {{ $labels.run }}
+  - alert: TripodDrillOverdue
+    expr: time() - max by (namespace, application) (tripod_application_last_drill_timestamp_seconds) > 180 * 86400
+    for: 1h
+    labels: {severity: info}
+    annotations:
+      summary: The last drill of {{ $labels.namespace }}/{{ $labels.application }} is more than 180 days old.
+      runbook: tripodctl drill {{ $labels.namespace }}/{{ $labels.application }}
+- name: tripod-hub
+  rules:
+  - alert: TripodHubMemberDown
+    expr: up{job="tripod-hub"} == 0
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: Hub member {{ $labels.instance }} does not answer; the next loss may take the hub's majority.
+      runbook: tripodctl hub status
+  - alert: TripodHubHasNoLeader
+    expr: absent(tripod_store_leader == 1)
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: No hub member leads, or none is scraped; no loss is answered.
+      runbook: tripodctl hub status
+  - alert: TripodHubLeaderChangesOften
+    expr: max(delta(tripod_store_term[15m])) > 5
+    labels: {severity: warning}
+    annotations:
+      summary: The hub has had more than five elections in 15 minutes; look at its disks and its network.
+      runbook: tripodctl hub status
+  - alert: TripodHubStoreFillsUp
+    expr: max(tripod_store_db_in_use_bytes / tripod_store_quota_bytes) > 0.8
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: The hub's store uses {{ $value | humanizePercentage }} of its quota.
+      runbook: docs/hub-at-night.md
+  - alert: TripodHubHasNoSpace
+    expr: tripod_store_no_space == 1
+    labels: {severity: critical}
+    annotations:
+      summary: Hub member {{ $labels.instance }} refuses writes that grow, for the quota or a full disk.
+      runbook: docs/hub-at-night.md
+  - alert: TripodAuditRecordsLost
+    expr: increase(tripod_audit_failures_total[10m]) > 0
+    labels: {severity: critical}
+    annotations:
+      summary: Hub member {{ $labels.instance }} serves requests that it cannot record; look at its disk.
+  - alert: TripodCertificateExpires
+    expr: max by (kind, name) (tripod_identity_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: The certificate of {{ $labels.kind }} {{ $labels.name }} ends within a week.
+      runbook: tripodctl hub certificates
+  - alert: TripodTrafficDriverBehind
+    expr: max by (driver) (tripod_traffic_routes_behind) > 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: Traffic driver {{ $labels.driver }} has not carried out {{ $value }} routes; clients may be led to the wrong cluster.
+      runbook: the condition Switched of the GlobalServices says why
+- name: tripod-clusters
+  rules:
+  - alert: TripodClusterLost
+    expr: max by (cluster) (tripod_failover_cluster_class{class="Lost"}) == 1
+    labels: {severity: critical}
+    annotations:
+      summary: Cluster {{ $labels.cluster }} is lost.
+      runbook: tripodctl clusters
+  - alert: TripodClusterUnwell
+    expr: min by (cluster, condition) (tripod_cluster_condition) == 0 unless on (cluster) tripod_failover_cluster_class{class="Lost"}
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Cluster {{ $labels.cluster }} is not {{ $labels.condition }}.
+      runbook: tripodctl clusters
+- name: tripod-databases
+  rules:
+  - alert: TripodDatasetUnavailable
+    expr: min by (namespace, dataset) (tripod_dataset_condition{condition="Available"}) == 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: Dataset {{ $labels.namespace }}/{{ $labels.dataset }} takes no writes.
+      runbook: tripodctl apps
+  - alert: TripodDatasetUnprotected
+    expr: min by (namespace, dataset) (tripod_dataset_condition{condition="Protected"}) == 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: Dataset {{ $labels.namespace }}/{{ $labels.dataset }} lacks copies that it declares.
+      runbook: tripodctl apps
+  - alert: TripodCopyFarBehind
+    expr: max by (namespace, dataset, cluster) (tripod_dataset_lag_seconds) > 300
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: The copy of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} is {{ $value | humanizeDuration }} behind.
+      runbook: tripodctl apps
+  - alert: TripodServiceUnwell
+    expr: min by (namespace, service, condition) (tripod_service_condition{condition=~"Ready|Answering"}) == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: GlobalService {{ $labels.namespace }}/{{ $labels.service }} is not {{ $labels.condition }}.
+      runbook: kubectl -n {{ $labels.namespace }} describe gsvc {{ $labels.service }}

@@ -52,6 +52,7 @@ packages() {
 	[ "$1" = amd64 ] || machine=aarch64
 	install -D -t "$root/usr/bin" "$2/tripod-hub" "$2/tripodctl"
 	install -D -m 644 -t "$root/usr/share/doc/tripod" LICENSE docs/install.md deploy/hub/alerts.yaml
+	install -D -m 644 -t "$root/usr/share/doc/tripod/dashboards" deploy/hub/dashboards/*.json
 	sed '/^# \/etc/d; s|/usr/local/bin|/usr/bin|' deploy/hub/tripod-hub.service | install -D -m 644 /dev/stdin "$root/usr/lib/systemd/system/tripod-hub.service"
 	rpmbuild --quiet -bb --target "$machine-linux" -D "_topdir $work/rpm" -D "_dbpath $work/rpm/db" -D "number $number" -D "tree $root" \
 		-D "_binary_payload w$level.gzdio" $here/tripod.spec >/dev/null

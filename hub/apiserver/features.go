@@ -37,9 +37,8 @@ var gates = map[string]bool{
 //go:linkname etcd3ClientLogger k8s.io/apiserver/pkg/storage/storagebackend/factory.etcd3ClientLogger
 var etcd3ClientLogger *zap.Logger
 
-// withoutTracing answers false for a gate that upstream has locked. The hub has no
-// collector of traces to send to, and without one a request's spans are a twentieth
-// of its cost.
+// withoutTracing answers false for a gate that upstream has locked. Upstream's spans are a
+// twentieth of a request's cost even where nobody collects them; hub/tracing makes its own.
 type withoutTracing struct{ featuregate.FeatureGate }
 
 // Enabled implements featuregate.FeatureGate.

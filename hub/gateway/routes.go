@@ -104,7 +104,7 @@ func New(config Config) (*Routes, error) {
 			APIPrefixes: sets.NewString("api", "apis"), GrouplessAPIPrefixes: sets.NewString("api"),
 		},
 	}
-	routes.proxy = newProxy(routes.transports, config.Logger)
+	routes.proxy = newProxy(spanned{routes.transports}, config.Logger)
 	return routes, nil
 }
 

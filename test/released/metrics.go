@@ -60,7 +60,7 @@ func metricType(collector prometheus.Collector, d *prometheus.Desc) (string, err
 	switch collector.(type) {
 	case *prometheus.CounterVec:
 		return "counter", nil
-	case *prometheus.GaugeVec:
+	case *prometheus.GaugeVec, interface{ OnlyGauges() }:
 		return "gauge", nil
 	case *prometheus.HistogramVec:
 		return "histogram", nil

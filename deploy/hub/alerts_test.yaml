@@ -1,0 +1,205 @@
+# For `promtool test rules`. In each test all is well for ten minutes, and then it is not: the alert
+# is absent before, and fires when its time has passed.
+rule_files: [alerts.yaml]
+evaluation_interval: 1m
+tests:
+- interval: 1m
+  input_series:
+  - {series: 'tripod_application_ready{namespace="pay",application="ledger"}', values: '1+0x9 0+0x5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodRecoveryNotReady"}', exp_samples: []}
+  - eval_time: 15m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodRecoveryNotReady", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_application_objectives_met{namespace="pay",application="ledger"}', values: '1+0x9 0+0x5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodObjectivesNotMet"}', exp_samples: []}
+  - eval_time: 15m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodObjectivesNotMet", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_preflight_result{namespace="pay",application="ledger",check="DNS",target="b"}', values: '1+0x9 2+0x15'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodPreflightFailed"}', exp_samples: []}
+  - eval_time: 25m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodPreflightFailed", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",check="DNS",target="b"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_plan_ready{plan="city"}', values: '1+0x9 0+0x5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodPlanNotReady"}', exp_samples: []}
+  - eval_time: 15m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodPlanNotReady", alertstate="firing"})
+    exp_samples: [{labels: '{plan="city"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_application_ready{namespace="pay",application="ledger"}', values: '1+0x9 stale'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodReadinessUnknown"}', exp_samples: []}
+  - eval_time: 15m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodReadinessUnknown", alertstate="firing"})
+    exp_samples: [{labels: '{}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_failover_evidence_not_archived', values: '0+0x9 2+0x10'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodEvidenceNotArchived"}', exp_samples: []}
+  - eval_time: 20m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodEvidenceNotArchived", alertstate="firing"})
+    exp_samples: [{labels: '{}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_failover_breaker_open', values: '0+0x9 1'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodBreakerOpen"}', exp_samples: []}
+  - eval_time: 10m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodBreakerOpen", alertstate="firing"})
+    exp_samples: [{labels: '{}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_store_data_differ', values: '0+0x9 1+0x1'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodHubDataDiffer"}', exp_samples: []}
+  - eval_time: 11m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodHubDataDiffer", alertstate="firing"})
+    exp_samples: [{labels: '{}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_run_waits_for_person{run="r"}', values: '0+0x9 1+0x1'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodRunWaitsForPerson"}', exp_samples: []}
+  - eval_time: 11m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodRunWaitsForPerson", alertstate="firing"})
+    exp_samples: [{labels: '{run="r"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_application_last_drill_timestamp_seconds{namespace="pay",application="ledger",phase="Completed"}', values: '-15000000+0x9 -16000000+0x60'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodDrillOverdue"}', exp_samples: []}
+  - eval_time: 70m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodDrillOverdue", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'up{job="tripod-hub",instance="a"}', values: '1+0x9 0+0x2'}
+  - {series: 'up{job="other",instance="b"}', values: '0+0x9 0+0x2'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodHubMemberDown"}', exp_samples: []}
+  - eval_time: 12m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodHubMemberDown", alertstate="firing"})
+    exp_samples: [{labels: '{job="tripod-hub",instance="a"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_store_leader{instance="a"}', values: '1+0x9 0+0x1'}
+  - {series: 'tripod_store_leader{instance="b"}', values: '0+0x9 0+0x1'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodHubHasNoLeader"}', exp_samples: []}
+  - eval_time: 11m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodHubHasNoLeader", alertstate="firing"})
+    exp_samples: [{labels: '{}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_store_term', values: '3+0x9 10'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodHubLeaderChangesOften"}', exp_samples: []}
+  - eval_time: 10m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodHubLeaderChangesOften", alertstate="firing"})
+    exp_samples: [{labels: '{}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_store_db_in_use_bytes', values: '79+0x9 81+0x10'}
+  - {series: 'tripod_store_quota_bytes', values: '100+0x9 100+0x10'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodHubStoreFillsUp"}', exp_samples: []}
+  - eval_time: 20m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodHubStoreFillsUp", alertstate="firing"})
+    exp_samples: [{labels: '{}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_store_no_space{instance="a"}', values: '0+0x9 1'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodHubHasNoSpace"}', exp_samples: []}
+  - eval_time: 10m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodHubHasNoSpace", alertstate="firing"})
+    exp_samples: [{labels: '{instance="a"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_audit_failures_total{instance="a"}', values: '4+0x9 5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodAuditRecordsLost"}', exp_samples: []}
+  - eval_time: 10m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodAuditRecordsLost", alertstate="firing"})
+    exp_samples: [{labels: '{instance="a"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_identity_certificate_expiry_timestamp_seconds{kind="agent",name="a",instance="a"}', values: '700000+0x9 600000+0x60'}
+  - {series: 'tripod_identity_certificate_expiry_timestamp_seconds{kind="agent",name="a",instance="shown-an-older-one"}', values: '0+0x9 0+0x60'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodCertificateExpires"}', exp_samples: []}
+  - eval_time: 70m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodCertificateExpires", alertstate="firing"})
+    exp_samples: [{labels: '{kind="agent",name="a"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_traffic_routes_behind{driver="DNS"}', values: '0+0x9 1+0x2'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodTrafficDriverBehind"}', exp_samples: []}
+  - eval_time: 12m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodTrafficDriverBehind", alertstate="firing"})
+    exp_samples: [{labels: '{driver="DNS"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_failover_cluster_class{cluster="a",class="Lost"}', values: '0+0x9 1'}
+  - {series: 'tripod_failover_cluster_class{cluster="b",class="Silent"}', values: '1+0x9 1'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodClusterLost"}', exp_samples: []}
+  - eval_time: 10m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodClusterLost", alertstate="firing"})
+    exp_samples: [{labels: '{cluster="a"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_cluster_condition{cluster="a",condition="Ready"}', values: '1+0x9 0+0x5'}
+  - {series: 'tripod_cluster_condition{cluster="lost",condition="Ready"}', values: '0+0x9 0+0x5'}
+  - {series: 'tripod_failover_cluster_class{cluster="lost",class="Lost"}', values: '1+0x9 1+0x5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodClusterUnwell"}', exp_samples: []}
+  - eval_time: 15m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodClusterUnwell", alertstate="firing"})
+    exp_samples: [{labels: '{cluster="a",condition="Ready"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_dataset_condition{namespace="pay",dataset="db",condition="Available"}', values: '1+0x9 0+0x1'}
+  - {series: 'tripod_dataset_condition{namespace="pay",dataset="db",condition="WritesWait"}', values: '0+0x9 0+0x1'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodDatasetUnavailable"}', exp_samples: []}
+  - eval_time: 11m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodDatasetUnavailable", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",dataset="db"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_dataset_condition{namespace="pay",dataset="db",condition="Protected"}', values: '1+0x9 0+0x10'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodDatasetUnprotected"}', exp_samples: []}
+  - eval_time: 20m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodDatasetUnprotected", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",dataset="db"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_dataset_lag_seconds{namespace="pay",dataset="db",cluster="b"}', values: '300+0x9 301+0x10'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodCopyFarBehind"}', exp_samples: []}
+  - eval_time: 20m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodCopyFarBehind", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",dataset="db",cluster="b"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_service_condition{namespace="pay",service="web",condition="Answering"}', values: '1+0x9 0+0x5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodServiceUnwell"}', exp_samples: []}
+  - eval_time: 15m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodServiceUnwell", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",service="web",condition="Answering"}', value: 1}]

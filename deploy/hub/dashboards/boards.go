@@ -1,0 +1,97 @@
+package main
+
+// unbounded is number.most where more is never bad.
+const unbounded = -1
+
+// Units, by Grafana's names.
+const (
+	count   = "short"
+	perSec  = "ops"
+	seconds = "s"
+	bytes   = "bytes"
+	share   = "percentunit"
+	yesNo   = "bool_yes_no"
+)
+
+// ofMembers keeps, of a metric that other programs have too, the series of hub members.
+const ofMembers = " and on (job, instance) tripod_store_term"
+
+// zeros counts the series of a query that are 0. It is unknown without any series, which
+// happens while the hub has no leader.
+func zeros(query string) string { return "sum(" + query + " == bool 0)" }
+
+func p99(histogram, by string) string {
+	return "histogram_quantile(0.99, sum by (le, " + by + ") (rate(" + histogram + "_bucket[$__rate_interval])))"
+}
+
+func rate(counter, by string) string {
+	return "sum by (" + by + ") (rate(" + counter + "[$__rate_interval]))"
+}
+
+var boards = []board{hub, clusters, databases, recoveries}
+
+var hub = board{"Hub", []number{
+	{"Members", "count(tripod_store_term)", 3, unbounded},
+	{"Leaders", "sum(tripod_store_leader)", 1, 1},
+	{"Members without space", "sum(tripod_store_no_space)", 0, 0},
+	{"Members whose data differ", "sum(tripod_store_data_differ)", 0, 0},
+}, []panel{
+	{title: "Leader", query: "tripod_store_leader", unit: yesNo, legend: "{{instance}}"},
+	{title: "Entries that a member has still to apply", query: "clamp_min(tripod_store_commit_index - tripod_store_applied_index, 0)", unit: count, legend: "{{instance}}"},
+	{title: "Writes to the store", query: rate("tripod_store_proposals_total", "outcome"), unit: perSec, legend: "{{outcome}}"},
+	{title: "Time of a write, 99th percentile", query: p99("tripod_store_proposal_seconds", "instance"), unit: seconds, legend: "{{instance}}"},
+	{title: "Share of the quota in use", query: "tripod_store_db_in_use_bytes / tripod_store_quota_bytes", unit: share, legend: "{{instance}}"},
+	{title: "Free disk", query: "tripod_store_disk_free_bytes", unit: bytes, legend: "{{instance}}"},
+	{title: "Requests to the hub's API", query: "sum by (code) (rate(apiserver_request_total[$__rate_interval])" + ofMembers + ")", unit: perSec, legend: "{{code}}"},
+	{title: "Memory", query: "process_resident_memory_bytes" + ofMembers, unit: bytes, legend: "{{instance}}"},
+	{title: "DNS answers", query: rate("tripod_dns_queries_total", "rcode"), unit: perSec, legend: "{{rcode}}"},
+	{title: "Routes that a traffic driver is behind with", query: "max by (driver) (tripod_traffic_routes_behind)", unit: count, legend: "{{driver}}"},
+	{title: "Audit records that were lost", query: rate("tripod_audit_failures_total", "instance"), unit: perSec, legend: "{{instance}}"},
+	{title: "Certificates", query: "max by (kind, name) (tripod_identity_certificate_expiry_timestamp_seconds) - time()", unit: seconds, column: "valid for"},
+}}
+
+var clusters = board{"Clusters", []number{
+	{"Healthy", `sum(max by (cluster, class) (tripod_failover_cluster_class{class="Healthy"})) or 0 * count(tripod_failover_cluster_class)`, 1, unbounded},
+	{"Lost", `sum(max by (cluster, class) (tripod_failover_cluster_class{class="Lost"})) or 0 * count(tripod_failover_cluster_class)`, 0, 0},
+	{"Not ready", zeros(`min by (cluster) (tripod_cluster_condition{condition="Ready"})`), 0, 0},
+	{"Breaker open", "max(tripod_failover_breaker_open)", 0, 0},
+}, []panel{
+	{title: "Clusters", query: "max by (cluster, class) (tripod_failover_cluster_class)"},
+	{title: "Conditions", query: "min by (region, center, cluster, condition) (tripod_cluster_condition)", unit: yesNo, column: "true"},
+	{title: "Hub members that have a session", query: "count by (cluster) (tripod_session_live > 0)", unit: count, legend: "{{cluster}}"},
+	{title: "Grants of leases", query: rate("tripod_session_grants_total", "cluster"), unit: perSec, legend: "{{cluster}}"},
+	{title: "Ready nodes", query: `max by (cluster) (tripod_cluster_nodes{ready="true"})`, unit: count, legend: "{{cluster}}"},
+	{title: "Share that pods request", query: "max by (cluster, resource) (tripod_cluster_requested_ratio)", unit: share, legend: "{{cluster}} {{resource}}"},
+	{title: "Requests under way through the gateway", query: "sum by (cluster) (tripod_gateway_requests_in_flight)", unit: count, legend: "{{cluster}}"},
+	{title: "Recent losses, which count for the breaker", query: "max by (center) (tripod_failover_recent_losses)", unit: count, legend: "{{center}}"},
+}}
+
+var databases = board{"Databases", []number{
+	{"Datasets", "count(max by (namespace, dataset) (tripod_dataset_epoch))", 0, unbounded},
+	{"Not available", zeros(`min by (namespace, dataset) (tripod_dataset_condition{condition="Available"})`), 0, 0},
+	{"Not protected", zeros(`min by (namespace, dataset) (tripod_dataset_condition{condition="Protected"})`), 0, 0},
+	{"Names that are not ready", zeros(`min by (namespace, service) (tripod_service_condition{condition="Ready"})`), 0, 0},
+}, []panel{
+	{title: "Copies", query: "max by (namespace, dataset, cluster, role, state) (tripod_dataset_copy)"},
+	{title: "Conditions", query: `min by (namespace, dataset, condition) (tripod_dataset_condition{condition=~"Available|Protected|UpToDate"})`, unit: yesNo, column: "true"},
+	{title: "The 20 copies that are furthest behind, in time", query: "topk(20, max by (namespace, dataset, cluster) (tripod_dataset_lag_seconds))", unit: seconds, legend: "{{namespace}}/{{dataset}} in {{cluster}}"},
+	{title: "The 20 copies that are furthest behind, in log", query: "topk(20, max by (namespace, dataset, cluster) (tripod_dataset_lag_bytes))", unit: bytes, legend: "{{namespace}}/{{dataset}} in {{cluster}}"},
+	{title: "Primaries", query: `count by (cluster) (max by (namespace, dataset, cluster) (tripod_dataset_copy{role="Primary", state="Running"}))`, unit: count, legend: "{{cluster}}"},
+	{title: "Names", query: "min by (namespace, service, condition) (tripod_service_condition)", unit: yesNo, column: "true"},
+}}
+
+var recoveries = board{"Recoveries", []number{
+	{"Applications that are not available", zeros(`min by (namespace, application) (tripod_application_condition{condition="Available"})`), 0, 0},
+	{"Applications not ready for a loss", zeros("min by (namespace, application) (tripod_application_ready)"), 0, 0},
+	{"Runs under way", "count(max by (run) (tripod_run_start_timestamp_seconds)) or 0 * count(tripod_failover_cluster_class)", 0, unbounded},
+	{"Runs that wait for a person", "sum(max by (run) (tripod_run_waits_for_person)) or 0 * count(tripod_failover_cluster_class)", 0, 0},
+}, []panel{
+	{title: "Runs under way", query: "time() - max by (run, action, phase) (tripod_run_start_timestamp_seconds)", unit: seconds, column: "for"},
+	{title: "Where applications are active", query: "max by (namespace, application, cluster) (tripod_application_active)"},
+	{title: "RTO of the last move", query: "max by (namespace, application) (tripod_application_last_rto_seconds)", unit: seconds, column: "measured"},
+	{title: "RTO of the last move, as a share of the objective", query: "max by (namespace, application) (tripod_application_last_rto_seconds / tripod_application_rto_objective_seconds)", unit: share, column: "share"},
+	{title: "Last drill", query: "time() - max by (namespace, application, phase) (tripod_application_last_drill_timestamp_seconds)", unit: seconds, column: "ago"},
+	{title: "Checks of the preflight that fail", query: "max by (namespace, application, check, target) (tripod_preflight_result) == 2"},
+	{title: "Runs that the hub keeps", query: "max by (action, phase) (tripod_runs)", unit: count, legend: "{{action}} {{phase}}"},
+	{title: "Time of a directive, 99th percentile", query: p99("tripod_failover_directive_seconds", "verb"), unit: seconds, legend: "{{verb}}"},
+}}

@@ -1,0 +1,116 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/prometheus/client_golang/prometheus"
+	"sigs.k8s.io/yaml"
+)
+
+const fleet = `
+Clusters:
+- metadata: {name: north-1}
+  spec: {region: north, center: n1}
+  status:
+    conditions: [{type: Ready, status: "True"}, {type: Leased, status: "False"}, {type: Connected, status: Unknown}]
+    kubernetes: {nodes: 3, readyNodes: 2, allocatable: {cpu: 4}, requested: {cpu: 1000m}}
+- metadata: {name: announced}
+Applications:
+- metadata: {namespace: pay, name: ledger}
+  spec: {objectives: {rtoSeconds: 8}}
+  status:
+    active: [north-1, north-1]
+    lastRun: {rtoSeconds: "6.250"}
+    lastDrill: {phase: Completed, finishedAt: "1970-01-01T00:01:00.000000Z"}
+Datasets:
+- metadata: {namespace: pay, name: db}
+  status:
+    epoch: 2
+    members: [{cluster: north-1, role: Replica, state: Streaming, lagBytes: 512, lagSeconds: 0}, {cluster: north-1}, {cluster: south-1}]
+Services:
+- metadata: {namespace: pay, name: web}
+  status: {conditions: [{type: Answering, status: "False"}]}
+Runs:
+- {metadata: {name: old}, spec: {action: Drill}, status: {phase: Completed}}
+- {metadata: {name: older}, spec: {action: Drill}, status: {phase: Completed}}
+- metadata: {name: asks, creationTimestamp: "1970-01-01T00:02:00Z"}
+  spec: {action: Failover}
+  status: {phase: AwaitingApproval, conditions: [{type: WaitsForPerson, status: "True"}]}
+`
+
+const series = `tripod_application_active ledger north-1 pay 1
+tripod_application_last_drill_timestamp_seconds ledger pay Completed 60
+tripod_application_last_rto_seconds ledger pay 6.25
+tripod_application_rto_objective_seconds ledger pay 8
+tripod_cluster_condition n1 north-1 Leased north 0
+tripod_cluster_condition n1 north-1 Ready north 1
+tripod_cluster_nodes north-1 false 1
+tripod_cluster_nodes north-1 true 2
+tripod_cluster_requested_ratio north-1 cpu 0.25
+tripod_dataset_copy north-1 db pay Replica Streaming 1
+tripod_dataset_copy south-1 db pay None Unknown 1
+tripod_dataset_epoch db pay 2
+tripod_dataset_lag_bytes north-1 db pay 512
+tripod_dataset_lag_seconds north-1 db pay 0
+tripod_run_start_timestamp_seconds Failover AwaitingApproval asks 120
+tripod_run_waits_for_person asks 1
+tripod_runs Drill Completed 2
+tripod_runs Failover AwaitingApproval 1
+tripod_service_condition Answering pay web 0
+`
+
+// scraped has a line for each series, with its labels' values in the order of their names.
+func scraped(t *testing.T, c *Collector) string {
+	t.Helper()
+	registry := prometheus.NewPedanticRegistry()
+	registry.MustRegister(c)
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text strings.Builder
+	for _, family := range families {
+		for _, metric := range family.GetMetric() {
+			text.WriteString(family.GetName())
+			for _, label := range metric.GetLabel() {
+				text.WriteString(" " + label.GetValue())
+			}
+			fmt.Fprintln(&text, "", metric.GetGauge().GetValue())
+		}
+	}
+	return text.String()
+}
+
+func TestTheLeaderAloneTellsTheFleetAndNeverFailsAScrape(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var committed Fleet
+		var unreadable error
+		if err := yaml.UnmarshalStrict([]byte(fleet), &committed); err != nil {
+			t.Fatal(err)
+		}
+		c := New(func(context.Context) (Fleet, error) { return committed, unreadable }, slog.New(slog.DiscardHandler))
+		expect := func(when, want string) {
+			t.Helper()
+			synctest.Wait()
+			if diff := cmp.Diff(want, scraped(t, c)); diff != "" {
+				t.Errorf("%s (-want +got):\n%s", when, diff)
+			}
+		}
+		expect("before the term", "")
+		term, end := context.WithCancel(t.Context())
+		go c.Lead(term)
+		expect("in the term", series)
+		unreadable = errors.New("not read yet")
+		expect("while the fleet cannot be read", "")
+		unreadable = nil
+		end()
+		expect("after the term", "")
+	})
+}

@@ -1,0 +1,122 @@
+package monitor
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// gauges are all that follow.
+var gauges []*prometheus.Desc
+
+func gauge(name, help string, labels ...string) *prometheus.Desc {
+	desc := prometheus.NewDesc(name, help+" Told by the leader.", labels, nil)
+	gauges = append(gauges, desc)
+	return desc
+}
+
+const ofCondition = "1 while the condition is True, 0 while it is False; absent while it is Unknown."
+
+var (
+	clusterCondition = gauge("tripod_cluster_condition", ofCondition, "cluster", "region", "center", "condition")
+	clusterNodes     = gauge("tripod_cluster_nodes", "Nodes of a cluster, by whether they are ready.", "cluster", "ready")
+	clusterRequested = gauge("tripod_cluster_requested_ratio", "Share of a cluster's cpu or memory that its pods request.", "cluster", "resource")
+
+	applicationCondition = gauge("tripod_application_condition", ofCondition, "namespace", "application", "condition")
+	applicationActive    = gauge("tripod_application_active", "1 for each cluster where the application is active.", "namespace", "application", "cluster")
+	rtoObjective         = gauge("tripod_application_rto_objective_seconds", "The RTO that the application declares.", "namespace", "application")
+	lastRTO              = gauge("tripod_application_last_rto_seconds", "The RTO that was measured in the application's last move.", "namespace", "application")
+	lastDrill            = gauge("tripod_application_last_drill_timestamp_seconds", "When the application's last drill ended, by its last phase.", "namespace", "application", "phase")
+
+	datasetCondition = gauge("tripod_dataset_condition", ofCondition, "namespace", "dataset", "condition")
+	datasetEpoch     = gauge("tripod_dataset_epoch", "The dataset's epoch, which counts its role changes.", "namespace", "dataset")
+	datasetCopy      = gauge("tripod_dataset_copy", "1 for the role and the state of each copy.", "namespace", "dataset", "cluster", "role", "state")
+	lagBytes         = gauge("tripod_dataset_lag_bytes", "Log that a copy lacks, as the dataset's status has it.", "namespace", "dataset", "cluster")
+	lagSeconds       = gauge("tripod_dataset_lag_seconds", "How far a copy is behind, as the dataset's status has it.", "namespace", "dataset", "cluster")
+
+	serviceCondition = gauge("tripod_service_condition", ofCondition, "namespace", "service", "condition")
+
+	runsByPhase = gauge("tripod_runs", "Recovery runs that the hub keeps, by action and phase.", "action", "phase")
+	runStarted  = gauge("tripod_run_start_timestamp_seconds", "When a run was made that has not ended.", "run", "action", "phase")
+	runWaits    = gauge("tripod_run_waits_for_person", "1 while a run that has not ended waits for a person, else 0.", "run")
+)
+
+func (s scrape) cluster(c *v1alpha1.Cluster) {
+	s.conditions(clusterCondition, c.Status.Conditions, c.Name, c.Spec.Region, c.Spec.Center)
+	k := c.Status.Kubernetes
+	if k == nil {
+		return
+	}
+	s.tell(clusterNodes, float64(k.ReadyNodes), c.Name, "true")
+	s.tell(clusterNodes, float64(k.Nodes-k.ReadyNodes), c.Name, "false")
+	share := func(resource string, requested, offered float64) {
+		if offered > 0 {
+			s.tell(clusterRequested, requested/offered, c.Name, resource)
+		}
+	}
+	share("cpu", k.Requested.CPU.AsApproximateFloat64(), k.Allocatable.CPU.AsApproximateFloat64())
+	share("memory", k.Requested.Memory.AsApproximateFloat64(), k.Allocatable.Memory.AsApproximateFloat64())
+}
+
+func (s scrape) application(app *v1alpha1.Application) {
+	st := &app.Status
+	s.conditions(applicationCondition, st.Conditions, app.Namespace, app.Name)
+	for _, cluster := range slices.Compact(slices.Sorted(slices.Values(st.Active))) {
+		s.tell(applicationActive, 1, app.Namespace, app.Name, cluster)
+	}
+	if rto := app.Spec.Objectives.RTOSeconds; rto > 0 {
+		s.tell(rtoObjective, float64(rto), app.Namespace, app.Name)
+	}
+	if st.LastRun != nil {
+		if rto, err := strconv.ParseFloat(st.LastRun.RTOSeconds, 64); err == nil {
+			s.tell(lastRTO, rto, app.Namespace, app.Name)
+		}
+	}
+	if drill := st.LastDrill; drill != nil && drill.FinishedAt != nil {
+		s.tell(lastDrill, float64(drill.FinishedAt.Unix()), app.Namespace, app.Name, drill.Phase)
+	}
+}
+
+func (s scrape) dataset(d *v1alpha1.Dataset) {
+	s.conditions(datasetCondition, d.Status.Conditions, d.Namespace, d.Name)
+	s.tell(datasetEpoch, float64(d.Status.Epoch), d.Namespace, d.Name)
+	told := map[string]bool{} // a series that stands twice would fail the scrape
+	for _, m := range d.Status.Members {
+		if told[m.Cluster] {
+			continue
+		}
+		told[m.Cluster] = true
+		s.tell(datasetCopy, 1, d.Namespace, d.Name, m.Cluster, string(cmp.Or(m.Role, v1alpha1.RoleNone)), string(cmp.Or(m.State, v1alpha1.StateUnknown)))
+		if m.LagBytes != nil {
+			s.tell(lagBytes, float64(*m.LagBytes), d.Namespace, d.Name, m.Cluster)
+		}
+		if m.LagSeconds != nil {
+			s.tell(lagSeconds, float64(*m.LagSeconds), d.Namespace, d.Name, m.Cluster)
+		}
+	}
+}
+
+func (s scrape) service(g *v1alpha1.GlobalService) {
+	s.conditions(serviceCondition, g.Status.Conditions, g.Namespace, g.Name)
+}
+
+// runs gives series of their own only to the runs that have not ended.
+func (s scrape) runs(runs []*v1alpha1.RecoveryRun) {
+	counts := map[[2]string]float64{}
+	for _, run := range runs {
+		action, phase := string(run.Spec.Action), cmp.Or(string(run.Status.Phase), "Pending")
+		counts[[2]string{action, phase}]++
+		if run.Status.Phase != v1alpha1.RunCompleted && run.Status.Phase != v1alpha1.RunAborted {
+			s.tell(runStarted, float64(run.CreationTimestamp.Unix()), run.Name, action, phase)
+			s.tell(runWaits, truth(meta.IsStatusConditionTrue(run.Status.Conditions, v1alpha1.ConditionWaitsForPerson)), run.Name)
+		}
+	}
+	for labels, count := range counts {
+		s.tell(runsByPhase, count, labels[:]...)
+	}
+}
