@@ -15,6 +15,8 @@ type Approved struct {
 	Enough   bool
 	Rejected string   // by whom, or empty
 	By       []string // who counts
+	// Comments are those of the answers that count, by person. A rejection's comes before an approval's.
+	Comments map[string]string
 	// Missing says what is still needed and why others do not count.
 	Missing string
 	// Discounted are the answers that do not count, each with its person and the reason.
@@ -47,7 +49,7 @@ type question struct {
 
 // count judges the answers among what was said of subject.
 func (q question) count(s *Snapshot, subject string, answers func(*v1alpha1.Approval) bool) Approved {
-	out := Approved{}
+	out := Approved{Comments: map[string]string{}}
 	for _, a := range s.indexed().approvals[subject] {
 		if !answers(a) {
 			continue
@@ -58,9 +60,10 @@ func (q question) count(s *Snapshot, subject string, answers func(*v1alpha1.Appr
 			continue
 		}
 		if a.Spec.Decision == v1alpha1.DecisionReject {
-			out.Rejected = a.Spec.Approver
+			out.Rejected, out.Comments[a.Spec.Approver] = a.Spec.Approver, a.Spec.Comment
 			continue
 		}
+		out.Comments[a.Spec.Approver] = cmp.Or(out.Comments[a.Spec.Approver], a.Spec.Comment)
 		if !slices.Contains(out.By, a.Spec.Approver) {
 			out.By = append(out.By, a.Spec.Approver)
 		}

@@ -34,6 +34,7 @@ func (x awaiting) advance() {
 	}
 	approved := x.course.approved(loss)
 	if approved.Rejected != "" {
+		x.dissent(approved)
 		x.abort(ReasonRejected, "rejected by "+approved.Rejected)
 		return
 	}
@@ -50,9 +51,7 @@ func (x awaiting) advance() {
 		x.wait(ReasonNoTarget, "approved, but "+why)
 		return
 	}
-	for _, by := range approved.By {
-		x.note(NoteApproval, by, fmt.Sprintf("approved; accepts the loss that was shown: %+v", *loss), 0)
-	}
+	x.consent(approved, "approved", loss)
 	x.status().Timeline.ApprovedAt = x.mark()
 	x.finish(stepApprove, "", "", "approved by "+strings.Join(approved.By, ", "))
 	x.start(moving, target.Cluster)

@@ -1,10 +1,6 @@
 package failover
 
-import (
-	"fmt"
-
-	"tripod.dev/tripod/hub/api/v1alpha1"
-)
+import "tripod.dev/tripod/hub/api/v1alpha1"
 
 // paused is the phase of a run that cannot go on by itself.
 type paused struct{ *step }
@@ -39,7 +35,7 @@ func (c *Case) over() string {
 		return "the target is heard again"
 	}
 	if said := c.resumers(); said.Enough {
-		return "approved by " + fmt.Sprint(said.By)
+		return "approved by " + said.voices()
 	}
 	return ""
 }

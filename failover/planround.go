@@ -109,9 +109,7 @@ func (x round) agree(approved Approved) {
 	if !approved.Enough {
 		return
 	}
-	for _, by := range approved.By {
-		x.note(NoteApproval, by, fmt.Sprintf("approved for all applications that need it; accepts the loss that was shown: %+v", *x.status().Loss), 0)
-	}
+	x.consent(approved, "approved for all applications that need it", x.status().Loss)
 	x.status().Timeline.ApprovedAt = x.mark()
 	x.finish(stepApprove, "", "", "approved by "+strings.Join(approved.By, ", "))
 }
@@ -129,12 +127,17 @@ func (x round) approve() {
 	x.begin(stepApprove, "", "")
 	approved := x.said()
 	x.agree(approved)
+	refused := false
 	for i := range st.Applications {
 		a := &st.Applications[i]
 		open := a.State != v1alpha1.ApplicationCompleted && a.State != v1alpha1.ApplicationFailed && x.run(childName(x.was.Run.Name, a)) == nil
 		if approved.Rejected != "" && a.NeedsApproval != "" && open {
 			a.State, a.Reason, a.Message = v1alpha1.ApplicationFailed, ReasonRejected, "rejected by "+approved.Rejected
+			refused = true
 		}
+	}
+	if refused {
+		x.dissent(approved)
 	}
 }
 

@@ -195,6 +195,7 @@ func (x *planStep) awaitApproval() {
 	x.round.agree(approved)
 	switch {
 	case approved.Rejected != "":
+		x.dissent(approved)
 		x.abort(ReasonRejected, "rejected by "+approved.Rejected)
 	case approved.Enough:
 		x.enter(v1alpha1.RunWaves)

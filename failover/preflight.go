@@ -102,5 +102,5 @@ func (x preflight) askPeople(target Target) {
 func (x preflight) approvedWith(parent string, accepted *v1alpha1.LossEstimate) {
 	x.status().Loss, x.status().Timeline.ApprovedAt = accepted, x.mark()
 	x.finish(stepApprove, "", "", "approved with run "+parent)
-	x.note(NoteApproval, parent, fmt.Sprintf("approved with run %s; accepts the loss that was shown: %+v", parent, *accepted), 0)
+	x.note(NoteApproval, parent, fmt.Sprintf("approved with run %s; %s", parent, acceptance(accepted)), 0)
 }

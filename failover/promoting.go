@@ -64,7 +64,8 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	catchUp := d.Status.CatchUp
 	switch {
 	case catchUp != nil && !catchUp.Proven():
-		x.returnTo(ReasonNotClosed, fmt.Sprintf("%s is not proven to hold all of dataset %s: %+v", rd.Target, key(d), *catchUp))
+		x.returnTo(ReasonNotClosed, fmt.Sprintf("%s is not proven to hold all of dataset %s: it has the log up to %q, and the source has ended at %q",
+			rd.Target, key(d), catchUp.TargetPosition, catchUp.FinalPosition))
 		return
 	case x.det.Classes[rd.Target] == Lost && catchUp == nil:
 		x.pause(ReasonTargetLost, fmt.Sprintf("%s was lost before it was promoted: the run goes on when it is back%s", rd.Target, x.instead.hint()))

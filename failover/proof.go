@@ -142,7 +142,7 @@ func (c prover) provable(d *v1alpha1.Dataset, cluster string) string {
 		return cluster + " is heard again"
 	}
 	if word := c.attested(cluster); word.Enough {
-		return fmt.Sprintf("%v attest that %s is without power", word.By, cluster)
+		return fmt.Sprintf("%s attest that %s is without power", strings.Join(word.By, " and "), cluster)
 	}
 	if c.withholdable(d, cluster) {
 		return "everybody whose pledges may keep " + cluster + " alive is heard again"
