@@ -169,3 +169,25 @@ groups:
     annotations:
       summary: GlobalService {{ $labels.namespace }}/{{ $labels.service }} is not {{ $labels.condition }}.
       runbook: kubectl -n {{ $labels.namespace }} describe gsvc {{ $labels.service }}
+- name: tripod-backups
+  rules:
+  - alert: TripodBackupTooOld
+    expr: max by (namespace, application, policy) (tripod_backup_age_seconds > tripod_backup_max_age_seconds)
+    for: 15m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.namespace }}/{{ $labels.application }} has no backup within the age that policy {{ $labels.policy }} allows which was restored and checked."
+      runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
+  - alert: TripodBackupsNotStored
+    expr: min by (namespace, application, policy) (tripod_backup_stored) == 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: The stores of policy {{ $labels.namespace }}/{{ $labels.policy }} are not in different centers, available and locked.
+      runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
+  - alert: TripodBackupsFail
+    expr: max by (namespace, application, policy, store) (tripod_backup_store_failures) > 1
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $value }} backups of {{ $labels.namespace }}/{{ $labels.application }} to store {{ $labels.store }} have failed in a row."
+      runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}

@@ -203,3 +203,28 @@ tests:
   - eval_time: 15m
     expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodServiceUnwell", alertstate="firing"})
     exp_samples: [{labels: '{namespace="pay",service="web",condition="Answering"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_backup_age_seconds{namespace="pay",application="ledger",policy="daily"}', values: '80000+0x9 90000+0x15'}
+  - {series: 'tripod_backup_max_age_seconds{namespace="pay",application="ledger",policy="daily"}', values: '86400+0x9 86400+0x15'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodBackupTooOld"}', exp_samples: []}
+  - eval_time: 25m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodBackupTooOld", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",policy="daily"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_backup_stored{namespace="pay",application="ledger",policy="daily"}', values: '1+0x9 0+0x15'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodBackupsNotStored"}', exp_samples: []}
+  - eval_time: 25m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodBackupsNotStored", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",policy="daily"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_backup_store_failures{namespace="pay",application="ledger",policy="daily",store="south"}', values: '1+0x9 2'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodBackupsFail"}', exp_samples: []}
+  - eval_time: 10m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodBackupsFail", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",policy="daily",store="south"}', value: 1}]

@@ -28,7 +28,7 @@ func rate(counter, by string) string {
 	return "sum by (" + by + ") (rate(" + counter + "[$__rate_interval]))"
 }
 
-var boards = []board{hub, clusters, databases, recoveries}
+var boards = []board{hub, clusters, databases, backups, recoveries}
 
 var hub = board{"Hub", []number{
 	{"Members", "count(tripod_store_term)", 3, unbounded},
@@ -78,6 +78,20 @@ var databases = board{"Databases", []number{
 	{title: "The 20 copies that are furthest behind, in log", query: "topk(20, max by (namespace, dataset, cluster) (tripod_dataset_lag_bytes))", unit: bytes, legend: "{{namespace}}/{{dataset}} in {{cluster}}"},
 	{title: "Primaries", query: `count by (cluster) (max by (namespace, dataset, cluster) (tripod_dataset_copy{role="Primary", state="Running"}))`, unit: count, legend: "{{cluster}}"},
 	{title: "Names", query: "min by (namespace, service, condition) (tripod_service_condition)", unit: yesNo, column: "true"},
+}}
+
+const ofPolicy = "namespace, application, policy"
+
+var backups = board{"Backups", []number{
+	{"Policies", "count(max by (" + ofPolicy + ") (tripod_backup_max_age_seconds))", 0, unbounded},
+	{"Without a fresh good backup", "sum(max by (" + ofPolicy + ") (tripod_backup_age_seconds > bool tripod_backup_max_age_seconds))", 0, 0},
+	{"Not stored as declared", zeros("min by (" + ofPolicy + ") (tripod_backup_stored)"), 0, 0},
+	{"Stores whose last backup failed", "sum(max by (" + ofPolicy + ", store) (tripod_backup_store_failures) > bool 0)", 0, 0},
+}, []panel{
+	{title: "Newest backup that was restored and checked", query: "max by (" + ofPolicy + ") (tripod_backup_age_seconds)", unit: seconds, column: "age"},
+	{title: "That age as a share of what the policy allows", query: "max by (" + ofPolicy + ") (tripod_backup_age_seconds / tripod_backup_max_age_seconds) < +Inf", unit: share, legend: "{{namespace}}/{{policy}}"},
+	{title: "Failures in a row", query: "max by (" + ofPolicy + ", store) (tripod_backup_store_failures)", unit: count, column: "failures"},
+	{title: "Backups", query: "sum by (phase) (max by (" + ofPolicy + ", phase) (tripod_backups))", unit: count, legend: "{{phase}}"},
 }}
 
 var recoveries = board{"Recoveries", []number{
