@@ -105,6 +105,8 @@ type Dataset struct {
 	Name       string
 	Cluster    string
 	Parameters map[string]string
+	// Peers are the clusters of the other copies. A driver out of process is not told them.
+	Peers []string
 }
 
 // Key is NAMESPACE/NAME.
@@ -214,6 +216,9 @@ type Observation struct {
 	Replay *time.Duration
 	// Send is how long a primary needs to bring each receiver of its log level.
 	Send map[string]time.Duration
+	// Behind is for storage whose replicas do not know how far they are: a primary says of each
+	// that it surely holds everything that was acknowledged until this long ago.
+	Behind map[string]time.Duration
 	// Outdated names the change for which the copy must restart, or is empty.
 	Outdated string
 	// KnownSyncSet is the sync set of Epoch as a replica's volume remembers it.
@@ -302,6 +307,8 @@ func (d *Diverged) Error() string {
 	commits := fmt.Sprintf("%d transactions in %d bytes", d.Divergence.Commits, d.Divergence.Bytes)
 	if !d.Divergence.Measured {
 		commits = "an unknown number of transactions"
+	} else if d.Divergence.Commits == 0 {
+		commits = fmt.Sprintf("%d bytes", d.Divergence.Bytes)
 	}
 	return fmt.Sprintf("dataset %s: this copy holds %s after %s that the primary does not, and %s: approve their discarding; they are kept aside",
 		d.Dataset, commits, d.Divergence.Fork, d.Reason)

@@ -89,6 +89,10 @@ func (b *Book) Reached(name string, m Mark) {
 	}
 }
 
+// Vouched notes the running primary's word that a copy holds everything that was acknowledged
+// until at. It is for storage that numbers no writes.
+func (b *Book) Vouched(name string, at time.Duration) { b.hold(name, at) }
+
 func (b *Book) hold(name string, at time.Duration) {
 	if old, known := b.held[name]; !known || at > old {
 		b.held[name] = at

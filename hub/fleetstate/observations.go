@@ -1,6 +1,7 @@
 package fleetstate
 
 import (
+	"math"
 	"sync"
 	"time"
 
@@ -99,6 +100,11 @@ func (o *Observations) follow(key CopyKey, n noted) {
 	if book == nil {
 		book = trail.NewBook()
 		o.trails[key.Dataset] = book
+	}
+	if d.GetRole() == agentv1.Role_ROLE_PRIMARY && v1alpha1.MemberState(d.GetState()) == v1alpha1.StateRunning {
+		for replica, millis := range d.GetBehindMillis() {
+			book.Vouched(replica, n.seen-time.Duration(min(max(millis, 0), math.MaxInt32<<10))*time.Millisecond)
+		}
 	}
 	mark := trail.Mark{Epoch: d.GetEpoch(), Timeline: d.GetTimeline(), Position: d.GetPositionBytes()}
 	switch state := v1alpha1.MemberState(d.GetState()); {

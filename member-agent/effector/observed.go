@@ -29,6 +29,12 @@ func observed(k key, o driver.Observation) *agentv1.DatasetObservation {
 	for receiver, left := range o.Send {
 		seen.SendMillis[receiver] = left.Milliseconds()
 	}
+	if len(o.Behind) > 0 {
+		seen.BehindMillis = map[string]int64{}
+	}
+	for replica, behind := range o.Behind {
+		seen.BehindMillis[replica] = behind.Milliseconds() + 1
+	}
 	return seen
 }
 

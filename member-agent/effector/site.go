@@ -232,8 +232,14 @@ func (e *Effector) driver(role *agentv1.RoleGrant) (driver.Driver, error) {
 }
 
 func (e *Effector) dataset(role *agentv1.RoleGrant) driver.Dataset {
-	return driver.Dataset{Namespace: role.GetDataset().GetNamespace(), Name: role.GetDataset().GetName(),
+	d := driver.Dataset{Namespace: role.GetDataset().GetNamespace(), Name: role.GetDataset().GetName(),
 		Cluster: e.cfg.Cluster, Parameters: role.GetParameters()}
+	for _, p := range role.GetPeers() {
+		if p.GetCluster() != e.cfg.Cluster {
+			d.Peers = append(d.Peers, p.GetCluster())
+		}
+	}
+	return d
 }
 
 func (e *Effector) call(role *agentv1.RoleGrant, incarnation uint64) driver.Call {

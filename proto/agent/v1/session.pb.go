@@ -1825,7 +1825,10 @@ type DatasetObservation struct {
 	// outdated names the planned change for which the copy must restart, or is empty.
 	Outdated string `protobuf:"bytes,28,opt,name=outdated,proto3" json:"outdated,omitempty"`
 	// known_sync_set is the sync set of this epoch as a replica's volume remembers it.
-	KnownSyncSet  []string `protobuf:"bytes,29,rep,name=known_sync_set,json=knownSyncSet,proto3" json:"known_sync_set,omitempty"`
+	KnownSyncSet []string `protobuf:"bytes,29,rep,name=known_sync_set,json=knownSyncSet,proto3" json:"known_sync_set,omitempty"`
+	// behind_millis is a primary's word for replicas that have no position of their own: each
+	// surely holds everything that was acknowledged until this long before the observation.
+	BehindMillis  map[string]int64 `protobuf:"bytes,40,rep,name=behind_millis,json=behindMillis,proto3" json:"behind_millis,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2059,6 +2062,13 @@ func (x *DatasetObservation) GetOutdated() string {
 func (x *DatasetObservation) GetKnownSyncSet() []string {
 	if x != nil {
 		return x.KnownSyncSet
+	}
+	return nil
+}
+
+func (x *DatasetObservation) GetBehindMillis() map[string]int64 {
+	if x != nil {
+		return x.BehindMillis
 	}
 	return nil
 }
@@ -3930,7 +3940,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x81\t\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x9e\n" +
+	"\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.tripod.agent.v1.RoleR\x04role\x12\x14\n" +
@@ -3966,8 +3977,12 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\vsend_millis\x18\x1b \x03(\v23.tripod.agent.v1.DatasetObservation.SendMillisEntryR\n" +
 	"sendMillis\x12\x1a\n" +
 	"\boutdated\x18\x1c \x01(\tR\boutdated\x12$\n" +
-	"\x0eknown_sync_set\x18\x1d \x03(\tR\fknownSyncSet\x1a=\n" +
+	"\x0eknown_sync_set\x18\x1d \x03(\tR\fknownSyncSet\x12Z\n" +
+	"\rbehind_millis\x18( \x03(\v25.tripod.agent.v1.DatasetObservation.BehindMillisEntryR\fbehindMillis\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +
+	"\x11BehindMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\f\n" +
 	"\n" +
@@ -4181,7 +4196,7 @@ func file_agent_v1_session_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_session_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_agent_v1_session_proto_goTypes = []any{
 	(Role)(0),                  // 0: tripod.agent.v1.Role
 	(Protection)(0),            // 1: tripod.agent.v1.Protection
@@ -4226,7 +4241,8 @@ var file_agent_v1_session_proto_goTypes = []any{
 	(*ViewObject)(nil),         // 40: tripod.agent.v1.ViewObject
 	nil,                        // 41: tripod.agent.v1.RoleGrant.ParametersEntry
 	nil,                        // 42: tripod.agent.v1.DatasetObservation.SendMillisEntry
-	nil,                        // 43: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	nil,                        // 43: tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	nil,                        // 44: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
 }
 var file_agent_v1_session_proto_depIdxs = []int32{
 	9,  // 0: tripod.agent.v1.AgentMessage.hello:type_name -> tripod.agent.v1.Hello
@@ -4262,41 +4278,42 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	19, // 30: tripod.agent.v1.DatasetObservation.answers:type_name -> tripod.agent.v1.Answers
 	21, // 31: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
 	42, // 32: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
-	15, // 33: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
-	2,  // 34: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
-	16, // 35: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
-	3,  // 36: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
-	20, // 37: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
-	31, // 38: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
-	32, // 39: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
-	29, // 40: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
-	30, // 41: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
-	24, // 42: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
-	28, // 43: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
-	30, // 44: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
-	35, // 45: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
-	34, // 46: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
-	30, // 47: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
-	30, // 48: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
-	43, // 49: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	30, // 50: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
-	35, // 51: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
-	34, // 52: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
-	30, // 53: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
-	30, // 54: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
-	37, // 55: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
-	37, // 56: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
-	40, // 57: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
-	30, // 58: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
-	4,  // 59: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
-	4,  // 60: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
-	5,  // 61: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
-	5,  // 62: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
-	61, // [61:63] is the sub-list for method output_type
-	59, // [59:61] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	43, // 33: tripod.agent.v1.DatasetObservation.behind_millis:type_name -> tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	15, // 34: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
+	2,  // 35: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
+	16, // 36: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
+	3,  // 37: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
+	20, // 38: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
+	31, // 39: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
+	32, // 40: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
+	29, // 41: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
+	30, // 42: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
+	24, // 43: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
+	28, // 44: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
+	30, // 45: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
+	35, // 46: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
+	34, // 47: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
+	30, // 48: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
+	30, // 49: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
+	44, // 50: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	30, // 51: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
+	35, // 52: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
+	34, // 53: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
+	30, // 54: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
+	30, // 55: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
+	37, // 56: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
+	37, // 57: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
+	40, // 58: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
+	30, // 59: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
+	4,  // 60: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
+	4,  // 61: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
+	5,  // 62: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
+	5,  // 63: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
+	62, // [62:64] is the sub-list for method output_type
+	60, // [60:62] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_session_proto_init() }
@@ -4331,7 +4348,7 @@ func file_agent_v1_session_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_session_proto_rawDesc), len(file_agent_v1_session_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   40,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
