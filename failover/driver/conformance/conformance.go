@@ -1,0 +1,148 @@
+// Package conformance is what every driver must do, whatever it drives. Tests run it through
+// drivertest, and vendors through `tripodctl driver test`.
+package conformance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"tripod.dev/tripod/failover/driver"
+)
+
+// Rig is a dataset with one copy that nothing has happened to yet.
+type Rig struct {
+	Driver driver.Driver
+	// Name that the driver must have.
+	Name string
+	// Dataset is the copy's; its cluster is the one that the driver acts in.
+	Dataset driver.Dataset
+	// Address is HOST:PORT where others reach the copy. A driver out of process must
+	// give it: its stops are believed only if nobody listens there. Optional.
+	Address string
+	// Grant makes whoever enforces believe that the copy has, or has not, the
+	// primary role at epoch, as the hub's grants would. Optional.
+	Grant func(epoch int64, primary bool)
+	// Lapse ends what the driver keeps in its process, as its death would; the
+	// next call finds it again. Without it the rules about that are skipped.
+	Lapse func()
+	// Patience is how long a call that fails is asked again, as the hub does; 30 s if zero.
+	Patience time.Duration
+}
+
+// Verdict is what came of a rule.
+type Verdict string
+
+// Verdicts.
+const (
+	Passed  Verdict = "passed"
+	Failed  Verdict = "failed"
+	Skipped Verdict = "skipped"
+)
+
+// Result is one rule and what the driver made of it.
+type Result struct {
+	Rule string `json:"rule"`
+	// Why says what would go wrong in a fleet without the rule.
+	Why     string  `json:"why"`
+	Verdict Verdict `json:"verdict"`
+	// Found is the call that broke the rule and its answer, or why the rule was skipped.
+	Found   string  `json:"found,omitempty"`
+	Seconds float64 `json:"seconds"`
+}
+
+// rule is one step of the suite.
+type rule struct {
+	name, why string
+	check     func(context.Context) error
+	// lapse: the driver dies before it. founds: the rules after it rest on what it leaves.
+	lapse, founds bool
+}
+
+func (r Rig) rules() []rule {
+	const repeated, died = "the hub asks again whenever an answer is lost", "a driver's process may die between an effect and its answer"
+	return []rule{
+		{name: "it is who it is said to be", why: "the agent refuses a driver of another name", check: r.identifies, founds: true},
+		{name: "a promotion makes a primary that writes", why: "clients are sent to it", check: r.promotes(1, 11), founds: true},
+		{name: "a second promotion changes nothing", why: repeated, check: r.promotes(1, 11)},
+		{name: "nor does one after the driver has died", why: died, check: r.promotes(1, 11), lapse: true},
+		{name: "a fence stops it, and a probe finds nobody", why: "another copy is promoted on this word", check: r.fences(2, 20), founds: true},
+		{name: "a second fence changes nothing", why: repeated, check: r.fences(2, 20)},
+		{name: "it stays fenced after the driver has died", why: died, check: r.staysFenced(2, 20), lapse: true},
+		{name: "what is older is refused", why: "a late call would make a second primary", check: r.refuses(1, 11), founds: true},
+		{name: "a later epoch opens it again", why: "a move may return to its source", check: r.promotes(3, 30), founds: true},
+		{name: "a closed primary tells where its log ends", why: "a planned move waits until its target has that position", check: r.closes(3, 31), founds: true},
+		{name: "only a later decision opens it", why: "a write after the last position would be lost", check: r.staysClosed(3, 0)},
+		{name: "a later decision does open it", why: "a planned move may be given up", check: r.promotes(3, 32)},
+		{name: "a replica of nobody is refused", why: "a copy in the wrong direction destroys the newer data", check: r.followsNobody(3, 33)},
+	}
+}
+
+// Run takes the copy from its forming to its fence and back, and yields each result as it comes.
+func Run(ctx context.Context, r Rig) iter.Seq[Result] {
+	if r.Grant == nil {
+		r.Grant = func(int64, bool) {}
+	}
+	if r.Patience == 0 {
+		r.Patience = 30 * time.Second
+	}
+	return func(yield func(Result) bool) {
+		broken := ""
+		for _, rule := range r.rules() {
+			result := Result{Rule: rule.name, Why: rule.why, Verdict: Skipped}
+			switch {
+			case broken != "":
+				result.Found = fmt.Sprintf("it rests on %q", broken)
+			case rule.lapse && r.Lapse == nil:
+				result.Found = "nothing was given that restarts the driver"
+			default:
+				result = r.play(ctx, rule)
+			}
+			if result.Verdict == Failed && rule.founds {
+				broken = rule.name
+			}
+			if !yield(result) {
+				return
+			}
+		}
+	}
+}
+
+func (r Rig) play(ctx context.Context, rule rule) Result {
+	if rule.lapse {
+		r.Lapse()
+	}
+	began, result := time.Now(), Result{Rule: rule.name, Why: rule.why, Verdict: Passed}
+	ctx, cancel := context.WithTimeout(ctx, 2*r.Patience)
+	defer cancel()
+	if err := rule.check(ctx); err != nil {
+		result.Verdict, result.Found = Failed, err.Error()
+	}
+	result.Seconds = time.Since(began).Round(time.Millisecond).Seconds()
+	return result
+}
+
+// again asks until the answer is final.
+func (r Rig) again(ctx context.Context, call func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, r.Patience)
+	defer cancel()
+	pace := time.NewTicker(50 * time.Millisecond)
+	defer pace.Stop()
+	var before error
+	for {
+		err := call(ctx)
+		if err == nil || errors.Is(err, driver.ErrOlder) || errors.Is(err, driver.ErrRefused) {
+			return err
+		}
+		if before == nil || ctx.Err() == nil {
+			before = err // a call that the end of the time has cut short says less
+		}
+		select {
+		case <-pace.C:
+		case <-ctx.Done():
+			return fmt.Errorf("asked for %v: %w", r.Patience, before)
+		}
+	}
+}
