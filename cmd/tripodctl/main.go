@@ -95,6 +95,7 @@ nothing was moved, 3 a run waits for a person, 4 what became of a run is not kno
 		newBackupsCommand(&door), newBackupCommand(&door), newRestoreCommand(&door),
 		newHoldCommand(&door),
 		newDrillCommand(&door),
+		newDriverCommand(),
 		newRunsCommand(&door),
 		newRunCommand(&door),
 		newApproveCommand(&door),

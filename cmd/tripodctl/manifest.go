@@ -32,7 +32,8 @@ clusters: on every node's port if PORT is one for that (30000 to 32767), else a
 load balancer's with PORT. Lead HOST to it, and let the other clusters through.
 
 The agent's rights in the cluster are a role for each feature, never cluster-admin:
-every agent sees the cluster; "datasets" keeps databases' certificates, "placement"
+every agent sees the cluster; "datasets" keeps databases' certificates, "volumes" moves
+replicated volumes and stops their workloads (not without "datasets"), "placement"
 applies templates, "roles" applies templates of Roles and RoleBindings,
 "clusterroles" of ClusterRoles, CRDs and other objects of the whole cluster (not without "roles"),
 "backups" has Velero back up and restore,

@@ -25,11 +25,12 @@ const Namespace = "tripod-system"
 const DefaultRegistry = "tripod.dev"
 
 // Features are what an agent may do beyond seeing its cluster, each with a
-// ClusterRole of its own: to keep datasets, to apply templates, to apply templates
+// ClusterRole of its own: to keep datasets, to move volumes, to apply templates, to apply templates
 // of roles in namespaces, to apply those of roles in the whole cluster, to have
 // Velero back up and restore, and to pass
-// the gateway's callers on. Without roles there are no clusterroles either.
-var Features = []string{"datasets", "placement", "roles", "clusterroles", "backups", "gateway"}
+// the gateway's callers on. Without roles there are no clusterroles either,
+// and without datasets no volumes.
+var Features = []string{"datasets", "volumes", "placement", "roles", "clusterroles", "backups", "gateway"}
 
 // Params fill the manifest.
 type Params struct {

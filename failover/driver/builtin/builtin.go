@@ -5,6 +5,8 @@ package builtin
 
 import (
 	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/csiaddons"
+	"tripod.dev/tripod/failover/driver/hook"
 	"tripod.dev/tripod/failover/driver/mariadb"
 	"tripod.dev/tripod/failover/driver/postgresql"
 	"tripod.dev/tripod/failover/driver/restore"
@@ -16,5 +18,7 @@ func Drivers() catalog.List {
 		postgresql.Entry(),
 		restore.Entry(),
 		mariadb.Entry(),
+		csiaddons.Entry(),
+		hook.Entry(),
 	}
 }

@@ -34,7 +34,7 @@ const Protocol = 1
 // again (calls are idempotent).
 type Client struct {
 	name  string
-	conn  *grpc.ClientConn
+	conn  *grpc.ClientConn // nil over a carrier
 	calls driverv1.DriverClient
 	dials atomic.Int64 // connections made
 	// plain is the connection on which the driver has said that it observes datasets one
@@ -76,6 +76,15 @@ func New(name, path string) (*Client, error) {
 	return c, nil
 }
 
+// Over returns the driver that calls itself name and whose calls carrier takes to it, in place of
+// a socket. It is asked who it is until it has answered once, and observes datasets one by one.
+func Over(name string, carrier grpc.ClientConnInterface) *Client {
+	c := &Client{name: name, calls: driverv1.NewDriverClient(carrier), identity: driver.Identity{Name: name, Unfenced: true}}
+	c.dials.Store(1)
+	c.plain.Store(1)
+	return c
+}
+
 // numbered is a connection that tells which it is by its address: all go to one path.
 type numbered struct {
 	net.Conn
@@ -94,7 +103,11 @@ func (number) Network() string { return "unix" }
 func (n number) String() string { return fmt.Sprintf("connection %d", int64(n)) }
 
 // Close ends the connection.
-func (c *Client) Close() { _ = c.conn.Close() }
+func (c *Client) Close() {
+	if c.conn != nil {
+		_ = c.conn.Close()
+	}
+}
 
 // Identity is what the driver last said; only its name before that.
 func (c *Client) Identity() driver.Identity {
@@ -107,7 +120,7 @@ func (c *Client) Identity() driver.Identity {
 // and refuses another name or another version of the contract.
 func (c *Client) Check(ctx context.Context) error {
 	c.mu.Lock()
-	checked := c.checked != 0 && c.checked == c.dials.Load() && c.conn.GetState() == connectivity.Ready
+	checked := c.checked != 0 && c.checked == c.dials.Load() && (c.conn == nil || c.conn.GetState() == connectivity.Ready)
 	c.mu.Unlock()
 	if checked {
 		return nil
@@ -121,12 +134,14 @@ func (c *Client) Check(ctx context.Context) error {
 	case said.GetProtocol() != Protocol:
 		return fmt.Errorf("driver %s speaks version %d of tripod.driver.v1, this agent %d: install a version that fits", c.name, said.GetProtocol(), Protocol)
 	case said.GetName() != c.name:
-		return fmt.Errorf("driver %s: what listens at its socket calls itself %q: correct the agent's --drivers", c.name, said.GetName())
+		return fmt.Errorf("driver %s: what answers for it calls itself %q: correct the name in the agent's --drivers or hooks", c.name, said.GetName())
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if connection, ok := who.Addr.(number); ok {
 		c.checked = int64(connection)
+	} else if c.conn == nil {
+		c.checked = c.dials.Load()
 	}
 	c.identity = driver.Identity{Name: said.GetName(), Version: said.GetVersion(), ZeroLoss: said.GetZeroLoss(), Unfenced: true}
 	return nil

@@ -37,8 +37,8 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: tripod-agent}
 subjects:
 - {kind: ServiceAccount, name: tripod-agent, namespace: tripod-system}
 ---
-{{- range $feature := list "datasets" "placement" "roles" "clusterroles" "backups" "gateway"}}
-{{- if not (or (has $feature $.Values.without) (and (eq $feature "clusterroles") (has "roles" $.Values.without)))}}
+{{- range $feature := list "datasets" "volumes" "placement" "roles" "clusterroles" "backups" "gateway"}}
+{{- if not (or (has $feature $.Values.without) (and (eq $feature "clusterroles") (has "roles" $.Values.without)) (and (eq $feature "volumes") (has "datasets" $.Values.without)))}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: tripod-agent-{{$feature}}, labels: {app.kubernetes.io/name: tripod-agent}}
@@ -48,6 +48,17 @@ rules:
 - {apiGroups: [""], resources: [secrets], verbs: [create, update, delete]}
 # A database's pod is replaced in its turn, and annotated when its passwords change.
 - {apiGroups: [""], resources: [pods], verbs: [patch, delete]}
+{{- else if eq $feature "volumes"}}
+# The storage's replication, and the snapshot of a diverged copy.
+- {apiGroups: [replication.storage.openshift.io], resources: [volumereplications, volumegroupreplications], verbs: [create, update]}
+- {apiGroups: [csiaddons.openshift.io], resources: [networkfences], verbs: [update]}
+- {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshots], verbs: [create, delete]}
+- {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [patch]}
+# Workloads are stopped while their volumes are not the primary. Who may change a workload
+# can mount any Secret of its namespace.
+- {apiGroups: [apps], resources: [daemonsets, deployments, statefulsets], verbs: [update]}
+- {apiGroups: [batch], resources: [cronjobs], verbs: [update]}
+- {apiGroups: [""], resources: [pods], verbs: [delete]}
 {{- else if eq $feature "placement"}}
 # Placed templates, by server-side apply; deletion only for a tombstone. Whoever
 # may write templates for this cluster in the hub can do in it what this role can:

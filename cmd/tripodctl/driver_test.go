@@ -1,0 +1,48 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestDriverTestReportsToAVendor(t *testing.T) {
+	script, err := filepath.Abs("../../failover/driver/hook/testdata/array.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	try := func(folder string, more ...string) (string, error) {
+		hooks := filepath.Join(folder, "hooks.yaml")
+		if err := os.WriteFile(hooks, fmt.Appendf(nil, "hooks: {array: {namespaces: [test], command: [%s, %s]}}", script, folder), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var out bytes.Buffer
+		c := newCommand()
+		c.SetOut(&out)
+		c.SetArgs(append([]string{"driver", "test", "array", "--hooks", hooks, "--dataset", "test/one"}, more...))
+		err := c.ExecuteContext(t.Context())
+		return out.String(), err
+	}
+	good, liar := t.TempDir(), t.TempDir()
+	out, err := try(good, "-o", "json")
+	var report driverReport
+	if err != nil || json.Unmarshal([]byte(out), &report) != nil || len(report.Results) == 0 || strings.Count(out, `"passed"`) != len(report.Results) {
+		t.Errorf("a good hook: %v\n%s", err, out)
+	}
+	if _, err := try(good); exitCode(err) != exitFailed || !strings.Contains(err.Error(), "nothing was tried") {
+		t.Errorf("a copy that has had an epoch: %v", err)
+	}
+	if err := os.WriteFile(filepath.Join(liar, "lies"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, err = try(liar)
+	for _, want := range []string{"FAILED   a fence stops it", "Probe(epoch 2, revision 0) answered writable true", "Why it matters", "4 passed, 1 failed, 8 skipped."} {
+		if exitCode(err) != exitNotReady || !strings.Contains(out, want) {
+			t.Errorf("a hook whose fence does nothing: %v, want %q in\n%s", err, want, out)
+		}
+	}
+}

@@ -1,0 +1,200 @@
+package csiaddons
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/claims"
+	"tripod.dev/tripod/failover/driver/order"
+)
+
+// Driver keeps nothing of a dataset in its process.
+type Driver struct {
+	cluster  *claims.Cluster
+	turns    order.Turns
+	patience time.Duration
+}
+
+var (
+	_ driver.Driver   = (*Driver)(nil)
+	_ driver.Onlooker = (*Driver)(nil)
+)
+
+// Identity implements driver.Driver.
+func (*Driver) Identity() driver.Identity {
+	return driver.Identity{Name: Name, Version: "1", Unfenced: true}
+}
+
+// change does a call in the dataset's turn, and observes what came of it.
+func (d *Driver) change(ctx context.Context, c driver.Call, do func(volumes) error) (driver.Observation, error) {
+	v, err := d.volumes(c.Dataset)
+	if err != nil {
+		return driver.Observation{}, err
+	}
+	done, err := d.turns.Take(ctx, c.Dataset)
+	if err != nil {
+		return driver.Observation{}, err
+	}
+	defer done()
+	if err := do(v); err != nil {
+		return driver.Observation{}, err
+	}
+	return v.observe(ctx)
+}
+
+// Promote makes the volumes the primary and starts their workloads. The target of a planned
+// move starts none until SetSyncSet opens it: the move can return without a loss until then.
+func (d *Driver) Promote(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	return d.change(ctx, c, func(v volumes) error {
+		if err := v.prepareTakeover(ctx, c); err != nil {
+			return err
+		}
+		err := v.write(ctx, func(r *replication) (memory, string, error) {
+			next, err := r.memory.promote(c, time.Now())
+			return next, statePrimary, err
+		})
+		if err != nil {
+			return err
+		}
+		r, err := v.await(ctx, "its promotion", func(r *replication) bool { return r.is(statePrimary) })
+		switch {
+		case err != nil:
+			return err
+		case v.mismatch(r) != "":
+			return errors.New(v.mismatch(r))
+		case len(r.memory.WaitsFor) > 0:
+			return nil
+		}
+		return v.start(ctx, c)
+	})
+}
+
+// prepareTakeover comes before a replica's promotion, which csi-addons forces whenever the
+// storage objects. A planned one waits for this side's word that it is in step, too. Any other
+// shuts the old side out, where the dataset names a NetworkFence.
+func (v volumes) prepareTakeover(ctx context.Context, c driver.Call) error {
+	_, r, err := v.get(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := r.memory.promote(c, time.Time{}); err != nil || r.memory.Mode != modeReplica {
+		return err
+	}
+	if len(others(c)) == 0 {
+		return v.raiseFence(ctx)
+	}
+	_, err = v.await(ctx, "this side to be in step", (*replication).inStep)
+	return err
+}
+
+// SetSyncSet opens a primary. It refuses every sync set but the empty one.
+func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	return d.change(ctx, c, func(v volumes) error { return v.start(ctx, c) })
+}
+
+// start starts a primary's workloads. The memory comes last: the hub asks again for as long as
+// the copy says that it waits, or is closed.
+func (v volumes) start(ctx context.Context, c driver.Call) error {
+	return v.write(ctx, func(r *replication) (memory, string, error) {
+		next, err := r.memory.open(c)
+		if err == nil {
+			err = v.claims.Start(ctx)
+		}
+		return next, "", err
+	})
+}
+
+// Demote lets the pods end, demotes the volumes, and waits for the storage's word that the
+// other side has their last write.
+func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	return d.change(ctx, c, func(v volumes) error {
+		closed := func(state string, settled bool) error {
+			return v.write(ctx, func(r *replication) (memory, string, error) {
+				next, err := r.memory.close(c)
+				next.Settled = settled
+				return next.noting(r), state, err
+			})
+		}
+		if problem := v.checkFence(ctx); problem != "" {
+			return refuse(c, "%s", problem)
+		}
+		if err := closed("", false); err != nil {
+			return err
+		}
+		if err := v.claims.Stop(ctx); err != nil {
+			return err
+		}
+		if err := closed(stateSecondary, false); err != nil {
+			return err
+		}
+		r, err := v.await(ctx, "the other side to have its last write", (*replication).inStep)
+		if err != nil {
+			return err
+		}
+		if problem := v.mismatch(r); problem != "" {
+			return refuse(c, "%s", problem)
+		}
+		return closed(stateSecondary, true)
+	})
+}
+
+// Fence deletes the pods and demotes the volumes, so that no new pod can mount them.
+func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	return d.change(ctx, c, func(v volumes) error {
+		err := v.write(ctx, func(r *replication) (memory, string, error) {
+			next, err := r.memory.fence(c)
+			return next.noting(r), stateSecondary, err
+		})
+		if err != nil {
+			return err
+		}
+		if err := v.claims.Evict(ctx); err != nil {
+			return err
+		}
+		_, err = v.await(ctx, "its demotion", func(r *replication) bool { return r.is(stateSecondary) })
+		return err
+	})
+}
+
+// Probe makes no write, because the agent mounts no volume. It asks whether the storage has the
+// volumes as the primary, and whether a pod runs on them where a workload wants one.
+func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error) {
+	v, err := d.volumes(c.Dataset)
+	if err != nil {
+		return driver.Probed{}, err
+	}
+	_, r, err := v.get(ctx)
+	if err != nil {
+		return driver.Probed{}, err
+	}
+	if _, err := r.memory.Admit(c); err != nil {
+		return driver.Probed{}, err
+	}
+	if r.memory.Mode != modePrimary || !r.is(statePrimary) {
+		return driver.Probed{Message: r.says()}, nil
+	}
+	if len(r.memory.WaitsFor) > 0 {
+		return driver.Probed{Listening: true, Message: "it is not opened yet"}, nil
+	}
+	unserved, err := v.claims.Unserved(ctx)
+	return driver.Probed{Writable: err == nil && unserved == "", Listening: true, Message: unserved}, err
+}
+
+// Unused implements driver.Onlooker.
+func (d *Driver) Unused(ctx context.Context, dataset driver.Dataset) (string, error) {
+	v, err := d.volumes(dataset)
+	if err != nil {
+		return "", err
+	}
+	return v.claims.Unused(ctx)
+}
+
+// noting keeps the last synchronisation of a primary that is about to be demoted.
+func (m memory) noting(r *replication) memory {
+	if last := r.lastSync(); !last.IsZero() && r.Spec.State == statePrimary {
+		m.LastSync = last
+	}
+	return m
+}

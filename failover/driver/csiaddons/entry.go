@@ -1,0 +1,87 @@
+// Package csiaddons is the driver for volumes whose storage replicates them by itself and is
+// steered through csi-addons' objects. A dataset is one VolumeReplication, or one
+// VolumeGroupReplication for several claims, in each of two clusters.
+//
+// The driver's memory is an annotation of that object, so that one write checks the order of a
+// decision, remembers it and hands it to the storage. See docs/volumes.md.
+package csiaddons
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/claims"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Name is the driver's in Dataset.spec.driver.
+const Name = "csi-addons"
+
+// A member's parameters, beside claims.Parameter. Each names an object of the cluster.
+const (
+	replicationClass = "replicationClass"
+	groupClass       = "groupClass"
+	snapshotClass    = "snapshotClass"
+	networkFence     = "networkFence"
+)
+
+// Entry is the driver's in the list of built-in ones.
+func Entry() catalog.Entry {
+	return catalog.Entry{Name: Name, Check: check, New: func(agent catalog.Agent) (driver.Driver, error) {
+		cluster, err := claims.Connect(agent.RESTConfig)
+		return &Driver{cluster: cluster, patience: patience}, err
+	}}
+}
+
+func check(d *v1alpha1.Dataset) field.ErrorList {
+	errs, spec := catalog.EachParameter(d, checkParameter), field.NewPath("spec")
+	if len(d.Name) > validation.LabelValueMaxLength {
+		errs = append(errs, field.TooLong(field.NewPath("metadata", "name"), d.Name, validation.LabelValueMaxLength))
+	}
+	if d.Spec.Protection != v1alpha1.Asynchronous {
+		errs = append(errs, field.Invalid(spec.Child("protection"), d.Spec.Protection, "csi-addons does not say that a write waits for the other side: use Asynchronous"))
+	}
+	if len(d.Spec.Members) != 2 {
+		errs = append(errs, field.Invalid(spec.Child("members"), len(d.Spec.Members), "csi-addons mirrors between two clusters: name two members"))
+	}
+	for i, m := range d.Spec.Members {
+		if err := checkComplete(m.Parameters); err != nil {
+			errs = append(errs, field.Required(spec.Child("members").Index(i).Child("parameters"), err.Error()))
+		}
+	}
+	return errs
+}
+
+func checkParameter(name, value string) error {
+	known := []string{claims.Parameter, replicationClass, groupClass, snapshotClass, networkFence}
+	switch {
+	case !slices.Contains(known, name):
+		return fmt.Errorf("driver %s has the parameters %s", Name, strings.Join(known, ", "))
+	case name == claims.Parameter:
+		_, err := claims.Parse(value)
+		return err
+	case len(validation.IsDNS1123Subdomain(value)) > 0:
+		return errors.New("this is not the name of an object")
+	}
+	return nil
+}
+
+func checkComplete(parameters map[string]string) error {
+	names, err := claims.Parse(parameters[claims.Parameter])
+	switch {
+	case err == nil && len(names) == 0:
+		return errors.New("name the PersistentVolumeClaims in the parameter claims")
+	case parameters[replicationClass] == "":
+		return errors.New("name a VolumeReplicationClass in the parameter replicationClass")
+	case len(names) > 1 && parameters[groupClass] == "":
+		return errors.New("several claims are a consistency group: name a VolumeGroupReplicationClass in the parameter groupClass")
+	}
+	return nil
+}

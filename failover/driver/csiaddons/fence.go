@@ -1,0 +1,81 @@
+package csiaddons
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/claims"
+)
+
+// A NetworkFence shuts whole nodes out of the storage, for every namespace. So the cluster's
+// administrator makes it, with the other cluster's addresses and the datasets that may raise it,
+// and only a person lowers it again.
+const annotationRaisedBy = "tripod.dev/raised-by"
+
+var networkFences = schema.GroupVersionResource{Group: "csiaddons.openshift.io", Version: "v1alpha1", Resource: "networkfences"}
+
+// fence returns the NetworkFence that the dataset names and may raise; nil if it names none.
+func (v volumes) fence(ctx context.Context) (*unstructured.Unstructured, error) {
+	name := v.Parameters[networkFence]
+	if name == "" {
+		return nil, nil
+	}
+	fence, err := v.cluster.Objects.Resource(networkFences).Get(ctx, name, metav1.GetOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("read NetworkFence %s: %w", name, err)
+	}
+	if !slices.Contains(strings.Fields(strings.ReplaceAll(fence.GetAnnotations()[annotationRaisedBy], ",", " ")), v.Key()) {
+		return nil, fmt.Errorf("NetworkFence %s does not name %s in its annotation %s, which is for the cluster's administrator to set: %w",
+			name, v.Key(), annotationRaisedBy, driver.ErrRefused)
+	}
+	return fence, nil
+}
+
+func raised(fence *unstructured.Unstructured) bool {
+	state, _, _ := unstructured.NestedString(fence.Object, "spec", "fenceState")
+	return state == "Fenced"
+}
+
+// raiseFence returns when the storage has shut the other cluster out.
+func (v volumes) raiseFence(ctx context.Context) error {
+	return claims.Await(ctx, func() (string, error) {
+		fence, err := v.fence(ctx)
+		if fence == nil {
+			return "", err
+		}
+		if !raised(fence) {
+			if err := unstructured.SetNestedField(fence.Object, "Fenced", "spec", "fenceState"); err != nil {
+				return "", err
+			}
+			if fence, err = v.cluster.Objects.Resource(networkFences).Update(ctx, fence, metav1.UpdateOptions{}); err != nil {
+				return "", err
+			}
+		}
+		// The status has no generation: only its message tells a fencing from the unfencing before.
+		status, _, _ := unstructured.NestedMap(fence.Object, "status")
+		if status["result"] == "Succeeded" && status["message"] == "fencing operation successful" {
+			return "", nil
+		}
+		return fmt.Sprintf("NetworkFence %s is not in force: %v", fence.GetName(), status["message"]), nil
+	})
+}
+
+// checkFence says what is wrong with the dataset's NetworkFence, or that it still shuts the other
+// cluster out. It is empty otherwise.
+func (v volumes) checkFence(ctx context.Context) string {
+	fence, err := v.fence(ctx)
+	switch {
+	case err != nil:
+		return err.Error()
+	case fence != nil && raised(fence):
+		return fmt.Sprintf(`NetworkFence %s shuts the other cluster out; when its copies follow again: kubectl patch networkfence %[1]s --type merge -p '{"spec":{"fenceState":"Unfenced"}}'`, fence.GetName())
+	}
+	return ""
+}

@@ -1,0 +1,189 @@
+package csiaddons
+
+import (
+	"context"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/container-storage-interface/spec/lib/go/csi"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/tools/clientcmd/api"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/claims"
+	"tripod.dev/tripod/test/multikind/center"
+	"tripod.dev/tripod/test/multikind/kubeapi"
+	"tripod.dev/tripod/test/multikind/storage"
+)
+
+const rigKinds = `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: volumesnapshots.snapshot.storage.k8s.io, annotations: {api-approved.kubernetes.io: "unapproved, for a test"}}
+spec:
+  group: snapshot.storage.k8s.io
+  scope: Namespaced
+  names: {kind: VolumeSnapshot, plural: volumesnapshots}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]
+---
+`
+
+// rig is a real API server with the lab's storage and its operator, and the other center's
+// storage without a cluster. No controller and no kubelet runs: pods stay until they are deleted.
+type rig struct {
+	t           *testing.T
+	kubeconfig  string
+	cluster     *claims.Cluster
+	here, there *storage.Pool
+	toHere      *storage.Peers
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func newRig(t *testing.T) *rig {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Skip("only root mounts a disk")
+	}
+	config := kubeapi.Start(t)
+	r := &rig{t: t, cluster: must(claims.Connect(config)), kubeconfig: filepath.Join(t.TempDir(), "kubeconfig")}
+	if err := clientcmd.WriteToFile(api.Config{CurrentContext: "x", Contexts: map[string]*api.Context{"x": {Cluster: "x", AuthInfo: "x"}},
+		Clusters:  map[string]*api.Cluster{"x": {Server: config.Host, InsecureSkipTLSVerify: true}},
+		AuthInfos: map[string]*api.AuthInfo{"x": {Token: config.BearerToken}}}, r.kubeconfig); err != nil {
+		t.Fatal(err)
+	}
+	r.kubectl(rigKinds+center.AddonsKinds, "create", "-f", "-")
+	r.kubectl("", "wait", "crd", "--all", "--for=condition=Established")
+	r.create(`{apiVersion: replication.storage.openshift.io/v1alpha1, kind: VolumeReplicationClass, metadata: {name: btrfs},
+  spec: {provisioner: btrfs.lab.tripod.dev, parameters: {schedulingInterval: 200ms}}}`)
+	var hereAt, thereAt string
+	r.here, hereAt = pool(t)
+	r.there, thereAt = pool(t)
+	r.toHere = storage.NewPeers(hereAt)
+	background(t, storage.NewOperator(r.here, storage.NewPeers(thereAt), netip.MustParseAddr("192.0.2.1"), r.cluster.Objects).Run)
+	return r
+}
+
+// background runs until the test ends or stop is called.
+func background(t *testing.T, run func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var work sync.WaitGroup
+	work.Go(func() { run(ctx) })
+	stop = func() { cancel(); work.Wait() }
+	t.Cleanup(stop)
+	return stop
+}
+
+func pool(t *testing.T) (_ *storage.Pool, address string) {
+	root := must(storage.MountDisk(t.Context(), t.TempDir()))
+	t.Cleanup(func() { must(exec.Command("umount", "--lazy", root).Output()) })
+	p := must(storage.OpenPool(root))
+	server := httptest.NewServer(p.PeerService())
+	t.Cleanup(server.Close)
+	return p, server.Listener.Addr().String()
+}
+
+func (r *rig) kubectl(input string, arguments ...string) string {
+	command := exec.Command(kubeapi.Program(r.t), append([]string{"kubectl", "--kubeconfig", r.kubeconfig, "--cache-dir", r.kubeconfig + ".cache"}, arguments...)...)
+	command.Stdin = strings.NewReader(input)
+	out, err := command.CombinedOutput()
+	if err != nil {
+		panic(string(out))
+	}
+	return string(out)
+}
+
+func (r *rig) create(object string) { r.kubectl("---\n"+object, "create", "-f", "-") }
+
+// copyAt is one dataset of the rig, whose claim has the dataset's name.
+type copyAt struct {
+	*rig
+	t       *testing.T
+	driver  *Driver
+	dataset driver.Dataset
+	mirror  *storage.Mirror
+}
+
+func (r *rig) dataset(t *testing.T, name string) *copyAt {
+	for _, p := range []*storage.Pool{r.here, r.there} {
+		must(p.Controller().CreateVolume(t.Context(), &csi.CreateVolumeRequest{Name: name}))
+	}
+	r.create(`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: ` + name + `},
+  spec: {volumeName: ` + name + `, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}`)
+	must(r.cluster.Core.PersistentVolumeClaims("default").Patch(t.Context(), name, "application/merge-patch+json", []byte(`{"status":{"phase":"Bound"}}`), metav1.PatchOptions{}, "status"))
+	return &copyAt{rig: r, t: t, driver: &Driver{cluster: r.cluster, patience: time.Second}, mirror: storage.NewMirror(r.there, r.toHere),
+		dataset: driver.Dataset{Namespace: "default", Name: name, Cluster: "here", Peers: []string{"there"},
+			Parameters: map[string]string{"claims": name, "replicationClass": "btrfs"}}}
+}
+
+// peer keeps the other center's volume in a role until stop.
+func (c *copyAt) peer(role string) (stop func()) {
+	name := c.dataset.Name
+	order := storage.Order{Name: "VolumeReplication_default_tripod-" + name, Volumes: map[string]string{name: name}, Role: role, Interval: 200 * time.Millisecond}
+	must(c.mirror.Round(c.t.Context(), order))
+	return background(c.t, func(ctx context.Context) {
+		_ = claims.Await(ctx, func() (string, error) {
+			_, err := c.mirror.Round(context.WithoutCancel(ctx), order)
+			return "the test's end", err
+		})
+	})
+}
+
+func (c *copyAt) call(epoch, revision int64, primary string, syncSet ...string) driver.Call {
+	return driver.Call{Incarnation: 1, Epoch: epoch, Revision: revision, Dataset: c.dataset, Primary: primary, SyncSet: syncSet}
+}
+
+// within is the time of a call that is to succeed, and briefly that of one that is to wait in vain.
+func (c *copyAt) within() context.Context  { return c.limited(time.Minute) }
+func (c *copyAt) briefly() context.Context { return c.limited(1500 * time.Millisecond) }
+
+func (c *copyAt) limited(limit time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(c.t.Context(), limit)
+	c.t.Cleanup(cancel)
+	return ctx
+}
+
+func (c *copyAt) await(what string, met func(driver.Observation) bool) (o driver.Observation) {
+	c.t.Helper()
+	err := claims.Await(c.within(), func() (string, error) {
+		if o = c.driver.Observe(c.t.Context(), c.dataset); met(o) {
+			return "", nil
+		}
+		return what, nil
+	})
+	if err != nil {
+		c.t.Fatalf("%v: %+v", err, o)
+	}
+	return o
+}
+
+func (c *copyAt) write(p *storage.Pool, content string) {
+	c.t.Helper()
+	if err := os.WriteFile(filepath.Join(p.VolumePath(c.dataset.Name), "file"), []byte(content), 0o600); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *copyAt) read(p *storage.Pool) string {
+	content, _ := os.ReadFile(filepath.Join(p.VolumePath(c.dataset.Name), "file"))
+	return string(content)
+}
+
+func (c *copyAt) podExists(name string) bool {
+	_, err := c.cluster.Core.Pods("default").Get(c.t.Context(), name, metav1.GetOptions{})
+	return !apierrors.IsNotFound(err)
+}

@@ -1,0 +1,185 @@
+package csiaddons
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/dynamic"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/claims"
+)
+
+var replicationGroup = schema.GroupVersion{Group: "replication.storage.openshift.io", Version: "v1alpha1"}
+
+// volumes is this cluster's copy of one dataset. Everything that it reads and writes is in the
+// dataset's namespace, except for a NetworkFence.
+type volumes struct {
+	driver.Dataset
+	claims  claims.Set
+	cluster *claims.Cluster
+}
+
+func (d *Driver) volumes(dataset driver.Dataset) (volumes, error) {
+	set, err := d.cluster.Of(dataset)
+	if err == nil {
+		err = checkComplete(dataset.Parameters)
+	}
+	if err != nil {
+		return volumes{}, fmt.Errorf("dataset %s: %w: %w", dataset.Key(), err, driver.ErrRefused)
+	}
+	return volumes{Dataset: dataset, claims: set, cluster: d.cluster}, nil
+}
+
+func (v volumes) grouped() bool { return v.Parameters[groupClass] != "" }
+
+func (v volumes) objectName() string { return "tripod-" + v.Name }
+
+func (v volumes) api() dynamic.ResourceInterface {
+	resource := "volumereplications"
+	if v.grouped() {
+		resource = "volumegroupreplications"
+	}
+	return v.cluster.Objects.Resource(replicationGroup.WithResource(resource)).Namespace(v.Namespace)
+}
+
+// get returns the dataset's object, or the one that it would have.
+func (v volumes) get(ctx context.Context) (*unstructured.Unstructured, *replication, error) {
+	object, err := v.api().Get(ctx, v.objectName(), metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		object, err = v.newObject(), nil
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("read the storage's object %s: %w", v.objectName(), err)
+	}
+	r, err := decode(object)
+	return object, r, err
+}
+
+func (v volumes) newObject() *unstructured.Unstructured {
+	kind, spec := "VolumeReplication", map[string]any{
+		"volumeReplicationClass": v.Parameters[replicationClass],
+		"dataSource":             map[string]any{"apiGroup": "", "kind": "PersistentVolumeClaim", "name": v.claims.Names[0]},
+	}
+	if v.grouped() {
+		kind, spec = "VolumeGroupReplication", map[string]any{
+			"volumeReplicationClassName": v.Parameters[replicationClass], "volumeGroupReplicationClassName": v.Parameters[groupClass],
+			"source": map[string]any{"selector": map[string]any{"matchLabels": map[string]any{labelDataset: v.Name}}},
+		}
+	}
+	return &unstructured.Unstructured{Object: map[string]any{
+		"apiVersion": replicationGroup.String(), "kind": kind, "spec": spec,
+		"metadata": map[string]any{"name": v.objectName(), "namespace": v.Namespace, "labels": map[string]any{labelDataset: v.Name}},
+	}}
+}
+
+// write changes the memory and the state that the storage is asked for, in one write that fails
+// if another came between. decide returns an empty state to keep the present one.
+func (v volumes) write(ctx context.Context, decide func(*replication) (memory, string, error)) error {
+	return claims.Await(ctx, func() (string, error) {
+		object, r, err := v.get(ctx)
+		if err != nil {
+			return "", err
+		}
+		next, state, err := decide(r)
+		if err != nil {
+			return "", err
+		}
+		if state == "" {
+			state = r.Spec.State
+		}
+		remembered, err := json.Marshal(next)
+		if err != nil || string(remembered) == r.Annotations[annotationMemory] && state == r.Spec.State && !r.Spec.AutoResync {
+			return "", err
+		}
+		// With autoResync the storage would overwrite a diverged copy without a word.
+		for _, set := range []error{
+			unstructured.SetNestedField(object.Object, string(remembered), "metadata", "annotations", annotationMemory),
+			unstructured.SetNestedField(object.Object, state, "spec", "replicationState"),
+			unstructured.SetNestedField(object.Object, false, "spec", "autoResync"),
+		} {
+			if set != nil {
+				return "", set
+			}
+		}
+		return "", v.store(ctx, object)
+	})
+}
+
+func (v volumes) store(ctx context.Context, object *unstructured.Unstructured) error {
+	if object.GetResourceVersion() != "" {
+		_, err := v.api().Update(ctx, object, metav1.UpdateOptions{})
+		return err
+	}
+	if err := v.markClaims(ctx); err != nil {
+		return err
+	}
+	_, err := v.api().Create(ctx, object, metav1.CreateOptions{})
+	if apierrors.IsNotFound(err) {
+		return fmt.Errorf("this cluster has no kind %s: install csi-addons and the storage's sidecar: %w", object.GetKind(), err)
+	}
+	return err
+}
+
+// markClaims labels the claims, if all of them are bound and none is another dataset's.
+func (v volumes) markClaims(ctx context.Context) error {
+	if problem := v.checkClaims(ctx); problem != "" {
+		return fmt.Errorf("dataset %s: %s", v.Key(), problem)
+	}
+	patch := fmt.Appendf(nil, `{"metadata":{"labels":{%q:%q}}}`, labelDataset, v.Name)
+	for _, name := range v.claims.Names {
+		if _, err := v.cluster.Core.PersistentVolumeClaims(v.Namespace).Patch(ctx, name, types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
+			return fmt.Errorf("label claim %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// checkClaims says why the claims cannot be mirrored, or is empty.
+func (v volumes) checkClaims(ctx context.Context) string {
+	for _, name := range v.claims.Names {
+		claim, err := v.cluster.Core.PersistentVolumeClaims(v.Namespace).Get(ctx, name, metav1.GetOptions{})
+		switch {
+		case apierrors.IsNotFound(err):
+			return fmt.Sprintf("namespace %s has no claim %s: make it, bound to this side's volume of the pair", v.Namespace, name)
+		case err != nil:
+			return err.Error()
+		case claim.Status.Phase != corev1.ClaimBound:
+			return fmt.Sprintf("claim %s is not bound: a secondary has no pod, so its claim must bind without one", name)
+		case claim.Labels[labelDataset] != "" && claim.Labels[labelDataset] != v.Name:
+			return fmt.Sprintf("claim %s belongs to dataset %s by its label %s", name, claim.Labels[labelDataset], labelDataset)
+		}
+	}
+	return ""
+}
+
+// mismatch says how the claims that the storage mirrors differ from the dataset's, or is empty.
+func (v volumes) mismatch(r *replication) string {
+	if mirrored := r.claims(); !slices.Equal(mirrored, v.claims.Names) {
+		return fmt.Sprintf("%s %s mirrors the claims %v, and the dataset names %v: a dataset's claims cannot be changed", r.Kind, r.Name, mirrored, v.claims.Names)
+	}
+	return ""
+}
+
+// await waits until the storage's object is as wanted.
+func (v volumes) await(ctx context.Context, what string, wanted func(*replication) bool) (r *replication, err error) {
+	err = claims.Await(ctx, func() (string, error) {
+		_, read, err := v.get(ctx)
+		if err != nil {
+			return "", err
+		}
+		if r = read; wanted(r) {
+			return "", nil
+		}
+		return fmt.Sprintf("dataset %s waits for %s; %s", v.Key(), what, r.says()), nil
+	})
+	return r, err
+}

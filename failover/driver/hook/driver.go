@@ -1,0 +1,210 @@
+package hook
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/claims"
+	"tripod.dev/tripod/failover/driver/order"
+	"tripod.dev/tripod/failover/driver/socket"
+)
+
+const observeLimit = 5 * time.Second
+
+// Driver serves every dataset that names a hook.
+type Driver struct {
+	declared  map[string]Declared
+	hooks     map[string]*socket.Client
+	cluster   *claims.Cluster
+	namespace string // the agent's
+	turns     order.Turns
+}
+
+var (
+	_ driver.Driver   = (*Driver)(nil)
+	_ driver.Onlooker = (*Driver)(nil)
+)
+
+// Identity implements driver.Driver.
+func (*Driver) Identity() driver.Identity {
+	return driver.Identity{Name: Name, Version: "1", Unfenced: true}
+}
+
+// Close ends the connections to the hooks.
+func (d *Driver) Close() {
+	for _, hook := range d.hooks {
+		hook.Close()
+	}
+}
+
+// target is a dataset's hook and claims.
+type target struct {
+	hook   driver.Driver
+	claims claims.Set
+}
+
+// target refuses a hook of other namespaces in the words in which it refuses an unknown one.
+func (d *Driver) target(dataset driver.Dataset) (target, error) {
+	name := dataset.Parameters[Name]
+	if !d.declared[name].serves(dataset.Namespace) {
+		return target{}, fmt.Errorf("dataset %s: cluster %s declares no hook %q for namespace %s: ask its administrator: %w",
+			dataset.Key(), dataset.Cluster, name, dataset.Namespace, driver.ErrRefused)
+	}
+	set, err := d.cluster.Of(dataset)
+	if err != nil {
+		return target{}, fmt.Errorf("dataset %s: %w: %w", dataset.Key(), err, driver.ErrRefused)
+	}
+	return target{hook: d.hooks[name], claims: set}, nil
+}
+
+// Observe implements driver.Driver.
+func (d *Driver) Observe(ctx context.Context, dataset driver.Dataset) driver.Observation {
+	t, err := d.target(dataset)
+	if err != nil {
+		return driver.Observation{Role: driver.RoleNone, State: driver.StateUnknown, GuardKnown: true, Message: err.Error()}
+	}
+	return t.observe(ctx, dataset)
+}
+
+func (t target) observe(ctx context.Context, dataset driver.Dataset) driver.Observation {
+	ctx, cancel := context.WithTimeout(ctx, observeLimit)
+	defer cancel()
+	return t.hook.Observe(ctx, dataset)
+}
+
+// change does an admitted call in the dataset's turn.
+func change[Answer any](ctx context.Context, d *Driver, c driver.Call, do func(target) (Answer, error)) (none Answer, _ error) {
+	t, err := d.target(c.Dataset)
+	if err != nil {
+		return none, err
+	}
+	done, err := d.turns.Take(ctx, c.Dataset)
+	if err != nil {
+		return none, err
+	}
+	defer done()
+	if err := d.admit(ctx, c); err != nil {
+		return none, err
+	}
+	return do(t)
+}
+
+// Promote starts the workloads when the hook is seen to be the primary. Where the hook cannot
+// make a write wait, the target of a planned move starts them only when SetSyncSet opens it.
+func (d *Driver) Promote(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	return change(ctx, d, c, func(t target) (driver.Observation, error) {
+		if o, err := t.hook.Promote(ctx, c); err != nil {
+			return o, err
+		}
+		o := t.observe(ctx, c.Dataset)
+		switch {
+		case !leads(o) || o.Epoch != c.Epoch:
+			return o, unconfirmed(c, "Promote", o)
+		case len(c.SyncSet) > 1 && !t.hook.Identity().ZeroLoss:
+			return o, nil
+		}
+		return o, t.claims.Start(ctx)
+	})
+}
+
+// SetSyncSet implements driver.Driver.
+func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	return change(ctx, d, c, func(t target) (driver.Observation, error) {
+		o, err := t.hook.SetSyncSet(ctx, c)
+		if err != nil || !leads(o) {
+			return o, err
+		}
+		return o, t.claims.Start(ctx)
+	})
+}
+
+// Demote lets the pods end before the hook takes its last position.
+func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	return change(ctx, d, c, func(t target) (driver.Observation, error) {
+		if err := t.claims.Stop(ctx); err != nil {
+			return driver.Observation{}, err
+		}
+		o, err := t.hook.Demote(ctx, c)
+		if err != nil {
+			return o, err
+		}
+		return o, t.confirmStop(ctx, c, "Demote")
+	})
+}
+
+// Fence tells the hook first, and deletes the pods whatever it answers. A hook that cannot
+// fence a volume in use succeeds when it is asked again.
+func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	return change(ctx, d, c, func(t target) (driver.Observation, error) {
+		o, err := t.hook.Fence(ctx, c)
+		if errors.Is(err, driver.ErrOlder) {
+			return o, err
+		}
+		if err = errors.Join(err, t.claims.Evict(ctx)); err != nil {
+			return o, err
+		}
+		return o, t.confirmStop(ctx, c, "Fence")
+	})
+}
+
+// confirmStop asks the hook anew, and has it try a write. The agent's own look comes after it.
+func (t target) confirmStop(ctx context.Context, c driver.Call, method string) error {
+	if o := t.observe(ctx, c.Dataset); leads(o) || o.State == driver.StateUnknown {
+		return unconfirmed(c, method, o)
+	}
+	c.Revision = 0
+	probed, err := t.hook.Probe(ctx, c)
+	if err == nil && probed.Writable {
+		err = fmt.Errorf("dataset %s: hook %s says that %s is done, and then accepts a write", c.Dataset.Key(), c.Dataset.Parameters[Name], method)
+	}
+	return err
+}
+
+// Resync implements driver.Driver.
+func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (driver.Resynced, error) {
+	return change(ctx, d, c, func(t target) (driver.Resynced, error) {
+		if c.Primary == "" || c.Primary == c.Dataset.Cluster {
+			return driver.Resynced{}, fmt.Errorf("dataset %s: the call names no other cluster as the primary: %w", c.Dataset.Key(), driver.ErrRefused)
+		}
+		if err := t.claims.Evict(ctx); err != nil {
+			return driver.Resynced{}, err
+		}
+		return t.hook.Resync(ctx, c, discard)
+	})
+}
+
+// Probe is the hook's, and asks for a pod on the claims where a workload wants one.
+func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error) {
+	return change(ctx, d, c, func(t target) (driver.Probed, error) {
+		probed, err := t.hook.Probe(ctx, c)
+		if err != nil || !probed.Writable {
+			return probed, err
+		}
+		unserved, err := t.claims.Unserved(ctx)
+		if unserved != "" {
+			probed.Writable, probed.Message = false, unserved
+		}
+		return probed, err
+	})
+}
+
+// Unused implements driver.Onlooker.
+func (d *Driver) Unused(ctx context.Context, dataset driver.Dataset) (string, error) {
+	t, err := d.target(dataset)
+	if err != nil {
+		return "", err
+	}
+	return t.claims.Unused(ctx)
+}
+
+func leads(o driver.Observation) bool {
+	return o.Role == driver.RolePrimary && o.State == driver.StateRunning
+}
+
+func unconfirmed(c driver.Call, method string, o driver.Observation) error {
+	return fmt.Errorf("dataset %s: hook %s says that %s at epoch %d is done, and is then observed as %s, %s at epoch %d %s",
+		c.Dataset.Key(), c.Dataset.Parameters[Name], method, c.Epoch, o.Role, o.State, o.Epoch, o.Message)
+}
