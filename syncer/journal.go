@@ -39,6 +39,7 @@ type Journal struct {
 	// floor is the newest deletion that was forgotten.
 	floor   Checkpoint
 	deletes int
+	digest  Digest
 }
 
 type entry struct {
@@ -130,6 +131,12 @@ func (j *Journal) append(e *entry) {
 	e.at = j.head
 	if old := j.entries[e.object.Key]; old != nil {
 		old.object.Body = nil // the stale record stays until the next compaction
+		if !old.deleted {
+			j.digest.Toggle(old.object.Key, old.object.Version)
+		}
+	}
+	if !e.deleted {
+		j.digest.Toggle(e.object.Key, e.object.Version)
 	}
 	j.entries[e.object.Key] = e
 	j.log = append(j.log, record{at: e.at, entry: e})

@@ -170,6 +170,8 @@ type bookmark struct {
 	life   int
 	// old is true when the last message about the resource carried an age.
 	old bool
+	// digest is of what the reader holds; nil while it has not caught up.
+	digest []byte
 }
 
 // page is one step of a reader through a resource, unpacked, and the resource's age.
@@ -184,6 +186,9 @@ func (l *ledger) page(resource schema.GroupVersionResource, from bookmark, limit
 	}
 	next = bookmark{life: s.life, old: age > 0}
 	batch, next.cursor, ok = s.journal.Next(from.cursor, limit)
+	if digest, caughtUp := s.journal.DigestAt(next.cursor); caughtUp {
+		next.digest = digest[:]
+	}
 	l.mu.Unlock()
 	for i := range batch.Upserts {
 		batch.Upserts[i].Body = s.packer.Unpack(nil, batch.Upserts[i].Body)

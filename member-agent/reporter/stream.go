@@ -98,6 +98,7 @@ func (s *stream) advance(resource syncer.Resource, ages bool) (moved bool, err e
 		return false, nil
 	}
 	delta := view.Encode(resource, batch, age)
+	delta.Digest = next.digest
 	if err := s.send(&agentv1.AgentMessage{Kind: &agentv1.AgentMessage_View{View: delta}}); err != nil {
 		return false, err
 	}

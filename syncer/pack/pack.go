@@ -1,6 +1,6 @@
 // Package pack compresses the objects of one resource in memory, each by itself. Objects
 // of a resource share most of their text, so the first of them become the dictionary for
-// all later ones. Packed objects never leave their process.
+// all later ones. A packed object is of no use without its Packer's dictionary.
 package pack
 
 import (

@@ -3688,7 +3688,10 @@ type ViewDelta struct {
 	Upserts       []*ViewObject          `protobuf:"bytes,4,rep,name=upserts,proto3" json:"upserts,omitempty"`
 	Deletes       []*ObjectKey           `protobuf:"bytes,5,rep,name=deletes,proto3" json:"deletes,omitempty"`
 	// age_millis since the agent last heard from its API server for the resource.
-	AgeMillis     int64 `protobuf:"varint,6,opt,name=age_millis,json=ageMillis,proto3" json:"age_millis,omitempty"`
+	AgeMillis int64 `protobuf:"varint,6,opt,name=age_millis,json=ageMillis,proto3" json:"age_millis,omitempty"`
+	// digest is of all objects that the agent holds of the resource (syncer.Digest), if the
+	// member has them all after this delta. Older agents send none.
+	Digest        []byte `protobuf:"bytes,7,opt,name=digest,proto3" json:"digest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3763,6 +3766,13 @@ func (x *ViewDelta) GetAgeMillis() int64 {
 		return x.AgeMillis
 	}
 	return 0
+}
+
+func (x *ViewDelta) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
 }
 
 type ViewObject struct {
@@ -4132,7 +4142,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"categories\x18\b \x03(\tR\n" +
 	"categories\"(\n" +
 	"\x10ViewSubscription\x12\x14\n" +
-	"\x05start\x18\x01 \x01(\bR\x05start\"\x9e\x02\n" +
+	"\x05start\x18\x01 \x01(\bR\x05start\"\xb6\x02\n" +
 	"\tViewDelta\x12;\n" +
 	"\bresource\x18\x01 \x01(\v2\x1f.tripod.agent.v1.SyncedResourceR\bresource\x12%\n" +
 	"\x0esnapshot_begin\x18\x02 \x01(\bR\rsnapshotBegin\x12!\n" +
@@ -4140,7 +4150,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\aupserts\x18\x04 \x03(\v2\x1b.tripod.agent.v1.ViewObjectR\aupserts\x124\n" +
 	"\adeletes\x18\x05 \x03(\v2\x1a.tripod.agent.v1.ObjectKeyR\adeletes\x12\x1d\n" +
 	"\n" +
-	"age_millis\x18\x06 \x01(\x03R\tageMillis\"$\n" +
+	"age_millis\x18\x06 \x01(\x03R\tageMillis\x12\x16\n" +
+	"\x06digest\x18\a \x01(\fR\x06digest\"$\n" +
 	"\n" +
 	"ViewObject\x12\x16\n" +
 	"\x06object\x18\x01 \x01(\fR\x06object*O\n" +

@@ -1,0 +1,13 @@
+package session
+
+// ReadViewAgain has the agent that streams a cluster's view begin with new snapshots. It does
+// not block.
+func (s *Server) ReadViewAgain(cluster string) {
+	s.registry.mu.Lock()
+	defer s.registry.mu.Unlock()
+	for _, session := range s.registry.sessions[cluster] {
+		if session.streaming {
+			session.out.putSubscription(true)
+		}
+	}
+}
