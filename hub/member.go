@@ -133,6 +133,7 @@ func (m *Member) Run(ctx context.Context) error {
 		{"defragmenter", m.defragmenter.Run},
 		{"seal", m.seal.run},
 		{"traces", m.monitoring.tracer.Run},
+		{"view", m.senses.view.Run},
 		{"gateway", m.routes.Run},
 		{"API server", m.apiserver.Run},
 		{"sessions", m.sessions.Run},

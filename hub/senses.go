@@ -58,7 +58,7 @@ func (m *Member) openStore(context.Context) (err error) {
 	return nil
 }
 
-func (m *Member) openSenses(context.Context) (err error) {
+func (m *Member) openSenses(ctx context.Context) error {
 	s := &m.senses
 	s.committed = fleetstate.NewCommitted(decrypted{m.store, m.box}, fleetstate.DefaultPrefix, m.clock, pledgers)
 	s.vantages = term.NewVantages(missedTicks*m.lease.Tick, m.clock)
@@ -67,11 +67,7 @@ func (m *Member) openSenses(context.Context) (err error) {
 		Lease: m.lease, Incarnation: m.store.Incarnation, Steady: s.leases.Steady, Proposer: proposer{m.store}, Roster: s.committed,
 		Vantages: s.vantages, Observations: s.observations, Clock: m.clock, Logger: m.logger,
 	})
-	s.view, err = view.New(view.Config{Expected: s.expected, Logger: m.logger})
-	if err != nil {
-		return fmt.Errorf("make the view: %w", err)
-	}
-	return nil
+	return m.openView(ctx)
 }
 
 // expected names the clusters that should be in the view.

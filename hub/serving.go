@@ -77,7 +77,7 @@ func (m *Member) openAPIServer(ctx context.Context) (err error) {
 	}
 	fleet, err = view.NewHandler(view.HandlerConfig{
 		View: m.senses.view, Authorizer: m.apiserver.Authorizer(), Rules: m.apiserver.RuleResolver(), Printer: apiserver.NewTables(),
-		Lent: func(cluster, namespace string) bool { return m.rules.Lent(cluster, namespace) },
+		Lent: func(cluster, namespace string) bool { return m.rules.Lent(cluster, namespace) }, Places: m.senses.places,
 	})
 	return err
 }

@@ -12,10 +12,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/selection"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 
 	"tripod.dev/tripod/hub/api/accessreview"
 	"tripod.dev/tripod/hub/api/audittrail"
+	"tripod.dev/tripod/hub/api/search"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -24,7 +26,9 @@ import (
 func (r *Rules) Allows(ctx context.Context, asked authorizer.Attributes) bool {
 	p := person{asked.GetUser(), r.cfg.Server.RBAC()}
 	if !asked.IsResourceRequest() {
-		return asked.GetPath() == accessreview.OwnPath && asked.GetVerb() == "get" && r.anywhere(ctx, p, "list", "applications")
+		// A search judges each object that it finds.
+		searches := search.IsRoute(asked.GetPath()) && slices.Contains(p.user.GetGroups(), user.AllAuthenticated)
+		return asked.GetVerb() == "get" && (searches || asked.GetPath() == accessreview.OwnPath && r.anywhere(ctx, p, "list", "applications"))
 	}
 	resource := schema.GroupResource{Group: asked.GetAPIGroup(), Resource: path.Join(asked.GetResource(), asked.GetSubresource())}
 	runs := resource == v1alpha1.Resource("recoveryruns")

@@ -3,13 +3,13 @@ package view
 import (
 	"maps"
 	"slices"
-	"sort"
 	"sync"
 	"sync/atomic"
 
 	"github.com/google/btree"
 	"k8s.io/apimachinery/pkg/watch"
 
+	"tripod.dev/tripod/hub/api/search"
 	"tripod.dev/tripod/syncer"
 	"tripod.dev/tripod/syncer/pack"
 )
@@ -31,6 +31,9 @@ type collection struct {
 	history   []event
 	forgotten uint64
 	changed   chan struct{}
+	// Events up to thinned may be missing from the shards' pasts. drops counts the shards
+	// that were removed with their pasts.
+	thinned, drops uint64
 }
 
 // shard is one cluster's part of a collection.
@@ -38,11 +41,34 @@ type shard struct {
 	tree *btree.BTreeG[*object]
 	// seen are the keys of the snapshot being taken; nil outside of one.
 	seen map[syncer.Key]struct{}
+
+	digest syncer.Digest
+	// proof is how digest compared with the agent's at the last change; see package search.
+	proof string
+
+	// past reaches back to horizon, and is merged by grains up to coarse; see past.go.
+	past            []event
+	pastBytes       int64
+	horizon, coarse int64
+}
+
+func newShard() *shard { return &shard{tree: btree.NewG(32, less), proof: search.Unproven} }
+
+// replace keeps the digest in step with the tree.
+func (s *shard) replace(before, after *object) {
+	for _, o := range []*object{before, after} {
+		if o != nil {
+			_, version := o.sourceParts()
+			s.digest.Toggle(o.key, version)
+		}
+	}
 }
 
 // event is one change. before is nil for a new object, after for a deleted one.
 type event struct {
-	version       uint64
+	version uint64
+	// at is when this member heard of the change, in nanoseconds since 1970.
+	at            int64
 	before, after *object
 }
 
@@ -58,17 +84,20 @@ type change struct {
 	begin, end bool
 	upserts    []*object
 	deletes    []syncer.Key
+	at         int64
+	// digest is the agent's after the change; empty if it has sent none.
+	digest []byte
 }
 
 // apply takes a cluster's change. Objects that did not change since a former
-// snapshot cause no event.
-func (c *collection) apply(cluster string, resource syncer.Resource, ch change) {
+// snapshot cause no event. It returns the shard's proof.
+func (c *collection) apply(cluster string, resource syncer.Resource, ch change) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.resource = resource
 	s, ok := c.shards[cluster]
 	if !ok {
-		s = &shard{tree: btree.NewG(32, less)}
+		s = newShard()
 		c.shards[cluster] = s
 	}
 	before := len(c.history)
@@ -79,20 +108,22 @@ func (c *collection) apply(cluster string, resource syncer.Resource, ch change) 
 		if s.seen != nil {
 			s.seen[o.key] = struct{}{}
 		}
-		c.upsertLocked(s, o)
+		c.upsertLocked(s, o, ch.at)
 	}
 	for _, key := range ch.deletes {
-		c.deleteLocked(s, key)
+		c.deleteLocked(s, key, ch.at)
 	}
 	if ch.end && s.seen != nil {
 		for _, key := range s.unseen() {
-			c.deleteLocked(s, key)
+			c.deleteLocked(s, key, ch.at)
 		}
 		s.seen = nil
 	}
 	if len(c.history) != before {
 		c.publishLocked()
 	}
+	s.prove(ch.digest)
+	return s.proof
 }
 
 func (s *shard) unseen() []syncer.Key {
@@ -106,24 +137,30 @@ func (s *shard) unseen() []syncer.Key {
 	return keys
 }
 
-func (c *collection) upsertLocked(s *shard, o *object) {
+func (c *collection) upsertLocked(s *shard, o *object, at int64) {
 	old, exists := s.tree.Get(o)
-	if exists && old.source == o.source {
+	if exists && old.same(o) {
 		return
 	}
 	o.version = c.sequence.Add(1)
 	s.tree.ReplaceOrInsert(o)
-	c.history = append(c.history, event{version: o.version, before: old, after: o})
+	c.noteLocked(s, event{version: o.version, at: at, before: old, after: o})
 }
 
-func (c *collection) deleteLocked(s *shard, key syncer.Key) {
+func (c *collection) deleteLocked(s *shard, key syncer.Key, at int64) {
 	old, exists := s.tree.Delete(&object{key: key})
 	if exists {
-		c.history = append(c.history, event{version: c.sequence.Add(1), before: old})
+		c.noteLocked(s, event{version: c.sequence.Add(1), at: at, before: old})
 	}
 }
 
-// drop removes a cluster's part.
+func (c *collection) noteLocked(s *shard, e event) {
+	c.history = append(c.history, e)
+	s.replace(e.before, e.after)
+	s.remember(e)
+}
+
+// drop removes a cluster's part, and its past.
 func (c *collection) drop(cluster string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,9 +170,10 @@ func (c *collection) drop(cluster string) {
 	}
 	s.seen = map[syncer.Key]struct{}{}
 	for _, key := range s.unseen() {
-		c.deleteLocked(s, key)
+		c.deleteLocked(s, key, 0)
 	}
 	delete(c.shards, cluster)
+	c.drops++
 	c.publishLocked()
 }
 
@@ -160,9 +198,8 @@ func (c *collection) since(version uint64) (events []event, upTo uint64, more <-
 	if version < c.forgotten || version > upTo {
 		return nil, 0, nil, false
 	}
-	first := sort.Search(len(c.history), func(i int) bool { return c.history[i].version > version })
 	// The slice is only appended to, or replaced: reading it needs no lock.
-	return slices.Clip(c.history[first:]), upTo, c.changed, true
+	return laterThan(c.history, version), upTo, c.changed, true
 }
 
 // snapshot is the collection at one version.
@@ -171,12 +208,18 @@ type snapshot struct {
 	version  uint64
 	clusters []string
 	trees    map[string]*btree.BTreeG[*object]
+	// forgotten are the clusters that a snapshot of the past lacks, because their pasts are shorter.
+	forgotten []string
 }
 
 // snapshot costs O(clusters): the trees are shared until they are written to.
 func (c *collection) snapshot(visible func(cluster string) bool) snapshot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.snapshotLocked(visible)
+}
+
+func (c *collection) snapshotLocked(visible func(cluster string) bool) snapshot {
 	taken := snapshot{resource: c.resource, version: c.sequence.Load(), trees: map[string]*btree.BTreeG[*object]{}}
 	for cluster, s := range c.shards {
 		if visible(cluster) {

@@ -59,9 +59,8 @@ var fieldLabels = map[schema.GroupResource][]fieldLabel{
 }
 
 // selectableOf reads the values of field labels. An empty value is left out.
-func selectableOf(labels []fieldLabel, top rawjson.Object) pairs {
+func selectableOf(labels []fieldLabel, top rawjson.Object, parsed map[string]rawjson.Object) pairs {
 	text := make([]byte, 0, 256)
-	parsed := map[string]rawjson.Object{}
 	for _, label := range labels {
 		value := ""
 		for _, path := range label.paths {
@@ -128,6 +127,6 @@ func (o *object) fieldsWith(custom []fieldLabel) objectFields {
 	}
 	top, _ := rawjson.Parse(o.json(nil)) // parse has checked the text
 	read := *o
-	read.selectable = selectableOf(custom, top)
+	read.selectable = selectableOf(custom, top, map[string]rawjson.Object{})
 	return objectFields{&read}
 }

@@ -106,7 +106,7 @@ func compareValues(t *testing.T, resource syncer.Resource, meanings map[string]s
 	check(err)
 	top, err := rawjson.Parse(text)
 	check(err)
-	got := objectFields{&object{selectable: selectableOf(fieldLabels[resource.GroupResource()], top)}}
+	got := objectFields{&object{selectable: selectableOf(fieldLabels[resource.GroupResource()], top, map[string]rawjson.Object{})}}
 	for label, meaning := range meanings {
 		if got.Get(label) != want.Get(meaning) {
 			t.Fatalf("%s, seed %d: %s is %q, in Kubernetes %q", resource.Kind, seed, label, got.Get(label), want.Get(meaning))

@@ -127,7 +127,13 @@ type wire struct {
 }
 
 func (w wire) Put(batch syncer.Batch) error {
-	encoded, err := proto.Marshal(syncview.Encode(w.resource, batch, 0))
+	sent := syncview.Encode(w.resource, batch, 0)
+	journal, cursor := w.agent.journals[w.resource.GroupVersionResource], w.agent.cursors[w.resource.GroupVersionResource]
+	_, cursor, _ = journal.Next(cursor, w.agent.limit)
+	if digest, caughtUp := journal.DigestAt(cursor); caughtUp {
+		sent.Digest = digest[:]
+	}
+	encoded, err := proto.Marshal(sent)
 	if err != nil {
 		return err
 	}
@@ -151,7 +157,8 @@ func (r *rights) deny(what string) {
 	r.denied.Insert(what)
 }
 
-// Authorize implements authorizer.Authorizer: "clusters/NAME" or "RESOURCE".
+// Authorize implements authorizer.Authorizer: "clusters/NAME", "RESOURCE", or
+// "RESOURCE in NAMESPACE", which may be empty.
 func (r *rights) Authorize(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -159,7 +166,7 @@ func (r *rights) Authorize(_ context.Context, a authorizer.Attributes) (authoriz
 	if a.GetAPIGroup() == "tripod.dev" && a.GetVerb() == "get" {
 		what += "/" + a.GetName()
 	}
-	if r.denied.Has(what) {
+	if r.denied.Has(what) || r.denied.Has(what+" in "+a.GetNamespace()) {
 		return authorizer.DecisionDeny, "", nil
 	}
 	return authorizer.DecisionAllow, "", nil

@@ -2,8 +2,6 @@ package view
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -33,6 +31,8 @@ type cluster struct {
 	// served is known from the first facts on.
 	served map[schema.GroupVersionResource]bool
 	parts  map[schema.GroupVersionResource]*part
+	// askedAgain is when a digest that differed had the cluster read again.
+	askedAgain time.Time
 }
 
 // part is the freshness of one resource of one cluster.
@@ -47,6 +47,9 @@ type part struct {
 	asOf time.Time
 	// unheard is true while the agent itself cannot hear its API server.
 	unheard bool
+	// gaps are the times in which the part was not fresh, oldest first. The slice is replaced,
+	// never changed.
+	gaps []gap
 }
 
 func newCluster() *cluster {
@@ -64,6 +67,9 @@ func (c *cluster) part(gvr schema.GroupVersionResource) *part {
 
 // note takes what a delta says about freshness.
 func (p *part) note(end bool, age time.Duration, now time.Time) {
+	if end && !p.current || p.unheard && age == 0 {
+		p.closeGap(now)
+	}
 	if end {
 		p.whole, p.current = true, true
 	}
@@ -125,22 +131,5 @@ func short(d time.Duration) string {
 // Freshness of a resource, for every cluster that the view has heard of or that
 // is expected, in order of name.
 func (v *View) Freshness(gvr schema.GroupVersionResource) []Freshness {
-	expected := v.config.Expected()
-	now := v.config.Clock.Now()
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	found := map[string]Freshness{}
-	for name, c := range v.clusters {
-		found[name] = c.freshness(name, gvr, now)
-	}
-	for _, name := range expected {
-		if _, ok := found[name]; !ok {
-			found[name] = Freshness{Cluster: name, Reason: "this hub member has never heard it: nothing of it is shown"}
-		}
-	}
-	sorted := make([]Freshness, 0, len(found))
-	for _, name := range slices.Sorted(maps.Keys(found)) {
-		sorted = append(sorted, found[name])
-	}
-	return sorted
+	return v.standing([]schema.GroupVersionResource{gvr}, time.Time{}, nil)
 }

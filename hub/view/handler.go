@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/utils/clock"
 
+	"tripod.dev/tripod/hub/api/search"
 	"tripod.dev/tripod/syncer"
 )
 
@@ -45,6 +47,8 @@ type HandlerConfig struct {
 	// Lent says whether a cluster's namespace is the hub's namespace of that name. A person who
 	// may read there in the hub sees it, too. Optional.
 	Lent func(cluster, namespace string) bool
+	// Places says where the clusters are, by name. Optional.
+	Places func() map[string]Place
 	// Printer prints built-in kinds; without one they have NAME and AGE.
 	Printer Printer
 	// RecheckEvery is how long an open watch may outlive its right; 5 s.
@@ -53,6 +57,9 @@ type HandlerConfig struct {
 	BookmarkEvery time.Duration
 	Clock         clock.WithTicker
 }
+
+// Place is where a cluster is.
+type Place struct{ Region, Center string }
 
 // Handler serves a View as a read-only Kubernetes API. It wants the inner
 // request's RequestInfo and the user in the context, and the URL without the
@@ -85,6 +92,10 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(w, apierrors.NewInternalError(errors.New("the request was not resolved")))
 		return
 	}
+	if search.IsRoute(r.URL.Path) {
+		h.serveSearch(w, r)
+		return
+	}
 	if !info.IsResourceRequest {
 		h.serveDiscovery(w, r)
 		return
@@ -107,6 +118,11 @@ type query struct {
 	// cluster restricts the answer, from ?cluster=NAME.
 	cluster string
 	include metav1.IncludeObjectPolicy
+	// from is where a page after the first goes on.
+	from token
+	// moment is from ?asOf=, and past the collection then; zero and nil for the present.
+	moment time.Time
+	past   *snapshot
 }
 
 func (h *Handler) serveResource(w http.ResponseWriter, r *http.Request, info *request.RequestInfo) error {
@@ -174,9 +190,30 @@ func (h *Handler) parse(r *http.Request, info *request.RequestInfo) (*query, err
 			return nil, apierrors.NewBadRequest(err.Error())
 		}
 	}
-	q.audience = h.audienceOf(r.Context(), q.namespace())
+	if err := h.parsePosition(r, q); err != nil {
+		return nil, err
+	}
+	q.audience = h.audienceOf(r.Context(), q.namespace(), q.moment)
 	q.audience.refresh(h.config.View.clusterNames())
+	if !q.moment.IsZero() {
+		q.past = new(q.snapshot())
+	}
 	return q, nil
+}
+
+// parsePosition reads where a list goes on, and its moment. Later pages keep the moment of the first.
+func (h *Handler) parsePosition(r *http.Request, q *query) (err error) {
+	if q.options.Continue != "" {
+		if q.from, err = parseToken(q.options.Continue); err != nil {
+			return err
+		}
+	}
+	asOf := cmp.Or(q.from.Moment, r.URL.Query().Get("asOf"))
+	if asOf != "" && q.info.Verb == "watch" {
+		return apierrors.NewBadRequest("a watch follows the present: leave asOf out, or ask /fleet/difference")
+	}
+	q.moment, err = h.config.View.moment("asOf", asOf)
+	return err
 }
 
 func (q *query) parseOptions(r *http.Request) error {
@@ -242,8 +279,11 @@ func (q *query) only() (cluster string, exact bool) {
 
 // snapshot holds the clusters that can be in the answer.
 func (q *query) snapshot() snapshot {
+	if q.past != nil {
+		return *q.past
+	}
 	only, exact := q.only()
-	return q.collection.snapshot(func(cluster string) bool { return (!exact || cluster == only) && q.audience.seesKnown(cluster) })
+	return q.collection.snapshotAt(q.moment, func(cluster string) bool { return (!exact || cluster == only) && q.audience.seesKnown(cluster) })
 }
 
 // hasSelector reports whether labels or fields restrict the answer.
@@ -264,6 +304,9 @@ func (q *query) concerns(cluster string) bool {
 func (h *Handler) explain(header http.Header, q *query) {
 	notes := h.notes(q)
 	header.Set(AgesHeader, notes.ages)
+	if q.past != nil {
+		header.Set(search.AsOfHeader, q.moment.Format(time.RFC3339Nano))
+	}
 	if text := h.leftOut(q); text != "" {
 		notes.reasons = slices.Insert(notes.reasons, 0, text)
 	}
@@ -290,7 +333,11 @@ type notes struct {
 func (h *Handler) notes(q *query) notes {
 	var n notes
 	var ages []string
-	for _, f := range h.config.View.Freshness(q.resource.GroupVersionResource) {
+	var forgotten []string
+	if q.past != nil {
+		forgotten = q.past.forgotten
+	}
+	for _, f := range h.config.View.standing([]schema.GroupVersionResource{q.resource.GroupVersionResource}, q.moment, forgotten) {
 		if !q.concerns(f.Cluster) {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -20,13 +21,15 @@ type listMeta struct {
 	Annotations     map[string]string `json:"annotations,omitempty"`
 }
 
-// token is a continue token. Pages after the first show the state of their own
-// time; all say the version of the first, so that a watch from it misses nothing.
+// token is a continue token. All pages say the version of the first, and show the state at
+// that version for as long as a watch from it would be served; later that of their own time.
 type token struct {
 	Version uint64 `json:"v"`
 	After   place  `json:"a"`
 	// Remaining is the count of the first page, less the objects sent since.
 	Remaining int64 `json:"r,omitempty"`
+	// Moment is that of a list of the past.
+	Moment string `json:"m,omitempty"`
 }
 
 func (t token) String() string {
@@ -72,19 +75,17 @@ func (h *Handler) list(w http.ResponseWriter, r *http.Request, q *query) error {
 
 // page reads what one list request asks for.
 func (h *Handler) page(q *query) ([]*object, listMeta, error) {
-	var from token
-	if q.options.Continue != "" {
-		var err error
-		if from, err = parseToken(q.options.Continue); err != nil {
-			return nil, listMeta{}, err
-		}
-	}
 	if err := h.checkExact(q); err != nil {
 		return nil, listMeta{}, err
 	}
-	taken := q.snapshot()
-	if from.Version == 0 {
+	from, taken := q.from, q.snapshot()
+	switch {
+	case q.past != nil:
+		from.Version, from.Moment = taken.version, q.moment.Format(time.RFC3339Nano)
+	case from.Version == 0:
 		from.Version = taken.version
+	default:
+		q.collection.rewind(taken, from.Version)
 	}
 	meta := listMeta{ResourceVersion: strconv.FormatUint(from.Version, 10), Annotations: h.notes(q).annotations()}
 	var objects []*object

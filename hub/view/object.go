@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
+	"unique"
 
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
@@ -27,7 +29,9 @@ const versionDigits = 19
 type object struct {
 	cluster string
 	key     syncer.Key
-	labels  pairs
+	traits  unique.Handle[traits]
+	// created is in seconds since 1970; 0 if the object does not say.
+	created int64
 	// selectable are the kind's own field labels; see fields.go.
 	selectable pairs
 	// source tells one state of the object from another: the member's uid and
@@ -51,8 +55,9 @@ func parse(cluster string, resource syncer.Resource, packer *pack.Packer, raw []
 		return nil, fmt.Errorf("decode an object of %s: %w", resource.Resource, err)
 	}
 	metadata := top.Child("metadata")
+	parsed := map[string]rawjson.Object{"spec": top.Child("spec"), "status": top.Child("status")}
 	o := &object{
-		cluster: cluster, packer: packer, selectable: selectableOf(fieldLabels[resource.GroupResource()], top),
+		cluster: cluster, packer: packer, selectable: selectableOf(fieldLabels[resource.GroupResource()], top, parsed),
 		key:    syncer.Key{Namespace: metadata.Text("namespace"), Name: metadata.Text("name")},
 		source: metadata.Text("uid") + "/" + metadata.Text("resourceVersion") + "/" + strconv.Itoa(len(raw)),
 	}
@@ -63,11 +68,10 @@ func parse(cluster string, resource syncer.Resource, packer *pack.Packer, raw []
 	if !wellTyped(metadata, own, annotations) {
 		return nil, fmt.Errorf("the metadata of %s %q has a value of the wrong type", resource.Resource, o.key.Name)
 	}
-	text := make([]byte, 0, 512)
-	for _, label := range own {
-		text = appendPair(text, label.Name, rawjson.Unquote(label.Value))
+	o.traits = unique.Make(traitsOf(resource.GroupResource(), metadata, parsed["spec"], parsed["status"]))
+	if created, err := time.Parse(time.RFC3339, metadata.Text("creationTimestamp")); err == nil {
+		o.created = created.Unix()
 	}
-	o.labels = pairs(text)
 	annotations.Set(ClusterName, rawjson.Quote(cluster))
 	metadata.Set("annotations", annotations.Encode())
 	o.pack(resource, top, metadata)
@@ -130,6 +134,18 @@ func (o *object) at(version uint64) *object {
 	return &c
 }
 
+// sourceParts are the uid and the resourceVersion that the object has in its cluster.
+func (o *object) sourceParts() (uid, version string) {
+	uid, rest, _ := strings.Cut(o.source, "/")
+	return uid, rest[:strings.LastIndexByte(rest, '/')]
+}
+
+// same reports whether two objects of one name are one state, read in one way. An object from
+// the disk may have been read by another release.
+func (o *object) same(other *object) bool {
+	return o.source == other.source && o.traits == other.traits && o.selectable == other.selectable
+}
+
 // less orders by namespace, then name.
 func less(a, b *object) bool {
 	if a.key.Namespace != b.key.Namespace {
@@ -160,7 +176,7 @@ func (l objectLabels) Lookup(label string) (string, bool) {
 	if label == ClusterName {
 		return l.cluster, true
 	}
-	return l.labels.lookup(label)
+	return l.labels().lookup(label)
 }
 
 // objectFields are the values of the field labels that the object can be selected by.

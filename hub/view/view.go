@@ -12,8 +12,10 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/version"
+	"k8s.io/apiserver/pkg/storage/value"
 	"k8s.io/utils/clock"
 
+	"tripod.dev/tripod/hub/api/search"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/syncer"
 	syncview "tripod.dev/tripod/syncer/view"
@@ -30,9 +32,18 @@ type Config struct {
 	// Start is the first resourceVersion, of 19 digits; the time in nanoseconds.
 	// Members that start at different times so have different versions: a client
 	// that takes one to another member is told to list anew, not shown a gap.
-	Start  uint64
-	Clock  clock.PassiveClock
-	Logger *slog.Logger
+	Start uint64
+	// Past is how far back the view can be asked; 6 h. PastBytes bounds the memory of
+	// that; 128 MiB.
+	Past      time.Duration
+	PastBytes int64
+	// Folder keeps the view over a restart, encrypted with Keys. Nothing is kept if it is empty.
+	Folder string
+	Keys   value.Transformer
+	// ReadAgain has a cluster's agent send new snapshots. It must not block. Optional.
+	ReadAgain func(cluster string)
+	Clock     clock.PassiveClock
+	Logger    *slog.Logger
 }
 
 const (
@@ -47,6 +58,7 @@ func (c Config) withDefaults() Config {
 	if c.History == 0 {
 		c.History = 4096
 	}
+	c.Past, c.PastBytes = cmp.Or(c.Past, 6*time.Hour), cmp.Or(c.PastBytes, 128<<20)
 	if c.Clock == nil {
 		c.Clock = clock.RealClock{}
 	}
@@ -67,15 +79,23 @@ func (c Config) Validate() error {
 	if c.History < 0 {
 		return errors.New("view: History is a count: give a positive number, or 0 for the default")
 	}
+	if c.Past < 0 || c.PastBytes < 0 || c.Folder != "" && c.Keys == nil {
+		return errors.New("view: Past and PastBytes must not be negative, and a Folder needs Keys")
+	}
 	return nil
 }
 
 // View is safe for concurrent use, but what it is told of one cluster must come
 // one call after the other. Telling never blocks on a reader, reading never on
-// a cluster.
+// a cluster. Run bounds its past, and writes it to the disk.
 type View struct {
 	config   Config
 	sequence atomic.Uint64
+	metrics  metrics
+	// began is when the past begins. Only Load changes it.
+	began time.Time
+	// files belong to the goroutine of Run.
+	files map[*collection]*cacheFile
 
 	// mu guards the maps and what clusters hold; it is not held together with
 	// a collection's.
@@ -93,6 +113,9 @@ func New(config Config) (*View, error) {
 	}
 	v := &View{
 		config:      config,
+		metrics:     newMetrics(),
+		began:       config.Clock.Now(),
+		files:       map[*collection]*cacheFile{},
 		clusters:    map[string]*cluster{},
 		collections: map[schema.GroupVersionResource]*collection{},
 		resources:   map[schema.GroupVersionResource]syncer.Resource{},
@@ -114,7 +137,7 @@ func (v *View) Apply(clusterName, replica string, delta *agentv1.ViewDelta) {
 		return
 	}
 	held := v.collection(resource)
-	ch := change{begin: delta.GetSnapshotBegin(), end: delta.GetSnapshotEnd()}
+	ch := change{begin: delta.GetSnapshotBegin(), end: delta.GetSnapshotEnd(), digest: delta.GetDigest()}
 	for _, upsert := range delta.GetUpserts() {
 		o, err := parse(clusterName, resource, &held.packer, upsert.GetObject())
 		if err != nil {
@@ -126,7 +149,10 @@ func (v *View) Apply(clusterName, replica string, delta *agentv1.ViewDelta) {
 	for _, key := range delta.GetDeletes() {
 		ch.deletes = append(ch.deletes, syncer.Key{Namespace: key.GetNamespace(), Name: key.GetName()})
 	}
-	held.apply(clusterName, resource, ch)
+	ch.at = v.config.Clock.Now().UnixNano()
+	if held.apply(clusterName, resource, ch) == search.Differs {
+		v.mend(clusterName, gvr)
+	}
 
 	v.mu.Lock()
 	defer v.mu.Unlock()

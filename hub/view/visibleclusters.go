@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/apiserver/pkg/endpoints/filters"
@@ -21,11 +22,19 @@ type audience struct {
 	lent func(cluster string) bool
 }
 
-// audienceOf is the person of a read in one namespace, or in all if namespace is empty.
-func (h *Handler) audienceOf(ctx context.Context, namespace string) *audience {
+// audienceOf is the person of a read in one namespace, or in all if namespace is empty, at
+// a moment; the zero time is now.
+func (h *Handler) audienceOf(ctx context.Context, namespace string, moment time.Time) *audience {
 	return &audience{authorizer: h.config.Authorizer, ctx: ctx, seen: map[string]bool{}, lent: func(cluster string) bool {
-		return namespace != "" && h.config.Lent != nil && h.config.Lent(cluster, namespace)
+		return h.lent(cluster, namespace, moment)
 	}}
+}
+
+// lent reports whether a cluster's namespace is the hub's, and has been since a moment: the past
+// of a namespace may be another team's.
+func (h *Handler) lent(cluster, namespace string, moment time.Time) bool {
+	return namespace != "" && h.config.Lent != nil && h.config.Lent(cluster, namespace) &&
+		(moment.IsZero() || h.config.View.sameNamespaceSince(cluster, namespace, moment))
 }
 
 // sees reports whether the person may get the Cluster, or reads a namespace of the hub in it.

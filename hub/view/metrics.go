@@ -1,0 +1,32 @@
+package view
+
+import (
+	"errors"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+type metrics struct {
+	differences, cacheFailures prometheus.Counter
+	pastBytes, cacheBytes      prometheus.Gauge
+}
+
+func newMetrics() metrics {
+	named := func(name, help string) prometheus.Opts {
+		return prometheus.Opts{Namespace: "tripod", Subsystem: "view", Name: name, Help: help}
+	}
+	return metrics{
+		differences: prometheus.NewCounter(prometheus.CounterOpts(
+			named("differences_total", "Times that a cluster was read again because its agent's digest was not the view's."))),
+		cacheFailures: prometheus.NewCounter(prometheus.CounterOpts(
+			named("cache_failures_total", "Files of the view that could not be read or written."))),
+		pastBytes:  prometheus.NewGauge(prometheus.GaugeOpts(named("history_bytes", "Memory of the objects' former states."))),
+		cacheBytes: prometheus.NewGauge(prometheus.GaugeOpts(named("cache_bytes", "Size of the view's files."))),
+	}
+}
+
+// Register shows the view's metrics.
+func (v *View) Register(r prometheus.Registerer) error {
+	m := v.metrics
+	return errors.Join(r.Register(m.differences), r.Register(m.cacheFailures), r.Register(m.pastBytes), r.Register(m.cacheBytes))
+}
