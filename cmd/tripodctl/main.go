@@ -83,6 +83,7 @@ nothing was moved, 3 a run waits for a person, 4 what became of a run is not kno
 		newConsoleCommand(&door),
 		newClustersCommand(&door),
 		newAppsCommand(&door),
+		newSearchCommand(&door), newDigestsCommand(&door),
 		newPlacementForCommand(&door),
 		newExplainCommand(&door),
 		newLeftBehindCommand(&door),
