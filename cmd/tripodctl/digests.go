@@ -37,7 +37,7 @@ Exit code 2 means that a digest is not proved equal.`,
 		Example: "  tripodctl digests --cluster north-1\n  tripodctl digests -k pods,deploy --verify",
 		Args:    cobra.NoArgs,
 	}
-	parameters := parameterFlags(c, placeFlags)
+	parameters := parameterFlags(c, scopeFlags)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		var digests search.Digests
 		if err := door.askView(cmd.Context(), search.DigestsPath, parameters(), &digests); err != nil {

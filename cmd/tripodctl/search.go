@@ -21,7 +21,7 @@ import (
 // searchFlag is a flag that becomes a parameter of the hub's search.
 type searchFlag struct{ name, short, parameter, usage string }
 
-var placeFlags = []searchFlag{
+var scopeFlags = []searchFlag{
 	{"kind", "k", "kind", "kinds as kubectl names them, such as pods,deploy (default all)"},
 	{"cluster", "", "cluster", "names of clusters"},
 	{"region", "", "region", "names of regions"},
@@ -86,7 +86,7 @@ With --as-of the column NOW says where an object of the same name is today.`,
   tripodctl search -k deploy,sts --center north-1 --as-of 5m
   tripodctl search -n pay --changed-since 30m`,
 	}
-	parameters := parameterFlags(c, placeFlags, objectFlags)
+	parameters := parameterFlags(c, scopeFlags, objectFlags)
 	c.RunE = func(cmd *cobra.Command, words []string) error {
 		query := parameters()
 		if len(words) > 0 {
