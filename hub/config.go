@@ -94,6 +94,8 @@ type Config struct {
 	Tracing tracing.Config `json:"tracing,omitempty,omitzero"`
 	// View bounds the history of the view.
 	View ViewConfig `json:"view,omitempty,omitzero"`
+	// Terminal bounds the recordings of terminal sessions.
+	Terminal TerminalConfig `json:"terminal,omitempty,omitzero"`
 	// DirectAccess limits where clusters in mode Direct may be.
 	DirectAccess DirectAccessConfig `json:"directAccess,omitempty,omitzero"`
 	// StepAccess lets steps of plans call servers on the members' own machines.
@@ -226,7 +228,7 @@ func (c Config) Validate() error {
 	if quota := c.StoreQuota; quota != nil && quota.Value() < smallestQuota {
 		add("storeQuota is %v: there is no database without a limit, and one under 64Mi is full of the hub's own objects; leave it out for 8Gi", quota)
 	}
-	if err := errors.Join(c.Audit.validate(), c.Tracing.Validate(), c.View.validate()); err != nil {
+	if err := errors.Join(c.Audit.validate(), c.Tracing.Validate(), c.View.validate(), c.Terminal.validate()); err != nil {
 		wrong = append(wrong, err)
 	}
 	if _, err := c.allowedNetworks(); err != nil {

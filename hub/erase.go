@@ -14,7 +14,7 @@ import (
 )
 
 // ownFiles are what a member makes in its data folder, but for the audit log and the lock.
-var ownFiles = []string{"store", "store.before-incarnation-*", "pki", viewFolder, "admin.kubeconfig", "apiserver/audit/policy.yaml"}
+var ownFiles = []string{"store", "store.before-incarnation-*", "pki", viewFolder, terminalFolder, "admin.kubeconfig", "apiserver/audit/policy.yaml"}
 
 // Erase names the data and keys of a member that does not run, and deletes them if confirmed.
 // It refuses while the member's data hold a Dataset or a Cluster.

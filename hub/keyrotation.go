@@ -44,7 +44,7 @@ func (r *rotation) Set(configuration []byte) error {
 	if err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
-	if err := errors.Join(m.identity.SetEncryption(configuration), m.box.Reload()); err != nil {
+	if err := errors.Join(m.identity.SetEncryption(configuration), m.box.Reload(), m.terminals.Rewrap(context.Background())); err != nil {
 		return status.Error(codes.Internal, err.Error())
 	}
 	m.logger.Info("encryption keys are in force", "keys", ring.Names())

@@ -25,6 +25,7 @@ import (
 	"tripod.dev/tripod/hub/store/etcdapi"
 	"tripod.dev/tripod/hub/store/member"
 	"tripod.dev/tripod/hub/term"
+	"tripod.dev/tripod/hub/terminal"
 )
 
 // Version of this build; the linker sets it for a release.
@@ -58,6 +59,7 @@ type Member struct {
 	audit        *audit.Log
 	monitoring   monitoring
 	routes       *gateway.Routes
+	terminals    *terminal.Terminals
 	entrance     *entrance.Entrance
 	console      *console.Console
 	apiserver    *apiserver.Server
@@ -109,6 +111,7 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		// 6. What every member does with the API: catalog, desired state, DNS, rules of access.
 		{"services", m.openServices},
 		{"rules", m.openRules},
+		{"terminals", m.openTerminals},
 		// 7. The agents' door.
 		{"sessions", m.openSessions},
 		// 8. What only the leader does.
@@ -137,6 +140,7 @@ func (m *Member) Run(ctx context.Context) error {
 		{"gateway", m.routes.Run},
 		{"API server", m.apiserver.Run},
 		{"sessions", m.sessions.Run},
+		{"terminals", m.whenServed(m.terminals.Run)},
 		{"automation API", m.whenServed(m.entrance.Run)},
 	}
 	parts = append(parts, m.services.parts(m)...)

@@ -28,7 +28,7 @@ func (m *Member) openRules(context.Context) error {
 func (m *Member) serveRules(next http.Handler) http.Handler {
 	next = m.console.Reads(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !m.rules.Serve(w, r) && !m.explainPlacement(w, r) {
+		if !m.rules.Serve(w, r) && !m.explainPlacement(w, r) && !m.terminals.Serve(w, r) {
 			next.ServeHTTP(w, r)
 		}
 	})

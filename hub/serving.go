@@ -42,7 +42,7 @@ func (m *Member) openAPIServer(ctx context.Context) (err error) {
 			return m.identity.ClientCertificate(), nil
 		},
 		Reach: m.limits, AccountsKeepNames: func() bool { return !m.apiserver.Access().Enforced() },
-		Again:  again,
+		Again: again, Terminals: m.guardTerminals,
 		Logger: m.logger, Registerer: m.metrics,
 	})
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"tripod.dev/tripod/hub/api/audittrail"
 	"tripod.dev/tripod/hub/api/search"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/hub/identity"
 )
 
 // Allows gives the rights that follow from others, for a request that RBAC has not allowed. Runs
@@ -35,6 +36,9 @@ func (r *Rules) Allows(ctx context.Context, asked authorizer.Attributes) bool {
 	switch {
 	case resource == corev1.Resource("configmaps") && asked.GetNamespace() == v1alpha1.NamespaceSystem && asked.GetVerb() == "get":
 		return r.readsEvidence(ctx, p, asked.GetName())
+	case resource == v1alpha1.Resource("terminalsessions/log"):
+		// A member fetches a recording for a person whom it has judged.
+		return asked.GetVerb() == "get" && slices.Contains(p.user.GetGroups(), identity.OrganisationMembers)
 	case runs && asked.IsReadOnly():
 		return r.readsRuns(ctx, p, asked)
 	case (runs || resource == v1alpha1.Resource("approvals")) && asked.GetVerb() == "create":

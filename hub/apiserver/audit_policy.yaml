@@ -34,10 +34,10 @@ rules:
   resources:
   - group: tripod.dev
     resources: ["*/status"]
-# What recovers applications is recorded with its contents.
+# What recovers applications, and who gets into pods, is recorded with its contents.
 - level: Request
   verbs: [create, update, patch, delete, deletecollection]
   resources:
   - group: tripod.dev
-    resources: [recoveryplans, recoveryruns, approvals]
+    resources: [recoveryplans, recoveryruns, approvals, terminalpolicies]
 - level: Metadata

@@ -56,6 +56,7 @@ func clusterRoles() []rbacv1.ClusterRole {
 		role(RoleAuditor, nil, append(viewerRules(),
 			rule(rbacv1.GroupName, []string{"roles", "rolebindings", "clusterroles", "clusterrolebindings"}, reading...),
 			rbacv1.PolicyRule{NonResourceURLs: []string{accessreview.Path, "/audit/events"}, Verbs: []string{"get"}},
+			ownRule([]string{"terminalsessions", "terminalsessions/log"}, reading...),
 		)...),
 		role(RoleOperator, nil, append(viewerRules(),
 			ownRule([]string{"clusters", "recoveryplans"}, writing...),
@@ -66,6 +67,8 @@ func clusterRoles() []rbacv1.ClusterRole {
 		role(RoleApprover, nil, append(viewerRules(),
 			ownRule([]string{"approvals"}, "create"),
 			ownRule([]string{"recoveryruns"}, "approve"),
+			ownRule([]string{"terminalsessions", "terminalsessions/log"}, reading...),
+			ownRule([]string{"terminalsessions/approve", "terminalsessions/end"}, "create"),
 		)...),
 		role(RoleTeam, nil, teamRules()...),
 		role(RoleAllClusters, nil, ownRule([]string{"clusters"}, v1alpha1.VerbUse)),
@@ -82,7 +85,7 @@ var (
 // viewerRules name each kind: "*" would include the ways through the gateway.
 func viewerRules() []rbacv1.PolicyRule {
 	return []rbacv1.PolicyRule{
-		ownRule(append([]string{"clusters", "tombstones", "placementslices", "recoveryplans", "recoveryruns", "approvals", "members", "*/status"}, teamsKinds...), reading...),
+		ownRule(append([]string{"clusters", "tombstones", "placementslices", "recoveryplans", "recoveryruns", "approvals", "terminalpolicies", "members", "*/status"}, teamsKinds...), reading...),
 	}
 }
 

@@ -26,6 +26,8 @@ type passage struct {
 	person  user.Info
 	auditID string
 	upgrade bool
+	// answered sees the cluster's answer last; nil for all but terminals.
+	answered func(*http.Response) error
 }
 
 type passageKey struct{}
@@ -74,6 +76,14 @@ func (g *Routes) serveCluster(w http.ResponseWriter, r *http.Request, reading *r
 	defer done()
 	auditID, _ := audit.AuditIDFrom(r.Context())
 	p := &passage{route: route, cluster: cluster, person: g.arriving(person), auditID: string(auditID), upgrade: reading.upgrade}
+	if g.config.Terminals == nil {
+		g.pass(w, r, reading, p)
+		return
+	}
+	g.passGuarded(w, r, reading, p)
+}
+
+func (g *Routes) pass(w http.ResponseWriter, r *http.Request, reading *reading, p *passage) {
 	g.recordPassed(r, reading, p)
 	g.proxy.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), passageKey{}, p)))
 }
@@ -145,7 +155,12 @@ func inspect(response *http.Response) error {
 		delete(response.Header, name)
 	}
 	if v := voyageOf(response.Request.Context()); v != nil {
-		return v.answer(response)
+		if err := v.answer(response); err != nil {
+			return err
+		}
+	}
+	if answered := passageOf(response.Request.Context()).answered; answered != nil {
+		return answered(response)
 	}
 	return nil
 }

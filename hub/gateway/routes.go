@@ -41,6 +41,8 @@ type Config struct {
 	Again func(ctx context.Context) Judge
 	// Fleet serves the view, with the /fleet prefix taken off.
 	Fleet http.Handler
+	// Terminals stands before every request to a cluster. Optional.
+	Terminals Terminals
 	// ClientCertificate is the hub's, for clusters in mode Direct. Without it
 	// such clusters cannot be reached.
 	ClientCertificate func() (*tls.Certificate, error)

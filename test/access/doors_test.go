@@ -42,8 +42,10 @@ func (s sample) in(namespace, suffix string) (name, text string) {
 	return name, manifest(name, strings.ReplaceAll(s.body, "NS", namespace))
 }
 
-func (s sample) kind() string     { return strings.Fields(s.name)[0] }
-func (s sample) resource() string { return strings.ToLower(s.kind()) + "s" }
+func (s sample) kind() string { return strings.Fields(s.name)[0] }
+func (s sample) resource() string {
+	return strings.Replace(strings.ToLower(s.kind())+"s", "cys", "cies", 1)
+}
 
 var (
 	templates = []sample{
@@ -60,6 +62,8 @@ var (
 		sample{"RecoveryPlan NS", "spec: {applications: {}}"},
 		sample{"RecoveryRun NS.run", ordering("NS", "")},
 		sample{"Approval NS", "spec: {run: open, step: hook.ask, decision: Approve}"},
+		sample{"TerminalPolicy NS", "spec: {clusters: [none]}"},
+		sample{"TerminalSession NS", waitingSession},
 	)
 )
 
@@ -104,6 +108,8 @@ func (f *fleet) attempts(t *testing.T) map[deed]attempt {
 		}
 	}
 	maps.Copy(all, beyondRBAC())
+	maps.Copy(all, searches())
+	maps.Copy(all, terminalWords())
 	for verb, method := range map[string]string{"get": "Status", "create": "AddMember", "update": "PromoteMember", "delete": "RemoveMember",
 		"backup": "Backup", "sign": "RegisterOperatorKey", "approve": "ApproveRestore"} {
 		all[deed{"gRPC", "members", verb}] = f.calling(hub.RPCPort, "/"+hubv1.Admin_ServiceDesc.ServiceName+"/"+method, &emptypb.Empty{})

@@ -57,6 +57,8 @@ func TestAccess(t *testing.T) {
 	t.Run("two approvals are two people", f.approvalsArePeople)
 	t.Run("steps reach what their author may", f.stepsAreJudged)
 	t.Run("commands work for their people", f.commandsWork)
+	t.Run("the view's digests are the clusters'", f.digestsAreTheClusters)
+	t.Run("a terminal waits for a second person", f.terminalPolicyHolds)
 	t.Run("the API knows its caller", f.apiKnowsItsCaller)
 	t.Run("the API counts a word once", f.apiCountsWordsOnce)
 	t.Run("the API shows the fleet's objects", f.apiShowsObjects)

@@ -33,6 +33,8 @@ func addKnownTypes(s *runtime.Scheme) error {
 		&RecoveryPlan{}, &RecoveryPlanList{},
 		&RecoveryRun{}, &RecoveryRunList{},
 		&Approval{}, &ApprovalList{},
+		&TerminalPolicy{}, &TerminalPolicyList{},
+		&TerminalSession{}, &TerminalSessionList{},
 	)
 	metav1.AddToGroupVersion(s, GroupVersion)
 	return nil

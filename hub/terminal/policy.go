@@ -1,0 +1,131 @@
+package terminal
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/hub/api/wildcard"
+)
+
+// What a rule means that says nothing else.
+const (
+	defaultDuration = time.Hour
+	defaultValidity = 15 * time.Minute
+)
+
+func governing(policies []v1alpha1.TerminalPolicy, cluster string) []v1alpha1.TerminalPolicy {
+	return slices.DeleteFunc(slices.Clone(policies), func(p v1alpha1.TerminalPolicy) bool { return !wildcard.Admits(p.Spec.Clusters, cluster) })
+}
+
+// decide finds the first rule that fits a request of a person in some groups, and writes its terms
+// into the request.
+func decide(policies []v1alpha1.TerminalPolicy, groups []string, spec *v1alpha1.TerminalSessionSpec) (v1alpha1.TerminalRule, error) {
+	var names, near []string
+	for _, policy := range governing(policies, spec.Cluster) {
+		names = append(names, policy.Name)
+		for _, rule := range policy.Spec.Rules {
+			if !concerns(rule, groups, spec) {
+				continue
+			}
+			if why := objection(rule, spec); why != "" {
+				near = append(near, "rule "+rule.Name+" "+why)
+				continue
+			}
+			setTerms(spec, policy.Name, rule)
+			return rule, nil
+		}
+	}
+	if near == nil {
+		near = []string{"no rule names this person, namespace and pod"}
+	}
+	return v1alpha1.TerminalRule{}, forbidden("terminal policy %s refuses %s of %s to %s in cluster %s: %s",
+		strings.Join(names, ", "), spec.Way, spec.User, path.Join("/", spec.Namespace, spec.Pod)[1:], spec.Cluster, strings.Join(near, "; "))
+}
+
+// concerns reports whether a rule is about this person and this place.
+func concerns(rule v1alpha1.TerminalRule, groups []string, spec *v1alpha1.TerminalSessionSpec) bool {
+	return (slices.Contains(rule.Users, spec.User) || slices.ContainsFunc(groups, func(group string) bool { return slices.Contains(rule.Groups, group) })) &&
+		wildcard.Admits(rule.Namespaces, spec.Namespace) && wildcard.Admits(rule.Pods, spec.Pod)
+}
+
+// objection is empty if the rule allows what is asked.
+func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) string {
+	// The schema refuses a rule with other ways beside programs; this does not rely on it.
+	ways := rule.Ways
+	if len(ways) == 0 || len(rule.Programs) > 0 {
+		ways = []v1alpha1.TerminalWay{v1alpha1.WayExec}
+	}
+	switch {
+	case !slices.Contains(ways, spec.Way):
+		return "does not have the way " + string(spec.Way)
+	case spec.Way == v1alpha1.WayDebug && !wildcard.Admits(rule.Images, spec.Image):
+		return "allows only the images " + strings.Join(rule.Images, ", ")
+	case len(rule.Programs) == 0:
+		return ""
+	}
+	why := "does not list this command line"
+	for _, program := range rule.Programs {
+		switch {
+		case !fits(program, spec.Command):
+		case spec.Input && (program.Input != v1alpha1.PermissionAllowed || launches(program.Command[0])):
+			why = "allows this command only without input: leave out -i"
+		default:
+			return ""
+		}
+	}
+	return why
+}
+
+// launchers are well-known programs whose arguments or input are programs. The list guards
+// against a careless rule; what is not listed in a rule is refused anyway.
+var launchers = regexp.MustCompile(`^(?:(?:a|ba|da|k|mk|z|c|tc|fi|rba|pw|hu)?sh|powershell|cmd|busybox|toybox|env|xargs|find|nohup|nice|ionice|timeout|time|watch|` +
+	`stdbuf|setsid|setpriv|flock|taskset|chrt|chroot|nsenter|unshare|su|sudo|runuser|gosu|su-exec|tini|dumb-init|script|expect|screen|tmux|ssh|strace|gdb|make|` +
+	`[gmn]?awk|sed|vim?|python|perl|ruby|node|php|lua|tclsh|ld-.*)[-.0-9]*(?:\.exe)?$`)
+
+func launches(program string) bool {
+	return launchers.MatchString(strings.ToLower(program[strings.LastIndexAny(program, `/\`)+1:]))
+}
+
+// fits compares argument by argument. No shell stands between the gateway and the program, so
+// quotes, semicolons and dollar signs are plain letters.
+func fits(program v1alpha1.TerminalProgram, command []string) bool {
+	listed := program.Command
+	switch {
+	case len(listed) == 0 || len(command) < len(listed) || command[0] != listed[0]:
+		return false
+	case launches(listed[0]):
+		return slices.Equal(listed, command)
+	case len(command) > len(listed) && program.MoreArguments != v1alpha1.PermissionAllowed:
+		return false
+	}
+	return slices.EqualFunc(listed[1:], command[1:len(listed)], fitsArgument)
+}
+
+// fitsArgument keeps a wildcard from becoming an option or leaving its folder.
+func fitsArgument(pattern, argument string) bool {
+	if strings.HasPrefix(argument, "-") && !strings.HasPrefix(pattern, "-") {
+		return false
+	}
+	return slices.EqualFunc(strings.Split(pattern, "/"), strings.Split(argument, "/"), func(pattern, segment string) bool {
+		return pattern == segment || segment != ".." && segment != "" && wildcard.Match(pattern, segment)
+	})
+}
+
+func setTerms(spec *v1alpha1.TerminalSessionSpec, policy string, rule v1alpha1.TerminalRule) {
+	spec.Policy, spec.Rule, spec.As, spec.Approval = policy, rule.Name, "", rule.Approval.DeepCopy()
+	if spec.MaxDuration.Duration = defaultDuration; rule.MaxDuration != nil {
+		spec.MaxDuration = *rule.MaxDuration
+	}
+	if rule.RunAs != nil && spec.Way != v1alpha1.WayTunnel {
+		spec.As = rule.RunAs.User
+	}
+	if spec.Approval != nil && spec.Approval.ValidFor == nil {
+		spec.Approval.ValidFor = &metav1.Duration{Duration: defaultValidity}
+	}
+}

@@ -1,0 +1,108 @@
+package hub
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"path/filepath"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	failovercontroller "tripod.dev/tripod/failover/controller"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/hub/apiserver/filters"
+	"tripod.dev/tripod/hub/fleetstate"
+	"tripod.dev/tripod/hub/gateway"
+	"tripod.dev/tripod/hub/terminal"
+)
+
+// terminalFolder, in the data folder, keeps the recordings.
+const terminalFolder = "terminals"
+
+const (
+	// catchUpLimit is how long a terminal waits for a majority to confirm the policies.
+	catchUpLimit = 500 * time.Millisecond
+	// peerPatience is how long another member may take to begin sending a recording.
+	peerPatience = 10 * time.Second
+)
+
+// TerminalConfig bounds the recordings of terminal sessions on this member.
+type TerminalConfig struct {
+	// MaxSizeMB is the room for all of them; default 1024. When it is full no recorded session begins.
+	MaxSizeMB int `json:"maxSizeMB,omitempty"`
+	// MaxAgeDays is for how long one is kept; default 30.
+	MaxAgeDays int `json:"maxAgeDays,omitempty"`
+}
+
+func (c TerminalConfig) validate() error {
+	if c.MaxSizeMB < 0 || c.MaxAgeDays < 0 || c.MaxAgeDays > 36500 {
+		return errors.New("terminal has a negative maxSizeMB, or a maxAgeDays outside 1 to 36500: leave it out for the default")
+	}
+	return nil
+}
+
+func (m *Member) openTerminals(context.Context) error {
+	kinds := meta.NewDefaultRESTMapper(nil)
+	kinds.Add(v1alpha1.GroupVersion.WithKind("TerminalSession"), meta.RESTScopeRoot)
+	api, err := client.New(m.apiserver.Loopback(), client.Options{Scheme: failovercontroller.Scheme(), Mapper: kinds})
+	if err != nil {
+		return fmt.Errorf("make the client of terminal sessions: %w", err)
+	}
+	m.terminals, err = terminal.New(terminal.Config{
+		Member: m.config.Name, Policies: m.terminalPolicies, API: api, Audit: m.audit, Impersonator: filters.Impersonator, Peer: m.askPeer,
+		CatchUp: func(ctx context.Context) {
+			ctx, cancel := context.WithTimeout(ctx, catchUpLimit)
+			defer cancel()
+			_ = m.store.Linearize(ctx) // without a majority the policies that this member has count
+		},
+		Folder: filepath.Join(m.config.DataDir, terminalFolder), Keys: m.fileKeys(),
+		MaxBytes: int64(m.config.Terminal.MaxSizeMB) << 20, MaxAge: time.Duration(m.config.Terminal.MaxAgeDays) * 24 * time.Hour,
+		Registerer: m.metrics, Logger: m.logger,
+	})
+	return err
+}
+
+// guardTerminals is for the gateway, which is opened before the terminals.
+func (m *Member) guardTerminals(w http.ResponseWriter, r *http.Request, cluster string, info *request.RequestInfo, pass gateway.Pass) {
+	m.terminals.Guard(w, r, cluster, info, pass)
+}
+
+// terminalPolicies are read below the API server: no cache can be empty or late, and no majority is needed.
+func (m *Member) terminalPolicies(ctx context.Context) (policies []v1alpha1.TerminalPolicy, err error) {
+	err = m.store.Each(ctx, fleetstate.DefaultPrefix+"terminalpolicies/", func(kv mvccpb.KeyValue) error {
+		text, err := decrypted{m.store, m.box}.Decrypt(ctx, kv)
+		if err != nil {
+			return err
+		}
+		policies = append(policies, v1alpha1.TerminalPolicy{})
+		return json.Unmarshal(text, &policies[len(policies)-1])
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read the terminal policies: %w", err)
+	}
+	return policies, nil
+}
+
+// askPeer sends a request to another member's API, on a connection of its own.
+func (m *Member) askPeer(member string, r *http.Request) (*http.Response, error) {
+	for _, info := range m.store.Membership().List() {
+		if info.Name != member || info.Address == "" {
+			continue
+		}
+		r.URL.Scheme, r.URL.Host = "https", net.JoinHostPort(info.Address, APIPort)
+		transport := &http.Transport{
+			DialContext: (&net.Dialer{Timeout: peerPatience / 2}).DialContext, TLSClientConfig: m.peerTLS(member), DisableKeepAlives: true,
+			TLSHandshakeTimeout: peerPatience, ResponseHeaderTimeout: peerPatience,
+		}
+		transport.TLSClientConfig.NextProtos = nil
+		return transport.RoundTrip(r)
+	}
+	return nil, errors.New("it is no longer a member of the hub")
+}
