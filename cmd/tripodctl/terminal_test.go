@@ -1,0 +1,44 @@
+package main
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestAReplayCannotActOnTheWatchersTerminal(t *testing.T) {
+	const shown = "\x1b[31mred\x1b[0m\r\n\x1b[6n\x1b[?1003h\x1b]52;c;eA==\a\u009b\x1b[2Jend"
+	for draws, want := range map[bool]string{true: "\x1b[31mred\x1b[0m\r\n]52;c;eA==\x1b[2Jend", false: "red\n]52;c;eA==end"} {
+		s, got := &sieve{draws: draws}, ""
+		for _, r := range shown { // a sequence may span events
+			got += s.sift(string(r))
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestARecordingIsVerifiedOnlyIfAllOfItIsSigned(t *testing.T) {
+	of := func(text string, last, signed bool) voucher {
+		return voucher{int64(len(text)), fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(text))), last, signed}
+	}
+	whole := []voucher{of("ab", false, true), of("abcd", true, true)}
+	for _, c := range []struct {
+		recording string
+		vouchers  []voucher
+		want      string
+	}{
+		{"abcd", whole, "verified"},
+		{"abXd", whole, "between bytes 2 and 4"},
+		{"abc", whole, "changed or cut"},
+		{"abcde", whole, "1 bytes follow its end"},
+		{"abcd", []voucher{whole[0], of("abcd", true, false)}, "the first 2 bytes are signed"},
+		{"abcd", nil, "no signed record"},
+	} {
+		if verdict, err := judgeRecording(strings.NewReader(c.recording), c.vouchers); !strings.Contains(verdict, c.want) || (err == nil) != (c.want == "verified") {
+			t.Errorf("%s: %s, %v; want %s", c.recording, verdict, err, c.want)
+		}
+	}
+}
