@@ -163,7 +163,7 @@ spec: {region: r, center: c0}
 apiVersion: tripod.dev/v1alpha1
 kind: Dataset
 metadata: {name: c, namespace: default}
-spec: {driver: postgresql, members: [{cluster: c1, address: "192.0.2.1:5432", parameters: {password: CANARY}}]}
+spec: {driver: postgresql, members: [{cluster: c1, address: "192.0.2.1:5432", parameters: {bank.password: CANARY}}]}
 ---
 apiVersion: tripod.dev/v1alpha1
 kind: Placement

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/user"
 	"slices"
 	"strings"
 
@@ -57,6 +58,9 @@ func (d *database) choose(fs *pflag.FlagSet) (kind guard.Kind, err error) {
 	}
 	if err == nil {
 		d.place.User, err = lowerUser(d.user)
+	}
+	if d.place.Apart && errors.As(err, new(user.UnknownUserError)) {
+		d.place.User, err = lowerUser("1001:1001") // any user will do for a drill's copy; Bitnami's image names none
 	}
 	return kind, err
 }

@@ -7,7 +7,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -45,22 +45,29 @@ func install(dest string) error {
 	return os.Rename(dest+".new", dest)
 }
 
-// lowerUser is nil when the guard has no privileges to drop.
+// lowerUser takes a name or UID:GID, and is nil when the guard has no privileges to drop. The user
+// keeps the groups that the pod has given the guard, but for root's.
 func lowerUser(name string) (*syscall.Credential, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
 	}
-	u, err := user.Lookup(name)
-	if err != nil {
-		return nil, fmt.Errorf("the database's user: %w", err)
+	ids := name
+	if !strings.Contains(name, ":") {
+		u, err := user.Lookup(name)
+		if err != nil {
+			return nil, fmt.Errorf("the database's user, which --user names or gives as UID:GID: %w", err)
+		}
+		ids = u.Uid + ":" + u.Gid
 	}
-	uid, err := strconv.ParseUint(u.Uid, 10, 32)
-	if err != nil {
-		return nil, err
+	var c syscall.Credential
+	if _, err := fmt.Sscanf(ids+"\n", "%d:%d\n", &c.Uid, &c.Gid); err != nil || c.Uid == 0 {
+		return nil, fmt.Errorf("--user is %q, expected a name or UID:GID, and not root", name)
 	}
-	gid, err := strconv.ParseUint(u.Gid, 10, 32)
-	if err != nil {
-		return nil, err
+	groups, err := os.Getgroups()
+	for _, group := range groups {
+		if group != 0 {
+			c.Groups = append(c.Groups, uint32(group))
+		}
 	}
-	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
+	return &c, err
 }

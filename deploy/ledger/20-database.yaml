@@ -69,7 +69,11 @@ spec:
         - {name: volume, mountPath: /var/lib/tripod-db}
         - {name: credentials, mountPath: /etc/tripod-db, readOnly: true}
         - {name: guard, mountPath: /etc/tripod-guard, readOnly: true}
+        - {name: shm, mountPath: /dev/shm}
       volumes:
+      # Parallel queries share memory there; a container's own has 64 MiB.
+      - name: shm
+        emptyDir: {medium: Memory}
       - name: tripod
         emptyDir: {}
       # A folder of the node; with a storage class, a volumeClaimTemplate instead.

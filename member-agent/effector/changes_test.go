@@ -38,6 +38,12 @@ func TestChangedSettingsReachEveryCopy(t *testing.T) {
 	for _, name := range []string{"north-2", "south-1"} {
 		f.answers(name, "SELECT count(*)::text FROM transfer", "1")
 	}
+	f.superuser("north-1", "ALTER SYSTEM RESET max_connections")
+	f.superuser("north-1", "ALTER SYSTEM SET work_mem = '5MB'")
+	f.answers("north-2", "SHOW work_mem", "5MB")
+	f.off("north-2")
+	f.comeBack("north-2")
+	f.waitState("north-2", "Streaming")
 	f.off("north-1")
 	f.failOver("north-2")
 	f.checks("north-2", "Connections", "max_connections is 150")

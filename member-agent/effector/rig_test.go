@@ -148,6 +148,8 @@ type center struct {
 	// tenure is false where no replica of the agent is surely the active one.
 	tenure atomic.Bool
 	guard  *exec.Cmd
+	// flags are added to the guard's.
+	flags []string
 }
 
 // besideName is a driver that a test may put beside the agent, at the path beside.
@@ -252,6 +254,7 @@ func (f *fleet) powerOn(name string) {
 		"--agents", c.effector.Addr().String(), "--address", c.address, "--port", port, "--tick", tick.String(), "--margin", margin.String(),
 		"--volume", filepath.Join(c.dir, "volume"), "--credentials", filepath.Join(c.dir, "credentials"), "--secrets", filepath.Join(c.dir, "secrets"))
 	c.guard.Args = append(c.guard.Args, f.guardFlags...)
+	c.guard.Args = append(c.guard.Args, c.flags...)
 	c.guard.Stdout, c.guard.Stderr = log, log
 	must(f.t, c.guard.Start())
 }

@@ -19,7 +19,7 @@ func guardChecks(set driver.Dataset, status *agentv1.GuardStatus, databaseBytes 
 	settings := driver.Check{Name: "Settings"}
 	switch {
 	case facts.GetRefusal() != "":
-		settings.Problem = fmt.Sprintf("PostgreSQL runs without a parameter (%s): kubectl -n %s edit dset %s", facts.GetRefusal(), set.Namespace, set.Name)
+		settings.Problem = fmt.Sprintf("PostgreSQL does not run as it is asked to (%s): see the pod, and kubectl -n %s edit dset %s", facts.GetRefusal(), set.Namespace, set.Name)
 	case facts.GetBelowPrimary():
 		settings.Problem = "the replay has stopped, because the primary has higher limits, such as max_connections: the standby restarts with them"
 	}

@@ -19,12 +19,6 @@ import (
 // Name of the driver in Dataset.spec.driver.
 const Name = "postgresql"
 
-// parameterCopyRate, of a dataset's member, bounds a base copy, as pg_basebackup's --max-rate.
-const parameterCopyRate = "copyRate"
-
-// options are the parameters handed to the guard as settings.
-var options = []string{"max_connections", "shared_buffers", "wal_keep_size", "max_wal_size", "max_slot_wal_keep_size", "synchronous_commit"}
-
 // Host is the guard beside one database.
 type Host = guardclient.Host
 
@@ -112,17 +106,6 @@ func (g *guarded) do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.G
 
 func (g *guarded) settings() *agentv1.DatabaseSettings {
 	return &agentv1.DatabaseSettings{Cluster: g.call.Dataset.Cluster, Options: Options(g.call.Dataset.Parameters)}
-}
-
-// Options are the settings of the database among a dataset's parameters.
-func Options(parameters map[string]string) map[string]string {
-	out := map[string]string{}
-	for _, name := range options {
-		if v := parameters[name]; v != "" {
-			out[name] = v
-		}
-	}
-	return out
 }
 
 // waits is the call's sync set without this copy.

@@ -1,8 +1,12 @@
 package postgresql
 
 import (
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // Entry is the driver's line in failover/driver/builtin.
@@ -10,6 +14,7 @@ func Entry() catalog.Entry {
 	return catalog.Entry{
 		Name:  Name,
 		New:   func(a catalog.Agent) (driver.Driver, error) { return New(a.Guards, a.Secrets), nil },
-		Guard: &catalog.Guard{SecretKeys: []string{"database", "replication-password"}, Options: Options},
+		Check: func(d *v1alpha1.Dataset) field.ErrorList { return catalog.EachParameter(d, parameters.Check) },
+		Guard: &catalog.Guard{SecretKeys: []string{"database", "replication-password"}, Options: drillOptions},
 	}
 }

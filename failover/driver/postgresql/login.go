@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 )
 
 // passwordsKept is how many values of one key of a Secret are tried. A new Secret reaches
@@ -48,6 +49,7 @@ func (l login) open(ctx context.Context, address, password string) (*pgx.Conn, e
 	// The database's certificate is its own: the channel is private, and
 	// SCRAM proves to each side that the other knows the secret.
 	config.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, ServerName: host}
+	config.RuntimeParams = parameters.Session()
 	config.RuntimeParams["application_name"] = "tripod-agent"
 	if l == asSender {
 		config.RuntimeParams["replication"] = "database"

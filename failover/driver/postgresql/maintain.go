@@ -59,30 +59,37 @@ func (d *Driver) maintainBySQL(ctx context.Context, g guarded, peers []string) (
 		err = conn.QueryRow(ctx, databaseSize).Scan(&bytes)
 		d.record(set.Key(), func(r *record) { r.size, r.sized = bytes, time.Now() })
 	}
-	return []driver.Check{check}, errors.Join(err, keepLog(ctx, conn, peers))
+	wishes, unchecked := settingsChecks(ctx, conn, set)
+	return append(wishes, check), errors.Join(err, unchecked, keepLog(ctx, conn, peers))
 }
 
 // Each copy has a replication slot for each peer, which the driver moves on. No receiver uses
 // a slot, so a missing one stops nothing, and an absent peer holds back no vacuum. A replica
 // keeps the log from its last restartpoint, which a rewind needs after its promotion. There
-// are no slots where nothing bounds them, as under an older guard.
-const wantedSlots = `WITH wanted AS (
-	SELECT peer, 'tripod_peer_' || left(regexp_replace(peer, '[^a-z0-9]', '_', 'g'), 40) || '_' || left(encode(sha256(peer::bytea), 'hex'), 8) AS slot_name
-	FROM unnest($1::text[]) peer WHERE current_setting('max_slot_wal_keep_size') <> '-1') `
+// are no slots where nothing bounds them, as under an older guard. Only with
+// sync_replication_slots does a receiver use its slot, as PostgreSQL demands, and move it itself.
+const wantedSlots = `WITH wanted AS (SELECT * FROM unnest($1::text[], $2::text[]) AS w(peer, slot_name)
+	WHERE current_setting('max_slot_wal_keep_size') <> '-1' OR current_setting('sync_replication_slots', true)::boolean) `
 
+// A slot that a receiver has used holds back vacuum: it is made anew when no receiver will return to it.
 var slotStatements = []string{
 	`SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots
-		WHERE starts_with(slot_name, 'tripod_peer_') AND (wal_status = 'lost' OR slot_name NOT IN (SELECT slot_name FROM wanted))`,
+		WHERE starts_with(slot_name, 'tripod_peer_') AND NOT active AND (wal_status = 'lost' OR xmin IS NOT NULL AND NOT coalesce(current_setting('sync_replication_slots', true)::boolean AND NOT pg_is_in_recovery(), false)
+			OR slot_name NOT IN (SELECT slot_name FROM wanted))`,
 	`SELECT pg_create_physical_replication_slot(slot_name, true) FROM wanted WHERE slot_name NOT IN (SELECT slot_name FROM pg_replication_slots)`,
 	`SELECT pg_replication_slot_advance(slot_name, reached) FROM wanted JOIN pg_replication_slots USING (slot_name), LATERAL (
 		SELECT CASE WHEN pg_is_in_recovery() THEN (SELECT redo_lsn FROM pg_control_checkpoint()) ELSE min(least(sent_lsn, flush_lsn)) END AS reached
 		FROM pg_stat_replication WHERE application_name IN (peer, '` + wal.CopyPrefix + `' || peer) AND flush_lsn IS NOT NULL) r
-		WHERE reached > restart_lsn`,
+		WHERE reached > restart_lsn AND NOT active`,
 }
 
 func keepLog(ctx context.Context, conn *pgx.Conn, peers []string) error {
+	slots := make([]string, len(peers))
+	for i, peer := range peers {
+		slots[i] = wal.SlotOf(peer)
+	}
 	for _, statement := range slotStatements {
-		if _, err := conn.Exec(ctx, wantedSlots+statement, peers); err != nil {
+		if _, err := conn.Exec(ctx, wantedSlots+statement, peers, slots); err != nil {
 			return fmt.Errorf("keep log for the other copies: %w", err)
 		}
 	}

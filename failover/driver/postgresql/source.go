@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -66,7 +67,7 @@ func (d *Driver) readSource(ctx context.Context, c driver.Call) (source, error) 
 	}
 	err = d.replication(ctx, c.Dataset, c.PrimaryAddress, func(r *pgconn.PgConn) error {
 		if src.facts, src.history, err = identify(ctx, r, c.PrimaryAddress); err == nil {
-			src.facts.Origins, src.facts.SizeBytes, src.facts.CopyRate = src.origins(), src.size, c.Dataset.Parameters[parameterCopyRate]
+			src.facts.Origins, src.facts.SizeBytes, src.facts.CopyRate = src.origins(), src.size, c.Dataset.Parameters[parameters.CopyRate]
 		}
 		return err
 	})

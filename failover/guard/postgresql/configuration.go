@@ -1,24 +1,18 @@
 package postgresql
 
 import (
-	"cmp"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/big"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
-	"time"
 
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/failover/guard/volume"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -34,88 +28,69 @@ const (
 	undecided = "tripod-undecided"
 )
 
-const settings = `# Written by tripod-guard before every start; edits are lost.
-data_directory = '%[1]s'
-hba_file = '%[2]s'
-ident_file = '%[3]s'
-listen_addresses = '*'
-port = %[4]d
-unix_socket_directories = '%[5]s'
-ssl = on
-ssl_cert_file = '%[6]s'
-ssl_key_file = '%[7]s'
-ssl_min_protocol_version = 'TLSv1.2'
-password_encryption = 'scram-sha-256'
-cluster_name = '%[8]s'
-wal_level = replica
-wal_log_hints = on
-fsync = on
-full_page_writes = on
-synchronous_commit = on
-synchronous_standby_names = '%[9]s'
-primary_conninfo = '%[10]s'
-recovery_target_timeline = 'latest'
-hot_standby = on
-hot_standby_feedback = on
-max_standby_streaming_delay = 1s
-recovery_init_sync_method = %[11]s
-max_wal_senders = 16
-max_replication_slots = 32
-include_if_exists = 'slots.conf'
-wal_sender_timeout = 5s
-wal_receiver_timeout = 5s
-wal_receiver_status_interval = 1s
-wal_retrieve_retry_interval = 250ms
-tcp_keepalives_idle = 5
-tcp_keepalives_interval = 2
-tcp_keepalives_count = 3
-log_destination = 'stderr'
-logging_collector = off
-log_line_prefix = '%%m [%%p] %%a '
-`
-
 func (p *place) configuration() string { return p.volume.Path("tripod", "postgresql.conf") }
 func (p *place) clients() string       { return p.volume.Path("tripod", "pg_hba.conf") }
 func (p *place) passfile() string      { return p.volume.Path("tripod", "passfile") }
 
-// writeConfiguration puts every file in place that a start or a reload reads.
-func (p *place) writeConfiguration(s *agentv1.DatabaseSettings, replica bool) error {
-	conninfo, waits := "", synchronous(s.GetWaitFor())
-	if replica {
-		waits = synchronous([]string{undecided})
-		if a := s.GetPrimaryAddress(); a != "" {
-			c, err := p.conninfo(a, "application_name="+s.GetCluster())
-			if err != nil {
-				return err
-			}
-			conninfo = c
-		}
+// chosenRules has the rules for clients, whether or not the gate is open.
+func (p *place) chosenRules() string { return p.volume.Path("tripod", "clients.conf") }
+
+// ownSettings are those of parameters.Owned in which the guard does not leave PostgreSQL's default.
+func (p *place) ownSettings(s *agentv1.DatabaseSettings, replica bool) (map[string]string, error) {
+	own := map[string]string{
+		"data_directory": p.data(), "hba_file": p.clients(), "ident_file": p.volume.Path("tripod", "pg_ident.conf"),
+		"listen_addresses": "*", "port": strconv.Itoa(p.cfg.Port), "unix_socket_directories": p.volume.Path("run"),
+		"ssl": "on", "ssl_cert_file": p.served(), "ssl_key_file": p.served(),
+		"fsync": "on", "full_page_writes": "on", "wal_log_hints": "on", "recovery_init_sync_method": initSync(kernelRelease()),
+		"cluster_name": s.GetCluster(), "hot_standby": "on", "recovery_target_timeline": "latest",
+		"synchronous_commit": "on", "synchronous_standby_names": synchronous(s.GetWaitFor()),
+		"log_destination": "stderr", "logging_collector": "off", "log_line_prefix": "%m [%p] %a ",
+		// By this the agent tells a guard that passes settings on from an older one.
+		"tripod_guard.takes": "every setting",
 	}
-	certificate, key, err := p.certificate(s.GetCluster())
-	if err != nil {
-		return fmt.Errorf("make the database's certificate: %w", err)
-	}
-	text := fmt.Sprintf(settings, p.data(), p.clients(), p.volume.Path("tripod", "pg_ident.conf"),
-		p.cfg.Port, p.volume.Path("run"), certificate, key, quote(s.GetCluster()), quote(waits), quote(conninfo), initSync(kernelRelease()))
-	for _, name := range sortedKeys(options) {
-		if value := cmp.Or(s.GetOptions()[name], options[name]); value != "" {
-			text += fmt.Sprintf("%s = '%s'\n", name, quote(value))
-		}
-	}
+	maps.Copy(own, slotSettings(s, replica))
 	if !replica {
 		// Begun anew by itself it would show what waited for a standby: see gate.go.
-		text += "restart_after_crash = off\n"
+		own["restart_after_crash"] = "off"
+		return own, nil
 	}
-	text += least(s.GetOptions()["synchronous_commit"])
+	own["synchronous_standby_names"] = synchronous([]string{undecided})
+	if s.GetPrimaryAddress() == "" {
+		return own, nil
+	}
+	var err error
+	own["primary_conninfo"], err = p.conninfo(s.GetPrimaryAddress(), "application_name="+s.GetCluster())
+	return own, err
+}
+
+// writeConfiguration puts every file in place that a start or a reload reads.
+func (p *place) writeConfiguration(s *agentv1.DatabaseSettings, replica bool) error {
+	own, err := p.ownSettings(s, replica)
+	if err != nil {
+		return err
+	}
+	if _, err := p.serveCertificate(); err != nil {
+		return err
+	}
+	options := s.GetOptions()
+	chosen, _ := userSettings(options) // vet has named what is left out
+	text := "# Written by tripod-guard before every start; edits are lost.\ninclude_if_exists = 'slots.conf'\n" +
+		parameters.Format(chosen) + parameters.Format(own) + least(options[parameters.Commits])
 	if p.cfg.Apart {
 		text += apart
 	}
 	p.follows.Store(new(s.GetPrimaryAddress()))
+	p.gate.choose(options[parameters.Rules])
 	for path, content := range map[string]string{
 		p.configuration():                        text,
 		p.clients():                              p.gate.rules(),
-		p.volume.Path("tripod", "pg_ident.conf"): "",
+		p.chosenRules():                          options[parameters.Rules],
+		p.volume.Path("tripod", "pg_ident.conf"): options[parameters.UserMaps],
 	} {
+		// Each write waits for the disk, and a promotion for the writes.
+		if was, err := os.ReadFile(path); err == nil && string(was) == content {
+			continue
+		}
 		if err := p.writeOwned(path, []byte(content), 0o600); err != nil {
 			return err
 		}
@@ -146,19 +121,12 @@ func (p *place) conninfo(address string, more ...string) (string, error) {
 		"keepalives_count=3", "tcp_user_timeout=4000"}, more...), " "), nil
 }
 
-// quote is for a value between single quotes in a configuration file or in SQL.
+// quote is for a value between single quotes in SQL.
 func quote(s string) string { return strings.ReplaceAll(s, "'", "''") }
 
 func escapePass(s string) string { return strings.NewReplacer(`\`, `\\`, `:`, `\:`).Replace(s) }
 
-func sortedKeys(m map[string]string) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
-}
+func sortedKeys(m map[string]string) []string { return slices.Sorted(maps.Keys(m)) }
 
 func (p *place) secret(name string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(p.cfg.Secrets, name))
@@ -211,34 +179,4 @@ func (p *place) ownFolder(path string) error {
 		return err
 	}
 	return p.own(path)
-}
-
-// certificate makes the database's own certificate once. Clients that require
-// TLS need no more; those that verify get the file from the volume.
-func (p *place) certificate(name string) (certFile, keyFile string, err error) {
-	certFile, keyFile = p.volume.Path("tripod", "server.crt"), p.volume.Path("tripod", "server.key")
-	if _, err := os.Stat(keyFile); err == nil {
-		return certFile, keyFile, nil
-	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return "", "", err
-	}
-	now := time.Now()
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(now.UnixNano()), Subject: pkix.Name{CommonName: name},
-		NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(20, 0, 0),
-	}
-	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		return "", "", err
-	}
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return "", "", err
-	}
-	if err := p.writeOwned(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), 0o600); err != nil {
-		return "", "", err
-	}
-	return certFile, keyFile, p.writeOwned(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600)
 }

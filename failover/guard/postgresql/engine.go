@@ -1,4 +1,4 @@
-// Package postgresql runs a PostgreSQL 15 (15.13 or newer) as the guard's child.
+// Package postgresql runs PostgreSQL 15 or newer as the guard's child.
 package postgresql
 
 import (
@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -26,11 +25,16 @@ import (
 
 // Config of an engine.
 type Config struct {
-	// Programs is the folder of postgres, initdb, pg_rewind and the others.
+	// Programs is the folder of postgres, initdb, pg_rewind and the others. Without
+	// programs of the copy's version there, they are looked for.
 	Programs string
+	// TLS is a folder with the tls.crt and tls.key that clients are shown. It may be missing.
+	TLS string
+	// Adopt is the folder on the volume in which the first primary has a database already, or is empty.
+	Adopt string
 	// Secrets is a folder with the files of the credentials Secret:
-	// database, client-user, client-password, monitor-password and
-	// replication-password.
+	// monitor-password and replication-password, and for a database that the
+	// guard makes database, client-user and client-password.
 	Secrets string
 	Port    int
 	// Cluster names this copy towards the source of a base copy.
@@ -46,7 +50,11 @@ type place struct {
 	cfg       Config
 	volume    *volume.Volume
 	processes *process.Supervisor
+	installed []installation
 	gate      gate
+	// serving orders the writers of the certificate; badCertificate is why the given one is not served.
+	serving        sync.Mutex
+	badCertificate atomic.Pointer[error]
 	// transferred is the progress of the copy or rewind under way, or nil.
 	transferred atomic.Pointer[agentv1.WorkProgress]
 	// follows is the primary's address in the configuration that was written last.
@@ -60,13 +68,12 @@ type Engine struct {
 	*waits
 
 	settings *agentv1.DatabaseSettings
-	// started are the options with which the running database started.
-	started map[string]string
-	facts   atomic.Pointer[agentv1.SettingFacts]
-	// libraries are what the next start loads; empty without the module.
-	libraries string
-	child     *process.Process
-	waiting   sync.WaitGroup
+	tuning
+	facts atomic.Pointer[agentv1.SettingFacts]
+	// module is the file that the next start loads; empty without the module.
+	module  string
+	child   *process.Process
+	waiting sync.WaitGroup
 	// recovering is true once the running replica was seen in recovery.
 	recovering atomic.Bool
 }
@@ -75,11 +82,11 @@ type Engine struct {
 // are called one at a time, and never beside the engine's.
 type Copies struct{ *place }
 
-// New finishes a swap of copies that a crash interrupted.
+// New finishes a swap of copies that a crash interrupted. The supervisor must not run yet.
 func New(cfg Config, v *volume.Volume, p *process.Supervisor) (*Engine, *Copies, error) {
-	at := &place{cfg: cfg, volume: v, processes: p}
+	at := &place{cfg: cfg, volume: v, processes: p, installed: installed(cfg.Programs)}
 	copies := &Copies{at}
-	if err := copies.recoverSwap(); err != nil {
+	if err := errors.Join(at.claim(), copies.recoverSwap()); err != nil {
 		return nil, nil, fmt.Errorf("recover the volume: %w", err)
 	}
 	return &Engine{place: at, waits: newWaits(), settings: &agentv1.DatabaseSettings{}}, copies, nil
@@ -135,9 +142,21 @@ func (e *Engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 
 // arrange puts the files of a start in place, and returns the arguments of postgres.
 func (e *Engine) arrange(ctx context.Context, s *agentv1.DatabaseSettings, replica bool) ([]string, error) {
+	if _, err := choose(e.installed, e.data()); err != nil {
+		return nil, err
+	}
 	Tuner{e}.take(ctx, s, true)
 	e.recovering.Store(false)
-	args := append([]string{"-D", e.data(), "--config-file=" + e.configuration()}, e.preload()...)
+	altered, _, err := e.altered()
+	if err != nil {
+		return nil, err
+	}
+	args := append([]string{"-D", e.data(), "--config-file=" + e.configuration()}, e.preload(altered)...)
+	if replica && !exists(e.data("standby.signal")) {
+		if err := e.dropLogicalSlots(); err != nil {
+			return nil, err
+		}
+	}
 	if replica {
 		c, err := e.control(ctx)
 		if err != nil {
@@ -146,7 +165,7 @@ func (e *Engine) arrange(ctx context.Context, s *agentv1.DatabaseSettings, repli
 		if err := e.dropUnwritten(ctx, c); err != nil {
 			return nil, fmt.Errorf("look for timelines without a record: %w", err)
 		}
-		args = append(args, Tuner{e}.raisedLimits(c)...)
+		args = append(args, Tuner{e}.raisedLimits(c, altered)...)
 	}
 	if err := e.setStandbySignal(replica); err != nil {
 		return nil, err
@@ -323,13 +342,6 @@ func (e *Engine) Listening(ctx context.Context) bool {
 		return true
 	}
 	return !errors.Is(err, syscall.ECONNREFUSED)
-}
-
-func (p *place) program(name string) string { return filepath.Join(p.cfg.Programs, name) }
-
-func (p *place) environment() []string {
-	return []string{"LC_ALL=C.UTF-8", "LANG=C.UTF-8", "PATH=" + p.cfg.Programs + ":/usr/bin:/bin",
-		"HOME=" + p.volume.Path("run"), "PGPASSFILE=" + p.passfile()}
 }
 
 // tool runs one of PostgreSQL's programs as the database's user.

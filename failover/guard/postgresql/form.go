@@ -1,13 +1,16 @@
 package postgresql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"strings"
 
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/failover/guard/volume"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -19,8 +22,6 @@ const formed = "tripod.formed"
 // which cluster began each timeline: a returning primary reads there who left
 // its history.
 var schema = []string{
-	"CREATE ROLE " + ReplicationUser + " LOGIN REPLICATION PASSWORD '%[1]s'",
-	"CREATE ROLE " + MonitorUser + " LOGIN PASSWORD '%[2]s'",
 	"GRANT EXECUTE ON FUNCTION pg_catalog.pg_ls_dir(text, boolean, boolean) TO " + ReplicationUser,
 	"GRANT EXECUTE ON FUNCTION pg_catalog.pg_stat_file(text, boolean) TO " + ReplicationUser,
 	"GRANT EXECUTE ON FUNCTION pg_catalog.pg_read_binary_file(text) TO " + ReplicationUser,
@@ -32,8 +33,6 @@ var schema = []string{
 	"ALTER TABLE tripod.probe OWNER TO " + MonitorUser,
 	"ALTER TABLE tripod.lineage OWNER TO " + MonitorUser,
 	actAsMonitor,
-	`CREATE ROLE "%[3]s" LOGIN PASSWORD '%[4]s'`,
-	`CREATE DATABASE "%[5]s" OWNER "%[3]s"`,
 }
 
 // actAsMonitor lets the agent ask over a log sender's connection when clients hold every
@@ -52,22 +51,55 @@ COMMIT;
 	return err
 }
 
+// ownSchema are the statements that make Tripod's roles and schema.
+func (p *place) ownSchema() ([]string, error) {
+	c, err := passwords{p}.read()
+	return append([]string{
+		"CREATE ROLE " + ReplicationUser + " LOGIN REPLICATION PASSWORD '" + quote(c.replication) + "'",
+		"CREATE ROLE " + MonitorUser + " LOGIN PASSWORD '" + quote(c.monitor) + "'",
+	}, schema...), err
+}
+
+// alone runs statements as one transaction in a stopped database, to which nobody can connect.
+func (p *place) alone(ctx context.Context, statements []string, where ...string) error {
+	args := append([]string{"--single"}, where...)
+	settings := parameters.Session()
+	// The statements have passwords.
+	maps.Copy(settings, map[string]string{"exit_on_error": "on", "log_statement": "none", "log_min_error_statement": "panic",
+		"log_min_duration_statement": "-1", "log_min_duration_sample": "-1", "log_transaction_sample_rate": "0",
+		"pgaudit.log": "none", "pg_stat_statements.track": "none"})
+	for name, value := range settings {
+		args = append(args, "-c", name+"="+value)
+	}
+	line := strings.ReplaceAll(strings.Join(statements, "; "), "\n", " ") // a line's end would end the transaction
+	_, err := p.tool(ctx, line+"\n", "postgres", append(args, "postgres")...)
+	return err
+}
+
+// firstStatements make the roles and the application's database; each is one transaction.
+func (e *Copies) firstStatements() (roles, database []string, err error) {
+	roles, err = e.ownSchema()
+	user, err2 := e.secret("client-user")
+	password, err3 := e.secret("client-password")
+	name, err4 := e.secret("database")
+	identifier := func(s string) string { return `"` + strings.ReplaceAll(s, `"`, `""`) + `"` }
+	return append(roles, "CREATE ROLE "+identifier(user)+" LOGIN PASSWORD '"+quote(password)+"'"),
+		[]string{"CREATE DATABASE " + identifier(name) + " OWNER " + identifier(user)}, cmp.Or(err, err2, err3, err4)
+}
+
 // Form makes the first copy beside its place and moves it there when it is
-// whole.
+// whole. With cfg.Adopt it makes none, and takes that database over.
 func (e *Copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
+	if e.cfg.Adopt != "" {
+		return adopter(*e).adopt(ctx, s)
+	}
 	if done, err := e.alreadyFormed(); done || err != nil {
 		return err
 	}
-	var secrets [5]any
-	for i, name := range []string{"replication-password", "monitor-password", "client-user", "client-password", "database"} {
-		value, err := e.secret(name)
-		if err != nil {
-			return err
-		}
-		if strings.Contains(value, `"`) {
-			return fmt.Errorf("%q in the credentials Secret must not hold a double quote", name)
-		}
-		secrets[i] = quote(value)
+	roles, database, err := e.firstStatements()
+	i, missing := choose(e.installed, e.data())
+	if err := cmp.Or(err, missing, parameters.CheckVersion(i.major, i.minor)); err != nil {
+		return err
 	}
 	if err := e.writeConfiguration(s, false); err != nil {
 		return err
@@ -80,16 +112,10 @@ func (e *Copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 		"--data-checksums", "--auth-local=peer", "--auth-host=scram-sha-256", "--no-instructions"); err != nil {
 		return fmt.Errorf("form the first copy: %w", err)
 	}
-	var statements strings.Builder
-	for _, statement := range schema {
-		if strings.Contains(statement, "%[") {
-			statement = fmt.Sprintf(statement, secrets[:]...)
+	for _, statements := range [][]string{roles, database} {
+		if err := e.alone(ctx, statements, "-D", fresh); err != nil {
+			return fmt.Errorf("make the roles of the first copy: %w", err)
 		}
-		statements.WriteString(statement + ";\n")
-	}
-	out, err := e.tool(ctx, statements.String(), "postgres", "--single", "-D", fresh, "-c", "exit_on_error=on", "postgres")
-	if err != nil {
-		return fmt.Errorf("make the roles of the first copy: %w: %s", err, out)
 	}
 	if err := e.writeOwned(fresh+"/"+formed, nil, 0o600); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package postgresql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -18,16 +19,17 @@ import (
 // a switchover's shows what its source holds.
 
 // What pg_hba.conf says. While it is closed it turns away everybody but tripod's own
-// users, who bring the log to the standbys, and the superuser of this machine.
+// users, who bring the log to the standbys, and the superuser of this container: only root
+// and the database's user can enter the socket's folder. A dataset's rules stand in for open.
 const (
 	own = `# Written by tripod-guard before every start; edits are lost.
-local     all          postgres                            peer
-hostssl   replication  ` + ReplicationUser + `             all  scram-sha-256
+` + superuser + `hostssl   replication  ` + ReplicationUser + `             all  scram-sha-256
 hostssl   postgres     ` + ReplicationUser + `             all  scram-sha-256
 hostssl   postgres     ` + MonitorUser + `                 all  scram-sha-256
-hostssl   all          ` + ReplicationUser + `,` + MonitorUser + ` all reject
+host      all,replication ` + ReplicationUser + `,` + MonitorUser + ` all reject
 `
-	open = `hostssl   all          all                                 all  scram-sha-256
+	superuser = "local     all          postgres                            trust\n"
+	open      = `hostssl   all          all                                 all  scram-sha-256
 hostnossl all          all                                 all  reject
 `
 	closed = `# Clients are let in when the standbys have the log up to the start.
@@ -46,7 +48,15 @@ type gate struct {
 	mu sync.Mutex
 	// awaits are the standbys that must have the log first; empty: clients are let in.
 	awaits []string
+	// chosen are the dataset's rules for clients, or empty.
+	chosen string
 	end    func() // of the wait under way
+}
+
+func (g *gate) choose(rules string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.chosen = rules
 }
 
 func (g *gate) missing() []string {
@@ -63,10 +73,12 @@ func (g *gate) await(awaits []string) {
 
 // rules are what pg_hba.conf says now.
 func (g *gate) rules() string {
-	if len(g.missing()) > 0 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if len(g.awaits) > 0 {
 		return own + closed
 	}
-	return own + open
+	return own + cmp.Or(g.chosen, open)
 }
 
 // halt ends the wait under way, if there is one, and returns when it has ended.

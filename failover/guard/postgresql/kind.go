@@ -3,21 +3,28 @@ package postgresql
 import (
 	"context"
 
+	"github.com/spf13/pflag"
+
 	"tripod.dev/tripod/failover/guard"
 	"tripod.dev/tripod/failover/guard/unguarded"
 )
 
 // Kind is PostgreSQL as tripod-guard knows it.
 func Kind() guard.Kind {
+	var cfg Config
+	configAt := func(at guard.Place) Config {
+		cfg.Programs, cfg.Secrets, cfg.Port, cfg.Cluster, cfg.Apart, cfg.User = at.Programs, at.Secrets, at.Port, at.Cluster, at.Apart, at.User
+		return cfg
+	}
 	return guard.Kind{
 		Name: guard.ReleasedDriver, Programs: "/usr/lib/postgresql/15/bin", Port: 5432, User: "postgres",
+		Flags: func(fs *pflag.FlagSet) {
+			fs.StringVar(&cfg.TLS, "tls", "/etc/tripod-db-tls", "folder of the tls.crt and tls.key that PostgreSQL shows its clients; without them it makes its own")
+			fs.StringVar(&cfg.Adopt, "adopt", "", "folder on the volume with a PostgreSQL database that the dataset's first member takes over")
+		},
 		Open:      func(at guard.Place) (guard.Database, error) { return openAt(configAt(at), at) },
 		Unguarded: func(at guard.Place, folder string) unguarded.Database { return Unguarded(configAt(at), folder) },
 	}
-}
-
-func configAt(at guard.Place) Config {
-	return Config{Programs: at.Programs, Secrets: at.Secrets, Port: at.Port, Cluster: at.Cluster, Apart: at.Apart, User: at.User}
 }
 
 func openAt(cfg Config, at guard.Place) (guard.Database, error) {

@@ -19,8 +19,11 @@ type passwords struct{ *place }
 type credentials struct{ replication, monitor, clientUser, client string }
 
 func (p passwords) read() (c credentials, err error) {
-	for name, value := range map[string]*string{"replication-password": &c.replication, "monitor-password": &c.monitor,
-		"client-user": &c.clientUser, "client-password": &c.client} {
+	values := map[string]*string{"replication-password": &c.replication, "monitor-password": &c.monitor}
+	if exists(p.cfg.Secrets, "client-user") { // a database that was taken over keeps its own users
+		values["client-user"], values["client-password"] = &c.clientUser, &c.client
+	}
+	for name, value := range values {
 		if *value, err = p.secret(name); err != nil {
 			return c, err
 		}
@@ -32,21 +35,25 @@ func (p passwords) read() (c credentials, err error) {
 // role is altered once for each change of the Secret, whichever copy is the primary then.
 // The commit waits for no standby, which may need the new password to come back.
 const (
-	passwordsBegin = `\set VERBOSITY terse
-SET standard_conforming_strings = on;
+	ownBegin = `\set VERBOSITY terse
 SET log_statement = none;
+SET pgaudit.log = none;
+SET pg_stat_statements.track = none;
+SET log_min_duration_sample = -1;
+SET log_transaction_sample_rate = 0;
 SET log_min_duration_statement = -1;
 SET log_min_error_statement = panic;
 BEGIN;
 CREATE SCHEMA IF NOT EXISTS tripod_guard;
-CREATE TABLE IF NOT EXISTS tripod_guard.passwords (role text PRIMARY KEY, digest text NOT NULL);
+`
+	passwordsBegin = ownBegin + `CREATE TABLE IF NOT EXISTS tripod_guard.passwords (role text PRIMARY KEY, digest text NOT NULL);
 `
 	passwordOfRole = `SELECT format('ALTER ROLE %%I PASSWORD %%L', rolname, '%[2]s') FROM pg_roles WHERE rolname = '%[1]s' AND NOT rolsuper
 	AND coalesce((SELECT digest <> '%[3]x' FROM tripod_guard.passwords WHERE role = rolname), %[4]t) \gexec
 DELETE FROM tripod_guard.passwords WHERE role = '%[1]s' AND digest <> '%[3]x';
 INSERT INTO tripod_guard.passwords VALUES ('%[1]s', '%[3]x') ON CONFLICT DO NOTHING;
 `
-	passwordsCommit = `SET LOCAL synchronous_commit = local;
+	ownCommit = `SET LOCAL synchronous_commit = local;
 SET LOCAL ROLE ` + MonitorUser + `;
 COMMIT;
 `
@@ -57,13 +64,16 @@ COMMIT;
 func (c credentials) statements(salt string) (string, error) {
 	var text strings.Builder
 	for role, password := range map[string]string{ReplicationUser: c.replication, MonitorUser: c.monitor, c.clientUser: c.client} {
+		if role == "" {
+			continue
+		}
 		digest, err := pbkdf2.Key(sha256.New, password, []byte(salt+role), 4096, sha256.Size)
 		if err != nil {
 			return "", err
 		}
 		fmt.Fprintf(&text, passwordOfRole, quote(role), quote(password), digest, role != c.clientUser)
 	}
-	return passwordsBegin + text.String() + passwordsCommit, nil
+	return passwordsBegin + text.String() + ownCommit, nil
 }
 
 func passLine(password string) string {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/failover/guard/postgresql/module"
 )
 
@@ -13,13 +14,13 @@ import (
 // PostgreSQL loads it. One that does not must never keep the database from starting:
 // it then runs without, and the guard says so.
 func (e *Engine) Prepare(ctx context.Context) {
-	e.libraries = ""
+	e.module = ""
 	path, err := e.placeModule()
 	if err == nil {
 		err = e.tryModule(ctx, path)
 	}
 	if err == nil {
-		e.libraries, err = e.beside(ctx, path)
+		e.module = path
 	}
 	e.enforce(err)
 }
@@ -52,33 +53,24 @@ func (e *Engine) tryModule(ctx context.Context, path string) error {
 	return nil
 }
 
-// beside returns shared_preload_libraries with the module after those that the
-// configuration, or ALTER SYSTEM, asks for: whoever comes last is asked first.
-func (e *Engine) beside(ctx context.Context, path string) (string, error) {
-	arguments := []string{"-D", e.data(), "-C", "shared_preload_libraries"}
-	if _, err := os.Stat(e.configuration()); err == nil {
-		arguments = append(arguments, "--config-file="+e.configuration())
-	}
-	out, err := e.tool(ctx, "", "postgres", arguments...)
-	if err != nil {
-		return "", fmt.Errorf("ask for the libraries that the database loads: %w", err)
-	}
-	if others := strings.TrimSpace(string(out)); others != "" {
-		return others + ", " + library(path), nil
-	}
-	return library(path), nil
-}
-
 // library is an element of shared_preload_libraries.
 func library(path string) string { return `"` + path + `"` }
 
-// preload are the arguments that make PostgreSQL load the module. On the command line
-// they win over ALTER SYSTEM.
-func (e *Engine) preload() []string {
-	if e.libraries == "" {
+// preload are the arguments that make PostgreSQL load the module after the libraries of the
+// options, or of ALTER SYSTEM: the last one is asked first. The command line wins over both.
+func (e *Engine) preload(altered map[string]string) []string {
+	if e.module == "" {
 		return nil
 	}
-	return []string{"-c", "shared_preload_libraries=" + e.libraries, "-c", "tripod.exempt_role=" + MonitorUser}
+	libraries, has := altered["shared_preload_libraries"]
+	if !has {
+		libraries = e.started["shared_preload_libraries"]
+	}
+	if strings.TrimSpace(libraries) != "" {
+		libraries += ", "
+	}
+	return []string{"-c", "shared_preload_libraries=" + libraries + library(e.module), "-c", "tripod.exempt_role=" + MonitorUser,
+		"-c", "tripod.owned_settings=" + strings.Join(parameters.Owned(), " ") + " "}
 }
 
 // least is the module's setting for a dataset's parameter synchronous_commit: "session"

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -96,6 +97,12 @@ func (r *Rehearsal) count(ctx context.Context, e *Engine) error {
 
 // psql runs statements as the database's owner over the copy's own socket.
 func (e *Engine) psql(ctx context.Context, database, statements string) ([]byte, error) {
-	return e.tool(ctx, statements, "psql", "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1",
+	spec := e.toolSpec("psql", "-X", "-q", "-A", "-t", "-v", "ON_ERROR_STOP=1",
 		"-h", e.volume.Path("run"), "-p", strconv.Itoa(e.cfg.Port), "-U", "postgres", "-d", database, "-f", "-")
+	options := "PGOPTIONS="
+	for name, value := range parameters.Session() {
+		options += " -c " + name + "=" + strings.ReplaceAll(value, " ", `\ `)
+	}
+	spec.Env = append(spec.Env, options)
+	return e.processes.Output(ctx, spec, statements)
 }

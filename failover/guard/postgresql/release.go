@@ -1,14 +1,15 @@
 package postgresql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
+	"slices"
 
 	"tripod.dev/tripod/failover/guard/unguarded"
 	"tripod.dev/tripod/failover/guard/volume"
@@ -18,18 +19,21 @@ import (
 // the plain command starts no other copy of the dataset.
 const releasedFolder = "config"
 
-// guardedSettings are the lines that serve replication and the guard.
-var guardedSettings = regexp.MustCompile(`(?m)^(#|synchronous_standby_names|primary_conninfo|include_if_exists|restart_after_crash|cluster_name|tripod\.).*\n`)
+// guardedSettings serve replication and the guard.
+var guardedSettings = []string{"synchronous_standby_names", "synchronized_standby_slots", "primary_conninfo", "include_if_exists",
+	"restart_after_crash", "cluster_name", "tripod.least_synchronous_commit", "tripod_guard.takes"}
 
-// dropOwn takes nothing along that a user has made depend on Tripod's schema: it fails instead.
-const dropOwn = "DROP OWNED BY " + MonitorUser + ", " + ReplicationUser + "; DROP ROLE " + MonitorUser + ", " + ReplicationUser + ";\n"
+// dropOwn takes nothing along that a user has made depend on Tripod's schemas: it fails instead.
+const dropOwn = "DROP TABLE IF EXISTS tripod_guard.passwords, tripod_guard.altered; DROP SCHEMA IF EXISTS tripod_guard; " +
+	"DROP OWNED BY " + MonitorUser + ", " + ReplicationUser + "; DROP ROLE " + MonitorUser + ", " + ReplicationUser + ";"
 
 // Unguarded says how the released database on a volume is run.
 func Unguarded(cfg Config, volume string) unguarded.Database {
+	i, _ := choose(installed(cfg.Programs), filepath.Join(volume, "data")) // the guard runs it
 	d := unguarded.Database{
-		Start: []string{filepath.Join(cfg.Programs, "postgres"), "-D", filepath.Join(volume, releasedFolder)},
-		Ready: []string{filepath.Join(cfg.Programs, "pg_isready"), "-h", filepath.Join(volume, "run"), "-p", fmt.Sprint(cfg.Port), "-U", "postgres"},
-		Stop:  []string{filepath.Join(cfg.Programs, "pg_ctl"), "stop", "--mode=fast", "-D", filepath.Join(volume, "data")},
+		Start: []string{filepath.Join(i.folder, "postgres"), "-D", filepath.Join(volume, releasedFolder)},
+		Ready: []string{filepath.Join(i.folder, "pg_isready"), "-h", filepath.Join(volume, "run"), "-p", fmt.Sprint(cfg.Port), "-U", "postgres"},
+		Stop:  []string{filepath.Join(i.folder, "pg_ctl"), "stop", "--mode=fast", "-D", filepath.Join(volume, "data")},
 	}
 	if cfg.User != nil {
 		d.UID, d.GID = new(int64(cfg.User.Uid)), new(int64(cfg.User.Gid))
@@ -37,55 +41,75 @@ func Unguarded(cfg Config, volume string) unguarded.Database {
 	return d
 }
 
-// Released is true once Release has written the database's own configuration.
+// Released is true once Release has written the database's own configuration, or has given it back.
+// A takeover that has not come to a start needs no Release either.
 func (e *Copies) Released() bool {
-	_, err := os.Stat(e.volume.Path(releasedFolder, "postgresql.conf"))
-	return err == nil
+	if e.cfg.Adopt != "" {
+		return exists(adopter(*e).begun()) || exists(e.cfg.Adopt, "PG_VERSION") && !exists(e.cfg.Adopt, "standby.signal")
+	}
+	return exists(e.volume.Path(releasedFolder, "postgresql.conf"))
 }
 
-// Release makes a plain PostgreSQL of the stopped primary, with its settings and certificate, and
-// without Tripod's slots, roles and schema. It may be repeated until RemoveGuardFiles.
+// Release makes a plain PostgreSQL of the stopped primary, without Tripod's slots, roles and schemas.
+// A database that was taken over returns to its own folder and configuration; any other keeps the
+// guard's settings, rules and certificate. It may be repeated until RemoveGuardFiles.
 func (e *Copies) Release(ctx context.Context) error {
+	if e.cfg.Adopt != "" {
+		return adopter(*e).giveBack(ctx)
+	}
 	if err := e.writeReleased(); err != nil {
 		return fmt.Errorf("write the database's own configuration: %w", err)
 	}
-	stale, err := filepath.Glob(e.data("pg_replslot", "tripod_*"))
-	for _, path := range append(stale, e.data(formed), e.data("postmaster.pid")) {
+	return e.dropOwn(ctx, "-D", e.volume.Path(releasedFolder))
+}
+
+func (p *place) dropOwn(ctx context.Context, where ...string) error {
+	stale, err := filepath.Glob(p.data("pg_replslot", "tripod_*"))
+	for _, path := range append(stale, p.data(formed), p.data(complete), p.data("postmaster.pid")) {
 		err = errors.Join(err, os.RemoveAll(path))
 	}
-	if err != nil {
+	if err := errors.Join(err, p.ownFolder(p.volume.Path("run"))); err != nil {
 		return err
 	}
-	if _, err := e.tool(ctx, dropOwn, "postgres", "--single", "-D", e.volume.Path(releasedFolder), "-c", "exit_on_error=on", "postgres"); err != nil {
+	if err := p.alone(ctx, []string{dropOwn}, where...); err != nil {
 		// Two idle roles are no reason to keep a database down.
-		fmt.Fprintf(os.Stderr, "tripod-guard: Tripod's roles may be left: %v\nAs the superuser: %s", err, dropOwn)
+		fmt.Fprintf(os.Stderr, "tripod-guard: Tripod's roles may be left: %v\nAs the superuser: %s\n", err, dropOwn)
 	}
 	return ctx.Err()
 }
 
 func (e *Copies) writeReleased() error {
-	from, to := e.volume.Path("tripod")+"/", e.volume.Path(releasedFolder)+"/"
-	err := errors.Join(e.ownFolder(to), e.writeOwned(to+"pg_hba.conf", []byte("local     all          postgres                            peer\n"+open), 0o600))
-	if err != nil {
+	to := e.volume.Path(releasedFolder)
+	settings, err := readSettings(e.configuration())
+	if err := errors.Join(err, e.ownFolder(to)); err != nil {
 		return err
 	}
-	for _, name := range []string{"pg_ident.conf", "server.crt", "server.key", "postgresql.conf"} {
-		content, err := os.ReadFile(from + name)
+	maps.DeleteFunc(settings, func(name, _ string) bool { return slices.Contains(guardedSettings, name) })
+	chosen, _ := os.ReadFile(e.chosenRules()) // an older guard has written none
+	rules := "local     all          postgres                            peer\n" + cmp.Or(string(chosen), open)
+	for _, name := range []string{"hba_file", "ident_file", "ssl_cert_file", "ssl_key_file"} {
+		content, err := os.ReadFile(settings[name])
+		if name == "hba_file" {
+			content = []byte(rules)
+		}
+		settings[name] = filepath.Join(to, filepath.Base(settings[name]))
 		if err != nil {
 			return err
 		}
-		if name == "postgresql.conf" {
-			content = []byte(strings.ReplaceAll(guardedSettings.ReplaceAllString(string(content), ""), "'"+from, "'"+to))
-		}
-		if err := e.writeOwned(to+name, content, 0o600); err != nil {
+		if err := e.writeOwned(settings[name], content, 0o600); err != nil {
 			return err
 		}
 	}
-	return volume.SyncDir(e.volume.Path())
+	return errors.Join(e.writeSettings(filepath.Join(to, "postgresql.conf"), settings), volume.SyncDir(e.volume.Path()))
 }
 
 // RemoveGuardFiles ends a release. Log that was kept aside is the users' data, and stays.
 func (e *Copies) RemoveGuardFiles() error {
+	if e.cfg.Adopt != "" {
+		if err := adopter(*e).moveBack(); err != nil {
+			return err
+		}
+	}
 	if err := os.Rename(e.volume.Path("tripod", "aside"), e.volume.Path("aside")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -26,12 +26,14 @@ const connectionWait = time.Minute
 // patient are the settings of a transfer's connection. It outlasts a disk that stands
 // still, and four minutes of a silent line.
 const patient = "connect_timeout=10 tcp_user_timeout=0 keepalives_interval=2 keepalives_count=120 " +
-	"options='-c wal_sender_timeout=0 -c tcp_user_timeout=0 -c tcp_keepalives_count=120'"
+	"options='-c wal_sender_timeout=0 -c tcp_user_timeout=0 -c tcp_keepalives_count=120 -c idle_session_timeout=0'"
 
 // connect prepares a transfer from the source, and returns its connection string.
 func (e *Copies) connect(ctx context.Context, source *agentv1.SourceFacts, more ...string) (string, error) {
 	// pg_rewind first recovers a crashed copy, and then needs the log that this would recycle.
-	keepLog := &agentv1.DatabaseSettings{Options: map[string]string{"wal_keep_size": "1000TB"}}
+	c, _ := e.control(ctx) // an empty volume has none
+	keepLog := &agentv1.DatabaseSettings{Options: recoveryOptions(c)}
+	keepLog.Options["wal_keep_size"] = "1000TB"
 	if err := e.writeConfiguration(keepLog, false); err != nil {
 		return "", err
 	}
@@ -152,6 +154,9 @@ func copyFile(from, to string) error {
 
 // Copy makes a base copy beside the old one and swaps them.
 func (e *Copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch int64, keepAside bool) error {
+	if err := e.spareAdopted(); err != nil {
+		return err
+	}
 	fresh := e.volume.Path("data.new")
 	err := e.baseCopy(ctx, source, fresh)
 	if err != nil {

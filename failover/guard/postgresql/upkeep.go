@@ -12,19 +12,22 @@ import (
 	"tripod.dev/tripod/failover/guard/process"
 )
 
-// upkeep follows the Secret and the volume beside one running database.
+// upkeep follows the Secrets, ALTER SYSTEM and the volume beside one running database.
 type upkeep struct {
 	*Engine
 	database *process.Process
 	applied  credentials
 	bound    int64
+	sharing
 }
 
 func (u *upkeep) run(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for told := ""; ; {
-		if err := errors.Join(u.boundSlots(), u.renewPasswords(ctx)); err != nil && ctx.Err() == nil && err.Error() != told {
+		state, err := u.state()
+		primary := state == inProduction
+		if err := errors.Join(err, u.boundSlots(), u.renewPasswords(ctx, primary), u.renewCertificate(), u.shareAltered(ctx, primary)); err != nil && ctx.Err() == nil && err.Error() != told {
 			told = err.Error()
 			fmt.Fprintln(os.Stderr, "tripod-guard:", told)
 		}
@@ -36,10 +39,18 @@ func (u *upkeep) run(ctx context.Context) {
 	}
 }
 
-func (u *upkeep) renewPasswords(ctx context.Context) error {
+func (u *upkeep) renewCertificate() error {
+	changed, err := u.serveCertificate()
+	if changed {
+		u.database.Signal(syscall.SIGHUP)
+	}
+	return err
+}
+
+func (u *upkeep) renewPasswords(ctx context.Context, primary bool) error {
 	p := passwords{u.place}
-	if state, err := u.state(); err != nil || state != inProduction {
-		return errors.Join(err, p.follow(ctx, *u.follows.Load()))
+	if !primary {
+		return p.follow(ctx, *u.follows.Load())
 	}
 	wanted, err := p.read()
 	if err != nil || wanted == u.applied {

@@ -9,7 +9,8 @@ import (
 )
 
 // Vacant fails when PostgreSQL's files are anywhere on a volume of which the guard remembers
-// no copy. A new database would hide them, and a base copy might replace them.
+// no copy. A new database would hide them, and a base copy might replace them. The database
+// that is to be taken over does not count: Copy looks for that itself.
 func (e *Copies) Vacant() error {
 	root := e.volume.Path() + "/" // the volume may be a link
 	return filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
@@ -20,14 +21,27 @@ func (e *Copies) Vacant() error {
 			return fmt.Errorf("look for a database on the volume: %w", err)
 		case entry.Type().IsRegular():
 			return nil
-		case entry.IsDir() && e.unfinished(path):
+		case entry.IsDir() && adopter(*e).holds(path), entry.IsDir() && e.unfinished(path):
 			return fs.SkipDir
 		case exists(path, "PG_VERSION") || exists(path, "global", "pg_control"):
 			return fmt.Errorf("%s holds a PostgreSQL database that this guard did not make, and nothing was changed: "+
-				"give the guard an empty volume and restore a dump into its database, or move those files off the volume", path)
+				"let `tripodctl protect` take it over, or move those files off the volume", path)
 		}
 		return nil
 	})
+}
+
+// spareAdopted keeps a base copy from a volume whose database was to be taken over: the
+// Dataset names another cluster first, or this cluster has a database of the same name.
+func (e *Copies) spareAdopted() error {
+	var memory struct{ Formed bool }
+	if err := e.volume.Load(&memory); err != nil || memory.Formed || e.cfg.Adopt == "" {
+		return err
+	}
+	if exists(adopter(*e).begun()) || exists(e.cfg.Adopt, "PG_VERSION") && !e.unfinished(filepath.Clean(e.cfg.Adopt)) {
+		return fmt.Errorf("%s holds a PostgreSQL database, and nothing was changed: only the Dataset's first member takes one over, a standby needs an empty volume", e.cfg.Adopt)
+	}
+	return nil
 }
 
 // unfinished is true for a folder that a guard was filling when it ended. No server has run

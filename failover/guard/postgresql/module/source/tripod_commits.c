@@ -43,6 +43,8 @@ PG_MODULE_MAGIC;
 
 void		_PG_init(void);
 void		tripod_reserve_connections(void);	/* reserved.c */
+void		tripod_define_owned(void);	/* owned.c */
+void		tripod_refuse_owned(Node *statement);
 
 static emit_log_hook_type next_emit_log = NULL;
 static ProcessUtility_hook_type next_utility = NULL;
@@ -287,6 +289,7 @@ utility(PlannedStmt *statement, const char *query, bool read_only, ProcessUtilit
 {
 	Node	   *node = statement->utilityStmt;
 
+	tripod_refuse_owned(node);
 	if (IsA(node, TransactionStmt) &&
 		(((TransactionStmt *) node)->kind == TRANS_STMT_COMMIT_PREPARED ||
 		 ((TransactionStmt *) node)->kind == TRANS_STMT_ROLLBACK_PREPARED))
@@ -313,6 +316,7 @@ _PG_init(void)
 							   "The role whose commits wait for what its session has set.",
 							   NULL, &exempt_role, "", PGC_POSTMASTER, GUC_DISALLOW_IN_AUTO_FILE,
 							   NULL, NULL, NULL);
+	tripod_define_owned();
 	MarkGUCPrefixReserved("tripod");
 	next_emit_log = emit_log_hook;
 	emit_log_hook = emit_log;

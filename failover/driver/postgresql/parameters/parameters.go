@@ -1,0 +1,151 @@
+// Package parameters says what the parameters of a PostgreSQL dataset may be. Hub, agent, guard
+// and tripodctl all ask it, so they agree on which settings are the user's.
+package parameters
+
+import (
+	_ "embed"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Parameters that are no setting of PostgreSQL.
+const (
+	// CopyRate bounds a base copy, as pg_basebackup's --max-rate.
+	CopyRate = "copyRate"
+	// Commits is "on", or "session" where sessions may choose less while no standby is waited for.
+	Commits = "synchronous_commit"
+	// Settings, Rules and UserMaps hold the text of PostgreSQL's files of these names.
+	Settings = "postgresql.conf"
+	Rules    = "pg_hba.conf"
+	UserMaps = "pg_ident.conf"
+)
+
+// maxLength bounds a value: parameters travel with every grant.
+const maxLength = 32 << 10
+
+// ofTheDriver are the parameters that never reach the guard.
+var ofTheDriver = []string{"statefulSet", "credentialsSecret", CopyRate}
+
+// nameList has the settings of PostgreSQL 15 to 18, in lower case and sorted.
+//
+//go:embed names.txt
+var nameList string
+
+var (
+	names     = strings.Fields(nameList)
+	wellNamed = regexp.MustCompile(`^[a-z_][a-z0-9_]*(\.[a-z_][a-z0-9_]*)*$`)
+	rate      = regexp.MustCompile(`^\d+(\.\d+)?[kM]?$`)
+)
+
+// owned are the settings of the guard, by the reason.
+var owned = map[string][]string{
+	"it keeps the files": {"config_file", "data_directory", "external_pid_file", "hba_file", "ident_file"},
+	"it says how the database is reached": {"listen_addresses", "port", "ssl", "ssl_cert_file", "ssl_key_file",
+		"unix_socket_directories", "unix_socket_group", "unix_socket_permissions"},
+	"a commit must outlast a crash": {"data_sync_retry", "fsync", "full_page_writes", "ignore_invalid_pages",
+		"recovery_init_sync_method", "restart_after_crash", "wal_log_hints", "zero_damaged_pages"},
+	"it leads the replication": {"archive_cleanup_command", "cluster_name", "hot_standby", "primary_conninfo", "primary_slot_name",
+		"promote_trigger_file", "recovery_end_command", "recovery_min_apply_delay", "recovery_target", "recovery_target_action",
+		"recovery_target_inclusive", "recovery_target_lsn", "recovery_target_name", "recovery_target_time", "recovery_target_timeline",
+		"recovery_target_xid", "restore_command", "synchronized_standby_slots", Commits, "synchronous_standby_names"},
+	"it reads the log": {"lc_messages", "log_destination", "log_line_prefix", "logging_collector"},
+}
+
+// Owned lists the settings that only the guard sets.
+func Owned() []string {
+	all := slices.Concat(slices.Collect(maps.Values(owned))...)
+	slices.Sort(all)
+	return all
+}
+
+// Harm says why a guard must not run with a setting, or is nil. name is in lower case.
+func Harm(name, value string) error {
+	for reason, settings := range owned {
+		if slices.Contains(settings, name) {
+			return fmt.Errorf("the guard sets %s, because %s", name, reason)
+		}
+	}
+	const fewest = 10 // PostgreSQL's default
+	word := strings.ToLower(strings.TrimSpace(value))
+	number, _ := strconv.Atoi(word)
+	switch {
+	case !wellNamed.MatchString(name) || slices.Contains([]string{"include", "include_dir", "include_if_exists"}, name):
+		return fmt.Errorf("%q is not the name of a setting", name)
+	case strings.HasPrefix(name, "tripod.") || strings.HasPrefix(name, "tripod_guard."):
+		return fmt.Errorf("the guard sets %s", name)
+	case strings.ContainsRune(value, 0):
+		return fmt.Errorf("%s has a zero byte: save it as UTF-8", name)
+	case name == "wal_level" && word == "minimal":
+		return errors.New("standbys need wal_level replica or logical")
+	case name == "log_min_messages" && slices.Contains([]string{"error", "log", "fatal", "panic"}, word):
+		return errors.New("the guard reads warnings in the log: log_min_messages is warning or lower")
+	case (name == "max_wal_senders" || name == "max_replication_slots") && number < fewest:
+		return fmt.Errorf("standbys, copies and the guard need %s of %d or more", name, fewest)
+	}
+	return nil
+}
+
+// CheckSetting says why a dataset cannot have a setting. Only PostgreSQL can judge the value,
+// and an extension's name, which has a dot: the guard asks it.
+func CheckSetting(name, value string) error {
+	lower := strings.ToLower(name)
+	if err := Harm(lower, value); err != nil {
+		return err
+	}
+	if _, known := slices.BinarySearch(names, lower); !known && !strings.Contains(name, ".") {
+		return fmt.Errorf("%s is no setting of PostgreSQL, and none of %s", name, strings.Join(append(slices.Clip(ofTheDriver), Settings, Rules, UserMaps), ", "))
+	}
+	return nil
+}
+
+// Check says why a dataset's member cannot have a parameter.
+func Check(name, value string) error {
+	switch lower := strings.ToLower(name); {
+	case len(value) > maxLength:
+		return fmt.Errorf("%s has %d bytes, and may have %d", name, len(value), maxLength)
+	case name == CopyRate && value != "" && !rate.MatchString(value):
+		return fmt.Errorf("%s is bytes a second, as 512k or 20M", name)
+	case slices.Contains(ofTheDriver, name), name == Commits, name == Rules, name == UserMaps:
+		return nil
+	case name == Settings:
+		settings, err := Parse(value)
+		for _, setting := range slices.Sorted(maps.Keys(settings)) {
+			err = errors.Join(err, CheckSetting(setting, settings[setting]))
+		}
+		return err
+	case strings.HasSuffix(lower, ".conf"):
+		return fmt.Errorf("%s is none of the files %s, %s and %s", name, Settings, Rules, UserMaps)
+	}
+	return CheckSetting(name, value)
+}
+
+// Options are what a guard is given: the settings by their names in lower case, Commits, Rules and
+// UserMaps. A parameter of its own wins over a line of Settings; an empty one counts as absent.
+// What Check refuses is left out and named: an older hub may have stored it.
+func Options(parameters map[string]string) (options map[string]string, leftOut error) {
+	options = map[string]string{}
+	if Check(Settings, parameters[Settings]) == nil {
+		options, _ = Parse(parameters[Settings]) // checked
+	}
+	for _, name := range slices.Sorted(maps.Keys(parameters)) {
+		value := parameters[name]
+		switch err := Check(name, value); {
+		case err != nil:
+			leftOut = errors.Join(leftOut, err)
+		case value == "" || name == Settings || slices.Contains(ofTheDriver, name):
+		case IsFile(name):
+			options[name] = plain(value)
+		default:
+			options[strings.ToLower(name)] = value
+		}
+	}
+	return options, leftOut
+}
+
+// IsFile is true for an option that is the text of a file.
+func IsFile(option string) bool { return option == Rules || option == UserMaps }

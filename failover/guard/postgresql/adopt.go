@@ -1,0 +1,131 @@
+package postgresql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/failover/guard/volume"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// adopter takes the database in cfg.Adopt over, and gives it back. It leaves the database's roles,
+// postgresql.conf and pg_hba.conf as they are, and reads no table.
+type adopter struct{ *place }
+
+// takeOver comes before the guard's schema. The guard works as postgres, and an image may have
+// given the superuser another name. What an earlier guard has left belongs to another dataset.
+const takeOver = `DO $$ BEGIN
+	IF to_regrole('postgres') IS NULL THEN CREATE ROLE postgres LOGIN SUPERUSER; END IF;
+	IF NOT (SELECT rolsuper AND rolcanlogin FROM pg_roles WHERE rolname = 'postgres') THEN
+		RAISE 'the role postgres must be a superuser that may log in';
+	END IF;
+	IF to_regrole('` + MonitorUser + `') IS NOT NULL THEN ` + dropOwn + ` END IF;
+END $$`
+
+func (a adopter) layout() layout {
+	return layout{root: a.volume.Path(), own: filepath.Clean(a.cfg.Adopt), data: a.data()}
+}
+
+// begun is there from before the first change on: what is in the guard's folder then is the database.
+func (a adopter) begun() string { return a.volume.Path("tripod", "adopting") }
+
+// returning is there when a release has only the way back left.
+func (a adopter) returning() string { return a.volume.Path("tripod", "returning") }
+
+// adopt may be repeated after a kill at any moment, until the guard remembers a copy.
+func (a adopter) adopt(ctx context.Context, s *agentv1.DatabaseSettings) error {
+	statements, err := a.ownSchema()
+	if err != nil {
+		return err
+	}
+	if !exists(a.begun()) {
+		if err := a.check(); err != nil {
+			return fmt.Errorf("%s is not taken over, and nothing was changed: %w", a.cfg.Adopt, err)
+		}
+		if err := volume.WriteFile(a.begun(), nil, 0o600); err != nil {
+			return err
+		}
+	}
+	if err := a.layout().moveIn(); err != nil {
+		return err
+	}
+	if err := errors.Join(a.ownFolder(a.volume.Path("run")), a.own(a.data()), os.Chmod(a.data(), 0o700), a.removeLockFile()); err != nil {
+		return err
+	}
+	c, err := a.control(ctx)
+	if _, _, unread := a.altered(); err != nil || unread != nil {
+		return errors.Join(err, unread)
+	}
+	options, _ := trial(a).vet(ctx, s.GetOptions(), nil) // the start names what is refused
+	settings := &agentv1.DatabaseSettings{Cluster: s.GetCluster(), Options: recoveryOptions(c)}
+	maps.Copy(settings.Options, options)
+	if err := a.writeConfiguration(settings, false); err != nil {
+		return err
+	}
+	statements = append(append([]string{takeOver}, statements...), "GRANT CONNECT ON DATABASE postgres TO "+MonitorUser+", "+ReplicationUser)
+	if err := a.alone(ctx, statements, "-D", a.data(), "--config-file="+a.configuration()); err != nil {
+		return fmt.Errorf("give the database Tripod's roles: %w", err)
+	}
+	return nil
+}
+
+// check says why the database cannot be taken over.
+func (a adopter) check() error {
+	l := a.layout()
+	within := func(folder, path string) bool { return strings.HasPrefix(path+"/", folder+"/") }
+	tablespaces, _ := os.ReadDir(filepath.Join(l.own, "pg_tblspc"))
+	inTheWay, _ := os.ReadDir(l.data)
+	log, _ := os.Readlink(filepath.Join(l.own, "pg_wal"))
+	switch {
+	case !within(l.root, l.own):
+		return fmt.Errorf("it is not on the volume %s", l.root)
+	case !exists(l.own, "PG_VERSION") || !exists(l.own, "global", "pg_control"):
+		return errors.New("there is no database; the Dataset's first member must be the cluster that has it")
+	case l.own != l.data && len(inTheWay) > 0:
+		return fmt.Errorf("the guard needs the folder %s, which is not empty", l.data)
+	case exists(l.own, "standby.signal") || exists(l.own, "recovery.signal") || exists(l.own, "backup_label"):
+		return errors.New("it is a standby or a backup: let a plain PostgreSQL recover and promote it first")
+	case len(tablespaces) > 0:
+		return errors.New("it has tablespaces, which a base copy does not renew: move their tables to pg_default, and drop them")
+	case log != "" && (!filepath.IsAbs(log) || l.own == l.root && within(l.root, log)):
+		return fmt.Errorf("pg_wal is a link to %s, which a move would break", log)
+	}
+	i, err := choose(a.installed, l.own)
+	if err != nil {
+		return err
+	}
+	return parameters.CheckVersion(i.major, i.minor)
+}
+
+// holds is true for the folders in which the database may be found before the guard remembers it.
+func (a adopter) holds(path string) bool {
+	l := a.layout()
+	return a.cfg.Adopt != "" && (filepath.Clean(path) == l.own || path == l.data && exists(a.begun()))
+}
+
+// giveBack puts the stopped primary where it was found, for its image's own entry point.
+func (a adopter) giveBack(ctx context.Context) error {
+	if !exists(a.returning()) {
+		if err := a.dropOwn(ctx, "-D", a.data(), "--config-file="+a.configuration(), "--synchronous_standby_names="); err != nil {
+			return err
+		}
+		if err := volume.WriteFile(a.returning(), nil, 0o600); err != nil {
+			return err
+		}
+	}
+	return a.moveBack()
+}
+
+func (a adopter) moveBack() error {
+	l := a.layout()
+	if err := errors.Join(os.RemoveAll(a.volume.Path("run")), l.moveOut()); err != nil {
+		return err
+	}
+	return errors.Join(a.own(l.own), os.Chmod(l.own, 0o700))
+}
