@@ -87,6 +87,7 @@ nothing was moved, 3 a run waits for a person, 4 what became of a run is not kno
 		newPlacementForCommand(&door),
 		newExplainCommand(&door),
 		newLeftBehindCommand(&door),
+		newProtectCommand(&door),
 		newRemoveCommand(&door),
 		newPlansCommand(&door),
 		newPreflightCommand(&door),

@@ -90,8 +90,16 @@ func removalCommand(use, short string, arguments int, prepare preparation) *cobr
 	return c
 }
 
-// removalHub names a member that answers: the stream of an exec uses no dialer of ours.
 func (c *connection) removalHub(ctx context.Context) (*removal.Hub, error) {
+	config, err := c.oneMember(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return removal.NewHub(config)
+}
+
+// oneMember names a member that answers: the stream of an exec uses no dialer of ours.
+func (c *connection) oneMember(ctx context.Context) (*rest.Config, error) {
 	config, err := c.restConfig()
 	if err != nil {
 		return nil, err
@@ -101,7 +109,7 @@ func (c *connection) removalHub(ctx context.Context) (*removal.Hub, error) {
 		return nil, err
 	}
 	config.Host = "https://" + member
-	return removal.NewHub(config)
+	return config, nil
 }
 
 // clusterItself is the context that --context names, taken as a cluster's own API server.

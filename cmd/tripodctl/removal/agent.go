@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/cmd/tripodctl/procedure"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -33,7 +34,7 @@ type agent struct {
 
 // Agent takes Tripod out of the cluster whose own API server config names.
 func Agent(ctx context.Context, config *rest.Config, namespace string) (*Steps, error) {
-	api, err := newClient(config)
+	api, err := procedure.NewClient(config)
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +45,7 @@ func Agent(ctx context.Context, config *rest.Config, namespace string) (*Steps, 
 	s := &Steps{}
 	resources, err := served.ServerPreferredResources()
 	if discovery.IsGroupDiscoveryFailedError(err) {
-		s.note("Not looked at: %v", err)
+		s.Note("Not looked at: %v", err)
 	} else if err != nil {
 		return nil, fmt.Errorf("ask the cluster for its kinds: %w", err)
 	}
@@ -67,23 +68,23 @@ func (a *agent) prepare(ctx context.Context, s *Steps) error {
 		return err
 	}
 	if len(found.marked) > 0 {
-		s.add(a.unmarkAll, "take Tripod's labels and annotations from %d objects, which stay and are not restarted", len(found.marked))
+		s.Add(a.unmarkAll, "take Tripod's labels and annotations from %d objects, which stay and are not restarted", len(found.marked))
 	}
 	if len(found.own) > 0 {
 		slices.Reverse(found.own) // Helm's Secrets before the Deployment that names them
-		s.add(func(ctx context.Context) error { return deleteAndAwait(ctx, a.api, found.own...) }, "delete Tripod's own objects:%s", listed(found.own))
+		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, found.own...) }, "delete Tripod's own objects:%s", listed(found.own))
 	}
 	var namespace corev1.Namespace
 	err = a.api.Get(ctx, client.ObjectKey{Name: a.namespace}, &namespace)
 	switch {
 	case err != nil:
 	case len(found.tenants) > 0:
-		s.note("Namespace %s stays, for objects that are not the agent's:%s", a.namespace, listed(found.tenants))
+		s.Note("Namespace %s stays, for objects that are not the agent's:%s", a.namespace, listed(found.tenants))
 	case a.namespace == v1alpha1.NamespaceSystem || namespace.Labels["app.kubernetes.io/name"] == agentName:
-		s.add(func(ctx context.Context) error { return deleteAndAwait(ctx, a.api, &namespace) }, "delete namespace %s", a.namespace)
+		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, &namespace) }, "delete namespace %s", a.namespace)
 	}
-	if len(s.steps) == 0 {
-		s.note("The cluster has nothing of Tripod.")
+	if s.Empty() {
+		s.Note("The cluster has nothing of Tripod.")
 	}
 	return client.IgnoreNotFound(err)
 }
@@ -107,8 +108,8 @@ func (a *agent) stopFormerCopies(ctx context.Context, s *Steps) error {
 		if !apierrors.IsNotFound(err) {
 			refusals = append(refusals, err)
 		}
-		s.add(func(ctx context.Context) error {
-			return edit(ctx, a.api, &set, func() error {
+		s.Add(func(ctx context.Context) error {
+			return procedure.Edit(ctx, a.api, &set, func() error {
 				if claims := set.Spec.PersistentVolumeClaimRetentionPolicy; claims != nil {
 					claims.WhenScaled = appsv1.RetainPersistentVolumeClaimRetentionPolicyType
 				}
@@ -131,22 +132,22 @@ func (a *agent) stop(ctx context.Context, s *Steps) error {
 			return fmt.Errorf("an agent runs in namespace %s: give --namespace %[1]s. If that agent is another fleet's and stays, it needs the roles and marks: delete only namespace %s", d.Namespace, a.namespace)
 		}
 		bounded, cancel := context.WithTimeout(ctx, unreadyWithin)
-		err := awaitObject(bounded, a.api, &d, "the agent has no session", func() bool { return d.Status.ReadyReplicas == 0 })
+		err := procedure.AwaitObject(bounded, a.api, &d, "the agent has no session", func() bool { return d.Status.ReadyReplicas == 0 })
 		cancel()
 		if err != nil {
 			return errors.New("the agent has a session with its hub, so the cluster is in a fleet. First: tripodctl remove cluster CLUSTER")
 		}
 		a.release = client.ObjectKey{Namespace: d.Annotations["meta.helm.sh/release-namespace"], Name: d.Annotations["meta.helm.sh/release-name"]}
-		s.steps = slices.Insert(s.steps, 0, step{"stop the agent", func(ctx context.Context) error {
-			if err := edit(ctx, a.api, &d, func() error { d.Spec.Replicas = new(int32(0)); return nil }); err != nil {
+		s.AddFirst("stop the agent", func(ctx context.Context) error {
+			if err := procedure.Edit(ctx, a.api, &d, func() error { d.Spec.Replicas = new(int32(0)); return nil }); err != nil {
 				return err
 			}
-			return await(ctx, "the agent's pods have ended", func() (bool, error) {
+			return procedure.Await(ctx, "the agent's pods have ended", func() (bool, error) {
 				var pods corev1.PodList
 				err := a.api.List(ctx, &pods, client.InNamespace(a.namespace), client.MatchingLabels{"app.kubernetes.io/name": agentName})
 				return !slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return p.Status.Phase == corev1.PodRunning }), err
 			})
-		}})
+		})
 	}
 	return nil
 }
@@ -156,7 +157,7 @@ func (a *agent) unmarkAll(ctx context.Context) error {
 	for {
 		found, err := a.scan(ctx)
 		for _, o := range found.marked {
-			err = errors.Join(err, client.IgnoreNotFound(edit(ctx, a.api, o, func() error { unmark(o); return nil })))
+			err = errors.Join(err, client.IgnoreNotFound(procedure.Edit(ctx, a.api, o, func() error { unmark(o); return nil })))
 		}
 		if err != nil || len(found.marked) == 0 {
 			return err

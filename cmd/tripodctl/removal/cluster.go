@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/cmd/tripodctl/procedure"
 	"tripod.dev/tripod/hub/api/jointoken"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -33,7 +34,7 @@ func (h *Hub) Cluster(ctx context.Context, name string) (*Steps, error) {
 	for _, d := range datasets.Items {
 		if d.Member(name) != nil || slices.Contains(d.Status.FormerMembers, name) {
 			refusals = append(refusals, needsCopy(&d, name))
-			s.add(func(ctx context.Context) error { return h.dropCopy(ctx, &d, &cluster) },
+			s.Add(func(ctx context.Context) error { return h.dropCopy(ctx, &d, &cluster) },
 				"take the copy in %s out of Dataset %s/%s; its volume stays", name, d.Namespace, d.Name)
 		}
 	}
@@ -41,7 +42,7 @@ func (h *Hub) Cluster(ctx context.Context, name string) (*Steps, error) {
 		h.dropEndpoints(s, &g, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster == name })
 	}
 	h.deleteCluster(s, &cluster)
-	s.note("Next, with the cluster's own kubeconfig: %s", removeAgent)
+	s.Note("Next, with the cluster's own kubeconfig: %s", removeAgent)
 	return s, errors.Join(refusals...)
 }
 
@@ -59,9 +60,9 @@ func (h *Hub) Fleet(ctx context.Context) (*Steps, error) {
 		h.deleteCluster(s, &cluster)
 	}
 	for _, g := range services.Items {
-		s.note("The name %s ends with the hub's members: enter %v for it in your own DNS.", g.Spec.Host, g.Status.Answers)
+		s.Note("The name %s ends with the hub's members: enter %v for it in your own DNS.", g.Spec.Host, g.Status.Answers)
 	}
-	s.note("Next, for each cluster: %s\nLast, on each member's machine: stop tripod-hub, then tripod-hub erase --config FILE", removeAgent)
+	s.Note("Next, for each cluster: %s\nLast, on each member's machine: stop tripod-hub, then tripod-hub erase --config FILE", removeAgent)
 	return s, errors.Join(refusals...)
 }
 
@@ -95,7 +96,7 @@ func steady(d *v1alpha1.Dataset) error {
 
 // dropCopy also deletes the guard's Secret, for which the agent may have no time left.
 func (h *Hub) dropCopy(ctx context.Context, d *v1alpha1.Dataset, cluster *v1alpha1.Cluster) error {
-	err := edit(ctx, h.api, d, func() error {
+	err := procedure.Edit(ctx, h.api, d, func() error {
 		refusal := needsCopy(d, cluster.Name)
 		d.Spec.Members = slices.DeleteFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool { return m.Cluster == cluster.Name })
 		return refusal
@@ -106,7 +107,7 @@ func (h *Hub) dropCopy(ctx context.Context, d *v1alpha1.Dataset, cluster *v1alph
 	if err != nil || !meta.IsStatusConditionTrue(cluster.Status.Conditions, v1alpha1.ConditionReady) {
 		return err
 	}
-	if there, err := newClient(h.gateway(cluster.Name)); err == nil {
+	if there, err := procedure.NewClient(procedure.Gateway(h.config, cluster.Name)); err == nil {
 		// Without the gateway the Secret stays, and `remove agent` names it.
 		_ = there.Delete(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: d.Namespace, Name: v1alpha1.GuardSecretPrefix + d.Name}})
 	}
@@ -115,7 +116,7 @@ func (h *Hub) dropCopy(ctx context.Context, d *v1alpha1.Dataset, cluster *v1alph
 
 // awaitSyncSet returns when the primary waits for no copy that spec.members has lost.
 func (h *Hub) awaitSyncSet(ctx context.Context, d *v1alpha1.Dataset) error {
-	return awaitObject(ctx, h.api, d, "the primary waits for no removed copy (`tripodctl apps` says how it is)", func() bool {
+	return procedure.AwaitObject(ctx, h.api, d, "the primary waits for no removed copy (`tripodctl apps` says how it is)", func() bool {
 		awaited := slices.Clone(d.Status.SyncTarget)
 		for _, m := range d.Status.Members {
 			if m.Cluster == d.Status.Primary {
@@ -137,8 +138,8 @@ func (h *Hub) dropEndpoints(s *Steps, g *v1alpha1.GlobalService, goes func(v1alp
 	if len(addresses) == 0 || len(addresses) == len(g.Spec.Endpoints) {
 		return
 	}
-	s.add(func(ctx context.Context) error {
-		return edit(ctx, h.api, g, func() error {
+	s.Add(func(ctx context.Context) error {
+		return procedure.Edit(ctx, h.api, g, func() error {
 			g.Spec.Endpoints = slices.DeleteFunc(g.Spec.Endpoints, goes)
 			return nil
 		})
@@ -146,7 +147,7 @@ func (h *Hub) dropEndpoints(s *Steps, g *v1alpha1.GlobalService, goes func(v1alp
 }
 
 func (h *Hub) deleteCluster(s *Steps, cluster *v1alpha1.Cluster) {
-	s.add(func(ctx context.Context) error {
+	s.Add(func(ctx context.Context) error {
 		var secrets corev1.SecretList
 		err := h.api.List(ctx, &secrets, client.InNamespace(jointoken.Namespace))
 		for _, token := range secrets.Items {
@@ -157,6 +158,6 @@ func (h *Hub) deleteCluster(s *Steps, cluster *v1alpha1.Cluster) {
 		if err != nil {
 			return err
 		}
-		return deleteAndAwait(ctx, h.api, cluster)
+		return procedure.DeleteAndAwait(ctx, h.api, cluster)
 	}, "delete Cluster %s and its join tokens; what was placed there goes on running", cluster.Name)
 }

@@ -16,6 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/cmd/tripodctl/procedure"
+	"tripod.dev/tripod/cmd/tripodctl/takeover"
 	"tripod.dev/tripod/failover/guard/unguarded"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -45,20 +47,23 @@ func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, err
 		return nil, err
 	}
 	s := &Steps{}
-	s.add(db.dropStandbys, "keep only the copy in %s in Dataset %s: no failover is possible from then on", db.primary, key)
+	s.Add(db.dropStandbys, "keep only the copy in %s in Dataset %s: no failover is possible from then on", db.primary, key)
 	if db.placement != nil {
-		s.add(db.stopStandbys, "scale StatefulSet %s to 0 in the other clusters, by an override in Placement %s", db.set.Name, db.placement.Name)
+		s.Add(db.stopStandbys, "scale StatefulSet %s to 0 in the other clusters, by an override in Placement %s", db.set.Name, db.placement.Name)
 	} else {
-		s.note("No placement runs the standbys: stop them yourself.")
+		s.Note("No placement runs the standbys: stop them yourself.")
 	}
-	s.add(db.restartPlain, "restart pod %s as a plain PostgreSQL, without Tripod's roles, slots and files: clients have to connect again", db.pod().Name)
-	s.add(func(ctx context.Context) error { return db.editTemplate(ctx, dropGuard) }, "take the guard out of StatefulSet %s, without another restart", db.set.Name)
+	s.Add(db.restartPlain, "restart pod %s as a plain PostgreSQL, without Tripod's roles, slots and files: clients have to connect again", db.pod().Name)
+	s.Add(db.dropGuard, "take the guard out of StatefulSet %s, without another restart", db.set.Name)
 	if err := db.leaveApplications(ctx, s); err != nil {
 		return nil, err
 	}
-	s.add(db.deleteDataset, "delete Dataset %s; the agents delete its guards' Secrets", key)
-	s.note("The standbys' volumes hold outdated copies: they are yours to delete.")
-	s.note("If Git has these objects, stop their syncing first and copy the changes there: the old StatefulSet does not start the database.")
+	s.Add(db.deleteDataset, "delete Dataset %s; the agents delete its guards' Secrets", key)
+	s.Note("The standbys' volumes hold outdated copies: they are yours to delete.")
+	if takeover.TookOver(&db.set) {
+		s.Note("The database returns to its own folder, command and configuration files: the Dataset's parameters end, and ALTER SYSTEM stays.")
+	}
+	s.Note("If Git has these objects, stop their syncing first and copy the changes there: the old StatefulSet does not start the database.")
 	return s, nil
 }
 
@@ -74,7 +79,7 @@ func (db *database) read(ctx context.Context, key client.ObjectKey) (err error) 
 	if d.Spec.Driver != "postgresql" || d.Member(db.primary) == nil {
 		return fmt.Errorf("dataset %s has no primary under Tripod's PostgreSQL guard: annotate it with %s=true, and delete it", key, v1alpha1.AnnotationRetire)
 	}
-	if db.there, err = newClient(db.hub.gateway(db.primary)); err != nil {
+	if db.there, err = procedure.NewClient(procedure.Gateway(db.hub.config, db.primary)); err != nil {
 		return err
 	}
 	key.Name = v1alpha1.StatefulSetOf(d.Name, d.Member(db.primary).Parameters)
@@ -107,7 +112,7 @@ func (db *database) askGuard(ctx context.Context) error {
 	if c == nil || pod.Labels[appsv1.StatefulSetRevisionLabel] != db.set.Status.UpdateRevision {
 		return fmt.Errorf("pod %s has not run its StatefulSet's present template yet. First let the rollout end: tripodctl apps", pod.Name)
 	}
-	out, err := db.hub.exec(ctx, db.primary, client.ObjectKeyFromObject(pod), c.Name, append(releaseCommand(c, db.epoch), "--check"))
+	out, err := procedure.Exec(ctx, db.hub.config, db.primary, client.ObjectKeyFromObject(pod), c.Name, append(releaseCommand(c, db.epoch), "--check"))
 	if err != nil {
 		return fmt.Errorf("ask the guard, which must be of this version: %w", err)
 	}
@@ -127,7 +132,7 @@ func (db *database) unmoved() error {
 
 func (db *database) dropStandbys(ctx context.Context) error {
 	d := &db.dataset
-	if err := edit(ctx, db.hub.api, d, func() error {
+	if err := procedure.Edit(ctx, db.hub.api, d, func() error {
 		d.Spec.Members = slices.DeleteFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool { return m.Cluster != db.primary })
 		return db.unmoved()
 	}); err != nil {
@@ -142,7 +147,7 @@ func (db *database) dropStandbys(ctx context.Context) error {
 // stopStandbys takes nothing else from their clusters: clients there may need the credentials.
 func (db *database) stopStandbys(ctx context.Context) error {
 	p := db.placement
-	return edit(ctx, db.hub.api, p, func() error {
+	return procedure.Edit(ctx, db.hub.api, p, func() error {
 		others := sets.New(p.Status.Left...)
 		for _, decision := range p.Status.Decisions {
 			others.Insert(decision.Cluster)
@@ -166,34 +171,51 @@ func (db *database) stopStandbys(ctx context.Context) error {
 
 // editTemplate changes the StatefulSet where people keep it, and waits until the primary's cluster
 // has the change. No pod is replaced.
-func (db *database) editTemplate(ctx context.Context, change func(*corev1.PodSpec)) error {
+func (db *database) editTemplate(ctx context.Context, change func(*appsv1.StatefulSet) error) error {
 	home, set := db.there, db.set.DeepCopy()
 	if db.placement != nil {
 		home = db.hub.api
 	}
-	if err := edit(ctx, home, set, func() error {
+	if err := procedure.Edit(ctx, home, set, func() error {
 		set.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
-		change(&set.Spec.Template.Spec)
-		return nil
+		return change(set)
 	}); err != nil {
 		return err
 	}
 	releases := func(s *appsv1.StatefulSet) bool {
 		return guardWith("release", s.Spec.Template.Spec.InitContainers) != nil
 	}
-	return awaitObject(ctx, db.there, &db.set, db.primary+" has the changed StatefulSet (see its placement's conditions and overrides)", func() bool {
+	return procedure.AwaitObject(ctx, db.there, &db.set, db.primary+" has the changed StatefulSet (see its placement's conditions and overrides)", func() bool {
 		return db.set.Status.ObservedGeneration == db.set.Generation && releases(&db.set) == releases(set) && guardWith("run", db.set.Spec.Template.Spec.Containers) == nil
+	})
+}
+
+// unguard gives a database that was taken over its own container back.
+func (db *database) unguard(set *appsv1.StatefulSet) error {
+	c := guardWith("run", set.Spec.Template.Spec.Containers)
+	if c == nil {
+		return nil
+	}
+	unguard(&set.Spec.Template.Spec, db.epoch, db.plain)
+	return takeover.Restore(set, c)
+}
+
+func (db *database) dropGuard(ctx context.Context) error {
+	return db.editTemplate(ctx, func(set *appsv1.StatefulSet) error {
+		dropGuard(&set.Spec.Template.Spec)
+		takeover.Forget(set)
+		return nil
 	})
 }
 
 func (db *database) restartPlain(ctx context.Context) error {
 	if len(db.plain.Start) > 0 {
-		if err := db.editTemplate(ctx, func(pod *corev1.PodSpec) { unguard(pod, db.epoch, db.plain) }); err != nil {
+		if err := db.editTemplate(ctx, db.unguard); err != nil {
 			return err
 		}
 	}
 	key := client.ObjectKeyFromObject(db.pod())
-	return await(ctx, fmt.Sprintf("the database is ready (kubectl --context %s -n %s logs %s --all-containers)", db.primary, key.Namespace, key.Name), func() (bool, error) {
+	return procedure.Await(ctx, fmt.Sprintf("the database is ready (kubectl --context %s -n %s logs %s --all-containers)", db.primary, key.Namespace, key.Name), func() (bool, error) {
 		var pod corev1.Pod
 		if err := db.there.Get(ctx, key, &pod); err != nil || pod.DeletionTimestamp != nil {
 			return false, err
@@ -223,8 +245,8 @@ func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
 				db.hub.dropEndpoints(s, &g, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster != db.primary })
 			}
 		}
-		s.add(func(ctx context.Context) error {
-			return edit(ctx, db.hub.api, &app, func() error {
+		s.Add(func(ctx context.Context) error {
+			return procedure.Edit(ctx, db.hub.api, &app, func() error {
 				app.Spec.Datasets = slices.DeleteFunc(app.Spec.Datasets, func(d string) bool { return d == name })
 				return nil
 			})
@@ -235,11 +257,11 @@ func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
 
 func (db *database) deleteDataset(ctx context.Context) error {
 	d := &db.dataset
-	if err := edit(ctx, db.hub.api, d, func() error {
+	if err := procedure.Edit(ctx, db.hub.api, d, func() error {
 		metav1.SetMetaDataAnnotation(&d.ObjectMeta, v1alpha1.AnnotationRetire, "true")
 		return nil
 	}); err != nil {
 		return err
 	}
-	return deleteAndAwait(ctx, db.hub.api, d)
+	return procedure.DeleteAndAwait(ctx, db.hub.api, d)
 }

@@ -1,7 +1,7 @@
-// Package removal holds the ways out of Tripod (docs/leaving.md). Each way reads what is there,
-// and returns a refusal or the steps. Every step may be repeated, and the object that names the
-// work goes last, so an interrupted removal is entered again.
-package removal
+// Package procedure is what tripodctl's commands of several steps share. Such a command reads what is
+// there, says its steps, and carries them out when asked. Every step may be repeated, so an
+// interrupted command is entered again.
+package procedure
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Steps are the changes of one removal, in their order.
+// Steps are the changes of one procedure, in their order.
 type Steps struct {
 	steps []step
 	// notes say what stays, and what a person does next.
@@ -27,11 +27,21 @@ type step struct {
 	do   func(context.Context) error
 }
 
-func (s *Steps) add(do func(context.Context) error, format string, values ...any) {
+// Add appends a step.
+func (s *Steps) Add(do func(context.Context) error, format string, values ...any) {
 	s.steps = append(s.steps, step{fmt.Sprintf(format, values...), do})
 }
 
-func (s *Steps) note(format string, values ...any) {
+// AddFirst puts a step before the others.
+func (s *Steps) AddFirst(says string, do func(context.Context) error) {
+	s.steps = append([]step{{says, do}}, s.steps...)
+}
+
+// Empty is true when there is nothing to do.
+func (s *Steps) Empty() bool { return len(s.steps) == 0 }
+
+// Note appends a line for after the steps.
+func (s *Steps) Note(format string, values ...any) {
 	s.notes = append(s.notes, fmt.Sprintf(format, values...))
 }
 
@@ -71,8 +81,8 @@ func (s *Steps) printNotes(out io.Writer) {
 	}
 }
 
-// edit patches an object as it is now.
-func edit(ctx context.Context, api client.Client, object client.Object, change func() error) error {
+// Edit patches an object as it is now.
+func Edit(ctx context.Context, api client.Client, object client.Object, change func() error) error {
 	return retry.RetryOnConflict(wait.Backoff{Steps: 20, Duration: 50 * time.Millisecond, Jitter: 1}, func() error {
 		if err := api.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
 			return err
@@ -85,8 +95,8 @@ func edit(ctx context.Context, api client.Client, object client.Object, change f
 	})
 }
 
-// await asks until met is true. An error of met is asked about again, and told at the end.
-func await(ctx context.Context, what string, met func() (bool, error)) error {
+// Await asks until met is true. An error of met is asked about again, and told at the end.
+func Await(ctx context.Context, what string, met func() (bool, error)) error {
 	var last error
 	err := wait.PollUntilContextCancel(ctx, 250*time.Millisecond, true, func(context.Context) (done bool, _ error) {
 		done, last = met()
@@ -98,25 +108,25 @@ func await(ctx context.Context, what string, met func() (bool, error)) error {
 	return nil
 }
 
-// awaitObject reads an object until met is true.
-func awaitObject(ctx context.Context, api client.Client, object client.Object, what string, met func() bool) error {
+// AwaitObject reads an object until met is true.
+func AwaitObject(ctx context.Context, api client.Client, object client.Object, what string, met func() bool) error {
 	key := client.ObjectKeyFromObject(object)
-	return await(ctx, what, func() (bool, error) {
+	return Await(ctx, what, func() (bool, error) {
 		err := api.Get(ctx, key, object)
 		return err == nil && met(), err
 	})
 }
 
-// deleteAndAwait returns when the objects are gone. It waits after the last deletion: Endpoints,
+// DeleteAndAwait returns when the objects are gone. It waits after the last deletion: Endpoints,
 // for one, come back while their Service is there.
-func deleteAndAwait[T client.Object](ctx context.Context, api client.Client, objects ...T) error {
+func DeleteAndAwait[T client.Object](ctx context.Context, api client.Client, objects ...T) error {
 	for _, o := range objects {
 		if err := api.Delete(ctx, o); client.IgnoreNotFound(err) != nil {
 			return err
 		}
 	}
 	for _, o := range objects {
-		if err := await(ctx, o.GetName()+" is gone (see its finalizers)", func() (bool, error) {
+		if err := Await(ctx, o.GetName()+" is gone (see its finalizers)", func() (bool, error) {
 			err := api.Get(ctx, client.ObjectKeyFromObject(o), o)
 			return err != nil, client.IgnoreNotFound(err)
 		}); err != nil {

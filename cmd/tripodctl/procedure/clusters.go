@@ -1,0 +1,56 @@
+package procedure
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes/scheme"
+	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/remotecommand"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// NewClient knows the kinds of Kubernetes and of Tripod.
+func NewClient(config *rest.Config) (client.Client, error) {
+	kinds := runtime.NewScheme()
+	if err := errors.Join(scheme.AddToScheme(kinds), v1alpha1.AddToScheme(kinds)); err != nil {
+		return nil, err
+	}
+	config = rest.CopyConfig(config)
+	config.QPS, config.Burst, config.WarningHandlerWithContext = 100, 200, rest.NoWarnings{}
+	return client.New(config, client.Options{Scheme: kinds})
+}
+
+// Gateway leads through the hub to one cluster, with the caller's own rights.
+func Gateway(hub *rest.Config, cluster string) *rest.Config {
+	config := rest.CopyConfig(hub)
+	config.Host += "/clusters/" + cluster
+	return config
+}
+
+// Exec returns what a command prints in a container.
+func Exec(ctx context.Context, hub *rest.Config, cluster string, pod client.ObjectKey, container string, command []string) ([]byte, error) {
+	config := Gateway(hub, cluster)
+	core, err := coreclient.NewForConfig(config)
+	if err != nil {
+		return nil, err
+	}
+	request := core.RESTClient().Post().Namespace(pod.Namespace).Resource("pods").Name(pod.Name).SubResource("exec").
+		VersionedParams(&corev1.PodExecOptions{Container: container, Command: command, Stdout: true, Stderr: true}, scheme.ParameterCodec)
+	stream, err := remotecommand.NewSPDYExecutor(config, "POST", request.URL())
+	if err != nil {
+		return nil, err
+	}
+	var out, complaint bytes.Buffer
+	if err := stream.StreamWithContext(ctx, remotecommand.StreamOptions{Stdout: &out, Stderr: &complaint}); err != nil {
+		return nil, fmt.Errorf("in pod %s of %s: %w: %s", pod, cluster, err, bytes.TrimSpace(complaint.Bytes()))
+	}
+	return out.Bytes(), nil
+}

@@ -1,0 +1,105 @@
+package takeover
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+func (r Request) credentials() string { return r.Set.Name + "-tripod" }
+func (r Request) service() string     { return r.Set.Name + "-copy" }
+func (r Request) all() []string       { return append([]string{r.Cluster}, r.To...) }
+
+func (r Request) named(name string) metav1.ObjectMeta {
+	return metav1.ObjectMeta{Namespace: r.Set.Namespace, Name: name}
+}
+
+// manifests are the hub's objects. The StatefulSet comes last: a hub that has it has all.
+func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1.DatasetMember, needs []client.Object) []client.Object {
+	name := r.Set.Name
+	app := &v1alpha1.Application{ObjectMeta: r.named(name), Spec: v1alpha1.ApplicationSpec{Placements: []string{name}, Datasets: []string{name}}}
+	objects := []client.Object{
+		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.Set.Namespace}},
+		&corev1.Secret{ObjectMeta: r.named(r.credentials()),
+			StringData: map[string]string{"database": s.Largest, "monitor-password": rand.Text(), "replication-password": rand.Text()}},
+		&corev1.Service{ObjectMeta: r.named(r.service()), Spec: corev1.ServiceSpec{
+			Type: corev1.ServiceTypeNodePort, Selector: map[string]string{appsv1.StatefulSetPodNameLabel: name + "-0"}, PublishNotReadyAddresses: true,
+			Ports: []corev1.ServicePort{{Name: "postgresql", Port: 5432, TargetPort: intstr.FromInt(s.Port), NodePort: r.Port}}}},
+		r.placement(name, r.all(), []v1alpha1.ResourceSelector{{APIVersion: "v1", Kind: "Secret", Name: r.credentials()},
+			{APIVersion: "v1", Kind: "Service", Name: r.service()}, {APIVersion: "apps/v1", Kind: "StatefulSet", Name: name}}),
+		&v1alpha1.Dataset{ObjectMeta: r.named(name), Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Protection: r.Protection, Members: members}},
+	}
+	if r.Host != "" {
+		global := &v1alpha1.GlobalService{ObjectMeta: r.named(name), Spec: v1alpha1.GlobalServiceSpec{Host: r.Host}}
+		for _, m := range members {
+			address, _, _ := net.SplitHostPort(m.Address) // joined here
+			global.Spec.Endpoints = append(global.Spec.Endpoints, v1alpha1.ServiceEndpoint{Cluster: m.Cluster, Address: address, Port: r.Port})
+		}
+		objects, app.Spec.Services = append(objects, global), []string{name}
+	}
+	if len(needs) > 0 {
+		var selectors []v1alpha1.ResourceSelector
+		for _, o := range needs {
+			selectors = append(selectors, v1alpha1.ResourceSelector{APIVersion: "v1", Kind: o.GetObjectKind().GroupVersionKind().Kind, Name: o.GetName()})
+		}
+		objects = append(append(objects, needs...), r.placement(name+"-needs", r.To, selectors))
+	}
+	return append(objects, app, set)
+}
+
+// placement deletes nothing when it goes: the database was there before it.
+func (r Request) placement(name string, clusters []string, resources []v1alpha1.ResourceSelector) *v1alpha1.Placement {
+	return &v1alpha1.Placement{ObjectMeta: r.named(name), Spec: v1alpha1.PlacementSpec{
+		Resources: resources, Clusters: v1alpha1.ClusterSelector{Names: clusters}, WhenLost: v1alpha1.WhenLostKeep, WhenRemoved: v1alpha1.WhenRemovedKeepAll}}
+}
+
+// written is an object as a person would write it: with its kind, and without status and empty parts.
+func written(api client.Client, o client.Object) (*unstructured.Unstructured, error) {
+	kind, err := api.GroupVersionKindFor(o)
+	content, err2 := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
+	if err := errors.Join(err, err2); err != nil {
+		return nil, err
+	}
+	u := &unstructured.Unstructured{Object: content}
+	u.SetGroupVersionKind(kind)
+	delete(content, "status")
+	spec, _ := content["spec"].(map[string]any)
+	claims, _ := spec["volumeClaimTemplates"].([]any)
+	for _, claim := range claims {
+		delete(claim.(map[string]any), "status")
+	}
+	for key, value := range spec {
+		if part, is := value.(map[string]any); is && len(part) == 0 {
+			delete(spec, key)
+		}
+	}
+	return u, nil
+}
+
+// PrintManifests writes the hub's objects as YAML.
+func (t *Takeover) PrintManifests(out io.Writer) error {
+	if len(t.objects) == 0 {
+		return fmt.Errorf("the hub has the manifests of %s already: --yes goes on from there", t.Set)
+	}
+	for _, o := range t.objects {
+		text, err := yaml.Marshal(o.Object)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(out, "---\n%s", text)
+	}
+	return nil
+}

@@ -1,0 +1,180 @@
+package takeover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// need is an object of the core group that a pod names.
+type need struct{ kind, name string }
+
+// needsOf lists what a pod names, without the Secrets that the takeover brings.
+func needsOf(pod *corev1.PodSpec) []need {
+	all := []need{{"ServiceAccount", pod.ServiceAccountName}}
+	add := func(kind, name string) { all = append(all, need{kind, name}) }
+	for _, s := range pod.ImagePullSecrets {
+		add("Secret", s.Name)
+	}
+	for _, v := range pod.Volumes {
+		switch {
+		case v.Secret != nil && v.Name != volumeCredentials && v.Name != volumeGuard:
+			add("Secret", v.Secret.SecretName)
+		case v.ConfigMap != nil:
+			add("ConfigMap", v.ConfigMap.Name)
+		case v.PersistentVolumeClaim != nil:
+			add("PersistentVolumeClaim", v.PersistentVolumeClaim.ClaimName)
+		case v.Projected != nil:
+			for _, source := range v.Projected.Sources {
+				if source.Secret != nil {
+					add("Secret", source.Secret.Name)
+				} else if source.ConfigMap != nil {
+					add("ConfigMap", source.ConfigMap.Name)
+				}
+			}
+		}
+	}
+	for _, c := range slices.Concat(pod.InitContainers, pod.Containers) {
+		for _, e := range c.EnvFrom {
+			if e.SecretRef != nil {
+				add("Secret", e.SecretRef.Name)
+			} else if e.ConfigMapRef != nil {
+				add("ConfigMap", e.ConfigMapRef.Name)
+			}
+		}
+		for _, e := range c.Env {
+			if from := e.ValueFrom; from != nil && from.SecretKeyRef != nil {
+				add("Secret", from.SecretKeyRef.Name)
+			} else if from != nil && from.ConfigMapKeyRef != nil {
+				add("ConfigMap", from.ConfigMapKeyRef.Name)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b need) int { return strings.Compare(a.kind+a.name, b.kind+b.name) })
+	return slices.DeleteFunc(slices.Compact(all), func(n need) bool {
+		return n.name == "" || n == need{"ServiceAccount", "default"} || n == need{"ConfigMap", "kube-root-ca.crt"}
+	})
+}
+
+func (t *Takeover) get(ctx context.Context, cluster string, n need) (*unstructured.Unstructured, error) {
+	o := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": n.kind}}
+	return o, t.clusters[cluster].Get(ctx, client.ObjectKey{Namespace: t.Set.Namespace, Name: n.name}, o)
+}
+
+// copyNeeds returns templates of what the pod names and a standby's cluster lacks. The
+// originals stay their owners'.
+func (t *Takeover) copyNeeds(ctx context.Context, set *appsv1.StatefulSet) (copies []client.Object, _ error) {
+	for _, n := range needsOf(&set.Spec.Template.Spec) {
+		o, err := t.get(ctx, t.Cluster, n)
+		lacks := func(cluster string) bool { _, err := t.get(ctx, cluster, n); return err != nil }
+		switch {
+		case apierrors.IsNotFound(err) && n == need{"Secret", t.TLSSecret}:
+			t.miss("%s has no Secret %s/%s for --tls-secret", t.Cluster, t.Set.Namespace, n.name)
+		case apierrors.IsNotFound(err): // an optional one
+		case err != nil:
+			return nil, fmt.Errorf("read %s %s in %s: %w", n.kind, n.name, t.Cluster, err)
+		case !slices.ContainsFunc(t.To, lacks):
+		case o.GetLabels()[v1alpha1.LabelManagedBy] != "":
+			t.miss("%s %s is placed in %s, and not in all of %v: widen its placement", n.kind, n.name, t.Cluster, t.To)
+		default:
+			meta := ownMeta(o)
+			o.Object["metadata"] = map[string]any{"namespace": meta.Namespace, "name": meta.Name}
+			o.SetLabels(meta.Labels)
+			o.SetAnnotations(meta.Annotations)
+			delete(o.Object, "secrets") // a service account's tokens
+			for _, bound := range []string{"volumeName", "dataSource", "dataSourceRef", "selector"} {
+				unstructured.RemoveNestedField(o.Object, "spec", bound)
+			}
+			copies = append(copies, o)
+		}
+	}
+	return copies, nil
+}
+
+// checkCluster names what a cluster lacks for a copy. What the caller may not read is not checked.
+func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1.StatefulSet) {
+	api := t.clusters[cluster]
+	var namespace corev1.Namespace
+	if api.Get(ctx, client.ObjectKey{Name: set.Namespace}, &namespace) == nil && namespace.Labels["pod-security.kubernetes.io/enforce"] == "restricted" {
+		t.miss("the guard runs as root, which namespace %s in %s forbids: label it pod-security.kubernetes.io/enforce=baseline", set.Namespace, cluster)
+	}
+	var services corev1.ServiceList
+	_ = api.List(ctx, &services)
+	for _, s := range services.Items {
+		ours := s.Namespace == set.Namespace && s.Name == t.service()
+		if !ours && slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == t.Port }) {
+			t.miss("Service %s/%s in %s has the node port %d: choose another by --port", s.Namespace, s.Name, cluster, t.Port)
+		}
+	}
+	if cluster == t.Cluster {
+		return
+	}
+	if api.Get(ctx, t.Set, &appsv1.StatefulSet{}) == nil {
+		t.miss("%s has a StatefulSet %s already: delete it there, or leave that cluster out", cluster, t.Set)
+	}
+	for _, claim := range set.Spec.VolumeClaimTemplates {
+		if class := claim.Spec.StorageClassName; class != nil && *class != "" && apierrors.IsNotFound(api.Get(ctx, client.ObjectKey{Name: *class}, &storagev1.StorageClass{})) {
+			t.note("%s has no storage class %s: its copy waits until it has one, or the name is mapped to another.", cluster, *class)
+		}
+	}
+}
+
+// address is where a cluster's node ports are reached.
+func (t *Takeover) address(ctx context.Context, cluster string) string {
+	if given := t.Addresses[cluster]; given != "" {
+		return given
+	}
+	var nodes corev1.NodeList
+	_ = t.clusters[cluster].List(ctx, &nodes, client.Limit(2)) // the flag is asked for below
+	for _, node := range nodes.Items {
+		for _, a := range node.Status.Addresses {
+			if a.Type != corev1.NodeInternalIP {
+				continue
+			}
+			if len(nodes.Items) > 1 {
+				t.note("The copy in %s is reached through node %s alone: give an address that outlasts a node by --address %[1]s=IP.", cluster, node.Name)
+			}
+			return a.Address
+		}
+	}
+	t.miss("say where the node ports of %s are reached: --address %[1]s=IP", cluster)
+	return ""
+}
+
+// guardImage lies beside the agent's.
+func (t *Takeover) guardImage(ctx context.Context) string {
+	var agent appsv1.Deployment
+	if t.clusters[t.Cluster].Get(ctx, client.ObjectKey{Namespace: "tripod-system", Name: "tripod-agent"}, &agent) == nil {
+		image, _, _ := strings.Cut(agent.Spec.Template.Spec.Containers[0].Image, "@")
+		if i := strings.LastIndex(image, "/agent:"); i >= 0 {
+			return image[:i] + "/guard:" + image[i+len("/agent:"):]
+		}
+	}
+	t.miss("name the image of tripod-guard: --guard-image")
+	return ""
+}
+
+// checkOwners names those who would write the StatefulSet again.
+func (t *Takeover) checkOwners(set *appsv1.StatefulSet) {
+	if owner := metav1.GetControllerOf(set); owner != nil {
+		t.miss("%s %s runs this StatefulSet, and would undo the takeover", owner.Kind, owner.Name)
+	}
+	if set.Spec.Replicas != nil && *set.Spec.Replicas != 1 || set.Spec.Ordinals != nil && set.Spec.Ordinals.Start != 0 {
+		t.miss("the StatefulSet must have the one pod %s-0: each cluster holds one copy", set.Name)
+	}
+	if pod := set.Spec.Template.Spec; pod.HostPID || pod.ShareProcessNamespace != nil && *pod.ShareProcessNamespace {
+		t.miss("the guard must be the first process of its container: take hostPID and shareProcessNamespace out")
+	}
+	t.note("If Helm, Argo CD or Flux writes this StatefulSet in %s, stop that first.", t.Cluster)
+}

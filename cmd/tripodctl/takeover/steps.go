@@ -1,0 +1,137 @@
+package takeover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/cmd/tripodctl/procedure"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Steps try everything on the standbys before they touch the database.
+func (t *Takeover) Steps() *procedure.Steps {
+	s := &procedure.Steps{}
+	if len(t.objects) > 0 {
+		var names []string
+		for _, o := range t.objects {
+			names = append(names, o.GetKind()+" "+o.GetName())
+		}
+		s.Add(t.create, "make in the hub what -o yaml prints: %s", strings.Join(names, ", "))
+	}
+	s.Add(t.lend, "lend namespace %s in %s to the hub's namespace of that name", t.Set.Namespace, strings.Join(t.all(), ", "))
+	s.Add(t.awaitStandbys, "wait until a guard runs in %s", strings.Join(t.To, " and "))
+	s.Add(t.handOver, "replace StatefulSet %s in %s by the hub's; its pod and its volume stay", t.Set.Name, t.Cluster)
+	s.Add(t.restart, "restart pod %s under the guard, which adds its roles and renames the database's folder: clients have to connect again", t.pod().Name)
+	for _, note := range t.notes {
+		s.Note("%s", note)
+	}
+	return s
+}
+
+// create leaves what is there: the passwords of an earlier attempt may be in use.
+func (t *Takeover) create(ctx context.Context) error {
+	for _, o := range t.objects {
+		if err := t.hub.Create(ctx, o); client.IgnoreAlreadyExists(err) != nil {
+			return fmt.Errorf("make %s %s: %w", o.GetKind(), o.GetName(), err)
+		}
+	}
+	return nil
+}
+
+func (t *Takeover) lend(ctx context.Context) error {
+	var ours corev1.Namespace
+	if err := t.hub.Get(ctx, client.ObjectKey{Name: t.Set.Namespace}, &ours); err != nil {
+		return err
+	}
+	for cluster, api := range t.clusters {
+		theirs := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ours.Name}}
+		err := api.Get(ctx, client.ObjectKeyFromObject(theirs), theirs)
+		if err == nil && !(v1alpha1.HubNamespace{Name: ours.Name, UID: ours.UID}).Has(theirs.Labels) {
+			err = procedure.Edit(ctx, api, theirs, func() error {
+				metav1.SetMetaDataLabel(&theirs.ObjectMeta, v1alpha1.LabelHubNamespace, string(ours.UID))
+				return nil
+			})
+		}
+		if client.IgnoreNotFound(err) != nil { // the agent makes a namespace that is missing
+			return fmt.Errorf("in %s: %w", cluster, err)
+		}
+	}
+	return nil
+}
+
+// awaitMembers returns when the Dataset's copies in the clusters are as met wants them.
+func (t *Takeover) awaitMembers(ctx context.Context, clusters []string, what string, met func(*v1alpha1.Dataset, v1alpha1.DatasetMemberStatus) bool) error {
+	return procedure.Await(ctx, what, func() (bool, error) {
+		var d v1alpha1.Dataset
+		if err := t.hub.Get(ctx, t.Set, &d); err != nil {
+			return false, err
+		}
+		for _, cluster := range clusters {
+			i := slices.IndexFunc(d.Status.Members, func(m v1alpha1.DatasetMemberStatus) bool { return m.Cluster == cluster })
+			if i < 0 {
+				return false, nil
+			}
+			if m := d.Status.Members[i]; !met(&d, m) {
+				return false, fmt.Errorf("%s: %s %s (tripodctl explain placement %s)", cluster, m.Message, m.Waits, t.Set)
+			}
+		}
+		return true, nil
+	})
+}
+
+// awaitStandbys proves image, volume and rights of the new pod where no client depends on it.
+func (t *Takeover) awaitStandbys(ctx context.Context) error {
+	return t.awaitMembers(ctx, t.To, "the standbys' guards run", func(_ *v1alpha1.Dataset, m v1alpha1.DatasetMemberStatus) bool {
+		return m.Guarded == v1alpha1.Guarded
+	})
+}
+
+// handOver deletes the cluster's own StatefulSet without its pod, and the agent makes the hub's.
+// One that the agent adopted would keep the probes, which the template does not name.
+func (t *Takeover) handOver(ctx context.Context) error {
+	there := t.clusters[t.Cluster]
+	return procedure.Await(ctx, fmt.Sprintf("%s has the hub's objects (tripodctl explain placement %s)", t.Cluster, t.Set), func() (bool, error) {
+		for _, name := range []string{t.credentials(), v1alpha1.GuardSecretPrefix + t.Set.Name} {
+			if err := there.Get(ctx, client.ObjectKey{Namespace: t.Set.Namespace, Name: name}, &corev1.Secret{}); err != nil {
+				return false, err
+			}
+		}
+		var set appsv1.StatefulSet
+		if err := there.Get(ctx, t.Set, &set); err != nil || set.DeletionTimestamp != nil {
+			return false, err
+		}
+		if !TookOver(&set) || set.Labels[v1alpha1.LabelManagedBy] != v1alpha1.ManagedByTripod {
+			return false, there.Delete(ctx, &set, client.Preconditions{UID: &set.UID}, client.PropagationPolicy(metav1.DeletePropagationOrphan))
+		}
+		var pod corev1.Pod
+		err := there.Get(ctx, t.pod(), &pod)
+		return metav1.IsControlledBy(&pod, &set), err
+	})
+}
+
+// restart writes the buffers out first, and asks for a fast shutdown: the signal of a deletion may
+// make PostgreSQL wait for its clients. Without either the restart takes longer, and is as safe.
+func (t *Takeover) restart(ctx context.Context) error {
+	there := t.clusters[t.Cluster]
+	var pod corev1.Pod
+	err := there.Get(ctx, t.pod(), &pod)
+	if err == nil && !slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == volumeGuard }) {
+		_, _ = t.inside(ctx, "CHECKPOINT")
+		if err = there.Delete(ctx, &pod, client.Preconditions{UID: &pod.UID}); err == nil {
+			_, _ = t.inside(ctx, "stop")
+		}
+	}
+	if client.IgnoreNotFound(err) != nil {
+		return err
+	}
+	return t.awaitMembers(ctx, []string{t.Cluster}, "the database runs", func(d *v1alpha1.Dataset, _ v1alpha1.DatasetMemberStatus) bool {
+		return d.Status.Phase == v1alpha1.DatasetSteady
+	})
+}

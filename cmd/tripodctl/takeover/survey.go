@@ -1,0 +1,125 @@
+package takeover
+
+import (
+	"bytes"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+)
+
+//go:embed inside.sh
+var inside string
+
+// The running server is asked, because its files need not be on the volume: Bitnami's image writes
+// them at each start. Of a setting's rows the last counts. What ALTER SYSTEM has set stays in its file.
+const surveyQuery = `SELECT json_build_object(
+	'version', current_setting('server_version_num')::int, 'data', current_setting('data_directory'), 'port', current_setting('port')::int,
+	'standby', pg_is_in_recovery(), 'tls', current_setting('ssl')::boolean,
+	'tablespaces', (SELECT json_agg(spcname) FROM pg_tablespace WHERE oid >= 16384),
+	'awaits', current_setting('synchronous_standby_names'),
+	'ordinary', EXISTS (SELECT FROM pg_roles WHERE rolname = 'postgres' AND NOT (rolsuper AND rolcanlogin)),
+	'largest', (SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY datname = 'postgres', pg_database_size(oid) DESC LIMIT 1),
+	'size', (SELECT pg_size_pretty(sum(pg_database_size(oid))) FROM pg_database),
+	'rules', pg_read_file(current_setting('hba_file')), 'maps', pg_read_file(current_setting('ident_file'), 0, 1000000, true),
+	'settings', (SELECT json_object_agg(lower(name), setting ORDER BY rank) FROM (
+		SELECT name, current_setting(name) AS setting, 0 AS rank FROM pg_settings WHERE name = 'shared_buffers'
+		UNION ALL SELECT name, setting, seqno FROM pg_file_settings WHERE name IS NOT NULL AND sourcefile NOT LIKE '%/postgresql.auto.conf'
+		UNION ALL SELECT name, reset_val, 1000000 FROM pg_settings WHERE source = 'command line') s))`
+
+// survey is what the running database says of itself.
+type survey struct {
+	// User is UID:GID of its files.
+	User          string
+	Version, Port int
+	Data          string
+	Standby, TLS  bool
+	Tablespaces   []string
+	Awaits        string
+	// Ordinary is true when the role postgres is no superuser.
+	Ordinary      bool
+	Largest, Size string
+	Rules, Maps   string
+	Settings      map[string]string
+}
+
+func parseSurvey(answer []byte) (s survey, err error) {
+	user, facts, _ := bytes.Cut(answer, []byte("\n"))
+	s.User = string(user)
+	if err := json.Unmarshal(facts, &s); err != nil {
+		return s, fmt.Errorf("read the database's answer: %w", err)
+	}
+	return s, nil
+}
+
+var (
+	remark      = regexp.MustCompile(`(?m)^\s*(#.*)?(\n|\z)`)
+	otherFile   = regexp.MustCompile(`(?m)^\s*include.*|^[^#]*[\s,]@.*`)
+	trustsHosts = regexp.MustCompile(`(?m)^\s*host[^#\n]*\strust\b`)
+	loopback    = regexp.MustCompile(`\s(127\.[\d./]+|::1/128|localhost)\s`)
+)
+
+// parameters are the database's settings and rules as a Dataset has them.
+func (s survey) parameters(f *findings) map[string]string {
+	settings := maps.Clone(s.Settings)
+	var replaced []string
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		if parameters.CheckSetting(name, settings[name]) != nil {
+			replaced = append(replaced, name)
+			delete(settings, name)
+		}
+	}
+	if len(replaced) > 0 {
+		f.note("The guard sets these itself: %s.", strings.Join(replaced, ", "))
+	}
+	given := map[string]string{parameters.Settings: parameters.Format(settings),
+		parameters.Rules: remark.ReplaceAllString(s.Rules, ""), parameters.UserMaps: remark.ReplaceAllString(s.Maps, "")}
+	maps.DeleteFunc(given, func(_, text string) bool { return text == "" })
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		if err := parameters.Check(name, given[name]); err != nil {
+			f.miss("%v", err)
+		}
+		if line := otherFile.FindString(given[name]); line != "" && parameters.IsFile(name) {
+			f.miss("%s names another file, which the copies would lack: write that file's content into it", name)
+		}
+	}
+	for _, rule := range trustsHosts.FindAllString(given[parameters.Rules], -1) {
+		if !loopback.MatchString(rule) {
+			f.miss("the node port would let in without a password whoever reaches a node: change the rule %q", strings.Join(strings.Fields(rule), " "))
+		}
+	}
+	if strings.Contains(s.Rules, "ldapbindpasswd") || strings.Contains(s.Rules, "radiussecret") {
+		f.note("pg_hba.conf has a password, and whoever may read the Dataset will see it.")
+	}
+	return given
+}
+
+// check names what a guard would refuse, or would change in silence.
+func (s survey) check(r Request, f *findings) {
+	if err := parameters.CheckVersion(s.Version/10000, s.Version%10000); err != nil {
+		f.miss("%v", err)
+	}
+	if s.Standby {
+		f.miss("the database is a standby: name the primary's StatefulSet, or promote this one")
+	}
+	if s.Awaits != "" {
+		f.miss("its commits wait for standbys of its own (%s), and would not any more: empty synchronous_standby_names first", s.Awaits)
+	}
+	if len(s.Tablespaces) > 0 {
+		f.miss("tablespaces are not copied: move the tables of %s to pg_default, and drop the tablespaces", strings.Join(s.Tablespaces, ", "))
+	}
+	if s.Ordinary {
+		f.miss("the guard works as the role postgres: ALTER ROLE postgres SUPERUSER LOGIN, or rename that role")
+	}
+	if s.TLS && r.TLSSecret == "" {
+		f.miss("the database has a certificate, which its clients may verify: name a Secret with one for all copies by --tls-secret, or say --tls-secret none")
+	}
+	if strings.HasPrefix(s.User, "0:") {
+		f.miss("the database's files belong to root")
+	}
+}

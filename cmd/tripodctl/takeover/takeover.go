@@ -1,0 +1,199 @@
+// Package takeover brings a PostgreSQL that runs in a cluster under Tripod, in place
+// (docs/protect-a-database.md). The database runs on untouched until the last step restarts it.
+package takeover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/cmd/tripodctl/procedure"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Request is what a person asks for; the flags of tripodctl protect explain the fields.
+type Request struct {
+	Set        client.ObjectKey
+	Cluster    string
+	To         []string
+	Protection v1alpha1.Protection
+	Host       string
+	Port       int32
+	Addresses  map[string]string
+	TLSSecret  string
+	GuardImage string
+	Data       string
+}
+
+// findings are what keeps a database from being taken over, and what a person should know.
+type findings struct{ missing, notes []string }
+
+func (f *findings) miss(format string, values ...any) {
+	f.missing = append(f.missing, fmt.Sprintf(format, values...))
+}
+
+func (f *findings) note(format string, values ...any) {
+	f.notes = append(f.notes, fmt.Sprintf(format, values...))
+}
+
+// Takeover is one that nothing is missing for.
+type Takeover struct {
+	Request
+	findings
+	config   *rest.Config
+	hub      client.Client
+	clusters map[string]client.Client
+	// objects are for the hub; there are none when an earlier attempt, or a person, has applied them.
+	objects []*unstructured.Unstructured
+	// container is the database's.
+	container string
+}
+
+// Prepare reads what is there, and changes nothing. Its error lists all that is missing.
+func Prepare(ctx context.Context, hub *rest.Config, r Request) (t *Takeover, err error) {
+	t = &Takeover{Request: r, config: hub, clusters: map[string]client.Client{}}
+	if t.hub, err = procedure.NewClient(hub); err != nil {
+		return nil, err
+	}
+	begun, err := t.resume(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, cluster := range t.all() {
+		if t.clusters[cluster], err = procedure.NewClient(procedure.Gateway(hub, cluster)); err != nil {
+			return nil, err
+		}
+	}
+	if !begun {
+		err = t.plan(ctx)
+	}
+	if err == nil && len(t.missing) > 0 {
+		err = fmt.Errorf("%s cannot be protected yet, and nothing was changed:\n- %s", t.Set, strings.Join(t.missing, "\n- "))
+	}
+	return t, err
+}
+
+// resume is true when the hub has the objects. They count then, and not the flags.
+func (t *Takeover) resume(ctx context.Context) (bool, error) {
+	var set appsv1.StatefulSet
+	var d v1alpha1.Dataset
+	noSet, noDataset := t.hub.Get(ctx, t.Set, &set), t.hub.Get(ctx, t.Set, &d)
+	switch err := errors.Join(client.IgnoreNotFound(noSet), client.IgnoreNotFound(noDataset)); {
+	case err != nil:
+		return false, err
+	case noDataset == nil && (d.Home() != t.Cluster || d.Member(t.Cluster).Parameters["credentialsSecret"] != t.credentials()):
+		return false, fmt.Errorf("the hub has a Dataset %s already, which is not of a takeover in %s", t.Set, t.Cluster)
+	case noSet != nil:
+		return false, nil
+	case !TookOver(&set) || noDataset != nil:
+		return false, fmt.Errorf("the hub has a StatefulSet %s already. First give its placement whenRemoved: KeepAll, and delete that placement and the hub's StatefulSet", t.Set)
+	}
+	t.To, t.container = nil, set.Spec.Template.Spec.Containers[0].Name
+	for _, m := range d.Spec.Members[1:] {
+		t.To = append(t.To, m.Cluster)
+	}
+	return true, nil
+}
+
+func (t *Takeover) plan(ctx context.Context) error {
+	members, err := t.members(ctx)
+	if err != nil {
+		return err
+	}
+	var was appsv1.StatefulSet
+	if err := t.clusters[t.Cluster].Get(ctx, t.Set, &was); err != nil {
+		return fmt.Errorf("in %s: %w: `kubectl --context fleet get statefulsets -A` lists them", t.Cluster, err)
+	}
+	s, container, err := t.survey(ctx, &was)
+	if err != nil {
+		return err
+	}
+	s.check(t.Request, &t.findings)
+	t.checkOwners(&was)
+	if t.GuardImage == "" {
+		t.GuardImage = t.guardImage(ctx)
+	}
+	set := guarded(&was, container, s, t.Request, &t.findings)
+	given := s.parameters(&t.findings)
+	given["credentialsSecret"] = t.credentials()
+	for i, m := range members {
+		t.checkCluster(ctx, m.Cluster, set)
+		members[i].Parameters, members[i].Address = given, net.JoinHostPort(t.address(ctx, m.Cluster), fmt.Sprint(t.Port))
+	}
+	needs, err := t.copyNeeds(ctx, set)
+	if err != nil {
+		return err
+	}
+	t.note("PostgreSQL %d has %s in %s, which each standby copies while writes go on: tripodctl apps shows how far.", s.Version/10000, s.Size, s.Data)
+	t.note("A Service of one cluster leads to that cluster's copy, which takes no writes after a move: give clients %s, port %d.",
+		cmp.Or(t.Host, "every member's address and target_session_attrs=read-write"), t.Port)
+	for _, o := range t.manifests(set, s, members, needs) {
+		u, err := written(t.hub, o)
+		if err != nil {
+			return err
+		}
+		t.objects = append(t.objects, u)
+	}
+	return nil
+}
+
+// members are the copies, linked by their regions.
+func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMember, _ error) {
+	regions := map[string]string{}
+	for _, name := range t.all() {
+		var c v1alpha1.Cluster
+		switch err := t.hub.Get(ctx, client.ObjectKey{Name: name}, &c); {
+		case apierrors.IsNotFound(err), regions[name] != "":
+			return nil, fmt.Errorf("%s is not in the fleet, or is named twice: `tripodctl clusters` lists the clusters", name)
+		case err != nil:
+			return nil, err
+		}
+		m := v1alpha1.DatasetMember{Cluster: name, Link: v1alpha1.LinkSynchronous}
+		if regions[name] = c.Spec.Region; c.Spec.Region != regions[t.Cluster] {
+			m.Link = v1alpha1.LinkAsynchronous
+		}
+		members = append(members, m)
+	}
+	near := slices.ContainsFunc(members[1:], func(m v1alpha1.DatasetMember) bool { return m.Link == v1alpha1.LinkSynchronous })
+	switch {
+	case len(t.To) == 0:
+		t.miss("name the clusters that get a copy by --to: `tripodctl clusters` lists them")
+	case !slices.Contains([]v1alpha1.Protection{v1alpha1.ZeroLoss, v1alpha1.MaxAvailability, v1alpha1.Asynchronous}, t.Protection):
+		t.miss("--protection is ZeroLoss, MaxAvailability or Asynchronous")
+	case !near && t.Protection != v1alpha1.Asynchronous:
+		t.miss("%s needs a second cluster in region %s: add one to --to, or say --protection Asynchronous", t.Protection, regions[t.Cluster])
+	}
+	return members, nil
+}
+
+// survey asks each container until one has the database.
+func (t *Takeover) survey(ctx context.Context, set *appsv1.StatefulSet) (s survey, container int, err error) {
+	for i, c := range set.Spec.Template.Spec.Containers {
+		t.container = c.Name
+		answer, refusal := t.inside(ctx, surveyQuery)
+		if refusal == nil {
+			s, err = parseSurvey(answer)
+			return s, i, err
+		}
+		err = errors.Join(err, refusal)
+	}
+	return s, 0, fmt.Errorf("ask the database, which must run: %w", err)
+}
+
+func (t *Takeover) pod() client.ObjectKey {
+	return client.ObjectKey{Namespace: t.Set.Namespace, Name: t.Set.Name + "-0"}
+}
+
+func (t *Takeover) inside(ctx context.Context, what string) ([]byte, error) {
+	return procedure.Exec(ctx, t.config, t.Cluster, t.pod(), t.container, []string{"sh", "-c", inside, "sh", t.Data, what})
+}
