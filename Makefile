@@ -215,6 +215,18 @@ patience: deps module ## A replay, a base copy and a reader stand still for 70 s
 mariadb: deps ## Real MariaDBs under real guards: losses, killed waits, restarts, divergence, switchover and drill
 	$(GO) test ./member-agent/effector -run MariaDB -count 1 -v -mariadb
 
+# The second run hides PostgreSQL 15, so that the guards find 17 on the PATH.
+.PHONY: test-postgresql
+test-postgresql: deps module ## Takeovers, a restore and a major upgrade under real guards; then the guards' tests with PostgreSQL 17
+	@$(MAKE) --no-print-directory deps PACKAGES=patchelf
+	newer=$$(test/postgresql/programs.sh) && $(GO) test ./member-agent/effector -count 1 -timeout 20m -v -run 'Take[no]|TakesOver|Archive|Upgrade' -newer $$newer && \
+		unshare --mount sh -c "mount -t tmpfs none /usr/lib/postgresql && PATH=$$newer:\$$PATH $(GO) test ./member-agent/effector -count 1 -timeout 20m -newer $$newer"
+
+.PHONY: bench-size
+bench-size: deps build ## Takeover, copy, drill, switchover and failover beside the ledger's size, a JSON line a row; TAKEN=20480 COPIED=8192 (MB) CLIENTS=2000 LOG=20 (MB/s)
+	$(GO) test ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS65' \
+		-taken-over $(or $(TAKEN),20480) -copied $(or $(COPIED),8192) -clients $(or $(CLIENTS),2000) -log $(or $(LOG),20)
+
 .PHONY: noise
 noise: deps build ## Disturb a healthy fleet: no role may move; DURATION=2h SEED=7
 	@bin/multikind --name noise noise --duration $(DURATION) --seed $(SEED); code=$$?; bin/multikind --name noise down >/dev/null; exit $$code
