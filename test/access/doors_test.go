@@ -57,6 +57,7 @@ var (
 		sample{"Dataset NS/app", database},
 		sample{"GlobalService NS/app", serving("app.NS.example.test")},
 		sample{"Application NS/app", "spec: {services: [app]}"},
+		sample{"BackupPolicy NS/app", backingUp},
 		sample{"Tombstone NS/app", "spec: {object: {apiVersion: v1, kind: ConfigMap, name: none}, clusters: [NS]}"},
 		sample{"PlacementSlice NS/app", "spec: {placement: NS/none, placementUID: none}"},
 		sample{"RecoveryPlan NS", "spec: {applications: {}}"},

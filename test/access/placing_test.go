@@ -12,6 +12,8 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
+const backingUp = `spec: {application: app, schedules: [{cron: "@daily", keepHours: 48}], stores: [a, b], maxAgeSeconds: 90000, check: {clusters: [north-1], image: check, command: [check]}}`
+
 const applied = `"status":"True","type":"Applied"`
 
 func (f *fleet) teamStaysInItsClusters(t *testing.T) {
@@ -22,6 +24,8 @@ func (f *fleet) teamStaysInItsClusters(t *testing.T) {
 	f.south.lacks(t, "Deployment near/app")
 	refused(t, team.create(ctx, manifest("Dataset near/db", strings.ReplaceAll(database, "north-1", "south-1"))), "cluster south-1")
 	refused(t, team.create(ctx, manifest("GlobalService near/db", strings.ReplaceAll(serving("near.example.test"), "north-1", "south-1"))), "cluster south-1")
+	refused(t, team.create(ctx, manifest("BackupPolicy near/db", strings.ReplaceAll(backingUp, "north-1", "south-1"))), "cluster south-1")
+	refused(t, team.create(ctx, manifest("BackupPolicy near/db", strings.ReplaceAll(backingUp, "@daily", "nightly"))), "five fields")
 
 	must(t, f.root.patch(ctx, "Placement near/app", "spec: {whenLost: Move}"))
 	contains(t, team.awaits(t, "Placement near/app", "Move"), `"tripod.dev/clusters":"north-1"`)
