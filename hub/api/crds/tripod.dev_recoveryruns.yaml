@@ -196,7 +196,9 @@ spec:
             - message: 'backup is for the Failover of one application, with the cluster
                 that restores in both from and to: tripodctl restore writes it so'
               rule: '!has(self.backup) || self.action == ''Failover'' && has(self.application)
-                && !has(self.insteadOf) && has(self.to.cluster) && self.from == self.to'
+                && !has(self.insteadOf) && has(self.to.cluster) && has(self.from.cluster)
+                && self.from.cluster == self.to.cluster && !has(self.from.center)
+                && !has(self.from.region)'
             - message: 'a run''s spec never changes: start another run'
               rule: self == oldSelf
           status:
