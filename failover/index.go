@@ -54,7 +54,7 @@ func newIndex(s *Snapshot) *index {
 	}
 	for _, app := range s.Applications {
 		ix.applications[key(app)] = app
-		for _, name := range app.Spec.Datasets {
+		for _, name := range app.DatasetNames() {
 			d := types.NamespacedName{Namespace: app.Namespace, Name: name}
 			if ix.owner[d] == nil {
 				ix.owner[d] = app
@@ -166,7 +166,7 @@ func (s *Snapshot) applicationOf(d *v1alpha1.Dataset) *v1alpha1.Application {
 func (s *Snapshot) datasetsOf(app *v1alpha1.Application) []*v1alpha1.Dataset {
 	ix := s.indexed()
 	var all []*v1alpha1.Dataset
-	for _, name := range app.Spec.Datasets {
+	for _, name := range app.DatasetNames() {
 		if d := ix.datasets[types.NamespacedName{Namespace: app.Namespace, Name: name}]; d != nil {
 			all = append(all, d)
 		}

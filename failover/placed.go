@@ -71,7 +71,7 @@ func (s planner) chosen(run *v1alpha1.RecoveryRun, plan matcher) []*v1alpha1.App
 	}
 	var out []*v1alpha1.Application
 	for _, app := range s.Applications {
-		if len(app.Spec.Datasets) == 0 || !plan.selects(app) {
+		if len(app.DatasetNames()) == 0 || !plan.selects(app) {
 			continue
 		}
 		moving := s.movedBy(run, s.datasetsOf(app))

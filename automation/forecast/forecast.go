@@ -33,7 +33,7 @@ func Of(plan *v1alpha1.RecoveryPlan, apps []v1alpha1.Application, runs []v1alpha
 		parts = append(parts, "wave rest")
 	}
 	for i := range apps {
-		if plan.Spec.Applications.Selects(&apps[i]) && len(apps[i].Spec.Datasets) > 0 {
+		if plan.Spec.Applications.Selects(&apps[i]) && len(apps[i].DatasetNames()) > 0 {
 			parts = append(parts, "application "+apps[i].Namespace+"/"+apps[i].Name)
 		}
 	}

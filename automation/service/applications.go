@@ -54,7 +54,7 @@ func (c Config) application(ctx context.Context, field, name string) (*v1alpha1.
 // datasetsOf returns the datasets of an application that exist.
 func (c Config) datasetsOf(ctx context.Context, app *v1alpha1.Application) ([]*v1alpha1.Dataset, error) {
 	var datasets []*v1alpha1.Dataset
-	for _, name := range app.Spec.Datasets {
+	for _, name := range app.DatasetNames() {
 		d := &v1alpha1.Dataset{}
 		switch err := c.Objects.Get(ctx, client.ObjectKey{Namespace: app.Namespace, Name: name}, d); {
 		case err == nil:

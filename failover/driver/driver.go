@@ -97,6 +97,8 @@ type Identity struct {
 	// of the primary role runs out, whatever became of driver and agent. So elapsed
 	// time proves nothing of it.
 	Unfenced bool
+	// Empty: its datasets hold no data, so there is no writer to guard.
+	Empty bool
 }
 
 // Dataset names this cluster's copy.
@@ -107,6 +109,14 @@ type Dataset struct {
 	Parameters map[string]string
 	// Peers are the clusters of the other copies. A driver out of process is not told them.
 	Peers []string
+	// Grant is for an Empty driver, which has no copy to look at; nil for others.
+	Grant *Grant
+}
+
+// Grant is the hub's latest word about a copy.
+type Grant struct {
+	Primary bool
+	Epoch   int64
 }
 
 // Key is NAMESPACE/NAME.

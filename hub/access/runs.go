@@ -51,7 +51,7 @@ func judgeTeamsOrder(ctx context.Context, j *judgement, order *v1alpha1.Recovery
 	if !strings.HasPrefix(order.Name, app.Namespace+".") {
 		j.refuse(fmt.Sprintf("the name of a team's run begins with its namespace: call it %s.%s", app.Namespace, order.Name))
 	}
-	for _, name := range app.Spec.Datasets {
+	for _, name := range app.DatasetNames() {
 		dataset, err := get[v1alpha1.Dataset](ctx, j.rules, tripod("datasets"), app.Namespace, name)
 		if err != nil {
 			return err

@@ -25,7 +25,7 @@ func (c *Committed) Application(ctx context.Context, namespace, name string) (*A
 		return nil, err
 	}
 	state := &ApplicationState{Application: app, Serials: map[string]uint64{}}
-	for _, dataset := range app.Spec.Datasets {
+	for _, dataset := range app.DatasetNames() {
 		d, _, err := c.datasets.find(ctx, namespace+"/"+dataset)
 		if err != nil {
 			return nil, err

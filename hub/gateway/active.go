@@ -51,7 +51,7 @@ type location struct {
 // rest in that one cluster. Without datasets it is where its services lead.
 func locate(s ApplicationState) (location, error) {
 	at, err := locateByDatasets(s)
-	if len(s.Application.Spec.Datasets) == 0 {
+	if len(s.Application.DatasetNames()) == 0 {
 		at, err = locateByServices(s)
 	}
 	if err != nil {
@@ -68,7 +68,7 @@ func locate(s ApplicationState) (location, error) {
 func locateByDatasets(s ApplicationState) (location, error) {
 	var at location
 	var reasons []string
-	for i, name := range s.Application.Spec.Datasets {
+	for i, name := range s.Application.DatasetNames() {
 		found := slices.IndexFunc(s.Datasets, func(d *v1alpha1.Dataset) bool { return d.Name == name })
 		if found < 0 {
 			return location{}, fmt.Errorf("its dataset %q does not exist: create it or remove it from spec.datasets", name)

@@ -20,7 +20,7 @@ type reconciler struct{ *Effector }
 // a copy that has no guard everything.
 func (e reconciler) reconcile(ctx context.Context, s *site, role *agentv1.RoleGrant) {
 	d, err := e.driver(role)
-	if d != nil && d.Identity().Unfenced {
+	if d != nil && (d.Identity().Unfenced || d.Identity().Empty) {
 		return
 	}
 	if err := certifier(e).certify(ctx, s); err != nil {

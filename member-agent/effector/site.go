@@ -234,6 +234,9 @@ func (e *Effector) driver(role *agentv1.RoleGrant) (driver.Driver, error) {
 func (e *Effector) dataset(role *agentv1.RoleGrant) driver.Dataset {
 	d := driver.Dataset{Namespace: role.GetDataset().GetNamespace(), Name: role.GetDataset().GetName(),
 		Cluster: e.cfg.Cluster, Parameters: role.GetParameters()}
+	if drv := e.drivers[role.GetDriver()]; drv != nil && drv.Identity().Empty {
+		d.Grant = &driver.Grant{Primary: role.GetRole() == agentv1.Role_ROLE_PRIMARY, Epoch: role.GetEpoch()}
+	}
 	for _, p := range role.GetPeers() {
 		if p.GetCluster() != e.cfg.Cluster {
 			d.Peers = append(d.Peers, p.GetCluster())

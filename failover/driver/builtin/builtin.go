@@ -8,6 +8,7 @@ import (
 	"tripod.dev/tripod/failover/driver/csiaddons"
 	"tripod.dev/tripod/failover/driver/hook"
 	"tripod.dev/tripod/failover/driver/mariadb"
+	"tripod.dev/tripod/failover/driver/place"
 	"tripod.dev/tripod/failover/driver/postgresql"
 	"tripod.dev/tripod/failover/driver/restore"
 )
@@ -20,5 +21,6 @@ func Drivers() catalog.List {
 		mariadb.Entry(),
 		csiaddons.Entry(),
 		hook.Entry(),
+		place.Entry(),
 	}
 }

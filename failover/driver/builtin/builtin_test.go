@@ -65,7 +65,7 @@ func TestEveryEntryTellsTheTruth(t *testing.T) {
 			t.Fatalf("%s would keep an agent without settings from starting: %v", e.Name, err)
 		}
 		// Elapsed time would count as a fence although nothing stops the writer.
-		if id := d.Identity(); id.Name != e.Name || e.Guard == nil && !id.Unfenced {
+		if id := d.Identity(); id.Name != e.Name || e.Guard == nil && !id.Unfenced && !id.Empty {
 			t.Errorf("%s, with guard %v, calls itself %+v", e.Name, e.Guard, id)
 		}
 		if e.Guard != nil && e.Guard.Options == nil {
