@@ -27,10 +27,10 @@ const DefaultRegistry = "tripod.dev"
 // Features are what an agent may do beyond seeing its cluster, each with a
 // ClusterRole of its own: to keep datasets, to move volumes, to apply templates, to apply templates
 // of roles in namespaces, to apply those of roles in the whole cluster, to have
-// Velero back up and restore, and to pass
+// Velero back up and restore, to keep the copies of standby applications, and to pass
 // the gateway's callers on. Without roles there are no clusterroles either,
-// and without datasets no volumes.
-var Features = []string{"datasets", "volumes", "placement", "roles", "clusterroles", "backups", "gateway"}
+// without datasets no volumes, and without placement no standby.
+var Features = []string{"datasets", "volumes", "placement", "roles", "clusterroles", "backups", "standby", "gateway"}
 
 // Params fill the manifest.
 type Params struct {

@@ -17,7 +17,7 @@ imagePullSecrets: []  # [{name: SECRET}], in tripod-system
 
 replicas: 2
 logLevel: info
-# Features that the agent gets no rights for: datasets, volumes, placement, roles, clusterroles, backups, gateway.
+# Features that the agent gets no rights for: datasets, volumes, placement, roles, clusterroles, backups, standby, gateway.
 without: []
 # Lets the hub's members pass people on without the tunnel, for spec.access.mode Direct.
 direct: false

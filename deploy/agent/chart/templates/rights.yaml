@@ -37,8 +37,8 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: tripod-agent}
 subjects:
 - {kind: ServiceAccount, name: tripod-agent, namespace: tripod-system}
 ---
-{{- range $feature := list "datasets" "volumes" "placement" "roles" "clusterroles" "backups" "gateway"}}
-{{- if not (or (has $feature $.Values.without) (and (eq $feature "clusterroles") (has "roles" $.Values.without)) (and (eq $feature "volumes") (has "datasets" $.Values.without)))}}
+{{- range $feature := list "datasets" "volumes" "placement" "roles" "clusterroles" "backups" "standby" "gateway"}}
+{{- if not (or (has $feature $.Values.without) (and (eq $feature "clusterroles") (has "roles" $.Values.without)) (and (eq $feature "volumes") (has "datasets" $.Values.without)) (and (eq $feature "standby") (has "placement" $.Values.without)))}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: tripod-agent-{{$feature}}, labels: {app.kubernetes.io/name: tripod-agent}}
@@ -110,6 +110,20 @@ rules:
 - {apiGroups: [apps, batch], resources: [cronjobs, daemonsets, deployments, replicasets, statefulsets], verbs: [delete]}
 - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [delete]}
 - {apiGroups: [""], resources: [persistentvolumes], verbs: [patch]}
+{{- else if eq $feature "standby"}}
+# The copies of standby applications, which the hub writes through the tunnel, in
+# namespaces that are lent to it or that it makes.
+- {apiGroups: [""], resources: [namespaces], verbs: [create]}
+- apiGroups: [""]
+  resources: [configmaps, persistentvolumeclaims, secrets, serviceaccounts, services]
+  verbs: &write [create, patch, delete]
+- {apiGroups: [apps], resources: [daemonsets, deployments, statefulsets], verbs: *write}
+- {apiGroups: [batch], resources: [cronjobs], verbs: *write}
+# A CronJob that is started does not make up for the turns that ran elsewhere.
+- {apiGroups: [batch], resources: [cronjobs/status], verbs: [patch]}
+- {apiGroups: [autoscaling], resources: [horizontalpodautoscalers], verbs: *write}
+- {apiGroups: [networking.k8s.io], resources: [ingresses, networkpolicies], verbs: *write}
+- {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: *write}
 {{- else if eq $feature "gateway"}}
 # The gateway's callers: this API server judges them by their own rights. To be
 # anybody is as good as all rights, for who holds the agent's token.
