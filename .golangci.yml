@@ -76,6 +76,7 @@ linters:
             - "**/failover/pledge/*.go"
             - "**/failover/trail/*.go"
             - "**/syncer/*.go"
+            - "**/syncer/objects/*.go"
             - "**/backup/*.go"
             - "!**/hub/api/backup/*.go"
             - "**/member-agent/ownership/*.go"
@@ -88,6 +89,7 @@ linters:
             - github.com/robfig/cron/v3
             - k8s.io/apimachinery
             - tripod.dev/tripod/hub/api/
+            - tripod.dev/tripod/member-agent/ownership$
             - tripod.dev/tripod/placement$
           deny:
             - {pkg: crypto/rand, desc: a pure core takes identifiers and chance as arguments}
@@ -162,7 +164,7 @@ linters:
       - path: _test\.go
         linters: [bodyclose, containedctx, errcheck, funlen, interfacebloat]
       # The clock is forbidden in the pure cores, and in nothing else.
-      - path-except: ^(backup/|placement/|placement/render/|failover/|failover/lease/|failover/pledge/|failover/trail/|syncer/|member-agent/ownership/)[^/]+\.go$
+      - path-except: ^(backup/|placement/|placement/render/|failover/|failover/lease/|failover/pledge/|failover/trail/|syncer/|syncer/objects/|member-agent/ownership/)[^/]+\.go$
         text: a pure core
         linters: [forbidigo]
       # A bridge: the messages are those of raft and etcd.

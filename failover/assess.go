@@ -23,12 +23,13 @@ func Assess(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v
 	assessCondition(s, app, v1alpha1.ConditionProtected, datasets, "every dataset is protected as declared")
 	st.Preflight = preflightChecks(s, det, app, datasets, services)
 	deciding, advisory := s.inspect().copyChecks(app, datasets)
-	st.Preflight = append(st.Preflight, deciding...)
+	lacking, noted := standbyChecks(app)
+	st.Preflight = slices.Concat(st.Preflight, deciding, lacking)
 	ready, reason, message := readiness(st.Preflight, run, blocked, len(datasets))
 	if reason == "FenceCoverage" && datasets[0].MovesByRestore() {
 		reason, message = restoreReadiness(st.Preflight, datasets[0])
 	}
-	st.Preflight = slices.Concat(st.Preflight, advisory, s.backups().checks(app))
+	st.Preflight = slices.Concat(st.Preflight, advisory, noted, s.backups().checks(app))
 	assessUpToDate(s, app, datasets)
 	assessObjectives(s, app, datasets)
 	if ready {
@@ -87,7 +88,7 @@ func assessCondition(s *Snapshot, app *v1alpha1.Application, kind string, datase
 }
 
 func missingDatasets(s *Snapshot, app *v1alpha1.Application) string {
-	for _, name := range app.Spec.Datasets {
+	for _, name := range app.DatasetNames() {
 		if s.dataset(types.NamespacedName{Namespace: app.Namespace, Name: name}) == nil {
 			return fmt.Sprintf("dataset %s/%s does not exist: create it or remove it from spec.datasets", app.Namespace, name)
 		}

@@ -175,6 +175,7 @@ func (c course) plannedTarget(moving []*v1alpha1.Dataset) (Target, string) {
 		name = best.Cluster
 	}
 	t, why := weigh(c.Snapshot, c.det, c.was.App, moving, name)
+	why = cmp.Or(why, standbyLacks(c.was.App, name))
 	for _, d := range moving {
 		if why == "" {
 			why = c.copies().unready(c.det, d, name, c.was.Run.Spec.PauseLimit())

@@ -41,11 +41,18 @@ func (x verifying) advance() {
 	if !all {
 		return
 	}
+	starting, over := x.obstacles.starting()
+	if !over {
+		x.heed(starting)
+		return
+	}
 	if h := x.dueHook(v1alpha1.RunCompleted); h != nil {
 		x.hooking.do(h, hookStep+h.Name)
 		return
 	}
-	x.complete()
+	if x.complete(); starting != nil {
+		x.heed(starting)
+	}
 	x.tooLate()
 	x.tellMisspelt()
 	x.hooking.tellFailedHooks()

@@ -105,6 +105,10 @@ func (m *Member) openLeaderWork(context.Context) error {
 	if err != nil {
 		return err
 	}
+	standby, err := m.newStandby()
+	if err != nil {
+		return err
+	}
 	backups, err := m.newBackups()
 	if err != nil {
 		return err
@@ -128,6 +132,7 @@ func (m *Member) openLeaderWork(context.Context) error {
 		{Name: "traffic", Run: inTerm(m.services.traffic.Lead)},
 		{Name: "signer", Run: inTerm(signer.Run)},
 		{Name: "placement", Run: inTerm(m.services.placements.Run)},
+		{Name: "standby", Run: inTerm(standby.Run)},
 		{Name: "notices", Run: inTerm(notices.Run)},
 		{Name: "backups", Run: inTerm(backups.Run)},
 		{Name: "fleet-metrics", Run: inTerm(m.monitoring.fleet.Lead)},

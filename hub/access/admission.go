@@ -116,6 +116,7 @@ func judgeRequest(ctx context.Context, j *judgement, a admission.Attributes, o a
 var kinds = map[string]func(ctx context.Context, j *judgement, before, after runtime.Object) error{
 	"placements":     decoded(judgePlacement),
 	"datasets":       decoded(judgeDataset),
+	"applications":   decoded(judgeApplication),
 	"globalservices": decoded(judgeService),
 	"backuppolicies": decoded(judgeBackupPolicy),
 	"clusters":       decoded(judgeCluster),

@@ -26,7 +26,7 @@ func (r *Rules) Review(ctx context.Context) (accessreview.Review, error) {
 		return accessreview.Review{}, err
 	}
 	v := &review{rules: r, enforced: r.cfg.Server.EnforcedRBAC(), bound: r.boundSubjects(), hosts: &hostOwners{}, found: sets.New[accessreview.Finding]()}
-	for _, resource := range []string{"clusters", "placements", "datasets", "globalservices", "recoveryplans"} {
+	for _, resource := range []string{"clusters", "placements", "datasets", "applications", "globalservices", "recoveryplans"} {
 		objects, err := r.cfg.Client.Resource(tripod(resource)).List(ctx, metav1.ListOptions{})
 		for i := 0; err == nil && i < len(objects.Items); i++ {
 			err = v.object(ctx, resource, &objects.Items[i])

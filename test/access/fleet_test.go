@@ -44,6 +44,7 @@ func TestAccess(t *testing.T) {
 	t.Run("the table holds", f.tableHolds)
 	t.Run("a team stays in its clusters", f.teamStaysInItsClusters)
 	t.Run("a Dataset takes the right to restart its pods", f.datasetRestartsPods)
+	t.Run("a standby application copies what its author could", f.standbyCopiesWhatItsAuthorCould)
 	t.Run("overrides are judged", f.overridesAreJudged)
 	t.Run("a namespace must be lent", f.namespaceMustBeLent)
 	t.Run("bindings mean what was judged", f.bindingsMeanWhatWasJudged)

@@ -1,0 +1,188 @@
+// Package controller keeps standby applications, on the hub's leader. It watches each
+// application's namespace in its clusters, commits what package objects decides, and writes the
+// copies. Objects pass through memory only: the hub stores none of them and logs only their names.
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/cache"
+	"k8s.io/client-go/util/workqueue"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Catalog is the member's warm copy of the hub's clusters and namespaces.
+type Catalog interface {
+	WaitSynced(ctx context.Context) error
+	Cluster(name string) *v1alpha1.Cluster
+	Namespace(name string) *corev1.Namespace
+}
+
+// Config of a Controller. Everything is needed.
+type Config struct {
+	// Hub reads the hub as it is now, and writes Datasets.
+	Hub     client.Client
+	Catalog Catalog
+	// Feed lists and watches one of Tripod's kinds.
+	Feed func(client.Object) (cache.ListerWatcher, error)
+	// WriteStatus fails with a conflict unless the object has the stored resource version, and sets the next one.
+	WriteStatus func(context.Context, client.Object) error
+	// Reach says where a cluster's API server is, and makes a client for it.
+	Reach func(cluster string) (*rest.Config, *http.Client, error)
+	// Admit refuses a copy that a namespace with these labels in the hub may not have.
+	Admit      func(labels map[string]string, copy *unstructured.Unstructured) error
+	Registerer prometheus.Registerer
+	Log        *slog.Logger
+}
+
+// Controller is run once in each term of a leader.
+type Controller struct {
+	config Config
+	writes *prometheus.CounterVec
+}
+
+// New starts nothing.
+func New(config Config) (*Controller, error) {
+	c := &Controller{config: config, writes: prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "tripod_standby_writes_total", Help: "Writes of the objects of standby applications, by what they do and whether the cluster took them.",
+	}, []string{"cluster", "act", "result"})}
+	if err := config.Registerer.Register(c.writes); err != nil {
+		return nil, fmt.Errorf("register the metrics of standby applications: %w", err)
+	}
+	return c, nil
+}
+
+// term is one call of Run.
+type term struct {
+	*Controller
+	applications, datasets cache.SharedIndexInformer
+	// queue has the namespaces in which something has changed.
+	queue workqueue.TypedRateLimitingInterface[string]
+	// keepers are by namespace and application. The goroutine of Run has them.
+	keepers map[string]map[types.UID]*keeper
+}
+
+// Run returns when ctx has ended, and all that it started.
+func (c *Controller) Run(ctx context.Context) error {
+	if err := c.config.Catalog.WaitSynced(ctx); err != nil {
+		return err
+	}
+	t := &term{Controller: c, keepers: map[string]map[types.UID]*keeper{}, queue: workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedControllerRateLimiter[string]())}
+	defer t.queue.ShutDown()
+	var noApplications, noDatasets error
+	t.applications, noApplications = t.inform(&v1alpha1.Application{})
+	t.datasets, noDatasets = t.inform(&v1alpha1.Dataset{})
+	if err := errors.Join(noApplications, noDatasets); err != nil {
+		return fmt.Errorf("watch applications and datasets: %w", err)
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { t.applications.RunWithContext(ctx) })
+	running.Go(func() { t.datasets.RunWithContext(ctx) })
+	running.Go(func() { <-ctx.Done(); t.queue.ShutDown() })
+	for cache.WaitForCacheSync(ctx.Done(), t.applications.HasSynced, t.datasets.HasSynced) {
+		namespace, ended := t.queue.Get()
+		if ended {
+			break
+		}
+		t.assign(ctx, namespace, &running)
+		if err := t.tidy(ctx, namespace); err != nil && ctx.Err() == nil {
+			c.config.Log.Debug("could not tidy up after a standby application", "namespace", namespace, "error", err)
+			t.queue.AddRateLimited(namespace)
+		} else {
+			t.queue.Forget(namespace)
+		}
+		t.queue.Done(namespace)
+	}
+	return ctx.Err()
+}
+
+func (t *term) inform(example client.Object) (cache.SharedIndexInformer, error) {
+	feed, err := t.config.Feed(example)
+	if err != nil {
+		return nil, err
+	}
+	informer := cache.NewSharedIndexInformer(feed, example, 0, cache.Indexers{cache.NamespaceIndex: cache.MetaNamespaceIndexFunc})
+	changed := func(object any) {
+		if name, err := cache.DeletionHandlingObjectToName(object); err == nil {
+			t.queue.Add(name.Namespace)
+		}
+	}
+	_, err = informer.AddEventHandler(cache.ResourceEventHandlerFuncs{AddFunc: changed, UpdateFunc: func(_, now any) { changed(now) }, DeleteFunc: changed})
+	return informer, err
+}
+
+// in are the objects of a namespace. They are shared: read only.
+func in[T any](informer cache.SharedIndexInformer, namespace string) (all []T) {
+	found, _ := informer.GetIndexer().ByIndex(cache.NamespaceIndex, namespace) // the index exists
+	for _, object := range found {
+		all = append(all, object.(T))
+	}
+	return all
+}
+
+// assign gives each standby application of a namespace a keeper for its present spec, and wakes it.
+func (t *term) assign(ctx context.Context, namespace string, running *sync.WaitGroup) {
+	had, now := t.keepers[namespace], map[types.UID]*keeper{}
+	for _, app := range in[*v1alpha1.Application](t.applications, namespace) {
+		if app.Spec.Standby == nil || app.DeletionTimestamp != nil {
+			continue
+		}
+		k := had[app.UID]
+		if k != nil && k.generation == app.Generation {
+			delete(had, app.UID)
+		} else {
+			earlier := k
+			k = newKeeper(t, app)
+			running.Go(func() { k.run(ctx, earlier) })
+		}
+		now[app.UID] = k
+		k.wake()
+	}
+	for _, k := range had {
+		close(k.dismissed)
+	}
+	if t.keepers[namespace] = now; len(now) == 0 {
+		delete(t.keepers, namespace)
+	}
+}
+
+// tidy removes what an application has no use for since its spec has changed: the Dataset of its
+// place, and its status as a standby application. The objects in the clusters stay as they are.
+func (t *term) tidy(ctx context.Context, namespace string) (err error) {
+	for _, app := range in[*v1alpha1.Application](t.applications, namespace) {
+		if app.Spec.Standby == nil && app.Status.Standby != nil {
+			next := app.DeepCopy()
+			next.Status.Standby = nil
+			for _, kind := range []string{v1alpha1.ConditionStandbyReady, v1alpha1.ConditionRunning, v1alpha1.ConditionConflict} {
+				meta.RemoveStatusCondition(&next.Status.Conditions, kind)
+			}
+			err = errors.Join(err, t.config.WriteStatus(ctx, next))
+		}
+		if app.Generation == 1 || app.PlaceDataset() != "" {
+			continue
+		}
+		for _, d := range in[*v1alpha1.Dataset](t.datasets, namespace) {
+			if d.Spec.Driver == v1alpha1.DriverPlace && len(d.OwnerReferences) == 1 && d.OwnerReferences[0].UID == app.UID {
+				if failed := t.config.Hub.Delete(ctx, d.DeepCopy()); !apierrors.IsNotFound(failed) {
+					err = errors.Join(err, failed)
+				}
+			}
+		}
+	}
+	return err
+}
