@@ -85,11 +85,7 @@ require (
 	sigs.k8s.io/yaml v1.6.0
 )
 
-require (
-	github.com/aws/smithy-go v1.28.1 // indirect
-	github.com/onsi/ginkgo/v2 v2.28.3 // indirect
-	github.com/onsi/gomega v1.40.0 // indirect
-)
+require github.com/aws/smithy-go v1.28.1 // indirect
 
 require (
 	cel.dev/expr v0.25.2 // indirect
