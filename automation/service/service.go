@@ -48,7 +48,7 @@ func Connect(config *rest.Config) (Config, error) {
 	config.QPS, config.Timeout, config.WarningHandler, config.ContentType = -1, 0, rest.NoWarnings{}, runtime.ContentTypeJSON
 	scheme, kinds := runtime.NewScheme(), meta.NewDefaultRESTMapper(nil)
 	kinds.Add(corev1.SchemeGroupVersion.WithKind("ConfigMap"), meta.RESTScopeNamespace)
-	for _, kind := range []string{"Application", "Dataset"} {
+	for _, kind := range []string{"Application", "Dataset", "BackupPolicy"} {
 		kinds.Add(v1alpha1.GroupVersion.WithKind(kind), meta.RESTScopeNamespace)
 	}
 	for _, kind := range []string{"Cluster", "RecoveryPlan", "RecoveryRun", "Approval"} {
