@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -32,8 +33,14 @@ const (
 // "tripod-lab-default/north-1".
 type Group string
 
+// parents keeps one center's Remove from taking the lab's group while another center's Make has
+// put nothing into it yet. Other processes are kept out by the lab's lock.
+var parents sync.Mutex
+
 // Make creates the group in all hierarchies. It may be repeated.
 func (g Group) Make() error {
+	parents.Lock()
+	defer parents.Unlock()
 	hierarchies, err := hierarchies()
 	if err != nil {
 		return err
@@ -179,7 +186,9 @@ func (g Group) Remove(ctx context.Context) error {
 			return fmt.Errorf("remove cgroup %s: %w", root, err)
 		}
 		// Fails while other centers of the lab exist, as it should.
+		parents.Lock()
 		_ = unix.Rmdir(filepath.Dir(root))
+		parents.Unlock()
 	}
 	return nil
 }
