@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"golang.org/x/oauth2"
 	"golang.org/x/time/rate"
@@ -19,6 +20,7 @@ import (
 const (
 	signInsPerSecond, signInBurst = 20, 100
 	signInBytes                   = 32 << 10
+	signInWithin                  = 10 * time.Second
 )
 
 // signIn relays the authorization code flow with PKCE (RFC 7636), so that the page asks no host
@@ -94,9 +96,12 @@ func (s *signIn) serveToken(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *signIn) begin(w http.ResponseWriter, r *http.Request) (asked step, d directory, flow *oauth2.Config, err error) {
+	connection := http.NewResponseController(w)
+	_ = connection.SetReadDeadline(time.Now().Add(signInWithin)) // every connection of the API server can
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, signInBytes)).Decode(&asked); err != nil {
-		return asked, d, nil, refusal{http.StatusBadRequest, fmt.Errorf("send JSON of at most %d bytes: %w", signInBytes, err)}
+		return asked, d, nil, refusal{http.StatusBadRequest, fmt.Errorf("send JSON of at most %d bytes, within %v: %w", signInBytes, signInWithin, err)}
 	}
+	_ = connection.SetReadDeadline(time.Time{})
 	if !s.limit.Allow() {
 		return asked, d, nil, refusal{http.StatusTooManyRequests, errors.New("too many people sign in at this member: try again in a second")}
 	}

@@ -58,7 +58,7 @@ func (h *hub) application(t *testing.T, namespace string, i, clusters int) {
 }
 
 func inParallel(from, to int, do func(int)) {
-	const workers = 16
+	const workers = 8
 	var all sync.WaitGroup
 	for worker := range workers {
 		all.Go(func() {

@@ -15,8 +15,10 @@ import (
 	"testing"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -76,8 +78,10 @@ func (h *hub) start(t *testing.T) {
 		t.Fatalf("%v: `make programs` builds it", err)
 	}
 	hubprocess.Eventually(t, 2*time.Minute, "the hub is ready", func(ctx context.Context) (err error) {
-		h.admin, err = h.Ready(ctx)
-		return err
+		if h.admin, err = h.Ready(ctx); err != nil {
+			return fmt.Errorf("%w; the hub's log ends:\n%s", err, h.Tail())
+		}
+		return nil
 	})
 }
 
@@ -86,7 +90,13 @@ func (h *hub) create(t *testing.T, manifest string, values ...any) {
 	object := &unstructured.Unstructured{}
 	if err := yaml.Unmarshal(fmt.Appendf(nil, manifest, values...), &object.Object); err != nil {
 		t.Error(err)
-	} else if err := h.api.Create(t.Context(), object); err != nil {
+		return
+	}
+	busy := func(err error) bool {
+		return apierrors.IsInternalError(err) || apierrors.IsTimeout(err) || apierrors.IsTooManyRequests(err)
+	}
+	err := retry.OnError(retry.DefaultBackoff, busy, func() error { return h.api.Create(t.Context(), object.DeepCopy()) })
+	if client.IgnoreAlreadyExists(err) != nil {
 		t.Error(err)
 	}
 }

@@ -14,6 +14,7 @@ const browsers: Browser[] = [];
 const people: Person[] = [];
 /** What is wrong with a page does not end the test: one run names all of it. */
 const faults = new Set<string>();
+const fault = (text: string) => faults.has(text) || (faults.add(text), console.log(`FAULT ${text}`));
 
 const answers = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 
@@ -33,8 +34,8 @@ export class Person {
   private constructor(readonly page: Page) {
     page.on("request", (request) => this.hosts.add(new URL(request.url()).host));
     page.on("websocket", (socket) => this.sockets.push({ url: socket.url(), at: Date.now() }));
-    page.on("pageerror", (error) => faults.add(`${page.url()}: ${error.stack}`));
-    page.on("console", (message) => /Content.Security.Policy|Trusted/i.test(message.text()) && faults.add(message.text()));
+    page.on("pageerror", (error) => fault(`${page.url()}: ${error.stack}`));
+    page.on("console", (message) => /Content.Security.Policy|Trusted/i.test(message.text()) && fault(message.text()));
   }
 
   static async open(address: string): Promise<Person> {
@@ -51,7 +52,7 @@ export class Person {
     const browser = await chromium.launch({ executablePath, args });
     browsers.push(browser);
     const context = await browser.newContext({ viewport: wide, locale: "en-US", ignoreHTTPSErrors: true });
-    context.setDefaultTimeout(60_000);
+    context.setDefaultTimeout(40_000);
     const person = new Person(await context.newPage());
     people.push(person);
     await person.page.goto(address);
@@ -104,24 +105,27 @@ export class Person {
       const tags = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"];
       const run = (runOnly: string[]) =>
         (window as unknown as { axe: typeof axe }).axe.run({ runOnly, resultTypes: ["violations"], preload: false }).then((all) => all.violations);
-      for (const { id, nodes } of await this.page.evaluate(run, tags)) faults.add(`${name}: ${id}: ${nodes[0]?.html}: ${nodes[0]?.failureSummary}`);
+      for (const { id, nodes } of await this.page.evaluate(run, tags)) fault(`${name}: ${id}: ${nodes[0]?.html}: ${nodes[0]?.failureSummary}`);
     }
     const beyond = await this.page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-    if (beyond > 0) faults.add(`${name}: the page is ${beyond} pixels wider than the screen`);
+    if (beyond > 0) fault(`${name}: the page is ${beyond} pixels wider than the screen`);
     const fullPage = (await this.page.locator("dialog").count()) === 0;
     if (setting.pictures) await this.page.screenshot({ path: `${setting.pictures}/${name}.png`, fullPage, caret: "initial" });
   }
 }
 
-/** Runs a test's script, and says what each person saw if it fails. */
-export async function play(script: () => Promise<void>): Promise<never> {
+/** Runs a part that later ones can do without. If it fails, what each person sees is noted. */
+export async function attempt(part: () => Promise<void>): Promise<void> {
   try {
-    await script();
+    await part();
   } catch (error) {
-    faults.add(error instanceof Error ? (error.stack ?? error.message) : String(error));
-    for (const { page } of people) faults.add(`${page.url()} shows:\n${(await page.locator("body").innerText()).slice(0, 3000)}`);
+    fault(error instanceof Error ? (error.stack ?? error.message) : String(error));
+    for (const { page } of people) fault(`${page.url()} shows:\n${(await page.locator("body").innerText()).slice(0, 3000)}`);
   }
+}
+
+export async function play(script: () => Promise<void>): Promise<never> {
+  await attempt(script);
   await Promise.all(browsers.map((browser) => browser.close()));
-  for (const fault of faults) console.log(`FAULT ${fault}`);
   process.exit(faults.size > 0 ? 1 : 0);
 }

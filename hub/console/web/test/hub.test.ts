@@ -1,16 +1,15 @@
 // The console at a hub of one member, which test/console/browser_test.go has set up. Its clusters have no agents.
 import assert from "node:assert/strict";
-import { ask, Person, play, setting, tell } from "./browser";
+import { ask, attempt, Person, play, setting, tell } from "./browser";
 
 const { local = "", atMember = "" } = setting;
 const markup = `<img src="https://elsewhere.invalid/x"><b>works</b> \`<script>\``;
 
 await play(async () => {
   const [admin, guest] = [await Person.open(local), await Person.open(`${atMember}#/clusters/cluster-1`)];
-  await signingIn(guest);
-  await holding(admin, guest);
-  await aTeam(guest);
-  await withoutTheKey(guest);
+  await attempt(() => signingIn(guest).then(() => holding(admin, guest)));
+  await attempt(() => aTeam(guest));
+  await attempt(() => withoutTheKey(guest));
   await withoutTheHub(admin);
   await atSize(admin);
   assert.deepEqual([...admin.hosts], [new URL(local).host]);
@@ -40,7 +39,7 @@ async function holding(admin: Person, viewer: Person) {
   await admin.byKeyboard(admin.button("Hold"));
   await admin.page.getByLabel("Reason").fill(markup);
   await admin.byKeyboard(admin.button("Hold the cluster"));
-  await viewer.sees("<b>works</b>");
+  await viewer.sees(markup);
   assert.equal(await viewer.page.locator("main :is(img, b, script)").count(), 0);
   assert.equal(await admin.page.evaluate(() => document.activeElement?.textContent), "End the hold");
   await ask("end the logins");

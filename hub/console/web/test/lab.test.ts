@@ -1,6 +1,6 @@
 // Scenario S62: test/multikind/scenario/console_test.go has set the lab up.
 import assert from "node:assert/strict";
-import { ask, Person, play, setting, tell } from "./browser";
+import { ask, attempt, Person, play, setting, tell } from "./browser";
 
 const { local = "", atMember = "", archive = "", pictures } = setting;
 const wall = { width: 1920, height: 1080 };
@@ -9,7 +9,7 @@ await play(async () => {
   const [operator, approver] = [await Person.open(local), await Person.open(`${atMember}#/wall`)];
   await approver.inspect("sign-in");
   await approver.signIn("approver");
-  await drill(operator);
+  await attempt(() => drill(operator));
   await operator.go("");
   await operator.heading("All is well").waitFor({ timeout: 120_000 });
   await operator.inspect("map");
@@ -33,9 +33,11 @@ await play(async () => {
   await approve(approver, question);
   await operator.sees("The run is completed");
   await operator.inspect("run");
-  await report(operator);
+  await attempt(() => report(operator));
+  await attempt(() => objects(operator, lostAt));
+  await attempt(() => terminal(operator, approver));
+  await ask("declare a dependency");
   await tour(operator);
-  await objects(operator, lostAt);
 
   assert.deepEqual([...operator.hosts], [new URL(local).host]);
 });
@@ -47,12 +49,15 @@ async function drill(person: Person) {
   await person.page.locator("dialog button.primary:enabled").waitFor();
   await person.inspect("order");
   await person.page.keyboard.press("Escape");
+  await person.go("plans/city");
+  await person.sees("Waves and dependencies");
   await person.byKeyboard(person.button("Drill"));
   await person.page.locator("dialog button.primary:enabled").waitFor();
   await person.byKeyboard(person.button("Give the order"));
-  await person.heading("Drill of pay/ledger").waitFor();
-  await person.link("Report").waitFor({ timeout: 120_000 });
+  await person.heading("Drill of city").waitFor();
+  await person.link("Report").waitFor({ timeout: 90_000 });
   await person.sees("The run is completed");
+  await person.inspect("drill");
 }
 
 /** With the keyboard alone. */
@@ -96,7 +101,7 @@ async function tour(person: Person) {
   ] as const;
   for (const [name, page, text] of pages) {
     await person.go(page);
-    await person.sees(text);
+    await attempt(() => person.sees(text));
     await person.inspect(name);
   }
 }
@@ -122,10 +127,33 @@ async function objects(person: Person, lostAt: number) {
     await person.sees(text);
     await person.inspect(tab.toLowerCase());
   }
-  await person.link("Terminal").click();
+}
+
+/** The second person approves the session, watches it, ends it and plays it again. */
+async function terminal(person: Person, second: Person) {
+  await person.go("objects/north-2/ledger-db-0?kind=Pod&resource=pods&namespace=pay&tab=terminal");
+  await person.button("Open").click();
+  await person.sees("Another person must approve the session");
+  await second.go("audit/terminals");
+  await second.link(/^t-/).waitFor();
+  await second.inspect("sessions");
+  await second.link(/^t-/).click();
+  await confirm(second, "Approve");
+  await second.sees("Approved by");
   await person.button("Open").click();
   await person.page.locator(".xterm textarea:focus").waitFor();
   await person.page.keyboard.type("echo $((6 * 7))nd\n");
-  await person.sees("42nd");
+  for (const one of [person, second]) await one.sees("42nd");
   await person.inspect("terminal");
+  await confirm(second, "End the session");
+  await person.sees("The session has ended");
+  await second.button("Play from the start").click();
+  await second.button("Skip to the end").waitFor();
+  await second.sees("42nd");
+  await second.inspect("recording");
+}
+
+async function confirm(person: Person, action: string) {
+  await person.button(action).click();
+  await person.page.getByRole("dialog").getByRole("button", { name: action }).click();
 }

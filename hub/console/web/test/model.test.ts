@@ -18,7 +18,14 @@ const run = (action: string, ...conditions: string[]) =>
   ({ metadata: { name: "r" }, spec: { action, application: { namespace: "pay", name: "a" } }, status: status(...conditions) }) as RecoveryRun;
 
 const well: Facts = {
-  ...{ clusters: [cluster("north-1", "Ready=True")], applications: [app("a", "Available=True")], datasets: new Map(), runs: [], members: undefined },
+  ...{
+    clusters: [cluster("north-1", "Ready=True")],
+    applications: [app("a", "Available=True")],
+    datasets: new Map(),
+    runs: [],
+    backupPolicies: [],
+    members: undefined,
+  },
   ...{ led: true, silentSince: undefined, loading: false, failing: false, allowed: true, now: 0 },
 };
 const lost = cluster("north-1", "Ready=Unknown", "Leased=False:Expired");

@@ -1,13 +1,13 @@
 // What the page knows of the fleet.
 import { computed, effect, signal } from "@preact/signals";
-import type { Application, Approval, Cluster, Dataset, GlobalService, Placement, RecoveryPlan, RecoveryRun } from "api-types";
+import type { Application, Approval, BackupPolicy, Cluster, Dataset, GlobalService, Placement, RecoveryPlan, RecoveryRun } from "api-types";
 import { survey, type Members } from "../model/survey";
 import { Collection } from "./collection";
 import { door, led, silentSince, term } from "./doors";
 import { person } from "./login";
 import { forbidden, request, tripod } from "./request";
 
-const namespaced = <T extends Application | Dataset | Placement | GlobalService>(resource: string) =>
+const namespaced = <T extends Application | Dataset | Placement | GlobalService | BackupPolicy>(resource: string) =>
   new Collection<T>(resource, (namespace) => `${tripod}/namespaces/${namespace}/${resource}?`);
 
 export const clusters = new Collection<Cluster>("clusters");
@@ -15,6 +15,7 @@ export const plans = new Collection<RecoveryPlan>("recoveryplans");
 export const approvals = new Collection<Approval>("approvals");
 export const applications = namespaced<Application>("applications");
 export const datasets = namespaced<Dataset>("datasets");
+export const backupPolicies = namespaced<BackupPolicy>("backuppolicies");
 export const placements = namespaced<Placement>("placements");
 export const services = namespaced<GlobalService>("globalservices");
 export const runs = new Collection<RecoveryRun>(
@@ -32,6 +33,7 @@ export const fleet = computed(() => {
     applications: applications.all,
     datasets: datasets.items ?? new Map(),
     runs: runs.all,
+    backupPolicies: backupPolicies.all,
     members: members.value,
     led: led.value,
     silentSince: silentSince.value,

@@ -1,15 +1,23 @@
 // Who the person is. The token stays in this tab's sessionStorage, and goes to the hub alone.
-import { effect, signal } from "@preact/signals";
+import { signal } from "@preact/signals";
 import { t } from "../language";
-import { doors, openDoors } from "./doors";
-import { base64url, bearer, Refusal, refusedBearer, request } from "./request";
+import { doors, openDoors, pause } from "./doors";
+import { base64url, bearer, onRefusedBearer, Refusal, request } from "./request";
 
 type Login = { token: string; issuer?: string; refreshToken?: string };
+/** at is when the login was last renewed. */
+type Kept = { login: Login; at: number };
 type Begun = { issuer: string; state: string; verifier: string; page: string };
+
+const newFor = 5000;
+const renewAgainAfter = 3000;
 
 export const person = signal<{ username: string; groups?: string[] } | undefined>(undefined);
 /** Why nobody is signed in. */
 export const loginProblem = signal<unknown>(undefined);
+
+/** A member speaks only HTTPS, so a page without it is that of `tripodctl console`. */
+export const fromTripodctl = location.protocol === "http:";
 
 const stored = <T>(name: string) => (JSON.parse(sessionStorage.getItem(name) ?? "null") as T | null) ?? undefined;
 const chance = () => base64url(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(32))));
@@ -17,7 +25,7 @@ const chance = () => base64url(String.fromCharCode(...crypto.getRandomValues(new
 /** Finds the hub and the person, as far as the address and the tab know them. */
 export async function enter(): Promise<void> {
   const given = /^#key=(\w+)$/.exec(location.hash)?.[1];
-  if (given) {
+  if (given && fromTripodctl) {
     localStorage.setItem("key", given); // for further tabs; the key is worthless once tripodctl has ended
     location.replace("#/");
   }
@@ -32,7 +40,7 @@ export async function enter(): Promise<void> {
 }
 
 export async function signInWith(login: Login): Promise<void> {
-  keep(login);
+  keep(login, 0);
   try {
     const review = { apiVersion: "authentication.k8s.io/v1", kind: "SelfSubjectReview" };
     type Answer = { status: { userInfo: { username: string; groups?: string[] } } };
@@ -70,13 +78,15 @@ export function signOut(): void {
   location.reload();
 }
 
+let kept: Kept = { login: { token: "" }, at: 0 };
 let renewal: ReturnType<typeof setTimeout> | undefined;
+let renewing: Promise<void> | undefined;
 
-function keep(login: Login) {
-  bearer.value = login.token;
+function keep(login: Login, at = Date.now()) {
+  [kept, bearer.value] = [{ login, at }, login.token];
   if (!doors.peek().kubeconfig) sessionStorage.setItem("login", JSON.stringify(login));
   clearTimeout(renewal);
-  if (login.refreshToken) renewal = setTimeout(renew, Math.min(Math.max(lifeOf(login.token) / 2, 1000), 3_600_000), login);
+  if (login.refreshToken) renewal = setTimeout(renew, Math.min(Math.max(lifeOf(login.token) / 2, 1000), 3_600_000));
 }
 
 /** Milliseconds until a JSON web token expires. */
@@ -89,16 +99,32 @@ function lifeOf(token: string): number {
   }
 }
 
-/** A screen on a wall stays signed in for as long as the directory agrees. */
-async function renew(login: Login) {
-  try {
-    keep({ ...login, ...(await request<Login>("/console/token", { body: { issuer: login.issuer, refreshToken: login.refreshToken } })) });
-  } catch (error) {
-    if (!(error instanceof Refusal) || error.status !== 403) renewal = setTimeout(renew, 5000, login);
-  }
+/**
+ * A screen on a wall stays signed in for as long as the directory agrees. A refresh token may count
+ * only once, so one renewal runs at a time, and no change of the member cuts it short.
+ */
+function renew(): Promise<void> {
+  const trade = async ({ login }: Kept) => {
+    clearTimeout(renewal);
+    try {
+      keep({
+        ...login,
+        ...(await request<Login>("/console/token", { body: { issuer: login.issuer, refreshToken: login.refreshToken }, once: true })),
+      });
+    } catch (error) {
+      if (error instanceof Refusal && error.status === 403) return keep({ token: login.token });
+      await pause(renewAgainAfter);
+      renewal = setTimeout(renew);
+    }
+  };
+  return (renewing ??= trade(kept).finally(() => (renewing = undefined)));
 }
 
-// A login that has ended takes all that was read with it.
-effect(() => {
-  if (person.value && refusedBearer.value === bearer.value) signOut();
-});
+// A token may have expired while the machine slept. One that is refused when new is refused for good,
+// and then the page is loaded anew, so that all that was read goes with the login.
+onRefusedBearer.mend = async (refused) => {
+  if (refused !== bearer.peek()) return true;
+  if (kept.login.refreshToken && Date.now() - kept.at > newFor) return renew().then(() => true);
+  if (person.peek() && !doors.peek().kubeconfig) signOut();
+  return false;
+};

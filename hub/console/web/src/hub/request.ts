@@ -6,8 +6,8 @@ export const tripod = "/apis/tripod.dev/v1alpha1";
 
 /** The person's token, or the key of `tripodctl console`. */
 export const bearer = signal<string | undefined>(undefined);
-/** The last bearer that was answered with 401. */
-export const refusedBearer = signal<string | undefined>(undefined);
+/** Is told of a bearer that was answered with 401, and says whether asking again may help. The login sets it. */
+export const onRefusedBearer = { mend: async (_refused: string | undefined) => false };
 
 const answerWithin = 20_000;
 const repeatFor = 15_000;
@@ -50,7 +50,7 @@ export async function send(path: string, options: Options): Promise<Response> {
     signal: options.signal ?? null,
   });
   if (response.ok) return response;
-  if (response.status === 401) refusedBearer.value = token;
+
   throw refusalOf(response.status, await response.text());
 }
 
@@ -66,6 +66,7 @@ function refusalOf(status: number, text: string): Refusal {
 /** Asks for JSON, and again, also at another member, while the answer may be another one then. */
 export async function request<T>(path: string, options: Options = {}): Promise<T> {
   for (const deadline = Date.now() + repeatFor; ; await pause(repeatAfter)) {
+    const token = bearer.peek();
     const ends = [
       AbortSignal.timeout(answerWithin),
       options.signal ?? [],
@@ -74,6 +75,7 @@ export async function request<T>(path: string, options: Options = {}): Promise<T
     try {
       return (await (await send(path, { ...options, signal: AbortSignal.any(ends) })).json()) as T;
     } catch (error) {
+      if (error instanceof Refusal && error.status === 401 && (await onRefusedBearer.mend(token)) && Date.now() < deadline) continue;
       const passes = !(error instanceof Refusal) || error.status === 429 || error.status > 501;
       if (passes && !options.once && options.prefix === undefined && !options.signal?.aborted && Date.now() < deadline) continue;
       if (error instanceof Refusal) throw error;

@@ -29,7 +29,7 @@ export function clusterHealth(cluster: Cluster, down: readonly string[], now: nu
   const deaf = cluster.status?.vantages?.some((v) => !v.connected && !down.includes(v.member)) || down.length === 0;
   const partial = deaf ? failed(cluster, "Connected") : undefined;
   if (cluster.spec.admission === "Pending") return { tone: "ask", label: t("Waits for admission", "等待准入") };
-  if (!ready || ready.reason === "NotJoined") return { tone: "unknown", label: t("Has not joined", "尚未加入"), message: ready?.message };
+  if (!ready || ready.reason === "NotJoined") return { tone: "unknown", label: t("Not joined", "尚未加入"), message: ready?.message };
   if (isLost(cluster)) return { tone: "bad", label: t("Lost", "失联"), message: ready.message };
   if (ready.status === "False") return { tone: "bad", label: t("Not ready", "未就绪"), message: ready.message };
   if (ready.status !== "True") return { tone: "warn", label: t("Silent", "无心跳"), message: ready.message };
@@ -56,6 +56,7 @@ export function applicationHealth(app: Application, move: RecoveryRun | undefine
     failed(app, "Ready"),
     failed(app, "ObjectivesMet"),
   ];
+  if (down?.reason === "Forming") return { tone: "busy", label: t("Being set up", "初始化中"), message: down.message };
   const planned = move !== undefined && move.spec.action !== "Failover";
   if (down && !(planned && runHealth(move).tone === "busy")) {
     const writesWait = down.reason === "WritesAwaitStandby";

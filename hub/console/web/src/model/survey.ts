@@ -1,5 +1,5 @@
 // The fleet at one moment, and the verdict on it. "All is well" is said only of what is known to be current.
-import type { Application, Cluster, Dataset, RecoveryRun } from "api-types";
+import type { Application, BackupPolicy, Cluster, Dataset, RecoveryRun } from "api-types";
 import { clock, many, some, t } from "../language";
 import { applicationHealth, clusterHealth, condition, isLost, isOpen, runHealth, waitsForPerson, worstFirst, type Health, type Tone } from "./health";
 import { runTitle } from "./words";
@@ -12,6 +12,7 @@ export type Facts = {
   applications: Application[];
   datasets: ReadonlyMap<string, Dataset>;
   runs: RecoveryRun[];
+  backupPolicies: BackupPolicy[];
   members: Members | undefined;
   led: boolean;
   silentSince: number | undefined;
@@ -55,9 +56,13 @@ export function survey(facts: Facts): Survey {
   const down = members.filter((m) => !m.reachable).map((m) => m.name);
   const clusters = facts.clusters.map((cluster) => ({ name: cluster.metadata.name, cluster, ...clusterHealth(cluster, down, facts.now) }));
   const [centers, applications] = [centersOf(clusters, members), applicationsOf(facts)];
-  const findings = [...ofHub(facts), ...ofPlaces(centers), ...ofApplications(applications), ...ofRuns(facts.runs), ...ofMembers(centers)].sort(
-    worstFirst,
-  );
+  const findings = [
+    ...ofHub(facts),
+    ...ofPlaces(centers),
+    ...ofApplications(applications, facts.backupPolicies),
+    ...ofRuns(facts.runs),
+    ...ofMembers(centers),
+  ].sort(worstFirst);
   const doubt = doubtOf(facts);
   const verdict = doubt ?? verdictOf(findings, clusters.length + applications.length);
   return { centers, clusters: new Map(clusters.map((row) => [row.name, row])), applications, findings, verdict, current: !doubt };
@@ -161,12 +166,19 @@ function ofPlaces(centers: Center[]): Finding[] {
   return lost.length > 0 ? [{ tone: "bad", label, page: ["clusters"] }, ...rest] : rest;
 }
 
-function ofApplications(rows: ApplicationRow[]): Finding[] {
+function ofApplications(rows: ApplicationRow[], policies: BackupPolicy[]): Finding[] {
+  const unsaved = policies
+    .filter((policy) => condition(policy, "Fresh")?.status === "False")
+    .map(({ metadata, spec }) => ({
+      tone: "warn" as Tone,
+      key: `${metadata.namespace}/${spec.application}`,
+      label: t("No fresh backup", "备份已过期"),
+    }));
   const diverged = rows.flatMap(({ key, datasets }) =>
     datasets.some((d) => condition(d, "Diverged")) ? { tone: "ask" as Tone, key, label: t("A copy has diverged", "副本数据分叉") } : [],
   );
   return together<Health & { key: string }>(
-    [...rows.filter((row) => !row.move || row.tone === "bad"), ...diverged], // a move is a finding of its own
+    [...rows.filter((row) => !row.move || row.tone === "bad"), ...diverged, ...unsaved], // a move is a finding of its own
     ({ tone, label, message, key }) => ({
       tone,
       message,

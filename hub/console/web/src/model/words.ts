@@ -12,6 +12,7 @@ export const actionName = dictionary({
   Failover: ["Failover", "故障切换"],
   Failback: ["Failback", "回切"],
   Drill: ["Drill", "演练"],
+  Restore: ["Restore", "备份恢复"],
 });
 
 export const phaseName = dictionary({
@@ -155,5 +156,6 @@ export const targetOf = (run: RecoveryRun): string => run.status?.datasets?.[0]?
 
 export function runTitle({ spec }: RecoveryRun): string {
   const subject = spec.application ? `${spec.application.namespace}/${spec.application.name}` : placeName(spec.from) || spec.plan;
-  return t(`${actionName(spec.action)} of ${subject}`, `${subject} ${actionName(spec.action)}`);
+  const action = actionName(spec.backup ? "Restore" : spec.action);
+  return t(`${action} of ${subject}`, `${subject} ${action}`);
 }

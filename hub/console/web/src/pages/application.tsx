@@ -1,6 +1,6 @@
 import type { Application, Dataset, RecoveryRun } from "api-types";
 import { useState } from "preact/hooks";
-import { applications, fleet, runs, services } from "../hub/fleet";
+import { applications, backupPolicies, fleet, runs, services } from "../hub/fleet";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
 import { condition, copiesOf, holdsNoCopies, readiness, runHealth } from "../model/health";
@@ -13,6 +13,7 @@ import { Card, Facts, Figure, Links, Missing, Page, Table } from "../parts/layou
 import { outageOf, runColumns } from "../parts/runtable";
 import { Notice, Said, State } from "../parts/state";
 import { to } from "../route";
+import { Backups } from "./backups";
 import { HoldDialog } from "./clusters";
 import { CopyChip } from "./map";
 import { OrderDialog, type Action } from "./order";
@@ -60,6 +61,10 @@ export function ApplicationPage({ name }: { name: string }) {
           <Checks of={row.app.status?.preflight} />
         </Card>
       </div>
+      {backupPolicies.all.map(
+        (policy) =>
+          `${policy.metadata.namespace}/${policy.spec.application}` === name && <Backups key={policy.metadata.uid} policy={policy} row={row} />,
+      )}
       {row.app.spec.standby && <Standby app={row.app} />}
       <Card title={t("Moves and drills", "切换与演练记录")}>
         <Table rows={history} columns={runColumns()} pageSize={10} empty={t("It has never moved or been drilled.", "尚未切换或演练过。")} />

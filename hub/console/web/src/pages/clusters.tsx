@@ -7,7 +7,7 @@ import { condition, isHeld, worstFirst } from "../model/health";
 import type { ClusterRow } from "../model/survey";
 import { Choice, Dialog, Field } from "../parts/form";
 import { Card, Conditions, Facts, FilteredTable, Link, Missing, Page, Table, type Column } from "../parts/layout";
-import { Said, State } from "../parts/state";
+import { State } from "../parts/state";
 import { route, to } from "../route";
 import { applicationColumns } from "./applications";
 
@@ -60,7 +60,7 @@ export function ClusterPage({ name }: { name: string }) {
               ["Kubernetes", status?.kubernetes?.version],
               [t("Nodes ready", "就绪节点"), nodesOf(row.cluster)],
               [t("Held until", "锁定至"), held && (spec.hold?.until ? moment(spec.hold.until) : t("somebody ends the hold", "人工解除"))],
-              [t("Reason", "原因"), held && <Said text={spec.hold?.reason} />],
+              [t("Reason", "原因"), held && spec.hold?.reason],
             ]}
           />
         </Card>

@@ -191,7 +191,7 @@ function ClusterCard({ row }: { row: ClusterRow }) {
         </span>
         {row.tone !== "held" && isHeld(row.cluster, second.peek()) && <State of={{ tone: "held", label: t("Held", "已锁定") }} />}
       </div>
-      <ul class="hearing" aria-label={t("Heard by the hub in", "各中心的 Hub 是否收到心跳")}>
+      <ul class="hearing" hidden={!row.cluster.status?.vantages} aria-label={t("Heard by the hub in", "各中心的 Hub 是否收到心跳")}>
         <li aria-hidden="true">{t("Heard by the hub in", "各中心的 Hub 是否收到心跳")}</li>
         {row.cluster.status?.vantages?.map(({ center, connected }) => (
           <li class={connected ? "" : "deaf"}>

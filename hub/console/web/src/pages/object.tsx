@@ -1,5 +1,6 @@
 // One object in one cluster. Its YAML comes from the view, so it is there for a lost cluster too.
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { door } from "../hub/doors";
 import { useLoad, useRead } from "../hub/hooks";
 import { lines, request } from "../hub/request";
 import { moment, t } from "../language";
@@ -96,7 +97,7 @@ function Logs({ pod, containers }: { pod: string; containers: string[] }) {
     setLog({ lines: [] });
     follow().then(end, end);
     return () => left.abort();
-  }, [pod, container, attempt]);
+  }, [pod, container, attempt, door.value]);
   useLayoutEffect(() => void (atEnd.current && box.current?.scrollTo(0, box.current.scrollHeight)), [log]);
   const scrolled = ({ scrollTop, scrollHeight, clientHeight }: HTMLElement) => (atEnd.current = scrollHeight - scrollTop - clientHeight < 40);
   return (

@@ -21,7 +21,7 @@ export type Action = RecoveryRun["spec"]["action"];
 type Order = Partial<Omit<v1StartRunRequest, "action">>;
 
 /** Has the hub check an order and the person's rights, and gives it under one key however often it is sent. */
-export function Ordering(props: { title: string; action?: Action; order: Order; close: () => void; children: ComponentChildren }) {
+export function Ordering(props: { title: string; action?: Action | "Restore"; order: Order; close: () => void; children: ComponentChildren }) {
   const body = { ...props.order, action: props.action?.toUpperCase() };
   const subject = JSON.stringify(body);
   const requestId = useMemo(() => crypto.randomUUID(), [subject]);
@@ -34,7 +34,7 @@ export function Ordering(props: { title: string; action?: Action; order: Order; 
     <Dialog
       title={props.title}
       confirm={t("Give the order", "下达指令")}
-      danger={props.action === "Failover"}
+      danger={props.action === "Failover" || props.action === "Restore"}
       disabled={!check.value}
       act={act}
       close={props.close}

@@ -72,7 +72,7 @@ export function PlanPage({ name }: { name: string }) {
         <Waves waves={waves} />
       </Card>
       <div class="halves">
-        <Card title={t("Would a run succeed now?", "现在执行能否成功？")}>
+        <Card title={t("Would a run succeed now?", "现在执行能否成功？")} aside={<State of={readiness(plan)} />}>
           <Said text={readiness(plan).message} />
           <Checks of={plan.status?.preflight} />
         </Card>

@@ -1,8 +1,8 @@
 // Terminal sessions for a second person: approve, watch, end, and play again.
-import type { Metadata } from "api-types";
+import type { TerminalSession } from "api-types";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Collection } from "../hub/collection";
-import { pause } from "../hub/doors";
+import { door, pause } from "../hub/doors";
 import { lines, request, tripod } from "../hub/request";
 import { moment, t } from "../language";
 import type { Health } from "../model/health";
@@ -12,21 +12,6 @@ import { Card, Facts, FilteredTable, Missing, Page, type Column } from "../parts
 import { Problem, Said, State } from "../parts/state";
 import { to } from "../route";
 import type { Terminal as Screen } from "../tools";
-
-type TerminalSession = {
-  metadata: Metadata;
-  spec: { user: string; cluster: string; namespace?: string; pod?: string; command?: string[]; way: string };
-  status?: {
-    phase?: string;
-    approver?: string;
-    startedAt?: string;
-    endedAt?: string;
-    endedBy?: string;
-    reason?: string;
-    unrecorded?: string;
-    recording?: { digest?: string };
-  };
-};
 
 const sessions = new Collection<TerminalSession>("terminalsessions");
 
@@ -125,7 +110,7 @@ function Recording({ name, live }: { name: string; live: boolean }) {
       .then(({ openScreen }) => (left.signal.aborted ? undefined : play(openScreen(box.current!, false), path, wish.timed, left.signal)))
       .catch((failure: unknown) => left.signal.aborted || setError(failure));
     return () => left.abort();
-  }, [name, wish]);
+  }, [name, wish, live && door.value]);
   const again = !live && (
     <button onClick={() => setWish({ timed: !wish.timed })}>
       {wish.timed ? t("Skip to the end", "跳到结尾") : t("Play from the start", "从头回放")}

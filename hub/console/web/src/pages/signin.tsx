@@ -1,5 +1,5 @@
 import { useAction, useLoad } from "../hub/hooks";
-import { beginSignIn, loginProblem, signInWith } from "../hub/login";
+import { beginSignIn, fromTripodctl, loginProblem, signInWith } from "../hub/login";
 import { request } from "../hub/request";
 import { t } from "../language";
 import { Field, valuesOf } from "../parts/form";
@@ -7,9 +7,7 @@ import { Page } from "../parts/layout";
 import { Problem } from "../parts/state";
 
 export function SignIn() {
-  // A member speaks only HTTPS, so this is the page of `tripodctl console`.
-  const local = location.protocol === "http:";
-  const issuers = useLoad(local ? undefined : "issuers", () => request<string[]>("/console/issuers", { prefix: "" }));
+  const issuers = useLoad(fromTripodctl ? undefined : "issuers", () => request<string[]>("/console/issuers", { prefix: "" }));
   const action = useAction();
   const useToken = (event: Event) => {
     event.preventDefault();
@@ -35,7 +33,7 @@ export function SignIn() {
           {t("With a kubeconfig, open the address that this command prints:", "如有 kubeconfig，请打开此命令输出的地址：")}{" "}
           <code>tripodctl console</code>
         </p>
-        {!local && (
+        {!fromTripodctl && (
           <details>
             <summary>{t("Sign in with a token", "使用令牌登录")}</summary>
             <form class="query" onSubmit={useToken}>

@@ -1,5 +1,6 @@
 // A terminal into a pod, by the WebSocket protocol of Kubernetes: the first byte of a message is its channel.
 import { useEffect, useRef, useState } from "preact/hooks";
+import { door } from "../hub/doors";
 import { Refusal, request, socket } from "../hub/request";
 import { t } from "../language";
 import { Choice, Field, valuesOf } from "../parts/form";
@@ -10,7 +11,7 @@ const channels = { input: 0, output: 1, errors: 2, status: 3, size: 4 };
 
 export function Terminal({ pod, containers }: { pod: string; containers: string[] }) {
   const [container, setContainer] = useState(containers[0]!);
-  const [asked, setAsked] = useState<{ path: string }>();
+  const [asked, setAsked] = useState<{ path: string; at: string }>();
   const [end, setEnd] = useState<{ message?: string; error?: unknown }>();
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => {
@@ -30,7 +31,7 @@ export function Terminal({ pod, containers }: { pod: string; containers: string[
     const words = valuesOf(event.currentTarget as HTMLFormElement).command?.match(/"[^"]*"|'[^']*'|\S+/g) ?? [];
     const query = new URLSearchParams({ container, stdin: "true", stdout: "true", tty: "true" });
     for (const word of words) query.append("command", word.replace(/^(["'])(.*)\1$/, "$2"));
-    setAsked({ path: `${pod}/exec?${query}` });
+    setAsked({ path: `${pod}/exec?${query}`, at: door.value.prefix });
   };
   const waits = end?.error instanceof Refusal && end.error.causes.find((cause) => cause.reason === "TerminalApprovalNeeded");
   return (
@@ -51,6 +52,14 @@ export function Terminal({ pod, containers }: { pod: string; containers: string[
             {t(
               `Another person must approve the session ${waits.message}. Then open it again.`,
               `会话 ${waits.message} 须经他人批准，批准后请再次打开。`,
+            )}
+          </Notice>
+        )}
+        {asked && !end && asked.at !== door.value.prefix && (
+          <Notice tone="warn">
+            {t(
+              "The hub member of this session was late to answer. If the terminal stands still, open it again.",
+              "承载此会话的 Hub 成员应答超时。如终端无响应，请重新打开。",
             )}
           </Notice>
         )}

@@ -13,7 +13,7 @@ export function outageOf(run: RecoveryRun): number | undefined {
 }
 
 export function wayOf(run: RecoveryRun): string {
-  const [from, target] = [placeName(run.spec.from), targetOf(run)];
+  const [from, target] = [run.spec.backup ?? placeName(run.spec.from), targetOf(run)];
   return run.spec.action === "Drill" ? target || from : from && target ? `${from} → ${target}` : from || target;
 }
 

@@ -1,0 +1,95 @@
+// The backups of an application, and the order to restore one.
+import type { BackupPolicy } from "api-types";
+import { useState } from "preact/hooks";
+import { second } from "../hub/fleet";
+import { useAction } from "../hub/hooks";
+import { request, tripod } from "../hub/request";
+import { duration, moment, t } from "../language";
+import { condition, type Health } from "../model/health";
+import type { ApplicationRow } from "../model/survey";
+import { Choice } from "../parts/form";
+import { Card, Facts, Table, type Column } from "../parts/layout";
+import { Notice, Problem, Said, State } from "../parts/state";
+import { Ordering } from "./order";
+
+type Backup = NonNullable<NonNullable<BackupPolicy["status"]>["backups"]>[number];
+
+function backupHealth({ phase }: Backup): Health {
+  const states: Record<string, Health> = {
+    Taking: { tone: "busy", label: t("Being taken", "备份中") },
+    Taken: { tone: "busy", label: t("Waits for its check", "等待校验") },
+    Checking: { tone: "busy", label: t("Being checked", "校验中") },
+    Good: { tone: "good", label: t("Restored and checked", "已恢复验证") },
+    Failed: { tone: "bad", label: t("Failed", "失败") },
+  };
+  return states[phase] ?? { tone: "unknown", label: phase };
+}
+
+export function Backups({ policy, row }: { policy: BackupPolicy; row: ApplicationRow }) {
+  const [restoring, setRestoring] = useState<Backup>();
+  const asking = useAction();
+  const { lastGood, stores = [], backups = [] } = policy.status ?? {};
+  const restorable = row.datasets.some((dataset) => dataset.spec.driver === "velero");
+  const backUp = () =>
+    request(`${tripod}/namespaces/${policy.metadata.namespace}/backuppolicies/${policy.metadata.name}`, {
+      method: "PATCH",
+      body: { metadata: { annotations: { "tripod.dev/backup-request": new Date().toISOString() } } },
+    });
+  const age: Health = {
+    tone: condition(policy, "Fresh")?.status === "True" ? "good" : "warn",
+    label: lastGood ? duration(Math.max(0, Math.round((second.value - Date.parse(lastGood)) / 1000))) : t("There is none", "暂无"),
+  };
+  const columns: Column<Backup>[] = [
+    [t("Backup", "备份"), (backup) => backup.name],
+    [t("State", "状态"), (backup) => [<State of={backupHealth(backup)} />, backup.phase !== "Good" && <Said text={backup.message} />]],
+    [t("Taken", "备份时间"), (backup) => <time>{moment(backup.startedAt)}</time>],
+    [t("Store", "存储"), (backup) => backup.store],
+    [t("Kept until", "保留至"), (backup) => <time>{moment(backup.expiresAt)}</time>],
+  ];
+  if (restorable) {
+    columns.push([
+      t("Order", "操作"),
+      (backup) => backup.phase === "Good" && <button onClick={() => setRestoring(backup)}>{t("Restore", "恢复")}</button>,
+    ]);
+  }
+  return (
+    <Card title={t("Backups", "备份")} aside={<button onClick={() => asking.run(backUp)}>{t("Back up now", "立即备份")}</button>}>
+      <Problem error={asking.error} />
+      <Facts
+        of={[
+          [t("Age of the newest good one in another center", "异地最新可用备份距今"), <State of={age} />],
+          [t("Promised", "目标"), `≤ ${duration(policy.spec.maxAgeSeconds)}`],
+          [
+            t("Stores", "存储"),
+            stores.map(({ name, center = "–", message }) => (
+              <div>
+                {`${name} (${center})`}
+                <Said text={message} />
+              </div>
+            )),
+          ],
+        ]}
+      />
+      <Table rows={backups.toReversed()} columns={columns} keyOf={(backup) => backup.name} pageSize={6} />
+      {restoring && <RestoreDialog row={row} backup={restoring} close={() => setRestoring(undefined)} />}
+    </Card>
+  );
+}
+
+function RestoreDialog({ row, backup, close }: { row: ApplicationRow; backup: Backup; close: () => void }) {
+  const clusters = row.datasets[0]?.spec.members.map((member) => member.cluster) ?? [];
+  const [target, setTarget] = useState(row.datasets[0]?.status?.primary ?? clusters[0] ?? "");
+  const order = { application: `namespaces/${row.key.replace("/", "/applications/")}`, backup: backup.name, to: target };
+  const at = moment(backup.startedAt);
+  return (
+    <Ordering title={t(`Restore of ${row.key}`, `${row.key} 备份恢复`)} action="Restore" order={order} close={close}>
+      <Choice name={t("Target", "目标集群")} value={target} choose={setTarget} options={clusters.map((one) => [one, one])} />
+      <p>
+        {t(`The application is stopped, and comes back in ${target} as it was at ${at}.`, `应用将先停止，再在 ${target} 恢复到 ${at} 时的状态。`)}
+      </p>
+      <Notice tone="warn">
+        {t("What was written since then is lost. The run waits until another person accepts that.", "此后的写入将丢失。任务将等待另一人确认接受。")}
+      </Notice>
+    </Ordering>
+  );
+}
