@@ -105,7 +105,7 @@ func (s Selection) ofDataset(key Key, o *unstructured.Unstructured) bool {
 		if named := claimsOf(d); len(named) > 0 {
 			return key.Resource == claims && slices.Contains(named, key.Name)
 		}
-		return d.Spec.Driver != v1alpha1.DriverPlace && d.RunsOn(o.GetKind(), key.Name)
+		return d.Spec.Driver != v1alpha1.DriverPlace && !d.MovesByRestore() && d.RunsOn(o.GetKind(), key.Name)
 	})
 }
 

@@ -114,7 +114,8 @@ func TestS54AReleaseIsKeptReadyAndMoves(t *testing.T) {
 	shop.keepsTheReleaseReady()
 
 	shop.switchover("storefront", "north-2")
-	says(t, must(t)(shop.Kubectl(t.Context(), nil, "--context", "direct-north-2", "-n", "shop", "get", "deployment", "storefront")), "1/1")
+	const active = "/applications/shop/storefront/apis/apps/v1/namespaces/shop/deployments/storefront"
+	says(t, must(t)(shop.Kubectl(t.Context(), nil, "--context", "hub", "get", "--raw", active)), `"availableReplicas":1`, "storefront/2/north-2")
 	shop.has("north-1", podsOfShop, "")
 	shop.deploy("north-2", "greeting=third,banner=false,replicas=2")
 	shop.has("north-1", greetingOf, "third")
