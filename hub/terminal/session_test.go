@@ -3,7 +3,9 @@ package terminal
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -93,6 +95,20 @@ func TestASessionEndsWithItsRule(t *testing.T) {
 	ann.sees("ran")
 	r.rule("namespaces: [web]")
 	ann.ends("no longer allows it")
+}
+
+func TestAShellThatIsOlderThanThePolicyIsCut(t *testing.T) {
+	r := newRig(t, "")
+	r.policies.Store(new(policyOf(t, "clusters: [south]")))
+	ann := r.open("SPDY", shell)
+	ann.sees("ran")
+	r.members["a"].cutUngoverned(*r.policies.Load())
+	ann.types("say still here")
+	ann.sees("still here")
+	r.members["a"].cutUngoverned(policyOf(t, "clusters: [north]"))
+	if err := <-ann.ended; errors.Is(err, context.DeadlineExceeded) {
+		t.Error("the shell goes on")
+	}
 }
 
 func TestNothingIsShownThatTheRecordingHasNoRoomFor(t *testing.T) {

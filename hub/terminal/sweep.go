@@ -37,6 +37,7 @@ func (t *Terminals) Run(ctx context.Context) error {
 		}
 		// A hub without a policy asks its API nothing.
 		if policies, _ := t.config.Policies(ctx); open || len(policies) > 0 {
+			t.cutUngoverned(policies)
 			var unswept error
 			open, unswept = t.sweep(ctx)
 			err = errors.Join(err, unswept)

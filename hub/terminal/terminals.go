@@ -65,6 +65,8 @@ type Terminals struct {
 	mu sync.Mutex
 	// open are the sessions that this member serves, each with a channel that is closed after its end.
 	open map[string]chan struct{}
+	// ungoverned cut the connections that have begun without a policy, and name their clusters.
+	ungoverned map[*context.CancelFunc]string
 }
 
 // New makes Terminals. It touches neither the disk nor the API.
@@ -76,7 +78,7 @@ func New(config Config) (*Terminals, error) {
 	config.Logger = cmp.Or(config.Logger, slog.Default())
 	t := &Terminals{
 		config: config, recordings: &recordings{folder: config.Folder, keys: config.Keys, budget: config.MaxBytes},
-		stopping: make(chan struct{}), open: map[string]chan struct{}{},
+		stopping: make(chan struct{}), open: map[string]chan struct{}{}, ungoverned: map[*context.CancelFunc]string{},
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "tripod", Subsystem: "terminal", Name: "requests_total",
 			Help: "Requests under a TerminalPolicy, by outcome: recorded, unrecorded, waiting, refused or unrecordable."}, []string{"outcome"}),
 	}
@@ -106,7 +108,7 @@ func (t *Terminals) Guard(w http.ResponseWriter, r *http.Request, cluster string
 	}
 	policies, err := t.config.Policies(r.Context())
 	if err == nil && len(governing(policies, cluster)) == 0 {
-		pass(r, nil, nil)
+		t.passUngoverned(r, cluster, pass)
 		return
 	}
 	var s *session
@@ -119,6 +121,32 @@ func (t *Terminals) Guard(w http.ResponseWriter, r *http.Request, cluster string
 		return
 	}
 	s.serve(r, pass)
+}
+
+// passUngoverned leaves a request as it is, for as long as its cluster has no policy.
+func (t *Terminals) passUngoverned(r *http.Request, cluster string, pass Pass) {
+	ctx, cut := context.WithCancel(r.Context())
+	defer cut()
+	t.mu.Lock()
+	t.ungoverned[&cut] = cluster
+	t.mu.Unlock()
+	defer func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		delete(t.ungoverned, &cut)
+	}()
+	pass(r.WithContext(ctx), nil, nil)
+}
+
+// cutUngoverned keeps a shell that is older than its cluster's first policy from going on unrecorded.
+func (t *Terminals) cutUngoverned(policies []v1alpha1.TerminalPolicy) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for cut, cluster := range t.ungoverned {
+		if len(governing(policies, cluster)) > 0 {
+			(*cut)()
+		}
+	}
 }
 
 func (t *Terminals) refuseEntry(w http.ResponseWriter, r *http.Request, err error) {
