@@ -26,7 +26,7 @@ type fleet struct {
 }
 
 func (c Config) measureFleet(ctx context.Context) error {
-	if !slices.ContainsFunc(slices.Concat(c.agentRows(""), c.agentRows("/typed"), c.readRows()), c.Wants) {
+	if !slices.ContainsFunc(slices.Concat(c.agentRows(""), c.agentRows("/typed"), c.readRows(), c.hubRows()), c.Wants) {
 		return nil
 	}
 	return api.WithFleet(ctx, c.Config, func(started *api.Fleet) (err error) {
@@ -34,7 +34,7 @@ func (c Config) measureFleet(ctx context.Context) error {
 		if f.view, err = kubernetes.NewForConfig(f.Hub.Unlimited("/fleet")); err != nil {
 			return err
 		}
-		for _, step := range []func(context.Context) error{f.fill, f.measureAgents, f.measureLists, f.measureEvents} {
+		for _, step := range []func(context.Context) error{f.fill, f.measureAgents, f.measureLists, f.measureEvents, f.measureHubSearch, f.measureRestart} {
 			if err := step(ctx); err != nil {
 				return err
 			}

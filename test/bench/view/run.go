@@ -31,6 +31,9 @@ func Run(ctx context.Context, c Config) error {
 	if err := c.measureFleet(ctx); err != nil {
 		return err
 	}
+	if err := c.measureSearch(ctx); err != nil {
+		return err
+	}
 	return c.measureSizes(ctx)
 }
 

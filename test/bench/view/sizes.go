@@ -50,7 +50,7 @@ func (c Config) measureSizes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	g, err := newGrowing()
+	g, err := newGrowing(hubview.Config{})
 	if err != nil {
 		return err
 	}
@@ -58,13 +58,7 @@ func (c Config) measureSizes(ctx context.Context) error {
 	empty := liveHeap()
 	var smallest []float64
 	for _, size := range c.Sizes {
-		for ; g.pods*clusters < size && ctx.Err() == nil; g.pods++ {
-			delta := g.delta(g.pods)
-			delta.SnapshotBegin, delta.SnapshotEnd = g.pods == 0, g.pods == 0
-			for cluster := range clusters {
-				g.view.Apply(fmt.Sprint("cluster-", cluster), "agent", delta)
-			}
-		}
+		g.grow(ctx, size)
 		each := (liveHeap() - empty) / float64(g.pods*clusters)
 		times, err := g.times(ctx)
 		if err != nil {
@@ -82,6 +76,16 @@ func (c Config) measureSizes(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (g *growing) grow(ctx context.Context, size int) {
+	for ; g.pods*clusters < size && ctx.Err() == nil; g.pods++ {
+		delta := g.delta(g.pods)
+		delta.SnapshotBegin, delta.SnapshotEnd = g.pods == 0, g.pods == 0
+		for cluster := range clusters {
+			g.view.Apply(fmt.Sprint("cluster-", cluster), "agent", delta)
+		}
+	}
 }
 
 func liveHeap() float64 {
@@ -107,8 +111,8 @@ func informerBytes(count int) (float64, error) {
 	return (liveHeap() - before) / float64(count), nil
 }
 
-func newGrowing() (*growing, error) {
-	view, err := hubview.New(hubview.Config{})
+func newGrowing(config hubview.Config) (*growing, error) {
+	view, err := hubview.New(config)
 	if err != nil {
 		return nil, err
 	}
