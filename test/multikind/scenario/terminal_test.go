@@ -53,8 +53,7 @@ func TestS61ATerminalUnderAPolicy(t *testing.T) {
 	fmt.Fprintln(typed, "echo last $((6*7))")
 	s.reads(screen, "last 42")
 	s.inject(t, fault.Fault{Kind: fault.Kill, Process: "hub", Center: servingCenter})
-	_, err := s.asBob("terminal play " + name)
-	saysError(t, err, "hub-"+servingCenter)
+	s.bobSees("terminal play "+name, "is on hub member hub-"+servingCenter+", which does not answer")
 	s.inject(t, fault.Fault{Kind: fault.PowerOn, Center: servingCenter})
 	s.bobSees("terminal list --all", name+" +Ended .* was interrupted")
 	must(t)(s.Tripodctl(t.Context(), "hub", "encryption", "rotate"))
@@ -96,11 +95,14 @@ func (s terminals) bobSees(command, pattern string) {
 	s.t.Helper()
 	if err := s.awaitEvery(s.t.Context(), time.Second, time.Minute, command+" shows "+pattern, func(context.Context) (string, error) {
 		out, err := s.asBob(command)
+		if err != nil {
+			out += err.Error()
+		}
 		if !regexp.MustCompile(pattern).MatchString(out) {
-			return "it shows\n" + out, err
+			return "it shows\n" + out, nil
 		}
 		s.t.Logf("tripodctl %s\n%s", command, out)
-		return "", err
+		return "", nil
 	}); err != nil {
 		s.t.Fatal(err)
 	}
@@ -158,17 +160,17 @@ func (s terminals) watchAndEnd() string {
 // verified compares a recording with the serving member's audit log, and looks for plain text on its disk.
 func (s terminals) verified(name string) {
 	t := s.t
-	log, saved := filepath.Join(t.TempDir(), "audit.log"), filepath.Join(t.TempDir(), "session.cast")
-	cast := must(t)(s.asBob("terminal play -o cast " + name))
+	folder := t.TempDir()
+	save := func(name, text string) string {
+		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return filepath.Join(folder, name)
+	}
+	cast, heads := must(t)(s.asBob("terminal play -o cast "+name)), save("heads", must(t)(s.asBob("audit heads")))
 	verify := func(recording string) (string, error) {
-		text := s.inside(t.Context(), t, servingCenter, "cat "+hubFolder+"/data/apiserver/audit/audit.log")
-		if err := os.WriteFile(log, []byte(text[:strings.LastIndex(text, "\n")+1]), 0o600); err != nil {
-			return "", err
-		}
-		if err := os.WriteFile(saved, []byte(recording), 0o600); err != nil {
-			return "", err
-		}
-		return s.asBob("terminal verify --recording " + saved + " " + name + " " + log)
+		log := s.inside(t.Context(), t, servingCenter, "cat "+hubFolder+"/data/apiserver/audit/audit.log")
+		return s.asBob(fmt.Sprint("terminal verify --heads ", heads, " --recording ", save("cast", recording), " ", name, " ", save("audit.log", log[:strings.LastIndex(log, "\n")+1])))
 	}
 	if err := s.awaitEvery(t.Context(), 3*time.Second, time.Minute, "the recording is signed", func(context.Context) (string, error) {
 		out, err := verify(cast)
@@ -190,7 +192,7 @@ func (s terminals) otherWaysAreClosed() {
 	for command, refusal := range map[string]string{
 		"attach -c database ledger-db-0": "does not have the way Attach",
 		"port-forward ledger-db-0 :5432": "does not have the way Tunnel",
-		"get --raw /clusters/south-1/api/v1/nodes/south-1/proxy/exec/pay/ledger-db-0/database?command=id": "nodes/proxy only reads",
+		"get --raw /api/v1/nodes/south-1/proxy/exec/pay/ledger-db-0/database?command=id": "nodes/proxy only reads",
 	} {
 		_, err := s.kubectl(command)
 		saysError(s.t, err, refusal)
