@@ -134,7 +134,7 @@ func (c copies) build(ctx context.Context, domain uint32, fill func(*daemon) err
 		return err
 	}
 	const quick = "--innodb-flush-log-at-trx-commit=0" // the whole is flushed at the end
-	_, err := c.Processes.Output(ctx, c.tool("bin/mariadb-install-db", "--datadir="+folder, "--skip-test-db", "--skip-name-resolve",
+	_, err := c.Processes.Output(ctx, c.tool("bin/mariadb-install-db", "--datadir="+folder, "--skip-test-db", "--skip-name-resolve", "--force",
 		"--auth-root-authentication-method=socket", "--auth-root-socket-user="+c.admin, "--innodb-log-file-size=32M", quick), "")
 	if err == nil {
 		err = c.apart(ctx, folder, domain, []string{quick, "--max-allowed-packet=1G"}, fill)
