@@ -41,10 +41,14 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 		return driver.Observation{}, fmt.Errorf("dataset %s: this copy is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
 	}
 	kept := choose(g.Standbys(), g.Status.GetWaitsFor(), nil)
-	if err := g.WaitFor(ctx, kept, true); err != nil {
-		return driver.Observation{}, err
+	grows := len(kept) == 0 && len(g.Standbys()) > 0
+	// A status that names nobody may be a moment old: it is no reason to stop waiting.
+	if !grows || len(g.Status.GetWaitsFor()) > 0 {
+		if err := g.WaitFor(ctx, kept, true); err != nil {
+			return driver.Observation{}, err
+		}
 	}
-	if len(kept) == 0 && len(g.Standbys()) > 0 {
+	if grows {
 		if err := d.grow(ctx, g); err != nil {
 			return driver.Observation{}, fmt.Errorf("dataset %s: wait for %v: %w", c.Dataset.Key(), g.Standbys(), err)
 		}
