@@ -44,7 +44,7 @@ func InSlice(test string) bool {
 }
 
 func disasters() []Scenario {
-	return slices.Concat(losses(), operations(), runbooks(), backups(), databases(), adoption(), standbys(), takeovers(), viewing(), monitoring())
+	return slices.Concat(losses(), operations(), runbooks(), backups(), databases(), adoption(), standbys(), takeovers(), viewing(), monitoring(), mariadbs())
 }
 
 func losses() []Scenario {

@@ -89,6 +89,9 @@ func fleet(t *testing.T) *Fleet {
 	record(t)
 	start := time.Now()
 	tell := func(line string) { fmt.Printf("%7.1fs  %s\n", time.Since(start).Seconds(), line) }
+	if shared.fleet != nil && shared.fleet == onMariaDB {
+		discardLab(t)
+	}
 	shared.once.Do(func() {
 		bin, err := filepath.Abs(cmp.Or(os.Getenv("TRIPOD_PROGRAMS"), "../../../bin"))
 		if err != nil {

@@ -1,0 +1,169 @@
+package scenario
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"tripod.dev/tripod/deploy/ledger"
+	"tripod.dev/tripod/deploy/mariadb"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/test/multikind/fault"
+	"tripod.dev/tripod/test/multikind/lab"
+	"tripod.dev/tripod/test/multikind/traffic"
+)
+
+// onMariaDB is the shared fleet while its ledger is a MariaDB. That ledger has the names of the
+// usual one, so the same steps and the same audit apply.
+var onMariaDB *Fleet
+
+func mariadbFleet(t *testing.T) *Fleet {
+	t.Helper()
+	record(t)
+	start := time.Now()
+	tell := func(line string) { fmt.Printf("%7.1fs  %s\n", time.Since(start).Seconds(), line) }
+	if onMariaDB == nil || shared.fleet != onMariaDB {
+		discardLab(t)
+		bin := must(t)(filepath.Abs(cmp.Or(os.Getenv("TRIPOD_PROGRAMS"), folder+"/bin")))
+		shared.fleet, shared.err = Boot(t.Context(), lab.Config{Name: labName(), BinDir: bin, Nodes: lab.NodesReal}, tell)
+		onMariaDB = shared.fleet
+		noError(t, shared.err)
+		deployOnMariaDB(t, onMariaDB)
+	}
+	f := onMariaDB
+	f.tell = tell
+	t.Cleanup(func() { f.explainMariaDB(t) })
+	noError(t, f.Repair(t.Context()))
+	noError(t, f.AwaitApplication(t.Context(), 3*time.Minute))
+	return f
+}
+
+func deployOnMariaDB(t *testing.T, f *Fleet) {
+	noError(t, f.Lab.LoadMariaDB(t.Context()))
+	var clusters []ledger.Cluster
+	for _, c := range f.Lab.Centers() {
+		clusters = append(clusters, ledger.Cluster{Name: c.Name, Region: c.Region, Address: c.Address.String()})
+	}
+	manifests, err := mariadb.Render(clusters)
+	noError(t, err)
+	must(t)(f.Kubectl(t.Context(), bytes.NewReader(manifests), "--context", "hub", "apply", "--server-side", "-f", "-"))
+}
+
+// explainMariaDB prints the databases' logs after a failure.
+func (f *Fleet) explainMariaDB(t *testing.T) {
+	if !t.Failed() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), 30*time.Second)
+	defer cancel()
+	if d, err := f.Dataset(ctx); err == nil {
+		t.Log(states(d))
+	}
+	for _, c := range f.Lab.Centers() {
+		log, err := f.Kubectl(ctx, nil, "--context", "direct-"+c.Name, "-n", ledger.Namespace, "logs", "ledger-db-0", "--tail=60")
+		t.Logf("%s (%v):\n%s", c.Name, err, log)
+	}
+}
+
+// mariadbBusiness is business for that ledger.
+func mariadbBusiness(t *testing.T, f *Fleet, cancels bool) *Business {
+	t.Helper()
+	config, err := f.ledgerConfig(t.Context())
+	noError(t, err)
+	config.MariaDB, config.NoCancel, config.Port, config.PoolerPort = true, !cancels, mariadb.Port, ""
+	config.Dir, config.Run = filepath.Join(f.Lab.Folder(""), "journals"), fmt.Sprintf("%s-%d", t.Name(), time.Now().UnixMilli())
+	b := &Business{fleet: f, ledger: traffic.New(config)}
+	noError(t, f.await(t.Context(), time.Minute, "the ledger is open", func(ctx context.Context) (string, error) { return "", b.ledger.Open(ctx) }))
+	b.Start(t.Context())
+	measured(t, b)
+	return b
+}
+
+func TestS70MariaDBLosesPower(t *testing.T) {
+	f := mariadbFleet(t)
+	_, standby, _ := f.pair(t)
+	b := mariadbBusiness(t, f, true)
+	result, err := b.LosePrimary(t.Context(), false)
+	noError(t, err)
+	if result.Promoted != standby || !result.EvidenceVerified {
+		t.Errorf("want %s promoted, with evidence: %+v", standby, result)
+	}
+	t.Logf("%+v", result)
+	noError(t, b.Restore(t.Context(), result))
+	f.remoteFollows(t)
+	audit(t, b)
+}
+
+func TestS71MariaDBIsCutOff(t *testing.T) {
+	f := mariadbFleet(t)
+	primary, standby, _ := f.pair(t)
+	cancelling := mariadbBusiness(t, f, true)
+	noError(t, cancelling.AwaitTransfers(t.Context(), 50, time.Minute))
+	f.cut(t, [2]string{primary, standby})
+	noError(t, f.await(t.Context(), time.Minute, "the dataset counts commits that were answered early", func(ctx context.Context) (string, error) {
+		d, err := f.Dataset(ctx)
+		if err != nil {
+			return "", err
+		}
+		if c := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionWritesWait); c == nil || c.Reason != "AcknowledgedEarly" {
+			return fmt.Sprint(c), nil
+		}
+		return "", nil
+	}))
+	f.inject(t, fault.Fault{Kind: fault.Heal})
+	noError(t, cancelling.AwaitTransfers(t.Context(), 50, time.Minute))
+	noError(t, cancelling.Stop())
+
+	b := mariadbBusiness(t, f, false)
+	noError(t, f.AwaitApplication(t.Context(), 2*time.Minute))
+	noError(t, f.AwaitNoLossBeside(t.Context(), primary))
+	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
+	cut := f.cut(t, [2]string{primary, remoteCenter}, [2]string{primary, standby})
+	noError(t, b.awaitAfter(t.Context(), cut.Monotonic, time.Minute))
+	f.awaitPrimary(t, standby)
+	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
+	f.inject(t, fault.Fault{Kind: fault.Heal})
+	f.settled(t, primary, standby)
+	f.remoteFollows(t)
+	audit(t, b)
+}
+
+func TestS72MariaDBSwitchesOverAndIsDrilled(t *testing.T) {
+	f := mariadbFleet(t)
+	primary, standby, _ := f.pair(t)
+	b := mariadbBusiness(t, f, true)
+	t.Run("switchover", func(t *testing.T) { completeSwitchover(t, b, primary, standby) })
+	t.Run("drill", func(t *testing.T) { drillUnderLoad(t, b) })
+	f.remoteFollows(t)
+	audit(t, b)
+}
+
+// remoteFollows waits for the asynchronous copy. If that copy had received a commit that the
+// standby had not, it waits for a person, who is played here.
+func (f *Fleet) remoteFollows(t *testing.T) {
+	t.Helper()
+	approved := false
+	noError(t, f.await(t.Context(), 2*time.Minute, remoteCenter+" follows", func(ctx context.Context) (string, error) {
+		d, err := f.Dataset(ctx)
+		if err != nil {
+			return "", err
+		}
+		m := memberOf(d, remoteCenter)
+		if m != nil && m.State == v1alpha1.StateStreaming && m.Epoch == d.Status.Epoch {
+			return "", nil
+		}
+		if m != nil && m.State == v1alpha1.StateDiverged && !approved {
+			f.tell(m.Message)
+			_, err = f.Tripodctl(ctx, "approve", v1alpha1.Discard{Namespace: d.Namespace, Dataset: d.Name, Cluster: remoteCenter, Epoch: d.Status.Epoch}.Subject())
+			approved = err == nil
+		}
+		return states(d), err
+	}))
+}
