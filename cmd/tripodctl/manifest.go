@@ -36,7 +36,7 @@ every agent sees the cluster; "datasets" keeps databases' certificates, "volumes
 replicated volumes and stops their workloads (not without "datasets"), "placement"
 applies templates, "roles" applies templates of Roles and RoleBindings,
 "clusterroles" of ClusterRoles, CRDs and other objects of the whole cluster (not without "roles"),
-"backups" has Velero back up and restore,
+"backups" has Velero back up and restore (not without "placement", "roles" and "clusterroles"),
 "standby" keeps the copies of standby applications (not without "placement"),
 "gateway" passes people on, as themselves. --without leaves out what you do not use; delete
 the ClusterRole and the ClusterRoleBinding tripod-agent-FEATURE of a cluster that

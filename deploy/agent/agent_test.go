@@ -87,6 +87,16 @@ func TestTheManifestIsWhatKubernetesReads(t *testing.T) {
 	}
 }
 
+// Who may order a restore from Velero has all rights: an upgrade gives that to no agent that had fewer.
+func TestBackupsAreLeftOutWithAnyRightThatTheyWouldGiveBack(t *testing.T) {
+	for without, want := range map[string]bool{"gateway": true, "placement": false, "roles": false, "clusterroles": false, "backups": false} {
+		manifest, err := Render(Params{Cluster: "north-1", Hub: []string{"10.0.0.1"}, Token: token, Without: []string{without}})
+		if got := strings.Contains(string(manifest), "velero.io"); err != nil || got != want {
+			t.Errorf("without %s the agent has rights to Velero: %t, %v", without, got, err)
+		}
+	}
+}
+
 // TestTheAgentHasTheRightsOfItsFeatures: one that only shows its cluster may
 // neither change it nor be anybody.
 func TestTheAgentHasTheRightsOfItsFeatures(t *testing.T) {

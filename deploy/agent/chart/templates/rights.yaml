@@ -38,7 +38,7 @@ subjects:
 - {kind: ServiceAccount, name: tripod-agent, namespace: tripod-system}
 ---
 {{- range $feature := list "datasets" "volumes" "placement" "roles" "clusterroles" "backups" "standby" "gateway"}}
-{{- if not (or (has $feature $.Values.without) (and (eq $feature "clusterroles") (has "roles" $.Values.without)) (and (eq $feature "volumes") (has "datasets" $.Values.without)) (and (eq $feature "standby") (has "placement" $.Values.without)))}}
+{{- if not (or (has $feature $.Values.without) (and (eq $feature "clusterroles") (has "roles" $.Values.without)) (and (eq $feature "backups") (or (has "clusterroles" $.Values.without) (has "roles" $.Values.without) (has "placement" $.Values.without))) (and (eq $feature "volumes") (has "datasets" $.Values.without)) (and (eq $feature "standby") (has "placement" $.Values.without)))}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: tripod-agent-{{$feature}}, labels: {app.kubernetes.io/name: tripod-agent}}
