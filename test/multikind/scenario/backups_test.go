@@ -3,6 +3,7 @@ package scenario
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"regexp"
 	"strings"
@@ -82,11 +83,16 @@ func TestS58ABackupIsCutShort(t *testing.T) {
 		t.Errorf("%s was being checked when the leader died, and the good one is %+v", checked.Name, good)
 	}
 	f.cannotDelete(t, good)
+	leader := must(t)(f.Leader(t.Context()))
+	age, err := f.gauge(t.Context(), leader, fmt.Sprintf(`tripod_backup_age_seconds{application=%q,namespace=%q,policy=%[1]q}`, papers, p.Namespace))
+	if err != nil || age < 1 || age > time.Since(good.StartedAt.Time).Seconds() {
+		t.Errorf("the metric of the age is %v, %v, for a backup of %v", age, err, good.StartedAt)
+	}
 
 	p.write(t, papersHome, "rubbish")
 	bad := p.backup(t, remoteCenter, p.backUp(t), v1alpha1.BackupFailed, v1alpha1.BackupGood)
 	says(t, bad.Message, "its check has failed", "exit code 1", "rubbish")
-	_, err := f.Tripodctl(t.Context(), "restore", p.Name(), "--from", bad.Name, "--to", "north-2")
+	_, err = f.Tripodctl(t.Context(), "restore", p.Name(), "--from", bad.Name, "--to", "north-2")
 	saysError(t, err, bad.Name+" is Failed")
 	says(t, must(t)(f.Tripodctl(t.Context(), "preflight", p.Name())), "BackupAge", good.StartedAt.UTC().Format(time.RFC3339))
 
@@ -161,6 +167,35 @@ func TestS59ARestoreOntoWhatIsThere(t *testing.T) {
 	says(t, must(t)(p.In(t.Context(), target, "get", "pvc/data", "-o", "jsonpath={.spec.storageClassName}")), "roomy")
 	_, err := p.In(t.Context(), papersHome, "run", "again", "--image", "tripod.dev/pause:dev")
 	saysError(t, err, "tripod-fence")
+}
+
+// S59: replication has copied a mistake to every copy of a volume. The backup from before it is
+// restored beside the application, which goes on.
+func TestS59ARestoreBesideAReplicatedVolume(t *testing.T) {
+	f := fleet(t)
+	noError(t, f.AddVelero(t.Context()))
+	const target = "north-2"
+	p, approver, began := f.deployMirrored(t, papers, papersHome, target), f.people(t, "bob")[0], time.Now()
+	scribe := net.JoinHostPort(f.address(papersHome), mirroredPort)
+	must(t)(askScribe(t.Context(), scribe, "first"))
+	must(t)(p.In(t.Context(), papersHome, "create", "rolebinding", "team", "--clusterrole", "edit", "--group", "team"))
+	noError(t, p.Protect(t.Context(), remoteCenter, "absent"))
+	good := p.backup(t, remoteCenter, began, v1alpha1.BackupGood)
+	must(t)(askScribe(t.Context(), scribe, "mistake"))
+
+	run := f.order(t, "restore", p.Name(), "--from", good.Name, "--to", target)
+	f.comesTo(t, run, v1alpha1.RunAwaitingApproval, "beside the application")
+	must(t)(f.Tripodctl(t.Context(), "approve", run, "--kubeconfig", approver))
+	message := f.awaitRunTo(t, run, "is completed", inPhase(v1alpha1.RunCompleted)).Status.Message
+	t.Log(must(t)(f.Tripodctl(t.Context(), "run", run)))
+	beside := Papers{Fleet: f, Namespace: regexp.MustCompile(p.Namespace + `-restored-\w+`).FindString(message)}
+	t.Cleanup(func() { drop(t, f, lab.DirectContext(target), "namespace/"+beside.Namespace) })
+	volume := must(t)(beside.In(t.Context(), target, "get", "pvc/data", "-o", "jsonpath={.spec.volumeName}", "--as", "ann", "--as-group", "team"))
+	f.inCenter(t, target, `test "$(cat /var/lib/storage/pool/volumes/`+volume+`/lines)" = first`)
+	says(t, must(t)(askScribe(t.Context(), scribe, "")), "first\nmistake\n")
+	if verified, err := f.verifyEvidence(t.Context(), run); err != nil || !verified {
+		t.Errorf("the evidence of %s: verified %t, %v", run, verified, err)
+	}
 }
 
 // restored waits for the end of a restore, and reads what people are shown of it.

@@ -93,11 +93,13 @@ spec:
 type Papers struct {
 	*Fleet
 	Namespace string
+	// told are the states of backups that were printed.
+	told map[string]bool
 }
 
 // DeployPapers returns when the papers serve in north-1. They have no policy yet.
 func (f *Fleet) DeployPapers(ctx context.Context) (Papers, error) {
-	p := Papers{f, fmt.Sprint(papers, "-", time.Now().Unix()%1e6)}
+	p := Papers{f, fmt.Sprint(papers, "-", time.Now().Unix()%1e6), map[string]bool{}}
 	if err := p.apply(ctx, lab.DirectContext(papersHome), papersInCluster); err != nil {
 		return p, err
 	}
@@ -129,17 +131,17 @@ func (p Papers) Protect(ctx context.Context, stores ...string) error {
 	return p.apply(ctx, "hub", fmt.Sprintf(papersPolicy, strings.Join(stores, ", ")))
 }
 
-// AwaitPolicy returns the policy when missing finds nothing. It tells each change of a backup.
+// AwaitPolicy returns the policy when missing is false of it. It tells each change of a backup.
 func (p Papers) AwaitPolicy(ctx context.Context, what string, missing func(*v1alpha1.BackupPolicy) bool) (*v1alpha1.BackupPolicy, error) {
-	policy, told := &v1alpha1.BackupPolicy{}, map[string]bool{}
+	policy := &v1alpha1.BackupPolicy{}
 	err := p.awaitEvery(ctx, 3*poll, backupWithin, what, func(ctx context.Context) (string, error) {
 		api, err := p.API()
 		if *policy = (v1alpha1.BackupPolicy{}); err == nil {
 			err = api.Get(ctx, client.ObjectKey{Namespace: p.Namespace, Name: papers}, policy)
 		}
 		for _, b := range policy.Status.Backups {
-			if line := fmt.Sprintf("%s is %s %s", b.Name, b.Phase, b.Message); !told[line] {
-				told[line] = true
+			if line := fmt.Sprintf("%s is %s %s", b.Name, b.Phase, b.Message); !p.told[line] {
+				p.told[line] = true
 				p.tell(line)
 			}
 		}
