@@ -150,8 +150,8 @@ func (t turn) checker(b *v1alpha1.Backup) string {
 	return ""
 }
 
-// beginBackup journals the next backup of a store when one is due. Stores do not wait for
-// each other.
+// beginBackup journals the next backup of a store when one is due. It does not wait for
+// other stores.
 func (t turn) beginBackup(store *v1alpha1.BackupStore) {
 	if store.Message != "" || t.newest(store.Name, v1alpha1.BackupTaking) != nil {
 		return

@@ -222,7 +222,7 @@ func (x rehearsal) cleaning() {
 func (s ranking) lastDrill(app *v1alpha1.Application) *v1alpha1.LastDrill {
 	var last *v1alpha1.RecoveryRun
 	for _, r := range s.indexed().runsOf[key(app)] {
-		if r.Spec.Action == v1alpha1.ActionDrill {
+		if r.Spec.Action == v1alpha1.ActionDrill && r.Spec.Backup == "" {
 			last = later(last, r)
 		}
 	}

@@ -17,6 +17,7 @@ type journal struct {
 	now      State
 	commands []Command
 	hooks    []HookCall
+	besides  []Beside
 	notes    []Note
 	create   []*v1alpha1.RecoveryRun
 }

@@ -197,6 +197,35 @@ func TestARestoreOfADatabaseChangesNothing(t *testing.T) {
 	w.wantRun(v1alpha1.RunAborted, "no formed dataset of driver velero")
 }
 
+func TestARestoreBesideADatabaseIsApprovedAndHoldsUpNoFailover(t *testing.T) {
+	w := newWorld(t).steady()
+	w.s.Policies = shelvedWorld(t).s.Policies
+	w.orderRestore("old", "south-1")
+	w.run().Spec.Action = v1alpha1.ActionDrill
+	if w.turns(3); len(w.turn().Besides) > 0 {
+		t.Fatal("it restores before anybody has agreed")
+	}
+	w.wantRun(v1alpha1.RunAwaitingApproval, "beside the application")
+	w.approve("bob", 0)
+	w.turns(2)
+	w.lose("north-1")
+	w.turns(12)
+	w.wantRun(v1alpha1.RunCompleted, "")
+	for _, outcome := range []Outcome{Failed, Done} {
+		asked := w.turn().Besides
+		if len(asked) != 1 || asked[0].Backup != "old" || asked[0].Cluster != "south-1" || asked[0].Namespace != "pay" {
+			t.Fatalf("the leader is asked for %+v", asked)
+		}
+		w.s.Results[asked[0].ID] = Result{Outcome: outcome, Message: "in namespace apart"}
+		w.turn()
+		w.pass(w.s.Config.Retry, "north-1")
+		w.turn()
+	}
+	if st := w.s.Runs[0].Status; st.Phase != v1alpha1.RunCompleted || st.Message != "in namespace apart" || w.db().Status.Primary != "north-2" {
+		t.Errorf("the restore is %s: %q, and the primary %s", st.Phase, st.Message, w.db().Status.Primary)
+	}
+}
+
 func TestTheHistoryThatARestoreHasLeftIsNotChosenAgain(t *testing.T) {
 	w := shelvedWorld(t)
 	w.orderRestore("old", "north-1")

@@ -49,6 +49,9 @@ func Next(c *Case, verdict *obstacle) *step {
 	case c.misordered() != nil:
 		x.heed(c.misordered())
 		return x
+	case run.Spec.Action == v1alpha1.ActionDrill && run.Spec.Backup != "":
+		sidelong{x}.advance()
+		return x
 	case run.Spec.Action == v1alpha1.ActionDrill:
 		rehearsal{x}.advance()
 		return x

@@ -226,6 +226,7 @@ type Effects struct {
 	Reported  map[types.NamespacedName]bool
 	Commands  []Command
 	Hooks     []HookCall
+	Besides   []Beside
 	Notes     []Note
 	Detection Detection
 }

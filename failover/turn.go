@@ -159,6 +159,7 @@ func (t *turn) collect(x *step) {
 	st, next := x.was, x.now
 	t.out.Commands = append(t.out.Commands, x.commands...)
 	t.out.Hooks = append(t.out.Hooks, x.hooks...)
+	t.out.Besides = append(t.out.Besides, x.besides...)
 	if differ(&next.Run.Status, &st.Run.Status) {
 		t.out.Runs = append(t.out.Runs, next.Run)
 		t.out.Notes = append(t.out.Notes, x.notes...)

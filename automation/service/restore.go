@@ -11,12 +11,12 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// ofRestore refuses at once what the engine would wait for in vain.
+// ofRestore refuses at once what the engine would wait for in vain. No backup can replace
+// copies that replicate, so there the restore is a drill: it goes beside the application.
 func (o *order) ofRestore(ctx context.Context, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) error {
 	name, see := o.spec.Backup, "`tripodctl backups "+client.ObjectKeyFromObject(app).String()+"`"
-	if i := slices.IndexFunc(datasets, func(d *v1alpha1.Dataset) bool { return !d.MovesByRestore() }); i >= 0 {
-		return Failure(codes.FailedPrecondition, "", "dataset %s has the driver %s, whose copies no backup can replace. To restore beside the application, and take from there what is needed: "+
-			"velero restore create --from-backup %s --namespace-mappings %s:%[4]s-restored", datasets[i].Name, datasets[i].Spec.Driver, name, app.Namespace)
+	if slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return !d.MovesByRestore() }) {
+		o.spec.Action = v1alpha1.ActionDrill
 	}
 	var policies v1alpha1.BackupPolicyList
 	if err := o.Objects.List(ctx, &policies, client.InNamespace(app.Namespace)); err != nil {

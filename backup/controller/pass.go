@@ -13,7 +13,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	psa "k8s.io/pod-security-admission/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/backup"
@@ -74,11 +73,17 @@ func (p *pass) drive(ctx context.Context, b v1alpha1.Backup) backup.Report {
 	if err == nil {
 		report, err = work(ctx, cluster, b)
 	}
-	switch {
-	case apierrors.IsForbidden(err):
-		return backup.Report{Message: fmt.Sprintf("cluster %s: %v. Its agent needs the feature backups: apply `tripodctl agent-manifest` again", name, err)}
-	case err != nil:
-		return backup.Report{Message: fmt.Sprintf("cluster %s: %v", name, err)}
+	if err != nil {
+		return unasked(name, err)
+	}
+	return report
+}
+
+// unasked is the report of a cluster that could not be asked.
+func unasked(cluster string, err error) backup.Report {
+	report := backup.Report{Message: fmt.Sprintf("cluster %s: %v", cluster, err)}
+	if apierrors.IsForbidden(err) {
+		report.Message += ". Its agent needs the feature backups: see `tripodctl agent-manifest --help`"
 	}
 	return report
 }
@@ -100,7 +105,7 @@ func (p *pass) take(ctx context.Context, cluster velero.Cluster, b v1alpha1.Back
 
 func (p *pass) check(ctx context.Context, cluster velero.Cluster, b v1alpha1.Backup) (backup.Report, error) {
 	return cluster.Check(ctx, velero.Check{Policy: &p.policy, Backup: b, Classes: p.classes(b.CheckedIn).Changes(p.classes(b.Cluster)),
-		Restricted: p.namespace.Labels[psa.EnforceLevelLabel] == string(psa.LevelRestricted)})
+		Restricted: restricted(&p.namespace)})
 }
 
 func (p *pass) classes(cluster string) v1alpha1.StorageClasses {

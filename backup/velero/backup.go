@@ -126,7 +126,7 @@ func because(causes []string) string {
 	if len(text) > most {
 		text = strings.ToValidUTF8(text[:most/3]+" … "+text[len(text)-2*most/3:], "")
 	}
-	return strings.TrimSuffix(": "+text, ": ")
+	return strings.TrimSuffix(": "+strings.TrimSuffix(text, "."), ": ")
 }
 
 func phaseText[Phase ~string](phase Phase) string {

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	psa "k8s.io/pod-security-admission/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -44,7 +45,7 @@ func CheckNamespace(b v1alpha1.Backup) string {
 // Check restores a backup into a namespace apart, runs the policy's program on it, and says how
 // far that has come. EndCheck removes what it makes.
 func (c Cluster) Check(ctx context.Context, check Check) (backup.Report, error) {
-	apart, err := c.isolate(ctx, check)
+	apart, err := c.isolate(ctx, CheckNamespace(check.Backup), check.Restricted, map[string]string{labelCheck: check.Backup.Name, LabelNamespace: check.Policy.Namespace})
 	if err != nil {
 		return backup.Report{}, err
 	}
@@ -68,15 +69,17 @@ func (c Cluster) Check(ctx context.Context, check Check) (backup.Report, error) 
 	return c.verdict(ctx, job), nil
 }
 
-// isolate makes the namespace apart, which nobody can enter or leave by the network.
-func (c Cluster) isolate(ctx context.Context, check Check) (*corev1.Namespace, error) {
-	name := CheckNamespace(check.Backup)
-	apart, err := Ensure(ctx, c, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name,
-		Labels: map[string]string{labelCheck: check.Backup.Name, LabelNamespace: check.Policy.Namespace, psa.EnforceLevelLabel: string(psa.LevelBaseline)}}})
+// isolate makes a namespace apart, which nobody can enter or leave by the network.
+func (c Cluster) isolate(ctx context.Context, name string, restricted bool, marks labels.Set) (*corev1.Namespace, error) {
+	level := psa.LevelBaseline
+	if restricted {
+		level = psa.LevelRestricted
+	}
+	apart, err := Ensure(ctx, c, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels.Merge(marks, labels.Set{psa.EnforceLevelLabel: string(level)})}})
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("make namespace %s: %w", name, err)
-	case apart.Labels[labelCheck] != check.Backup.Name || apart.Labels[v1alpha1.LabelHubNamespace] != "":
+	case !marks.AsSelector().Matches(labels.Set(apart.Labels)) || apart.Labels[v1alpha1.LabelHubNamespace] != "":
 		return nil, fmt.Errorf("namespace %s is somebody else's", name)
 	}
 	_, err = Ensure(ctx, c, &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: name, Name: "apart"},

@@ -32,6 +32,8 @@ type Order struct {
 	// Apart, if set, gets the volumes and settings in place of Namespace, and nothing that
 	// runs. Velero's objects for the restore are deleted with it.
 	Apart *corev1.Namespace
+	// Further are resources that Apart gets, too.
+	Further []string
 	// Classes maps the storage classes of the backup to this cluster's.
 	Classes map[string]string
 }
@@ -127,7 +129,7 @@ func restoreOf(o Order) *velerov1.Restore {
 	if o.Apart != nil {
 		r.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Namespace", Name: o.Apart.Name, UID: o.Apart.UID}}
 		r.Spec.NamespaceMapping = map[string]string{o.Namespace: o.Apart.Name}
-		r.Spec.IncludedResources = []string{"persistentvolumeclaims", "configmaps", "secrets"}
+		r.Spec.IncludedResources = append([]string{"persistentvolumeclaims", "configmaps", "secrets"}, o.Further...)
 		return r
 	}
 	r.Spec.ExistingResourcePolicy, r.Spec.PreserveNodePorts = velerov1.PolicyTypeUpdate, new(true)
@@ -142,7 +144,7 @@ func restoreOf(o Order) *velerov1.Restore {
 func modifiers(o Order) (rules []any) {
 	type fields = map[string]any
 	if o.Apart != nil { // the agent must not take the copies for objects that it has placed
-		rules = append(rules, fields{"conditions": fields{"groupResource": "*"},
+		rules = append(rules, fields{"conditions": fields{"groupResource": "**"},
 			"mergePatches": []fields{{"patchData": fmt.Sprintf(`{"metadata":{"labels":{%q:null}}}`, v1alpha1.LabelManagedBy)}}})
 	}
 	for _, old := range slices.Sorted(maps.Keys(o.Classes)) {

@@ -121,12 +121,15 @@ func newRestoreCommand(door *connection) *cobra.Command {
 	o := &order{asked: &hubv1.StartRunRequest{Action: hubv1.Run_RESTORE}}
 	c := &cobra.Command{
 		Use:   "restore NAMESPACE/APPLICATION --from BACKUP --to CLUSTER",
-		Short: "Stop an application, and start it again with a good backup",
-		Long: `Stop an application, start it again with a good backup, and follow the run. The
-application's Dataset has the driver velero.
+		Short: "Restore a good backup, in place of an application or beside it",
+		Long: `Restore a good backup, and follow the run. Nothing is changed before another person
+has agreed.
 
-Nothing is changed before another person has accepted the loss of what was written
-after the backup. Then the application is proven stopped where it runs, or two people
+An application whose datasets replicate goes on. The backup's volumes and settings are
+restored beside it, into a namespace that the run names, and that stays until you delete it.
+
+An application whose Dataset has the driver velero begins again with the backup, and
+loses what was written after it. First the application is proven stopped where it runs, or two people
 attest that its cluster is without power. Only then is the backup restored.
 
 CLUSTER may be the one where the application runs. The volumes that a restore replaces

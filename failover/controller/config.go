@@ -127,6 +127,8 @@ type Config struct {
 	Directives   Directives
 	// Clusters is how hooks make Jobs; nil if they may make none.
 	Clusters Clusters
+	// Restorer is nil where no backup is restored beside its application.
+	Restorer Restorer
 	// StepDialer and JobKey are Dialer and SealKey of hook.Config.
 	StepDialer net.Dialer
 	JobKey     []byte

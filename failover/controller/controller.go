@@ -284,6 +284,9 @@ func (c *Controller) turn(ctx context.Context) (again bool, err error) {
 	}
 	c.detection = e.Detection
 	c.command(ctx, s.Datasets, e.Commands)
+	for _, b := range e.Besides {
+		c.restoreBeside(ctx, b)
+	}
 	for _, call := range e.Hooks {
 		c.hook(ctx, call)
 	}

@@ -94,9 +94,9 @@ spec:
                 type: object
               backup:
                 description: |-
-                  Backup makes a Failover a restore: the application is stopped wherever it runs, and
-                  begins in To with this backup. From must equal To, so that a hub member that does not
-                  know this field finds nothing to move.
+                  Backup makes a run a restore. A Failover stops the application wherever it runs, and begins
+                  in To with this backup; a Drill restores it there beside the application. From must equal
+                  To, so that a hub member that does not know this field finds nothing to move.
                 maxLength: 63
                 type: string
               from:
@@ -193,12 +193,13 @@ spec:
                 and order another action without'
               rule: '!has(self.insteadOf) || self.action == ''Failover'' && has(self.application)
                 && size(self.application.name) > 0'
-            - message: 'backup is for the Failover of one application, with the cluster
-                that restores in both from and to: tripodctl restore writes it so'
-              rule: '!has(self.backup) || self.action == ''Failover'' && has(self.application)
-                && !has(self.insteadOf) && has(self.to.cluster) && has(self.from.cluster)
-                && self.from.cluster == self.to.cluster && !has(self.from.center)
-                && !has(self.from.region)'
+            - message: 'backup is for the Failover or Drill of one application, with
+                the cluster that restores in both from and to: tripodctl restore writes
+                it so'
+              rule: '!has(self.backup) || self.action in [''Failover'', ''Drill'']
+                && has(self.application) && !has(self.insteadOf) && has(self.to.cluster)
+                && has(self.from.cluster) && self.from.cluster == self.to.cluster
+                && !has(self.from.center) && !has(self.from.region)'
             - message: 'a run''s spec never changes: start another run'
               rule: self == oldSelf
           status:

@@ -203,7 +203,7 @@ func (p Place) Name() string { return cmp.Or(p.Cluster, p.Center, p.Region) }
 // +kubebuilder:validation:XValidation:rule="has(self.application) && size(self.application.name) > 0 || [has(self.from.cluster), has(self.from.center), has(self.from.region)].exists(x, x) || has(self.plan) && size(self.plan) > 0 && self.action in ['Drill', 'Failback']",message="a run without an application is for a whole place: name its cluster, center or region in from, or the plan of a Drill or Failback"
 // +kubebuilder:validation:XValidation:rule="!has(self.pauseLimitSeconds) || self.action in ['Switchover', 'Failback']",message="pauseLimitSeconds bounds the write pause of a Switchover or Failback: leave it out of other actions"
 // +kubebuilder:validation:XValidation:rule="!has(self.insteadOf) || self.action == 'Failover' && has(self.application) && size(self.application.name) > 0",message="insteadOf is for the Failover of one application: name it, and order another action without"
-// +kubebuilder:validation:XValidation:rule="!has(self.backup) || self.action == 'Failover' && has(self.application) && !has(self.insteadOf) && has(self.to.cluster) && has(self.from.cluster) && self.from.cluster == self.to.cluster && !has(self.from.center) && !has(self.from.region)",message="backup is for the Failover of one application, with the cluster that restores in both from and to: tripodctl restore writes it so"
+// +kubebuilder:validation:XValidation:rule="!has(self.backup) || self.action in ['Failover', 'Drill'] && has(self.application) && !has(self.insteadOf) && has(self.to.cluster) && has(self.from.cluster) && self.from.cluster == self.to.cluster && !has(self.from.center) && !has(self.from.region)",message="backup is for the Failover or Drill of one application, with the cluster that restores in both from and to: tripodctl restore writes it so"
 // +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a run's spec never changes: start another run"
 type RecoveryRunSpec struct {
 	// Plan is the RecoveryPlan whose waves, hooks and approvals the run uses.
@@ -226,9 +226,9 @@ type RecoveryRunSpec struct {
 	From Place `json:"from"`
 	// To is the place that takes over; empty lets the engine choose.
 	To Place `json:"to"`
-	// Backup makes a Failover a restore: the application is stopped wherever it runs, and
-	// begins in To with this backup. From must equal To, so that a hub member that does not
-	// know this field finds nothing to move.
+	// Backup makes a run a restore. A Failover stops the application wherever it runs, and begins
+	// in To with this backup; a Drill restores it there beside the application. From must equal
+	// To, so that a hub member that does not know this field finds nothing to move.
 	// +kubebuilder:validation:MaxLength=63
 	Backup string `json:"backup,omitempty"`
 	// PauseLimitSeconds is the longest that a switchover may keep writes closed
