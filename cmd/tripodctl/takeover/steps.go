@@ -38,6 +38,9 @@ func (t *Takeover) Steps() *procedure.Steps {
 // create leaves what is there: the passwords of an earlier attempt may be in use.
 func (t *Takeover) create(ctx context.Context) error {
 	for _, o := range t.objects {
+		if t.hub.Get(ctx, client.ObjectKeyFromObject(o), o.DeepCopy()) == nil {
+			continue // a team may not make its namespace
+		}
 		if err := t.hub.Create(ctx, o); client.IgnoreAlreadyExists(err) != nil {
 			return fmt.Errorf("make %s %s: %w", o.GetKind(), o.GetName(), err)
 		}

@@ -120,6 +120,9 @@ func (t *Takeover) plan(ctx context.Context) error {
 	}
 	s.check(t.Request, &t.findings)
 	t.checkOwners(&was)
+	if app := new(v1alpha1.Application); t.hub.Get(ctx, t.Set, app) == nil && !slices.Contains(app.Spec.Datasets, t.Set.Name) {
+		t.miss("the hub's Application %s would not move the database: add %s to its datasets and placements", t.Set, t.Set.Name)
+	}
 	if t.GuardImage == "" {
 		t.GuardImage = t.guardImage(ctx)
 	}

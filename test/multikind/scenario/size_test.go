@@ -144,6 +144,7 @@ func (s *shop) lives(t *testing.T, z size) (figures []figure) {
 	took("failover/every-client", time.Since(began))
 	s.holds(t, o)
 	noError(t, s.Repair(t.Context()))
+	noError(t, s.AwaitClusters(t.Context()))
 	return figures
 }
 
