@@ -47,7 +47,7 @@ type Server struct {
 // that it serves a console.
 func Listen(ctx context.Context, config *rest.Config, addresses []string, port int) (*Server, error) {
 	config = rest.CopyConfig(config)
-	config.Dial = (&net.Dialer{Timeout: answerWithin}).DialContext // the page chooses the member
+	config.Dial = (&net.Dialer{Timeout: connectWithin}).DialContext // the page chooses the member
 	person, err := rest.TransportFor(config)
 	if err != nil {
 		return nil, fmt.Errorf("use the kubeconfig's login: %w", err)

@@ -15,8 +15,13 @@ import (
 	"tripod.dev/tripod/hub/api/consoledoor"
 )
 
-// answerWithin is how long a member may take to show that it lives.
-const answerWithin = 5 * time.Second
+const (
+	// connectWithin is how long a member may take to accept a connection.
+	connectWithin = 5 * time.Second
+	// answerWithin is how long the fastest member may take to answer. A browser does not ask for
+	// a style sheet twice, so a busy machine gets its time.
+	answerWithin = 30 * time.Second
+)
 
 // members are those that the person has named, and those that the hub has named since.
 type members struct {

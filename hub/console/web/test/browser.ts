@@ -33,6 +33,7 @@ export class Person {
 
   private constructor(readonly page: Page) {
     page.on("request", (request) => this.hosts.add(new URL(request.url()).host));
+    page.on("response", (answer) => /\.(css|js)$/.test(answer.url()) && answer.status() >= 400 && fault(`${answer.url()}: ${answer.status()}`));
     page.on("websocket", (socket) => this.sockets.push({ url: socket.url(), at: Date.now() }));
     page.on("pageerror", (error) => fault(`${page.url()}: ${error.stack}`));
     page.on("console", (message) => /Content.Security.Policy|Trusted/i.test(message.text()) && fault(message.text()));
@@ -51,7 +52,7 @@ export class Person {
     ];
     const browser = await chromium.launch({ executablePath, args });
     browsers.push(browser);
-    const context = await browser.newContext({ viewport: wide, locale: "en-US", ignoreHTTPSErrors: true });
+    const context = await browser.newContext({ viewport: wide, locale: "en-US", timezoneId: "UTC", ignoreHTTPSErrors: true });
     context.setDefaultTimeout(40_000);
     const person = new Person(await context.newPage());
     people.push(person);
@@ -69,7 +70,7 @@ export class Person {
   button = (name: string | RegExp) => this.page.getByRole("button", { name, exact: true });
   heading = (name: string | RegExp) => this.page.getByRole("heading", { name, exact: true });
   link = (name: string | RegExp) => this.page.getByRole("link", { name, exact: true }).first();
-  sees = (text: string | RegExp) => this.page.locator("main").getByText(text).first().waitFor();
+  sees = (text: string | RegExp) => this.page.locator("main").getByText(text).filter({ visible: true }).first().waitFor();
 
   /** Reaches a control with the Tab key alone, and presses a key there. */
   async byKeyboard(control: Locator, key = "Enter") {

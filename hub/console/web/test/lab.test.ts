@@ -11,7 +11,7 @@ await play(async () => {
   await approver.signIn("approver");
   await attempt(() => drill(operator));
   await operator.go("");
-  await operator.heading("All is well").waitFor({ timeout: 120_000 });
+  await attempt(() => operator.heading("All is well").waitFor());
   await operator.inspect("map");
 
   const lostAt = Date.parse(await ask("power off"));
@@ -107,7 +107,7 @@ async function tour(person: Person) {
 }
 
 async function objects(person: Person, lostAt: number) {
-  await person.go(`objects?kind=Pod&cluster=north-1&namespace=pay&at=${new Date(lostAt - 5000).toISOString()}`);
+  await person.go(`objects?kind=Pod&cluster=north-1&namespace=pay&at=${new Date(lostAt - 5000).toISOString().slice(0, 19)}`);
   await person.link("ledger-db-0").waitFor();
   await person.inspect("as-of");
   await person.go("objects");
@@ -115,7 +115,7 @@ async function objects(person: Person, lostAt: number) {
   await person.byKeyboard(person.button("Search"));
   await person.sees("What is shown of these clusters is old: north-1");
   await person.inspect("objects");
-  await person.go("objects?kind=Pod&cluster=north-2&namespace=pay&q=ledger-db");
+  await person.go("objects?kind=Pod&cluster=north-2&namespace=pay&name=ledger-db-0");
   await person.heading("1 object").waitFor();
   await person.link("ledger-db-0").click();
   for (const [tab, text] of [

@@ -30,6 +30,15 @@ const well: Facts = {
 };
 const lost = cluster("north-1", "Ready=Unknown", "Leased=False:Expired");
 
+function farCopy(lag: "Passed" | "Failed"): Application {
+  const archive = app("a", "Available=True", "Ready=False:NoTargetReady");
+  archive.status!.preflight = [
+    { check: "SyncSet", target: "south-1", result: "Warning" },
+    { check: "ReplicationLag", target: "south-1", result: lag },
+  ];
+  return archive;
+}
+
 const verdicts: [string, Partial<Facts>, string, RegExp][] = [
   ["a fleet that is well", {}, "good", /All is well/],
   ["a page without contact does not say so", { silentSince: 0 }, "unknown", /No contact/],
@@ -44,6 +53,8 @@ const verdicts: [string, Partial<Facts>, string, RegExp][] = [
     /Center north-1 is lost/,
   ],
   ["an approval that the policy asks for is no fault", { applications: [app("a", "Available=True", "Ready=False:ApprovalNeeded")] }, "good", /well/],
+  ["nor is a copy that is declared asynchronous", { applications: [farCopy("Passed")] }, "good", /well/],
+  ["unless it does not follow", { applications: [farCopy("Failed")] }, "warn", /Could not recover/],
   ["a missing target is one", { applications: [app("a", "Available=True", "Ready=False:NoTargetReady")] }, "warn", /Could not recover/],
   ["the pause of a planned move is no outage", { applications: [app("a", "Available=False")], runs: [run("Switchover")] }, "busy", /Planned move/],
   ["that of a failover is", { applications: [app("a", "Available=False")], runs: [run("Failover")] }, "bad", /Not serving/],

@@ -41,9 +41,12 @@ export function clusterHealth(cluster: Cluster, down: readonly string[], now: nu
 export const isOpen = (run: RecoveryRun): boolean => run.status?.phase !== "Completed" && run.status?.phase !== "Aborted";
 export const waitsForPerson = (run: RecoveryRun): boolean => isOpen(run) && condition(run, "WaitsForPerson")?.status === "True";
 
+/** A run's message ends with commands for a shell, which are buttons here. */
+export const withoutCommands = (message: string | undefined): string | undefined => message?.split(/\. (?:Next: `|Approve with: )/)[0];
+
 export function runHealth(run: RecoveryRun): Health {
   const phase = run.status?.phase;
-  const message = run.status?.message?.split(". Next: `")[0]; // the commands for a shell are buttons here
+  const message = withoutCommands(run.status?.message);
   if (waitsForPerson(run)) return { tone: "ask", label: t("Waits for a person", "等待人工处理"), message };
   return { tone: phase === "Completed" ? "good" : phase === "Aborted" || phase === "Paused" ? "warn" : "busy", label: phaseName(phase), message };
 }
@@ -65,19 +68,28 @@ export function applicationHealth(app: Application, move: RecoveryRun | undefine
   if (move) return waitsForPerson(move) ? runHealth(move) : { ...runHealth(move), label: t("Moving", "切换中") };
   if (!condition(app, "Available")) return { tone: "unknown", label: t("Not assessed", "尚未评估") };
   if (exposed) return { tone: "warn", label: t("Less protected", "保护降级"), message: exposed.message };
-  if (unready && !byPolicy(unready)) return { tone: "warn", label: t("Could not recover now", "暂不能自动恢复"), message: unready.message };
+  if (unready && readiness(app).tone !== "ask")
+    return { tone: "warn", label: t("Could not recover now", "暂不能自动恢复"), message: unready.message };
   if (missed) return { tone: "warn", label: t("Misses its objective", "未达目标"), message: missed.message };
   return { tone: "good", label: t("Serving", "运行正常") };
 }
 
-const byPolicy = (ready: Condition) => ready.reason === "Manual" || ready.reason === "ApprovalNeeded";
+type Assessed = Conditioned & { status?: { preflight?: { check: string; target?: string; result: string }[] } };
+
+/** True when a target lacks nothing but that it is declared asynchronous, which the check SyncSet calls a warning. */
+function onlyAsynchronous({ status }: Assessed): boolean {
+  const wrong = status?.preflight?.filter((check) => check.result !== "Passed") ?? [];
+  const declared = (check: (typeof wrong)[number]) => check.check === "SyncSet" && check.result === "Warning";
+  return wrong.some((one) => declared(one) && wrong.every((other) => other.target !== one.target || declared(other)));
+}
 
 /** Whether the next loss would be answered, by the condition Ready of an application or a plan. */
-export function readiness(of: Conditioned): Health {
+export function readiness(of: Assessed): Health {
   const ready = condition(of, "Ready");
   if (!ready) return { tone: "unknown", label: t("Not assessed", "尚未评估") };
   if (ready.status === "True") return { tone: "good", label: t("Ready", "就绪"), message: ready.message };
-  return { tone: byPolicy(ready) ? "ask" : "warn", label: reasonText(ready.reason), message: ready.message };
+  const reason = ready.reason === "NoTargetReady" && onlyAsynchronous(of) ? "ApprovalNeeded" : ready.reason;
+  return { tone: reason === "Manual" || reason === "ApprovalNeeded" ? "ask" : "warn", label: reasonText(reason), message: ready.message };
 }
 
 export type Copy = Health & { cluster: string; dataset: string; primary: boolean; inSync: boolean; role: string; lagSeconds: number | undefined };

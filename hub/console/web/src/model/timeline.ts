@@ -22,7 +22,7 @@ export function timelineOf(run: RecoveryRun, now: number): Entry[] {
     const state = line.approvedAt ? outcome("Succeeded") : isOpen(run) ? { tone: "ask" as const, label: t("Waits", "等待中") } : outcome("Abandoned");
     entries.push({ ...state, title: t("Approval by people", "人工审批"), start: Date.parse(line.awaitingSince), end: end(line.approvedAt) });
   }
-  for (const step of steps) {
+  for (const step of steps.filter(({ name }) => name !== "approve" || !line.awaitingSince)) {
     entries.push({
       ...outcome(step.state),
       title: step.name.startsWith("hook.") ? t(`Own step ${step.name.slice(5)}`, `自定义步骤 ${step.name.slice(5)}`) : stepName(step.name),

@@ -5,6 +5,7 @@ import { second } from "../hub/fleet";
 import { person } from "../hub/login";
 import { request } from "../hub/request";
 import { duration, some, t } from "../language";
+import { withoutCommands } from "../model/health";
 import { runTitle, stepName } from "../model/words";
 import { Dialog, Field } from "../parts/form";
 import { Facts } from "../parts/layout";
@@ -42,7 +43,7 @@ export function Question({ run, question }: { run: RecoveryRun; question: RunQue
             ? t("Is the old primary's cluster without power?", "原主库所在集群是否已断电？")
             : t("May this run go on?", "是否批准继续执行？")}
         </h2>
-        <Said text={question.text} />
+        <Said text={withoutCommands(question.text)} />
         <Facts
           of={[
             [t("May lose", "可能丢失"), question.loss && <strong>{lossOf(question)}</strong>],
@@ -77,7 +78,7 @@ function AnswerDialog({ run, question, yes, close }: { run: RecoveryRun; questio
   const confirm = yes ? t("Approve the run", "批准任务") : t("Reject the run", "驳回任务");
   return (
     <Dialog title={`${runTitle(run)} · ${wayOf(run)}`} confirm={confirm} danger={!yes || oath || Boolean(question.loss)} act={act} close={close}>
-      <Said text={question.text} />
+      <Said text={withoutCommands(question.text)} />
       {yes && question.loss && (
         <label class="consent">
           <input type="checkbox" required />
