@@ -106,7 +106,10 @@ func (t *Takeover) copyNeeds(ctx context.Context, set *appsv1.StatefulSet) (copi
 func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1.StatefulSet) {
 	api := t.clusters[cluster]
 	var namespace corev1.Namespace
-	if api.Get(ctx, client.ObjectKey{Name: set.Namespace}, &namespace) == nil && namespace.Labels["pod-security.kubernetes.io/enforce"] == "restricted" {
+	if api.Get(ctx, client.ObjectKey{Name: set.Namespace}, &namespace) == nil && namespace.Labels[v1alpha1.LabelHubNamespace] == "" {
+		t.note("If you apply the manifests yourself, first: kubectl --context %s label namespace %s %s=true", cluster, set.Namespace, v1alpha1.LabelHubNamespace)
+	}
+	if namespace.Labels["pod-security.kubernetes.io/enforce"] == "restricted" {
 		t.miss("the guard runs as root, which namespace %s in %s forbids: label it pod-security.kubernetes.io/enforce=baseline", set.Namespace, cluster)
 	}
 	var services corev1.ServiceList
@@ -120,7 +123,7 @@ func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1
 	if cluster == t.Cluster {
 		return
 	}
-	if api.Get(ctx, t.Set, &appsv1.StatefulSet{}) == nil {
+	if there := new(appsv1.StatefulSet); api.Get(ctx, t.Set, there) == nil && !TookOver(there) {
 		t.miss("%s has a StatefulSet %s already: delete it there, or leave that cluster out", cluster, t.Set)
 	}
 	for _, claim := range set.Spec.VolumeClaimTemplates {

@@ -5,10 +5,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/cmd/tripodctl/procedure"
@@ -18,6 +22,7 @@ import (
 // Steps try everything on the standbys before they touch the database.
 func (t *Takeover) Steps() *procedure.Steps {
 	s := &procedure.Steps{}
+	s.Add(t.lend, "lend namespace %s in %s to the hub's namespace of that name", t.Set.Namespace, strings.Join(t.all(), ", "))
 	if len(t.objects) > 0 {
 		var names []string
 		for _, o := range t.objects {
@@ -25,7 +30,6 @@ func (t *Takeover) Steps() *procedure.Steps {
 		}
 		s.Add(t.create, "make in the hub what -o yaml prints: %s", strings.Join(names, ", "))
 	}
-	s.Add(t.lend, "lend namespace %s in %s to the hub's namespace of that name", t.Set.Namespace, strings.Join(t.all(), ", "))
 	s.Add(t.awaitStandbys, "wait until a guard runs in %s", strings.Join(t.To, " and "))
 	s.Add(t.handOver, "replace StatefulSet %s in %s by the hub's; its pod and its volume stay", t.Set.Name, t.Cluster)
 	s.Add(t.restart, "restart pod %s under the guard, which adds its roles and renames the database's folder: clients have to connect again", t.pod().Name)
@@ -38,19 +42,27 @@ func (t *Takeover) Steps() *procedure.Steps {
 // create leaves what is there: the passwords of an earlier attempt may be in use.
 func (t *Takeover) create(ctx context.Context) error {
 	for _, o := range t.objects {
-		if t.hub.Get(ctx, client.ObjectKeyFromObject(o), o.DeepCopy()) == nil {
-			continue // a team may not make its namespace
-		}
-		if err := t.hub.Create(ctx, o); client.IgnoreAlreadyExists(err) != nil {
+		if err := t.createOnce(ctx, o); err != nil {
 			return fmt.Errorf("make %s %s: %w", o.GetKind(), o.GetName(), err)
 		}
 	}
 	return nil
 }
 
+// createOnce asks again while the hub refuses: it hears of a lent namespace a moment late.
+func (t *Takeover) createOnce(ctx context.Context, o client.Object) error {
+	if err := t.hub.Get(ctx, client.ObjectKeyFromObject(o), o); !apierrors.IsNotFound(err) {
+		return err
+	}
+	return retry.OnError(wait.Backoff{Steps: 40, Duration: 500 * time.Millisecond}, apierrors.IsForbidden, func() error {
+		return client.IgnoreAlreadyExists(t.hub.Create(ctx, o))
+	})
+}
+
+// lend comes first: the hub takes no Dataset for a cluster's own namespace.
 func (t *Takeover) lend(ctx context.Context) error {
-	var ours corev1.Namespace
-	if err := t.hub.Get(ctx, client.ObjectKey{Name: t.Set.Namespace}, &ours); err != nil {
+	ours := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: t.Set.Namespace}}
+	if err := t.createOnce(ctx, ours); err != nil {
 		return err
 	}
 	for cluster, api := range t.clusters {

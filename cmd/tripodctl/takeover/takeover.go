@@ -93,9 +93,9 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 		return false, err
 	case noDataset == nil && (d.Home() != t.Cluster || d.Member(t.Cluster).Parameters["credentialsSecret"] != t.credentials()):
 		return false, fmt.Errorf("the hub has a Dataset %s already, which is not of a takeover in %s", t.Set, t.Cluster)
-	case noSet != nil:
+	case noSet != nil, TookOver(&set) && noDataset != nil:
 		return false, nil
-	case !TookOver(&set) || noDataset != nil:
+	case !TookOver(&set):
 		return false, fmt.Errorf("the hub has a StatefulSet %s already. First give its placement whenRemoved: KeepAll, and delete that placement and the hub's StatefulSet", t.Set)
 	}
 	t.To, t.container = nil, set.Spec.Template.Spec.Containers[0].Name

@@ -1,8 +1,10 @@
 package scenario
 
 import (
+	"context"
 	"strings"
 	"testing"
+	"time"
 )
 
 // S63: docs/protect-a-database.md, word for word.
@@ -24,12 +26,16 @@ func TestS64ATakeoverIsKilledAtEveryStep(t *testing.T) {
 	o := s.order(t, 0, 1)
 	_, err := s.Tripodctl(t.Context(), "protect", "bitnami/postgres", "--cluster", "north-1", "--to", "south-1", "--tls-secret", "absent", "--yes")
 	saysError(t, err, "needs a second cluster in region north", "has the node port 30432", "no Secret bitnami/absent", "nothing was changed")
-	says(t, must(t)(s.Tripodctl(t.Context(), s.protection()...)), "restart pod postgres-0", "The guard sets these itself", "fsync", "Nothing was changed")
+	says(t, must(t)(s.Tripodctl(t.Context(), s.protection()...)), "restart pod postgres-0", "The guard sets these itself", "fsync", "label namespace bitnami", "Nothing was changed")
 
 	const podsUID = "get pod/postgres-0 -o jsonpath={.metadata.uid}"
 	pod, manifests := s.kubectl(t, "direct-north-1", podsUID), must(t)(s.Tripodctl(t.Context(), s.protection("-o", "yaml")...))
 	t.Log(manifests)
-	must(t)(s.Kubectl(t.Context(), strings.NewReader(manifests), "--context", "hub", "apply", "-f", "-"))
+	s.kubectl(t, "north-1", "label namespace bitnami tripod.dev/hub-namespace=true")
+	noError(t, s.awaitEvery(t.Context(), time.Second, 30*time.Second, "the hub takes the manifests", func(ctx context.Context) (string, error) {
+		_, err := s.Kubectl(ctx, strings.NewReader(manifests), "--context", "hub", "apply", "-f", "-")
+		return "", err
+	}))
 	for _, step := range []string{"2/", "3/", "3/", "4/"} {
 		if s.kubectl(t, "direct-north-1", podsUID) != pod {
 			t.Fatalf("the pod was replaced before step %s", step)
