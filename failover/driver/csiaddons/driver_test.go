@@ -7,7 +7,10 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/drivertest"
@@ -55,13 +58,18 @@ func closesOnlyWhenTheOtherSideHasEverything(t *testing.T, c *copyAt) {
 	}
 }
 
-const workload = `{apiVersion: apps/v1, kind: %s, metadata: {name: %s}, spec: {replicas: 2, selector: {matchLabels: {a: b}},
+const workload = `{apiVersion: apps/v1, kind: Deployment, metadata: {name: %s, namespace: default}, spec: {replicas: 2, selector: {matchLabels: {a: b}},
   template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}], volumes: [{name: v, persistentVolumeClaim: {claimName: %s}}]}}}}`
 
 func startsNoPodBeforeItIsOpened(t *testing.T, c *copyAt) {
-	c.create(fmt.Sprintf(workload, "Deployment", "user", "opening") + "\n---\n" + fmt.Sprintf(workload, "Deployment", "stranger", "another"))
+	c.create(fmt.Sprintf(workload, "user", "opening") + "\n---\n" + fmt.Sprintf(workload, "stranger", "another"))
 	replicas := func() string {
-		return c.kubectl("", "get", "deployment", "user", "stranger", "-o", "jsonpath={.items[*].spec.replicas}")
+		api := c.cluster.Objects.Resource(appsv1.SchemeGroupVersion.WithResource("deployments")).Namespace("default")
+		of := func(name string) int64 {
+			n, _, _ := unstructured.NestedInt64(must(api.Get(t.Context(), name, metav1.GetOptions{})).Object, "spec", "replicas")
+			return n
+		}
+		return fmt.Sprint(of("user"), of("stranger"))
 	}
 	if _, err := c.driver.Promote(c.within(), c.call(2, 1, "here")); !errors.Is(err, driver.ErrRefused) {
 		t.Errorf("a claim that never received anything was promoted: %v", err)
@@ -127,7 +135,9 @@ func leavesNoPod(t *testing.T, c *copyAt) {
 	if _, used := c.driver.Unused(t.Context(), c.dataset); err == nil || used == nil {
 		t.Errorf("a pod whose kubelet is silent counts as ended: %v, %v", err, used)
 	}
-	c.kubectl("", "delete", "pod", "silent", "--force")
+	if err := c.cluster.Core.Pods("default").Delete(t.Context(), "silent", *metav1.NewDeleteOptions(0)); err != nil {
+		t.Fatal(err)
+	}
 	must(c.driver.Fence(c.within(), c.call(2, 3, "there")))
 	if must(c.driver.Unused(t.Context(), c.dataset)) == "" || c.podExists("bare") {
 		t.Error("there is no proof")
@@ -149,7 +159,8 @@ func raisesOnlyItsOwnFence(t *testing.T, c *copyAt) {
 	if _, err := c.driver.Promote(c.within(), c.call(2, 2, "here")); !errors.Is(err, driver.ErrRefused) || raised(must(c.cluster.Objects.Resource(networkFences).Get(t.Context(), "there", metav1.GetOptions{}))) {
 		t.Errorf("another namespace's fence: %v", err)
 	}
-	c.kubectl("", "annotate", "networkfence", "there", "--overwrite", annotationRaisedBy+"=other/fence, default/fence")
+	allowed := `{"metadata": {"annotations": {"tripod.dev/raised-by": "other/fence, default/fence"}}}`
+	must(c.cluster.Objects.Resource(networkFences).Patch(t.Context(), "there", types.MergePatchType, []byte(allowed), metav1.PatchOptions{}))
 	if must(c.driver.Promote(c.within(), c.call(2, 2, "here"))); !raised(must(v.fence(t.Context()))) {
 		t.Error("the old side is not shut out")
 	}

@@ -14,9 +14,10 @@ import (
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/tools/clientcmd"
-	"k8s.io/client-go/tools/clientcmd/api"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/claims"
@@ -41,7 +42,6 @@ spec:
 // storage without a cluster. No controller and no kubelet runs: pods stay until they are deleted.
 type rig struct {
 	t           *testing.T
-	kubeconfig  string
 	cluster     *claims.Cluster
 	here, there *storage.Pool
 	toHere      *storage.Peers
@@ -59,15 +59,8 @@ func newRig(t *testing.T) *rig {
 	if os.Geteuid() != 0 {
 		t.Skip("only root mounts a disk")
 	}
-	config := kubeapi.Start(t)
-	r := &rig{t: t, cluster: must(claims.Connect(config)), kubeconfig: filepath.Join(t.TempDir(), "kubeconfig")}
-	if err := clientcmd.WriteToFile(api.Config{CurrentContext: "x", Contexts: map[string]*api.Context{"x": {Cluster: "x", AuthInfo: "x"}},
-		Clusters:  map[string]*api.Cluster{"x": {Server: config.Host, InsecureSkipTLSVerify: true}},
-		AuthInfos: map[string]*api.AuthInfo{"x": {Token: config.BearerToken}}}, r.kubeconfig); err != nil {
-		t.Fatal(err)
-	}
-	r.kubectl(rigKinds+center.AddonsKinds, "create", "-f", "-")
-	r.kubectl("", "wait", "crd", "--all", "--for=condition=Established")
+	r := &rig{t: t, cluster: must(claims.Connect(kubeapi.Start(t)))}
+	r.create(rigKinds + center.AddonsKinds)
 	r.create(`{apiVersion: replication.storage.openshift.io/v1alpha1, kind: VolumeReplicationClass, metadata: {name: btrfs},
   spec: {provisioner: btrfs.lab.tripod.dev, parameters: {schedulingInterval: 200ms}}}`)
 	var hereAt, thereAt string
@@ -97,17 +90,27 @@ func pool(t *testing.T) (_ *storage.Pool, address string) {
 	return p, server.Listener.Addr().String()
 }
 
-func (r *rig) kubectl(input string, arguments ...string) string {
-	command := exec.Command(kubeapi.Program(r.t), append([]string{"kubectl", "--kubeconfig", r.kubeconfig, "--cache-dir", r.kubeconfig + ".cache"}, arguments...)...)
-	command.Stdin = strings.NewReader(input)
-	out, err := command.CombinedOutput()
-	if err != nil {
-		panic(string(out))
+// create makes objects, each as soon as its kind is served.
+func (r *rig) create(documents string) {
+	for text := range strings.SplitSeq(documents, "\n---\n") {
+		object := &unstructured.Unstructured{}
+		if err := yaml.Unmarshal([]byte(text), &object.Object); err != nil {
+			panic(err)
+		}
+		resource, _ := meta.UnsafeGuessKindToResource(object.GroupVersionKind())
+		ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
+		err := claims.Await(ctx, func() (string, error) {
+			_, err := r.cluster.Objects.Resource(resource).Namespace(object.GetNamespace()).Create(ctx, object, metav1.CreateOptions{})
+			if apierrors.IsNotFound(err) {
+				return err.Error(), nil
+			}
+			return "", err
+		})
+		if cancel(); err != nil {
+			panic(err)
+		}
 	}
-	return string(out)
 }
-
-func (r *rig) create(object string) { r.kubectl("---\n"+object, "create", "-f", "-") }
 
 // copyAt is one dataset of the rig, whose claim has the dataset's name.
 type copyAt struct {
@@ -122,7 +125,7 @@ func (r *rig) dataset(t *testing.T, name string) *copyAt {
 	for _, p := range []*storage.Pool{r.here, r.there} {
 		must(p.Controller().CreateVolume(t.Context(), &csi.CreateVolumeRequest{Name: name}))
 	}
-	r.create(`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: ` + name + `},
+	r.create(`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {namespace: default, name: ` + name + `},
   spec: {volumeName: ` + name + `, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}`)
 	must(r.cluster.Core.PersistentVolumeClaims("default").Patch(t.Context(), name, "application/merge-patch+json", []byte(`{"status":{"phase":"Bound"}}`), metav1.PatchOptions{}, "status"))
 	return &copyAt{rig: r, t: t, driver: &Driver{cluster: r.cluster, patience: time.Second}, mirror: storage.NewMirror(r.there, r.toHere),
