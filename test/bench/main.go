@@ -34,7 +34,7 @@ func run() int {
 		Use: "bench", Short: "Measure Tripod beside its peers", SilenceUsage: true, SilenceErrors: true,
 	}
 	root.AddCommand(benchStore(), benchGateway(), farEnd())
-	root.AddCommand(benchView(), informerPeer(), benchIdle(), benchPlacement())
+	root.AddCommand(benchView(), informerPeer(), benchIdle(), benchState(), benchPlacement())
 	if err := root.ExecuteContext(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		return 1
