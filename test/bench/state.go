@@ -12,6 +12,7 @@ import (
 // stateBenchmarks each measure those of their rows that the plan wants.
 var stateBenchmarks = []func(context.Context, measurement) error{
 	benchVolumes,
+	benchBackups,
 	benchStandby,
 }
 
