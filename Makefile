@@ -190,7 +190,7 @@ bench-idle: deps build ## Processor time of hub, agent and guard in a lab at res
 	@bin/bench idle --duration 30s $(BENCH); code=$$?; bin/multikind --name idle down >/dev/null; exit $$code
 
 .PHONY: bench-state
-bench-state: deps build ## Volumes, backups and standby applications beside the plain tools, a JSON line a row; needs 12 GB of disk; BENCH="--only sent/" chooses
+bench-state: deps build velero ## Volumes, backups and standby applications beside the plain tools, a JSON line a row; needs 12 GB of disk; BENCH="--only sent/" chooses
 	@$(MAKE) --no-print-directory deps PACKAGES=rsync
 	$(GO) build -o bin/bench ./test/bench
 	@bin/bench state $(BENCH)

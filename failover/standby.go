@@ -10,7 +10,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// ReasonStarting: the workloads of a standby application are not available at the run's target yet.
+// ReasonStarting says that the workloads of a standby application are not available at the run's target yet.
 const ReasonStarting = "WorkloadsStarting"
 
 // startLimit is how long a run waits for those workloads. It paces what depends on the

@@ -110,9 +110,8 @@ func (s *Server) grpcServer() *grpc.Server {
 		grpc.MaxConcurrentStreams(maxStreams),
 		grpc.ConnectionTimeout(handshakeTimeout),
 		// A thousand idle agents need no buffers: TLS has one to read from, and the other is
-		// taken only to write.
+		// taken only to write, as gRPC does by itself.
 		grpc.ReadBufferSize(0),
-		grpc.SharedWriteBuffer(true),
 		grpc.WaitForHandlers(true),
 		// Windows of fixed size: otherwise gRPC sends a ping for each heartbeat, to find out how
 		// far away the agent is.

@@ -2,7 +2,6 @@ package view
 
 import (
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"os"
@@ -123,7 +122,7 @@ func TestThroughCutsKillsAndCompactionsTheViewItsWatchesAndItsPastAreTrue(t *tes
 	folder := kept(t)
 	rapid.Check(t, func(t *rapid.T) {
 		l := &life{config: folder, clock: testclock.NewFakeClock(time.Date(2026, 11, 21, 0, 0, 0, 0, time.UTC)), shown: map[time.Time]map[string]string{}}
-		l.config.Clock, l.config.Logger, l.config.Past = l.clock, slog.New(slog.NewTextHandler(io.Discard, nil)), time.Hour
+		l.config.Clock, l.config.Logger, l.config.Past = l.clock, slog.New(slog.DiscardHandler), time.Hour
 		l.config.History, l.config.PastBytes = rapid.IntRange(1, 8).Draw(t, "history"), rapid.SampledFrom([]int64{0, 3000}).Draw(t, "budget")
 		l.config.ReadAgain = func(cluster string) { t.Fatalf("the digests of %s differ", cluster) }
 		_ = os.RemoveAll(l.config.Folder)

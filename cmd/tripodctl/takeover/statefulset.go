@@ -155,7 +155,7 @@ func Restore(set *appsv1.StatefulSet, c *corev1.Container) error {
 	}
 	c.Command, c.Args, c.Lifecycle, c.SecurityContext = former.Command, former.Args, former.Lifecycle, former.SecurityContext
 	c.LivenessProbe, c.ReadinessProbe, c.StartupProbe = former.LivenessProbe, former.ReadinessProbe, former.StartupProbe
-	c.Env = append(former.Env, othersVariables(c.DeepCopy())...)
+	c.Env = slices.Concat(former.Env, othersVariables(c.DeepCopy()))
 	c.VolumeMounts = slices.DeleteFunc(slices.Clone(c.VolumeMounts), func(m corev1.VolumeMount) bool { return slices.Contains(addedVolumes, m.Name) })
 	return nil
 }

@@ -27,7 +27,7 @@ const (
 	ReplicationUser = "tripod_replication"
 )
 
-// Unclean, as the facts of a Divergence, says that the copy's database did not stop in order.
+// Unclean says, as the facts of a Divergence, that the copy's database did not stop in order.
 const Unclean = "unclean"
 
 // Mark is a write that goes into the log. It returns when the awaited standby has it, and so
