@@ -10,21 +10,34 @@ import (
 
 const root = "../.."
 
+var (
+	link    = regexp.MustCompile(`\]\(([^):#]*)#?([^):]*)\)`)
+	heading = regexp.MustCompile(`(?m)^#+ (.*)`)
+)
+
+// linkTarget is the file to which a link on a page leads.
+func linkTarget(page, relative string) string {
+	if relative == "" {
+		return page
+	}
+	return filepath.Join(filepath.Dir(page), relative)
+}
+
 func TestLinksLeadSomewhere(t *testing.T) {
 	pages := Pages(t, root)
-	link, heading, dropped := regexp.MustCompile(`\]\(([^):#]*)#?([^):]*)\)`), regexp.MustCompile(`(?m)^#+ (.*)`), regexp.MustCompile(`[^\w -]`)
+	dropped, explicit := regexp.MustCompile(`[^\w -]`), regexp.MustCompile(`<a id="([^"]+)">`)
 	anchors := map[string]bool{}
 	for path, page := range pages {
 		for _, h := range heading.FindAllStringSubmatch(Prose(page), -1) {
 			anchors[path+"#"+strings.ReplaceAll(dropped.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-")] = true
 		}
+		for _, a := range explicit.FindAllStringSubmatch(page, -1) {
+			anchors[path+"#"+a[1]] = true
+		}
 	}
 	for path, page := range pages {
 		for _, l := range link.FindAllStringSubmatch(Prose(page), -1) {
-			target := path
-			if l[1] != "" {
-				target = filepath.Join(filepath.Dir(path), l[1])
-			}
+			target := linkTarget(path, l[1])
 			if _, err := os.Stat(target); err != nil || l[2] != "" && !anchors[target+"#"+l[2]] {
 				t.Errorf("%s: the link %s leads nowhere", path, l[0][1:])
 			}
