@@ -30,6 +30,9 @@ func TestS56ThreeWaysInOnePlan(t *testing.T) {
 	people, mirrored := f.people(t, "bob", "carol"), f.deployMirrored(t, "scribe", lost, heir)
 	p.backup(t, lost, began, v1alpha1.BackupGood)
 	survivor := p.backup(t, remoteCenter, began, v1alpha1.BackupGood)
+	// A wave whose application waits for a person lets the next wave begin. A dependency does not.
+	must(t)(f.atHub(t, "-n", p.Namespace, "patch", "application/"+papers, "--type", "merge", "-p",
+		fmt.Sprintf(`{"spec":{"dependsOn":[{"namespace":%q,"name":"scribe"}]}}`, mirrored.Namespace)))
 	wave := func(name, namespace string) string {
 		return fmt.Sprintf("{name: %s, applications: {names: [{namespace: %s, name: %[1]s}]}}", name, namespace)
 	}
