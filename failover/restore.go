@@ -251,5 +251,8 @@ func proofOfService(d *v1alpha1.Dataset, result Result) string {
 	if d.MovesByRestore() {
 		return fmt.Sprintf("backup %s is restored, and its workloads are available", result.Position)
 	}
+	if result.Proof != "" {
+		return fmt.Sprintf("proven without a write, in %v: %s", result.Elapsed, result.Proof)
+	}
 	return fmt.Sprintf("proven by a write at %s, timeline %d, in %v", result.Position, result.Timeline, result.Elapsed)
 }

@@ -173,6 +173,8 @@ type Result struct {
 	PositionBytes int64
 	Timeline      int64
 	Elapsed       time.Duration
+	// Proof is what a driver that tries no write has seen of a primary; empty after a write.
+	Proof string
 	// At is when it came, on the leader's monotonic clock.
 	At time.Duration
 }

@@ -25,11 +25,11 @@ func (x verifying) advance() {
 		result, done := x.answer(stepVerify, rd.Name)
 		switch {
 		case done && result.Outcome == Done:
-			step, fact := result.Message, "a probe write on "+key(d).String()+" succeeded"
-			if d.MovesByRestore() {
-				step, fact = "its workloads are available", "the workloads of "+key(d).String()+" are available"
+			fact := "a probe write on " + key(d).String() + " succeeded"
+			if result.Proof != "" {
+				fact = "a probe of " + key(d).String() + " succeeded without a write: " + result.Proof
 			}
-			x.finish(stepVerify, rd.Target, rd.Name, step)
+			x.finish(stepVerify, rd.Target, rd.Name, result.Message)
 			x.note(NoteResult, rd.Target, fact, 0)
 		case done && result.Outcome == Refused:
 			x.pause(ReasonUnverified, fmt.Sprintf("%s refused the probe of %s: %s%s", rd.Target, key(d), result.Message, x.resumeHint()))

@@ -97,6 +97,9 @@ type Identity struct {
 	// of the primary role runs out, whatever became of driver and agent. So elapsed
 	// time proves nothing of it.
 	Unfenced bool
+	// Proof is empty if Promote and Probe try a write. Else it says what they see instead, as a
+	// sentence for the evidence of a run.
+	Proof string
 	// Empty: its datasets hold no data, so there is no writer to guard.
 	Empty bool
 }

@@ -1,6 +1,7 @@
 package effector
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,7 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	r := &agentv1.DirectiveResult{Id: d.GetId(), Outcome: agentv1.Outcome_OUTCOME_DONE, Message: message}
 	switch {
 	case err == nil:
+		r.Proof = e.proofInsteadOfWrite(d)
 	case errors.Is(err, driver.ErrOlder), errors.Is(err, driver.ErrRefused):
 		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_REFUSED, err.Error()
 	default:
@@ -51,6 +53,15 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 		"verb", d.GetVerb().String(), "epoch", d.GetEpoch(), "outcome", r.GetOutcome().String(),
 		"elapsed", time.Since(began), "error", r.GetMessage())
 	return r
+}
+
+// proofInsteadOfWrite is empty unless the directive proves service and its driver tries no write.
+func (e *Effector) proofInsteadOfWrite(d *agentv1.Directive) string {
+	drv := e.drivers[d.GetRole().GetDriver()]
+	if drv == nil || d.GetVerb() != agentv1.Verb_VERB_PROMOTE && d.GetVerb() != agentv1.Verb_VERB_PROBE {
+		return ""
+	}
+	return drv.Identity().Proof
 }
 
 func (e *Effector) carry(ctx context.Context, d *agentv1.Directive) (*driver.Observation, string, error) {
@@ -178,7 +189,7 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 		if !p.Writable {
 			return &o, "", fmt.Errorf("dataset %s accepts no write in cluster %s (listening: %t): %s", c.Dataset.Key(), e.cfg.Cluster, p.Listening, p.Message)
 		}
-		return &o, "a write was accepted", nil
+		return &o, cmp.Or(drv.Identity().Proof, "a write was accepted"), nil
 	}
 	return nil, "", fmt.Errorf("verb %v is newer than this agent: %w", d.GetVerb(), driver.ErrRefused)
 }

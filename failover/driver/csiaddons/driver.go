@@ -24,7 +24,7 @@ var (
 
 // Identity implements driver.Driver.
 func (*Driver) Identity() driver.Identity {
-	return driver.Identity{Name: Name, Version: "1", Unfenced: true}
+	return driver.Identity{Name: Name, Version: "1", Unfenced: true, Proof: "the storage calls its volumes primary"}
 }
 
 // change does a call in the dataset's turn, and observes what came of it.

@@ -27,7 +27,7 @@ func Entry() catalog.Entry {
 type place struct{}
 
 func (place) Identity() driver.Identity {
-	return driver.Identity{Name: v1alpha1.DriverPlace, Version: "1", ZeroLoss: true, Empty: true}
+	return driver.Identity{Name: v1alpha1.DriverPlace, Version: "1", ZeroLoss: true, Empty: true, Proof: "it holds no data, and its cluster has the role"}
 }
 
 func (place) Observe(_ context.Context, d driver.Dataset) driver.Observation {

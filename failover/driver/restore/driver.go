@@ -60,7 +60,7 @@ type Driver struct {
 
 // Identity implements driver.Driver.
 func (d *Driver) Identity() driver.Identity {
-	return driver.Identity{Name: v1alpha1.DriverVelero, Version: "1", Unfenced: true}
+	return driver.Identity{Name: v1alpha1.DriverVelero, Version: "1", Unfenced: true, Proof: "its workloads are available"}
 }
 
 // Fence implements driver.Driver. The volumes stay as they are.

@@ -2296,6 +2296,9 @@ type DirectiveResult struct {
 	Timeline      int64               `protobuf:"varint,5,opt,name=timeline,proto3" json:"timeline,omitempty"`
 	ElapsedMillis int64               `protobuf:"varint,6,opt,name=elapsed_millis,json=elapsedMillis,proto3" json:"elapsed_millis,omitempty"`
 	Observation   *DatasetObservation `protobuf:"bytes,7,opt,name=observation,proto3" json:"observation,omitempty"`
+	// proof is set for a PROMOTE or PROBE that is done, by a driver that tries no write: it says
+	// what the driver has seen instead.
+	Proof         string `protobuf:"bytes,8,opt,name=proof,proto3" json:"proof,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2377,6 +2380,13 @@ func (x *DirectiveResult) GetObservation() *DatasetObservation {
 		return x.Observation
 	}
 	return nil
+}
+
+func (x *DirectiveResult) GetProof() string {
+	if x != nil {
+		return x.Proof
+	}
+	return ""
 }
 
 // DesiredState carries rendered objects and tombstones, never an instruction by
@@ -4017,7 +4027,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	" \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12'\n" +
 	"\x0fdeadline_millis\x18\v \x01(\x03R\x0edeadlineMillis\x12\x1a\n" +
 	"\brevision\x18\f \x01(\x03R\brevision\x12%\n" +
-	"\x0eposition_bytes\x18\r \x01(\x03R\rpositionBytes\"\x95\x02\n" +
+	"\x0eposition_bytes\x18\r \x01(\x03R\rpositionBytes\"\xab\x02\n" +
 	"\x0fDirectiveResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.tripod.agent.v1.OutcomeR\aoutcome\x12\x18\n" +
@@ -4025,7 +4035,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\bposition\x18\x04 \x01(\tR\bposition\x12\x1a\n" +
 	"\btimeline\x18\x05 \x01(\x03R\btimeline\x12%\n" +
 	"\x0eelapsed_millis\x18\x06 \x01(\x03R\relapsedMillis\x12E\n" +
-	"\vobservation\x18\a \x01(\v2#.tripod.agent.v1.DatasetObservationR\vobservation\"\x9d\x02\n" +
+	"\vobservation\x18\a \x01(\v2#.tripod.agent.v1.DatasetObservationR\vobservation\x12\x14\n" +
+	"\x05proof\x18\b \x01(\tR\x05proof\"\x9d\x02\n" +
 	"\fDesiredState\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x128\n" +
