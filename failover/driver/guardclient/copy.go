@@ -87,6 +87,11 @@ func BeginIdle(ctx context.Context, hosts Hosts, c driver.Call) (*Copy, error) {
 func (g *Copy) Do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.GuardResult, error) {
 	key := g.Call.Dataset.Key()
 	cmd.Incarnation, cmd.Epoch, cmd.Revision = g.Call.Incarnation, g.Call.Epoch, g.Call.Revision
+	// An older guard ends every command at its deadline, or after 30 s without one.
+	cmd.DeadlineMillis = (30 * time.Minute).Milliseconds()
+	if cmd.GetCopy() != nil || cmd.GetRewind() != nil {
+		cmd.DeadlineMillis = driver.Never.Milliseconds()
+	}
 	if deadline, ok := ctx.Deadline(); ok {
 		cmd.DeadlineMillis = max(1, time.Until(deadline).Milliseconds())
 	}
@@ -111,7 +116,8 @@ func (g *Copy) order(ctx context.Context, cmd *agentv1.GuardCommand) error {
 	return err
 }
 
-func (g *Copy) settings() *agentv1.DatabaseSettings {
+// Settings are those of a start that waits for nobody and follows nobody.
+func (g *Copy) Settings() *agentv1.DatabaseSettings {
 	return &agentv1.DatabaseSettings{Cluster: g.Call.Dataset.Cluster, Options: g.Options}
 }
 
@@ -122,7 +128,7 @@ func (g *Copy) Standbys() []string {
 
 // BecomePrimary forms, starts or promotes the copy, whichever it needs, to wait for Standbys.
 func (g *Copy) BecomePrimary(ctx context.Context) error {
-	s := g.settings()
+	s := g.Settings()
 	s.WaitFor = g.Standbys()
 	if mode := g.Status.GetMode(); mode == Primary || mode == Stopped && (!g.Status.GetFormed() || !g.Status.GetStandby()) {
 		return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_StartPrimary{
@@ -139,7 +145,7 @@ func (g *Copy) BecomePrimary(ctx context.Context) error {
 func (g *Copy) promote(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	if g.Status.GetMode() == Stopped {
 		if err := g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_StartReplica{
-			StartReplica: &agentv1.StartReplica{Settings: g.settings()}}}); err != nil {
+			StartReplica: &agentv1.StartReplica{Settings: g.Settings()}}}); err != nil {
 			return err
 		}
 	}

@@ -55,7 +55,7 @@ func (g *Copy) Replace(ctx context.Context, source *agentv1.SourceFacts, keepAsi
 // Follow runs the copy as a replica of the call's primary. The volume remembers lineage, a JSON
 // value, unless it is empty.
 func (g *Copy) Follow(ctx context.Context, lineage []byte) error {
-	s := g.settings()
+	s := g.Settings()
 	s.PrimaryAddress = g.Call.PrimaryAddress
 	return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_StartReplica{
 		StartReplica: &agentv1.StartReplica{Settings: s, Lineage: lineage}}})

@@ -27,11 +27,11 @@ func (d *Driver) lineageOf(ctx context.Context, set driver.Dataset, address stri
 // ownOrigins are what this copy's own data says while it runs as a replica, and
 // what its volume remembers of whom it followed.
 func (d *Driver) ownOrigins(ctx context.Context, g *guarded) map[int64]string {
-	own := maps.Clone(g.status.GetOrigins())
-	if g.status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_REPLICA {
+	own := maps.Clone(g.Status.GetOrigins())
+	if g.Status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_REPLICA {
 		return own
 	}
-	src, err := d.lineageOf(ctx, g.call.Dataset, g.address)
+	src, err := d.lineageOf(ctx, g.Call.Dataset, g.Address)
 	if err != nil {
 		return own
 	}
@@ -48,9 +48,9 @@ func (d *Driver) ownOrigins(ctx context.Context, g *guarded) map[int64]string {
 // The row that tells who began the primary's timeline comes with that timeline's log,
 // so a replica which lacks it is waited for a little.
 func (d *Driver) sharedOrigins(ctx context.Context, g *guarded) (map[int64]string, error) {
-	primary, err := d.lineageOf(ctx, g.call.Dataset, g.call.PrimaryAddress)
+	primary, err := d.lineageOf(ctx, g.Call.Dataset, g.Call.PrimaryAddress)
 	if err != nil {
-		return nil, fmt.Errorf("dataset %s: ask primary %s whose timelines it has: %w", g.call.Dataset.Key(), g.call.Primary, err)
+		return nil, fmt.Errorf("dataset %s: ask primary %s whose timelines it has: %w", g.Call.Dataset.Key(), g.Call.Primary, err)
 	}
 	theirs := primary.origins()
 	present := slices.Max(append(slices.Collect(maps.Keys(theirs)), 0))
@@ -75,7 +75,7 @@ func (d *Driver) sharedOrigins(ctx context.Context, g *guarded) (map[int64]strin
 // note has the volume remember who began the timelines of a replica that follows the
 // call's primary already: its data can be asked only while it runs.
 func (g *guarded) note(ctx context.Context, origins map[int64]string) error {
-	if maps.Equal(g.status.GetOrigins(), origins) {
+	if maps.Equal(g.Status.GetOrigins(), origins) {
 		return nil
 	}
 	return g.follow(ctx, origins)

@@ -11,7 +11,6 @@ import (
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
-	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 var _ driver.Maintainer = (*Driver)(nil)
@@ -24,15 +23,15 @@ func (d *Driver) Maintain(ctx context.Context, c driver.Call, peers []string) er
 	if err != nil {
 		return err
 	}
-	if wanted, facts := Options(c.Dataset.Parameters), g.status.GetSettings(); facts != nil && !maps.Equal(wanted, facts.GetOptions()) {
-		if _, err := g.do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_SetOptions{SetOptions: &agentv1.SetOptions{Options: wanted}}}); err != nil {
+	if facts := g.Status.GetSettings(); facts != nil && !maps.Equal(g.Options, facts.GetOptions()) {
+		if err := g.SetOptions(ctx); err != nil {
 			return err
 		}
 	}
 	checks, err := d.maintainBySQL(ctx, g, peers)
 	primary := c.PrimaryAddress
 	if primary == "" || c.Primary == c.Dataset.Cluster {
-		primary = g.address
+		primary = g.Address
 	}
 	checks = append(checks, d.credentialsCheck(ctx, c.Dataset, primary))
 	d.record(c.Dataset.Key(), func(r *record) { r.checks = checks })
@@ -40,8 +39,8 @@ func (d *Driver) Maintain(ctx context.Context, c driver.Call, peers []string) er
 }
 
 func (d *Driver) maintainBySQL(ctx context.Context, g guarded, peers []string) ([]driver.Check, error) {
-	set := g.call.Dataset
-	conn, err := d.open(ctx, set, g.address, asSender)
+	set := g.Call.Dataset
+	conn, err := d.open(ctx, set, g.Address, asSender)
 	if full(err) {
 		return []driver.Check{{Name: "Connections", Problem: noSenders}}, nil
 	} else if err != nil {
@@ -99,7 +98,7 @@ func keepLog(ctx context.Context, conn *pgx.Conn, peers []string) error {
 // Restart stops a replica in order, and starts it with the call's parameters.
 func (d *Driver) Restart(ctx context.Context, c driver.Call) error {
 	g, err := d.beginIdle(ctx, c)
-	if err != nil || !follows(g.status, c.PrimaryAddress) {
+	if err != nil || !follows(g.Status, c.PrimaryAddress) {
 		return err
 	}
 	if err := g.halt(ctx); err != nil {

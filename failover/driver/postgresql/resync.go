@@ -48,7 +48,7 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (_ dri
 		return driver.Resynced{}, err
 	}
 	result := driver.Resynced{Divergence: divergence(found)}
-	evidence := gather(g.status, own, found, src, c, discard)
+	evidence := gather(g.Status, own, found, src, c, discard)
 	evidence.kin = kin
 	chosen := decide(evidence)
 	if chosen.refusal != "" {
@@ -69,12 +69,12 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (_ dri
 // for a moment connects again by itself, and a stop of a synchronous standby would hold up
 // every write. A stop during a replay would make that replay begin anew.
 func (d *Driver) followsAlready(ctx context.Context, g *guarded) (o driver.Observation, well bool, err error) {
-	if !follows(g.status, g.call.PrimaryAddress) || g.status.GetSettings().GetBelowPrimary() {
+	if !follows(g.Status, g.Call.PrimaryAddress) || g.Status.GetSettings().GetBelowPrimary() {
 		return o, false, nil
 	}
-	o = d.awaitStream(ctx, g.call.Dataset)
+	o = d.awaitStream(ctx, g.Call.Dataset)
 	for o.Message == replaysOwnLog && ctx.Err() == nil {
-		o = d.awaitStream(ctx, g.call.Dataset)
+		o = d.awaitStream(ctx, g.Call.Dataset)
 	}
 	if o.State != driver.StateStreaming && o.State != driver.StateCatchingUp {
 		return o, false, ctx.Err()
@@ -95,23 +95,23 @@ func follows(s *agentv1.GuardStatus, address string) bool {
 // let it write on.
 func (g *guarded) halt(ctx context.Context) error {
 	var err error
-	switch g.status.GetMode() {
+	switch g.Status.GetMode() {
 	case agentv1.DatabaseMode_DATABASE_MODE_PRIMARY:
-		_, err = g.do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Fence{Fence: &agentv1.FenceDatabase{}}})
+		err = g.Fence(ctx)
 	case agentv1.DatabaseMode_DATABASE_MODE_REPLICA:
-		_, err = g.do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Stop{Stop: &agentv1.StopDatabase{}}})
+		_, err = g.Do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Stop{Stop: &agentv1.StopDatabase{}}})
 	}
 	return err
 }
 
 func (g *guarded) measure(ctx context.Context, facts *agentv1.SourceFacts) (*agentv1.Divergence, error) {
-	if !g.status.GetFormed() {
+	if !g.Status.GetFormed() {
 		return &agentv1.Divergence{Measured: true, Empty: true}, nil
 	}
-	if g.status.GetTorn() {
+	if g.Status.GetTorn() {
 		return &agentv1.Divergence{}, nil
 	}
-	r, err := g.do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Measure{Measure: &agentv1.MeasureDivergence{Source: facts}}})
+	r, err := g.Do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Measure{Measure: &agentv1.MeasureDivergence{Source: facts}}})
 	return r.GetDivergence(), err
 }
 
@@ -150,8 +150,8 @@ func divergence(found *agentv1.Divergence) driver.Divergence {
 func (g *guarded) apply(ctx context.Context, chosen choice, facts *agentv1.SourceFacts) (driver.Method, error) {
 	switch chosen.method {
 	case driver.MethodRewind:
-		_, err := g.do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Rewind{Rewind: &agentv1.RewindCopy{Source: facts}}})
-		if err == nil || isRefusal(err) || !g.status.GetTorn() {
+		_, err := g.Do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Rewind{Rewind: &agentv1.RewindCopy{Source: facts}}})
+		if err == nil || isRefusal(err) || !g.Status.GetTorn() {
 			return driver.MethodRewind, err
 		}
 		return driver.MethodCopy, g.copy(ctx, facts, false)
@@ -162,7 +162,7 @@ func (g *guarded) apply(ctx context.Context, chosen choice, facts *agentv1.Sourc
 }
 
 func (g *guarded) copy(ctx context.Context, facts *agentv1.SourceFacts, keepAside bool) error {
-	_, err := g.do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Copy{Copy: &agentv1.FreshCopy{Source: facts, KeepAside: keepAside}}})
+	_, err := g.Do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Copy{Copy: &agentv1.FreshCopy{Source: facts, KeepAside: keepAside}}})
 	return err
 }
 
@@ -171,15 +171,15 @@ func (d *Driver) attach(ctx context.Context, g *guarded, origins map[int64]strin
 	if err := g.follow(ctx, origins); err != nil {
 		return driver.Observation{}, err
 	}
-	return d.awaitStream(ctx, g.call.Dataset), nil
+	return d.awaitStream(ctx, g.Call.Dataset), nil
 }
 
 // follow has the copy run as a replica of the call's primary, whose origins its volume
 // remembers from then on.
 func (g *guarded) follow(ctx context.Context, origins map[int64]string) error {
-	s := g.settings()
-	s.PrimaryAddress = g.call.PrimaryAddress
-	_, err := g.do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_StartReplica{
+	s := g.Settings()
+	s.PrimaryAddress = g.Call.PrimaryAddress
+	_, err := g.Do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_StartReplica{
 		StartReplica: &agentv1.StartReplica{Settings: s, Origins: origins}}})
 	return err
 }

@@ -25,10 +25,10 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 	if err != nil {
 		return driver.Observation{}, err
 	}
-	if g.status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY || g.status.GetHeldEpoch() != c.Epoch {
+	if g.Status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY || g.Status.GetHeldEpoch() != c.Epoch {
 		return driver.Observation{}, fmt.Errorf("dataset %s: this copy is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
 	}
-	target, confirmed := g.waits(), g.status.GetWaitsFor()
+	target, confirmed := g.Standbys(), g.Status.GetWaitsFor()
 	effective, err := d.effective(ctx, &g)
 	if err != nil {
 		return driver.Observation{}, err
@@ -41,7 +41,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 			return driver.Observation{}, fmt.Errorf("dataset %s: wait for %v: %w", c.Dataset.Key(), added, err)
 		}
 	}
-	if err := g.waitFor(ctx, target, true); err != nil {
+	if err := g.WaitFor(ctx, target, true); err != nil {
 		return driver.Observation{}, err
 	}
 	d.sessions.drop(c.Dataset.Key())
@@ -55,7 +55,7 @@ func (d *Driver) grow(ctx context.Context, g *guarded, added, effective []string
 		return err
 	}
 	union := merged(effective, added)
-	if err := g.waitFor(ctx, union, false); err != nil {
+	if err := g.WaitFor(ctx, union, false); err != nil {
 		return err
 	}
 	if err := d.confirm(ctx, g, union, added); err != nil {
@@ -63,7 +63,7 @@ func (d *Driver) grow(ctx context.Context, g *guarded, added, effective []string
 		// set that did not grow; nothing has relied on it yet.
 		back, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
-		if undo := g.waitFor(back, effective, false); undo != nil {
+		if undo := g.WaitFor(back, effective, false); undo != nil {
 			return fmt.Errorf("%w; and going back failed: %w", err, undo)
 		}
 		return err
@@ -103,7 +103,7 @@ func (d *Driver) ready(ctx context.Context, g *guarded, added []string) error {
 // that a position written after that is flushed. That the position was sent to
 // the standby says that it follows the present timeline (standby.holds).
 func (d *Driver) confirm(ctx context.Context, g *guarded, union, added []string) error {
-	set := g.call.Dataset
+	set := g.Call.Dataset
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -121,11 +121,11 @@ func (d *Driver) confirm(ctx context.Context, g *guarded, union, added []string)
 		}
 	}
 	var marker string
-	err := d.withSession(ctx, set, g.address, func(s *session) error {
+	err := d.withSession(ctx, set, g.Address, func(s *session) error {
 		if _, err := s.conn.Exec(ctx, "CHECKPOINT"); err != nil {
 			return err
 		}
-		if err := s.prove(ctx, g.call); err != nil {
+		if err := s.prove(ctx, g.Call); err != nil {
 			return err
 		}
 		return s.conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text").Scan(&marker)
@@ -167,16 +167,16 @@ func behind(standbys []standby, union, added []string, marker wal.LSN) []string 
 
 // effective asks a new connection what the postmaster has read.
 func (d *Driver) effective(ctx context.Context, g *guarded) ([]string, error) {
-	d.sessions.drop(g.call.Dataset.Key())
+	d.sessions.drop(g.Call.Dataset.Key())
 	var setting string
-	err := d.withSession(ctx, g.call.Dataset, g.address, func(s *session) error {
+	err := d.withSession(ctx, g.Call.Dataset, g.Address, func(s *session) error {
 		return s.conn.QueryRow(ctx, "SELECT current_setting('synchronous_standby_names')").Scan(&setting)
 	})
 	return parseStandbys(setting), err
 }
 
 func (d *Driver) receivers(ctx context.Context, g *guarded) (standbys []standby, reached wal.LSN, err error) {
-	err = d.withSession(ctx, g.call.Dataset, g.address, func(s *session) error {
+	err = d.withSession(ctx, g.Call.Dataset, g.Address, func(s *session) error {
 		var position string
 		if err := s.conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text").Scan(&position); err != nil {
 			return err
@@ -186,12 +186,6 @@ func (d *Driver) receivers(ctx context.Context, g *guarded) (standbys []standby,
 		return err
 	})
 	return standbys, reached, err
-}
-
-func (g *guarded) waitFor(ctx context.Context, standbys []string, confirmed bool) error {
-	_, err := g.do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_WaitFor{
-		WaitFor: &agentv1.WaitFor{Standbys: standbys, Confirmed: confirmed}}})
-	return err
 }
 
 func merged(a, b []string) []string {

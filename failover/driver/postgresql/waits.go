@@ -68,21 +68,3 @@ func (d *Driver) explain(set driver.Dataset, status *agentv1.GuardStatus, o *dri
 		o.KnownSyncSet = known.GetSyncSet()
 	}
 }
-
-// beginIdle is begin, once the guard has ended the work of an earlier call. That work goes on
-// after its caller's deadline, and the next command must be chosen by its result.
-func (d *Driver) beginIdle(ctx context.Context, c driver.Call) (guarded, error) {
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		g, err := d.begin(c)
-		if err != nil || g.status.GetBusy() == "" {
-			return g, err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return g, fmt.Errorf("dataset %s: the guard's %s goes on, see tripodctl apps: %w", c.Dataset.Key(), g.status.GetBusy(), ctx.Err())
-		}
-	}
-}
