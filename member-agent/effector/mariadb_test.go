@@ -56,9 +56,9 @@ func TestMariaDBLosesNoAcknowledgedTransferAndTheOldPrimaryRejoins(t *testing.T)
 	f.transfers("north-2", 5)
 	f.agree("north-2", "north-1")
 	f.keptAside("north-1", "binlog.*")
-	if said := f.observed("north-1").GetMessage(); !strings.Contains(said, "found 1 transactions") {
-		t.Errorf("the old primary says %q", said)
-	}
+	f.until("north-1", "the old primary says what it took back", func(o *agentv1.DatasetObservation) bool {
+		return strings.Contains(o.GetMessage(), "found 1 transactions")
+	})
 }
 
 func TestMariaDBIsKilledAtItsDeadlineUnderLoad(t *testing.T) {
