@@ -25,6 +25,6 @@ patches:
     - {op: add, path: /spec/template/spec/nodeSelector/kubernetes.io~1arch, value: arm64}
     - {op: add, path: /spec/template/spec/tolerations/-, value: {key: dedicated, operator: Exists}}
     - {op: add, path: /spec/template/spec/containers/0/resources/limits/memory, value: 2Gi}
-# Leaves out the rights of a feature.
-- target: {name: tripod-agent-clusterroles}
+# Leaves out the rights of a feature. Backups go with clusterroles: a restore can write anything.
+- target: {name: tripod-agent-(clusterroles|backups)}
   patch: '{$patch: delete, kind: any, metadata: {name: any}}'
