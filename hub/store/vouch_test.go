@@ -26,7 +26,7 @@ func TestAReadThroughAFollowerOfThreeAsksOnlyTheLeader(t *testing.T) {
 		if follower == leader {
 			follower = c.Members[1]
 		}
-		for range reads {
+		read := func() {
 			put, err := c.Client(leader).Put(ctx, "key", "value")
 			if err != nil {
 				t.Fatal(err)
@@ -38,7 +38,14 @@ func TestAReadThroughAFollowerOfThreeAsksOnlyTheLeader(t *testing.T) {
 				t.Fatalf("%d members: the read sees revision %d, after revision %d was acknowledged", members, r, put.Header.Revision)
 			}
 		}
-		if got := confirmations(t, registries[leader.Name], "asker") >= reads; got != vouched {
+		// A follower that has not applied the hub's founding yet names no history, and its word
+		// does not count. After one read it has.
+		read()
+		before := confirmations(t, registries[leader.Name], "asker")
+		for range reads {
+			read()
+		}
+		if got := confirmations(t, registries[leader.Name], "asker")-before >= reads; got != vouched {
 			t.Errorf("%d members: the asker's word was enough: %v, want %v", members, got, vouched)
 		}
 	}
