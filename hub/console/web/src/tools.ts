@@ -7,22 +7,20 @@ export type { Terminal };
 
 export const yamlOf = (object: unknown): string => stringify(object, { lineWidth: 0, indentSeq: false, version: "1.1", directives: false });
 
-/** The document, but its new style sheets have the nonce that the page's policy asks for. */
-const documentWithNonce = new Proxy(document, {
-  get(real, name) {
-    if (name === "createElement") {
-      const nonce = real.querySelector("script")?.nonce;
-      return (tag: string) => Object.assign(real.createElement(tag), tag === "style" && { nonce });
-    }
-    const value: unknown = Reflect.get(real, name);
-    return typeof value === "function" ? value.bind(real) : value;
-  },
-});
+/** xterm.js makes its style sheets while it opens, and has no option for the nonce that the page's policy asks of them. */
+function withNonce(open: () => void) {
+  const [create, nonce] = [document.createElement.bind(document), document.querySelector("script")?.nonce];
+  document.createElement = (tag: string) => Object.assign(create(tag), tag === "style" && { nonce });
+  try {
+    open();
+  } finally {
+    Reflect.deleteProperty(document, "createElement");
+  }
+}
 
 /** A screen for typing fits its box. One for watching has the size that the recording names. */
 export function openScreen(box: HTMLElement, typing: boolean): Terminal {
   const screen = new Terminal({
-    documentOverride: documentWithNonce,
     disableStdin: !typing,
     screenReaderMode: true,
     minimumContrastRatio: 4.5,
@@ -31,7 +29,7 @@ export function openScreen(box: HTMLElement, typing: boolean): Terminal {
     theme: { background: "#0d1522" },
     linkHandler: { activate: () => undefined },
   });
-  screen.open(box);
+  withNonce(() => screen.open(box));
   // Shift+Tab leaves the screen, so that the keyboard is never trapped.
   screen.attachCustomKeyEventHandler((event) => typing && !(event.key === "Tab" && event.shiftKey));
   if (typing) {

@@ -72,6 +72,12 @@ export class Person {
   link = (name: string | RegExp) => this.page.getByRole("link", { name, exact: true }).first();
   sees = (text: string | RegExp) => this.page.locator("main").getByText(text).filter({ visible: true }).first().waitFor();
 
+  /** Presses a button, and then the button of the dialog that asks. */
+  async confirm(action: string, asked = action) {
+    await this.button(action).click();
+    await this.page.getByRole("dialog").getByRole("button", { name: asked }).click();
+  }
+
   /** Reaches a control with the Tab key alone, and presses a key there. */
   async byKeyboard(control: Locator, key = "Enter") {
     await control.waitFor();

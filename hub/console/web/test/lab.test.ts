@@ -115,6 +115,14 @@ async function objects(person: Person, lostAt: number) {
   await person.byKeyboard(person.button("Search"));
   await person.sees("What is shown of these clusters is old: north-1");
   await person.inspect("objects");
+  await person.page.getByText("More filters").click();
+  const further = { Image: "postgresql", Owner: "StatefulSet/ledger-db", Region: "south", Condition: "Ready=True", "Younger than": "1d" };
+  for (const [name, value] of Object.entries({ ...further, Namespace: "pay", "Sort by": "-age", "Count by": "node,label:app" })) {
+    await person.page.getByLabel(name, { exact: true }).fill(value);
+  }
+  await person.button("Search").click();
+  await person.heading("1 object").waitFor();
+  await person.inspect("filters");
   await person.go("objects?kind=Pod&cluster=north-2&namespace=pay&name=ledger-db-0");
   await person.heading("1 object").waitFor();
   await person.link("ledger-db-0").click();
@@ -138,22 +146,17 @@ async function terminal(person: Person, second: Person) {
   await second.link(/^t-/).waitFor();
   await second.inspect("sessions");
   await second.link(/^t-/).click();
-  await confirm(second, "Approve");
+  await second.confirm("Approve");
   await second.sees("Approved by");
   await person.button("Open").click();
   await person.page.locator(".xterm textarea:focus").waitFor();
   await person.page.keyboard.type("echo $((6 * 7))nd\n");
   for (const one of [person, second]) await one.sees("42nd");
   await person.inspect("terminal");
-  await confirm(second, "End the session");
+  await second.confirm("End the session");
   await person.sees("The session has ended");
   await second.button("Play from the start").click();
   await second.button("Skip to the end").waitFor();
   await second.sees("42nd");
   await second.inspect("recording");
-}
-
-async function confirm(person: Person, action: string) {
-  await person.button(action).click();
-  await person.page.getByRole("dialog").getByRole("button", { name: action }).click();
 }

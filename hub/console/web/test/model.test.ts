@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { duration, language } from "../src/language";
 import { levelReached, lossSeconds } from "../src/model/levels";
 import { survey, type Facts } from "../src/model/survey";
+import { timelineOf } from "../src/model/timeline";
 import { columnsOf, wavesOf } from "../src/model/waves";
 
 /** Conditions as "Ready=False:Reason". */
@@ -110,6 +111,18 @@ test("dependencies make columns, also in a circle", () => {
     columnsOf(nodes.map(([key, ...after]) => ({ key: key!, after }))).map((column) => column.map((node) => node.key).join(""));
   assert.deepEqual(columns("cab", "ba", "a", "dx"), ["ad", "b", "c"]);
   assert.deepEqual(columns("ab", "ba"), ["b", "a"]);
+});
+
+test("the proof of the stop stands before a promotion of the same instant, and a skipped step takes no time", () => {
+  const at = "2026-01-01T00:00:00.025Z";
+  const steps = [
+    { name: "promote", state: "Succeeded", startedAt: at, finishedAt: at },
+    { name: "hook.books", state: "Skipped", startedAt: at },
+  ];
+  const [proof, promotion, skipped] = timelineOf({ ...run("Failover"), status: { timeline: { fencedAt: at }, steps } } as RecoveryRun, Date.now());
+  assert.match(proof!.title, /^The old primary has stopped/);
+  assert.equal(promotion!.title, "Promote the target");
+  assert.equal(skipped!.end, undefined);
 });
 
 test("durations in both languages", () => {

@@ -1,7 +1,7 @@
 // How one thing is, in a tone and a few words. Each tone has a shape of its own beside its colour.
 import type { Application, Cluster, Dataset, RecoveryRun } from "api-types";
 import { duration, t } from "../language";
-import { phaseName, reasonText } from "./words";
+import { checkName, phaseName, reasonText } from "./words";
 
 /** From the worst to the best. */
 export const tones = ["bad", "ask", "warn", "busy", "held", "unknown", "good"] as const;
@@ -74,7 +74,8 @@ export function applicationHealth(app: Application, move: RecoveryRun | undefine
   return { tone: "good", label: t("Serving", "运行正常") };
 }
 
-type Assessed = Conditioned & { status?: { preflight?: { check: string; target?: string; result: string }[] } };
+export type Check = { check: string; target?: string; result: string; message?: string };
+export type Assessed = Conditioned & { status?: { preflight?: Check[] } };
 
 /** True when a target lacks nothing but that it is declared asynchronous, which the check SyncSet calls a warning. */
 function onlyAsynchronous({ status }: Assessed): boolean {
@@ -89,7 +90,8 @@ export function readiness(of: Assessed): Health {
   if (!ready) return { tone: "unknown", label: t("Not assessed", "尚未评估") };
   if (ready.status === "True") return { tone: "good", label: t("Ready", "就绪"), message: ready.message };
   const reason = ready.reason === "NoTargetReady" && onlyAsynchronous(of) ? "ApprovalNeeded" : ready.reason;
-  return { tone: reason === "Manual" || reason === "ApprovalNeeded" ? "ask" : "warn", label: reasonText(reason), message: ready.message };
+  const label = reasonText(reason) === reason ? checkName(reason) : reasonText(reason); // a plan's reason is the check that fails
+  return { tone: reason === "Manual" || reason === "ApprovalNeeded" ? "ask" : "warn", label, message: ready.message };
 }
 
 export type Copy = Health & { cluster: string; dataset: string; primary: boolean; inSync: boolean; role: string; lagSeconds: number | undefined };

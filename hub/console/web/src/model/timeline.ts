@@ -22,6 +22,9 @@ export function timelineOf(run: RecoveryRun, now: number): Entry[] {
     const state = line.approvedAt ? outcome("Succeeded") : isOpen(run) ? { tone: "ask" as const, label: t("Waits", "等待中") } : outcome("Abandoned");
     entries.push({ ...state, title: t("Approval by people", "人工审批"), start: Date.parse(line.awaitingSince), end: end(line.approvedAt) });
   }
+  // Entries of one instant keep this order: a proof stands before the step that it allows.
+  moment(line.fencedAt, t(`The old primary has stopped: ${proof}`, `原主库已停止：${proof}`));
+  moment(line.routedAt, t("Clients reach the new primary", "流量已到达新主库"));
   for (const step of steps.filter(({ name }) => name !== "approve" || !line.awaitingSince)) {
     entries.push({
       ...outcome(step.state),
@@ -32,13 +35,11 @@ export function timelineOf(run: RecoveryRun, now: number): Entry[] {
       message: step.message,
       run: step.run,
       start: Date.parse(step.startedAt ?? run.metadata.creationTimestamp),
-      end: end(step.finishedAt),
+      ...(step.state !== "Skipped" && { end: end(step.finishedAt) }),
     });
   }
   for (const order of orders) moment(order.at, `${stepName(order.step)} · ${order.by}`, "ask");
   moment(line.pausedAt, t("The run pauses", "任务暂停"), "held");
-  moment(line.fencedAt, t(`The old primary has stopped: ${proof}`, `原主库已停止：${proof}`));
-  moment(line.routedAt, t("Clients reach the new primary", "流量已到达新主库"));
   if (run.status?.phase === "Aborted") moment(line.finishedAt, t("The run is aborted", "任务中止"), "warn");
   else moment(line.finishedAt, t("The run is completed", "任务完成"));
   return entries.sort((a, b) => a.start - b.start);

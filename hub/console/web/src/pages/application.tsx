@@ -3,11 +3,11 @@ import { useState } from "preact/hooks";
 import { applications, backupPolicies, fleet, runs, services } from "../hub/fleet";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
-import { condition, copiesOf, holdsNoCopies, readiness, runHealth } from "../model/health";
+import { condition, copiesOf, holdsNoCopies, runHealth, type Check } from "../model/health";
 import { lossSeconds } from "../model/levels";
 import { applicationOf, newestFirst, type ApplicationRow } from "../model/survey";
 import { modeText, phaseName, protectionText, runTitle } from "../model/words";
-import { Checks, type Check } from "../parts/checks";
+import { Readiness } from "../parts/checks";
 import { Dialog } from "../parts/form";
 import { Card, Facts, Figure, Links, Missing, Page, Table } from "../parts/layout";
 import { outageOf, runColumns } from "../parts/runtable";
@@ -54,12 +54,7 @@ export function ApplicationPage({ name }: { name: string }) {
       <Measures row={row} history={history} />
       <div class="halves">
         <Protection row={row} />
-        <Card title={t("Could it move now?", "现在能否切换？")} aside={<State of={readiness(row.app)} />}>
-          <p>
-            <Said text={readiness(row.app).message} />
-          </p>
-          <Checks of={row.app.status?.preflight} />
-        </Card>
+        <Readiness title={t("Could it move now?", "现在能否切换？")} of={row.app} />
       </div>
       {backupPolicies.all.map(
         (policy) =>

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { clusters, fleet, second } from "../hub/fleet";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
-import { condition, isHeld, worstFirst } from "../model/health";
+import { condition, isHeld, isLost, worstFirst } from "../model/health";
 import type { ClusterRow } from "../model/survey";
 import { Choice, Dialog, Field } from "../parts/form";
 import { Card, Conditions, Facts, FilteredTable, Link, Missing, Page, Table, type Column } from "../parts/layout";
@@ -32,7 +32,11 @@ export function Clusters() {
   );
 }
 
-const nodesOf = ({ status }: Cluster) => status?.kubernetes && `${status.kubernetes.readyNodes} / ${status.kubernetes.nodes}`;
+/** What a lost cluster has last said of its nodes is not shown. */
+function nodesOf(cluster: Cluster) {
+  const said = isLost(cluster) ? undefined : cluster.status?.kubernetes;
+  return said && `${said.readyNodes} / ${said.nodes}`;
+}
 
 export function ClusterPage({ name }: { name: string }) {
   const [holding, setHolding] = useState(false);

@@ -12,11 +12,12 @@ import { to } from "../route";
 // What fits on one screen. The lists have the rest.
 const mostApplications = { desk: 8, wall: 5 };
 const mostFindings = 7;
+const mostFindingsBesideRuns = 3;
 const mostClusterCards = 3;
 const mostColumns = 5;
 
 export function FleetMap({ on }: { on: "desk" | "wall" }) {
-  const { centers, applications, current } = fleet.value;
+  const { centers, applications, findings, current } = fleet.value;
   const title = t("Map", "总览");
   useEffect(() => void (document.title = `${title} · Tripod`), [title]);
   // With few centers, each is a column in which its copies stand.
@@ -44,7 +45,7 @@ export function FleetMap({ on }: { on: "desk" | "wall" }) {
         </section>
         <div class="stack">
           <Attention />
-          <Lately />
+          {(on === "desk" || findings.length <= mostFindingsBesideRuns) && <Lately />}
         </div>
       </div>
     </>

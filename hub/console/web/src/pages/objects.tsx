@@ -28,7 +28,24 @@ type Difference = { added?: number; removed?: number; changed?: number; items?: 
 
 const pageSize = 50;
 const askEvery = 5000;
-const filters = ["q", "kind", "cluster", "namespace", "name", "labelSelector", "status", "offset"];
+
+/** The parameters that are behind a click, with their names and an example. */
+const furtherFilters = (): [parameter: string, name: string, hint?: string][] => [
+  ["name", t("Name", "名称"), "ledger-*"],
+  ["status", t("Status", "状态"), "CrashLoopBackOff"],
+  ["condition", t("Condition", "状况"), "Ready=False"],
+  ["image", t("Image", "镜像"), "postgres"],
+  ["node", t("Node", "节点")],
+  ["owner", t("Owner", "属主"), "StatefulSet/db"],
+  ["region", t("Region", "区域")],
+  ["center", t("Center", "数据中心")],
+  ["fieldSelector", t("Fields", "字段"), "spec.replicas=0"],
+  ["olderThan", t("Older than", "存在时长大于"), "7d"],
+  ["youngerThan", t("Younger than", "存在时长小于"), "10m"],
+  ["sort", t("Sort by", "排序"), "-age"],
+  ["groupBy", t("Count by", "分组计数"), "node,image"],
+];
+const filters = ["q", "kind", "cluster", "namespace", "labelSelector", "offset", ...furtherFilters().map(([parameter]) => parameter)];
 
 export function Objects() {
   const query = route.value.query;
@@ -44,13 +61,15 @@ export function Objects() {
         <QueryField name={t("Namespace", "命名空间")} parameter="namespace" />
         <QueryField name={t("Labels", "标签")} parameter="labelSelector" hint="app=web" />
         <QueryField name={t("As of", "历史时刻")} parameter="at" type="datetime-local" />
+        <details class="further" open={furtherFilters().some(([parameter]) => query.has(parameter))}>
+          <summary>{t("More filters", "更多条件")}</summary>
+          <div class="query">
+            {furtherFilters().map(([parameter, name, hint]) => (
+              <QueryField name={name} parameter={parameter} hint={hint} />
+            ))}
+          </div>
+        </details>
       </QueryForm>
-      {["name", "status"].map(
-        (name) =>
-          query.has(name) && (
-            <a href={withQuery({ [name]: "", offset: "" })}>{t(`Only ${query.get(name)}: show all`, `仅显示 ${query.get(name)}，点击取消`)}</a>
-          ),
-      )}
       {asOf && (
         <Tabs
           name={t("History", "历史")}
@@ -61,9 +80,9 @@ export function Objects() {
         />
       )}
       {changes ? (
-        <Changes path={`/fleet/difference${queryOf({ ...asked, from: asOf })}`} since={asOf} />
+        <Changes path={`/fleet/difference${queryOf({ ...asked, from: asOf, sort: undefined, groupBy: undefined })}`} since={asOf} />
       ) : (
-        <Hits path={`/fleet/search${queryOf({ ...asked, asOf, groupBy: "kind,cluster,namespace" })}`} asOf={asOf} />
+        <Hits path={`/fleet/search${queryOf({ ...asked, asOf, groupBy: query.get("groupBy") ?? "kind,cluster,namespace" })}`} asOf={asOf} />
       )}
     </Page>
   );
@@ -109,15 +128,16 @@ function Hits({ path, asOf }: { path: string; asOf: string | undefined }) {
 
 function Facet({ group: { by, values = [] } }: { group: Group }) {
   const names: Record<string, string> = { kind: t("Kinds", "类型"), cluster: t("Clusters", "集群"), namespace: t("Namespaces", "命名空间") };
+  const only = (value: string) => (by.startsWith("label:") ? { labelSelector: `${by.slice("label:".length)}=${value}` } : { [by]: value });
   return (
     <div>
-      <h2>{names[by]}</h2>
+      <h2>{names[by] ?? furtherFilters().find(([parameter]) => parameter === by)?.[1] ?? by}</h2>
       <ul class="facet">
         {values.slice(0, 8).map(
           ({ value, count }) =>
             value && (
               <li key={value}>
-                <a href={withQuery({ [by]: value, offset: "" })}>{value}</a> {count}
+                <a href={withQuery({ ...only(value), offset: "" })}>{value}</a> {count}
               </li>
             ),
         )}

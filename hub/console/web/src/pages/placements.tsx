@@ -1,6 +1,6 @@
 import type { Placement } from "api-types";
 import { keyOf } from "../hub/collection";
-import { clusters, placements } from "../hub/fleet";
+import { fleet, placements } from "../hub/fleet";
 import { useRead } from "../hub/hooks";
 import { tripod } from "../hub/request";
 import { many, some, t } from "../language";
@@ -21,17 +21,19 @@ type Explanation = { decisions: Decision[] | null; objects: Placed[] | null; pla
 const mostTemplates = 12;
 const mostClusters = 8;
 
+const lost = (cluster: string) => fleet.value.clusters.has(cluster) && isLost(fleet.value.clusters.get(cluster)!.cluster);
+
 function placementHealth(placement: Placement): Health {
   const is = (type: string) => condition(placement, type)?.status;
   if (!is("Scheduled")) return { tone: "unknown", label: t("Not decided yet", "尚未调度") };
   if (is("Scheduled") !== "True") return { tone: "bad", label: t("Finds no place", "无法调度") };
+  if (placement.status?.decisions?.some(({ cluster }) => lost(cluster))) return { tone: "warn", label: t("A cluster is lost", "有集群失联") };
   if (is("Applied") !== "True") return { tone: "warn", label: t("Not applied everywhere", "未全部下发") };
   return is("Healthy") === "True" ? { tone: "good", label: t("Healthy", "健康") } : { tone: "warn", label: t("Not healthy", "不健康") };
 }
 
 function copyHealth({ cluster, sent, applied, healthy, missing: message }: Placed): Health {
-  const place = clusters.items?.get(cluster);
-  if (place && isLost(place)) return { tone: "unknown", label: t("Cluster lost", "集群失联"), message };
+  if (lost(cluster)) return { tone: "unknown", label: t("Cluster lost", "集群失联"), message };
   if (healthy) return { tone: "good", label: t("Healthy", "健康") };
   if (applied) return { tone: "warn", label: t("Not healthy", "不健康"), message };
   return sent ? { tone: "bad", label: t("Not applied", "下发失败"), message } : { tone: "busy", label: t("On its way", "下发中"), message };

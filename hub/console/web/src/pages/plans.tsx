@@ -7,7 +7,7 @@ import { isOpen, readiness } from "../model/health";
 import { newestFirst } from "../model/survey";
 import { columnsOf, selects, wavesOf } from "../model/waves";
 import { actionName } from "../model/words";
-import { Checks } from "../parts/checks";
+import { Readiness } from "../parts/checks";
 import { Card, Facts, FilteredTable, Link, Missing, Page, Table, type Column } from "../parts/layout";
 import { runColumns } from "../parts/runtable";
 import { Said, State } from "../parts/state";
@@ -71,30 +71,25 @@ export function PlanPage({ name }: { name: string }) {
       <Card title={t("Waves and dependencies", "批次与依赖")}>
         <Waves waves={waves} />
       </Card>
-      <div class="halves">
-        <Card title={t("Would a run succeed now?", "现在执行能否成功？")} aside={<State of={readiness(plan)} />}>
-          <Said text={readiness(plan).message} />
-          <Checks of={plan.status?.preflight} />
-        </Card>
-        <Card title={t("Rules and times", "规则与耗时")}>
-          <Facts
-            of={[
-              [t("Used", "启用方式"), useOf(plan)],
-              [t("People who must agree", "须同意人数"), `${required} ${groups.length > 0 ? `(${some(groups)})` : ""}`],
-            ]}
-          />
-          <Table
-            rows={forecast?.estimates.filter((estimate) => estimate.runCount > 0) ?? []}
-            pageSize={8}
-            empty={t("No run has been timed yet.", "尚无耗时记录。")}
-            columns={[
-              [t("Part", "环节"), (estimate) => <Said text={estimate.part} />],
-              [t("Action", "操作"), ({ action = "" }) => actionName(action.charAt(0) + action.slice(1).toLowerCase())],
-              [t("Took", "耗时"), estimateText],
-            ]}
-          />
-        </Card>
-      </div>
+      <Readiness title={t("Would a run succeed now?", "现在执行能否成功？")} of={plan} />
+      <Card title={t("Rules and times", "规则与耗时")}>
+        <Facts
+          of={[
+            [t("Used", "启用方式"), useOf(plan)],
+            [t("People who must agree", "须同意人数"), `${required} ${groups.length > 0 ? `(${some(groups)})` : ""}`],
+          ]}
+        />
+        <Table
+          rows={forecast?.estimates.filter((estimate) => estimate.runCount > 0) ?? []}
+          pageSize={8}
+          empty={t("No run has been timed yet.", "尚无耗时记录。")}
+          columns={[
+            [t("Part", "环节"), (estimate) => <Said text={estimate.part} />],
+            [t("Action", "操作"), ({ action = "" }) => actionName(action.charAt(0) + action.slice(1).toLowerCase())],
+            [t("Took", "耗时"), estimateText],
+          ]}
+        />
+      </Card>
       {plan.spec.hooks && <Hooks of={plan.spec.hooks} />}
       <Card title={t("Runs", "执行记录")}>
         <Table rows={history} columns={runColumns()} pageSize={10} empty={t("The plan has never run.", "该预案尚未执行过。")} />

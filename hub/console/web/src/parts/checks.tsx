@@ -1,10 +1,20 @@
 import { many, t } from "../language";
-import { outcome, worstFirst } from "../model/health";
+import { outcome, readiness, worstFirst, type Assessed, type Check } from "../model/health";
 import { checkName } from "../model/words";
-import { Table, type Column } from "./layout";
+import { Card, Table, type Column } from "./layout";
 import { Said, State } from "./state";
 
-export type Check = { check: string; target?: string; result: string; message?: string };
+/** Whether an application or a plan could move now. The hub's sentence is left out where it only repeats failed checks. */
+export function Readiness({ title, of }: { title: string; of: Assessed }) {
+  const [ready, checks] = [readiness(of), of.status?.preflight];
+  const repeats = checks?.some(({ result, message }) => result === "Failed" && message && ready.message?.includes(message));
+  return (
+    <Card title={title} aside={<State of={ready} />}>
+      {!repeats && <Said text={ready.message} />}
+      <Checks of={checks} />
+    </Card>
+  );
+}
 
 /** What a preflight has found wrong, and behind a click what has passed. */
 export function Checks({ of = [] }: { of: Check[] | undefined }) {

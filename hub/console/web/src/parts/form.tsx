@@ -47,7 +47,7 @@ export function QueryForm({ children }: { children: ComponentChildren }) {
   );
 }
 
-export function QueryField({ name, parameter, hint, type }: { name: string; parameter: string; hint?: string; type?: "datetime-local" }) {
+export function QueryField({ name, parameter, hint, type }: { name: string; parameter: string; hint?: string | undefined; type?: "datetime-local" }) {
   const value = route.value.query.get(parameter) ?? "";
   return (
     <Field name={name}>
