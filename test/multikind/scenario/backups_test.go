@@ -50,6 +50,8 @@ func TestS57AStoreIsFullRefusesOrIsSlow(t *testing.T) {
 		return strings.NewReplacer("Taking", "", "Failed", "").Replace(b), err
 	}))
 	f.inject(t, fault.Fault{Kind: fault.Cont, Process: storeProcess, Center: smallStore})
+	// Velero could not make its repository in the full store, and tries again only every five minutes.
+	p.grace = 2 * 5 * time.Minute
 	p.backup(t, smallStore, mended, v1alpha1.BackupGood)
 	p.stored(t, "AsDeclared")
 }

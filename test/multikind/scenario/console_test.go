@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/browser"
 	"tripod.dev/tripod/test/directory"
 	"tripod.dev/tripod/test/multikind/center"
@@ -40,12 +41,7 @@ func TestS62TheConsoleThroughTheLossOfACenter(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	var offer strings.Builder
-	if err := f.offerConsole(t.Context(), &offer); err != nil {
-		t.Fatal(err)
-	}
-	_, local, _ := strings.Cut(offer.String(), ":\n")
-	setting := map[string]string{"local": strings.TrimSpace(local), "atMember": atMember, "archive": archive + "/ledger", "pictures": *pictures}
+	setting := map[string]string{"local": f.offeredConsole(t), "atMember": atMember, "archive": archive + "/ledger", "pictures": *pictures}
 	var loss fault.Effect
 	browser.Play(t, "../../..", "lab", setting, func(request string) string {
 		if request == "declare a dependency" { // only for the plan's picture: the archive's run must not wait for the ledger
@@ -62,6 +58,37 @@ func TestS62TheConsoleThroughTheLossOfACenter(t *testing.T) {
 		t.Fatal(err)
 	}
 	says(t, must(t)(f.Tripodctl(t.Context(), "report", run.Name)), "oidc:approver", "verified")
+}
+
+// S62: hub/console/web/test/restore.test.ts orders a restore, takes the order back and gives it again.
+func TestS62TheConsoleRestoresABackup(t *testing.T) {
+	f := fleet(t)
+	p, approver, began := deployPapers(t, f), f.people(t, "bob")[0], time.Now()
+	noError(t, p.Protect(t.Context(), remoteCenter, papersHome))
+	shop := newTenant(t, f, "storefront")
+	shop.deploy("north-1", "greeting=first")
+	must(t)(f.Kubectl(t.Context(), nil, "--context", "direct-north-1", "label", "namespace", shop.namespace, v1alpha1.LabelHubNamespace+"=true"))
+	shop.protect("storefront", storefrontStandby)
+	shop.is("storefront", v1alpha1.ConditionStandbyReady, "True", "north-1")
+	p.backup(t, remoteCenter, began, v1alpha1.BackupGood)
+	p.write(t, papersHome, "mistake")
+
+	setting := map[string]string{"local": f.offeredConsole(t), "papers": p.Name(), "pictures": *pictures}
+	browser.Play(t, "../../..", "restore", setting, func(request string) string {
+		f.accept(t, strings.TrimPrefix(request, "approve "), approver)
+		return "done"
+	})
+	p.hold(t, "north-2", "first")
+	shop.has("north-2", podsOfShop, "Running")
+}
+
+// offeredConsole is the address that the demo ends with.
+func (f *Fleet) offeredConsole(t *testing.T) string {
+	t.Helper()
+	var offer strings.Builder
+	noError(t, f.offerConsole(t.Context(), &offer))
+	_, address, _ := strings.Cut(offer.String(), ":\n")
+	return strings.TrimSpace(address)
 }
 
 const consoleObjects = `apiVersion: rbac.authorization.k8s.io/v1
@@ -102,7 +129,7 @@ func trustDirectory(t *testing.T, f *Fleet, page string) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {
-			if err := os.WriteFile(file, []byte("{apiVersion: apiserver.config.k8s.io/v1, kind: AuthenticationConfiguration, jwt: []}"), 0o600); err != nil {
+			if err := os.WriteFile(file, []byte("apiVersion: apiserver.config.k8s.io/v1\nkind: AuthenticationConfiguration\njwt: []\n"), 0o600); err != nil {
 				t.Error(err)
 			}
 		})

@@ -42,6 +42,12 @@ func TestS69OthersToolsWatchADisaster(t *testing.T) {
 	}
 	f.traceRequest(t)
 	f.traceDrillAcrossLeaders(t, w)
+	t.Run("a backup becomes good", func(t *testing.T) {
+		p, began := deployPapers(t, f), time.Now()
+		noError(t, p.Protect(ctx, remoteCenter, papersHome))
+		p.backup(t, remoteCenter, began, v1alpha1.BackupGood)
+		noError(t, f.await(ctx, time.Minute, "Prometheus has the backup", w.holds(`tripod_backup_age_seconds < tripod_backup_max_age_seconds`)))
+	})
 
 	b := business(t, f)
 	loss, err := b.LosePrimary(ctx, true)

@@ -93,13 +93,15 @@ spec:
 type Papers struct {
 	*Fleet
 	Namespace string
+	// grace is added to the time that a wait for the policy may take.
+	grace time.Duration
 	// told are the states of backups that were printed.
 	told map[string]bool
 }
 
 // DeployPapers returns when the papers serve in north-1. They have no policy yet.
 func (f *Fleet) DeployPapers(ctx context.Context) (Papers, error) {
-	p := Papers{f, fmt.Sprint(papers, "-", time.Now().Unix()%1e6), map[string]bool{}}
+	p := Papers{Fleet: f, Namespace: fmt.Sprint(papers, "-", time.Now().Unix()%1e6), told: map[string]bool{}}
 	if err := p.apply(ctx, lab.DirectContext(papersHome), papersInCluster); err != nil {
 		return p, err
 	}
@@ -134,7 +136,7 @@ func (p Papers) Protect(ctx context.Context, stores ...string) error {
 // AwaitPolicy returns the policy when missing is false of it. It tells each change of a backup.
 func (p Papers) AwaitPolicy(ctx context.Context, what string, missing func(*v1alpha1.BackupPolicy) bool) (*v1alpha1.BackupPolicy, error) {
 	policy := &v1alpha1.BackupPolicy{}
-	err := p.awaitEvery(ctx, 3*poll, backupWithin, what, func(ctx context.Context) (string, error) {
+	err := p.awaitEvery(ctx, 3*poll, backupWithin+p.grace, what, func(ctx context.Context) (string, error) {
 		api, err := p.API()
 		if *policy = (v1alpha1.BackupPolicy{}); err == nil {
 			err = api.Get(ctx, client.ObjectKey{Namespace: p.Namespace, Name: papers}, policy)

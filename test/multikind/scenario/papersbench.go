@@ -40,33 +40,46 @@ func (f *Fleet) TryBackup(ctx context.Context, megabytes int, way func(Papers, c
 
 // ByVelero uses Velero's own command line.
 func (p Papers) ByVelero(ctx context.Context) (trial Trial, _ error) {
-	completed := func(center, kind string) error {
-		_, err := p.Kubectl(ctx, nil, "--context", lab.DirectContext(center), "-n", "velero", "wait", kind+".velero.io/"+p.Namespace,
-			"--for=create", "--for=jsonpath={.status.phase}=Completed", "--timeout="+backupWithin.String())
-		return err
-	}
 	began := time.Now()
 	_, err := p.Velero(ctx, papersHome, "backup", "create", p.Namespace, "--include-namespaces", p.Namespace, "--storage-location", trialStore, "--snapshot-move-data")
 	if err != nil {
 		return trial, err
 	}
-	if err := completed(papersHome, "backups"); err != nil {
+	if err := p.awaitVelero(ctx, papersHome, "backup"); err != nil {
 		return trial, err
 	}
 	trial.Backup = time.Since(began)
-	if err := completed(trialTarget, "backups"); err != nil {
+	if err := p.awaitVelero(ctx, trialTarget, "backup"); err != nil {
 		return trial, err
 	}
 	began = time.Now()
 	if _, err := p.Velero(ctx, trialTarget, "restore", "create", p.Namespace, "--from-backup", p.Namespace); err != nil {
 		return trial, err
 	}
-	if err := completed(trialTarget, "restores"); err != nil {
+	if err := p.awaitVelero(ctx, trialTarget, "restore"); err != nil {
 		return trial, err
 	}
 	_, err = p.In(ctx, trialTarget, "rollout", "status", "deployment/scribe")
 	trial.Restore = time.Since(began)
 	return trial, err
+}
+
+// awaitVelero returns when the backup or restore that has the namespace's name has ended, and
+// fails with Velero's own description unless it has completed.
+func (p Papers) awaitVelero(ctx context.Context, center, kind string) error {
+	wait := func(condition string) (string, error) {
+		return p.Kubectl(ctx, nil, "--context", lab.DirectContext(center), "-n", "velero", "wait", kind+"s.velero.io/"+p.Namespace,
+			"--for="+condition, "--timeout="+backupWithin.String(), "-o", "jsonpath={.status.phase}")
+	}
+	phase, err := wait("create")
+	if err == nil {
+		phase, err = wait("jsonpath={.status.completionTimestamp}")
+	}
+	if err == nil && phase == "Completed" {
+		return nil
+	}
+	description, _ := p.Velero(ctx, center, kind, "describe", p.Namespace, "--details")
+	return errors.Join(err, fmt.Errorf("the %s in %s has not completed: %s", kind, center, description))
 }
 
 // ByPolicy uses a BackupPolicy and tripodctl restore. The policy's second store does not exist,

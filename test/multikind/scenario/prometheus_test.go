@@ -114,9 +114,6 @@ func (w *watcher) ever(query string) []series {
 	return data.Result
 }
 
-// outsideTheLab matches the metrics of objects that this scenario does not make.
-var outsideTheLab = regexp.MustCompile(`tripod_backup`)
-
 // checkDashboards wants data from every query, and in it every label that a legend names.
 func (w *watcher) checkDashboards() {
 	paths, err := filepath.Glob("../../../deploy/hub/dashboards/*.json")
@@ -134,9 +131,7 @@ func (w *watcher) checkDashboards() {
 			query := panel.Targets[0]
 			found := w.ever(query.Expr)
 			if len(found) == 0 {
-				if !outsideTheLab.MatchString(query.Expr) {
-					w.t.Errorf("%s, %q has no data: %s", filepath.Base(path), panel.Title, query.Expr)
-				}
+				w.t.Errorf("%s, %q has no data: %s", filepath.Base(path), panel.Title, query.Expr)
 				continue
 			}
 			asked++
@@ -168,7 +163,7 @@ func (w *watcher) checkRules() {
 				w.t.Errorf("%s is %s: %s", rule.Name, rule.Health, rule.LastError)
 			}
 			for _, selected := range selector.FindAllString(rule.Query, -1) {
-				if len(w.ever(selected)) == 0 && !outsideTheLab.MatchString(selected) {
+				if len(w.ever(selected)) == 0 {
 					w.t.Errorf("%s reads %s, which the hub has never told", rule.Name, selected)
 				}
 			}

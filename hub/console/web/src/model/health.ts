@@ -109,11 +109,14 @@ export function copiesOf(dataset: Dataset): Copy[] {
   });
 }
 
-/** Such a dataset only says where its application runs: that has no data, or comes back from a backup. */
-export const holdsNoCopies = ({ spec }: Dataset): boolean => spec.driver === "place" || spec.driver === "velero";
+/** Such a dataset only says where its application runs. */
+export const holdsNoData = ({ spec }: Dataset): boolean => spec.driver === "place";
+/** Such a dataset moves only with a loss, so never by plan and never without a person. */
+export const movesByRestore = ({ spec }: Dataset): boolean => spec.driver === "velero";
+export const holdsNoCopies = (dataset: Dataset): boolean => holdsNoData(dataset) || movesByRestore(dataset);
 
-function standingBy({ spec }: Dataset, active: boolean, seen: Health): Health & { role: string } {
-  const waits = spec.driver === "place" ? t("stands by", "待命") : t("would restore a backup", "可从备份恢复");
+function standingBy(dataset: Dataset, active: boolean, seen: Health): Health & { role: string } {
+  const waits = holdsNoData(dataset) ? t("stands by", "待命") : t("would restore a backup", "可从备份恢复");
   const label = seen.tone !== "good" ? seen.label : active ? t("takes requests", "承载流量") : waits;
   return { tone: seen.tone, label, role: active ? t("Active", "运行中") : t("Standby", "备用") };
 }

@@ -24,7 +24,6 @@ export function timelineOf(run: RecoveryRun, now: number): Entry[] {
   }
   // Entries of one instant keep this order: a proof stands before the step that it allows.
   moment(line.fencedAt, t(`The old primary has stopped: ${proof}`, `原主库已停止：${proof}`));
-  moment(line.routedAt, t("Clients reach the new primary", "流量已到达新主库"));
   for (const step of steps.filter(({ name }) => name !== "approve" || !line.awaitingSince)) {
     entries.push({
       ...outcome(step.state),
@@ -40,6 +39,7 @@ export function timelineOf(run: RecoveryRun, now: number): Entry[] {
   }
   for (const order of orders) moment(order.at, `${stepName(order.step)} · ${order.by}`, "ask");
   moment(line.pausedAt, t("The run pauses", "任务暂停"), "held");
+  moment(line.routedAt, t("Clients reach the new primary", "流量已到达新主库"));
   if (run.status?.phase === "Aborted") moment(line.finishedAt, t("The run is aborted", "任务中止"), "warn");
   else moment(line.finishedAt, t("The run is completed", "任务完成"));
   return entries.sort((a, b) => a.start - b.start);

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { applications, backupPolicies, fleet, runs, services } from "../hub/fleet";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
-import { condition, copiesOf, holdsNoCopies, runHealth, type Check } from "../model/health";
+import { condition, copiesOf, holdsNoCopies, movesByRestore, runHealth, type Check } from "../model/health";
 import { lossSeconds } from "../model/levels";
 import { applicationOf, newestFirst, type ApplicationRow } from "../model/survey";
 import { modeText, phaseName, protectionText, runTitle } from "../model/words";
@@ -26,15 +26,18 @@ export function ApplicationPage({ name }: { name: string }) {
   const places = [...new Set(row.datasets.flatMap((d) => d.spec.members.map((m) => m.cluster)))];
   const away = row.datasets.some((d) => d.status?.primary && d.status.primary !== d.spec.members[0]?.cluster);
   const close = () => setDialog(undefined);
+  const hasCopies = !row.datasets.some(movesByRestore);
   const actions = row.datasets.length > 0 && (
     <>
-      <button onClick={() => setDialog("Drill")}>{t("Drill", "演练")}</button>
+      {hasCopies && <button onClick={() => setDialog("Drill")}>{t("Drill", "演练")}</button>}
       <button onClick={() => setDialog("Hold")}>{t("Hold", "锁定")}</button>
-      {away && <button onClick={() => setDialog("Failback")}>{t("Bring home", "回切")}</button>}
+      {hasCopies && away && <button onClick={() => setDialog("Failback")}>{t("Bring home", "回切")}</button>}
       <button onClick={() => setDialog("Failover")}>{t("Fail over", "故障切换")}</button>
-      <button class="primary" onClick={() => setDialog("Switchover")}>
-        {t("Move", "计划切换")}
-      </button>
+      {hasCopies && (
+        <button class="primary" onClick={() => setDialog("Switchover")}>
+          {t("Move", "计划切换")}
+        </button>
+      )}
     </>
   );
   return (
@@ -114,6 +117,8 @@ export function Promised({ measured, promised }: { measured: number | undefined;
 
 function Protection({ row: { app, datasets } }: { row: ApplicationRow }) {
   const { failover, dependsOn, placements } = app.spec;
+  const failoverText = (mode: string | undefined) =>
+    datasets.length > 0 && modeText(mode === "Automatic" && datasets.some(movesByRestore) ? "Approval" : mode);
   const own = (name: string) => `${app.metadata.namespace}/${name}`;
   const names = (app.spec.services ?? []).flatMap((name) => services.items?.get(own(name)) ?? []);
   return (
@@ -126,8 +131,8 @@ function Protection({ row: { app, datasets } }: { row: ApplicationRow }) {
       ))}
       <Facts
         of={[
-          [t("Failover inside the region", "同城故障切换"), datasets.length > 0 && modeText(failover?.withinRegion)],
-          [t("Failover to another region", "异地故障切换"), datasets.length > 0 && modeText(failover?.acrossRegions)],
+          [t("Failover inside the region", "同城故障切换"), failoverText(failover?.withinRegion)],
+          [t("Failover to another region", "异地故障切换"), failoverText(failover?.acrossRegions)],
           [t("The way home", "回切"), datasets.length > 0 && modeText(failover?.failback ?? "Manual")],
           [t("Clients find it at", "访问域名"), names.map((s) => `${s.spec.host} → ${s.status?.active?.join(", ") ?? "–"}`).join("; ")],
           [t("Moves after", "依赖"), dependsOn && <Links page="applications" names={dependsOn.map((d) => `${d.namespace}/${d.name}`)} />],

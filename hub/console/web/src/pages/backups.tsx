@@ -5,7 +5,7 @@ import { second } from "../hub/fleet";
 import { useAction } from "../hub/hooks";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
-import { condition, type Health } from "../model/health";
+import { condition, movesByRestore, type Health } from "../model/health";
 import type { ApplicationRow } from "../model/survey";
 import { Choice } from "../parts/form";
 import { Card, Facts, Table, type Column } from "../parts/layout";
@@ -29,7 +29,7 @@ export function Backups({ policy, row }: { policy: BackupPolicy; row: Applicatio
   const [restoring, setRestoring] = useState<Backup>();
   const asking = useAction();
   const { lastGood, stores = [], backups = [] } = policy.status ?? {};
-  const restorable = row.datasets.some((dataset) => dataset.spec.driver === "velero");
+  const restorable = row.datasets.some(movesByRestore);
   const backUp = () =>
     request(`${tripod}/namespaces/${policy.metadata.namespace}/backuppolicies/${policy.metadata.name}`, {
       method: "PATCH",
@@ -43,7 +43,7 @@ export function Backups({ policy, row }: { policy: BackupPolicy; row: Applicatio
     [t("Backup", "备份"), (backup) => backup.name],
     [t("State", "状态"), (backup) => [<State of={backupHealth(backup)} />, backup.phase !== "Good" && <Said text={backup.message} />]],
     [t("Taken", "备份时间"), (backup) => <time>{moment(backup.startedAt)}</time>],
-    [t("Store", "存储"), (backup) => backup.store],
+    [t("Store", "存储"), (backup) => <span class="name">{backup.store}</span>],
     [t("Kept until", "保留至"), (backup) => <time>{moment(backup.expiresAt)}</time>],
   ];
   if (restorable) {

@@ -1,12 +1,12 @@
 // An order is given in two steps: what it would do and cost, and then the order itself.
-import type { RecoveryPlan, RecoveryRun, v1PreflightResponse, v1Run, v1StartRunRequest } from "api-types";
+import type { Dataset, RecoveryPlan, RecoveryRun, v1PreflightResponse, v1Run, v1StartRunRequest } from "api-types";
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { fleet, runs } from "../hub/fleet";
 import { useLoad } from "../hub/hooks";
 import { request } from "../hub/request";
 import { duration, many, some, t } from "../language";
-import { copiesOf, type Copy } from "../model/health";
+import { copiesOf, holdsNoData, movesByRestore, type Copy } from "../model/health";
 import { applicationOf, newestFirst, type ApplicationRow } from "../model/survey";
 import { selects } from "../model/waves";
 import { actionName } from "../model/words";
@@ -68,7 +68,7 @@ export function OrderDialog({ action, row, insteadOf, close }: { action: Action;
       {action !== "Failback" && (
         <Choice name={t("Target", "目标集群")} value={target} choose={setTarget} options={standbys.map((one) => [one, one])} />
       )}
-      <Steps action={action} source={source} target={target} />
+      <Steps action={action} source={source} target={target} datasets={row.datasets} />
       <h3>{t("What it would cost", "代价")}</h3>
       <Facts
         of={[
@@ -94,19 +94,23 @@ function Loss({ action, copies }: { action: Action; copies: Copy[] }) {
   );
 }
 
-function Steps({ action, source, target }: { action: Action; source: string; target: string }) {
+function Steps({ action, source, target, datasets }: { action: Action; source: string; target: string; datasets: Dataset[] }) {
   const route = t(`Clients are led to ${target}, and the service is verified.`, `将流量切至 ${target} 并验证服务。`);
-  const planned = [
-    t(`${source} stops taking writes.`, `${source} 停止接受写入。`),
-    t(`${target} proves that it holds every write, and takes over.`, `${target} 证明已持有全部写入后接管。`),
-    route,
-  ];
+  const planned = datasets.every(holdsNoData)
+    ? [t(`The workloads stop in ${source}, and start in ${target}.`, `工作负载在 ${source} 停止，并在 ${target} 启动。`), route]
+    : [
+        t(`${source} stops taking writes.`, `${source} 停止接受写入。`),
+        t(`${target} proves that it holds every write, and takes over.`, `${target} 证明已持有全部写入后接管。`),
+        route,
+      ];
   const steps = {
     Switchover: planned,
     Failback: planned,
     Failover: [
       t(`The primary in ${source} is proven stopped. From then on the run cannot be undone.`, `确认 ${source} 的主库已停止，此后任务不可撤销。`),
-      t(`${target} takes over with what it holds.`, `${target} 以其现有数据接管。`),
+      datasets.some(movesByRestore)
+        ? t(`${target} restores the newest good backup.`, `${target} 恢复最新的可用备份。`)
+        : t(`${target} takes over with what it holds.`, `${target} 以其现有数据接管。`),
       route,
     ],
     Drill: [
