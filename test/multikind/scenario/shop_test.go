@@ -189,7 +189,7 @@ type orders struct {
 	written []time.Time
 }
 
-// order starts clients. The first one writes every 20 ms, and so measures pauses; the others once a second.
+// order starts clients. The first one writes every 20 ms, and so measures pauses; the others every 2 s.
 func (s *shop) order(t *testing.T, first int64, clients int) *orders {
 	o := &orders{last: time.Now(), written: make([]time.Time, clients)}
 	o.next.Store(first)
@@ -198,7 +198,7 @@ func (s *shop) order(t *testing.T, first int64, clients int) *orders {
 	o.stop = func() { cancel(); running.Wait() }
 	t.Cleanup(o.stop)
 	for i := range clients {
-		every, patience := time.Second, 5*time.Second
+		every, patience := 2*time.Second, 5*time.Second
 		if i == 0 {
 			every, patience = 20*time.Millisecond, 2*time.Second
 		}

@@ -174,14 +174,15 @@ func (s *shop) followName(t *testing.T) {
 	})
 }
 
-// writeLog has one client for each megabyte a second replace 85 rows ten times a second.
+// writeLog has one client for each megabyte a second replace 850 rows once a second. Smaller
+// transactions would spend their time in the pooler's queue, and write a fifth of that.
 func (s *shop) writeLog(t *testing.T, megabytes int) {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	for i := range megabytes {
 		running.Go(func() {
-			s.repeat(t.Context(), 100*time.Millisecond, 5*time.Second, func(ctx context.Context, conn *pgx.Conn) error {
-				_, err := conn.Exec(ctx, "UPDATE hot SET n = n + 1, filler = repeat(md5(n::text), 30) WHERE id BETWEEN $1 AND $1 + 84", i*100)
+			s.repeat(t.Context(), time.Second, 10*time.Second, func(ctx context.Context, conn *pgx.Conn) error {
+				_, err := conn.Exec(ctx, "UPDATE hot SET n = n + 1, filler = repeat(md5(n::text), 30) WHERE id BETWEEN $1 AND $1 + 849", i*1000)
 				return err
 			})
 		})
