@@ -85,6 +85,11 @@ func (t *Terminals) admit(r *http.Request, cluster string, way v1alpha1.Terminal
 	}
 	if added != nil {
 		object.Labels[labelDebugger] = debuggerOf(spec)
+		// Attaching again does not make the time longer.
+		object.Spec.MaxDuration.Duration = min(spec.MaxDuration.Duration, max(timeLeft(added).Round(time.Second), time.Second))
+	}
+	if way == v1alpha1.WayDebug {
+		writeDebugger(r, object)
 	}
 	shows := way == v1alpha1.WayExec || way == v1alpha1.WayAttach
 	if shows && !httpstream.IsUpgradeRequest(r) {
@@ -102,11 +107,16 @@ func (t *Terminals) debugSession(ctx context.Context, spec v1alpha1.TerminalSess
 		if object.Status.EndedBy != "" {
 			return nil
 		}
-		if at := object.Status.StartedAt; object.Spec.Debugger != "" && at != nil && time.Since(at.Time) < object.Spec.MaxDuration.Duration {
+		if object.Spec.Debugger != "" && object.Status.StartedAt != nil && timeLeft(&object) > 0 {
 			added = &object
 		}
 	}
 	return added
+}
+
+// timeLeft is that of a session that has begun.
+func timeLeft(o *v1alpha1.TerminalSession) time.Duration {
+	return o.Spec.MaxDuration.Duration - time.Since(o.Status.StartedAt.Time)
 }
 
 func (t *Terminals) list(ctx context.Context, options ...client.ListOption) ([]v1alpha1.TerminalSession, error) {

@@ -73,7 +73,11 @@ func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) s
 	for _, program := range rule.Programs {
 		switch {
 		case !fits(program, spec.Command):
-		case spec.Input && (program.Input != v1alpha1.PermissionAllowed || launches(program.Command[0])):
+		case launchers(spec.Command[0]) && !slices.Equal(program.Command, spec.Command):
+			why = "allows " + spec.Command[0] + " only exactly as listed, because it starts other programs"
+		case optionLaunchers(spec.Command[0]) && len(spec.Command) > len(program.Command):
+			why = "allows " + spec.Command[0] + " no further arguments, because they can start other programs"
+		case spec.Input && (program.Input != v1alpha1.PermissionAllowed || launchers(spec.Command[0])):
 			why = "allows this command only without input: leave out -i"
 		default:
 			return ""
@@ -82,38 +86,43 @@ func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) s
 	return why
 }
 
-// launchers are well-known programs whose arguments or input are programs. The list guards
-// against a careless rule; what is not listed in a rule is refused anyway.
-var launchers = regexp.MustCompile(`^(?:(?:a|ba|da|k|mk|z|c|tc|fi|rba|pw|hu)?sh|powershell|cmd|busybox|toybox|env|xargs|find|nohup|nice|ionice|timeout|time|watch|` +
-	`stdbuf|setsid|setpriv|flock|taskset|chrt|chroot|nsenter|unshare|su|sudo|runuser|gosu|su-exec|tini|dumb-init|script|expect|screen|tmux|ssh|strace|gdb|make|` +
-	`[gmn]?awk|sed|vim?|python|perl|ruby|node|php|lua|tclsh|ld-.*)[-.0-9]*(?:\.exe)?$`)
+// The two lists guard against a careless rule; what is not listed in a rule is refused anyway.
+var (
+	// launchers are well-known programs whose arguments or input are programs.
+	launchers = programsNamed(`(?:a|ba|da|k|mk|z|c|tc|fi|rba|pw|hu)?sh|powershell|cmd|busybox|toybox|coreutils|env|xargs|find|nohup|nice|ionice|timeout|time|watch|` +
+		`stdbuf|setsid|setpriv|setarch|prlimit|numactl|capsh|flock|taskset|chrt|chroot|nsenter|unshare|su|sudo|doas|runuser|gosu|su-exec|tini|dumb-init|run-parts|` +
+		`script|expect|screen|tmux|ssh|socat|[ls]trace|gdb|make|[gmn]?awk|sed|ed|ex|n?vim?|view|emacs|nano|less|more|man|` +
+		`python|pypy|perl|ruby|irb|node|nodejs|deno|bun|php|lua|luajit|tclsh|jshell|ld-.*|ld\.so`)
+	// optionLaunchers are well-known programs that have an option to start any other.
+	optionLaunchers = programsNamed(`g?tar|zip|rsync|scp|git|sort|split|install|tcpdump|ip|nc|ncat|wget|openssl|java|psql|mysql|mariadb|sqlite`)
+)
 
-func launches(program string) bool {
-	return launchers.MatchString(strings.ToLower(program[strings.LastIndexAny(program, `/\`)+1:]))
+func programsNamed(names string) func(program string) bool {
+	pattern := regexp.MustCompile(`^(?:` + names + `)[-.0-9]*(?:\.exe)?$`)
+	return func(program string) bool {
+		return pattern.MatchString(strings.ToLower(program[strings.LastIndexAny(program, `/\`)+1:]))
+	}
 }
 
 // fits compares argument by argument. No shell stands between the gateway and the program, so
 // quotes, semicolons and dollar signs are plain letters.
 func fits(program v1alpha1.TerminalProgram, command []string) bool {
 	listed := program.Command
-	switch {
-	case len(listed) == 0 || len(command) < len(listed) || command[0] != listed[0]:
-		return false
-	case launches(listed[0]):
-		return slices.Equal(listed, command)
-	case len(command) > len(listed) && program.MoreArguments != v1alpha1.PermissionAllowed:
+	if len(listed) == 0 || len(command) < len(listed) || command[0] != listed[0] ||
+		len(command) > len(listed) && program.MoreArguments != v1alpha1.PermissionAllowed {
 		return false
 	}
 	return slices.EqualFunc(listed[1:], command[1:len(listed)], fitsArgument)
 }
 
-// fitsArgument keeps a wildcard from becoming an option or leaving its folder.
+// fitsArgument keeps a wildcard from becoming an option or leaving its folder, also behind
+// "--file=" and on Windows.
 func fitsArgument(pattern, argument string) bool {
 	if strings.HasPrefix(argument, "-") && !strings.HasPrefix(pattern, "-") {
 		return false
 	}
 	return slices.EqualFunc(strings.Split(pattern, "/"), strings.Split(argument, "/"), func(pattern, segment string) bool {
-		return pattern == segment || segment != ".." && segment != "" && wildcard.Match(pattern, segment)
+		return pattern == segment || segment != "" && !strings.Contains(segment, "..") && wildcard.Match(pattern, segment)
 	})
 }
 

@@ -19,12 +19,16 @@ func TestNoShellGetsRoundTheListOfPrograms(t *testing.T) {
   - {command: [psql], input: Allowed}
   - {command: [sh, -c, "echo *"], input: Allowed}
   - {command: [/usr/bin/env], moreArguments: Allowed}
+  - {command: [/bin/tar, cf, "-", "/data/*"], moreArguments: Allowed}
+  - {command: [du, "--exclude-from=*/list"]}
   - {command: [python3.12, "*"]}`)
 	// Arguments are separated by commas; -i stands for input.
 	for line, want := range map[string]bool{
 		"cat,/var/log/db.log": true, "ls,-l,/": true, "-i psql": true, "sh,-c,echo *": true, "/usr/bin/env": true,
 		"sh": false, "sh,-c,ls": false, "ls;sh": false, "/tmp/ls": false, "./ls": false, "LS": false,
 		"cat,/var/log/..": false, "cat,/var/log/../../etc/shadow": false, "cat,/var/log/a,/etc/shadow": false, "cat": false, "tail,--pid=1": false,
+		"/bin/tar,cf,-,/data/a": true, "/bin/tar,cf,-,/data/a,--to-command=sh": false,
+		"du,--exclude-from=a/list": true, "du,--exclude-from=../list": false, `cat,/var/log/a\..\..\b`: false,
 		"-i ls": false, "psql,-c,\\! sh": false, "-i sh,-c,echo *": false, "sh,-c,echo a; sh": false, "/usr/bin/env,sh": false, "python3.12,x.py": false,
 	} {
 		command, input := strings.CutPrefix(line, "-i ")

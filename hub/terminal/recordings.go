@@ -75,7 +75,7 @@ func (s *recordings) create(ctx context.Context, session *v1alpha1.TerminalSessi
 	s.used.Add(leastCharge)
 	r, err := newRecording(s, file, key, session.Name)
 	if err == nil {
-		err = s.keep(session.Name, key)
+		err = writeDurably(s.path(session.Name, suffixKey), key.Wrapped)
 	}
 	if err != nil {
 		_ = file.Close() // it is removed
@@ -85,20 +85,23 @@ func (s *recordings) create(ctx context.Context, session *v1alpha1.TerminalSessi
 	return r, nil
 }
 
-// keep replaces a key file durably.
-func (s *recordings) keep(name string, key cryptfile.Key) error {
-	file, err := os.CreateTemp(s.folder, "new-*") // mode 0600
+// writeDurably replaces a file at once.
+func writeDurably(path string, content []byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	file, err := os.CreateTemp(filepath.Dir(path), "new-*") // mode 0600
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(key.Wrapped)
+	_, err = file.Write(content)
 	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
-		err = os.Rename(file.Name(), s.path(name, suffixKey))
+		err = os.Rename(file.Name(), path)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(file.Name()))
 	}
-	folder, err := os.Open(s.folder)
+	folder, err := os.Open(filepath.Dir(path))
 	if err != nil {
 		return err
 	}
@@ -194,7 +197,7 @@ func (t *Terminals) Rewrap(ctx context.Context) error {
 			t.config.Logger.Warn("recording of a terminal session cannot be opened", "session", name, "error", lost)
 		} else if key.Stale {
 			if key, err = key.Rewrap(ctx, s.keys); err == nil {
-				err = s.keep(name, key)
+				err = writeDurably(s.path(name, suffixKey), key.Wrapped)
 			}
 		}
 	}

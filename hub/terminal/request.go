@@ -57,8 +57,8 @@ func wayOf(r *http.Request, info *request.RequestInfo) (v1alpha1.TerminalWay, bo
 	return v1alpha1.WayTunnel, upgrade
 }
 
-// readRequest fills in what is asked for. It rewrites r to say exactly that, so that the cluster
-// cannot read another request than the policy has judged.
+// readRequest fills in what is asked for. It rewrites r to say exactly that, as writeDebugger does
+// later, so that the cluster cannot read another request than the policy has judged.
 func readRequest(r *http.Request, info *request.RequestInfo, spec *v1alpha1.TerminalSessionSpec) error {
 	if size := len(r.URL.RequestURI()); size > mostRequestBytes {
 		return apierrors.NewBadRequest(fmt.Sprintf("the command line has %d bytes in its URL, and may have %d under a terminal policy", size, mostRequestBytes))
@@ -110,21 +110,22 @@ func readOptions(u *url.URL, spec *v1alpha1.TerminalSessionSpec) error {
 	return nil
 }
 
+// debugPatch is what kubectl debug sends.
+type debugPatch struct {
+	Spec struct {
+		Containers []corev1.EphemeralContainer `json:"ephemeralContainers"`
+	} `json:"spec"`
+}
+
 // readDebugger takes the patch that kubectl debug sends, and no other form of the same change.
 func readDebugger(r *http.Request, spec *v1alpha1.TerminalSessionSpec) error {
-	var patch struct {
-		Spec struct {
-			Containers []corev1.EphemeralContainer `json:"ephemeralContainers"`
-		} `json:"spec"`
-	}
+	var patch debugPatch
 	media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	body, err := io.ReadAll(io.LimitReader(r.Body, mostRequestBytes+1))
 	if err != nil || r.Method != http.MethodPatch || media != string(types.StrategicMergePatchType) || len(body) > mostRequestBytes ||
-		utiljson.Unmarshal(body, &patch) != nil || len(patch.Spec.Containers) != 1 {
-		return forbidden("under a terminal policy an ephemeral container is added as kubectl debug does: alone, by a strategic merge patch of at most %d bytes", mostRequestBytes)
+		utiljson.Unmarshal(body, &patch) != nil || len(patch.Spec.Containers) != 1 || r.URL.Query().Has("dryRun") {
+		return forbidden("under a terminal policy an ephemeral container is added as kubectl debug does: alone, with no dry run, by a strategic merge patch of at most %d bytes", mostRequestBytes)
 	}
-	body, _ = json.Marshal(patch) // it was decoded from JSON
-	r.Body, r.ContentLength, r.TransferEncoding = io.NopCloser(bytes.NewReader(body)), int64(len(body)), nil
 	container := patch.Spec.Containers[0]
 	spec.Container, spec.Image, spec.Command = container.Name, container.Image, slices.Concat(container.Command, container.Args)
 	spec.Input, spec.TTY = container.Stdin, container.TTY
@@ -132,4 +133,22 @@ func readDebugger(r *http.Request, spec *v1alpha1.TerminalSessionSpec) error {
 	nameless, _ := json.Marshal(container)
 	spec.Debugger = string(nameless)
 	return nil
+}
+
+// sessionVariable is in the environment of each ephemeral container that a session adds.
+const sessionVariable = "TRIPOD_TERMINAL_SESSION"
+
+// writeDebugger makes the patch anew from a session. A patch that repeats a container of the pod
+// would succeed, and so make another person's container this person's own. With the session's name
+// in it such a patch is a change, which Kubernetes refuses.
+func writeDebugger(r *http.Request, session *v1alpha1.TerminalSession) {
+	var container corev1.EphemeralContainer
+	_ = json.Unmarshal([]byte(session.Spec.Debugger), &container) // readDebugger has encoded it
+	container.Name = session.Spec.Container
+	container.Env = append(slices.DeleteFunc(container.Env, func(v corev1.EnvVar) bool { return v.Name == sessionVariable }),
+		corev1.EnvVar{Name: sessionVariable, Value: session.Name})
+	var patch debugPatch
+	patch.Spec.Containers = []corev1.EphemeralContainer{container}
+	body, _ := json.Marshal(patch) // it was decoded from JSON
+	r.Body, r.ContentLength, r.TransferEncoding = io.NopCloser(bytes.NewReader(body)), int64(len(body)), nil
 }

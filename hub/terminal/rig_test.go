@@ -90,6 +90,12 @@ func newRig(t *testing.T, rule string) *rig {
 			o.SetCreationTimestamp(metav1.Now())
 			return api.Create(ctx, o, options...)
 		},
+		Get: func(ctx context.Context, api client.WithWatch, key client.ObjectKey, o client.Object, options ...client.GetOption) error {
+			if r.noMajority.Load() {
+				return errors.New("no leader")
+			}
+			return api.Get(ctx, key, o, options...)
+		},
 	}).Build()
 	r.cluster = httptest.NewServer(http.HandlerFunc(r.serveCluster))
 	t.Cleanup(r.cluster.Close)

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -34,10 +36,11 @@ const (
 type session struct {
 	terminals *Terminals
 	// object does not change after begin; stored says whether the hub has it, claimed whether it had it before.
-	object          *v1alpha1.TerminalSession
-	stored, claimed bool
-	person          user.Info
-	auditID         types.UID
+	object  *v1alpha1.TerminalSession
+	stored  atomic.Bool
+	claimed bool
+	person  user.Info
+	auditID types.UID
 	// shows is true if the connection carries a program's output.
 	shows, mayGoUnrecorded bool
 	// recording is nil if none could be begun.
@@ -62,7 +65,7 @@ func (s *session) begin(ctx context.Context) error {
 	s.auditID, _ = audit.AuditIDFrom(ctx)
 	status.Phase, status.Member, status.StartedAt = v1alpha1.TerminalRunning, t.config.Member, new(metav1.Now())
 	err := t.store(ctx, s.object)
-	if s.stored = err == nil; !s.stored && s.claimed {
+	if s.stored.Store(err == nil); err != nil && s.claimed {
 		t.leave(s.object.Name)
 		return forbidden("the approval of terminal session %s cannot be used: %v; run the command again", s.object.Name, err)
 	}
@@ -77,6 +80,10 @@ func (s *session) begin(ctx context.Context) error {
 		s.withdraw(context.WithoutCancel(ctx))
 		t.leave(s.object.Name)
 		return unavailable("hub member %s begins no terminal that it cannot record (rule %s): %v; try another member", t.config.Member, s.object.Spec.Rule, err)
+	}
+	if !s.stored.Load() {
+		status.Unrecorded = s.unrecorded
+		t.postpone(s.object)
 	}
 	outcome := "recorded"
 	if s.unrecorded != "" {
@@ -223,23 +230,23 @@ func (s *session) stillAllowed(ctx context.Context) error {
 
 // stillWanted reads whether a second person has ended the session. seen is when that was last known.
 func (s *session) stillWanted(ctx context.Context, seen *time.Time) error {
-	if !s.stored {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, apiPatience)
 	defer cancel()
 	var now v1alpha1.TerminalSession
 	switch err := s.terminals.config.API.Get(ctx, client.ObjectKeyFromObject(s.object), &now); {
+	case err != nil && !s.stored.Load():
+		return nil // it waits in the backlog
 	case apierrors.IsNotFound(err):
 		return errors.New("its TerminalSession was deleted")
 	case err != nil && time.Since(*seen) > blindLimit:
 		return s.missed("nobody could end the session, because the hub does not answer", err)
 	case err != nil:
 		return nil
-	case now.Status.EndedBy != "" || now.Status.Phase != v1alpha1.TerminalRunning:
-		return errors.New(now.Status.Reason)
 	}
-	*seen = time.Now()
+	s.stored.Store(true)
+	if *seen = time.Now(); now.Status.EndedBy != "" || now.Status.Phase != v1alpha1.TerminalRunning {
+		return errors.New(cmp.Or(now.Status.Reason, "its TerminalSession does not run any more"))
+	}
 	return nil
 }
 
@@ -265,15 +272,17 @@ func (s *session) finish(ctx context.Context, reason string) {
 		s.withdraw(ctx)
 		return
 	}
+	ended := s.object.DeepCopy()
+	conclude(ended, reason)
 	s.mu.Lock()
-	unrecorded := s.unrecorded
+	ended.Status.Unrecorded = s.unrecorded
 	s.mu.Unlock()
-	s.update(ctx, func(o *v1alpha1.TerminalSession) {
-		conclude(o, reason)
-		if o.Status.Unrecorded = unrecorded; s.recording != nil {
-			o.Status.Recording = new(s.recording.state())
-		}
-	})
+	if s.recording != nil {
+		ended.Status.Recording = new(s.recording.state())
+	}
+	if !s.stored.Load() || s.terminals.report(ctx, ended) != nil {
+		s.terminals.postpone(ended)
+	}
 }
 
 // withdraw takes back a session in which nothing has run. Its approval stays good: kubectl asks
@@ -283,6 +292,7 @@ func (s *session) withdraw(ctx context.Context) {
 		s.recording.close("")
 		s.terminals.recordings.remove(s.object.Name)
 	}
+	_ = os.Remove(s.terminals.backlogPath(s.object.Name)) // most sessions have none
 	switch {
 	case s.claimed:
 		s.update(ctx, func(o *v1alpha1.TerminalSession) {
@@ -292,7 +302,7 @@ func (s *session) withdraw(ctx context.Context) {
 				o.Status.Phase, o.Status.Member, o.Status.StartedAt = v1alpha1.TerminalApproved, "", nil
 			}
 		})
-	case s.stored:
+	case s.stored.Load():
 		ctx, cancel := context.WithTimeout(ctx, apiPatience)
 		defer cancel()
 		_ = s.terminals.config.API.Delete(ctx, s.object.DeepCopy()) // the sweep ends one that stays
@@ -301,7 +311,7 @@ func (s *session) withdraw(ctx context.Context) {
 
 // update changes the stored object. After a failure the sweep ends the session.
 func (s *session) update(ctx context.Context, change func(*v1alpha1.TerminalSession)) {
-	if !s.stored {
+	if !s.stored.Load() {
 		return
 	}
 	_, err := s.terminals.change(ctx, s.object.Name, func(o *v1alpha1.TerminalSession) error { change(o); return nil })

@@ -13,7 +13,9 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/strategicpatch"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -198,13 +200,36 @@ func TestDebugAttachesOnlyToThePersonsOwnContainer(t *testing.T) {
 	if got := r.arrivals(); len(got) != 1 || strings.Contains(got[0], "other") {
 		t.Errorf("the cluster got %q", got)
 	}
-	r.session(v1alpha1.TerminalEnded)
+	added := r.session(v1alpha1.TerminalEnded)
+	added.Status.StartedAt.Time = added.Status.StartedAt.Add(-50 * time.Minute)
+	if err := r.api.Update(t.Context(), &added); err != nil {
+		t.Fatal(err)
+	}
 	r.open("SPDY", "attach?container=database").ends("does not have the way Attach")
 	ann := r.open("WebSocket", "attach?container=second&stdin=true")
 	ann.sees("ran")
-	r.wants(r.ask("bob", http.MethodPost, about(r.session(v1alpha1.TerminalRunning), "end"), ""), http.StatusOK, `"approver":"bob"`)
+	attached := r.session(v1alpha1.TerminalRunning)
+	if limit := attached.Spec.MaxDuration.Duration; limit > 10*time.Minute {
+		t.Errorf("50 minutes after the container was added, attaching gives another %v", limit)
+	}
+	r.wants(r.ask("bob", http.MethodPost, about(attached, "end"), ""), http.StatusOK, `"approver":"bob"`)
 	ann.ends("ended by bob")
 	r.open("SPDY", "attach?container=second").ends("does not have the way Attach")
+}
+
+// Kubernetes refuses a change of an ephemeral container, and accepts a patch that changes nothing.
+func TestDebugCannotClaimAContainerThatIsThere(t *testing.T) {
+	r := newRig(t, "ways: [Debug]")
+	const bobs = `{"spec":{"ephemeralContainers":[{"env":[{"name":"` + sessionVariable + `","value":"t-bob"}],"image":"tools","name":"bobs","resources":{}}]}}`
+	add := func(query string) *http.Response {
+		return r.ask("ann", http.MethodPatch, thePod+"/ephemeralcontainers"+query, bobs, "Content-Type", "application/strategic-merge-patch+json")
+	}
+	r.wants(add("?dryRun=All"), http.StatusForbidden, "no dry run")
+	r.wants(add(""), http.StatusOK, "")
+	patched, err := strategicpatch.StrategicMergePatch([]byte(bobs), []byte(strings.SplitN(r.arrivals()[0], " ", 3)[2]), corev1.Pod{})
+	if want := strings.Replace(bobs, "t-bob", r.session(v1alpha1.TerminalEnded).Name, 1); err != nil || string(patched) != want {
+		t.Errorf("the pod would be %s (%v), want %s", patched, err, want)
+	}
 }
 
 func TestNoOtherWayLeadsIntoAPod(t *testing.T) {

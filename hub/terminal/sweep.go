@@ -29,15 +29,17 @@ func (t *Terminals) Run(ctx context.Context) error {
 	defer t.stop()
 	var pruned time.Time
 	for open := true; ; {
-		var err error
+		policies, _ := t.config.Policies(ctx)
+		t.cutUngoverned(policies)
+		err := t.reportBacklog(ctx)
 		if time.Since(pruned) >= pruneEvery {
-			if err = t.prune(ctx); err == nil {
+			unpruned := t.prune(ctx)
+			if err = errors.Join(err, unpruned); unpruned == nil {
 				pruned = time.Now()
 			}
 		}
 		// A hub without a policy asks its API nothing.
-		if policies, _ := t.config.Policies(ctx); open || len(policies) > 0 {
-			t.cutUngoverned(policies)
+		if open || len(policies) > 0 {
 			var unswept error
 			open, unswept = t.sweep(ctx)
 			err = errors.Join(err, unswept)
@@ -74,7 +76,7 @@ func (t *Terminals) sweep(ctx context.Context) (open bool, err error) {
 		case running && o.Status.Member == t.config.Member && !t.serves(o.Name):
 			conclude(&o, "hub member "+o.Status.Member+" was interrupted")
 			o.Status.Recording = t.recordings.measure(ctx, o.Name)
-		case running && o.Status.StartedAt != nil && time.Since(o.Status.StartedAt.Time) > o.Spec.MaxDuration.Duration+silenceLimit:
+		case running && o.Status.StartedAt != nil && timeLeft(&o) < -silenceLimit:
 			conclude(&o, "hub member "+o.Status.Member+" has not reported its end")
 		default:
 			continue
@@ -93,7 +95,9 @@ func (t *Terminals) prune(ctx context.Context) error {
 	for page := (v1alpha1.TerminalSessionList{}); ; {
 		next := page.Continue
 		page = v1alpha1.TerminalSessionList{}
-		if err := t.config.API.List(ctx, &page, client.Limit(500), client.Continue(next)); err != nil {
+		soon, cancel := context.WithTimeout(ctx, apiPatience)
+		err := t.config.API.List(soon, &page, client.Limit(500), client.Continue(next))
+		if cancel(); err != nil {
 			return err
 		}
 		for _, o := range page.Items {
