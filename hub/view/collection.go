@@ -28,9 +28,10 @@ type collection struct {
 	shards   map[string]*shard
 	// history are the latest events, oldest first; events up to forgotten are
 	// no longer in it.
-	history   []event
-	forgotten uint64
-	changed   chan struct{}
+	history      []event
+	historyBytes int64
+	forgotten    uint64
+	changed      chan struct{}
 	// Events up to thinned may be missing from the shards' pasts. drops counts the shards
 	// that were removed with their pasts.
 	thinned, drops uint64
@@ -155,7 +156,7 @@ func (c *collection) deleteLocked(s *shard, key syncer.Key, at int64) {
 }
 
 func (c *collection) noteLocked(s *shard, e event) {
-	c.history = append(c.history, e)
+	c.history, c.historyBytes = append(c.history, e), c.historyBytes+e.weight()
 	s.replace(e.before, e.after)
 	s.remember(e)
 }
@@ -177,10 +178,16 @@ func (c *collection) drop(cluster string) {
 	c.publishLocked()
 }
 
+// keepBytes bounds a history of large objects as collection.keep does one of small ones.
+const keepBytes = 32 << 20
+
 // publishLocked bounds the history and wakes the watches.
 func (c *collection) publishLocked() {
-	if len(c.history) > 2*c.keep {
-		cut := len(c.history) - c.keep
+	if len(c.history) > 2*c.keep || c.historyBytes > 2*keepBytes {
+		cut := 0
+		for ; len(c.history)-cut > c.keep || c.historyBytes > keepBytes; cut++ {
+			c.historyBytes -= c.history[cut].weight()
+		}
 		c.forgotten = c.history[cut-1].version
 		c.history = slices.Clone(c.history[cut:])
 	}

@@ -124,6 +124,9 @@ func (p *parameters) criteria(moment time.Time) *criteria {
 	} else {
 		c.fields = selector.Requirements()
 	}
+	if len(c.fields) > mostValues {
+		p.fail("fieldSelector", fmt.Sprintf("give at most %d fields", mostValues))
+	}
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"tripod.dev/tripod/hub/api/search"
@@ -13,8 +14,11 @@ import (
 	"tripod.dev/tripod/syncer/rawjson"
 )
 
-// mostFields bounds the paths that a change names.
-const mostFields = 20
+// Limits of the paths that a change names. Each level of a path reads its value once more.
+const (
+	mostFields = 20
+	mostDepth  = 12
+)
 
 // difference reads only the events between the two moments. An object counts if it matches at
 // either of them.
@@ -108,20 +112,20 @@ func (s *scope) change(r syncer.Resource, e event) search.Change {
 	}
 	if c.Change == search.Changed {
 		// With one version, which is no difference that a person asks for.
-		c.Fields = differingFields(nil, "", e.before.at(e.after.version).json(nil), e.after.json(nil))
+		c.Fields = differingFields(nil, nil, e.before.at(e.after.version).json(nil), e.after.json(nil))
 	}
 	return c
 }
 
 // differingFields appends the paths at which two values differ. A list counts as one value.
-func differingFields(paths []string, path string, a, b []byte) []string {
+func differingFields(paths, path []string, a, b []byte) []string {
 	if bytes.Equal(a, b) || len(paths) == mostFields {
 		return paths
 	}
 	left, errLeft := rawjson.Parse(a)
 	right, errRight := rawjson.Parse(b)
-	if errLeft != nil || errRight != nil {
-		return append(paths, path)
+	if errLeft != nil || errRight != nil || len(path) == mostDepth {
+		return append(paths, strings.Join(path, "."))
 	}
 	values := map[string][2][]byte{}
 	for side, object := range []rawjson.Object{left, right} {
@@ -131,11 +135,8 @@ func differingFields(paths []string, path string, a, b []byte) []string {
 			values[field.Name] = both
 		}
 	}
-	if path != "" {
-		path += "."
-	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		paths = differingFields(paths, path+name, values[name][0], values[name][1])
+		paths = differingFields(paths, append(path, name), values[name][0], values[name][1])
 	}
 	return paths
 }

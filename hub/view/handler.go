@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/google/btree"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metainternalversion "k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	internalscheme "k8s.io/apimachinery/pkg/apis/meta/internalversion/scheme"
@@ -283,7 +285,11 @@ func (q *query) snapshot() snapshot {
 		return *q.past
 	}
 	only, exact := q.only()
-	return q.collection.snapshotAt(q.moment, func(cluster string) bool { return (!exact || cluster == only) && q.audience.seesKnown(cluster) })
+	taken := q.collection.snapshotAt(q.moment, func(cluster string) bool { return (!exact || cluster == only) && !q.audience.hidden(cluster) })
+	// A cluster that has just appeared is judged now. Left out, it would be a gap before the list's version.
+	maps.DeleteFunc(taken.trees, func(cluster string, _ *btree.BTreeG[*object]) bool { return !q.audience.sees(cluster) })
+	taken.clusters = slices.DeleteFunc(taken.clusters, q.audience.hidden)
+	return taken
 }
 
 // hasSelector reports whether labels or fields restrict the answer.

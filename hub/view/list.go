@@ -84,7 +84,7 @@ func (h *Handler) page(q *query) ([]*object, listMeta, error) {
 		from.Version, from.Moment = taken.version, q.moment.Format(time.RFC3339Nano)
 	case from.Version == 0:
 		from.Version = taken.version
-	default:
+	case !h.lentAfter(q, from.Version):
 		q.collection.rewind(taken, from.Version)
 	}
 	meta := listMeta{ResourceVersion: strconv.FormatUint(from.Version, 10), Annotations: h.notes(q).annotations()}

@@ -2,6 +2,7 @@ package view
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -58,15 +59,28 @@ func (v *View) sameNamespaceSince(cluster, name string, moment time.Time) bool {
 	if s == nil || s.horizon > moment.UnixNano() {
 		return false
 	}
+	return !relent(s.past[upTo(s.past, moment.UnixNano()):], cluster, name)
+}
+
+// sameNamespaceAfter is sameNamespaceSince for a resourceVersion.
+func (v *View) sameNamespaceAfter(cluster, name string, version uint64) bool {
+	c := v.namespaces()
+	if c == nil {
+		return false
+	}
+	events, _, _, known := c.since(version)
+	return known && !relent(events, cluster, name)
+}
+
+// relent reports whether some events of namespaces have made, deleted or lent one anew.
+func relent(events []event, cluster, name string) bool {
 	lending := func(o *object) string {
 		uid, _ := o.sourceParts()
 		to, _ := o.labels().lookup(v1alpha1.LabelHubNamespace)
 		return uid + " " + to
 	}
-	for _, e := range s.past[upTo(s.past, moment.UnixNano()):] {
-		if e.key().Name == name && (e.before == nil || e.after == nil || lending(e.before) != lending(e.after)) {
-			return false
-		}
-	}
-	return true
+	return slices.ContainsFunc(events, func(e event) bool {
+		o := e.object()
+		return o.key.Name == name && o.cluster == cluster && (e.before == nil || e.after == nil || lending(e.before) != lending(e.after))
+	})
 }

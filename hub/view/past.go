@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sort"
@@ -35,15 +36,21 @@ func (o *object) weight() int64 {
 	return int64(objectBytes + len(o.packed) + len(o.selectable) + len(o.source) + len(o.key.Name))
 }
 
-// weight is the memory that is freed when the event is forgotten.
-func (e event) weight() int64 { return eventBytes + e.before.weight() }
-
-func (e event) key() syncer.Key {
-	if e.after != nil {
-		return e.after.key
+// weight is the memory that is freed when the event is forgotten. Traits are not packed, and
+// count unless the next state shares them.
+func (e event) weight() int64 {
+	weight := eventBytes + e.before.weight()
+	if e.before != nil && (e.after == nil || e.after.traits != e.before.traits) {
+		t := e.before.traits.Value()
+		weight += int64(len(t.labels) + len(t.images) + len(t.owners) + len(t.conditions) + len(t.status))
 	}
-	return e.before.key
+	return weight
 }
+
+// object is the newest state that the event has.
+func (e event) object() *object { return cmp.Or(e.after, e.before) }
+
+func (e event) key() syncer.Key { return e.object().key }
 
 // remember appends to the past. A clock that steps back does not disorder it.
 func (s *shard) remember(e event) {
@@ -125,11 +132,7 @@ const pastVersion = 1
 func (c *collection) rewind(taken snapshot, version uint64) {
 	events, _, _, _ := c.since(version)
 	for _, e := range slices.Backward(events) {
-		o := e.before
-		if o == nil {
-			o = e.after
-		}
-		if tree := taken.trees[o.cluster]; tree != nil && e.version <= taken.version {
+		if tree := taken.trees[e.object().cluster]; tree != nil && e.version <= taken.version {
 			e.undo(tree)
 		}
 	}

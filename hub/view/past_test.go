@@ -105,6 +105,30 @@ func TestABusyClusterShortensOnlyItsOwnPastAndSaysSo(t *testing.T) {
 	}
 }
 
+// Labels are held unpacked, whatever they pack to.
+func TestLargeObjectsDoNotOutgrowTheMemoryOfPastAndWatches(t *testing.T) {
+	const size, budget = 1 << 20, 4 << 20
+	f, north, _ := bank(t, Config{PastBytes: budget})
+	for i := range 2*keepBytes/size + 2 {
+		north.write(deployResource, "pay", "large", fmt.Sprintf(`,"labels":{"a":"%d%s"}`, i, strings.Repeat("x", size)), "")
+		north.sync()
+	}
+	f.boundPast()
+	c := f.collection(deployResource)
+	if past, history := len(c.shards["north"].past), len(c.history); past > budget/size || history > 2*keepBytes/size || history < keepBytes/size/2 {
+		t.Errorf("the past holds %d states of a MiB, and the history of watches %d", past, history)
+	}
+}
+
+func TestADifferenceDoesNotFollowAPathWithoutEnd(t *testing.T) {
+	nested := func(value string) []byte {
+		return []byte(strings.Repeat(`{"a":`, 1000) + value + strings.Repeat("}", 1000))
+	}
+	if got := differingFields(nil, nil, nested("1"), nested("2")); len(got) != 1 || strings.Count(got[0], "a") != mostDepth {
+		t.Errorf("got %.80q", got)
+	}
+}
+
 func TestAnObjectThatAlwaysChangesCostsOneStateAMinute(t *testing.T) {
 	f, north, _ := bank(t, Config{Past: time.Hour})
 	for range 3 * 60 * 12 {

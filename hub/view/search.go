@@ -119,7 +119,7 @@ func (s *scope) scan(r syncer.Resource, tree *btree.BTreeG[*object], m *matcher,
 			if m.matchesUnpacked(o) {
 				yield(o)
 			}
-			return true
+			return len(m.unpacked) == 0 || s.audience.ctx.Err() == nil // unpacking takes long
 		})
 	}
 }

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -143,23 +145,24 @@ func TestSearchCountsAllAndGroups(t *testing.T) {
 func TestSearchRefusesWhatItCannotRead(t *testing.T) {
 	f, _, _ := bank(t, Config{})
 	for path, want := range map[string]string{
-		"/search?imgae=x":                        "no such parameter",
-		"/search?kind=pdos":                      "no cluster shows pdos",
-		"/search?limit=1001":                     "from 0 to 1000",
-		"/search?offset=-1":                      "from 0 to 10000",
-		"/search?sort=size":                      "use one of age",
-		"/search?groupBy=size":                   "label:KEY",
-		"/search?olderThan=old":                  "such as 10m",
-		"/search?labelSelector=a+b":              "labelSelector=",
-		"/search?fieldSelector=a":                "fieldSelector=",
-		"/search?asOf=2026-11-21T00:00:00":       "with its zone",
-		"/search?asOf=2026-11-22T00:00:00Z":      "in the future",
-		"/search?asOf=1m":                        "history of this hub member begins at 2026-11-21T00:00:00Z",
-		"/search?q=" + strings.Repeat("a+", 65):  "at most 64 words",
-		"/search?q=" + strings.Repeat("a", 9000): "may have 8192",
-		"/difference":                            "such as from=10m",
-		"/digests?namespace=pay":                 "no such parameter",
-		"/api/v1/pods?watch=true&asOf=0s":        "a watch follows the present",
+		"/search?imgae=x":                                      "no such parameter",
+		"/search?kind=pdos":                                    "no cluster shows pdos",
+		"/search?limit=1001":                                   "from 0 to 1000",
+		"/search?offset=-1":                                    "from 0 to 10000",
+		"/search?sort=size":                                    "use one of age",
+		"/search?groupBy=size":                                 "label:KEY",
+		"/search?olderThan=old":                                "such as 10m",
+		"/search?labelSelector=a+b":                            "labelSelector=",
+		"/search?fieldSelector=a":                              "fieldSelector=",
+		"/search?asOf=2026-11-21T00:00:00":                     "with its zone",
+		"/search?asOf=2026-11-22T00:00:00Z":                    "in the future",
+		"/search?asOf=1m":                                      "history of this hub member begins at 2026-11-21T00:00:00Z",
+		"/search?q=" + strings.Repeat("a+", 65):                "at most 64 words",
+		"/search?q=" + strings.Repeat("a", 9000):               "may have 8192",
+		"/search?fieldSelector=" + strings.Repeat("a!=b,", 65): "at most 64 fields",
+		"/difference":                                          "such as from=10m",
+		"/digests?namespace=pay":                               "no such parameter",
+		"/api/v1/pods?watch=true&asOf=0s":                      "a watch follows the present",
 	} {
 		if code, _, status := f.fetch(path, plain); code/100 != 4 || !strings.Contains(fmt.Sprint(status["message"]), want) {
 			t.Errorf("%.60s: %d %v", path, code, status["message"])
@@ -230,6 +233,28 @@ func TestATeamDoesNotSeeItsNamespaceFromBeforeItWasLent(t *testing.T) {
 			t.Errorf("%s: %d %v", path, code, body)
 		}
 	}
+}
+
+func TestAnOldVersionIsNoWayToWhatWasThereBeforeTheLending(t *testing.T) {
+	f, _, south := bank(t, Config{})
+	f.rights.deny("clusters/south")
+	const pods = "/api/v1/namespaces/pay/pods"
+	before := f.version(pods)
+	south.remove(podResource, "pay", "audit-0")
+	south.put(namespaceResource, "", "pay", map[string]string{v1alpha1.LabelHubNamespace: "true"}, nil)
+	south.sync()
+	if e := f.watch(pods, url.Values{"resourceVersion": {before}}, plain).next(); e.Raw["code"] != 410.0 {
+		t.Errorf("a watch from before the lending begins with %v", e)
+	}
+	version, _ := strconv.ParseUint(before, 10, 64)
+	if code, _, page := f.fetch(pods+"?continue="+token{Version: version}.String(), plain); code != http.StatusOK || strings.Contains(fmt.Sprint(page), "audit-0") {
+		t.Errorf("a page from before the lending: %d %v", code, page)
+	}
+	after := f.version(pods)
+	south.put(namespaceResource, "", "pay", map[string]string{v1alpha1.LabelHubNamespace: "true", "team": "pay"}, nil)
+	south.put(podResource, "pay", "ours", nil, nil)
+	south.sync()
+	f.watch(pods, url.Values{"resourceVersion": {after}}, plain).expect("ADDED south/ours")
 }
 
 func TestARankingIsAStableSort(t *testing.T) {

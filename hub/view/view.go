@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -29,9 +30,9 @@ type Config struct {
 	Expected func() []string
 	// History is how many changes per resource a watch may lag behind; 4096.
 	History int
-	// Start is the first resourceVersion, of 19 digits; the time in nanoseconds.
-	// Members that start at different times so have different versions: a client
-	// that takes one to another member is told to list anew, not shown a gap.
+	// Start is the first resourceVersion, of 19 digits; drawn at random. Members so
+	// have different versions: a client that takes one to another member is told to
+	// list anew, not shown a gap.
 	Start uint64
 	// Past is how far back the view can be asked; 6 h. PastBytes bounds the memory of
 	// that; 128 MiB.
@@ -63,7 +64,7 @@ func (c Config) withDefaults() Config {
 		c.Clock = clock.RealClock{}
 	}
 	if c.Start == 0 {
-		c.Start = uint64(c.Clock.Now().UnixNano())
+		c.Start = leastVersion + rand.N[uint64](mostVersion-leastVersion)
 	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
@@ -74,7 +75,7 @@ func (c Config) withDefaults() Config {
 // Validate reports what cannot work, after defaults were filled in.
 func (c Config) Validate() error {
 	if c.Start < leastVersion || c.Start > mostVersion {
-		return errors.New("view: Start must have 19 digits: set the machine's clock, or give a Start between 10^18 and 9*10^18")
+		return errors.New("view: Start must have 19 digits: give one between 10^18 and 9*10^18, or 0 for the default")
 	}
 	if c.History < 0 {
 		return errors.New("view: History is a count: give a positive number, or 0 for the default")
@@ -230,12 +231,8 @@ func (v *View) Disconnected(clusterName, replica string) {
 func (v *View) forget(clusterName string) {
 	v.mu.Lock()
 	delete(v.clusters, clusterName)
-	held := make([]*collection, 0, len(v.collections))
-	for _, c := range v.collections {
-		held = append(held, c)
-	}
 	v.mu.Unlock()
-	for _, c := range held {
+	for _, c := range v.allCollections() {
 		c.drop(clusterName)
 	}
 }

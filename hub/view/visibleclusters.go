@@ -18,6 +18,8 @@ type audience struct {
 	authorizer authorizer.Authorizer
 	ctx        context.Context //nolint:containedctx // the request's, for as long as the request
 	seen       map[string]bool
+	// gets are the clusters whose Cluster the person may get.
+	gets map[string]bool
 	// lent is true for a cluster that has lent the hub the one namespace that is read.
 	lent func(cluster string) bool
 }
@@ -25,7 +27,7 @@ type audience struct {
 // audienceOf is the person of a read in one namespace, or in all if namespace is empty, at
 // a moment; the zero time is now.
 func (h *Handler) audienceOf(ctx context.Context, namespace string, moment time.Time) *audience {
-	return &audience{authorizer: h.config.Authorizer, ctx: ctx, seen: map[string]bool{}, lent: func(cluster string) bool {
+	return &audience{authorizer: h.config.Authorizer, ctx: ctx, seen: map[string]bool{}, gets: map[string]bool{}, lent: func(cluster string) bool {
 		return h.lent(cluster, namespace, moment)
 	}}
 }
@@ -57,7 +59,8 @@ func (a *audience) judge(cluster string) bool {
 		User: person, Verb: "get", APIGroup: "tripod.dev", APIVersion: "v1alpha1",
 		Resource: "clusters", Name: cluster, ResourceRequest: true,
 	})
-	return err == nil && decision == authorizer.DecisionAllow || a.lent(cluster)
+	a.gets[cluster] = err == nil && decision == authorizer.DecisionAllow
+	return a.gets[cluster] || a.lent(cluster)
 }
 
 // refresh judges anew and reports whether the answer for any cluster changed.
@@ -82,9 +85,22 @@ func (a *audience) stillAllowed() bool {
 	return err == nil && decision == authorizer.DecisionAllow
 }
 
-// seesKnown answers from what was judged before, so that it can be asked under
-// a lock; a cluster that appeared since is left out.
-func (a *audience) seesKnown(cluster string) bool { return a.seen[cluster] }
+// hidden answers from what was judged before, so that it can be asked under a lock.
+func (a *audience) hidden(cluster string) bool {
+	sees, known := a.seen[cluster]
+	return known && !sees
+}
+
+// lentAfter reports whether the person sees a cluster only by a lending that may be newer than a
+// version. What has happened there since that version is neither all theirs, nor all that they lack.
+func (h *Handler) lentAfter(q *query, version uint64) bool {
+	for cluster, sees := range q.audience.seen {
+		if sees && !q.audience.gets[cluster] && q.concerns(cluster) && !h.config.View.sameNamespaceAfter(cluster, q.namespace(), version) {
+			return true
+		}
+	}
+	return false
+}
 
 // leftOut warns of clusters that may have objects for a query and are hidden from the person,
 // without their names; empty if there are none.

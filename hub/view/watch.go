@@ -39,12 +39,13 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, q *query) error 
 	w.Header().Set("Cache-Control", "no-cache, private")
 	w.WriteHeader(http.StatusOK)
 	watching := &watching{handler: h, query: q, writer: w, flush: http.NewResponseController(w).Flush, version: from}
-	if initial {
-		if watching.begin(ctx) != nil {
-			return nil // the client is gone
-		}
+	switch {
+	case initial && watching.begin(ctx) != nil: // the client is gone
+	case !initial && h.lentAfter(q, from):
+		watching.fail(apierrors.NewResourceExpired("a cluster may have lent this namespace to the hub after that resourceVersion: list anew"))
+	default:
+		watching.run(ctx)
 	}
-	watching.run(ctx)
 	return nil
 }
 
