@@ -1,7 +1,9 @@
 package console
 
 import (
+	"encoding/base64"
 	"encoding/json"
+	"encoding/pem"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -9,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -87,7 +90,7 @@ func TestASignInTakesThePagesVerifier(t *testing.T) {
 	h := front(t, Config{AuthenticationConfigFile: file})
 	post := func(path, fields string, code int) (answer map[string]any) {
 		t.Helper()
-		got := ask(h, "POST", "/console/"+path, fmt.Sprintf(`{"issuer": %q, %s}`, people.URL, fields))
+		got := ask(h, "POST", "/console/"+path, fmt.Sprintf(`{"issuer": %q, %s}`, people.URL, fields), "Content-Type", "application/json")
 		if err := json.Unmarshal(got.Body.Bytes(), &answer); err != nil || got.Code != code {
 			t.Fatalf("%s with %.80s: %d %s, want %d", path, fields, got.Code, got.Body, code)
 		}
@@ -114,6 +117,33 @@ func TestASignInTakesThePagesVerifier(t *testing.T) {
 	}
 	post("authorize", `"issuer": "`+people.URL+`/not-configured"`, 400)
 	post("token", `"code": "`+strings.Repeat("x", signInBytes)+`"`, 400)
+}
+
+func TestAStolenCodeIsWorthlessAlsoWhereTheDirectoryPassesOverPKCE(t *testing.T) {
+	var nonce atomic.Value
+	careless := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		claims := base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, `{"nonce": %q}`, nonce.Load()))
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"issuer": %[1]q, "authorization_endpoint": %[1]q, "token_endpoint": %[1]q, "access_token": "a", "id_token": "e30.%s.c2ln"}`, "https://"+r.Host, claims)
+	}))
+	defer careless.Close()
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: careless.Certificate().Raw})
+	h := front(t, Config{AuthenticationConfigFile: write(t, fmt.Appendf(nil, "jwt: [{issuer: {url: %q, audiences: [tripod], certificateAuthority: %q}}]", careless.URL, ca))})
+	post := func(path, verifier, contentType string) *httptest.ResponseRecorder {
+		return ask(h, "POST", "/console/"+path, fmt.Sprintf(`{"issuer": %q, "code": "anns", "verifier": %q}`, careless.URL, verifier), "Content-Type", contentType)
+	}
+	var begun struct{ Address string }
+	_ = json.Unmarshal(post("authorize", "anns", "application/json").Body.Bytes(), &begun)
+	address, _ := url.Parse(begun.Address)
+	nonce.Store(address.Query().Get("nonce"))
+	for verifier, want := range map[string]int{"anns": 200, "the thief's": 403, address.Query().Get("code_challenge"): 403} {
+		if got := post("token", verifier, "application/json"); got.Code != want {
+			t.Errorf("with the verifier %q: %d %s, want %d", verifier, got.Code, got.Body, want)
+		}
+	}
+	if got := post("token", "anns", "text/plain").Code; got != http.StatusUnsupportedMediaType {
+		t.Errorf("what any page can send without a preflight is answered with %d", got)
+	}
 }
 
 func TestLevelsOfOnesOwn(t *testing.T) {

@@ -3,11 +3,14 @@ package console
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"mime"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -45,6 +48,22 @@ type step struct {
 	RefreshToken string `json:"refreshToken"`
 }
 
+// nonce binds the ID token to the verifier, which only the page knows. So a stolen code is worthless
+// also with a directory that passes over PKCE, although a member adds the client's secret for anybody.
+func (s step) nonce() string { return oauth2.S256ChallengeFromVerifier("nonce " + s.Verifier) }
+
+// answeredBy is false for an ID token with the nonce of another sign-in. The token has come straight
+// from the directory, so its signature is left to the API server.
+func (s step) answeredBy(token string) bool {
+	_, rest, _ := strings.Cut(token, ".")
+	encoded, _, _ := strings.Cut(rest, ".")
+	text, _ := base64.RawURLEncoding.DecodeString(encoded) // what is not base64 is not JSON either
+	var claims struct {
+		Nonce string `json:"nonce"`
+	}
+	return json.Unmarshal(text, &claims) == nil && (claims.Nonce == "" || claims.Nonce == s.nonce())
+}
+
 func (s *signIn) serveIssuers(w http.ResponseWriter, _ *http.Request) {
 	all, err := readDirectories(s.file, s.clients)
 	if err != nil {
@@ -65,7 +84,8 @@ func (s *signIn) serveAuthorize(w http.ResponseWriter, r *http.Request) {
 		fail(w, err)
 		return
 	}
-	answer(w, map[string]string{"address": flow.AuthCodeURL(asked.State, oauth2.S256ChallengeOption(asked.Verifier))})
+	address := flow.AuthCodeURL(asked.State, oauth2.S256ChallengeOption(asked.Verifier), oauth2.SetAuthURLParam("nonce", asked.nonce()))
+	answer(w, map[string]string{"address": address})
 }
 
 // serveToken trades a code or a refresh token for an ID token.
@@ -90,12 +110,18 @@ func (s *signIn) serveToken(w http.ResponseWriter, r *http.Request) {
 		fail(w, fmt.Errorf("ask the directory %s: %w", asked.Issuer, err))
 	case token.Extra("id_token") == nil:
 		fail(w, refusal{http.StatusForbidden, fmt.Errorf("the directory %s gives no ID token: allow the client %s the scope openid", asked.Issuer, flow.ClientID)})
+	case asked.RefreshToken == "" && !asked.answeredBy(fmt.Sprint(token.Extra("id_token"))):
+		fail(w, refusal{http.StatusForbidden, errors.New("the directory's code belongs to another sign-in: sign in again")})
 	default:
 		answer(w, map[string]any{"token": token.Extra("id_token"), "refreshToken": token.RefreshToken})
 	}
 }
 
 func (s *signIn) begin(w http.ResponseWriter, r *http.Request) (asked step, d directory, flow *oauth2.Config, err error) {
+	// A browser sends this type to another origin only after a preflight, which only members' pages pass.
+	if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != "application/json" {
+		return asked, d, nil, refusal{http.StatusUnsupportedMediaType, errors.New("send Content-Type: application/json")}
+	}
 	connection := http.NewResponseController(w)
 	_ = connection.SetReadDeadline(time.Now().Add(signInWithin)) // every connection of the API server can
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, signInBytes)).Decode(&asked); err != nil {
