@@ -110,6 +110,12 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Hub member {{ $labels.instance }} serves requests that it cannot record; look at its disk.
+  - alert: TripodTerminalRecordingsFillUp
+    expr: tripod_terminal_recordings_used_ratio > 0.8
+    labels: {severity: warning}
+    annotations:
+      summary: Recordings fill {{ $value | humanizePercentage }} of terminal.maxSizeMB on hub member {{ $labels.instance }}; when it is full, no recorded terminal begins there.
+      runbook: docs/terminal.md
   - alert: TripodCertificateExpires
     expr: max by (kind, name) (tripod_identity_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
     for: 1h

@@ -128,6 +128,14 @@ tests:
     exp_samples: [{labels: '{instance="a"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_terminal_recordings_used_ratio{instance="a"}', values: '0.8+0x9 0.9'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodTerminalRecordingsFillUp"}', exp_samples: []}
+  - eval_time: 10m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodTerminalRecordingsFillUp", alertstate="firing"})
+    exp_samples: [{labels: '{instance="a"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_audit_failures_total{instance="a"}', values: '4+0x9 5'}
   promql_expr_test:
   - {eval_time: 9m, expr: 'ALERTS{alertname="TripodAuditRecordsLost"}', exp_samples: []}
