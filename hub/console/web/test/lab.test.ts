@@ -146,6 +146,7 @@ async function terminal(person: Person, second: Person) {
   await second.link(/^t-/).waitFor();
   await second.inspect("sessions");
   await second.link(/^t-/).click();
+  await second.sees("can type");
   await second.confirm("Approve");
   await second.sees("Approved by");
   await person.button("Open").click();

@@ -28,14 +28,35 @@ function sessionHealth({ status }: TerminalSession): Health {
 }
 
 const placeOf = ({ spec }: TerminalSession) => [spec.cluster, spec.namespace, spec.pod].filter(Boolean).join(" / ");
-const programOf = ({ spec }: TerminalSession) => spec.command?.join(" ") ?? spec.way;
+const whoOf = ({ spec }: TerminalSession) => [spec.impersonator, spec.user, spec.as].filter(Boolean).join(" → ");
+/** Quotes show where an argument ends, and what is not a plain letter in it. */
+const programOf = ({ spec }: TerminalSession) =>
+  spec.command?.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : JSON.stringify(word))).join(" ") ?? spec.path ?? spec.way;
+
+/** All that an approver agrees to. */
+function Asked({ session }: { session: TerminalSession }) {
+  const { way, input, container, image, debugger: given, maxDuration } = session.spec;
+  return (
+    <Facts
+      of={[
+        [t("Who", "操作人"), whoOf(session)],
+        [t("Where", "位置"), [placeOf(session), container].filter(Boolean).join(" / ")],
+        [t("Program", "程序"), <code>{programOf(session)}</code>],
+        [t("Way", "方式"), `${way} · ${input ? t("can type", "可输入") : t("cannot type", "不可输入")}`],
+        [t("Image", "镜像"), image],
+        [t("Added container", "新增容器"), given && <code>{given}</code>],
+        [t("Longest time", "最长时间"), maxDuration],
+      ]}
+    />
+  );
+}
 
 export function Sessions() {
   const columns: Column<TerminalSession>[] = [
     [t("Session", "会话"), ({ metadata }) => <a href={to(["audit", "terminals", metadata.name])}>{metadata.name}</a>],
     [t("State", "状态"), (session) => <State of={sessionHealth(session)} />],
     [t("When", "时间"), (session) => <time>{moment(session.metadata.creationTimestamp)}</time>],
-    [t("Who", "操作人"), (session) => session.spec.user],
+    [t("Who", "操作人"), whoOf],
     [t("Where", "位置"), placeOf],
     [t("Program", "程序"), (session) => <code>{programOf(session)}</code>],
   ];
@@ -71,18 +92,16 @@ export function SessionPage({ name }: { name: string }) {
           act={say}
           close={() => setWord(undefined)}
         >
-          <p>{placeOf(session)}</p>
+          <Asked session={session} />
           <Field name={t("Reason", "原因")}>
             <input name="reason" maxLength={200} />
           </Field>
         </Dialog>
       )}
       <Card title={t("Session", "会话")}>
+        <Asked session={session} />
         <Facts
           of={[
-            [t("Who", "操作人"), session.spec.user],
-            [t("Where", "位置"), placeOf(session)],
-            [t("Program", "程序"), <code>{programOf(session)}</code>],
             [t("Approved by", "批准人"), status.approver],
             [t("Began", "开始时间"), status.startedAt && moment(status.startedAt)],
             [t("Ended", "结束时间"), status.endedAt && `${moment(status.endedAt)} ${status.endedBy ?? ""}`],

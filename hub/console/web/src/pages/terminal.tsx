@@ -28,8 +28,9 @@ export function Terminal({ pod, containers }: { pod: string; containers: string[
   }, [asked]);
   const open = (event: Event) => {
     event.preventDefault();
-    const words = valuesOf(event.currentTarget as HTMLFormElement).command?.match(/"[^"]*"|'[^']*'|\S+/g) ?? [];
-    const query = new URLSearchParams({ container, stdin: "true", stdout: "true", tty: "true" });
+    const { command = "", typing } = valuesOf(event.currentTarget as HTMLFormElement);
+    const words = command.match(/"[^"]*"|'[^']*'|\S+/g) ?? [];
+    const query = new URLSearchParams({ container, stdin: String(Boolean(typing)), stdout: "true", tty: "true" });
     for (const word of words) query.append("command", word.replace(/^(["'])(.*)\1$/, "$2"));
     setAsked({ path: `${pod}/exec?${query}`, at: door.value.prefix });
   };
@@ -41,6 +42,10 @@ export function Terminal({ pod, containers }: { pod: string; containers: string[
         <Field name={t("Program", "程序")}>
           <input name="command" defaultValue="sh" required autocomplete="off" />
         </Field>
+        <label class="tick">
+          <input type="checkbox" name="typing" defaultChecked />
+          {t("With input", "允许输入")}
+        </label>
         <button class="primary">{t("Open", "打开")}</button>
       </form>
       <p class="quiet">
