@@ -84,6 +84,7 @@ linters:
           list-mode: original
           allow:
             - $gostd
+            - tripod.dev/tripod/failover/driver/traits$
             - tripod.dev/tripod/failover/lease$
             - github.com/evanphx/json-patch/v5
             - github.com/robfig/cron/v3

@@ -26,7 +26,7 @@ func Assess(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v
 	lacking, noted := standbyChecks(app)
 	st.Preflight = slices.Concat(st.Preflight, deciding, lacking)
 	ready, reason, message := readiness(st.Preflight, run, blocked, len(datasets))
-	if reason == "FenceCoverage" && datasets[0].MovesByRestore() {
+	if reason == "FenceCoverage" && s.traits(datasets[0]).NeverGuarded {
 		reason, message = restoreReadiness(st.Preflight, datasets[0])
 	}
 	st.Preflight = slices.Concat(st.Preflight, advisory, noted, s.backups().checks(app))
@@ -125,7 +125,7 @@ func preflightChecks(s *Snapshot, det Detection, app *v1alpha1.Application, data
 			if m.Cluster == d.Status.Primary {
 				continue
 			}
-			checks = append(checks, reachable(det, m.Cluster), syncMember(d, m), lag(s, d, m.Cluster))
+			checks = append(checks, reachable(det, m.Cluster), syncMember(s, d, m), lag(s, d, m.Cluster))
 			if !asked[m.Cluster] {
 				asked[m.Cluster] = true
 				checks = append(checks, s.inspect().heldCheck(app, d, m.Cluster))
@@ -138,8 +138,8 @@ func preflightChecks(s *Snapshot, det Detection, app *v1alpha1.Application, data
 
 func fenceCoverage(s *Snapshot, d *v1alpha1.Dataset) v1alpha1.PreflightCheck {
 	c := v1alpha1.PreflightCheck{Check: "FenceCoverage", Target: d.Status.Primary, Result: v1alpha1.PreflightPassed}
-	if d.MovesByRestore() {
-		c.Result, c.Message = v1alpha1.PreflightWarning, "no guard stops an application that moves by restore: if its cluster is lost, two people attest that it is without power"
+	if s.traits(d).NeverGuarded {
+		c.Result, c.Message = v1alpha1.PreflightWarning, "no guard can stop the application: if its cluster is lost, two people attest that it is without power"
 	} else if !s.copies().guarded(d, d.Status.Primary) {
 		c.Result = v1alpha1.PreflightFailed
 		c.Message = fmt.Sprintf("not every process that can write to %s at %s is guarded: elapsed time could not prove that it stopped", d.Name, d.Status.Primary)
@@ -162,11 +162,11 @@ func orUnknown(c Class) string {
 	return string(c)
 }
 
-func syncMember(d *v1alpha1.Dataset, m v1alpha1.DatasetMember) v1alpha1.PreflightCheck {
+func syncMember(s *Snapshot, d *v1alpha1.Dataset, m v1alpha1.DatasetMember) v1alpha1.PreflightCheck {
 	c := v1alpha1.PreflightCheck{Check: "SyncSet", Target: m.Cluster, Result: v1alpha1.PreflightPassed}
 	switch {
 	case inSyncSet(d, m.Cluster):
-	case d.MovesByRestore():
+	case s.traits(d).FromBackup:
 		c.Result, c.Message = v1alpha1.PreflightWarning, "it would restore a backup: a recovery to it needs an approval that accepts the loss"
 	case m.Link == v1alpha1.LinkAsynchronous || d.Spec.Protection == v1alpha1.Asynchronous:
 		c.Result, c.Message = v1alpha1.PreflightWarning, "an asynchronous copy: a recovery to it needs an approval that accepts the loss"

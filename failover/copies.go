@@ -62,7 +62,7 @@ func (s copyFacts) copyState(was v1alpha1.CopyState, o Observed) v1alpha1.CopySt
 // committed word outlives the leader that saw the copy being made; the newest
 // observation may be ahead of it.
 func (s copyFacts) incomplete(d *v1alpha1.Dataset, cluster string) string {
-	if d.MovesByRestore() {
+	if s.traits(d).FromBackup {
 		return s.backups().unfit(d, cluster, "")
 	}
 	var state v1alpha1.CopyState
@@ -113,7 +113,7 @@ func (s copyFacts) unready(det Detection, d *v1alpha1.Dataset, target string, li
 	source := d.Status.Primary
 	o, ok := s.fresh(d, source)
 	switch {
-	case d.MovesByRestore():
+	case s.traits(d).FromBackup:
 		return fmt.Sprintf("holds no copy of %s that could catch up, and takes over only by tripodctl restore or failover, with a loss", key(d))
 	case det.Classes[source] != Healthy:
 		return fmt.Sprintf("cannot take over from %s, which is %s", source, orUnknown(det.Classes[source]))

@@ -79,18 +79,18 @@ func (ix *index) fileBackups(s *Snapshot) {
 		ix.policies[app] = append(ix.policies[app], p)
 	}
 	for _, d := range s.Datasets {
-		if d.MovesByRestore() {
+		if s.traits(d).WholeNamespace {
 			ix.tenants[d.Namespace] = nil
 		}
 	}
 	for _, d := range s.Datasets {
-		if names, restored := ix.tenants[d.Namespace]; restored {
+		if names, taken := ix.tenants[d.Namespace]; taken {
 			ix.tenants[d.Namespace] = append(names, d.Name)
 		}
 	}
 }
 
-// neighbour is another dataset in the namespace of one that moves by restore, or empty.
+// neighbour is another dataset in the namespace of one that is its whole namespace, or empty.
 func (ix *index) neighbour(d *v1alpha1.Dataset) string {
 	for _, name := range ix.tenants[d.Namespace] {
 		if name != d.Name {

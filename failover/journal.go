@@ -212,7 +212,7 @@ func (j *journal) follow(a *v1alpha1.Approval) {
 func (j *journal) takeRole(d *v1alpha1.Dataset, target string) {
 	j.note(NoteDecision, key(d).String(), fmt.Sprintf("epoch %d: primary moves from %s to %s", d.Status.Epoch+1, d.Status.Primary, target),
 		j.of.sinceHeard(d.Status.Primary, 0))
-	if d.MovesByRestore() {
+	if j.of.traits(d).FromBackup {
 		j.commitBackup(d, target)
 	}
 	advance(d, target)

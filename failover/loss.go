@@ -32,7 +32,7 @@ func (s *Snapshot) estimate() estimator { return estimator{s} }
 // loss also returns what would be lost by now, in seconds: a question that
 // showed as much is still a true one.
 func (s estimator) loss(d *v1alpha1.Dataset, target string) (v1alpha1.LossEstimate, int64) {
-	if d.MovesByRestore() {
+	if s.traits(d).FromBackup {
 		return s.backups().loss(d, target, "")
 	}
 	if unsettled(d) {

@@ -51,7 +51,7 @@ func judgeObjectives(s *Snapshot, app *v1alpha1.Application, datasets []*v1alpha
 // hasCopyWithin is true when a standby is in the sync set, or lags by so many seconds at most.
 // Only the sync set promises 0.
 func hasCopyWithin(s *Snapshot, d *v1alpha1.Dataset, seconds int64) bool {
-	if app := s.applicationOf(d); d.MovesByRestore() && app != nil {
+	if app := s.applicationOf(d); s.traits(d).FromBackup && app != nil {
 		return slices.ContainsFunc(s.indexed().policies[key(app)], func(p *v1alpha1.BackupPolicy) bool {
 			return s.backups().within(p, time.Duration(seconds)*time.Second)
 		})

@@ -89,8 +89,8 @@ func (c lookout) idle(moving []*v1alpha1.Dataset) *obstacle {
 	spec, message := c.was.Run.Spec, ""
 	switch {
 	case spec.Backup != "":
-		message = fmt.Sprintf("%s/%s has no formed dataset of driver %s, which a backup could replace: nothing was changed",
-			spec.Application.Namespace, spec.Application.Name, v1alpha1.DriverVelero)
+		message = fmt.Sprintf("%s/%s has no formed dataset that moves by restore, which a backup could replace: nothing was changed",
+			spec.Application.Namespace, spec.Application.Name)
 	case spec.InsteadOf != "":
 		message = fmt.Sprintf("no dataset of %s/%s waits for the target of run %s: nothing was changed", spec.Application.Namespace, spec.Application.Name, spec.InsteadOf)
 	case spec.Action == v1alpha1.ActionFailback:

@@ -104,7 +104,7 @@ func (x promoting) tookOver(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, result
 		settle(x.now.dataset(d.Name), x.mark())
 	}
 	rd.Promoted = true
-	text := proofOfService(d, result)
+	text := proofOfService(result)
 	x.finish(stepPromote, rd.Target, d.Name, text)
 	x.milestone(MarkPromoted, NoteResult, rd.Target, text, x.sinceHeard(rd.PreviousPrimary, rd.FencingRevision))
 }
@@ -161,4 +161,12 @@ func (x *step) settleAll() {
 			settle(d, x.mark())
 		}
 	}
+}
+
+// proofOfService words how a promotion was proven.
+func proofOfService(result Result) string {
+	if result.Proof != "" {
+		return fmt.Sprintf("proven without a write, in %v: %s", result.Elapsed, result.Proof)
+	}
+	return fmt.Sprintf("proven by a write at %s, timeline %d, in %v", result.Position, result.Timeline, result.Elapsed)
 }

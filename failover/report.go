@@ -171,7 +171,7 @@ func (p *protection) leaveOut() string {
 }
 
 func (p *protection) protected() (bool, string, string) {
-	if p.was.MovesByRestore() {
+	if p.traits(p.was).FromBackup {
 		return p.backups().protects(p.was, p.app)
 	}
 	if p.was.Spec.Protection == v1alpha1.Asynchronous {

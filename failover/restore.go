@@ -13,7 +13,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// A dataset that moves by restore goes through the phases of any failover. It differs in what
+// A dataset with the trait FromBackup goes through the phases of any failover. It differs in what
 // its target holds: nothing, and then a backup. So the backup takes the place of the target's
 // copy in three questions: whether a cluster can take over, what that loses, and what is
 // promoted. The backup is committed in the write that commits the epoch.
@@ -165,7 +165,7 @@ func (s shelf) parameters(d *v1alpha1.Dataset) map[string]string {
 func (c course) restored() []*v1alpha1.Dataset {
 	return slices.DeleteFunc(slices.Clone(c.was.Datasets), func(d *v1alpha1.Dataset) bool {
 		done := slices.ContainsFunc(c.was.Run.Status.Datasets, func(rd v1alpha1.RunDataset) bool { return rd.Name == d.Name && rd.Epoch <= d.Status.Epoch })
-		return !d.MovesByRestore() || d.Status.Phase != v1alpha1.DatasetSteady || done
+		return !c.traits(d).FromBackup || d.Status.Phase != v1alpha1.DatasetSteady || done
 	})
 }
 
@@ -244,15 +244,4 @@ func (s shelf) protects(d *v1alpha1.Dataset, app *v1alpha1.Application) (bool, s
 
 func (s shelf) within(p *v1alpha1.BackupPolicy, age time.Duration) bool {
 	return p.Status.LastGood != nil && s.since(*p.Status.LastGood) <= age
-}
-
-// proofOfService words how a promotion was proven.
-func proofOfService(d *v1alpha1.Dataset, result Result) string {
-	if d.MovesByRestore() {
-		return fmt.Sprintf("backup %s is restored, and its workloads are available", result.Position)
-	}
-	if result.Proof != "" {
-		return fmt.Sprintf("proven without a write, in %v: %s", result.Elapsed, result.Proof)
-	}
-	return fmt.Sprintf("proven by a write at %s, timeline %d, in %v", result.Position, result.Timeline, result.Elapsed)
 }

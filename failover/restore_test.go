@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"pgregory.net/rapid"
 
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -17,7 +18,8 @@ import (
 // the store of north-1, and of an hour and of two hours ago in that of south-1.
 func shelvedWorld(t *testing.T) *world {
 	w := newWorld(t)
-	w.db().Spec.Driver, w.db().Spec.Protection = v1alpha1.DriverVelero, v1alpha1.Asynchronous
+	w.s.Traits = map[string]traits.Set{"tapes": {FromBackup: true, WholeNamespace: true, NeverGuarded: true}}
+	w.db().Spec.Driver, w.db().Spec.Protection = "tapes", v1alpha1.Asynchronous
 	p := &v1alpha1.BackupPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "daily"}, Spec: v1alpha1.BackupPolicySpec{Application: "ledger", MaxAgeSeconds: 7200}}
 	everywhere := []string{"north-1", "north-2", "south-1"}
 	p.Status.Stores = []v1alpha1.BackupStore{{Name: "near", Center: "north-1", AvailableIn: everywhere}, {Name: "far", Center: "south-1", AvailableIn: everywhere}}
@@ -194,7 +196,7 @@ func TestARestoreOfADatabaseChangesNothing(t *testing.T) {
 	w := newWorld(t).steady()
 	w.orderRestore("far", "north-2")
 	w.turns(5)
-	w.wantRun(v1alpha1.RunAborted, "no formed dataset of driver velero")
+	w.wantRun(v1alpha1.RunAborted, "no formed dataset that moves by restore")
 }
 
 func TestARestoreBesideADatabaseIsApprovedAndHoldsUpNoFailover(t *testing.T) {

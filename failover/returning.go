@@ -174,7 +174,7 @@ func (x returning) promoteBack(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 		return
 	}
 	settle(x.now.dataset(d.Name), nil) // the target has done nothing wrong
-	text := proofOfService(d, result)
+	text := proofOfService(result)
 	x.finish(stepPromoteBack, a, d.Name, text)
 	x.note(NoteResult, a, text, 0)
 }

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -64,6 +65,8 @@ type Observed struct {
 // Turn does not change them.
 type Snapshot struct {
 	Config Config
+	// Traits are those of each dataset driver, by its name.
+	Traits map[string]traits.Set
 	// Now is wall time: for marks that people read, approvals' expiry and the
 	// pace of retries. No safety rule uses it.
 	Now time.Time
@@ -104,6 +107,8 @@ type Snapshot struct {
 
 	ix *index // of this turn
 }
+
+func (s *Snapshot) traits(d *v1alpha1.Dataset) traits.Set { return s.Traits[d.Spec.Driver] }
 
 // Verb of a command, as in the agent's protocol.
 type Verb string

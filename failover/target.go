@@ -106,7 +106,7 @@ func weigh(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v1
 		if unsettled(d) {
 			c.unsettled = d.Status.Primary
 		}
-		c.inSet, c.restores = c.inSet && inSyncSet(d, name), c.restores || d.MovesByRestore()
+		c.inSet, c.restores = c.inSet && inSyncSet(d, name), c.restores || s.traits(d).FromBackup
 		if !inSyncSet(d, name) || unsettled(d) {
 			c.sync = false
 			loss, soFar := s.estimate().loss(d, name)

@@ -25,7 +25,7 @@ const stepLoss = "loss"
 // commit at revision, is proven stopped now.
 func (c prover) lost(d *v1alpha1.Dataset, cluster string, revision int64) v1alpha1.LossEstimate {
 	target := d.Status.Primary
-	if d.MovesByRestore() {
+	if c.traits(d).FromBackup {
 		return c.backups().lost(d)
 	}
 	if d.Status.UnsettledAfter > 0 {
@@ -92,7 +92,7 @@ func leftOpen(st *v1alpha1.RecoveryRunStatus) string {
 // (invariant I2). revision is that of the fence.
 func (c prover) tollOf(d *v1alpha1.Dataset, cluster string, revision int64) toll {
 	st, run, target := c.was.Run.Status, c.was.Run, d.Status.Primary
-	if c.planned() || st.Loss == nil && inSyncSet(d, target) && d.Status.UnsettledAfter == 0 && !d.MovesByRestore() {
+	if c.planned() || st.Loss == nil && inSyncSet(d, target) && d.Status.UnsettledAfter == 0 && !c.traits(d).FromBackup {
 		return toll{}
 	}
 	if st.Loss == nil { // the journal was made up from the dataset: no loss is known to be accepted

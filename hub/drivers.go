@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"tripod.dev/tripod/failover/driver/builtin"
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -27,6 +28,17 @@ func (c Config) checkDataset(d *v1alpha1.Dataset) field.ErrorList {
 		return nil
 	}
 	return builtin.Drivers().Check(d)
+}
+
+// driverTraits are those of the built-in drivers whose names no driver beside the agents has.
+func (c Config) driverTraits() map[string]traits.Set {
+	all := map[string]traits.Set{}
+	for _, e := range builtin.Drivers() {
+		if !slices.Contains(c.Drivers, e.Name) {
+			all[e.Name] = e.Traits
+		}
+	}
+	return all
 }
 
 // validateDrivers names the first driver that cannot be one.

@@ -55,7 +55,7 @@ func directive(cmd failover.Command, d *v1alpha1.Dataset) *agentv1.Directive {
 		}
 		role.Peers = append(role.Peers, &agentv1.DatasetPeer{Cluster: m.Cluster, Address: m.Address, Asynchronous: m.Link == v1alpha1.LinkAsynchronous})
 	}
-	if d.MovesByRestore() {
+	if cmd.Parameters != nil {
 		role.Parameters = cmd.Parameters
 	}
 	return &agentv1.Directive{Id: cmd.ID, Run: cmd.Run, Step: cmd.Step, Attempt: cmd.Attempt, Epoch: cmd.Epoch, Dataset: key,

@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/failover"
+	"tripod.dev/tripod/failover/driver/traits"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -107,6 +108,8 @@ type Feeds interface {
 type Config struct {
 	// Member names this hub member in the evidence.
 	Member string
+	// Traits are those of each dataset driver, by its name.
+	Traits map[string]traits.Set
 	// Rest reaches this member's own API server with full rights.
 	Rest *rest.Config
 	// Statuses writes what the engine decides.

@@ -19,7 +19,7 @@ import (
 // snapshot gathers everything that one turn is decided from.
 func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	s := &failover.Snapshot{Config: c.cfg.Engine, Now: time.Now(), Uptime: c.uptime(), Previous: c.detection, Brief: c.uptime() < c.careful,
-		Fence: c.fence, Results: c.sender.results()}
+		Traits: c.cfg.Traits, Fence: c.fence, Results: c.sender.results()}
 	var clusters []*v1alpha1.Cluster
 	var err error
 	read := func(f func() error) {

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 var update = flag.Bool("update", false, "write the guard's list anew")
@@ -67,6 +68,11 @@ func TestEveryEntryTellsTheTruth(t *testing.T) {
 		// Elapsed time would count as a fence although nothing stops the writer.
 		if id := d.Identity(); id.Name != e.Name || e.Guard == nil && !id.Unfenced && !id.Empty {
 			t.Errorf("%s, with guard %v, calls itself %+v", e.Name, e.Guard, id)
+		}
+		// Admission and the selection of standby objects ask the Dataset, and the engine asks the traits.
+		restored := (&v1alpha1.Dataset{Spec: v1alpha1.DatasetSpec{Driver: e.Name}}).MovesByRestore()
+		if e.Traits.FromBackup != restored || e.Traits.WholeNamespace != restored || e.Traits.NeverGuarded && e.Guard != nil {
+			t.Errorf("%s, with guard %v, has the traits %+v, and MovesByRestore says %t", e.Name, e.Guard, e.Traits, restored)
 		}
 		if e.Guard != nil && e.Guard.Options == nil {
 			t.Errorf("%s picks no options for a drill", e.Name)

@@ -13,6 +13,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/guardclient"
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -26,6 +27,8 @@ type Entry struct {
 	// Check finds what the driver could not carry out in a Dataset that the hub is asked to
 	// store. It is pure, and may be nil.
 	Check func(*v1alpha1.Dataset) field.ErrorList
+	// Traits tell the engine how the driver's datasets differ from copies that follow a log.
+	Traits traits.Set
 	// Guard is nil unless tripod-guard runs the driver's database. The guard's side is
 	// Kind() of the package failover/guard/NAME.
 	Guard *Guard

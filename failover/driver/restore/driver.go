@@ -16,6 +16,7 @@ import (
 	"tripod.dev/tripod/backup/velero"
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -29,7 +30,8 @@ const (
 
 // Entry is the driver in the list of built-in ones.
 func Entry() catalog.Entry {
-	return catalog.Entry{Name: v1alpha1.DriverVelero, Check: check, New: func(a catalog.Agent) (_ driver.Driver, err error) {
+	own := traits.Set{FromBackup: true, WholeNamespace: true, NeverGuarded: true}
+	return catalog.Entry{Name: v1alpha1.DriverVelero, Traits: own, Check: check, New: func(a catalog.Agent) (_ driver.Driver, err error) {
 		d := &Driver{home: a.Namespace, log: a.Log, sights: map[string]sight{}}
 		if a.RESTConfig != nil {
 			d.cluster, err = velero.Connect(a.RESTConfig)
@@ -60,7 +62,7 @@ type Driver struct {
 
 // Identity implements driver.Driver.
 func (d *Driver) Identity() driver.Identity {
-	return driver.Identity{Name: v1alpha1.DriverVelero, Version: "1", Unfenced: true, Proof: "its workloads are available"}
+	return driver.Identity{Name: v1alpha1.DriverVelero, Version: "1", Unfenced: true, Proof: "the backup is restored, and its workloads are available"}
 }
 
 // Fence implements driver.Driver. The volumes stay as they are.

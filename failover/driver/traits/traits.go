@@ -1,0 +1,18 @@
+// Package traits is the part of a driver's contract that the failover engine reads: in what the
+// driver's datasets differ from copies that follow a log. The engine knows no driver by its name.
+package traits
+
+// Set holds the traits of one driver. The zero Set is that of a replicated database or volume, and
+// of every driver beside the agent.
+type Set struct {
+	// FromBackup is true if standbys hold nothing, and every epoch begins with a backup that the
+	// engine chooses and commits. The age of backups then takes the place of a copy's lag, every
+	// move loses writes and needs an approval, and no move can be planned.
+	FromBackup bool
+	// WholeNamespace is true if a dataset is everything in its namespace. Its promotion would
+	// overwrite any other dataset there, so the engine refuses it while there is one.
+	WholeNamespace bool
+	// NeverGuarded is true if nobody can put a dataset's writers under a guard. The preflight then
+	// warns that a loss needs people's word, where it would fail for a guard that is missing.
+	NeverGuarded bool
+}
