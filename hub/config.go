@@ -5,6 +5,7 @@ package hub
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,6 +22,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover/lease"
+	"tripod.dev/tripod/failover/traffic/dns"
 	"tripod.dev/tripod/hub/api/endpoint"
 	"tripod.dev/tripod/hub/api/textfile"
 	"tripod.dev/tripod/hub/console"
@@ -61,8 +63,10 @@ type Config struct {
 	RemoveDeadMembersAfter metav1.Duration `json:"removeDeadMembersAfter,omitempty,omitzero"`
 	// Profile is LAN (default) or WAN: WAN multiplies every time-out.
 	Profile string `json:"profile,omitempty"`
-	// DNS serves the global services.
-	DNS DNSConfig `json:"dns,omitempty"`
+	// Traffic has the settings of each traffic driver, by its name. Only the driver reads them.
+	Traffic map[string]json.RawMessage `json:"traffic,omitempty"`
+	// DNS is the released place of traffic.dns. Give one of the two.
+	DNS dns.Settings `json:"dns,omitempty"`
 	// Probes are where the leader may ask whether the endpoints of global services answer;
 	// the same on every member. Empty probes nothing.
 	Probes []ProbeConfig `json:"probes,omitempty"`
@@ -102,7 +106,7 @@ type Config struct {
 	StepAccess StepAccessConfig `json:"stepAccess,omitempty,omitzero"`
 	// Drivers are the dataset drivers that run beside the agents (their --drivers), by
 	// name; the same on every member. A dataset of any other driver than these and
-	// postgresql is refused.
+	// the built-in ones is refused.
 	Drivers []string `json:"drivers,omitempty"`
 }
 
@@ -113,14 +117,6 @@ type MemberConfig struct {
 	Center string `json:"center"`
 	// Address is a host name or an IP address without a port.
 	Address string `json:"address"`
-}
-
-// DNSConfig says where the authoritative DNS server listens and for what.
-type DNSConfig struct {
-	// Listen is HOST:PORT for UDP and TCP; empty serves no DNS.
-	Listen string `json:"listen,omitempty"`
-	// Zones are answered with authority, for instance example.test.
-	Zones []string `json:"zones,omitempty"`
 }
 
 // validate names every field that is wrong.
@@ -249,15 +245,7 @@ func (c Config) validateListeners() error {
 	if _, err := c.probeable(); err != nil {
 		wrong = append(wrong, err)
 	}
-	if c.DNS.Listen != "" {
-		if _, _, err := net.SplitHostPort(c.DNS.Listen); err != nil {
-			add("dns.listen is %q: use HOST:PORT", c.DNS.Listen)
-		}
-		if len(c.DNS.Zones) == 0 {
-			add("dns.listen is set and dns.zones is empty: name the zones to answer for, or leave dns out")
-		}
-	}
-	return errors.Join(wrong...)
+	return errors.Join(append(wrong, c.validateTraffic())...)
 }
 
 // self returns this member's own entry.

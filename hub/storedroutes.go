@@ -9,7 +9,7 @@ import (
 	hubstore "tripod.dev/tripod/hub/store"
 )
 
-// storedRoutes implements dns.Stored.
+// storedRoutes implements traffic.Stored.
 type storedRoutes struct {
 	*hubstore.Store
 	committed *fleetstate.Committed

@@ -1,12 +1,15 @@
 package hub
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
+	"tripod.dev/tripod/failover/traffic"
 	"tripod.dev/tripod/failover/traffic/builtin"
 	"tripod.dev/tripod/failover/traffic/dns"
 	"tripod.dev/tripod/failover/traffic/probe"
@@ -44,6 +47,28 @@ func (c Config) probeable() ([]reach.Probeable, error) {
 	return all, errors.Join(wrong...)
 }
 
+// trafficSettings are Traffic, with the released key dns among them.
+func (c Config) trafficSettings() (map[string]json.RawMessage, error) {
+	if c.DNS.Listen == "" && len(c.DNS.Zones) == 0 {
+		return c.Traffic, nil
+	}
+	if _, twice := c.Traffic[dns.Name]; twice {
+		return nil, errors.New("traffic driver DNS has its settings twice: keep one of them")
+	}
+	released, err := json.Marshal(c.DNS)
+	all := map[string]json.RawMessage{dns.Name: released}
+	maps.Copy(all, c.Traffic)
+	return all, err
+}
+
+func (c Config) validateTraffic() error {
+	settings, err := c.trafficSettings()
+	if err != nil {
+		return err
+	}
+	return builtin.Kinds().Check(settings)
+}
+
 // openTraffic makes the traffic drivers and the watch that gives them routes.
 func (m *Member) openTraffic() error {
 	allowed, err := m.config.probeable()
@@ -58,7 +83,11 @@ func (m *Member) openTraffic() error {
 	if err != nil {
 		return err
 	}
-	drivers, err := builtin.Open(builtin.Config{DNS: m.dnsConfig()})
+	settings, err := m.config.trafficSettings()
+	if err != nil {
+		return err
+	}
+	drivers, err := builtin.Kinds().Open(settings, m.trafficMember())
 	if err != nil {
 		return err
 	}
@@ -73,20 +102,17 @@ func (m *Member) serviceRefusals(before, after *v1alpha1.GlobalService) []string
 	return m.services.traffic.Refusals(before, after)
 }
 
-func (m *Member) dnsConfig() dns.Config {
-	config := dns.Config{
-		Listen: m.config.DNS.Listen, Zones: m.config.DNS.Zones,
-		Stored: storedRoutes{m.store, m.senses.committed}, Registerer: m.metrics, Log: m.logger,
-	}
-	config.Current = func() []dns.Nameserver {
-		var servers []dns.Nameserver
-		for _, member := range m.store.Membership().List() {
-			servers = append(servers, dns.Nameserver{Name: member.Name, Address: member.Address})
-		}
-		return servers
-	}
+// trafficMember is what the traffic drivers may know of this member.
+func (m *Member) trafficMember() traffic.Member {
+	given := traffic.Member{Stored: storedRoutes{m.store, m.senses.committed}, Registerer: m.metrics, Log: m.logger}
 	for _, member := range m.config.Members {
-		config.Nameservers = append(config.Nameservers, dns.Nameserver{Name: member.Name, Address: member.Address})
+		given.Configured = append(given.Configured, traffic.Peer{Name: member.Name, Address: member.Address})
 	}
-	return config
+	given.Current = func() (peers []traffic.Peer) {
+		for _, member := range m.store.Membership().List() {
+			peers = append(peers, traffic.Peer{Name: member.Name, Address: member.Address})
+		}
+		return peers
+	}
+	return given
 }

@@ -5,26 +5,11 @@ package builtin
 import (
 	"tripod.dev/tripod/failover/traffic"
 	"tripod.dev/tripod/failover/traffic/dns"
-	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// Config has the settings of each driver.
-type Config struct {
-	DNS dns.Config
-}
-
-// Open makes the drivers of one hub member. It starts nothing.
-func Open(config Config) (traffic.List, error) {
-	var list traffic.List
-	config.DNS.Carries = func(g *v1alpha1.GlobalService) bool { return list.Carries(dns.Name, g) }
-	for _, open := range []func() (traffic.Entry, error){
-		config.DNS.Open,
-	} {
-		entry, err := open()
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, entry)
+// Kinds returns the list.
+func Kinds() traffic.Kinds {
+	return traffic.Kinds{
+		dns.Kind(),
 	}
-	return list, nil
 }

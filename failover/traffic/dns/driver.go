@@ -7,23 +7,6 @@ import (
 	"tripod.dev/tripod/failover/traffic"
 )
 
-// Name is the driver's in spec.drivers.
-const Name = "DNS"
-
-// Open makes the driver: a Server, or one that is off if Listen is empty.
-func (c Config) Open() (traffic.Entry, error) {
-	entry := traffic.Entry{Name: Name, Driver: off{}, Scope: traffic.OnEveryMember}
-	if c.Listen == "" {
-		return entry, nil
-	}
-	server, err := New(c)
-	if err != nil {
-		return traffic.Entry{}, err
-	}
-	entry.Driver, entry.Run = server, server.Run
-	return entry, nil
-}
-
 // Switch implements traffic.Driver.
 func (s *Server) Switch(ctx context.Context, route traffic.Route) error {
 	err := s.table.Switch(ctx, route)

@@ -19,6 +19,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"tripod.dev/tripod/failover/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -35,7 +36,7 @@ type Config struct {
 	// It is asked for every answer that needs it. Optional.
 	Current func() []Nameserver
 	// Stored is answered from until the server has been given all routes. Optional.
-	Stored Stored
+	Stored traffic.Stored
 	// Carries chooses the services of Stored that are answered. Optional.
 	Carries func(*v1alpha1.GlobalService) bool
 	// Registerer takes the metrics; nil registers none.

@@ -5,19 +5,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/traffic"
-	"tripod.dev/tripod/hub/api/v1alpha1"
 )
-
-// Stored is the member's own copy of the hub's state, below its API server.
-type Stored interface {
-	// GlobalServices returns the services as applied here. It fails if the member has
-	// reason to distrust its data.
-	GlobalServices(ctx context.Context) ([]*v1alpha1.GlobalService, error)
-	// HasLeader reports whether the member knows a leader now.
-	HasLeader() bool
-	// Linearize returns when the member has applied every write acknowledged before the call.
-	Linearize(ctx context.Context) error
-}
 
 const (
 	// leaderPatience is how long a member that starts waits for a leader before it

@@ -2,6 +2,7 @@ package switchboard
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"testing"
 	"time"
@@ -30,12 +31,13 @@ func startAt(t *testing.T, balancer *toy) (c client.Client, nameserver string) {
 	must(t, err)
 	services, err := ServicesAt(config)
 	must(t, err)
-	drivers, err := builtin.Open(builtin.Config{DNS: dns.Config{
-		Listen: "127.0.0.1:0", Zones: []string{"example.test"}, Nameservers: []dns.Nameserver{{Name: "hub", Address: "127.0.0.1"}},
-	}})
+	drivers, err := append(builtin.Kinds(), balancer.kind()).Open(map[string]json.RawMessage{
+		"dns": []byte(`{"listen": "127.0.0.1:0", "zones": ["example.test"]}`),
+		"toy": []byte(`{"poolPrefix": "bank:"}`),
+	}, traffic.Member{Configured: []traffic.Peer{{Name: "hub", Address: "127.0.0.1"}}})
 	must(t, err)
 	board, err := New(Config{
-		Drivers: append(drivers, traffic.Entry{Name: "Toy", Driver: balancer}), Services: services,
+		Drivers: drivers, Services: services,
 		WriteStatus: func(ctx context.Context, g client.Object) error { return c.Status().Update(ctx, g) },
 	})
 	must(t, err)
@@ -74,12 +76,32 @@ func TestAToyDriverAndDNSFollowAServiceOfARealAPIServer(t *testing.T) {
 			t.Fatalf("got %q, want %q", got, want)
 		}
 	}
-	await("NOERROR [] [default/ledger:[]] true")
+	await("NOERROR [] [bank:default/ledger:[]] true")
 	for _, address := range []string{"192.0.2.11", "192.0.2.12", "192.0.2.11"} {
 		g.Status.Epoch, g.Status.Answers = g.Status.Epoch+1, []string{address}
 		must(t, c.Status().Update(t.Context(), g))
-		await(fmt.Sprintf("NOERROR [ledger.example.test.\t1\tIN\tA\t%s] [default/ledger:[%[1]s]] true", address))
+		await(fmt.Sprintf("NOERROR [ledger.example.test.\t1\tIN\tA\t%s] [bank:default/ledger:[%[1]s]] true", address))
 	}
 	must(t, c.Delete(t.Context(), g))
 	await("NXDOMAIN [] [] false")
+}
+
+func TestSettingsAreReadStrictlyByTheirDriver(t *testing.T) {
+	kinds := append(builtin.Kinds(), newToy().kind())
+	for text, want := range map[string]string{
+		`{}`:                             "<nil>",
+		`{"toy": null}`:                  "<nil>",
+		`{"TOY": {"poolPrefix": "a"}}`:   "<nil>",
+		`{"toy": {"prefix": "a"}}`:       `traffic driver Toy: unknown field "prefix", expected one of poolPrefix`,
+		`{"toy": {"poolPrefix": ["a"]}}`: "traffic driver Toy: poolPrefix must be a string",
+		`{"toy": "a"}`:                   "traffic driver Toy: the settings must be a mapping (FIELD: VALUE) of poolPrefix",
+		`{"toy": {}, "Toy": {}}`:         "traffic driver Toy has its settings twice: keep one of them",
+		`{"tyo": {}}`:                    `traffic has settings for "tyo", which this hub lacks: name DNS or Toy`,
+	} {
+		var settings map[string]json.RawMessage
+		must(t, json.Unmarshal([]byte(text), &settings))
+		if got := fmt.Sprint(kinds.Check(settings)); got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
 }

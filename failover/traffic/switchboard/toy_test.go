@@ -12,6 +12,11 @@ import (
 
 // toy is a load balancer with a pool for each service. This file is all that it takes.
 type toy struct {
+	settings struct {
+		// PoolPrefix begins the name of every pool.
+		PoolPrefix string `json:"poolPrefix"`
+	}
+
 	mu    sync.Mutex
 	pools map[string]traffic.Route
 	// trouble runs before each Switch, Withdraw and Retain, and may fail or delay it.
@@ -20,6 +25,14 @@ type toy struct {
 }
 
 func newToy() *toy { return &toy{pools: map[string]traffic.Route{}} }
+
+// kind would be the toy's line in failover/traffic/builtin.
+func (t *toy) kind() traffic.Kind {
+	open := func(traffic.Member) (traffic.Entry, error) {
+		return traffic.Entry{Driver: t, Scope: traffic.OnLeader}, nil
+	}
+	return traffic.Kind{Name: "Toy", Configure: func(s traffic.Settings) (traffic.Opener, error) { return open, s.Decode(&t.settings) }}
+}
 
 func (t *toy) Check(route traffic.Route) (faults []string) {
 	for _, e := range route.Endpoints {
@@ -84,9 +97,10 @@ func (t *toy) String() string {
 	defer t.mu.Unlock()
 	pools := map[string][]string{}
 	for service, route := range t.pools {
-		pools[service] = nil
+		pool := t.settings.PoolPrefix + service
+		pools[pool] = nil
 		for _, e := range route.Endpoints {
-			pools[service] = append(pools[service], e.Address)
+			pools[pool] = append(pools[pool], e.Address)
 		}
 	}
 	return fmt.Sprint(pools)[len("map"):]
