@@ -37,8 +37,21 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: tripod-agent}
 subjects:
 - {kind: ServiceAccount, name: tripod-agent, namespace: tripod-system}
 ---
-{{- range $feature := list "datasets" "volumes" "placement" "roles" "clusterroles" "backups" "standby" "gateway"}}
-{{- if not (or (has $feature $.Values.without) (and (eq $feature "clusterroles") (has "roles" $.Values.without)) (and (eq $feature "backups") (or (has "clusterroles" $.Values.without) (has "roles" $.Values.without) (has "placement" $.Values.without))) (and (eq $feature "volumes") (has "datasets" $.Values.without)) (and (eq $feature "standby") (has "placement" $.Values.without)))}}
+{{- /* Each feature, and after it the features without which it is left out too. */}}
+{{- range $row := list
+  (list "datasets")
+  (list "volumes"      "datasets")
+  (list "placement")
+  (list "roles")
+  (list "clusterroles" "roles")
+  (list "backups"      "placement" "roles" "clusterroles")
+  (list "standby"      "placement")
+  (list "gateway")
+}}
+{{- $feature := index $row 0}}
+{{- $given := true}}
+{{- range $row}}{{if has . $.Values.without}}{{$given = false}}{{end}}{{end}}
+{{- if $given}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: tripod-agent-{{$feature}}, labels: {app.kubernetes.io/name: tripod-agent}}
