@@ -98,7 +98,7 @@ type Config struct {
 	AuthenticationConfig string
 	// Encryption of what is kept; nil keeps it in plain text.
 	Encryption *encryption.Box
-	// Drivers are the dataset drivers that exist; default: postgresql.
+	// Drivers are the dataset drivers that exist. A Dataset of any other is refused.
 	Drivers []string
 	// CheckDataset asks a dataset's driver; optional.
 	CheckDataset admit.DriverCheck
@@ -115,9 +115,6 @@ func (c Config) WithDefaults() Config {
 	}
 	if c.Store.Prefix == "" {
 		c.Store.Prefix = "/registry"
-	}
-	if len(c.Drivers) == 0 {
-		c.Drivers = []string{"postgresql"}
 	}
 	if c.EventTTL == 0 {
 		c.EventTTL = time.Hour

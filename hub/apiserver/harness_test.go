@@ -134,7 +134,8 @@ func newHubConfig(t testing.TB) (*identity.Identity, Config) {
 		level = slog.LevelDebug
 	}
 	return i, Config{
-		Member: "a", Listen: "127.0.0.1:0", Advertise: "127.0.0.1", DataDir: dir,
+		Drivers: []string{"postgresql"},
+		Member:  "a", Listen: "127.0.0.1:0", Advertise: "127.0.0.1", DataDir: dir,
 		Identity: Identity{
 			CA: files.CACertificate, Certificate: files.MemberCertificate,
 			Key: files.MemberKey, ServiceAccountKey: files.ServiceAccountKey,

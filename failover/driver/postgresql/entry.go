@@ -10,6 +10,10 @@ import (
 )
 
 // Entry is the driver's line in failover/driver/builtin.
+//
+// Two CEL rules of DatasetSpec name this driver, for the values of synchronous_commit. They stay
+// there because they are part of the released schema: tools that validate a Dataset without a hub
+// rely on them. Every further rule belongs in Check.
 func Entry() catalog.Entry {
 	return catalog.Entry{
 		Name:  Name,
