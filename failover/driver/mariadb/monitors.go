@@ -2,14 +2,11 @@ package mariadb
 
 import (
 	"context"
-	"fmt"
-	"strings"
 	"sync"
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/mariadb/server"
-	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // monitors keep a client for each dataset's copy in this cluster.
@@ -27,12 +24,7 @@ type monitor struct {
 
 // login reads the monitor's password.
 func (m *monitors) login(ctx context.Context, set driver.Dataset, address string) (server.Login, error) {
-	name := v1alpha1.CredentialsSecretOf(set.Name, set.Parameters)
-	secret, err := m.secrets.Secret(ctx, set.Namespace, name)
-	password := strings.TrimRight(string(secret["monitor-password"]), "\r\n")
-	if err == nil && password == "" {
-		err = fmt.Errorf("the Secret %s/%s has no monitor-password: place it in cluster %s", set.Namespace, name, set.Cluster)
-	}
+	password, err := catalog.Password(ctx, m.secrets, set, "monitor-password")
 	return server.Login{Address: address, User: server.MonitorUser, Password: password}, err
 }
 

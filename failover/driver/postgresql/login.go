@@ -8,12 +8,12 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 )
 
@@ -76,13 +76,9 @@ func (d *dialer) open(ctx context.Context, set driver.Dataset, address string, a
 
 // passwords are the values that this process has seen for a key, the present one first.
 func (d *dialer) passwords(ctx context.Context, set driver.Dataset, key string) ([]string, error) {
-	secret, err := d.secrets.Secret(ctx, set.Namespace, SecretName(set))
+	present, err := catalog.Password(ctx, d.secrets, set, key)
 	if err != nil {
-		return nil, fmt.Errorf("dataset %s: credentials: %w", set.Key(), err)
-	}
-	present := strings.TrimRight(string(secret[key]), "\r\n") // as the guard reads it
-	if present == "" {
-		return nil, fmt.Errorf("dataset %s: Secret %s/%s has no key %q", set.Key(), set.Namespace, SecretName(set), key)
+		return nil, err
 	}
 	d.seenMu.Lock()
 	defer d.seenMu.Unlock()
