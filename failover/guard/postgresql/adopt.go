@@ -122,10 +122,26 @@ func (a adopter) giveBack(ctx context.Context) error {
 	return a.moveBack()
 }
 
+// moveBack moves nothing after a takeover that was refused: what is in the guard's folder then is somebody's.
 func (a adopter) moveBack() error {
 	l := a.layout()
-	if err := errors.Join(os.RemoveAll(a.volume.Path("run")), l.moveOut()); err != nil {
-		return err
+	if exists(a.begun()) || exists(a.returning()) {
+		if err := l.moveOut(); err != nil {
+			return err
+		}
 	}
+	a.removeSockets()
 	return errors.Join(a.own(l.own), os.Chmod(l.own, 0o700))
+}
+
+// removeSockets takes their folder along, unless it holds more. What is left does no harm.
+func (a adopter) removeSockets() {
+	folder := a.volume.Path("run")
+	entries, _ := os.ReadDir(folder)
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), ".s.PGSQL.") {
+			_ = os.Remove(filepath.Join(folder, entry.Name()))
+		}
+	}
+	_ = os.Remove(folder)
 }

@@ -110,7 +110,11 @@ func (e *Copies) RemoveGuardFiles() error {
 			return err
 		}
 	}
-	if err := os.Rename(e.volume.Path("tripod", "aside"), e.volume.Path("aside")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	kept := e.volume.Path("aside")
+	for n := 2; exists(kept); n++ { // by an earlier release
+		kept = e.volume.Path("aside", fmt.Sprint("release-", n))
+	}
+	if err := os.Rename(e.volume.Path("tripod", "aside"), kept); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return e.volume.Forget()

@@ -1,0 +1,67 @@
+package postgresql
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"tripod.dev/tripod/failover/guard/volume"
+)
+
+// adopting opens the volume as a guard does that is to take the layout's database over.
+func adopting(t *testing.T, l layout) *Copies {
+	v, err := volume.Open(l.root)
+	noError(t, err)
+	t.Cleanup(func() { _ = v.Close() })
+	return &Copies{&place{cfg: Config{Adopt: l.own}, volume: v}}
+}
+
+func put(t *testing.T, path ...string) {
+	file := filepath.Join(path...)
+	noError(t, os.MkdirAll(filepath.Dir(file), 0o700))
+	noError(t, os.WriteFile(file, nil, 0o600))
+}
+
+func filesIn(t *testing.T, folder string) (files []string) {
+	noError(t, filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			files = append(files, path)
+		}
+		return err
+	}))
+	return files
+}
+
+func TestAReleaseAfterARefusedTakeoverLeavesEveryFileWhereItIs(t *testing.T) {
+	for _, own := range []string{".", "pgdata", "data/pgdata"} {
+		l := volumeWith(t, own)
+		put(t, l.data, "postgresql.conf")
+		put(t, l.root, "run", "nightly.sh")
+		before := filesIn(t, l.root)
+		c := adopting(t, l)
+		if !c.Released() {
+			t.Fatalf("%s: a takeover that has not begun asks for a primary", own)
+		}
+		err := c.RemoveGuardFiles()
+		if after := filesIn(t, l.root); err != nil || !slices.Equal(before, after) {
+			t.Errorf("%s: the volume had %q, and has %q (%v)", own, before, after, err)
+		}
+	}
+}
+
+func TestAReleaseKeepsTheLogThatAnEarlierOneHasKept(t *testing.T) {
+	l := volumeWith(t, "pgdata")
+	for kept := 1; kept <= 3; kept++ {
+		c := adopting(t, l)
+		put(t, adopter(*c).begun())
+		noError(t, l.moveIn())
+		put(t, l.root, "run", ".s.PGSQL.5432.lock")
+		put(t, l.root, "tripod", "aside", "epoch-2", "fork.txt")
+		noError(t, c.RemoveGuardFiles())
+		if files := filesIn(t, filepath.Join(l.root, "aside")); len(files) != kept || !holdsAll(l.own) || exists(l.root, "run") {
+			t.Fatalf("release %d has kept %q aside, of %q", kept, files, filesIn(t, l.root))
+		}
+	}
+}
