@@ -1,13 +1,14 @@
 #!/bin/bash
 # Moves one database to a newer PostgreSQL by logical replication (docs/databases.md, "A major upgrade").
 #   upgrade.sh copy     copies roles, schema and rows while clients go on writing to OLD
-#   upgrade.sh switch   closes OLD to clients, and opens NEW when it has every row
+#   upgrade.sh switch   closes OLD to clients, makes it read-only, and opens NEW when it has every row
 # OLD and NEW are connection strings of a superuser to the database; NEW's server must reach OLD by
 # its string. psql, pg_dump and pg_dumpall are those of the newer version. Both steps may be repeated.
 set -euo pipefail
 : "${OLD:?the connection string of the old database}" "${NEW:?the connection string of the new database}"
 
-sql() { psql -XAtq -v ON_ERROR_STOP=1 -d "$1" "${@:2}"; }
+# switch makes OLD read-only for every session but this script's.
+sql() { PGOPTIONS="${PGOPTIONS:-} -c default_transaction_read_only=off" psql -XAtq -v ON_ERROR_STOP=1 -d "$1" "${@:2}"; }
 old() { sql "$OLD" "$@"; }
 new() { sql "$NEW" "$@"; }
 fail() { echo "upgrade.sh: $*" >&2; exit 1; }
@@ -24,8 +25,27 @@ await() {
 # limit SIDE N sets how many clients the database lets in. Superusers do not count.
 limit() { $1 <<<"SELECT format('ALTER DATABASE %I CONNECTION LIMIT $2', current_database()) \\gexec"; }
 
-subscribed() { [ "$(new -c "SELECT count(*) FROM pg_subscription WHERE subname = 'upgrade'")" != 0 ]; }
-published() { [ "$(old -c "SELECT count(*) FROM pg_publication WHERE pubname = 'upgrade'")" != 0 ]; }
+# holds SIDE QUERY is the query's answer. A database that gives none ends the script.
+holds() {
+	local answer
+	answer=$($1 -c "$2") || fail "${1^^} does not answer: enter the step again"
+	[ "$answer" = t ]
+}
+
+subscribed() { holds new "SELECT count(*) > 0 FROM pg_subscription s JOIN pg_database d ON d.oid = subdbid WHERE subname = 'upgrade' AND datname = current_database()"; }
+published() { holds old "SELECT count(*) > 0 FROM pg_publication WHERE pubname = 'upgrade'"; }
+closed() { holds old 'SELECT datconnlimit = 0 FROM pg_database WHERE datname = current_database()'; }
+
+# empty fails if NEW has rows, to which a copy would add OLD's. An extension brings its own.
+empty() {
+	local filled
+	filled=$(new <<-'END'
+		SELECT format('SELECT %L FROM %1$s LIMIT 1', oid::regclass) FROM pg_class c WHERE relkind = 'r' AND relpersistence <> 't' AND oid >= 16384
+		AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e') \gexec
+	END
+	)
+	[ -z "$filled" ] || fail "NEW has rows already, and nothing was changed: ${filled//$'\n'/, }"
+}
 
 check() {
 	local faults
@@ -56,6 +76,8 @@ roles() {
 copy() {
 	check
 	if ! subscribed; then
+		! closed || fail "OLD is closed, as after upgrade.sh switch, and nothing was changed"
+		empty
 		if ! published; then
 			[ "$(new -c 'SELECT count(*) FROM pg_class WHERE oid >= 16384')" = 0 ] || fail "NEW has tables already, and nothing was changed"
 			old -c 'CREATE PUBLICATION upgrade FOR ALL TABLES'
@@ -64,7 +86,8 @@ copy() {
 		roles
 		[ "$(new -c 'SELECT count(*) FROM pg_class WHERE oid >= 16384')" != 0 ] ||
 			pg_dump -d "$OLD" --schema-only --no-publications --no-subscriptions | new --single-transaction -f - >/dev/null
-		new -v "old=$OLD" <<<"CREATE SUBSCRIPTION upgrade CONNECTION :'old' PUBLICATION upgrade"
+		# OLD forgets what NEW has confirmed, so NEW confirms only what a failover of its own keeps.
+		new -v "old=$OLD" <<<"CREATE SUBSCRIPTION upgrade CONNECTION :'old' PUBLICATION upgrade WITH (synchronous_commit = 'on')"
 	fi
 	await new "SELECT count(*) = 0 FROM pg_subscription_rel WHERE srsubstate NOT IN ('s', 'r')" "every table is copied"
 	new -c ANALYZE
@@ -81,13 +104,17 @@ caught_up() {
 switch() {
 	published || fail "first: upgrade.sh copy"
 	if subscribed; then
+		check
 		local tables="SELECT string_agg(oid::regclass::text, ' ' ORDER BY oid::regclass::text COLLATE \"C\") FROM pg_class WHERE relkind = 'r' AND relpersistence = 'p' AND oid >= 16384"
-		[ "$(old -c "$tables")" = "$(new -c "$tables")" ] || fail "OLD and NEW have different tables, and nothing was changed"
+		[ "$(old -c "$tables")" = "$(new -c "$tables AND oid IN (SELECT srrelid FROM pg_subscription_rel)")" ] ||
+			fail "OLD has other tables than NEW follows, and nothing was changed"
 		[ "$(new -c "SELECT count(*) FROM pg_subscription_rel WHERE srsubstate NOT IN ('s', 'r')")" = 0 ] || fail "first: upgrade.sh copy"
 		[ "$(old -c "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'upgrade' AND wal_status <> 'lost'")" = 1 ] ||
 			fail "OLD has lost its slot, by a move or for lack of room: begin anew with an empty NEW"
 		caught_up
 		limit old 0
+		# The limit holds no superuser back, and many an application is one.
+		old <<<"SELECT format('ALTER DATABASE %I SET default_transaction_read_only = on', current_database()) \\gexec"
 		await old "SELECT count(pg_terminate_backend(pid)) = 0 FROM pg_stat_activity
 			WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid()" "OLD has no client"
 		await old "SELECT count(*) = 0 FROM pg_prepared_xacts WHERE database = current_database()" "OLD's prepared transactions are ended"
@@ -95,7 +122,7 @@ switch() {
 		old -c "SELECT format('SELECT FROM setval(%L, %s, %L);', name, coalesce(last_value, start_value), last_value IS NOT NULL)
 			FROM pg_sequences, format('%I.%I', schemaname, sequencename) name" | new
 		new -c 'DROP SUBSCRIPTION upgrade'
-	elif [ "$(old -c 'SELECT datconnlimit FROM pg_database WHERE datname = current_database()')" != 0 ]; then
+	elif ! closed; then
 		fail "first: upgrade.sh copy"
 	fi
 	limit new -1

@@ -270,13 +270,25 @@ func TestAMajorUpgradeLosesNothing(t *testing.T) {
 			"OLD="+old.url("north-1", "user=postgres password=upgrade"), "NEW="+next.url("north-1", "user=postgres password=upgrade"))
 		return script
 	}
-	if out, err := upgrade("copy").CombinedOutput(); err == nil || !strings.Contains(string(out), "keyless") {
-		t.Fatalf("with a table that has no key: %v: %s", err, out)
+	refused := func(step, words string) {
+		t.Helper()
+		if out, err := upgrade(step).CombinedOutput(); err == nil || !strings.Contains(string(out), words) {
+			t.Fatalf("%s is not refused with %q: %v: %s", step, words, err, out)
+		}
 	}
+	refused("copy", "keyless")
 	old.exec("north-1", "ALTER TABLE keyless REPLICA IDENTITY FULL")
 	l := &ledger{}
 	old.start(l, "north-1")
 	t.Log(succeeds(t, upgrade("copy")))
+	old.rootDoes("north-1", "ledger", "SELECT lo_create(4711)")
+	refused("switch", "large objects")
+	old.rootDoes("north-1", "ledger", "SELECT lo_unlink(4711)")
+	for _, f := range []*fleet{next, old} {
+		f.rootDoes("north-1", "ledger", "CREATE TABLE late (id int PRIMARY KEY)")
+	}
+	refused("switch", "other tables than NEW follows")
+	old.rootDoes("north-1", "ledger", "DROP TABLE late")
 	switched := upgrade("switch")
 	switched.Stdout, switched.Stderr = t.Output(), t.Output()
 	must(t, switched.Start())
@@ -289,6 +301,13 @@ func TestAMajorUpgradeLosesNothing(t *testing.T) {
 		conn.Close(t.Context())
 		t.Error("the old database lets clients in")
 	}
+	if out, _ := old.asRoot("north-1", "ledger", "INSERT INTO keyless VALUES (1)"); !strings.Contains(out, "read-only") {
+		t.Errorf("a superuser's write to the old database: %q", out)
+	}
+	succeeds(t, upgrade("switch"))
+	refused("copy", "OLD is closed")
+	old.rootDoes("north-1", "postgres", "ALTER DATABASE ledger CONNECTION LIMIT -1")
+	refused("copy", "NEW has rows already, and nothing was changed: transfer")
 	next.answers("north-2", "SELECT concat_ws(' ', count(*) = count(DISTINCT n), max(id), left(current_setting('server_version'), 2), current_setting('work_mem'), to_regrole('auditor')) FROM transfer",
 		fmt.Sprint("t ", l.sent+1, " 17 3MB auditor"))
 	next.mustHold("north-2", l.acked)
