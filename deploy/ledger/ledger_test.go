@@ -94,4 +94,7 @@ func TestPodMountsWhatClientsAndGuardsAreToldOf(t *testing.T) {
 	if err != nil || !strings.Contains(string(b), `"tripod-guard-ledger-db"`) || !strings.Contains(string(b), "/var/lib/ledger-db") {
 		t.Errorf("the pod does not mount its guard's certificate and its volume: %s (%v)", b, err)
 	}
+	if !strings.Contains(string(b), `"mountPath":"/dev/shm"`) || !strings.Contains(string(b), `"medium":"Memory"`) {
+		t.Errorf("parallel queries would have the 64 MiB of a container's own /dev/shm: %s", b)
+	}
 }
