@@ -2,10 +2,12 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"tripod.dev/tripod/cmd/tripodctl/takeover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -17,7 +19,7 @@ func newProtectCommand(door *connection) *cobra.Command {
 	var output string
 	var limit time.Duration
 	c := &cobra.Command{
-		Use:   "protect NAMESPACE/STATEFULSET --cluster CLUSTER --to CLUSTER",
+		Use:   "protect NAMESPACE/STATEFULSET --cluster CLUSTER [--to CLUSTER]",
 		Short: "Take a running PostgreSQL over in place, and give it copies in other clusters",
 		Long: `Look at a PostgreSQL that runs in a cluster's StatefulSet, and say what is missing or what
 will be done. --yes does it, at the cost of one restart; after an interruption, enter it again.
@@ -37,6 +39,9 @@ database alone: --yes then does the rest. tripodctl remove protection is the way
 			if err != nil {
 				return err
 			}
+			if in, ok := cmd.InOrStdin().(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+				r.Terminal = &takeover.Terminal{In: in, Out: cmd.ErrOrStderr()}
+			}
 			t, err := takeover.Prepare(cmd.Context(), hub, r)
 			switch {
 			case err != nil:
@@ -53,7 +58,7 @@ database alone: --yes then does the rest. tripodctl remove protection is the way
 	}
 	fs := c.Flags()
 	fs.StringVar(&r.Cluster, "cluster", "", "the cluster in which the database runs")
-	fs.StringSliceVar(&r.To, "to", nil, "the clusters that get a copy: synchronous in the same region, asynchronous in another")
+	fs.StringSliceVar(&r.To, "to", nil, "the clusters that get a copy: synchronous in the same region, asynchronous in another (default: ask on the terminal)")
 	fs.StringVar((*string)(&r.Protection), "protection", string(v1alpha1.ZeroLoss), "ZeroLoss, MaxAvailability or Asynchronous")
 	fs.StringVar(&r.Host, "host", "", "the name that leads clients to the primary, in one of the hub's zones")
 	fs.Int32Var(&r.Port, "port", 30432, "the node port of every copy")

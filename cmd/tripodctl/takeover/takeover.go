@@ -33,6 +33,8 @@ type Request struct {
 	TLSSecret  string
 	GuardImage string
 	Data       string
+	// Terminal is asked if To is empty; nil asks nobody.
+	Terminal *Terminal
 }
 
 // findings are what keeps a database from being taken over, and what a person should know.
@@ -66,6 +68,9 @@ func Prepare(ctx context.Context, hub *rest.Config, r Request) (t *Takeover, err
 		return nil, err
 	}
 	begun, err := t.resume(ctx)
+	if err == nil && !begun {
+		err = t.askForClusters(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -127,6 +132,10 @@ func (t *Takeover) plan(ctx context.Context) error {
 		t.GuardImage = t.guardImage(ctx)
 	}
 	set := guarded(&was, container, s, t.Request, &t.findings)
+	volume := volumeOf(&was, &was.Spec.Template.Spec.Containers[container], s.Data, &findings{}) // guarded has named its faults
+	if err := t.checkVolume(ctx, volume, s.Data); err != nil {
+		return err
+	}
 	given := s.parameters(&t.findings)
 	given["credentialsSecret"] = t.credentials()
 	for i, m := range members {
@@ -161,11 +170,8 @@ func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMembe
 		case err != nil:
 			return nil, err
 		}
-		m := v1alpha1.DatasetMember{Cluster: name, Link: v1alpha1.LinkSynchronous}
-		if regions[name] = c.Spec.Region; c.Spec.Region != regions[t.Cluster] {
-			m.Link = v1alpha1.LinkAsynchronous
-		}
-		members = append(members, m)
+		regions[name] = c.Spec.Region
+		members = append(members, v1alpha1.DatasetMember{Cluster: name, Link: link(regions[t.Cluster], c.Spec.Region)})
 	}
 	near := slices.ContainsFunc(members[1:], func(m v1alpha1.DatasetMember) bool { return m.Link == v1alpha1.LinkSynchronous })
 	switch {

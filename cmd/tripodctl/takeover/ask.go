@@ -1,0 +1,87 @@
+package takeover
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Terminal is a person who can be asked for what the flags leave open.
+type Terminal struct {
+	In  io.Reader
+	Out io.Writer
+}
+
+// askForClusters fills To, if a person is there and no flag has.
+func (t *Takeover) askForClusters(ctx context.Context) error {
+	if t.Terminal == nil || len(t.To) > 0 {
+		return nil
+	}
+	var fleet v1alpha1.ClusterList
+	if err := t.hub.List(ctx, &fleet); err != nil {
+		return fmt.Errorf("list the clusters that could get a copy: %w; name them by --to", err)
+	}
+	// A read from a terminal cannot be cancelled. It ends with the process.
+	answer := make(chan []string, 1)
+	go func() { answer <- t.Terminal.clusters(t.Cluster, fleet.Items) }()
+	select {
+	case t.To = <-answer:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// clusters asks until the answer names other clusters than home, each once. It returns none for an
+// empty answer, and without a question if there is nothing to choose.
+func (p Terminal) clusters(home string, fleet []v1alpha1.Cluster) []string {
+	at := slices.IndexFunc(fleet, func(c v1alpha1.Cluster) bool { return c.Name == home })
+	if at < 0 || len(fleet) == 1 {
+		return nil
+	}
+	var others []string
+	fmt.Fprintf(p.Out, "The database runs in %s. These clusters can hold a copy:\n", home)
+	for _, c := range fleet {
+		if c.Name != home {
+			others = append(others, c.Name)
+			fmt.Fprintf(p.Out, "  %s (region %s, %s)\n", c.Name, c.Spec.Region, strings.ToLower(string(link(fleet[at].Spec.Region, c.Spec.Region))))
+		}
+	}
+	for lines := bufio.NewScanner(p.In); ; {
+		fmt.Fprint(p.Out, "Which of them get one? Type their names, or nothing to stop: ")
+		lines.Scan() // at the end of the input the text is empty
+		chosen := strings.FieldsFunc(strings.ToLower(lines.Text()), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+		if len(chosen) == 0 {
+			return nil
+		}
+		if wrong := unlistedOrTwice(chosen, others); wrong != "" {
+			fmt.Fprintf(p.Out, "%.63q is not in the list, or is named twice.\n", wrong)
+			continue
+		}
+		fmt.Fprintf(p.Out, "Next time, --to %s gives this answer.\n\n", strings.Join(chosen, ","))
+		return chosen
+	}
+}
+
+func unlistedOrTwice(chosen, listed []string) string {
+	for i, name := range chosen {
+		if !slices.Contains(listed, name) || slices.Contains(chosen[:i], name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// link is that of a copy in region, whose primary is in homeRegion.
+func link(homeRegion, region string) v1alpha1.Link {
+	if region != homeRegion {
+		return v1alpha1.LinkAsynchronous
+	}
+	return v1alpha1.LinkSynchronous
+}
