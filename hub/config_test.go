@@ -29,7 +29,14 @@ func TestLoadConfig(t *testing.T) {
 		change func(string) string
 		want   string // part of the error; empty means none
 	}{
-		"a good file is taken": {change: func(s string) string { return s }},
+		"a good file is taken":                 {change: func(s string) string { return s }},
+		"dns is taken at its released place":   {change: adding("dns: {listen: ':53', zones: [example.test]}\n")},
+		"dns is taken under traffic":           {change: adding("traffic: {dns: {listen: ':53', zones: [example.test]}}\n")},
+		"dns is checked at its released place": {change: adding("dns: {listen: ':53'}\n"), want: "dns.zones is empty"},
+		"dns at both places is refused":        {change: adding("dns: {zones: [a.test]}\ntraffic: {dns: {}}\n"), want: "DNS has its settings twice"},
+		"a traffic driver names a misspelt setting": {
+			change: adding("traffic: {DNS: {zone: a.test}}\n"), want: `traffic driver DNS: unknown field "zone", expected one of listen, zones`,
+		},
 		"a misspelt field is named": {
 			change: func(s string) string { return s + "bootstrp: true\n" },
 			want:   `line 9: unknown field "bootstrp", expected one of name, dataDir, bootstrap`,
@@ -138,5 +145,11 @@ func TestAMemberOnEveryInterfaceKnowsEachAsItsOwn(t *testing.T) {
 	c.Listen = "0.0.0.0:6443"
 	if err := c.validateListeners(); err == nil || !strings.Contains(err.Error(), "without a port") {
 		t.Errorf("listen with a port: %v", err)
+	}
+}
+
+func TestADriverBesideTheAgentsHasNoTraitsOfItsBuiltInNamesake(t *testing.T) {
+	if !(Config{}).driverTraits()["velero"].FromBackup || (Config{Drivers: []string{"velero"}}).driverTraits()["velero"].FromBackup {
+		t.Error("the built-in driver velero begins with a backup, and a driver of that name beside the agents does not")
 	}
 }
