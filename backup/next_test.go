@@ -41,6 +41,25 @@ func TestAFailingStoreIsTriedMoreAndMoreSlowlyAndHoldsUpNoOther(t *testing.T) {
 	}
 }
 
+func TestALongBackupThatFailsAfterAShortOneHasBegunIsMadeUp(t *testing.T) {
+	w := newWorld()
+	w.rubbish = true
+	for len(w.backups("south-1", v1alpha1.BackupChecking)) == 0 {
+		w.pass(time.Second)
+	}
+	w.policy.Annotations = map[string]string{v1alpha1.AnnotationBackupRequest: "now"}
+	w.pass(time.Second)
+	w.rubbish = false
+	w.pass(10 * time.Minute)
+	var kept []time.Duration
+	for _, b := range w.backups("south-1", v1alpha1.BackupGood) {
+		kept = append(kept, b.ExpiresAt.Sub(b.StartedAt.Time))
+	}
+	if diff := cmp.Diff([]time.Duration{3 * time.Hour, 48 * time.Hour}, kept); diff != "" {
+		t.Error(diff)
+	}
+}
+
 func TestStoredNamesThePromiseThatIsBroken(t *testing.T) {
 	for want, breakIt := range map[string]func(*world){
 		"AsDeclared":       func(*world) {},

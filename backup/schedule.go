@@ -3,6 +3,7 @@ package backup
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -67,10 +68,28 @@ func (t turn) due(store *v1alpha1.BackupStore) (keep time.Duration) {
 	if t.Policy.Annotations[v1alpha1.AnnotationBackupRequest] != store.Request && len(t.status.Backups) < MostKept {
 		keep = max(keep, t.spec.Schedules[0].Keep())
 	}
-	if last != nil && last.Phase == v1alpha1.BackupFailed && (keep > 0 || t.Now.Sub(last.ChangedAt.Time) >= retryAfter(store.Failures)) {
-		keep = max(keep, last.ExpiresAt.Sub(last.StartedAt.Time))
+	if owed, failed := t.owed(store.Name); keep > 0 || t.Now.Sub(failed) >= retryAfter(store.Failures) {
+		keep = max(keep, owed)
 	}
 	return keep
+}
+
+// owed is the longest time of the store's failed backups that no later one makes up, and when the
+// last of them has failed. An hourly backup does not make up a daily one that is kept for longer.
+func (t turn) owed(store string) (keep time.Duration, failed time.Time) {
+	var madeUp time.Duration
+	for _, b := range slices.Backward(t.status.Backups) {
+		switch kept := b.ExpiresAt.Sub(b.StartedAt.Time); {
+		case b.Store != store:
+		case b.Phase != v1alpha1.BackupFailed:
+			madeUp = max(madeUp, kept)
+		case kept > madeUp:
+			if keep = max(keep, kept); b.ChangedAt.After(failed) {
+				failed = b.ChangedAt.Time
+			}
+		}
+	}
+	return keep, failed
 }
 
 // passed is true when a schedule has a time after since, up to now.

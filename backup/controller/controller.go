@@ -70,6 +70,10 @@ func (c *Controller) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return c.lead(ctx, hub)
+}
+
+func (c *Controller) lead(ctx context.Context, hub client.Client) error {
 	feed, err := c.cfg.Feed(&v1alpha1.BackupPolicy{})
 	if err != nil {
 		return fmt.Errorf("watch the backup policies: %w", err)
@@ -79,7 +83,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	defer t.clusters.close()
 	policies, informer := toolscache.NewInformerWithOptions(toolscache.InformerOptions{
 		ListerWatcher: feed, ObjectType: &v1alpha1.BackupPolicy{},
-		Handler: toolscache.ResourceEventHandlerFuncs{AddFunc: t.enqueue, UpdateFunc: func(_, now any) { t.enqueue(now) }, DeleteFunc: func(any) { t.sweepSoon() }},
+		Handler: toolscache.ResourceEventHandlerFuncs{AddFunc: t.enqueue, UpdateFunc: func(_, now any) { t.enqueue(now) }, DeleteFunc: t.enqueue},
 	})
 	c.metrics.show(policies)
 	defer c.metrics.show(nil)
@@ -107,7 +111,11 @@ func connect(config *rest.Config) (client.Client, error) {
 	return hub, nil
 }
 
-func (t *term) enqueue(policy any) { t.queue.Add(client.ObjectKeyFromObject(policy.(client.Object))) }
+func (t *term) enqueue(policy any) {
+	if name, err := toolscache.DeletionHandlingObjectToName(policy); err == nil {
+		t.queue.Add(name.AsNamespacedName())
+	}
+}
 
 func (t *term) work(ctx context.Context) {
 	for {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -31,18 +32,16 @@ type pass struct {
 // pass returns when the policy is to be looked at again; 0 if it is gone.
 func (t *term) pass(ctx context.Context, name types.NamespacedName) (time.Duration, error) {
 	p := &pass{term: t}
-	if err := t.hub.Get(ctx, name, &p.policy); err != nil {
-		return 0, client.IgnoreNotFound(err)
+	if err := t.hub.Get(ctx, name, &p.policy); apierrors.IsNotFound(err) {
+		t.sweepSoon() // not before now: the pass before this one may have begun a check
+		return 0, nil
+	} else if err != nil {
+		return 0, err
 	}
 	if err := errors.Join(t.hub.Get(ctx, client.ObjectKey{Name: name.Namespace}, &p.namespace), t.hub.List(ctx, &p.fleet)); err != nil {
 		return 0, err
 	}
-	s := &backup.Snapshot{Policy: &p.policy, Reports: map[string]backup.Report{}}
-	for _, b := range p.policy.Status.Backups {
-		if backup.UnderWay(b) {
-			s.Reports[b.Name] = p.drive(ctx, b)
-		}
-	}
+	s := &backup.Snapshot{Policy: &p.policy, Reports: p.driveAll(ctx)}
 	app, datasets, err := p.application(ctx)
 	if err != nil {
 		return 0, err
@@ -57,6 +56,23 @@ func (t *term) pass(ctx context.Context, name types.NamespacedName) (time.Durati
 		return busyEvery, nil
 	}
 	return idleEvery, nil
+}
+
+// driveAll asks for all backups at one time: in a row, clusters that do not answer would use up
+// the time of every pass.
+func (p *pass) driveAll(ctx context.Context) map[string]backup.Report {
+	backups := slices.DeleteFunc(slices.Clone(p.policy.Status.Backups), func(b v1alpha1.Backup) bool { return !backup.UnderWay(b) })
+	found := make([]backup.Report, len(backups))
+	var work sync.WaitGroup
+	for i, b := range backups {
+		work.Go(func() { found[i] = p.drive(ctx, b) })
+	}
+	work.Wait()
+	reports := map[string]backup.Report{}
+	for i, b := range backups {
+		reports[b.Name] = found[i]
+	}
+	return reports
 }
 
 // drive has a cluster do what a committed backup's phase stands for. What cannot be asked now

@@ -13,6 +13,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -138,6 +139,9 @@ func lockRequest(ctx context.Context, l *velerov1.BackupStorageLocation, keys aw
 	return request, signer.NewSigner().SignHTTP(ctx, keys, request, payload, "s3", region, time.Now())
 }
 
+// remark ends a line of a credentials file.
+var remark = regexp.MustCompile(`\s[#;].*`)
+
 // keys reads the location's profile in a credentials file of AWS.
 func (c Cluster) keys(ctx context.Context, l *velerov1.BackupStorageLocation) (keys aws.Credentials, _ error) {
 	if strings.TrimPrefix(l.Spec.Provider, "velero.io/") != "aws" || l.Spec.ObjectStorage == nil {
@@ -150,11 +154,11 @@ func (c Cluster) keys(ctx context.Context, l *velerov1.BackupStorageLocation) (k
 	}
 	values, wanted, section := map[string]string{}, cmp.Or(l.Spec.Config["profile"], "default"), ""
 	for line := range strings.Lines(string(textfile.Plain(file))) {
-		line = strings.TrimSpace(line)
+		line = strings.TrimSpace(remark.ReplaceAllString(line, ""))
 		if name, value, set := strings.Cut(line, "="); strings.HasPrefix(line, "[") {
 			section = strings.TrimPrefix(strings.Trim(line, "[] "), "profile ")
 		} else if set && section == wanted {
-			values[strings.ToLower(strings.TrimSpace(name))] = strings.TrimSpace(value)
+			values[strings.ToLower(strings.TrimSpace(name))] = strings.Trim(value, " \t\"'")
 		}
 	}
 	keys = aws.Credentials{AccessKeyID: values["aws_access_key_id"], SecretAccessKey: values["aws_secret_access_key"], SessionToken: values["aws_session_token"]}

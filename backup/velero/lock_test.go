@@ -35,6 +35,7 @@ func TestOnlyALockThatNobodyCanLiftCounts(t *testing.T) {
 	}{
 		"compliance":                   {keys, retention("<Mode>COMPLIANCE</Mode><Days>30</Days>"), 200, 30},
 		"compliance in years":          {keys, retention("<Mode>COMPLIANCE</Mode><Years>2</Years>"), 200, 730},
+		"keys in quotes, with remarks": {"[ default ] # ours\naws_access_key_id=\"right\" ; of 2026\naws_secret_access_key='s'", retention("<Mode>COMPLIANCE</Mode><Days>3</Days>"), 200, 3},
 		"governance":                   {keys, retention("<Mode>GOVERNANCE</Mode><Days>30</Days>"), 200, 0},
 		"no default":                   {keys, retention(""), 200, 0},
 		"no lock":                      {keys, "<Error><Code>ObjectLockConfigurationNotFoundError</Code></Error>", 404, 0},

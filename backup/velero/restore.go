@@ -110,6 +110,9 @@ func (c Cluster) begin(ctx context.Context, o Order) (backup.Report, error) {
 	if rules := modifiers(o); len(rules) > 0 {
 		text, _ := json.Marshal(map[string]any{"version": "v1", "resourceModifierRules": rules}) // of maps and strings
 		settings := &corev1.ConfigMap{ObjectMeta: *r.ObjectMeta.DeepCopy(), Data: map[string]string{"rules": string(text)}}
+		if o.Apart == nil { // Velero deletes a Restore with its Backup
+			settings.OwnerReferences = []metav1.OwnerReference{{APIVersion: velerov1.SchemeGroupVersion.String(), Kind: "Backup", Name: b.Name, UID: b.UID}}
+		}
 		if _, err := Ensure(ctx, c, settings); err != nil {
 			return backup.Report{}, fmt.Errorf("write the changes that restore %s makes: %w", o.Name, err)
 		}
