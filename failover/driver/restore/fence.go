@@ -101,10 +101,17 @@ func (s *stopper) restoreAtWork(ctx context.Context) (string, error) {
 		return "", nil
 	}
 	r := &velerov1.Restore{}
-	if err := s.cluster.Get(ctx, client.ObjectKey{Namespace: velero.Namespace, Name: s.restore}, r); err != nil || velero.Ended(r) {
-		return "", client.IgnoreNotFound(err)
+	switch err := s.cluster.Get(ctx, client.ObjectKey{Namespace: velero.Namespace, Name: s.restore}, r); {
+	case client.IgnoreNotFound(err) != nil:
+		return "", err
+	case err == nil && !velero.Ended(r):
+		return fmt.Sprintf("Velero's restore %s may still start pods: let it end, or delete it", s.restore), nil
 	}
-	return fmt.Sprintf("Velero's restore %s may still start pods: let it end, or delete it", s.restore), nil
+	// It may have ended since the namespace was looked for.
+	if namespace, err := s.namespaceNamed(ctx, s.namespace); namespace == nil {
+		return "", err
+	}
+	return fmt.Sprintf("Velero's restore %s has made the namespace", s.restore), nil
 }
 
 // foreignPods leaves a namespace alone that the cluster does not lend to the hub.

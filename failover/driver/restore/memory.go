@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/order"
 )
 
 // part is what this cluster is to a dataset.
@@ -33,10 +34,8 @@ const (
 // memory is a ConfigMap in the agent's namespace. Each write names the version that was read,
 // so of two calls that overlap the older one fails.
 type memory struct {
-	Incarnation uint64 `json:"incarnation"`
-	Epoch       int64  `json:"epoch"`
-	Revision    int64  `json:"revision"`
-	Part        part   `json:"part"`
+	order.Mark
+	Part part `json:"part"`
 	// Used is true once the namespace has been the dataset's here. Only then may the driver
 	// remove what is in it.
 	Used bool `json:"used,omitempty"`
@@ -96,17 +95,13 @@ func (d *Driver) admit(ctx context.Context, c driver.Call) (*memory, error) {
 	if err != nil {
 		return nil, err
 	}
-	same := c.Incarnation == m.Incarnation && c.Epoch == m.Epoch
-	if c.Incarnation < m.Incarnation || c.Epoch < m.Epoch || same && c.Revision != 0 && c.Revision < m.Revision {
-		return nil, fmt.Errorf("dataset %s: incarnation %d, epoch %d and revision %d, after %d, %d and %d: %w",
-			c.Dataset.Key(), c.Incarnation, c.Epoch, c.Revision, m.Incarnation, m.Epoch, m.Revision, driver.ErrOlder)
-	}
-	if !same {
-		m.Revision = 0
+	mark, err := m.Admit(c)
+	if err != nil {
+		return nil, err
 	}
 	if c.Epoch > m.Epoch { // whatever it was, it was so at another epoch
 		m.Part, m.Backup, m.Failures = partNone, "", 0
 	}
-	m.Incarnation, m.Epoch, m.Revision = c.Incarnation, c.Epoch, max(m.Revision, c.Revision)
+	m.Mark = mark
 	return m, nil
 }

@@ -151,10 +151,10 @@ func (p *promotion) clear(ctx context.Context) (string, error) {
 	return p.order(ctx)
 }
 
-// setAside keeps the volume of a claim that is about to be deleted, unless a try of this
-// promotion has made it.
+// setAside keeps the volume of a claim that is about to be deleted, also of one that a failed try
+// seems to have made: Velero puts its labels on a claim that it passes over, too.
 func (p *promotion) setAside(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
-	if claim.Spec.VolumeName == "" || p.Failures > 0 && claim.Labels[velerov1.RestoreNameLabel] == p.Restore {
+	if claim.Spec.VolumeName == "" {
 		return nil
 	}
 	keep := fmt.Appendf(nil, `{"metadata":{"labels":{%q:%q}},"spec":{"persistentVolumeReclaimPolicy":"Retain"}}`, LabelSetAside, claim.Namespace)
