@@ -85,6 +85,10 @@ func (v volumes) prepareTakeover(ctx context.Context, c driver.Call) error {
 	if len(others(c)) == 0 {
 		return v.raiseFence(ctx)
 	}
+	// A workload that was deployed since the copy began to follow would write before it is opened.
+	if err := v.claims.Evict(ctx); err != nil {
+		return err
+	}
 	_, err = v.await(ctx, "this side to be in step", (*replication).inStep)
 	return err
 }

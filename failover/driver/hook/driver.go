@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
@@ -12,7 +13,11 @@ import (
 	"tripod.dev/tripod/failover/driver/socket"
 )
 
-const observeLimit = 5 * time.Second
+const (
+	observeLimit = 5 * time.Second
+	// fenceLead is how long a fence waits for the hook before it deletes the pods all the same.
+	fenceLead = time.Second
+)
 
 // Driver serves every dataset that names a hook.
 type Driver struct {
@@ -96,6 +101,12 @@ func change[Answer any](ctx context.Context, d *Driver, c driver.Call, do func(t
 // make a write wait, the target of a planned move starts them only when SetSyncSet opens it.
 func (d *Driver) Promote(ctx context.Context, c driver.Call) (driver.Observation, error) {
 	return change(ctx, d, c, func(t target) (driver.Observation, error) {
+		// A workload that was deployed since the copy began to follow would write before it is opened.
+		if len(c.SyncSet) > 1 && !leads(t.observe(ctx, c.Dataset)) {
+			if err := t.claims.Evict(ctx); err != nil {
+				return driver.Observation{}, err
+			}
+		}
 		if o, err := t.hook.Promote(ctx, c); err != nil {
 			return o, err
 		}
@@ -135,15 +146,27 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 	})
 }
 
-// Fence tells the hook first, and deletes the pods whatever it answers. A hook that cannot
-// fence a volume in use succeeds when it is asked again.
+// Fence tells the hook first, and deletes the pods whatever it answers, and if it does not. A hook that
+// cannot fence a volume in use succeeds when it is asked again.
 func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, error) {
 	return change(ctx, d, c, func(t target) (driver.Observation, error) {
-		o, err := t.hook.Fence(ctx, c)
-		if errors.Is(err, driver.ErrOlder) {
-			return o, err
+		var o driver.Observation
+		var told error
+		answered := make(chan struct{})
+		go func() {
+			defer close(answered)
+			o, told = t.hook.Fence(ctx, c)
+		}()
+		select {
+		case <-answered:
+			if errors.Is(told, driver.ErrOlder) {
+				return o, told
+			}
+		case <-time.After(fenceLead):
 		}
-		if err = errors.Join(err, t.claims.Evict(ctx)); err != nil {
+		evicted := t.claims.Evict(ctx)
+		<-answered
+		if err := errors.Join(told, evicted); err != nil {
 			return o, err
 		}
 		return o, t.confirmStop(ctx, c, "Fence")
@@ -152,7 +175,7 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 
 // confirmStop asks the hook anew, and has it try a write. The agent's own look comes after it.
 func (t target) confirmStop(ctx context.Context, c driver.Call, method string) error {
-	if o := t.observe(ctx, c.Dataset); leads(o) || o.State == driver.StateUnknown {
+	if o := t.observe(ctx, c.Dataset); !slices.Contains([]driver.State{driver.StateFenced, driver.StateClosed, driver.StateStopped}, o.State) {
 		return unconfirmed(c, method, o)
 	}
 	c.Revision = 0

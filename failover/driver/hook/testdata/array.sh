@@ -1,7 +1,7 @@
 #!/bin/sh
 # A hook as a command: array.sh FOLDER METHOD, with the request as JSON on standard input.
 # The "array" is FOLDER, and a write is a line in its file data. It has no peer.
-# With a file FOLDER/lies, a fence is acknowledged and does nothing.
+# With a file FOLDER/lies, a fence is acknowledged and does nothing. A file FOLDER/observed is the answer to Observe.
 set -eu
 cd "$1"
 method=$2
@@ -22,7 +22,7 @@ observe() {
 
 case $method in
 Identity) echo '{"name": "array", "version": "1", "protocol": 1}'; exit ;;
-Observe) observe; exit ;;
+Observe) if [ -e observed ]; then cat observed; else observe; fi; exit ;;
 esac
 [ "$epoch" -ge "$held" ] || fail 3 "epoch $held was seen"
 case $method in
