@@ -31,7 +31,7 @@ func (p planner) inspect(key Key, o *unstructured.Unstructured) {
 	if slices.Contains(site.Unserved, key.Resource) {
 		p.findings.add(checkKinds, fmt.Sprintf("%s of %s are not served: install their CustomResourceDefinition", key.Resource, o.GetAPIVersion()))
 	}
-	if key.Resource == claims || key.Resource == statefulSets && len(list(o.Object, "spec", "volumeClaimTemplates")) > 0 {
+	if key.Resource == claims || key.Resource == statefulSets && !p.replicated(o) {
 		p.findings.add(checkData, fmt.Sprintf("no dataset copies the files of %s: protect them by a Dataset or a backup", key))
 	}
 	walk(o.Object["spec"], func(parent map[string]any, field string) {
@@ -45,6 +45,19 @@ func (p planner) inspect(key Key, o *unstructured.Unstructured) {
 		for _, needed := range references(parent, field) {
 			p.need(key, needed)
 		}
+	})
+}
+
+// replicated is true when datasets name a claim of each template of a StatefulSet.
+func (p planner) replicated(set *unstructured.Unstructured) bool {
+	named := map[string]bool{}
+	for _, d := range p.Datasets {
+		for _, claim := range claimsOf(d) {
+			named[ordinal.ReplaceAllString(claim, "")] = true
+		}
+	}
+	return !slices.ContainsFunc(list(set.Object, "spec", "volumeClaimTemplates"), func(template map[string]any) bool {
+		return !named[text(template, "metadata", "name")+"-"+set.GetName()]
 	})
 }
 

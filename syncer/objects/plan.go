@@ -141,7 +141,7 @@ func (p planner) start() {
 	for _, key := range p.source.keys() {
 		live := p.source[key]
 		if m := markOf(live); m.app != "" && !p.busy[key] {
-			if wanted := Content(live); halt.Release(wanted, Holder) || m != p.mark {
+			if wanted := Content(live); halt.Release(wanted, Holder) || m != p.mark || awaitsManagers(live, live) {
 				p.mark.put(wanted)
 				p.write(Start, key, wanted, live)
 			}
