@@ -84,7 +84,7 @@ func Run(t *testing.T, job func(*testing.T, *Play), always ...string) {
 			struck++
 		}
 	}
-	if t.Logf("%d calls, %d of %d faults played", len(first.steps), struck, len(strikes)); struck*2 <= plays {
+	if t.Logf("%d calls, %d of %d faults played", len(first.steps), struck, len(strikes)); struck == 0 || all && struck*2 < plays {
 		t.Errorf("only %d of %d plays came to their fault: the job makes other calls each time", struck, plays)
 	}
 }

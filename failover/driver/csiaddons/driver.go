@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/claims"
 	"tripod.dev/tripod/failover/driver/order"
@@ -121,7 +123,9 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 				return next.noting(r), state, err
 			})
 		}
-		if problem := v.checkFence(ctx); problem != "" {
+		if fence, err := v.fence(ctx); err != nil && !apierrors.IsNotFound(err) {
+			return err
+		} else if problem := fenceProblem(fence, err); problem != "" {
 			return refuse(c, "%s", problem)
 		}
 		if err := closed("", false); err != nil {

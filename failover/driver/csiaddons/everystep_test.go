@@ -221,7 +221,7 @@ func TestAMoveReturnsWithAFaultAtEveryStep(t *testing.T) {
 		w.must(w.ask(w.a, driver.Driver.Promote, 3, w.a, "a"))
 		w.must(w.ask(w.b, following(false), 3, w.a))
 		w.serves(w.a, last)
-	})
+	}, "GET networkfences/other in a")
 }
 
 func TestADivergedCopyIsKeptBeforeItIsOverwrittenWithAFaultAtEveryStep(t *testing.T) {

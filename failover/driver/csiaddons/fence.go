@@ -67,10 +67,9 @@ func (v volumes) raiseFence(ctx context.Context) error {
 	})
 }
 
-// checkFence says what is wrong with the dataset's NetworkFence, or that it still shuts the other
+// fenceProblem says what is wrong with the dataset's NetworkFence, or that it still shuts the other
 // cluster out. It is empty otherwise.
-func (v volumes) checkFence(ctx context.Context) string {
-	fence, err := v.fence(ctx)
+func fenceProblem(fence *unstructured.Unstructured, err error) string {
 	switch {
 	case err != nil:
 		return err.Error()

@@ -34,7 +34,7 @@ func (d *Driver) Observe(ctx context.Context, dataset driver.Dataset) driver.Obs
 func (v volumes) observe(ctx context.Context) (driver.Observation, error) {
 	var checks []driver.Check
 	if v.Parameters[networkFence] != "" {
-		checks = []driver.Check{{Name: "NetworkFence", Problem: v.checkFence(ctx)}}
+		checks = []driver.Check{{Name: "NetworkFence", Problem: fenceProblem(v.fence(ctx))}}
 	}
 	_, r, err := v.get(ctx)
 	if err != nil {

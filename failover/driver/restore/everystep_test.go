@@ -213,7 +213,7 @@ func TestAClaimThatSomebodyMakesAtWhicheverStepOfARestoreKeepsItsData(t *testing
 		} else {
 			want(t, err, driver.ErrRefused, "was never the dataset's")
 		}
-	}, "POST velero/restores")
+	}, "GET velero/backups")
 }
 
 func TestAFenceHoldsAgainstARestoreThatEndsAtWhicheverStep(t *testing.T) {
