@@ -118,6 +118,8 @@ func checkUnused(ctx context.Context, rig conformance.Rig) error {
 	switch o := rig.Driver.Observe(ctx, rig.Dataset); {
 	case o.State == driver.StateUnknown:
 		return fmt.Errorf("nothing was tried, because the copy cannot be observed: %s", o.Message)
+	case o.State == "":
+		return errors.New(`nothing was tried, because Observe names no state: a new copy answers {"role": "ROLE_NONE", "state": "Stopped"}`)
 	case o.Epoch != 0:
 		return fmt.Errorf("nothing was tried, because dataset %s has had epoch %d: the suite stops the copy, so give it a new one", rig.Dataset.Key(), o.Epoch)
 	}

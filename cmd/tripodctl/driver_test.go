@@ -36,6 +36,20 @@ func TestDriverTestReportsToAVendor(t *testing.T) {
 	if _, err := try(good); exitCode(err) != exitFailed || !strings.Contains(err.Error(), "nothing was tried") {
 		t.Errorf("a copy that has had an epoch: %v", err)
 	}
+	blind := t.TempDir()
+	if err := os.WriteFile(filepath.Join(blind, "observed"), []byte("{}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := try(blind); exitCode(err) != exitFailed || !strings.Contains(err.Error(), "Observe names no state") {
+		t.Errorf("a hook that observes nothing: %v", err)
+	}
+	stale := t.TempDir()
+	if err := os.WriteFile(filepath.Join(stale, "observed"), []byte(`{"state": "Stopped"}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, _ := try(stale, "--patience", "2s"); !strings.Contains(out, `then Observe answered role None, state "Stopped"`) {
+		t.Errorf("a hook that observes no change:\n%s", out)
+	}
 	if err := os.WriteFile(filepath.Join(liar, "lies"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

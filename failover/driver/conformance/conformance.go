@@ -96,7 +96,7 @@ func Run(ctx context.Context, r Rig) iter.Seq[Result] {
 			case broken != "":
 				result.Found = fmt.Sprintf("it rests on %q", broken)
 			case rule.lapse && r.Lapse == nil:
-				result.Found = "nothing was given that restarts the driver"
+				result.Found = "nothing was given that restarts the driver (--restart)"
 			default:
 				result = r.play(ctx, rule)
 			}

@@ -34,6 +34,16 @@ func (r Rig) expect(ctx context.Context, method string, do change, c driver.Call
 	return nil
 }
 
+// seen asks until Observe says what a call has answered.
+func (r Rig) seen(ctx context.Context, state driver.State) error {
+	return r.again(ctx, func(ctx context.Context) error {
+		if o := r.Driver.Observe(ctx, r.Dataset); o.State != state || state == driver.StateRunning && o.Role != driver.RolePrimary {
+			return fmt.Errorf("then Observe answered %s; expected what the call had answered", describe(o))
+		}
+		return nil
+	})
+}
+
 func spell(method string, c driver.Call) string {
 	return fmt.Sprintf("%s(epoch %d, revision %d)", method, c.Epoch, c.Revision)
 }
@@ -68,16 +78,21 @@ func (r Rig) identifies(ctx context.Context) error {
 func (r Rig) promotes(epoch, revision int64) check {
 	return func(ctx context.Context) error {
 		r.Grant(epoch, true)
-		err := r.expect(ctx, "Promote", r.Driver.Promote, r.call(epoch, revision), "role Primary and state Running at that epoch", func(o driver.Observation) bool {
+		err := r.expect(ctx, "Promote", r.Driver.Promote, r.call(epoch, revision), `role Primary (in JSON "ROLE_PRIMARY") and state "Running" at that epoch`, func(o driver.Observation) bool {
 			return o.Role == driver.RolePrimary && o.State == driver.StateRunning && o.Epoch == epoch
 		})
 		if err != nil {
 			return err
 		}
 		if _, pods := r.Driver.(driver.Onlooker); pods { // they start after the promotion
-			return r.again(ctx, func(ctx context.Context) error { return r.probes(ctx, epoch, true) })
+			err = r.again(ctx, func(ctx context.Context) error { return r.probes(ctx, epoch, true) })
+		} else {
+			err = r.probes(ctx, epoch, true)
 		}
-		return r.probes(ctx, epoch, true)
+		if err != nil {
+			return err
+		}
+		return r.seen(ctx, driver.StateRunning)
 	}
 }
 
@@ -98,13 +113,16 @@ func (r Rig) probes(ctx context.Context, epoch int64, writable bool) error {
 func (r Rig) fences(epoch, revision int64) check {
 	return func(ctx context.Context) error {
 		r.Grant(epoch, false)
-		err := r.expect(ctx, "Fence", r.Driver.Fence, r.call(epoch, revision), "state Fenced, and no primary", func(o driver.Observation) bool {
+		err := r.expect(ctx, "Fence", r.Driver.Fence, r.call(epoch, revision), `state "Fenced", and no primary`, func(o driver.Observation) bool {
 			return o.Role != driver.RolePrimary && o.State == driver.StateFenced
 		})
 		if err != nil {
 			return err
 		}
-		return errors.Join(r.probes(ctx, epoch, false), r.stoppedFromOutside(ctx))
+		if err := errors.Join(r.probes(ctx, epoch, false), r.stoppedFromOutside(ctx)); err != nil {
+			return err
+		}
+		return r.seen(ctx, driver.StateFenced)
 	}
 }
 
@@ -153,7 +171,7 @@ func (r Rig) refuses(epoch, revision int64) check {
 
 func (r Rig) closes(epoch, revision int64) check {
 	return func(ctx context.Context) error {
-		err := r.expect(ctx, "Demote", r.Driver.Demote, r.call(epoch, revision), "state Closed and a position above 0", func(o driver.Observation) bool {
+		err := r.expect(ctx, "Demote", r.Driver.Demote, r.call(epoch, revision), `state "Closed" and a position (in JSON "positionBytes") above 0`, func(o driver.Observation) bool {
 			return o.State == driver.StateClosed && o.Position.Bytes > 0
 		})
 		if err != nil {
