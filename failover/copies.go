@@ -3,6 +3,7 @@ package failover
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -22,6 +23,15 @@ func (s copyFacts) fresh(d *v1alpha1.Dataset, cluster string) (Observed, bool) {
 	return o, ok && o.Age <= s.Config.Fresh
 }
 
+// behind is a standby's lag in seconds, or nil. A storage tells only which state each copy holds,
+// and its lag is the time since the primary had that state.
+func (o Observed) behind() *int64 {
+	if o.LagSeconds != nil || o.Held == nil || o.Role == v1alpha1.RolePrimary {
+		return o.LagSeconds
+	}
+	return new(int64(math.Ceil(o.Held.Seconds())))
+}
+
 func (s copyFacts) observed(ms v1alpha1.DatasetMemberStatus, o Observed) v1alpha1.DatasetMemberStatus {
 	ms.Waits = o.Waits // progress is no change of the copy: ObservedAt paces the sync set
 	old := ms
@@ -35,7 +45,7 @@ func (s copyFacts) observed(ms v1alpha1.DatasetMemberStatus, o Observed) v1alpha
 	if !changed && old.Position == o.Position && equal(old.LagBytes, o.LagBytes) {
 		return old
 	}
-	ms.Position, ms.LagBytes, ms.LagSeconds, ms.ObservedAt = o.Position, o.LagBytes, o.LagSeconds, at
+	ms.Position, ms.LagBytes, ms.LagSeconds, ms.ObservedAt = o.Position, o.LagBytes, o.behind(), at
 	return ms
 }
 

@@ -58,7 +58,8 @@ func hasCopyWithin(s *Snapshot, d *v1alpha1.Dataset, seconds int64) bool {
 	}
 	return slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool {
 		o, fresh := s.copies().fresh(d, m.Cluster)
-		return m.Cluster != d.Status.Primary && (inSyncSet(d, m.Cluster) || seconds > 0 && fresh && o.LagSeconds != nil && *o.LagSeconds <= seconds)
+		lag := o.behind()
+		return m.Cluster != d.Status.Primary && (inSyncSet(d, m.Cluster) || seconds > 0 && fresh && lag != nil && *lag <= seconds)
 	})
 }
 

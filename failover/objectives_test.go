@@ -2,6 +2,7 @@ package failover
 
 import (
 	"testing"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -38,6 +39,10 @@ func TestObjectivesAreComparedWithWhatWasMeasured(t *testing.T) {
 	judged(60, new(int32(9)), "False RPOAtRisk")
 	*remote.LagSeconds = 0
 	judged(60, new(int32(0)), "False RPOAtRisk")
+	remote.LagSeconds, remote.Held = nil, new(8500*time.Millisecond) // as of a volume
+	w.s.Observed[Copy{ledger, "south-1"}] = remote
+	judged(60, new(int32(9)), "True Met")
+	judged(60, new(int32(8)), "False RPOAtRisk")
 
 	w.run().Status.Loss = &v1alpha1.LossEstimate{Possible: true, Seconds: 300}
 	w.run().Status.Datasets[0].LossSeconds = new(int64(20))
