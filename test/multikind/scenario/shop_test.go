@@ -2,16 +2,19 @@ package scenario
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"golang.org/x/sys/unix"
 )
 
 // bitnamis is a database as Bitnami's image keeps it: a user that the image does not name, the
@@ -129,8 +132,23 @@ func (s *shop) protection(more ...string) []string {
 		"--port", fmt.Sprint(s.port + 1), "--host", "db." + s.namespace + ".example.test"}, more...)
 }
 
+// connect makes a client that leaves a silent host after 2 s, and waits for a slow answer. Thousands
+// of clients that cancel slow statements and come again wedge PgBouncer for minutes.
 func (s *shop) connect(ctx context.Context) (*pgx.Conn, error) {
-	return pgx.Connect(ctx, "postgresql://shop:shop@"+*s.target.Load()+"/shop?sslmode=disable&default_query_exec_mode=simple_protocol")
+	config, err := pgx.ParseConfig("postgresql://shop:shop@" + *s.target.Load() + "/shop?sslmode=disable&default_query_exec_mode=simple_protocol")
+	if err != nil {
+		return nil, err
+	}
+	const silence = 2 * time.Second
+	dialer := net.Dialer{Timeout: silence, KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second}}
+	dialer.Control = func(_, _ string, raw syscall.RawConn) (err error) {
+		closed := raw.Control(func(fd uintptr) {
+			err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(silence.Milliseconds()))
+		})
+		return errors.Join(closed, err)
+	}
+	config.DialFunc = dialer.DialContext
+	return pgx.ConnectConfig(ctx, config)
 }
 
 // sql returns the last statement's first value.
@@ -151,13 +169,13 @@ func (s *shop) sql(t *testing.T, statements string) (value string) {
 }
 
 // repeat does work at a pace on a connection, which it makes anew after an error, until ctx ends.
-func (s *shop) repeat(ctx context.Context, every, patience time.Duration, work func(context.Context, *pgx.Conn) error) {
+func (s *shop) repeat(ctx context.Context, every time.Duration, work func(context.Context, *pgx.Conn) error) {
 	var conn *pgx.Conn
 	_ = s.outlive(ctx, rand.N(every))
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for ctx.Err() == nil {
-		bounded, cancel := context.WithTimeout(ctx, patience)
+		bounded, cancel := context.WithTimeout(ctx, 2*time.Minute)
 		if conn == nil {
 			conn, _ = s.connect(bounded)
 		}
@@ -198,12 +216,12 @@ func (s *shop) order(t *testing.T, first int64, clients int) *orders {
 	o.stop = func() { cancel(); running.Wait() }
 	t.Cleanup(o.stop)
 	for i := range clients {
-		every, patience := 2*time.Second, 5*time.Second
+		every := 2 * time.Second
 		if i == 0 {
-			every, patience = 20*time.Millisecond, 2*time.Second
+			every = 20 * time.Millisecond
 		}
 		running.Go(func() {
-			s.repeat(ctx, every, patience, func(ctx context.Context, conn *pgx.Conn) error { return o.write(ctx, conn, i) })
+			s.repeat(ctx, every, func(ctx context.Context, conn *pgx.Conn) error { return o.write(ctx, conn, i) })
 		})
 	}
 	s.allWrite(t, o)

@@ -181,7 +181,7 @@ func (s *shop) writeLog(t *testing.T, megabytes int) {
 	t.Cleanup(running.Wait)
 	for i := range megabytes {
 		running.Go(func() {
-			s.repeat(t.Context(), time.Second, 10*time.Second, func(ctx context.Context, conn *pgx.Conn) error {
+			s.repeat(t.Context(), time.Second, func(ctx context.Context, conn *pgx.Conn) error {
 				_, err := conn.Exec(ctx, "UPDATE hot SET n = n + 1, filler = repeat(md5(n::text), 30) WHERE id BETWEEN $1 AND $1 + 849", i*1000)
 				return err
 			})
