@@ -143,8 +143,9 @@ func (d *decoder) next() (at int64, key syncer.Key, o *object) {
 	if how == withTraits {
 		d.traits = unique.Make(traits{labels: pairs(d.text()), images: pairs(d.text()), owners: pairs(d.text()), conditions: pairs(d.text()), status: d.text()})
 	}
-	return at, key, &object{
+	o = &object{
 		key: key, traits: d.traits, source: d.text(), selectable: pairs(d.text()),
 		created: d.number(), size: int32(d.number()), versionAt: int32(d.number()), packed: append([]byte(nil), d.bytes()...),
 	}
+	return at, key, o.arranged()
 }

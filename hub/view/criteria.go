@@ -130,7 +130,7 @@ func (p *parameters) criteria(moment time.Time) *criteria {
 	return c
 }
 
-// matcher judges the objects of one kind in one cluster.
+// matcher judges the objects of one kind.
 type matcher struct {
 	*criteria
 	// indexed fields are held beside an object; for the others it is unpacked.
@@ -138,7 +138,10 @@ type matcher struct {
 	// verdicts are about the traits met so far, and last about those of the object before.
 	verdicts map[unique.Handle[traits]]verdict
 	last     verdict
-	buffer   []byte
+	// byCluster is true if the labels select by ClusterName. The verdicts then hold for one cluster.
+	byCluster bool
+	cluster   string
+	buffer    []byte
 }
 
 // verdict is what the criteria say of some traits.
@@ -151,6 +154,8 @@ type verdict struct {
 
 func (c *criteria) matcher(resource syncer.Resource) *matcher {
 	m := &matcher{criteria: c, verdicts: map[unique.Handle[traits]]verdict{}}
+	selected, _ := c.labels.Requirements()
+	m.byCluster = slices.ContainsFunc(selected, func(r labels.Requirement) bool { return r.Key() == ClusterName })
 	for _, required := range c.fields {
 		if (objectFields{&object{}}).Has(required.Field) ||
 			slices.ContainsFunc(fieldLabels[resource.GroupResource()], func(l fieldLabel) bool { return l.name == required.Field }) {
@@ -164,6 +169,10 @@ func (c *criteria) matcher(resource syncer.Resource) *matcher {
 
 // matches judges all that needs no unpacking.
 func (m *matcher) matches(o *object) bool {
+	if m.byCluster && o.cluster != m.cluster {
+		clear(m.verdicts)
+		m.cluster, m.last = o.cluster, verdict{}
+	}
 	if o.traits != m.last.of {
 		var known bool
 		if m.last, known = m.verdicts[o.traits]; !known {
@@ -176,7 +185,7 @@ func (m *matcher) matches(o *object) bool {
 		return false
 	case len(m.names) > 0 && !wildcard.Admits(m.names, strings.ToLower(o.key.Name)):
 		return false
-	case len(m.nodes) > 0 && (o.node() == "" || !wildcard.Admits(m.nodes, o.node())):
+	case len(m.nodes) > 0 && (o.node == "" || !wildcard.Admits(m.nodes, o.node)):
 		return false
 	}
 	for i, word := range m.words {
@@ -209,14 +218,14 @@ func holds(required fields.Requirement, value string) bool {
 
 // mentions looks for a word in the name, the namespace, the node and the address.
 func (o *object) mentions(word string) bool {
-	if strings.Contains(strings.ToLower(o.key.Name), word) || strings.Contains(o.key.Namespace, word) {
+	if hasWord(o.key.Name, word) || strings.Contains(o.key.Namespace, word) {
 		return true
 	}
 	if !strings.Contains(string(o.selectable), word) {
 		return false
 	}
 	for name, value := range o.selectable.all() {
-		if (name == "spec.nodeName" || name == "status.podIP" || name == "spec.clusterIP") && strings.Contains(value, word) {
+		if (name == fieldNode || name == "status.podIP" || name == "spec.clusterIP") && strings.Contains(value, word) {
 			return true
 		}
 	}
@@ -227,24 +236,37 @@ func (c *criteria) judge(o *object) verdict {
 	t := o.traits.Value()
 	v := verdict{of: o.traits, fits: c.labels.Matches(objectLabels{o}) && wildcard.Admits(c.statuses, strings.ToLower(t.status)) &&
 		c.hasImage(t.images) && c.hasOwner(t.owners) && c.hasConditions(t.conditions)}
-	if !v.fits || len(c.words) == 0 {
-		return v
-	}
-	var text strings.Builder
-	for name, value := range t.labels.all() {
-		text.WriteString(name + "=" + value + " ")
-	}
-	for _, name := range t.owners.all() {
-		text.WriteString(name + " ")
-	}
-	all := strings.ToLower(text.String() + string(t.images) + t.status)
 	for i, word := range c.words {
-		if !strings.Contains(all, word) {
+		if v.fits && !t.mention(word) {
 			v.missing |= 1 << i
 		}
 	}
 	return v
 }
+
+// mention looks for a word in the labels, also as NAME=VALUE, the owners' names, the images and the status.
+func (t traits) mention(word string) bool {
+	if hasWord(string(t.images), word) || hasWord(t.status, word) {
+		return true
+	}
+	for _, name := range t.owners.all() {
+		if hasWord(name, word) {
+			return true
+		}
+	}
+	if !strings.Contains(word, "=") {
+		return hasWord(string(t.labels), word)
+	}
+	for name, value := range t.labels.all() {
+		if hasWord(name+"="+value, word) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasWord ignores the letter case of text.
+func hasWord(text, word string) bool { return strings.Contains(strings.ToLower(text), word) }
 
 func (c *criteria) hasImage(images pairs) bool {
 	for _, wanted := range c.images {

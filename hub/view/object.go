@@ -34,6 +34,8 @@ type object struct {
 	created int64
 	// selectable are the kind's own field labels; see fields.go.
 	selectable pairs
+	// node is the field label fieldNode.
+	node string
 	// source tells one state of the object from another: the member's uid and
 	// resourceVersion, and the length of what it sent.
 	source string
@@ -75,7 +77,20 @@ func parse(cluster string, resource syncer.Resource, packer *pack.Packer, raw []
 	annotations.Set(ClusterName, rawjson.Quote(cluster))
 	metadata.Set("annotations", annotations.Encode())
 	o.pack(resource, top, metadata)
-	return o, nil
+	return o.arranged(), nil
+}
+
+const fieldNode = "spec.nodeName"
+
+// arranged lays an object's texts out for a search, whose time is that of its cache misses.
+// Objects share their namespace's and their node's name, and the other texts are neighbours.
+func (o *object) arranged() *object {
+	node, _ := o.selectable.lookup(fieldNode)
+	o.key.Namespace, o.node = unique.Make(o.key.Namespace).Value(), unique.Make(node).Value()
+	name, selectable := len(o.key.Name), len(o.selectable)
+	texts := o.key.Name + string(o.selectable) + o.source
+	o.key.Name, o.selectable, o.source = texts[:name], pairs(texts[name:][:selectable]), texts[name+selectable:]
+	return o
 }
 
 // metadataKinds are the JSON types of the metadata that the view reads, by their first byte.
@@ -203,6 +218,9 @@ func (f objectFields) Get(field string) string {
 		return f.key.Namespace
 	case "metadata.cluster":
 		return f.cluster
+	}
+	if field == fieldNode && f.node != "" {
+		return f.node
 	}
 	value, _ := f.selectable.lookup(field)
 	return value

@@ -26,7 +26,7 @@ const (
 // Memory of an event, and of an object beside its texts.
 const (
 	eventBytes  = 32
-	objectBytes = 224
+	objectBytes = 240
 )
 
 func (o *object) weight() int64 {

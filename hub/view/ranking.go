@@ -21,7 +21,7 @@ var orders = map[string]func(a, b found) int{
 	"namespace": func(a, b found) int { return strings.Compare(a.object.key.Namespace, b.object.key.Namespace) },
 	"cluster":   func(a, b found) int { return strings.Compare(a.object.cluster, b.object.cluster) },
 	"kind":      func(a, b found) int { return strings.Compare(a.kind.resource.Kind, b.kind.resource.Kind) },
-	"node":      func(a, b found) int { return strings.Compare(a.object.node(), b.object.node()) },
+	"node":      func(a, b found) int { return strings.Compare(a.object.node, b.object.node) },
 	"age":       func(a, b found) int { return cmp.Compare(b.object.created, a.object.created) },
 	"status": func(a, b found) int {
 		return strings.Compare(a.object.traits.Value().status, b.object.traits.Value().status)
@@ -130,7 +130,7 @@ func (g *tally) count(f found) {
 		return
 	}
 	if g.nodes != nil {
-		g.nodes[f.object.node()]++
+		g.nodes[f.object.node]++
 	}
 	a, b := g.run.object, f.object
 	if g.run.kind != f.kind || a.traits != b.traits || a.cluster != b.cluster || a.key.Namespace != b.key.Namespace {

@@ -191,7 +191,7 @@ func (s *scope) hit(r syncer.Resource, o *object) search.Hit {
 	t := o.traits.Value()
 	hit := search.Hit{
 		Cluster: o.cluster, APIVersion: r.GroupVersion().String(), Kind: r.Kind, Resource: r.Resource, Namespace: o.key.Namespace, Name: o.key.Name,
-		Labels: maps.Collect(t.labels.all()), Node: o.node(), Conditions: maps.Collect(t.conditions.all()), Status: t.status,
+		Labels: maps.Collect(t.labels.all()), Node: o.node, Conditions: maps.Collect(t.conditions.all()), Status: t.status,
 	}
 	hit.Region, hit.Center = s.place(o.cluster)
 	if o.created != 0 {

@@ -70,9 +70,10 @@ func (h *Handler) search(ctx context.Context, p *parameters) (*search.Result, er
 		k := &s.kinds[i]
 		taken := k.collection.snapshotAt(moment, func(cluster string) bool { return s.asked[cluster] })
 		s.lacks(k.resource, taken.forgotten)
+		matcher := wanted.matcher(k.resource)
 		for _, cluster := range taken.clusters {
 			before := result.Total
-			s.scan(k.resource, taken.trees[cluster], wanted.matcher(k.resource), moment, func(o *object) {
+			s.scan(k.resource, taken.trees[cluster], matcher, moment, func(o *object) {
 				result.Total++
 				best.offer(found{k, o})
 				counts.count(found{k, o})

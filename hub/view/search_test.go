@@ -124,6 +124,17 @@ func TestSearchFinds(t *testing.T) {
 	}
 }
 
+func TestTheClustersLabelTellsTwinsApart(t *testing.T) {
+	f, _, south := bank(t, Config{})
+	south.deploy("pay", "ledger", 2)
+	south.sync()
+	for _, cluster := range []string{"north", "south"} {
+		if got := hits(f.search("kind=deploy&labelSelector=" + ClusterName + "=" + cluster)); got != cluster+"/ledger" {
+			t.Errorf("the label of %s finds %q", cluster, got)
+		}
+	}
+}
+
 func TestSearchCountsAllAndGroups(t *testing.T) {
 	f, _, _ := bank(t, Config{})
 	result := f.search("kind=pods&limit=0&groupBy=region,node,label:app")

@@ -120,8 +120,3 @@ func waitingReason(status rawjson.Object) string {
 }
 
 func (o *object) labels() pairs { return o.traits.Value().labels }
-
-func (o *object) node() string {
-	node, _ := o.selectable.lookup("spec.nodeName")
-	return node
-}
