@@ -152,6 +152,7 @@ linters:
           allow:
             - tripod.dev/tripod/deploy
             - tripod.dev/tripod/hub/api/
+            - tripod.dev/tripod/test/bench/report
             - tripod.dev/tripod/test/browser
             - tripod.dev/tripod/test/directory
             - tripod.dev/tripod/test/freeport

@@ -40,6 +40,10 @@ func benchBackups(ctx context.Context, m measurement) (err error) {
 		fmt.Fprintf(m.plan.Progress, "%s: backup %.1f s, restore %.1f s\n", way.name, trial.Backup.Seconds(), trial.Restore.Seconds())
 		return (trial.Backup + trial.Restore).Seconds(), err
 	}
+	// A lab's first trial is the slowest, whichever way it takes.
+	if _, err := measure(ctx, backupWay{"warming up", scenario.Papers.ByVelero}); err != nil {
+		return err
+	}
 	return report.Measured[backupWay]{Name: row, Unit: "s", Better: report.Lower, Once: true, Measure: measure}.
 		Run(ctx, m.plan, backupWay{"tripod", scenario.Papers.ByPolicy}, backupWay{"velero", scenario.Papers.ByVelero})
 }

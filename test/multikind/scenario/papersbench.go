@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -38,7 +39,7 @@ func (f *Fleet) TryBackup(ctx context.Context, megabytes int, way func(Papers, c
 	return way(p, ctx)
 }
 
-// ByVelero uses Velero's own command line.
+// ByVelero uses Velero's own command line. It stops the old side before the restore, as a run does.
 func (p Papers) ByVelero(ctx context.Context) (trial Trial, _ error) {
 	began := time.Now()
 	_, err := p.Velero(ctx, papersHome, "backup", "create", p.Namespace, "--include-namespaces", p.Namespace, "--storage-location", trialStore, "--snapshot-move-data")
@@ -53,6 +54,11 @@ func (p Papers) ByVelero(ctx context.Context) (trial Trial, _ error) {
 		return trial, err
 	}
 	began = time.Now()
+	for _, stop := range []string{"scale deployment/scribe --replicas 0", "wait pods --selector app=scribe --for delete"} {
+		if _, err := p.In(ctx, papersHome, strings.Fields(stop)...); err != nil {
+			return trial, err
+		}
+	}
 	if _, err := p.Velero(ctx, trialTarget, "restore", "create", p.Namespace, "--from-backup", p.Namespace); err != nil {
 		return trial, err
 	}
@@ -105,7 +111,8 @@ func (p Papers) ByPolicy(ctx context.Context) (trial Trial, _ error) {
 		return trial, err
 	}
 	_, err = p.Kubectl(ctx, nil, "--context", lab.DirectContext(trialTarget), "-n", "velero", "wait", "backups.velero.io/"+good.Name, "--for=create", "--timeout=2m")
-	if err := errors.Join(err, p.awaitPhase(ctx, run, v1alpha1.RunAwaitingApproval)); err != nil {
+	_, checking := p.Kubectl(ctx, nil, "--context", lab.DirectContext(good.CheckedIn), "wait", "namespaces", "--selector", "tripod.dev/backup-of="+p.Namespace, "--for=delete", "--timeout=2m")
+	if err := errors.Join(err, checking, p.awaitPhase(ctx, run, v1alpha1.RunAwaitingApproval)); err != nil {
 		return trial, err
 	}
 	began = time.Now()

@@ -132,10 +132,20 @@ func (s *shop) protection(more ...string) []string {
 		"--port", fmt.Sprint(s.port + 1), "--host", "db." + s.namespace + ".example.test"}, more...)
 }
 
-// connect makes a client that leaves a silent host after 2 s, and waits for a slow answer. Thousands
-// of clients that cancel slow statements and come again wedge PgBouncer for minutes.
 func (s *shop) connect(ctx context.Context) (*pgx.Conn, error) {
-	config, err := pgx.ParseConfig("postgresql://shop:shop@" + *s.target.Load() + "/shop?sslmode=disable&default_query_exec_mode=simple_protocol")
+	return connectToShop(ctx, *s.target.Load())
+}
+
+// connectToCopy passes the pooler by.
+func (s *shop) connectToCopy(ctx context.Context) (*pgx.Conn, error) {
+	host, _, _ := net.SplitHostPort(*s.target.Load()) // send has joined it
+	return connectToShop(ctx, net.JoinHostPort(host, fmt.Sprint(s.port+1)))
+}
+
+// connectToShop makes a client that leaves a silent host after 2 s, and waits for a slow answer. Thousands
+// of clients that cancel slow statements and come again wedge PgBouncer for minutes.
+func connectToShop(ctx context.Context, address string) (*pgx.Conn, error) {
+	config, err := pgx.ParseConfig("postgresql://shop:shop@" + address + "/shop?sslmode=disable&default_query_exec_mode=simple_protocol")
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +179,7 @@ func (s *shop) sql(t *testing.T, statements string) (value string) {
 }
 
 // repeat does work at a pace on a connection, which it makes anew after an error, until ctx ends.
-func (s *shop) repeat(ctx context.Context, every time.Duration, work func(context.Context, *pgx.Conn) error) {
+func (s *shop) repeat(ctx context.Context, every time.Duration, connect func(context.Context) (*pgx.Conn, error), work func(context.Context, *pgx.Conn) error) {
 	var conn *pgx.Conn
 	_ = s.outlive(ctx, rand.N(every))
 	tick := time.NewTicker(every)
@@ -177,7 +187,7 @@ func (s *shop) repeat(ctx context.Context, every time.Duration, work func(contex
 	for ctx.Err() == nil {
 		bounded, cancel := context.WithTimeout(ctx, 2*time.Minute)
 		if conn == nil {
-			conn, _ = s.connect(bounded)
+			conn, _ = connect(bounded)
 		}
 		if conn != nil && work(bounded, conn) != nil {
 			conn.Close(bounded)
@@ -221,7 +231,7 @@ func (s *shop) order(t *testing.T, first int64, clients int) *orders {
 			every = 20 * time.Millisecond
 		}
 		running.Go(func() {
-			s.repeat(ctx, every, func(ctx context.Context, conn *pgx.Conn) error { return o.write(ctx, conn, i) })
+			s.repeat(ctx, every, s.connect, func(ctx context.Context, conn *pgx.Conn) error { return o.write(ctx, conn, i) })
 		})
 	}
 	s.allWrite(t, o)

@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/multikind/fault"
 )
 
@@ -80,24 +83,26 @@ spec:
 // S65: a database's life at the ledger's size and at the chosen one, a JSON line for each figure.
 func TestS65AtASize(t *testing.T) {
 	f := fleet(t)
-	var beside, at []figure
+	var beside, at []report.Row
 	t.Run("small", func(t *testing.T) { beside = f.openShop(t, "small", 30450).lives(t, small) })
 	if chosen.takenOver == 0 || t.Failed() {
 		return
 	}
 	t.Run("chosen", func(t *testing.T) { at = f.openShop(t, "large", 30460).lives(t, chosen) })
 	for i, row := range at {
-		row.Peer, row.Theirs, row.Ratio = "the ledger's size", beside[i].Ours, row.Ours/beside[i].Ours
-		noError(t, emit(os.Stdout, row))
+		if row.Peer, row.Theirs = "the ledger's size", beside[i].Ours; strings.HasSuffix(row.Bench, "/log") {
+			row.Peer, row.Theirs = "asked for", float64(chosen.logPerSecond)
+		}
+		noError(t, row.Print(os.Stdout))
 	}
 }
 
-func (s *shop) lives(t *testing.T, z size) (figures []figure) {
-	note := func(name string, value float64, unit, better string) {
+func (s *shop) lives(t *testing.T, z size) (figures []report.Row) {
+	note := func(name string, value float64, unit string, better report.Better) {
 		s.tell(fmt.Sprintf("%+v: %s: %.2f %s", z, name, value, unit))
-		figures = append(figures, figure{Bench: "size/" + name, Ours: value, Unit: unit, Better: better, Rounds: 1})
+		figures = append(figures, report.Row{Bench: "size/" + name, Ours: value, Unit: unit, Better: better})
 	}
-	took := func(name string, d time.Duration) { note(name, d.Seconds(), "s", "lower") }
+	took := func(name string, d time.Duration) { note(name, d.Seconds(), "s", report.Lower) }
 	app := s.namespace + "/postgres"
 	ready := func() { s.kubectl(t, "hub", "wait tapp/postgres --for condition=Ready --timeout 2h") }
 	s.fill(t, z)
@@ -119,16 +124,16 @@ func (s *shop) lives(t *testing.T, z size) (figures []figure) {
 	s.followName(t)
 	o = s.order(t, 1<<32, z.clients)
 	s.writeLog(t, z.logPerSecond)
-	position := s.sql(t, "SELECT pg_current_wal_lsn()")
+	logRate := s.meterLog(t)
 	began = time.Now()
 	says(t, must(t)(s.Tripodctl(t.Context(), "drill", app)), "Completed")
 	took("drill/duration", time.Since(began))
-	var megabytes float64
-	fmt.Sscan(s.sql(t, "SELECT (pg_current_wal_lsn() - '"+position+"') / 1e6"), &megabytes)
-	note("drill/log", megabytes/time.Since(began).Seconds(), "MB/s", "higher")
+	note("drill/log", logRate(), "MB/s", report.Higher)
 	took("drill/pause", o.pause())
 
 	ready()
+	noError(t, s.outlive(t.Context(), loadBeforeAMove))
+	note("switchover/log", logRate(), "MB/s", report.Higher)
 	o.pause()
 	says(t, must(t)(s.Tripodctl(t.Context(), "switchover", app)), "Completed")
 	s.allWrite(t, o)
@@ -136,6 +141,9 @@ func (s *shop) lives(t *testing.T, z size) (figures []figure) {
 
 	ready()
 	noError(t, s.AwaitNoLossBeside(t.Context(), "north-2"))
+	logRate()
+	noError(t, s.outlive(t.Context(), loadBeforeAMove))
+	note("failover/log", logRate(), "MB/s", report.Higher)
 	o.pause()
 	s.inject(t, fault.Fault{Kind: fault.PowerOff, Center: "north-2"})
 	began = time.Now()
@@ -146,6 +154,24 @@ func (s *shop) lives(t *testing.T, z size) (figures []figure) {
 	noError(t, s.Repair(t.Context()))
 	noError(t, s.AwaitClusters(t.Context()))
 	return figures
+}
+
+// loadBeforeAMove is the time over which the rate of log before a move is measured.
+const loadBeforeAMove = 10 * time.Second
+
+// meterLog returns a function that tells the megabytes of log a second since its last call.
+func (s *shop) meterLog(t *testing.T) func() float64 {
+	read := func() (float64, time.Time) {
+		megabytes, err := strconv.ParseFloat(s.sql(t, "SELECT (pg_current_wal_lsn() - '0/0') / 1e6"), 64)
+		noError(t, err)
+		return megabytes, time.Now()
+	}
+	written, at := read()
+	return func() float64 {
+		before, since := written, at
+		written, at = read()
+		return (written - before) / at.Sub(since).Seconds()
+	}
 }
 
 // fill makes rows of a kilobyte. What is only taken over is unlogged, and so is in no copy.
@@ -174,14 +200,14 @@ func (s *shop) followName(t *testing.T) {
 	})
 }
 
-// writeLog has one client for each megabyte a second replace 850 rows once a second. Smaller
-// transactions would spend their time in the pooler's queue, and write a fifth of that.
+// writeLog has one client for each megabyte a second replace 850 rows once a second. These clients
+// go to the database itself: in the pooler's queue they would wait for seconds.
 func (s *shop) writeLog(t *testing.T, megabytes int) {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	for i := range megabytes {
 		running.Go(func() {
-			s.repeat(t.Context(), time.Second, func(ctx context.Context, conn *pgx.Conn) error {
+			s.repeat(t.Context(), time.Second, s.connectToCopy, func(ctx context.Context, conn *pgx.Conn) error {
 				_, err := conn.Exec(ctx, "UPDATE hot SET n = n + 1, filler = repeat(md5(n::text), 30) WHERE id BETWEEN $1 AND $1 + 849", i*1000)
 				return err
 			})
