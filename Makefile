@@ -160,6 +160,11 @@ scenarios: deps build clients velero ## Every disaster in the lab; ROUNDS=3, ONL
 	cd test/multikind/otlpreceiver && $(GO) build -ldflags '-s -w' -o ../../../bin/ .
 	$(GO) test ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
 
+.PHONY: every-step
+every-step: ## Backups, restores, volumes and standby applications with each fault at each call; make test plays a sample
+	TRIPOD_EVERY_STEP=1 $(GO) test -count 1 -timeout 30m -run 'EveryStep|WhicheverStep' \
+		./backup/controller $(addprefix ./failover/driver/,restore csiaddons hook) ./syncer/objects/controller
+
 .PHONY: performance
 performance: ## Run a benchmark and write its figures into docs/performance.md; OF=bench-store
 	@set -o pipefail; $(MAKE) --no-print-directory $(or $(OF),$(error name a benchmark: make performance OF=bench-store)) | $(GO) run ./test/bench/record -commit $$(git rev-parse --short=7 HEAD)
