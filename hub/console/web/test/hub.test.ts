@@ -90,7 +90,12 @@ async function atSize(admin: Person) {
   };
   const all = page.getByText("All 2,000 applications");
   await timed("follow the making of 500 clusters and 2,000 applications", () => ask("grow").then(() => all.waitFor()));
-  await timed("load the map", () => page.reload().then(() => all.waitFor()));
+  await timed("load the map", () =>
+    page
+      .reload()
+      .then(() => all.waitFor())
+      .then(() => page.getByText("Reading the fleet…").first().waitFor({ state: "detached" })),
+  );
   await admin.inspect("large");
   await timed("open the list", () => admin.go("applications").then(() => admin.sees("1 to 50 of 2000")));
   await timed("filter it", () =>

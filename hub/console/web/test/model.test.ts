@@ -125,6 +125,10 @@ test("the proof of the stop stands before a promotion of the same instant, and a
   assert.equal(skipped!.end, undefined);
 });
 
+test("an application that was just made raises no alarm", () => {
+  assert.equal(survey({ ...well, applications: [app("a", "Available=False:NotReported")] }).verdict.tone, "busy");
+});
+
 test("durations in both languages", () => {
   const said = () => [0.456, 59.94, 312, 7260, 604800].map(duration).join("|").replaceAll("\u00a0", " ");
   assert.equal(said(), "0.46 s|59.9 s|5 min 12 s|2 h 1 min|7 days");

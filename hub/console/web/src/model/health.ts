@@ -59,7 +59,8 @@ export function applicationHealth(app: Application, move: RecoveryRun | undefine
     failed(app, "Ready"),
     failed(app, "ObjectivesMet"),
   ];
-  if (down?.reason === "Forming") return { tone: "busy", label: t("Being set up", "初始化中"), message: down.message };
+  if (down?.reason === "Forming" || down?.reason === "NotReported")
+    return { tone: "busy", label: t("Being set up", "初始化中"), message: down.message };
   const planned = move !== undefined && move.spec.action !== "Failover";
   if (down && !(planned && runHealth(move).tone === "busy")) {
     const writesWait = down.reason === "WritesAwaitStandby";
