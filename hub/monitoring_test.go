@@ -1,7 +1,6 @@
 package hub
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -13,7 +12,6 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"tripod.dev/tripod/test/hubprocess"
 	"tripod.dev/tripod/test/released"
 )
 
@@ -103,22 +101,7 @@ func deployedQueries(t *testing.T) (queries [][2]string) {
 }
 
 func TestAlertsAndDashboardsReadWhatAMemberRegisters(t *testing.T) {
-	member, err := hubprocess.Alone(t.TempDir(), `dns: {listen: "127.0.0.1:0", zones: [example.test]}`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := member.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(member.Stop)
-	var metrics released.Surface
-	hubprocess.Eventually(t, patience, "the member has its metrics", func(context.Context) error {
-		text, err := os.ReadFile(filepath.Join(member.Data, metricsFile))
-		if err == nil {
-			metrics, err = released.Parse(string(text))
-		}
-		return err
-	})
+	metrics := registeredMetrics(t)
 	for _, q := range deployedQueries(t) {
 		if wrong := misreadings(metrics, q[0], q[1]); len(wrong) > 0 {
 			t.Errorf("%s: %s", q[0], strings.Join(wrong, "; "))

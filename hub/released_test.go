@@ -48,7 +48,9 @@ func newTestMember(ctx context.Context, config Config, logger *slog.Logger) (*Me
 	return m, errors.Join(err, os.WriteFile(path+".new", []byte(metrics.String()), 0o600), os.Rename(path+".new", path))
 }
 
-func TestReleasedMetrics(t *testing.T) {
+// registeredMetrics starts a member, and returns its metrics.
+func registeredMetrics(t *testing.T) released.Surface {
+	t.Helper()
 	member, err := hubprocess.Alone(t.TempDir(), `dns: {listen: "127.0.0.1:0", zones: [example.test]}`)
 	if err != nil {
 		t.Fatal(err)
@@ -66,5 +68,9 @@ func TestReleasedMetrics(t *testing.T) {
 		now, err = released.Parse(string(text))
 		return err
 	})
-	released.Hold(t, "tripod-hub.metrics.tsv", now)
+	return now
+}
+
+func TestReleasedMetrics(t *testing.T) {
+	released.Hold(t, "tripod-hub.metrics.tsv", registeredMetrics(t))
 }
