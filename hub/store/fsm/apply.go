@@ -3,6 +3,7 @@ package fsm
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"time"
 
@@ -97,6 +98,9 @@ func (s *Machine) applyEntry(entry *raft.Log) *Result {
 		}
 	} else {
 		s.Metrics.skipped.Inc()
+	}
+	if errors.Is(result.Err, storeerr.ErrHalted) {
+		return result // the next start applies the entry, unless its effects have moved the index
 	}
 	// Commands without effects lock no transaction, so their index is moved here.
 	if s.Index.ConsistentIndex() < entry.Index {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"tripod.dev/tripod/hub/store/commandset"
+	"tripod.dev/tripod/hub/store/failpoint"
 	"tripod.dev/tripod/hub/store/settings"
 	"tripod.dev/tripod/hub/store/storeerr"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
@@ -18,7 +20,12 @@ import (
 
 func testMachine(t *testing.T, dir string) *Machine {
 	t.Helper()
-	m, err := Open(settings.Config{DataDir: dir, Logger: slog.New(slog.DiscardHandler)}.WithDefaults(), NewMetrics())
+	return failingMachine(t, dir, nil)
+}
+
+func failingMachine(t *testing.T, dir string, fail failpoint.Failpoints) *Machine {
+	t.Helper()
+	m, err := Open(settings.Config{DataDir: dir, Fail: fail, Logger: slog.New(slog.DiscardHandler)}.WithDefaults(), NewMetrics())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,6 +70,36 @@ func TestUnknownCommandStopsTheMachine(t *testing.T) {
 	}
 	if m.KV.Rev() != 2 || m.Index.ConsistentIndex() != 5 {
 		t.Fatalf("revision %d, index %d after the unknown entry, want 2, 5", m.KV.Rev(), m.Index.ConsistentIndex())
+	}
+}
+
+func TestAnEntryInWhichTheMachineStopsIsAppliedOnce(t *testing.T) {
+	for _, point := range []failpoint.Point{failpoint.BeforeApply, failpoint.BeforeCompact, failpoint.AfterCompact, failpoint.AfterApply} {
+		t.Run(string(point), func(t *testing.T) {
+			var armed atomic.Bool
+			dir := t.TempDir()
+			m := failingMachine(t, dir, func(at failpoint.Point) error {
+				if at == point && armed.Load() {
+					return errors.New("the disk fails")
+				}
+				return nil
+			})
+			m.ApplyBatch([]*raft.Log{entry(t, 5, put("a")), entry(t, 6, put("b"))})
+			armed.Store(true)
+			rest := []*raft.Log{entry(t, 7, commandset.Compact(&pb.CompactionRequest{Revision: 3})), entry(t, 8, put("c"))}
+			m.ApplyBatch(rest)
+			if err := m.Close(); err != nil || !m.Halted.Load() {
+				t.Fatalf("halted: %v, closed with %v", m.Halted.Load(), err)
+			}
+			m = testMachine(t, dir)
+			m.ApplyBatch(rest)
+			if m.KV.FirstRev() != 3 || m.KV.Rev() != 4 {
+				t.Errorf("revision %d, compacted at %d after the next start, want 4 and 3", m.KV.Rev(), m.KV.FirstRev())
+			}
+			if err := m.Close(); err != nil {
+				t.Fatal(err)
+			}
+		})
 	}
 }
 
