@@ -112,6 +112,29 @@ func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
 	})
 }
 
+// A replica connects by itself to the former primary's address, and receives the new primary's
+// log from there until the moment at which it is stopped. That log is no divergence.
+func TestAReplicaThatReceivesUntilItIsStoppedIsNotAhead(t *testing.T) {
+	f := newFleet(t, "north-1", "north-2", "south-1")
+	f.form()
+	l := &ledger{}
+	f.start(l, "north-1")
+	f.silence("south-1", true)
+	f.closeDown("north-1", "north-2", l)
+	f.takeOver("north-1", "north-2")
+	stamp := f.decide(func() { f.syncSet = []string{"north-2"} })
+	f.must("north-2", agentv1.Verb_VERB_SET_SYNC_SET, func(d *agentv1.Directive) { stamp(d); d.Role.SyncSet = []string{"north-2"} })
+	stop := f.start(l, "north-2")
+	promoted := f.position("north-2")
+	wait(t, 30*time.Second, "south-1 receives through north-1", func() bool { return f.received("south-1") > promoted })
+
+	f.silence("south-1", false)
+	f.grow("north-2", "north-2", "south-1")
+	close(stop)
+	<-l.done
+	f.mustHold("south-1", l.acked)
+}
+
 // writeInVain shows that a primary that is not open acknowledges nothing.
 func (f *fleet) writeInVain(name string) {
 	f.t.Helper()

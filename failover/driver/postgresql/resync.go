@@ -29,14 +29,8 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (_ dri
 		return driver.Resynced{Method: driver.MethodNone, Observation: o}, err
 	}
 	own := d.ownOrigins(ctx, &g)
-	src, err := d.readSource(ctx, c)
+	src, err := d.haltBeside(ctx, &g)
 	if err != nil {
-		return driver.Resynced{}, fmt.Errorf("dataset %s: %w", c.Dataset.Key(), err)
-	}
-	if err := src.check(c); err != nil {
-		return driver.Resynced{}, err
-	}
-	if err := g.halt(ctx); err != nil {
 		return driver.Resynced{}, err
 	}
 	found, err := g.measure(ctx, src.facts)
@@ -89,6 +83,21 @@ func (d *Driver) followsAlready(ctx context.Context, g *guarded) (o driver.Obser
 // follows is true for a replica that was told to follow address.
 func follows(s *agentv1.GuardStatus, address string) bool {
 	return s.GetMode() == agentv1.DatabaseMode_DATABASE_MODE_REPLICA && s.GetFollows() == address
+}
+
+// haltBeside stops this copy and returns the source to measure it against. The source is asked
+// first, so that no copy is stopped for a primary that cannot be followed. A replica receives
+// until it stops, also through another replica, and would seem ahead of that first answer.
+func (d *Driver) haltBeside(ctx context.Context, g *guarded) (source, error) {
+	src, err := d.provenSource(ctx, g.Call)
+	if err != nil {
+		return src, err
+	}
+	received := g.Status.GetMode() == agentv1.DatabaseMode_DATABASE_MODE_REPLICA
+	if err := g.halt(ctx); err != nil || !received {
+		return src, err
+	}
+	return d.provenSource(ctx, g.Call)
 }
 
 // halt stops what runs. A former primary is killed: stopping it in order would

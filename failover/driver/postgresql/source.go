@@ -47,6 +47,15 @@ func (s source) origins() map[int64]string {
 	return all
 }
 
+// provenSource reads the source, which must be the primary of the call's epoch.
+func (d *Driver) provenSource(ctx context.Context, c driver.Call) (source, error) {
+	src, err := d.readSource(ctx, c)
+	if err != nil {
+		return src, fmt.Errorf("dataset %s: %w", c.Dataset.Key(), err)
+	}
+	return src, src.check(c)
+}
+
 // readSource asks the primary. It also makes the primary write a checkpoint:
 // before the first one after a promotion, pg_rewind takes the primary's
 // timeline for the old one.
