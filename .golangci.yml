@@ -67,6 +67,10 @@ linters:
           allow: [tripod.dev/tripod/hub/api/]
           deny:
             - {pkg: tripod.dev/tripod, desc: the kinds import nothing of ours}
+        internal:
+          files: ["**/internal/**", "!$test"]
+          deny:
+            - {pkg: tripod.dev/tripod, desc: what every program may import imports nothing of ours}
         pure:
           files:
             - "**/placement/*.go"

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"tripod.dev/tripod/internal/durable"
 )
 
 // mend has the plain contexts of a kubeconfig lead to a member that answers now.
@@ -47,7 +47,7 @@ func (k kubeconfig) mend(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("encode the kubeconfig: %w", err)
 	}
-	if err := replaceFile(k.refresh, text); err != nil {
+	if err := durable.WriteConcurrently(k.refresh, text); err != nil {
 		return fmt.Errorf("replace the kubeconfig: %w", err)
 	}
 	fmt.Fprintf(out, "%s leads to a member that answers: %d contexts changed\n", k.refresh, changed)
@@ -62,20 +62,4 @@ func authorityOf(config *clientcmdapi.Config, members []fleetMember) []byte {
 		}
 	}
 	return nil
-}
-
-func replaceFile(path string, text []byte) error {
-	next, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*") // mode 0600
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(next.Name()) }() // gone already when all went well
-	if _, err = next.Write(text); err != nil {
-		_ = next.Close()
-		return err
-	}
-	if err := next.Close(); err != nil {
-		return err
-	}
-	return os.Rename(next.Name(), path)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/hub/api/audittrail"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // output is the file that is written.
@@ -119,7 +120,7 @@ func (l *Log) createLocked() error {
 	if err := l.sealLocked(audittrail.Begin, ""); err != nil {
 		return err
 	}
-	return syncFolder(filepath.Dir(l.config.Path))
+	return durable.SyncDir(filepath.Dir(l.config.Path))
 }
 
 // rotateLocked ends the file, begins another one, and deletes what is too old.
@@ -196,12 +197,4 @@ func (l *Log) pruneLocked() {
 			l.config.Logger.Warn("an old audit file is not deleted", "path", name, "error", err)
 		}
 	}
-}
-
-func syncFolder(path string) error {
-	folder, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(folder.Sync(), folder.Close())
 }

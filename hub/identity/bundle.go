@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/hub/encryption"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // Bundle is what all members of a hub share. Whoever has it can be any of them.
@@ -222,30 +223,8 @@ func writeBundle(directory string, b *Bundle) error {
 
 // writeFile replaces path by data, mode 0600, atomically and durably.
 func writeFile(path string, data []byte) error {
-	directory := filepath.Dir(path)
-	temporary, err := os.CreateTemp(directory, "."+filepath.Base(path)+"-*")
-	if err != nil {
-		return fmt.Errorf("identity: write %s: %w", path, err)
-	}
-	defer func() { _ = os.Remove(temporary.Name()) }() // gone already after the rename
-	_, err = temporary.Write(data)
-	err = errors.Join(err, temporary.Sync(), temporary.Close())
-	if err == nil {
-		err = os.Rename(temporary.Name(), path)
-	}
-	if err == nil {
-		err = syncDirectory(directory)
-	}
-	if err != nil {
+	if err := durable.WriteConcurrently(path, data); err != nil {
 		return fmt.Errorf("identity: write %s: %w", path, err)
 	}
 	return nil
-}
-
-func syncDirectory(path string) error {
-	directory, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(directory.Sync(), directory.Close())
 }

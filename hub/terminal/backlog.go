@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // The backlog is a folder with the sessions whose beginning or end the store has not taken. Without
@@ -27,7 +28,8 @@ func (t *Terminals) backlogPath(name string) string {
 // postpone replaces a session in the backlog.
 func (t *Terminals) postpone(object *v1alpha1.TerminalSession) {
 	text, _ := json.Marshal(object) // an API type
-	if err := writeDurably(t.backlogPath(object.Name), text); err != nil {
+	path := t.backlogPath(object.Name)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), durable.WriteConcurrently(path, text)); err != nil {
 		t.config.Logger.Error("terminal session is neither in the hub nor on the disk", "session", object.Name, "error", err)
 	}
 }

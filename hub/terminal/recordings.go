@@ -18,6 +18,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/cryptfile"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // A session has two files, so that its key can be wrapped anew while the recording stays as it is.
@@ -75,7 +76,7 @@ func (s *recordings) create(ctx context.Context, session *v1alpha1.TerminalSessi
 	s.used.Add(leastCharge)
 	r, err := newRecording(s, file, key, session.Name)
 	if err == nil {
-		err = writeDurably(s.path(session.Name, suffixKey), key.Wrapped)
+		err = durable.WriteConcurrently(s.path(session.Name, suffixKey), key.Wrapped)
 	}
 	if err != nil {
 		_ = file.Close() // it is removed
@@ -83,29 +84,6 @@ func (s *recordings) create(ctx context.Context, session *v1alpha1.TerminalSessi
 		return nil, err
 	}
 	return r, nil
-}
-
-// writeDurably replaces a file at once.
-func writeDurably(path string, content []byte) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
-	}
-	file, err := os.CreateTemp(filepath.Dir(path), "new-*") // mode 0600
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(content)
-	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
-		err = os.Rename(file.Name(), path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(file.Name()))
-	}
-	folder, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(folder.Sync(), folder.Close())
 }
 
 func (s *recordings) remove(name string) {
@@ -197,7 +175,7 @@ func (t *Terminals) Rewrap(ctx context.Context) error {
 			t.config.Logger.Warn("recording of a terminal session cannot be opened", "session", name, "error", lost)
 		} else if key.Stale {
 			if key, err = key.Rewrap(ctx, s.keys); err == nil {
-				err = writeDurably(s.path(name, suffixKey), key.Wrapped)
+				err = durable.WriteConcurrently(s.path(name, suffixKey), key.Wrapped)
 			}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver/mariadb/gtid"
 	"tripod.dev/tripod/failover/driver/mariadb/server"
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -145,7 +145,7 @@ func (c copies) build(ctx context.Context, domain uint32, fill func(*daemon) err
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(folder))
 	}
-	return volume.WriteFile(filepath.Join(folder, unused), nil, 0o600)
+	return durable.WriteFile(filepath.Join(folder, unused), nil, 0o600)
 }
 
 // flush makes durable what MariaDB writes without a sync of its own.
@@ -154,7 +154,7 @@ func flush(folder string) error {
 		if err != nil {
 			return err
 		}
-		return volume.SyncDir(path) // a file as well
+		return durable.SyncDir(path) // a file as well
 	})
 }
 
@@ -166,7 +166,7 @@ func (c copies) swap(old string) error {
 	if err := os.Rename(c.data(), old); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return errors.Join(volume.SyncDir(filepath.Dir(old)), c.finishSwap())
+	return errors.Join(durable.SyncDir(filepath.Dir(old)), c.finishSwap())
 }
 
 // finishSwap also ends a swap that a crash has interrupted.
@@ -176,7 +176,7 @@ func (c copies) finishSwap() error {
 			return err
 		}
 	}
-	if err := volume.SyncDir(c.Volume.Path()); err != nil || !exists(c.data(unused)) {
+	if err := durable.SyncDir(c.Volume.Path()); err != nil || !exists(c.data(unused)) {
 		return err
 	}
 	return os.RemoveAll(c.Volume.Path(going))

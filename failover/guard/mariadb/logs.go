@@ -11,7 +11,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver/mariadb/gtid"
 	"tripod.dev/tripod/failover/guard/mariadb/binlog"
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // Names in the copy's folder.
@@ -120,7 +120,7 @@ func (p *place) salvage(ctx context.Context) (gtid.History, error) {
 	if err := errors.Join(err, file.Sync(), file.Close(), p.own(file.Name())); err != nil {
 		return nil, fmt.Errorf("salvage the relay log: %w", err)
 	}
-	if err := errors.Join(os.Rename(file.Name(), p.data(salvaged)), volume.SyncDir(p.data())); err != nil {
+	if err := errors.Join(os.Rename(file.Name(), p.data(salvaged)), durable.SyncDir(p.data())); err != nil {
 		return nil, err
 	}
 	relays, err := p.series(relayLogs)

@@ -12,7 +12,7 @@ import (
 	"tripod.dev/tripod/failover/driver/mariadb/gtid"
 	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard/mariadb/binlog"
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -128,5 +128,5 @@ func keep(file, folder string) error {
 	if err := errors.Join(err, out.Sync(), out.Close()); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(out.Name(), kept), volume.SyncDir(folder), volume.SyncDir(filepath.Dir(folder)))
+	return errors.Join(os.Rename(out.Name(), kept), durable.SyncDir(folder), durable.SyncDir(filepath.Dir(folder)))
 }

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver/mariadb/server"
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // ownConnections are kept from the clients' user, for guard, agent and standbys.
@@ -74,7 +74,7 @@ func (p *place) network() ([]string, error) {
 	if !exists(pair) {
 		content, err := selfSigned(p.Cluster)
 		if err == nil {
-			err = volume.WriteFile(pair, content, 0o600)
+			err = durable.WriteFile(pair, content, 0o600)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("make the database's certificate: %w", err)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -48,7 +48,7 @@ func (a adopter) adopt(ctx context.Context, s *agentv1.DatabaseSettings) error {
 		if err := a.check(); err != nil {
 			return fmt.Errorf("%s is not taken over, and nothing was changed: %w", a.cfg.Adopt, err)
 		}
-		if err := volume.WriteFile(a.begun(), nil, 0o600); err != nil {
+		if err := durable.WriteFile(a.begun(), nil, 0o600); err != nil {
 			return err
 		}
 	}
@@ -115,7 +115,7 @@ func (a adopter) giveBack(ctx context.Context) error {
 		if err := a.dropOwn(ctx, "-D", a.data(), "--config-file="+a.configuration(), "--synchronous_standby_names="); err != nil {
 			return err
 		}
-		if err := volume.WriteFile(a.returning(), nil, 0o600); err != nil {
+		if err := durable.WriteFile(a.returning(), nil, 0o600); err != nil {
 			return err
 		}
 	}

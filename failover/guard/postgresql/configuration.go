@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -155,16 +155,13 @@ func (p *place) setStandbySignal(on bool) error {
 // it away in the moment it appears, as PostgreSQL does with a promotion's.
 func (p *place) writeOwned(path string, b []byte, mode os.FileMode) error {
 	fresh := path + ".tripod"
-	if err := volume.WriteFile(fresh, b, mode); err != nil {
+	if err := durable.WriteFile(fresh, b, mode); err != nil {
 		return err
 	}
 	if err := p.own(fresh); err != nil {
 		return err
 	}
-	if err := os.Rename(fresh, path); err != nil {
-		return err
-	}
-	return volume.SyncDir(filepath.Dir(path))
+	return durable.Rename(fresh, path)
 }
 
 func (p *place) own(path string) error {

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -123,7 +123,7 @@ func (e *Copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	if err := os.Rename(fresh, e.data()); err != nil {
 		return err
 	}
-	return volume.SyncDir(e.volume.Path())
+	return durable.SyncDir(e.volume.Path())
 }
 
 // alreadyFormed finds a copy that was made just before a crash. Any other data

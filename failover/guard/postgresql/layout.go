@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // A database that is taken over moves from its own folder to the guard's, and back at a release.
@@ -49,7 +49,7 @@ func (l layout) moveIn() error {
 	if err := os.MkdirAll(l.own, 0o755); err != nil {
 		return err
 	}
-	return errors.Join(volume.WriteFile(filepath.Join(l.own, signpost), []byte(signpostText), 0o644), volume.SyncDir(filepath.Dir(l.own)), volume.SyncDir(l.root))
+	return errors.Join(durable.WriteFile(filepath.Join(l.own, signpost), []byte(signpostText), 0o644), durable.SyncDir(filepath.Dir(l.own)), durable.SyncDir(l.root))
 }
 
 // moveOut is the way back, also on a standby's volume, which never had the database's own folder.
@@ -61,13 +61,13 @@ func (l layout) moveOut() error {
 		if err := moveEntries(l.data, l.root, false); err != nil {
 			return err
 		}
-		return errors.Join(os.Remove(l.data), volume.SyncDir(l.root))
+		return errors.Join(os.Remove(l.data), durable.SyncDir(l.root))
 	}
 	err := errors.Join(os.MkdirAll(filepath.Dir(l.own), 0o755), os.RemoveAll(filepath.Join(l.own, signpost)), removeEmpty(l.own))
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(l.data, l.own), volume.SyncDir(filepath.Dir(l.own)), volume.SyncDir(l.root))
+	return errors.Join(os.Rename(l.data, l.own), durable.SyncDir(filepath.Dir(l.own)), durable.SyncDir(l.root))
 }
 
 // moveEntries moves a database between a volume's root and a folder.
@@ -86,7 +86,7 @@ func moveEntries(from, to string, vitalFirst bool) error {
 				return fmt.Errorf("move the database: %w", err)
 			}
 		}
-		if err := errors.Join(volume.SyncDir(to), volume.SyncDir(from)); err != nil {
+		if err := errors.Join(durable.SyncDir(to), durable.SyncDir(from)); err != nil {
 			return err
 		}
 	}

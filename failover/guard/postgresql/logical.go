@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -49,5 +49,5 @@ func (p *place) dropLogicalSlots() error {
 			return err
 		}
 	}
-	return volume.SyncDir(p.data("pg_replslot"))
+	return durable.SyncDir(p.data("pg_replslot"))
 }

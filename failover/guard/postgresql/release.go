@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"tripod.dev/tripod/failover/guard/unguarded"
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // releasedFolder holds the configuration of a database without a guard. Only Release makes it, so
@@ -100,7 +100,7 @@ func (e *Copies) writeReleased() error {
 			return err
 		}
 	}
-	return errors.Join(e.writeSettings(filepath.Join(to, "postgresql.conf"), settings), volume.SyncDir(e.volume.Path()))
+	return errors.Join(e.writeSettings(filepath.Join(to, "postgresql.conf"), settings), durable.SyncDir(e.volume.Path()))
 }
 
 // RemoveGuardFiles ends a release. Log that was kept aside is the users' data, and stays.

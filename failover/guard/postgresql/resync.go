@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
-	"tripod.dev/tripod/failover/guard/volume"
+	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -132,10 +132,10 @@ func (e *Copies) keepLog(ctx context.Context, source *agentv1.SourceFacts, epoch
 	}
 	note := fmt.Sprintf("fork: timeline %d at %v\nown timeline: %d\nsource: %s timeline %d\nepoch: %d\n",
 		timeline, at, own.Current, source.GetAddress(), source.GetTimeline(), epoch)
-	if err := volume.WriteFile(filepath.Join(folder, "fork.txt"), []byte(note), 0o600); err != nil {
+	if err := durable.WriteFile(filepath.Join(folder, "fork.txt"), []byte(note), 0o600); err != nil {
 		return err
 	}
-	return volume.SyncDir(filepath.Dir(folder))
+	return durable.SyncDir(filepath.Dir(folder))
 }
 
 func copyFile(from, to string) error {
@@ -211,7 +211,7 @@ func (e *Copies) recoverSwap() error {
 			return err
 		}
 	}
-	if err := volume.SyncDir(e.volume.Path()); err != nil {
+	if err := durable.SyncDir(e.volume.Path()); err != nil {
 		return err
 	}
 	var errs []error

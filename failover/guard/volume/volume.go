@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"tripod.dev/tripod/internal/durable"
 )
 
 // Volume is a folder that one guard holds exclusively.
@@ -64,7 +66,7 @@ func Peek(dir string, m any) error { return (&Volume{dir: dir}).Load(m) }
 
 // Forget removes the guard's folder, the memory first: after a crash, a memory has all its files.
 func (v *Volume) Forget() error {
-	if err := errors.Join(os.RemoveAll(v.state()), SyncDir(v.Path("tripod"))); err != nil {
+	if err := errors.Join(os.RemoveAll(v.state()), durable.SyncDir(v.Path("tripod"))); err != nil {
 		return err
 	}
 	return os.RemoveAll(v.Path("tripod"))
@@ -76,36 +78,8 @@ func (v *Volume) Save(m any) error {
 	if err != nil {
 		return fmt.Errorf("encode the memory of the volume: %w", err)
 	}
-	if err := WriteFile(v.state(), b, 0o600); err != nil {
+	if err := durable.WriteFile(v.state(), b, 0o600); err != nil {
 		return fmt.Errorf("keep the memory of the volume: %w", err)
 	}
 	return nil
-}
-
-// WriteFile replaces a file whole and makes it durable.
-func WriteFile(path string, b []byte, mode os.FileMode) error {
-	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, mode)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
-	}
-	return SyncDir(filepath.Dir(path))
-}
-
-// SyncDir makes renames in a folder durable.
-func SyncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"tripod.dev/tripod/hub/store/dbfile"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // A disk that was put back from an old copy looks like any other to its member. What
@@ -125,7 +125,7 @@ func (a *Acquaintances) save() error {
 	defer a.mu.Unlock()
 	text, err := json.Marshal(a.known)
 	if err == nil {
-		err = dbfile.WriteDurably(a.path, text)
+		err = durable.WriteFile(a.path, text, 0o600)
 	}
 	if err != nil {
 		return fmt.Errorf("store: keep what is known of the other members: %w", err)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"tripod.dev/tripod/hub/store/dbfile"
 	"tripod.dev/tripod/hub/store/storeerr"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // Raft rests on it that a member remembers: what it voted, and what it acknowledged. One
@@ -167,7 +167,7 @@ func Create(dataDir string, first Record) (*File, error) {
 func (a *File) Become(next Record) error {
 	text, err := json.Marshal(next)
 	if err == nil {
-		err = dbfile.WriteDurably(a.path, append(text, '\n'))
+		err = durable.WriteFile(a.path, append(text, '\n'), 0o600)
 	}
 	if err != nil {
 		return fmt.Errorf("store: keep whether this member was admitted: %w", err)

@@ -15,11 +15,11 @@ import (
 	"tripod.dev/tripod/hub/kernel"
 	"tripod.dev/tripod/hub/store/admission"
 	"tripod.dev/tripod/hub/store/commandset"
-	"tripod.dev/tripod/hub/store/dbfile"
 	"tripod.dev/tripod/hub/store/fsm"
 	"tripod.dev/tripod/hub/store/logbridge"
 	"tripod.dev/tripod/hub/store/settings"
 	"tripod.dev/tripod/hub/store/storeerr"
+	"tripod.dev/tripod/internal/durable"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
 )
 
@@ -372,18 +372,18 @@ func (b *base) install(dataDir string) error {
 	}
 	b.installed = true
 	if _, err := os.Stat(dataDir); errors.Is(err, os.ErrNotExist) {
-		return dbfile.Replace(b.config.DataDir, dataDir)
+		return durable.Rename(b.config.DataDir, dataDir)
 	}
 	kept := fmt.Sprintf("%s.before-incarnation-%d", dataDir, incarnation)
 	// In one step where the file system can, so that there is no moment without a
 	// data directory.
 	if err := kernel.Exchange(b.config.DataDir, dataDir); err == nil {
-		return dbfile.Replace(b.config.DataDir, kept)
+		return durable.Rename(b.config.DataDir, kept)
 	}
 	if err := os.Rename(dataDir, kept); err != nil {
 		return fmt.Errorf("store: keep the old data: %w", err)
 	}
-	return dbfile.Replace(b.config.DataDir, dataDir)
+	return durable.Rename(b.config.DataDir, dataDir)
 }
 
 func (b *base) close() error {

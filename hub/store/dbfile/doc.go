@@ -1,2 +1,2 @@
-// Package dbfile checks a bbolt file before it is opened, and replaces files durably.
+// Package dbfile checks a bbolt file before it is opened.
 package dbfile

@@ -18,9 +18,9 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
-	"tripod.dev/tripod/hub/store/dbfile"
 	"tripod.dev/tripod/hub/store/failpoint"
 	"tripod.dev/tripod/hub/store/storeerr"
+	"tripod.dev/tripod/internal/durable"
 )
 
 // A snapshot is the magic, the length of the bbolt file (8 bytes, big endian),
@@ -122,7 +122,7 @@ func (s *Machine) Restore(source io.ReadCloser) error {
 	if err := s.Fail.At(failpoint.DuringRestore); err != nil {
 		return err
 	}
-	if err := dbfile.Replace(received, s.Path); err != nil {
+	if err := durable.Rename(received, s.Path); err != nil {
 		return err
 	}
 	if err := s.Fail.At(failpoint.AfterRestore); err != nil {
