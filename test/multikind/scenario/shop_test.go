@@ -52,7 +52,8 @@ spec:
         - |
           echo wrapped:x:1001:1001::/: >> /etc/passwd; as="chroot --userspec=1001:1001 /"; conf=/opt/bitnami/postgresql/conf
           mkdir -p $conf; chown 1001 /bitnami/postgresql /run/postgresql; echo "$POSTGRES_POSTGRES_PASSWORD" > $conf/password
-          printf "listen_addresses = '*'\nwork_mem = 7MB\nmax_wal_size = 2GB\nfsync = off\n" > $conf/postgresql.conf
+          printf "listen_addresses = '*'\nwork_mem = 7MB\nfsync = off\n" > $conf/postgresql.conf
+          printf "shared_buffers = 512MB\nmax_wal_size = 2GB\nwal_init_zero = off\n" >> $conf/postgresql.conf
           printf "local all all md5\nhost shop shop all md5\n" > $conf/pg_hba.conf
           if [ ! -e $PGDATA ]; then
             $as initdb -N -U postgres --pwfile=$conf/password
@@ -217,7 +218,7 @@ type orders struct {
 	written []time.Time
 }
 
-// order starts clients. The first one writes every 20 ms, and so measures pauses; the others every 2 s.
+// order starts clients. The first one writes every 20 ms, and so measures pauses; the others every 5 s.
 func (s *shop) order(t *testing.T, first int64, clients int) *orders {
 	o := &orders{last: time.Now(), written: make([]time.Time, clients)}
 	o.next.Store(first)
@@ -226,7 +227,7 @@ func (s *shop) order(t *testing.T, first int64, clients int) *orders {
 	o.stop = func() { cancel(); running.Wait() }
 	t.Cleanup(o.stop)
 	for i := range clients {
-		every := 2 * time.Second
+		every := 5 * time.Second
 		if i == 0 {
 			every = 20 * time.Millisecond
 		}

@@ -174,12 +174,16 @@ func (s *shop) meterLog(t *testing.T) func() float64 {
 	}
 }
 
-// fill makes rows of a kilobyte. What is only taken over is unlogged, and so is in no copy.
+// A writer of log replaces hotRows rows of hotDigests MD5 digests each: a megabyte.
+const hotRows, hotDigests = 260, 120
+
+// fill makes rows of a kilobyte. What is only taken over is unlogged, and so is in no copy. A hot
+// row has room for its next version in its page: writers that extend one table wait for each other.
 func (s *shop) fill(t *testing.T, z size) {
 	const rows = "AS SELECT id, 0 AS n, repeat(md5(id::text), 30) AS filler FROM generate_series(1, %d * 1024) id;"
-	hot := min(z.copied, 64)
-	s.sql(t, fmt.Sprintf("CREATE TABLE hot "+rows+"CREATE INDEX ON hot (id); CREATE TABLE cold "+rows+"CREATE UNLOGGED TABLE ballast "+rows,
-		hot, z.copied-hot, max(0, z.takenOver-z.copied)))
+	s.sql(t, fmt.Sprintf("CREATE TABLE cold "+rows+"CREATE UNLOGGED TABLE ballast "+rows, z.copied, max(0, z.takenOver-z.copied)))
+	s.sql(t, fmt.Sprintf(`CREATE TABLE hot (id int PRIMARY KEY, n int, filler text) WITH (fillfactor = 50, toast_tuple_target = 8160);
+		INSERT INTO hot SELECT id, 0, repeat(md5(id::text), %d) FROM generate_series(1, %d) id; ANALYZE hot`, hotDigests, z.logPerSecond*hotRows))
 }
 
 // followName sends clients to the pooler that the remote center's hub member names.
@@ -200,7 +204,7 @@ func (s *shop) followName(t *testing.T) {
 	})
 }
 
-// writeLog has one client for each megabyte a second replace 850 rows once a second. These clients
+// writeLog has one client for each megabyte a second replace its rows once a second. These clients
 // go to the database itself: in the pooler's queue they would wait for seconds.
 func (s *shop) writeLog(t *testing.T, megabytes int) {
 	var running sync.WaitGroup
@@ -208,7 +212,7 @@ func (s *shop) writeLog(t *testing.T, megabytes int) {
 	for i := range megabytes {
 		running.Go(func() {
 			s.repeat(t.Context(), time.Second, s.connectToCopy, func(ctx context.Context, conn *pgx.Conn) error {
-				_, err := conn.Exec(ctx, "UPDATE hot SET n = n + 1, filler = repeat(md5(n::text), 30) WHERE id BETWEEN $1 AND $1 + 849", i*1000)
+				_, err := conn.Exec(ctx, "UPDATE hot SET n = n + 1, filler = repeat(md5(n::text), $1) WHERE id > $2 AND id <= $3", hotDigests, i*hotRows, (i+1)*hotRows)
 				return err
 			})
 		})

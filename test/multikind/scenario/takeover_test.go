@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -27,6 +28,8 @@ func TestS64ATakeoverIsKilledAtEveryStep(t *testing.T) {
 	_, err := s.Tripodctl(t.Context(), "protect", "bitnami/postgres", "--cluster", "north-1", "--to", "south-1", "--tls-secret", "absent", "--yes")
 	saysError(t, err, "needs a second cluster in region north", "has the node port 30432", "no Secret bitnami/absent", "nothing was changed")
 	says(t, must(t)(s.Tripodctl(t.Context(), s.protection()...)), "restart pod postgres-0", "The guard sets these itself", "fsync", "label namespace bitnami", "Nothing was changed")
+	says(t, s.onATerminal(t, "east-1\nnorth-2, South-1\n", "protect bitnami/postgres --cluster north-1 --port 30441"),
+		"south-1 (region south, asynchronous)", `"east-1" is not in the list`, "--to north-2,south-1 gives this answer", "restart pod postgres-0")
 
 	const podsUID = "get pod/postgres-0 -o jsonpath={.metadata.uid}"
 	pod, manifests := s.kubectl(t, "direct-north-1", podsUID), must(t)(s.Tripodctl(t.Context(), s.protection("-o", "yaml")...))
@@ -63,4 +66,17 @@ func TestS64ATakeoverIsKilledAtEveryStep(t *testing.T) {
 	// A hash of this size does not fit into a container's own /dev/shm.
 	s.sql(t, `CREATE UNLOGGED TABLE a AS SELECT g id, repeat('a', 150) f FROM generate_series(1, 450000) g; ANALYZE a;
 		SET work_mem = '64MB'; SELECT count(*), max(length(a.f || b.f)) FROM a JOIN a b USING (id)`)
+}
+
+// onATerminal runs tripodctl on a pseudo-terminal at which a person types, and returns the screen.
+func (f *Fleet) onATerminal(t *testing.T, typed, arguments string) string {
+	t.Helper()
+	tripodctl := f.prepare(t.Context(), "tripodctl")
+	terminal := exec.CommandContext(t.Context(), "script", "--quiet", "--return", "--command", `"$TRIPODCTL" `+arguments, "/dev/null")
+	terminal.Env, terminal.Stdin = append(tripodctl.Env, "TRIPODCTL="+tripodctl.Path), strings.NewReader(typed)
+	screen, err := terminal.CombinedOutput()
+	if err != nil {
+		t.Fatalf("tripodctl %s on a terminal: %v\n%s", arguments, err, screen)
+	}
+	return string(screen)
 }
