@@ -20,6 +20,6 @@ maxPods: 250
 # Images come from the lab, not from a registry: what is removed cannot be pulled again.
 imageGCHighThresholdPercent: 100
 imageGCLowThresholdPercent: 99
-evictionHard: {memory.available: 100Mi, nodefs.available: 1%, imagefs.available: 1%}
+evictionHard: {memory.available: 100Mi, nodefs.available: 200Mi, imagefs.available: 200Mi}
 containerLogMaxSize: 10Mi
 logging: {verbosity: 1}
