@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -101,6 +103,26 @@ func TestS70MariaDBLosesPower(t *testing.T) {
 	audit(t, b)
 }
 
+// cancelCommits cancels every commit of the ledger's clients that waits in a center. Only the first
+// commit of a group waits for the standby, and that need not be the commit of a client that cancels.
+func (f *Fleet) cancelCommits(ctx context.Context, center string) error {
+	config, err := f.ledgerConfig(ctx)
+	if err != nil {
+		return err
+	}
+	session, err := traffic.DialMariaDB(ctx, net.JoinHostPort(f.address(center), mariadb.Port), config)
+	if err != nil {
+		return err
+	}
+	defer session.HangUp()
+	var waiting string
+	err = session.QueryRowContext(ctx, "SELECT coalesce(group_concat(id SEPARATOR ' '), '') FROM information_schema.PROCESSLIST WHERE info = 'COMMIT'").Scan(&waiting)
+	for id := range strings.FieldsSeq(waiting) {
+		_, _ = session.ExecContext(ctx, "KILL QUERY "+id) // its client may have gone meanwhile
+	}
+	return err
+}
+
 func TestS71MariaDBIsCutOff(t *testing.T) {
 	f := mariadbFleet(t)
 	primary, standby, _ := f.pair(t)
@@ -108,6 +130,9 @@ func TestS71MariaDBIsCutOff(t *testing.T) {
 	noError(t, cancelling.AwaitTransfers(t.Context(), 50, time.Minute))
 	f.cut(t, [2]string{primary, standby})
 	noError(t, f.await(t.Context(), time.Minute, "the dataset counts commits that were answered early", func(ctx context.Context) (string, error) {
+		if err := f.cancelCommits(ctx, primary); err != nil {
+			return "", err
+		}
 		d, err := f.Dataset(ctx)
 		if err != nil {
 			return "", err

@@ -65,7 +65,7 @@ func TestS56ThreeWaysInOnePlan(t *testing.T) {
 	f.lostNoMore(t, heir, lines, loss.Wall, *runs[1].Status.Datasets[0].LossSeconds)
 	restored := runs[2].Status.Datasets[0]
 	p.hold(t, restored.Target, "first")
-	says(t, must(t)(f.Tripodctl(t.Context(), "run", runs[2].Name)), "backup "+survivor.Name+" is restored")
+	says(t, must(t)(f.Tripodctl(t.Context(), "run", runs[2].Name)), "restores backup "+survivor.Name, "the backup is restored")
 	if age := loss.Wall.Sub(survivor.StartedAt.Time); float64(*restored.LossSeconds) < age.Seconds() {
 		t.Errorf("the papers' RPO is %d s, and their backup was %v old", *restored.LossSeconds, age)
 	}
