@@ -73,7 +73,8 @@ func (f *Fleet) onATerminal(t *testing.T, typed, arguments string) string {
 	t.Helper()
 	tripodctl := f.prepare(t.Context(), "tripodctl")
 	terminal := exec.CommandContext(t.Context(), "script", "--quiet", "--return", "--command", `"$TRIPODCTL" `+arguments, "/dev/null")
-	terminal.Env, terminal.Stdin = append(tripodctl.Env, "TRIPODCTL="+tripodctl.Path), strings.NewReader(typed)
+	terminal.Env, terminal.Stdin = tripodctl.Env, strings.NewReader(typed)
+	terminal.Env = append(terminal.Env, "TRIPODCTL="+tripodctl.Path)
 	screen, err := terminal.CombinedOutput()
 	if err != nil {
 		t.Fatalf("tripodctl %s on a terminal: %v\n%s", arguments, err, screen)
