@@ -120,7 +120,7 @@ func (p *place) salvage(ctx context.Context) (gtid.History, error) {
 	if err := errors.Join(err, file.Sync(), file.Close(), p.own(file.Name())); err != nil {
 		return nil, fmt.Errorf("salvage the relay log: %w", err)
 	}
-	if err := errors.Join(os.Rename(file.Name(), p.data(salvaged)), durable.SyncDir(p.data())); err != nil {
+	if err := durable.Rename(file.Name(), p.data(salvaged)); err != nil {
 		return nil, err
 	}
 	relays, err := p.series(relayLogs)

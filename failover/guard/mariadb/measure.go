@@ -128,5 +128,5 @@ func keep(file, folder string) error {
 	if err := errors.Join(err, out.Sync(), out.Close()); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(out.Name(), kept), durable.SyncDir(folder), durable.SyncDir(filepath.Dir(folder)))
+	return errors.Join(durable.Rename(out.Name(), kept), durable.SyncDir(filepath.Dir(folder)))
 }

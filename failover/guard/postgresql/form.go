@@ -120,10 +120,7 @@ func (e *Copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	if err := e.writeOwned(fresh+"/"+formed, nil, 0o600); err != nil {
 		return err
 	}
-	if err := os.Rename(fresh, e.data()); err != nil {
-		return err
-	}
-	return durable.SyncDir(e.volume.Path())
+	return durable.Rename(fresh, e.data())
 }
 
 // alreadyFormed finds a copy that was made just before a crash. Any other data
