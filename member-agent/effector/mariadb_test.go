@@ -2,6 +2,7 @@ package effector_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -59,6 +60,48 @@ func TestMariaDBLosesNoAcknowledgedTransferAndTheOldPrimaryRejoins(t *testing.T)
 	f.until("north-1", "the old primary says what it took back", func(o *agentv1.DatasetObservation) bool {
 		return strings.Contains(o.GetMessage(), "found 1 transactions")
 	})
+}
+
+// A replica that flushed each event would not catch up with a busy primary. A relay log that is not
+// flushed may be lost, and so is no part of a replica's position.
+func TestMariaDBFlushesAndCountsTheRelayLogOfTheAwaitedStandbyAlone(t *testing.T) {
+	t.Parallel()
+	f := formedMariaDBs(t)
+	root := f.root("north-2")
+	flushes := func(want int64) {
+		wait(t, 10*time.Second, fmt.Sprint("north-2 receives with sync_relay_log = ", want), func() bool {
+			row, _ := root.Row(t.Context(), "SELECT @@sync_relay_log AS every")
+			r, _ := root.Replication(t.Context())
+			return r.Receives && row != nil && row.Int("every") == want
+		})
+	}
+	// behind has north-2 receive transfers that it cannot apply, and counts those beyond its position.
+	behind := func() int64 {
+		f.agree("north-1", "north-2")
+		lock := f.root("north-2")
+		defer lock.Close()
+		must(t, lock.Exec(t.Context(), "FLUSH TABLES WITH READ LOCK"))
+		f.transfers("north-1", 7)
+		sent, err := f.root("north-1").State(t.Context())
+		must(t, err)
+		wait(t, 10*time.Second, "north-2 has received all", func() bool {
+			r, _ := root.Replication(t.Context())
+			return r.Received == sent.History.End()
+		})
+		set := driver.Dataset{Namespace: dataset.GetNamespace(), Name: dataset.GetName(), Cluster: "north-2"}
+		return sent.History.End().Sequence - f.centers["north-2"].effector.BuiltIn("mariadb").Observe(t.Context(), set).Position.Bytes
+	}
+	flushes(1)
+	if n := behind(); n != 0 {
+		t.Errorf("the awaited standby reports %d transactions less than it has confirmed", n)
+	}
+	f.awaits()
+	flushes(0)
+	if n := behind(); n != 7 {
+		t.Errorf("a replica that has 7 transactions only in an unflushed log reports that it lacks %d", n)
+	}
+	f.awaits("north-2")
+	flushes(1)
 }
 
 func TestMariaDBIsKilledAtItsDeadlineUnderLoad(t *testing.T) {

@@ -76,7 +76,7 @@ func observe(ctx context.Context, c *server.Client, o *driver.Observation) error
 	if err != nil {
 		return err
 	}
-	o.Role, o.Position, o.LagSeconds = driver.RoleReplica, positionOf(state.History.With(r.Received)), r.Behind
+	o.Role, o.Position, o.LagSeconds = driver.RoleReplica, positionOf(r.OnDisk(state.History)), r.Behind
 	if r.Behind != nil {
 		o.Replay = new(time.Duration(*r.Behind) * time.Second)
 	}

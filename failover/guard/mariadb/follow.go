@@ -72,20 +72,32 @@ func (f *follower) step(ctx context.Context) (err error) {
 	}
 	account := server.ReplicationUser
 	if awaited["cluster"] == f.Cluster {
-		account = standbyPrefix + f.Cluster
+		account = server.StandbyPrefix + f.Cluster
 	}
 	if account != f.account {
 		return f.connect(ctx, account)
 	}
-	r, err := f.replica.Replication(asking)
-	if err != nil || !r.Receives || r.Received.Sequence == f.reported && time.Since(f.at) < time.Second {
-		return err
-	}
-	f.reported, f.at = r.Received.Sequence, time.Now()
-	return f.primary.Exec(asking, "REPLACE INTO tripod.standbys VALUES (?, ?, UTC_TIMESTAMP(6))", f.Cluster, f.reported)
+	return f.report(asking)
 }
 
-// connect changes the account and the offer of confirmations together, while nothing is received.
+// report tells the primary how much of its log is on the replica's disk.
+func (f *follower) report(ctx context.Context) error {
+	r, err := f.replica.Replication(ctx)
+	if err != nil || !r.Receives {
+		return err
+	}
+	state, err := f.replica.State(ctx)
+	held := r.OnDisk(state.History).End().Sequence
+	if err != nil || held == f.reported && time.Since(f.at) < time.Second {
+		return err
+	}
+	f.reported, f.at = held, time.Now()
+	return f.primary.Exec(ctx, "REPLACE INTO tripod.standbys VALUES (?, ?, UTC_TIMESTAMP(6))", f.Cluster, held)
+}
+
+// connect changes the account, the offer of confirmations and the flushing of the relay log together,
+// while nothing is received. A flush for each event is slower than a primary that waits for nobody,
+// so a replica that always flushed would never catch up with a busy one.
 func (f *follower) connect(ctx context.Context, account string) error {
 	host, service, _ := net.SplitHostPort(f.address)
 	port, err := strconv.Atoi(service)
@@ -101,7 +113,7 @@ func (f *follower) connect(ctx context.Context, account string) error {
 	err = f.replica.Exec(ctx, `CHANGE MASTER TO MASTER_HOST = ?, MASTER_PORT = ?, MASTER_USER = ?, MASTER_PASSWORD = ?,
 		MASTER_SSL = 1, MASTER_USE_GTID = slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = 1`, host, port, account, f.password)
 	if err == nil {
-		err = f.replica.All(ctx, fmt.Sprintf("SET GLOBAL rpl_semi_sync_slave_enabled = %t", account != server.ReplicationUser),
+		err = f.replica.All(ctx, fmt.Sprintf("SET GLOBAL sync_relay_log = %[1]t, rpl_semi_sync_slave_enabled = %[1]t", account != server.ReplicationUser),
 			"SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos", "START SLAVE")
 	}
 	if err == nil {

@@ -13,12 +13,9 @@ import (
 // a replica's guard offers confirmations only while it logs in to an account of its own, and the
 // primary has that account for the one standby that it waits for.
 
-const (
-	standbyPrefix = "tripod_standby_"
-	// standbyGrace is how long a new standby may take to log in to its account, while commits do
-	// not wait for it yet.
-	standbyGrace = 2 * time.Second
-)
+// standbyGrace is how long a new standby may take to log in to its account, while commits do
+// not wait for it yet.
+const standbyGrace = 2 * time.Second
 
 // waitFor makes every later commit wait for the standby, or for none.
 func (e *engine) waitFor(ctx context.Context, l *life, standbys []string, grace time.Duration) error {
@@ -44,7 +41,7 @@ func (e *engine) waitForOne(ctx context.Context, l *life, standby string, grace 
 	if err != nil {
 		return err
 	}
-	account := standbyPrefix + standby
+	account := server.StandbyPrefix + standby
 	if err := dropStandbys(ctx, l.Client, account); err != nil {
 		return err
 	}
@@ -69,7 +66,7 @@ func (e *engine) waitForOne(ctx context.Context, l *life, standby string, grace 
 // dropStandbys removes the standbys' accounts but one, and ends their sessions. A copy has those
 // of its source.
 func dropStandbys(ctx context.Context, c *server.Client, but string) error {
-	accounts, err := c.Rows(ctx, `SELECT user FROM mysql.global_priv WHERE LOCATE(?, user) = 1 AND user <> ?`, standbyPrefix, but)
+	accounts, err := c.Rows(ctx, `SELECT user FROM mysql.global_priv WHERE LOCATE(?, user) = 1 AND user <> ?`, server.StandbyPrefix, but)
 	for _, account := range accounts {
 		for _, statement := range []string{"DROP USER ?", "KILL CONNECTION USER ?"} {
 			if err := c.Exec(ctx, statement, account["user"]); err != nil {

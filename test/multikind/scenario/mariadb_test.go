@@ -152,8 +152,9 @@ func TestS71MariaDBIsCutOff(t *testing.T) {
 	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
 	cut := f.cut(t, [2]string{primary, remoteCenter}, [2]string{primary, standby})
 	noError(t, b.awaitAfter(t.Context(), cut.Monotonic, time.Minute))
-	f.awaitPrimary(t, standby)
-	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
+	f.awaitPrimary(t, standby, primary)
+	// The old primary has this backlog to catch up with, while the clients go on.
+	noError(t, b.AwaitTransfers(t.Context(), 10000, 3*time.Minute))
 	f.inject(t, fault.Fault{Kind: fault.Heal})
 	f.settled(t, primary, standby)
 	f.remoteFollows(t)

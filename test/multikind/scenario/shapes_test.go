@@ -295,10 +295,10 @@ func (b *Business) takenOver(t *testing.T, primary, standby string, before *v1al
 	}
 }
 
-func (f *Fleet) awaitPrimary(t *testing.T, center string) {
+func (f *Fleet) awaitPrimary(t *testing.T, center string, avoid ...string) {
 	t.Helper()
 	err := f.await(t.Context(), time.Minute, "the primary is "+center, func(ctx context.Context) (string, error) {
-		d, err := f.Dataset(ctx)
+		d, err := f.Dataset(ctx, avoid...)
 		if err == nil && (d.Status.Primary != center || d.Status.Phase != v1alpha1.DatasetSteady) {
 			return "it is " + d.Status.Primary + ", the dataset is " + string(d.Status.Phase), nil
 		}

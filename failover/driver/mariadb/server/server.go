@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
@@ -26,6 +27,9 @@ const (
 	// ReplicationUser receives the log without confirming it, and makes copies.
 	ReplicationUser = "tripod_replication"
 )
+
+// StandbyPrefix, and a cluster's name, is the account of the one standby that confirms.
+const StandbyPrefix = "tripod_standby_"
 
 // Unclean says, as the facts of a Divergence, that the copy's database did not stop in order.
 const Unclean = "unclean"
@@ -151,11 +155,21 @@ type Replication struct {
 	Receives, Applies bool
 	// Received is the last whole transaction in the relay log.
 	Received gtid.ID
+	// Confirms is true for the standby that the primary waits for. No other flushes its relay log.
+	Confirms bool
 	// Behind is in seconds, nil if not known.
 	Behind *int64
 	// LogGone: the source no longer has the log that comes next.
 	LogGone bool
 	Error   string
+}
+
+// OnDisk is the history that the replica would hold after a loss of power.
+func (r Replication) OnDisk(applied gtid.History) gtid.History {
+	if r.Confirms {
+		return applied.With(r.Received)
+	}
+	return applied
 }
 
 // Replication reads SHOW SLAVE STATUS.
@@ -167,7 +181,7 @@ func (c *Client) Replication(ctx context.Context) (Replication, error) {
 	}
 	received, err := gtid.Parse(row["Gtid_IO_Pos"])
 	r := Replication{Receives: row["Slave_IO_Running"] == "Yes", Applies: row["Slave_SQL_Running"] == "Yes", Received: received.End(),
-		LogGone: row.Int("Last_IO_Errno") == fatalErrorReadingBinlog, Error: row["Last_SQL_Error"]}
+		Confirms: strings.HasPrefix(row["Master_User"], StandbyPrefix), LogGone: row.Int("Last_IO_Errno") == fatalErrorReadingBinlog, Error: row["Last_SQL_Error"]}
 	if r.Error == "" {
 		r.Error = row["Last_IO_Error"]
 	}
