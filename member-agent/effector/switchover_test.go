@@ -57,6 +57,13 @@ func (f *fleet) takeOver(source, target string) {
 	f.t.Logf("promoted %s in %d ms", target, r.GetElapsedMillis())
 }
 
+// openAlone lets a promoted target answer without its source.
+func (f *fleet) openAlone(target string) {
+	f.t.Helper()
+	stamp := f.decide(func() { f.syncSet = []string{target} })
+	f.must(target, agentv1.Verb_VERB_SET_SYNC_SET, func(d *agentv1.Directive) { stamp(d); d.Role.SyncSet = []string{target} })
+}
+
 // After a return the target has a timeline of its own, and PostgreSQL has removed the files of
 // the one before: its divergence must be counted without them.
 func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
@@ -99,8 +106,7 @@ func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
 		began := time.Now()
 		f.closeDown("north-1", "north-2", l)
 		f.takeOver("north-1", "north-2")
-		stamp := f.decide(func() { f.syncSet = []string{"north-2"} })
-		f.must("north-2", agentv1.Verb_VERB_SET_SYNC_SET, func(d *agentv1.Directive) { stamp(d); d.Role.SyncSet = []string{"north-2"} })
+		f.openAlone("north-2")
 		t.Logf("from the order to open: %v", time.Since(began))
 		stop := f.start(l, "north-2")
 		f.waitState("north-1", "Streaming")
@@ -122,8 +128,7 @@ func TestAReplicaThatReceivesUntilItIsStoppedIsNotAhead(t *testing.T) {
 	f.silence("south-1", true)
 	f.closeDown("north-1", "north-2", l)
 	f.takeOver("north-1", "north-2")
-	stamp := f.decide(func() { f.syncSet = []string{"north-2"} })
-	f.must("north-2", agentv1.Verb_VERB_SET_SYNC_SET, func(d *agentv1.Directive) { stamp(d); d.Role.SyncSet = []string{"north-2"} })
+	f.openAlone("north-2")
 	stop := f.start(l, "north-2")
 	promoted := f.position("north-2")
 	wait(t, 30*time.Second, "south-1 receives through north-1", func() bool { return f.received("south-1") > promoted })

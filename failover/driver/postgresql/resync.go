@@ -52,6 +52,11 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (_ dri
 		return result, diverged
 	}
 	d.record(c.Dataset.Key(), func(r *record) { r.diverged, r.account = nil, account(chosen, result.Divergence, c.Primary) })
+	if chosen.method == driver.MethodRewind {
+		if err := d.checkpointSource(ctx, c); err != nil {
+			return result, err
+		}
+	}
 	if result.Method, err = g.apply(ctx, chosen, src.facts); err != nil {
 		return result, err
 	}

@@ -25,7 +25,7 @@ const (
 	maintenance      = "postgres"
 	statementTimeout = "5s"
 	connectTimeout   = 2 * time.Second
-	// askingTimeout bounds the questions to a source, a checkpoint among them.
+	// askingTimeout bounds the questions to a source, and its checkpoint.
 	askingTimeout      = 30 * time.Minute
 	observationTimeout = 1500 * time.Millisecond
 	// tooManyConnections is PostgreSQL's code for it.

@@ -56,9 +56,23 @@ func (d *Driver) provenSource(ctx context.Context, c driver.Call) (source, error
 	return src, src.check(c)
 }
 
-// readSource asks the primary. It also makes the primary write a checkpoint:
-// before the first one after a promotion, pg_rewind takes the primary's
-// timeline for the old one.
+// checkpointSource prepares the primary for a rewind: before its first checkpoint after a
+// promotion, pg_rewind takes its timeline for the old one.
+func (d *Driver) checkpointSource(ctx context.Context, c driver.Call) error {
+	ctx, cancel := context.WithTimeout(ctx, askingTimeout)
+	defer cancel()
+	conn, err := d.connect(ctx, c.Dataset, c.PrimaryAddress)
+	if err == nil {
+		defer hangUp(conn)
+		_, err = conn.Exec(ctx, "CHECKPOINT")
+	}
+	if err != nil {
+		return fmt.Errorf("dataset %s: have primary %s write a checkpoint: %w", c.Dataset.Key(), c.Primary, err)
+	}
+	return nil
+}
+
+// readSource asks the primary, and changes nothing there.
 func (d *Driver) readSource(ctx context.Context, c driver.Call) (source, error) {
 	ctx, cancel := context.WithTimeout(ctx, askingTimeout)
 	defer cancel()
@@ -107,11 +121,7 @@ func (s *source) read(ctx context.Context, conn *pgx.Conn) error {
 	if s.oldest, err = segmentStart(segment, size); err != nil {
 		return err
 	}
-	if err := conn.QueryRow(ctx, databaseSize).Scan(&s.size); err != nil {
-		return err
-	}
-	_, err = conn.Exec(ctx, "CHECKPOINT")
-	return err
+	return conn.QueryRow(ctx, databaseSize).Scan(&s.size)
 }
 
 func (s *source) readLineage(ctx context.Context, conn *pgx.Conn) error {
