@@ -89,7 +89,7 @@ func TestS65AtASize(t *testing.T) {
 		return
 	}
 	t.Run("chosen", func(t *testing.T) { at = f.openShop(t, "large", 30460).lives(t, chosen) })
-	for i, row := range at {
+	for i, row := range at[:min(len(at), len(beside))] { // -run may have left the small size out
 		if row.Peer, row.Theirs = "the ledger's size", beside[i].Ours; strings.HasSuffix(row.Bench, "/log") {
 			row.Peer, row.Theirs = "asked for", float64(chosen.logPerSecond)
 		}
@@ -174,8 +174,10 @@ func (s *shop) meterLog(t *testing.T) func() float64 {
 	}
 }
 
-// A writer of log replaces hotRows rows of hotDigests MD5 digests each: a megabyte.
-const hotRows, hotDigests = 260, 120
+// A writer of log replaces hotRows rows of hotDigests MD5 digests each: a megabyte. It comes back to
+// them after hotTurns seconds, when the standbys' feedback has let go of their former versions.
+// Sooner, the table would grow nearly as fast as the log.
+const hotRows, hotDigests, hotTurns = 260, 120, 8
 
 // fill makes rows of a kilobyte. What is only taken over is unlogged, and so is in no copy. A hot
 // row has room for its next version in its page: writers that extend one table wait for each other.
@@ -183,7 +185,7 @@ func (s *shop) fill(t *testing.T, z size) {
 	const rows = "AS SELECT id, 0 AS n, repeat(md5(id::text), 30) AS filler FROM generate_series(1, %d * 1024) id;"
 	s.sql(t, fmt.Sprintf("CREATE TABLE cold "+rows+"CREATE UNLOGGED TABLE ballast "+rows, z.copied, max(0, z.takenOver-z.copied)))
 	s.sql(t, fmt.Sprintf(`CREATE TABLE hot (id int PRIMARY KEY, n int, filler text) WITH (fillfactor = 50, toast_tuple_target = 8160);
-		INSERT INTO hot SELECT id, 0, repeat(md5(id::text), %d) FROM generate_series(1, %d) id; ANALYZE hot`, hotDigests, z.logPerSecond*hotRows))
+		INSERT INTO hot SELECT id, 0, repeat(md5(id::text), %d) FROM generate_series(1, %d) id; ANALYZE hot`, hotDigests, z.logPerSecond*hotTurns*hotRows))
 }
 
 // followName sends clients to the pooler that the remote center's hub member names.
@@ -204,15 +206,18 @@ func (s *shop) followName(t *testing.T) {
 	})
 }
 
-// writeLog has one client for each megabyte a second replace its rows once a second. These clients
+// writeLog has one client for each megabyte a second replace some rows once a second. These clients
 // go to the database itself: in the pooler's queue they would wait for seconds.
 func (s *shop) writeLog(t *testing.T, megabytes int) {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	for i := range megabytes {
 		running.Go(func() {
+			turn := 0
 			s.repeat(t.Context(), time.Second, s.connectToCopy, func(ctx context.Context, conn *pgx.Conn) error {
-				_, err := conn.Exec(ctx, "UPDATE hot SET n = n + 1, filler = repeat(md5(n::text), $1) WHERE id > $2 AND id <= $3", hotDigests, i*hotRows, (i+1)*hotRows)
+				turn = (turn + 1) % hotTurns
+				first := (i*hotTurns + turn) * hotRows
+				_, err := conn.Exec(ctx, "UPDATE hot SET n = n + 1, filler = repeat(md5(n::text), $1) WHERE id > $2 AND id <= $3", hotDigests, first, first+hotRows)
 				return err
 			})
 		})
