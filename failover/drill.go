@@ -16,9 +16,6 @@ import (
 // may have a drill and a move at once, and then the drill gives way. Whatever was
 // started is stopped, whatever became of it.
 
-// drillBound is how long one copy may take to be made, promoted and probed.
-const drillBound = 15 * time.Minute
-
 const (
 	stepDrill = "drill"
 	stepClean = "clean"
@@ -153,7 +150,7 @@ func (x rehearsal) drilling() {
 			x.clean(ReasonDrillFailed, fmt.Sprintf("%s, where the copy of dataset %s is drilled, is %s", rd.Target, rd.Name, orUnknown(class)))
 			return
 		}
-		x.ask(stepDrill, Command{Cluster: rd.Target, Dataset: key(d), Verb: VerbDrillStart, Epoch: rd.Epoch, Primary: d.Status.Primary, Bound: drillBound})
+		x.ask(stepDrill, Command{Cluster: rd.Target, Dataset: key(d), Verb: VerbDrillStart, Epoch: rd.Epoch, Primary: d.Status.Primary, Bound: x.Config.Drill})
 		result, done := x.answer(stepDrill, rd.Name)
 		switch {
 		case !done:

@@ -53,6 +53,16 @@ func TestADrillTouchesNothingOfProduction(t *testing.T) {
 	}
 }
 
+func TestADrillHasTheConfiguredTime(t *testing.T) {
+	w := newWorld(t).steady()
+	w.s.Config.Drill = 3 * time.Hour
+	w.rehearse("")
+	w.beats(3)
+	if !slices.ContainsFunc(w.sent, func(c Command) bool { return c.Verb == VerbDrillStart && c.Bound == 3*time.Hour }) {
+		t.Errorf("no drill of three hours is ordered: %+v", w.sent)
+	}
+}
+
 // S19: the disaster goes first, and nothing of the drill is left.
 func TestADisasterEndsADrill(t *testing.T) {
 	w := newWorld(t).steady()

@@ -29,6 +29,8 @@ type Config struct {
 	Retry time.Duration
 	// Directive bounds the work of one command at the agent.
 	Directive time.Duration
+	// Drill is how long one copy may take to be made, promoted and probed.
+	Drill time.Duration
 	// Answer is what a question adds to the loss so far for people to answer and the old
 	// primary to be proven stopped, where it may be writing. If that takes longer, they
 	// are asked again.
@@ -42,6 +44,9 @@ type Config struct {
 	SyncLagBytes int64
 }
 
+// DefaultDrill is Config.Drill unless the hub's configuration allows more.
+const DefaultDrill = 15 * time.Minute
+
 // DefaultConfig fits a lease of ttl renewed each tick.
 func DefaultConfig(tick, ttl time.Duration) Config {
 	return Config{
@@ -54,6 +59,7 @@ func DefaultConfig(tick, ttl time.Duration) Config {
 		Detach:         ttl,
 		Retry:          tick / 2,
 		Directive:      60 * time.Second,
+		Drill:          DefaultDrill,
 		Answer:         5 * time.Minute,
 		Pledges:        true,
 		SyncLagBytes:   16 << 20,

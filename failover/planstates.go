@@ -81,14 +81,14 @@ func (x tally) stateOf(a *v1alpha1.RunApplication) state {
 func (x tally) stuck(r *v1alpha1.RecoveryRun) bool {
 	phase, age := r.Status.Phase, x.Now.Sub(r.CreationTimestamp.Time)
 	return phase == v1alpha1.RunPaused || phase == v1alpha1.RunAwaitingApproval ||
-		phase == v1alpha1.RunPreflight && age > targetPatience || age > patienceFor(r.Spec.Action)
+		phase == v1alpha1.RunPreflight && age > targetPatience || age > x.patienceFor(r.Spec.Action)
 }
 
 // patienceFor is how long a run may take before the next wave waits for it no longer:
 // a drill copies a whole dataset.
-func patienceFor(action v1alpha1.Action) time.Duration {
+func (x tally) patienceFor(action v1alpha1.Action) time.Duration {
 	if action == v1alpha1.ActionDrill {
-		return drillBound
+		return x.Config.Drill
 	}
 	return patience
 }

@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/failover/lease"
 	"tripod.dev/tripod/failover/traffic/dns"
 	"tripod.dev/tripod/hub/api/endpoint"
@@ -61,6 +62,9 @@ type Config struct {
 	// RemoveDeadMembersAfter is after how long a member that does not answer is
 	// removed, for instance 72h; empty is never.
 	RemoveDeadMembersAfter metav1.Duration `json:"removeDeadMembersAfter,omitempty,omitzero"`
+	// DrillTimeout is how long a drill may take to copy, promote and read one dataset;
+	// the same on every member. The default, and the least, is 15m.
+	DrillTimeout metav1.Duration `json:"drillTimeout,omitempty,omitzero"`
 	// Profile is LAN (default) or WAN: WAN multiplies every time-out.
 	Profile string `json:"profile,omitempty"`
 	// Traffic has the settings of each traffic driver, by its name. Only the driver reads them.
@@ -214,6 +218,9 @@ func (c Config) Validate() error {
 	}
 	if after := c.RemoveDeadMembersAfter.Duration; after != 0 && after < time.Hour {
 		add("removeDeadMembersAfter is %v: a member that restarts or is serviced is not dead; use an hour at least, or leave it out", after)
+	}
+	if limit := c.DrillTimeout.Duration; limit != 0 && limit < failover.DefaultDrill {
+		add("drillTimeout is %v: use 15m at least, or leave it out for 15m", limit)
 	}
 	if history := c.StoreHistory.Duration; history != 0 && history < shortestHistory {
 		add("storeHistory is %v: clients that watch must be able to catch up; use 10m at least, or leave it out for 1h", history)

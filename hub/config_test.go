@@ -60,6 +60,10 @@ func TestLoadConfig(t *testing.T) {
 			change: func(s string) string { return s + "removeDeadMembersAfter: 10m\n" },
 			want:   "use an hour at least",
 		},
+		"a drill has a quarter of an hour at least": {
+			change: func(s string) string { return s + "drillTimeout: 3m\n" },
+			want:   "use 15m at least",
+		},
 		"a history of seconds is refused": {
 			change: func(s string) string { return s + "storeHistory: 30s\n" },
 			want:   "use 10m at least",

@@ -1,6 +1,7 @@
 package hub
 
 import (
+	"cmp"
 	"context"
 	"crypto/hkdf"
 	"crypto/sha256"
@@ -55,6 +56,8 @@ func (m *Member) openServices(context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("derive the key of Jobs: %w", err)
 	}
+	engine := failover.DefaultConfig(m.lease.Tick, m.lease.TTL)
+	engine.Drill = cmp.Or(m.config.DrillTimeout.Duration, engine.Drill)
 	s.engine, err = failovercontroller.New(failovercontroller.Config{
 		Member: m.config.Name, Rest: api, Statuses: m.apiserver.Statuses(), Feeds: m.apiserver.Feeds(),
 		Incarnation: m.store.Incarnation, Term: m.currentTerm,
@@ -69,7 +72,7 @@ func (m *Member) openServices(context.Context) (err error) {
 		StepDialer: net.Dialer{Control: reach.Control(m.limits.Step)}, JobKey: jobKey,
 		HubPledges: func() bool { return m.store.Level() >= hubstore.LevelPledges },
 		Signer:     m.identity.EvidenceKey(),
-		Engine:     failover.DefaultConfig(m.lease.Tick, m.lease.TTL),
+		Engine:     engine,
 		Log:        m.logger,
 	})
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"syscall"
@@ -36,6 +37,9 @@ func drillCommand() *cobra.Command {
 				measured, err = opened.Rehearse(ctx, source, options)
 				return err
 			})
+			if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				err = fmt.Errorf("the drill needs more than %v: raise drillTimeout in hub.yaml: %w", timeout, err)
+			}
 			text, _ := json.Marshal(measured) // plain numbers
 			if err != nil {
 				text = []byte(err.Error())

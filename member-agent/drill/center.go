@@ -42,6 +42,8 @@ type Order struct {
 	SecretKeys []string
 	// Options are the dataset's parameters for its database.
 	Options map[string]string
+	// Timeout is how long the hub waits for the drill.
+	Timeout time.Duration
 }
 
 // Center carries drills out in one cluster. Its methods are safe for concurrent

@@ -3,6 +3,7 @@ package drill
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -79,6 +80,26 @@ func TestADrillIsApartAndLeavesNothing(t *testing.T) {
 			t.Errorf("the namespace is left: %v", err)
 		}
 	})
+}
+
+func TestADrillHasAsLongAsTheHubWaits(t *testing.T) {
+	set, err := cluster().AppsV1().StatefulSets("pay").Get(t.Context(), "ledger-db", metav1.GetOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []struct {
+		hub   time.Duration
+		pod   int64
+		guard string
+	}{{0, 900, "--timeout=14m0s"}, {3 * time.Hour, 10800, "--timeout=2h59m0s"}} {
+		pod, err := podOf(Order{Timeout: want.hub}, set)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if seconds, args := *pod.Spec.ActiveDeadlineSeconds, pod.Spec.Containers[0].Args; seconds != want.pod || !slices.Contains(args, want.guard) {
+			t.Errorf("the hub waits for %v; the pod has %d s, and its guard %v", want.hub, seconds, args)
+		}
+	}
 }
 
 func TestADrillThatFailsOrIsStoppedSaysSo(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -21,8 +22,10 @@ const (
 	uidAnnotation = "tripod.dev/run-uid"
 	drillLabel    = "tripod.dev/drill"
 	programs      = "/tripod"
-	// longest is after how many seconds a pod is ended that nobody asks for.
-	longest = int64(15 * 60)
+	// shortest is the least time after which a pod is ended that nobody asks for.
+	shortest = 15 * time.Minute
+	// lastWords is how much sooner the guard in the pod gives up, to say why.
+	lastWords = time.Minute
 )
 
 func namespaceOf(o Order) *corev1.Namespace {
@@ -74,7 +77,8 @@ func podOf(o Order, set *appsv1.StatefulSet) (*corev1.Pod, error) {
 	mounts := func(readOnly bool) []corev1.VolumeMount {
 		return []corev1.VolumeMount{{Name: "tripod", MountPath: programs, ReadOnly: readOnly}}
 	}
-	no, mode, end := false, int32(0o400), longest
+	timeout := max(o.Timeout, shortest)
+	no, mode, end := false, int32(0o400), int64(timeout.Seconds())
 	empty := corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}
 	return &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: podName, Namespace: o.Place(), Labels: map[string]string{drillLabel: "true"}},
@@ -85,7 +89,7 @@ func podOf(o Order, set *appsv1.StatefulSet) (*corev1.Pod, error) {
 				Command: []string{"/tripod-guard", "install", programs + "/tripod-guard"}, SecurityContext: install.SecurityContext, VolumeMounts: mounts(false)}},
 			Containers: []corev1.Container{{Name: podName, Image: database.Image, ImagePullPolicy: database.ImagePullPolicy,
 				Command:         []string{programs + "/tripod-guard", "drill", "--source=" + o.Source, "--volume=/var/lib/tripod-drill", "--secrets=/etc/tripod-db"},
-				Args:            optionsOf(o),
+				Args:            append(optionsOf(o), "--timeout="+(timeout-lastWords).String()),
 				Env:             []corev1.EnvVar{{Name: guard.DriverVariable, Value: o.Driver}},
 				SecurityContext: database.SecurityContext, Resources: database.Resources,
 				VolumeMounts: append(mounts(true), corev1.VolumeMount{Name: "copy", MountPath: "/var/lib/tripod-drill"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/member-agent/drill"
@@ -64,7 +65,7 @@ func (e *Effector) drillOrder(d *agentv1.Directive, role *agentv1.RoleGrant) (dr
 	}
 	o := drill.Order{Run: d.GetRun(), RunUID: runUID(d), Incarnation: d.GetIncarnation(), Namespace: k.namespace, Dataset: k.name,
 		StatefulSet: statefulSet(role).Name, Secret: credentialsSecret(role), SecretKeys: needs.SecretKeys,
-		Driver: role.GetDriver(), Options: needs.Options(role.GetParameters())}
+		Driver: role.GetDriver(), Options: needs.Options(role.GetParameters()), Timeout: time.Duration(d.GetDeadlineMillis()) * time.Millisecond}
 	return o, nil
 }
 

@@ -2,6 +2,7 @@ package effector
 
 import (
 	"testing"
+	"time"
 
 	"tripod.dev/tripod/failover/driver/postgresql"
 	"tripod.dev/tripod/member-agent/drill"
@@ -15,5 +16,13 @@ func TestADrillIsKnownByTheUIDOfItsRun(t *testing.T) {
 		if err != nil || o.RunUID != want {
 			t.Errorf("directive %s is of the run with UID %q, want %q: %v", id, o.RunUID, want, err)
 		}
+	}
+}
+
+func TestADrillHasTheDeadlineOfItsDirective(t *testing.T) {
+	e := &Effector{cfg: Config{Drills: drill.NewCenter(nil)}.withDefaults()}
+	o, err := e.drillOrder(&agentv1.Directive{DeadlineMillis: 7_200_000}, &agentv1.RoleGrant{Driver: postgresql.Name})
+	if err != nil || o.Timeout != 2*time.Hour {
+		t.Errorf("the drill has %v, want 2h: %v", o.Timeout, err)
 	}
 }
