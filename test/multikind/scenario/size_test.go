@@ -88,7 +88,10 @@ func TestS65AtASize(t *testing.T) {
 	if chosen.takenOver == 0 || t.Failed() {
 		return
 	}
-	t.Run("chosen", func(t *testing.T) { at = f.openShop(t, "large", 30460).lives(t, chosen) })
+	t.Run("chosen", func(t *testing.T) {
+		f.configureHub(t, "drillTimeout: 2h\n")
+		at = f.openShop(t, "large", 30460).lives(t, chosen)
+	})
 	for i, row := range at[:min(len(at), len(beside))] { // -run may have left the small size out
 		if row.Peer, row.Theirs = "the ledger's size", beside[i].Ours; strings.HasSuffix(row.Bench, "/log") {
 			row.Peer, row.Theirs = "asked for", float64(chosen.logPerSecond)
@@ -184,6 +187,7 @@ const hotRows, hotDigests, hotTurns = 260, 120, 8
 func (s *shop) fill(t *testing.T, z size) {
 	const rows = "AS SELECT id, 0 AS n, repeat(md5(id::text), 30) AS filler FROM generate_series(1, %d * 1024) id;"
 	s.sql(t, fmt.Sprintf("CREATE TABLE cold "+rows+"CREATE UNLOGGED TABLE ballast "+rows, z.copied, max(0, z.takenOver-z.copied)))
+	s.sql(t, "VACUUM cold") // as old data has been; else the first readers would write all of it again
 	s.sql(t, fmt.Sprintf(`CREATE TABLE hot (id int PRIMARY KEY, n int, filler text) WITH (fillfactor = 50, toast_tuple_target = 8160);
 		INSERT INTO hot SELECT id, 0, repeat(md5(id::text), %d) FROM generate_series(1, %d) id; ANALYZE hot`, hotDigests, z.logPerSecond*hotTurns*hotRows))
 }
