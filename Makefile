@@ -234,7 +234,7 @@ test-postgresql: deps module ## Takeovers, a restore and a major upgrade under r
 		unshare --mount sh -c "mount -t tmpfs none /usr/lib/postgresql && PATH=$$newer:\$$PATH $(GO) test ./member-agent/effector -count 1 -timeout 20m -newer $$newer"
 
 .PHONY: bench-size
-bench-size: deps build ## Takeover, copy, drill, switchover and failover beside the ledger's size, a JSON line a row; needs over 66 GB of disk; TAKEN=20480 COPIED=8192 (MB) CLIENTS=2000 LOG=20 (MB/s)
+bench-size: deps build ## Takeover, copy, drill, switchover and failover beside the ledger's size, a JSON line a row; needs 60 GB of disk; TAKEN=20480 COPIED=8192 (MB) CLIENTS=2000 LOG=20 (MB/s)
 	$(GO) test ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS65' \
 		-taken-over $(or $(TAKEN),20480) -copied $(or $(COPIED),8192) -clients $(or $(CLIENTS),2000) -log $(or $(LOG),20)
 
