@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -208,8 +209,11 @@ func (p *place) dump(ctx context.Context, from wal.LSN, first, last string, more
 // it ends with an error where the log ends. That it could not be run, or was killed, is
 // no word about the log.
 func endsThere(err error) bool {
-	return err != nil && (strings.Contains(err.Error(), "could not find a valid record after") || strings.Contains(err.Error(), "header specifies 0 bytes"))
+	return err != nil && noRecord.MatchString(err.Error())
 }
+
+// noRecord has the words for the end of the log, and for a file of zeros up to PostgreSQL 16 and since.
+var noRecord = regexp.MustCompile(`could not find a valid record after|header specifies 0 bytes|invalid WAL segment size in WAL file "\w+" \(0 bytes\)`)
 
 // stretch is the file of a timeline in which a position is, and the last of those
 // that follow it without a gap. It is pure; size is that of a segment.

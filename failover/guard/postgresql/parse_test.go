@@ -127,6 +127,8 @@ func TestEndsThere(t *testing.T) {
 	for text, want := range map[string]bool{
 		"pg_waldump: exit status 1: pg_waldump: error: could not find a valid record after 0/5000800":       true,
 		"pg_waldump: exit status 1: pg_waldump: error: WAL segment size must be … header specifies 0 bytes": true,
+		`pg_waldump: error: invalid WAL segment size in WAL file "000000020000000000000004" (0 bytes)`:      true,
+		`pg_waldump: error: invalid WAL segment size in WAL file "000000020000000000000004" (70 bytes)`:     false,
 		"pg_waldump: signal: killed: ":                                                             false,
 		"start pg_waldump: fork/exec: resource temporarily unavailable":                            false,
 		"pg_waldump: exit status 1: pg_waldump: error: could not open file \"0000\": No such file": false,
