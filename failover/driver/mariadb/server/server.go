@@ -28,7 +28,7 @@ const (
 	ReplicationUser = "tripod_replication"
 )
 
-// StandbyPrefix, and a cluster's name, is the account of the one standby that confirms.
+// StandbyPrefix before a cluster's name is the account of the one standby that confirms.
 const StandbyPrefix = "tripod_standby_"
 
 // Unclean says, as the facts of a Divergence, that the copy's database did not stop in order.
