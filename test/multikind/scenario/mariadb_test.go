@@ -105,11 +105,7 @@ func TestS70MariaDBLosesPower(t *testing.T) {
 
 // cancelCommits cancels every commit of the ledger's clients that waits in a center. Only the first
 // commit of a group waits for the standby, and that need not be the commit of a client that cancels.
-func (f *Fleet) cancelCommits(ctx context.Context, center string) error {
-	config, err := f.ledgerConfig(ctx)
-	if err != nil {
-		return err
-	}
+func (f *Fleet) cancelCommits(ctx context.Context, center string, config traffic.Config) error {
 	session, err := traffic.DialMariaDB(ctx, net.JoinHostPort(f.address(center), mariadb.Port), config)
 	if err != nil {
 		return err
@@ -128,12 +124,14 @@ func TestS71MariaDBIsCutOff(t *testing.T) {
 	primary, standby, _ := f.pair(t)
 	cancelling := mariadbBusiness(t, f, true)
 	noError(t, cancelling.AwaitTransfers(t.Context(), 50, time.Minute))
+	config, err := f.ledgerConfig(t.Context())
+	noError(t, err)
 	f.cut(t, [2]string{primary, standby})
 	noError(t, f.await(t.Context(), time.Minute, "the dataset counts commits that were answered early", func(ctx context.Context) (string, error) {
-		if err := f.cancelCommits(ctx, primary); err != nil {
+		if err := f.cancelCommits(ctx, primary, config); err != nil {
 			return "", err
 		}
-		d, err := f.Dataset(ctx)
+		d, err := f.Dataset(ctx, primary, standby) // either may be cut off from the hub's leader
 		if err != nil {
 			return "", err
 		}
