@@ -3,6 +3,7 @@ package memberagent
 import (
 	"log/slog"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 	corev1 "k8s.io/api/core/v1"
@@ -67,6 +68,43 @@ func TestReleasedGrant(t *testing.T) {
 		got, err := newLastGrant(restore(t, content), home, quiet).load(t.Context())
 		if err != nil || !proto.Equal(got, granted) {
 			t.Errorf("the agent remembers the grant %v (%v), want %v", got, err, granted)
+		}
+	})
+}
+
+// An agent that could not read its Secrets would need a new join token and rewrite every placed object.
+func TestReleasedSecrets(t *testing.T) {
+	released.SampleObject(t, "tripod-agent-secrets.yaml", func(t *testing.T) *corev1.SecretList {
+		h, local := newHub(t), fake.NewClientset()
+		if err := h.enrol(local, h.token.String()).attempt(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		secrets := local.CoreV1().Secrets(home)
+		if _, err := (&sealKey{secrets: secrets}).get(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		list, err := secrets.List(t.Context(), metav1.ListOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return list
+	}, func(t *testing.T, stored *corev1.SecretList) {
+		local := fake.NewClientset(stored)
+		e := newHub(t).enrol(local, "")
+		e.now = func() time.Time { return time.Time{} } // The sample's certificate has expired since.
+		if err := e.attempt(t.Context()); err != nil {
+			t.Fatalf("the agent does not accept its stored identity: %v", err)
+		}
+		if name := e.credentials.present.Load().certificate.Leaf.Subject.CommonName; name != "tripod:agent:north-1" {
+			t.Errorf("the identity is that of %q", name)
+		}
+		secrets := local.CoreV1().Secrets(home)
+		key, err := (&sealKey{secrets: secrets}).get(t.Context())
+		if err != nil || len(key) == 0 {
+			t.Errorf("the seal key is %q (%v)", key, err)
+		}
+		if now, err := secrets.List(t.Context(), metav1.ListOptions{}); err != nil || len(now.Items) != len(stored.Items) {
+			t.Errorf("the agent has created a new Secret instead of reading the stored one (%v)", err)
 		}
 	})
 }

@@ -22,7 +22,7 @@ const FolderVariable = "TRIPOD_RELEASE_FOLDER"
 // separated by tabs.
 const corrected = "corrected.tsv"
 
-//go:embed */*.tsv */*.yaml */*.json
+//go:embed */*.tsv */*.yaml */*.json */*.xz
 var releases embed.FS
 
 // Hold fails the test if what today's product offers lacks what a release promised in
@@ -70,6 +70,16 @@ func hold(releases fs.FS, file string, now Surface) error {
 		errs = append(errs, explain(release, file, Compare(was, now), known))
 	}
 	return errors.Join(errs...)
+}
+
+// Unexplained returns an error that names each break of a release's file that its
+// corrected.tsv does not list, or a listed break that no longer occurs.
+func Unexplained(release, file string, broken []Break) error {
+	known, err := corrections(releases, release, file)
+	if err != nil {
+		return err
+	}
+	return explain(release, file, broken, known)
 }
 
 // corrections are the breaks of one file that were decided.

@@ -20,19 +20,26 @@ hubTokenFile: `+dir+`/hub-token
 members:
 - {name: hub-a, region: north, center: north-1, address: `+address+`}
 dns: {listen: "`+address+`:53", zones: [pay.example.test]}
+terminal: {maxAgeDays: 36500}
 `)
 	objects := string(read(t, filepath.Join("testdata", "objects.yaml")))
 	write(t, filepath.Join(dir, "objects.yaml"), objects)
 	m := member(t, dir)
-	api, err := client.New(start(t, m), client.Options{})
+	config := start(t, m)
+	api, err := client.New(config, client.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, object := range manifests(t, objects) {
 		if err := api.Create(t.Context(), object, client.FieldOwner(people+"-create")); err != nil {
-			t.Fatal(err)
+			t.Errorf("create %s %s: %v", object.GetKind(), object.GetName(), err)
 		}
 	}
+	if t.Failed() {
+		t.FailNow()
+	}
+	overflowPlacement(t, api)
+	awaitEveryKind(t, config)
 	backup := filepath.Join(dir, "hub.backup")
 	run(t, program(t, "tripodctl"), "--kubeconfig", filepath.Join(dir, "data", "admin.kubeconfig"), "hub", "backup", backup)
 	m.Stop()

@@ -119,3 +119,143 @@ spec:
     onFailure: Pause
   safety: {maxLostFraction: 0.5, minActiveCenters: 2, minVantageCenters: 2}
   approvals: {required: 2, groups: [dr-approvers], expireSeconds: 900}
+---
+apiVersion: v1
+kind: Namespace
+metadata: {name: files}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: Dataset
+metadata: {name: papers, namespace: files}
+spec:
+  driver: velero
+  protection: Asynchronous
+  members: [{cluster: north-1}, {cluster: south-1}]
+---
+apiVersion: tripod.dev/v1alpha1
+kind: Application
+metadata: {name: papers, namespace: files}
+spec:
+  datasets: [papers]
+---
+apiVersion: tripod.dev/v1alpha1
+kind: BackupPolicy
+metadata: {name: papers, namespace: files}
+spec:
+  application: papers
+  schedules: [{cron: "@hourly", keepHours: 48}, {cron: "0 2 * * *", keepHours: 720}]
+  stores: [north-1, south-1]
+  maxAgeSeconds: 7200
+  timeoutSeconds: 600
+  hooks:
+  - {name: flush, pods: {app: papers}, container: papers, before: [/papers, pause], after: [/papers, resume], timeoutSeconds: 10}
+  check: {clusters: [south-1, north-2], image: "registry.example.test/papers:7", command: [/papers, verify], secret: papers, runAsUser: 1000}
+---
+apiVersion: v1
+kind: Namespace
+metadata: {name: shop}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: Dataset
+metadata: {name: orders-db, namespace: shop}
+spec:
+  driver: mariadb
+  protection: ZeroLoss
+  members:
+  - {cluster: north-1, link: Synchronous, address: "198.18.0.11:30306", parameters: {statefulSet: orders-db, credentialsSecret: orders-db-credentials, max_connections: "200"}}
+  - {cluster: north-2, link: Synchronous, address: "198.18.0.12:30306", parameters: {statefulSet: orders-db, credentialsSecret: orders-db-credentials, max_connections: "200"}}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: Dataset
+metadata: {name: files, namespace: shop}
+spec:
+  driver: csi-addons
+  protection: Asynchronous
+  members:
+  - {cluster: north-1, link: Asynchronous, parameters: {claims: data, replicationClass: btrfs}}
+  - {cluster: south-1, link: Asynchronous, parameters: {claims: data, replicationClass: btrfs}}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: Dataset
+metadata: {name: images, namespace: shop}
+spec:
+  driver: hook
+  protection: Asynchronous
+  members:
+  - {cluster: north-1, link: Asynchronous, parameters: {hook: array, claims: images}}
+  - {cluster: south-1, link: Asynchronous, parameters: {hook: array, claims: images}}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: Application
+metadata: {name: storefront, namespace: shop}
+spec:
+  datasets: [files]
+  standby:
+    selector: {matchLabels: {app.kubernetes.io/instance: storefront}}
+    clusters:
+    - {name: north-1, registries: {apps: registry.north.example}, hosts: {web: north-1.example.test}}
+    - {name: south-1, registries: {apps: registry.south.example}, hosts: {web: south-1.example.test}}
+    include: [{apiVersion: monitoring.coreos.com/v1, resource: servicemonitors}]
+---
+apiVersion: tripod.dev/v1alpha1
+kind: RecoveryPlan
+metadata: {name: payments}
+spec:
+  applications: {names: [{namespace: pay, name: ledger}]}
+  hooks:
+  - {name: capacity, at: BeforeRun, scale: {in: Target, name: ledger-api}, drills: Also}
+  - {name: traffic, at: AfterRoute, weights: {service: ledger, active: 0, target: 100}}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: RecoveryPlan
+metadata: {name: whole-city}
+spec:
+  applications: {labelSelector: {matchLabels: {tier: channel}}}
+  hooks:
+  - {name: books, at: BeforePlan, ask: {text: "Are the day's books closed?"}}
+  - {name: payments, at: BeforePlan, plan: {name: payments}, drills: Also}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: RecoveryRun
+metadata: {name: city-switchover}
+spec:
+  plan: whole-city
+  action: Switchover
+  from: {center: north-1}
+  to: {center: north-2}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: Approval
+metadata: {name: city-switchover-abort}
+spec: {run: city-switchover, step: abort, decision: Reject, comment: The maintenance window was cancelled.}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: Tombstone
+metadata: {name: retired-settings, namespace: tripod-system}
+spec:
+  object: {apiVersion: v1, kind: ConfigMap, namespace: pay, name: retired-settings}
+  clusters: [north-1]
+  reason: The template was deleted.
+---
+apiVersion: tripod.dev/v1alpha1
+kind: TerminalPolicy
+metadata: {name: bank}
+spec:
+  clusters: ["south-*"]
+  rules:
+  - name: look
+    groups: ["oidc:dba"]
+    namespaces: [pay]
+    runAs: {user: terminal}
+    programs: [{command: [df], moreArguments: Allowed}, {command: [cat, "/var/log/*"]}]
+  - name: shell
+    groups: ["oidc:dba"]
+    ways: [Exec, Debug]
+    maxDuration: 30m
+    approval: {groups: ["oidc:security"]}
+---
+apiVersion: tripod.dev/v1alpha1
+kind: TerminalSession
+metadata: {name: ended-session}
+spec: {user: "oidc:dba-1", cluster: south-1, namespace: pay, pod: ledger-db-0, way: Exec, command: [df], policy: bank, rule: look, maxDuration: 1h0m0s}
+status: {phase: Ended, member: hub-a, startedAt: "2026-11-21T10:00:00Z", endedAt: "2026-11-21T10:00:02Z", reason: the program has ended}
