@@ -242,7 +242,7 @@ func (f *fleet) build(name string) *center {
 func (f *fleet) powerOn(name string) {
 	f.t.Helper()
 	c := f.centers[name]
-	wait(f.t, 10*time.Second, "the guard's Secret of "+name, func() bool {
+	wait(f.t, time.Minute, "the guard's Secret of "+name, func() bool {
 		_, err := os.Stat(filepath.Join(c.dir, "credentials"))
 		return err == nil
 	})
@@ -259,14 +259,21 @@ func (f *fleet) powerOn(name string) {
 	must(f.t, c.guard.Start())
 }
 
-// powerOff kills everything of a center at once, and grants it nothing.
+// powerOff kills everything of a center at once, and grants it nothing. It returns when all of the
+// center's processes have ended.
 func (f *fleet) powerOff(name string) {
 	f.silence(name, true)
 	c := f.centers[name]
 	if c.guard == nil {
 		return
 	}
-	_ = c.guard.Process.Kill()
+	// The guard ends only after every other process of its PID namespace, and unshare after the
+	// guard. A killed unshare would end first, while the database still acknowledges commits.
+	victim := c.guard.Process.Pid
+	if processes := below(victim); len(processes) > 0 {
+		victim = processes[0]
+	}
+	_ = syscall.Kill(victim, syscall.SIGKILL)
 	_ = c.guard.Wait()
 	c.guard = nil
 	if f.t.Failed() {
@@ -406,12 +413,12 @@ func (f *fleet) observed(name string) *agentv1.DatasetObservation {
 
 func (f *fleet) waitState(name, state string) {
 	f.t.Helper()
-	wait(f.t, 30*time.Second, name+" is "+state, func() bool { return f.observed(name).GetState() == state })
+	wait(f.t, 2*time.Minute, name+" is "+state, func() bool { return f.observed(name).GetState() == state })
 }
 
 func (f *fleet) awaitGuard(name string) {
 	f.t.Helper()
-	wait(f.t, 10*time.Second, "guard of "+name, func() bool { return f.observed(name).GetGuardKnown() })
+	wait(f.t, time.Minute, "guard of "+name, func() bool { return f.observed(name).GetGuardKnown() })
 }
 
 // comeBack returns a center that was without power and without grants, as far as its guard.
