@@ -68,7 +68,7 @@ linters:
           deny:
             - {pkg: tripod.dev/tripod, desc: the kinds import nothing of ours}
         internal:
-          files: ["**/internal/**", "!$test"]
+          files: ["${base-path}/internal/**", "!$test"]
           deny:
             - {pkg: tripod.dev/tripod, desc: what every program may import imports nothing of ours}
         pure:
