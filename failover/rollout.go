@@ -45,7 +45,13 @@ func (s copyFacts) level(d *v1alpha1.Dataset, m v1alpha1.DatasetMember) bool {
 	o, ok := s.fresh(d, m.Cluster)
 	primary, seen := s.fresh(d, d.Status.Primary)
 	return ok && seen && o.State == v1alpha1.StateStreaming && o.Epoch == d.Status.Epoch && slices.Contains(primary.Streaming, m.Cluster) &&
-		(inSyncSet(d, m.Cluster) || m.Link == v1alpha1.LinkAsynchronous || d.Spec.Protection == v1alpha1.Asynchronous)
+		(inSyncSet(d, m.Cluster) || s.spare(d, m.Cluster) || m.Link == v1alpha1.LinkAsynchronous || d.Spec.Protection == v1alpha1.Asynchronous)
+}
+
+// spare is true for a standby of the sync target that cannot join the set, because the primary
+// waits for a single standby and has one.
+func (s copyFacts) spare(d *v1alpha1.Dataset, name string) bool {
+	return s.traits(d).SingleStandby && len(d.Status.SyncSet) > 1 && slices.Contains(d.Status.SyncTarget, name)
 }
 
 // laggard is a standby that is not level, or empty.
@@ -126,7 +132,8 @@ func (p rollout) restart(r *v1alpha1.Rollout) {
 	case m == nil || o.Outdated == "" && p.copies().level(p.was, *m):
 		p.now.Status.Rollout.Restarting = ""
 	case !seen || !serves || o.Outdated == "":
-	case slices.Contains(p.was.Status.SyncTarget, name) || slices.Contains(primary.Acknowledges, name):
+	case slices.Contains(p.was.Status.SyncTarget, name) || slices.Contains(primary.Acknowledges, name),
+		p.was.Spec.Protection == v1alpha1.ZeroLoss && r.StandIn != "" && !p.covered(name):
 		p.rolling = name + " leaves the sync set for its restart, when the other standbys have caught up and their agents have confirmed it; to restart it now, delete its pod"
 	default:
 		p.send(Command{Cluster: name, Verb: VerbRestart}, "restart", restartEvery)
@@ -147,6 +154,8 @@ func (p rollout) waitsFor(name string, primary Observed) (waited, decided bool) 
 	switch {
 	case name == r.StandIn && r.Restarting == "":
 		return false, true
+	case p.traits(p.was).SingleStandby && r.StandIn != "" && (name == r.StandIn || name == r.Restarting):
+		return name == p.singleStandby(r, primary), true
 	case name == r.StandIn && !waited:
 		return slices.Contains(primary.CaughtUp, name), true
 	case name == r.StandIn:
@@ -156,6 +165,28 @@ func (p rollout) waitsFor(name string, primary Observed) (waited, decided bool) 
 	}
 	spare := p.covered(name) || !strict && r.StandIn == ""
 	return false, spare && (!waited || !strict || p.replicasRemember(name, false))
+}
+
+// singleStandby chooses between the restarting standby and its stand-in, for a primary that cannot
+// wait for both. The one leaves the sync target in the commit in which the other enters it, and the
+// primary answers no write without one of them. It is empty if writes may go on without either.
+func (p rollout) singleStandby(r *v1alpha1.Rollout, primary Observed) string {
+	strict := p.was.Spec.Protection == v1alpha1.ZeroLoss
+	o, seen := p.copies().fresh(p.was, r.Restarting)
+	standsIn := slices.Contains(p.was.Status.SyncTarget, r.StandIn)
+	present, other := r.Restarting, r.StandIn
+	change := o.Outdated != "" && (!strict || p.replicasRemember(r.Restarting, false))
+	if standsIn {
+		present, other = other, present
+		change = seen && o.State == v1alpha1.StateStreaming && (o.Outdated == "" || !slices.Contains(primary.Streaming, present))
+	}
+	switch {
+	case change && slices.Contains(primary.CaughtUp, other):
+		return other
+	case strict || slices.Contains(primary.Streaming, present):
+		return present
+	}
+	return ""
 }
 
 // replicasRemember is true when every other replica reports a sync set with name, or every

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -34,7 +35,7 @@ func newRolling(w *world) *rolling {
 }
 
 // play lets a minute pass. No write may wait for a restart, and under ZeroLoss the sync set
-// may not shrink to the primary alone.
+// may not shrink to the primary alone. A primary with a single standby must always wait for one.
 func (r *rolling) play() string {
 	r.t.Helper()
 	for range 600 {
@@ -59,7 +60,12 @@ func (r *rolling) play() string {
 			}
 		}
 		r.beats(1)
-		if now := r.db(); now.Spec.Protection == v1alpha1.ZeroLoss && was.Phase == v1alpha1.DatasetSteady && len(was.SyncSet) > 1 && len(now.Status.SyncSet) < 2 {
+		now := r.db()
+		strict := now.Spec.Protection == v1alpha1.ZeroLoss && was.Phase == v1alpha1.DatasetSteady && len(was.SyncSet) > 1
+		switch single := r.s.traits(now).SingleStandby; {
+		case single && (len(now.Status.SyncTarget) > 1 || strict && len(now.Status.SyncTarget) == 0):
+			r.t.Fatalf("the sync target went from %v to %v", was.SyncTarget, now.Status.SyncTarget)
+		case !single && strict && len(now.Status.SyncSet) < 2:
 			r.t.Fatalf("the sync set went from %v to %v", was.SyncSet, now.Status.SyncSet)
 		}
 	}
@@ -86,17 +92,45 @@ func TestARollout(t *testing.T) {
 			r.answer = func(c Command) (Result, bool) { result, _ := answer(c); return result, c.Verb != VerbCatchUp }
 		}, "RESTART south-1, RESTART north-2, CLOSE north-1", "is not repeated"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			r := newRolling(newWorld(t))
-			tc.change(r)
-			if got := r.play(); got != tc.deeds || len(r.s.Runs) > 1 {
-				t.Errorf("%q in %d runs, want %q", got, len(r.s.Runs), tc.deeds)
-			}
-			r.lacks(v1alpha1.ConditionUpToDate, tc.says)
-			if st := r.db().Status; tc.says == "" && (st.Rollout != nil || len(st.SyncSet) != 2 || slices.Contains(st.SyncSet, "south-1")) {
-				t.Errorf("left are %+v and the sync set %v", st.Rollout, st.SyncSet)
-			}
-		})
+		for suffix, single := range map[string]bool{"": false, " with a single standby": true} {
+			t.Run(name+suffix, func(t *testing.T) {
+				r := newRolling(newWorld(t))
+				r.s.Traits = map[string]traits.Set{r.db().Spec.Driver: {SingleStandby: single}}
+				tc.change(r)
+				if got := r.play(); got != tc.deeds || len(r.s.Runs) > 1 {
+					t.Errorf("%q in %d runs, want %q", got, len(r.s.Runs), tc.deeds)
+				}
+				r.lacks(v1alpha1.ConditionUpToDate, tc.says)
+				if st := r.db().Status; tc.says == "" && (st.Rollout != nil || len(st.SyncSet) != 2 || slices.Contains(st.SyncSet, "south-1")) {
+					t.Errorf("left are %+v and the sync set %v", st.Rollout, st.SyncSet)
+				}
+			})
+		}
+	}
+}
+
+func TestASingleStandbyTakesItsPlaceBackFromAStandInThatIsLost(t *testing.T) {
+	r := newRolling(newWorld(t))
+	r.s.Traits = map[string]traits.Set{r.db().Spec.Driver: {SingleStandby: true}}
+	r.outdated = map[string]bool{"north-2": true}
+	answer := r.answer
+	r.answer = func(c Command) (Result, bool) {
+		if c.Verb == VerbRestart {
+			return Result{Outcome: Failed}, true
+		}
+		return answer(c)
+	}
+	if r.play(); !slices.Equal(r.db().Status.SyncSet, []string{"north-1", "south-1"}) {
+		t.Fatalf("the sync set is %v", r.db().Status.SyncSet)
+	}
+	for range 20 {
+		r.replicate()
+		r.alter("north-2", func(o *Observed) { o.Outdated = "a new image" })
+		r.away("south-1")
+		r.beats(1)
+	}
+	if got := r.db().Status.SyncSet; !slices.Equal(got, []string{"north-1", "north-2"}) {
+		t.Errorf("the sync set is %v", got)
 	}
 }
 

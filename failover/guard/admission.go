@@ -148,7 +148,7 @@ func (c *Core) admitReplace(epoch int64) error {
 	return nil
 }
 
-// admitWaitFor lets an unconfirmed change only add; a confirmed one becomes the
+// admitWaitFor lets an unconfirmed change only add or replace; a confirmed one becomes the
 // memory, durable before the database stops waiting for anyone.
 func (c *Core) admitWaitFor(w *agentv1.WaitFor) error {
 	if c.mode != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY {
@@ -157,6 +157,9 @@ func (c *Core) admitWaitFor(w *agentv1.WaitFor) error {
 	if w.GetConfirmed() {
 		c.memory.WaitsFor = slices.Clone(w.GetStandbys())
 		return nil
+	}
+	if w.GetReplace() {
+		c.memory.WaitsFor = slices.DeleteFunc(slices.Clone(c.memory.WaitsFor), func(s string) bool { return !slices.Contains(w.GetStandbys(), s) })
 	}
 	for _, s := range c.memory.WaitsFor {
 		if !slices.Contains(w.GetStandbys(), s) {

@@ -291,3 +291,11 @@ func TestTheCheckerOfNoWriterWithoutProofFindsAPlantedBug(t *testing.T) {
 		t.Error("a deadline counted from the answer was not found")
 	}
 }
+
+func TestAReplacedStandbyIsForgottenAndItsSuccessorIsNotSureYet(t *testing.T) {
+	c := NewCore(Memory{WaitsFor: []string{"north-2"}}, time.Second)
+	c.SetMode(agentv1.DatabaseMode_DATABASE_MODE_PRIMARY)
+	if err := c.Admit(command(1, 0, &agentv1.WaitFor{Standbys: []string{"south-1"}, Replace: true}), 0); err != nil || len(c.Memory().WaitsFor) > 0 {
+		t.Errorf("the volume remembers %v (%v)", c.Memory().WaitsFor, err)
+	}
+}

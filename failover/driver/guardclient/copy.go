@@ -169,6 +169,13 @@ func (g *Copy) WaitFor(ctx context.Context, standbys []string, confirmed bool) e
 		WaitFor: &agentv1.WaitFor{Standbys: standbys, Confirmed: confirmed}}})
 }
 
+// WaitInstead makes a running primary wait for other standbys, which are not confirmed yet. The
+// volume forgets the present ones. A guard of release 7db1377 or older refuses it.
+func (g *Copy) WaitInstead(ctx context.Context, standbys []string) error {
+	return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_WaitFor{
+		WaitFor: &agentv1.WaitFor{Standbys: standbys, Replace: true}}})
+}
+
 // SetOptions gives Options to the running database.
 func (g *Copy) SetOptions(ctx context.Context) error {
 	return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_SetOptions{SetOptions: &agentv1.SetOptions{Options: g.Options}}})

@@ -15,4 +15,7 @@ type Set struct {
 	// NeverGuarded is true if nobody can put a dataset's writers under a guard. The preflight then
 	// warns that a loss needs people's word, where it would fail for a guard that is missing.
 	NeverGuarded bool
+	// SingleStandby is true if a primary can wait for only one standby. A rollout's stand-in then
+	// replaces the synchronous standby in one step, where it would first join it.
+	SingleStandby bool
 }

@@ -1821,9 +1821,13 @@ func (x *FreshCopy) GetKeepAside() bool {
 // unset it may only add; with confirmed set, standbys becomes what the volume
 // remembers as surely waited for.
 type WaitFor struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Standbys      []string               `protobuf:"bytes,1,rep,name=standbys,proto3" json:"standbys,omitempty"`
-	Confirmed     bool                   `protobuf:"varint,2,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Standbys  []string               `protobuf:"bytes,1,rep,name=standbys,proto3" json:"standbys,omitempty"`
+	Confirmed bool                   `protobuf:"varint,2,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
+	// replace lets an unconfirmed list leave standbys out, for a database that can wait for
+	// only one. The volume forgets those first, and commits never go without a standby. A
+	// guard that does not know this field refuses the command.
+	Replace       bool `protobuf:"varint,3,opt,name=replace,proto3" json:"replace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1868,6 +1872,13 @@ func (x *WaitFor) GetStandbys() []string {
 func (x *WaitFor) GetConfirmed() bool {
 	if x != nil {
 		return x.Confirmed
+	}
+	return false
+}
+
+func (x *WaitFor) GetReplace() bool {
+	if x != nil {
+		return x.Replace
 	}
 	return false
 }
@@ -2534,10 +2545,11 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\tFreshCopy\x124\n" +
 	"\x06source\x18\x01 \x01(\v2\x1c.tripod.agent.v1.SourceFactsR\x06source\x12\x1d\n" +
 	"\n" +
-	"keep_aside\x18\x02 \x01(\bR\tkeepAside\"C\n" +
+	"keep_aside\x18\x02 \x01(\bR\tkeepAside\"]\n" +
 	"\aWaitFor\x12\x1a\n" +
 	"\bstandbys\x18\x01 \x03(\tR\bstandbys\x12\x1c\n" +
-	"\tconfirmed\x18\x02 \x01(\bR\tconfirmed\"\x8c\x01\n" +
+	"\tconfirmed\x18\x02 \x01(\bR\tconfirmed\x12\x18\n" +
+	"\areplace\x18\x03 \x01(\bR\areplace\"\x8c\x01\n" +
 	"\n" +
 	"SetOptions\x12B\n" +
 	"\aoptions\x18\x01 \x03(\v2(.tripod.agent.v1.SetOptions.OptionsEntryR\aoptions\x1a:\n" +
