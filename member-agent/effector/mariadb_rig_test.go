@@ -2,12 +2,15 @@ package effector_test
 
 import (
 	"context"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -17,6 +20,11 @@ import (
 )
 
 var wholeMariaDB = flag.Bool("mariadb", false, "play every test of MariaDB, as `make mariadb` does")
+
+var (
+	mariadbPrograms = flag.String("mariadb-programs", "/usr", "the directory above bin and sbin of the MariaDB under test")
+	newerMariaDB    = flag.String("newer-mariadb", "", "the same for a newer series, as test/mariadb/programs.sh prints it")
+)
 
 func beyondCI(t *testing.T) {
 	if !*wholeMariaDB {
@@ -37,7 +45,7 @@ type mariadbs struct {
 func newMariaDBs(t *testing.T, names ...string) *mariadbs {
 	f := &mariadbs{fleet: newFleet(t, names...)}
 	f.commit(func() {
-		f.driver, f.guardFlags = server.Name, []string{"--driver=mariadb", "--user=nobody"}
+		f.driver, f.guardFlags = server.Name, []string{"--driver=mariadb", "--user=nobody", "--programs=" + *mariadbPrograms}
 		f.primary, f.epoch, f.syncSet = "north-1", 1, []string{"north-1"}
 		f.parameters = map[string]string{"innodb_buffer_pool_size": "32M", "max_connections": "40"}
 	})
@@ -49,7 +57,11 @@ func newMariaDBs(t *testing.T, names ...string) *mariadbs {
 
 // formedMariaDBs has north-1 wait for north-2; others follow.
 func formedMariaDBs(t *testing.T, others ...string) *mariadbs {
-	f := newMariaDBs(t, append([]string{"north-1", "north-2"}, others...)...)
+	return newMariaDBs(t, append([]string{"north-1", "north-2"}, others...)...).form(others...)
+}
+
+func (f *mariadbs) form(others ...string) *mariadbs {
+	t := f.t
 	f.must("north-1", agentv1.Verb_VERB_PROMOTE, nil)
 	must(t, f.client("north-1").Exec(t.Context(), "CREATE TABLE ledger.transfer (id int PRIMARY KEY)"))
 	for _, name := range append(others, "north-2") {
@@ -181,6 +193,74 @@ func (f *mariadbs) agree(primary string, others ...string) {
 			return slices.Equal(theirs, ids)
 		})
 	}
+}
+
+// value is the first column of a query's first row, for a person in the database's container.
+func (f *mariadbs) value(name, query string) string {
+	c := f.root(name)
+	defer c.Close()
+	row, err := c.Row(f.t.Context(), "SELECT ("+query+") AS value")
+	if err != nil {
+		return err.Error()
+	}
+	return row["value"]
+}
+
+// awaitValue waits until a query answers want.
+func (f *mariadbs) awaitValue(name, query, want string) {
+	f.t.Helper()
+	var got string
+	defer func() {
+		if got != want {
+			f.t.Logf("the last answer was %q", got)
+		}
+	}()
+	wait(f.t, time.Minute, fmt.Sprintf("%s answers %q to %s", name, want, query), func() bool { got = f.value(name, query); return got == want })
+}
+
+// awaitCheck waits until a preflight check reports the problem, or passes if that is empty.
+func (f *mariadbs) awaitCheck(name, check, problem string) {
+	f.t.Helper()
+	wait(f.t, 2*time.Minute, fmt.Sprintf("check %s of %s says %q", check, name, problem), func() bool {
+		return slices.ContainsFunc(f.observed(name).GetChecks(), func(c *agentv1.CopyCheck) bool {
+			return c.GetName() == check && strings.Contains(c.GetProblem(), problem) && (problem == "") == (c.GetProblem() == "")
+		})
+	})
+}
+
+// restart cuts a center's power, and waits until its replica streams again.
+func (f *mariadbs) restart(name string) {
+	f.t.Helper()
+	f.powerOff(name)
+	wait(f.t, 30*time.Second, "the guard of "+name+" is missed", func() bool { return !f.observed(name).GetGuardKnown() })
+	f.comeBack(name)
+	f.waitState(name, "Streaming")
+}
+
+// switchOver moves the primary role in order, and has the new primary wait for the old one.
+func (f *mariadbs) switchOver(from, to string) {
+	f.t.Helper()
+	closed := f.must(from, agentv1.Verb_VERB_CLOSE, nil)
+	f.must(to, agentv1.Verb_VERB_CATCH_UP, func(d *agentv1.Directive) { d.PositionBytes = closed.GetObservation().GetPositionBytes() })
+	f.failOver(to, from)
+	f.waitState(from, "Streaming")
+	f.awaits(from)
+}
+
+// drill runs a drill's copy of a standby, and returns what it has measured.
+func (f *mariadbs) drill(name string) (measured struct{ Tables, Rows int }) {
+	f.t.Helper()
+	standby, result := f.centers[name], filepath.Join(f.dir, "result")
+	drill := exec.Command("unshare", "--pid", "--fork", "--kill-child", "--mount-proc", guardBinary, "drill", "--source", standby.address, "--user=nobody",
+		"--programs="+*mariadbPrograms, "--volume", filepath.Join(f.dir, "drill"), "--secrets", filepath.Join(standby.dir, "secrets"), "--result", result, "--timeout", "120s")
+	drill.Env = append(os.Environ(), "TRIPOD_DRIVER=mariadb")
+	if out, err := drill.CombinedOutput(); err != nil {
+		f.t.Fatalf("drill: %v\n%s", err, out)
+	}
+	text, err := os.ReadFile(result)
+	must(f.t, err)
+	must(f.t, json.Unmarshal(text, &measured))
+	return measured
 }
 
 func (f *mariadbs) keptAside(name, pattern string) {

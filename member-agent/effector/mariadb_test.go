@@ -1,10 +1,8 @@
 package effector_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -275,18 +273,8 @@ func TestMariaDBIsDrilledFromAStandby(t *testing.T) {
 	f := formedMariaDBs(t)
 	f.transfers("north-1", 7)
 	f.agree("north-1", "north-2")
-	standby, result := f.centers["north-2"], filepath.Join(f.dir, "result")
-	drill := exec.Command("unshare", "--pid", "--fork", "--kill-child", "--mount-proc", guardBinary, "drill", "--source", standby.address, "--user=nobody",
-		"--volume", filepath.Join(f.dir, "drill"), "--secrets", filepath.Join(standby.dir, "secrets"), "--result", result, "--timeout", "60s")
-	drill.Env = append(os.Environ(), "TRIPOD_DRIVER=mariadb")
-	if out, err := drill.CombinedOutput(); err != nil {
-		t.Fatalf("drill: %v\n%s", err, out)
-	}
-	text, err := os.ReadFile(result)
-	must(t, err)
-	var got struct{ Tables, Rows int }
-	if must(t, json.Unmarshal(text, &got)); got.Tables != 1 || got.Rows != 7 {
-		t.Errorf("measured %s", text)
+	if got := f.drill("north-2"); got.Tables != 1 || got.Rows != 7 {
+		t.Errorf("measured %+v", got)
 	}
 	f.transfers("north-1", 1)
 	f.agree("north-1", "north-2")

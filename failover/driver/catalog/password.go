@@ -3,7 +3,9 @@ package catalog
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -24,4 +26,38 @@ func Password(ctx context.Context, secrets Secrets, set driver.Dataset, key stri
 		return "", fmt.Errorf("dataset %s: Secret %s/%s has no key %q", set.Key(), set.Namespace, name, key)
 	}
 	return password, nil
+}
+
+// passwordsKept is how many values of one key of a Secret are tried.
+const passwordsKept = 3
+
+// RecentPasswords remembers the values that this process has seen in credentials Secrets. A new
+// Secret reaches the agent before it reaches the database. The zero value is ready, and it is safe
+// for concurrent use.
+type RecentPasswords struct {
+	mu   sync.Mutex
+	seen map[string][]string
+}
+
+// Read returns the values of a key to try in turn, the present one first.
+func (r *RecentPasswords) Read(ctx context.Context, secrets Secrets, set driver.Dataset, key string) ([]string, error) {
+	present, err := Password(ctx, secrets, set, key)
+	if err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.seen == nil {
+		r.seen = map[string][]string{}
+	}
+	name := set.Key() + "/" + key
+	earlier := slices.DeleteFunc(slices.Clone(r.seen[name]), func(p string) bool { return p == present })
+	r.seen[name] = append([]string{present}, earlier[:min(len(earlier), passwordsKept-1)]...)
+	return r.seen[name], nil
+}
+
+// RefusesPassword continues a sentence about a database that refuses the password under key.
+func RefusesPassword(set driver.Dataset, key string) string {
+	return fmt.Sprintf("refuses the %s of Secret %s/%s in %s: give that Secret the same values in every cluster",
+		key, set.Namespace, v1alpha1.CredentialsSecretOf(set.Name, set.Parameters), set.Cluster)
 }

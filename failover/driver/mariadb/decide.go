@@ -1,6 +1,8 @@
 package mariadb
 
 import (
+	"strings"
+
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/mariadb/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -21,6 +23,9 @@ func decide(status *agentv1.GuardStatus, found *agentv1.Divergence, discard bool
 	case found.GetEmpty():
 		return choice{method: driver.MethodCopy}
 	case found.GetMeasured() && !found.GetForeign() && found.GetCommits() == 0:
+		if applyFailure(found) != "" { // the primary has all that this copy has, so a clone loses nothing
+			return choice{method: driver.MethodCopy}
+		}
 		return choice{method: driver.MethodAttach}
 	case discard:
 		return choice{method: driver.MethodCopy, keepAside: true}
@@ -34,4 +39,12 @@ func decide(status *agentv1.GuardStatus, found *agentv1.Divergence, discard bool
 		return choice{refusal: "it had committed them, so clients may have been told of them"}
 	}
 	return choice{method: driver.MethodRewind}
+}
+
+// applyFailure is the error for which the measured copy cannot apply its relay log, or empty.
+func applyFailure(found *agentv1.Divergence) string {
+	if reason, failed := strings.CutPrefix(string(found.GetFacts()), server.CannotApply); failed {
+		return reason
+	}
+	return ""
 }

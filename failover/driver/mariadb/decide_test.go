@@ -14,6 +14,7 @@ import (
 func TestDecide(t *testing.T) {
 	primary, replica := &agentv1.GuardStatus{HeldEpoch: 1}, &agentv1.GuardStatus{HeldEpoch: 1, Standby: true}
 	crashed := &agentv1.Divergence{Measured: true, Commits: 2, Facts: []byte(server.Unclean)}
+	cannotApply := []byte(server.CannotApply + "Duplicate entry")
 	stopped, foreign := &agentv1.Divergence{Measured: true, Commits: 2}, &agentv1.Divergence{Measured: true, Foreign: true}
 	for name, c := range map[string]struct {
 		status *agentv1.GuardStatus
@@ -22,6 +23,8 @@ func TestDecide(t *testing.T) {
 	}{
 		"an empty volume is copied":                          {replica, &agentv1.Divergence{Empty: true}, driver.MethodCopy},
 		"a copy with nothing of its own follows":             {primary, &agentv1.Divergence{Measured: true}, driver.MethodAttach},
+		"a replica that cannot apply is cloned again":        {replica, &agentv1.Divergence{Measured: true, Facts: cannotApply}, driver.MethodCopy},
+		"unless it holds transactions of its own":            {replica, &agentv1.Divergence{Measured: true, Commits: 1, Facts: cannotApply}, ""},
 		"a primary that crashed loses what was only waiting": {primary, crashed, driver.MethodRewind},
 		"a primary that stopped in order had committed":      {primary, stopped, ""},
 		"a replica's transactions were answered elsewhere":   {replica, crashed, ""},

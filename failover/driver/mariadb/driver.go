@@ -22,6 +22,8 @@ type Driver struct {
 	guards guardclient.Hosts
 	// findings hold a finding for each dataset's key.
 	findings sync.Map
+	// inspections hold the last inspection for each dataset's key.
+	inspections sync.Map
 }
 
 // finding is what the last promotion or resynchronisation has left for later observations.

@@ -6,16 +6,18 @@ import (
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // Entry is the driver's line in failover/driver/builtin.
 func Entry() catalog.Entry {
 	return catalog.Entry{
-		Name:  server.Name,
-		New:   func(a catalog.Agent) (driver.Driver, error) { return New(a.Guards, a.Secrets), nil },
-		Check: check,
-		Guard: &catalog.Guard{SecretKeys: []string{"database", "replication-password"}, Options: server.Options},
+		Name:   server.Name,
+		New:    func(a catalog.Agent) (driver.Driver, error) { return New(a.Guards, a.Secrets), nil },
+		Check:  check,
+		Traits: traits.Set{SingleStandby: true},
+		Guard:  &catalog.Guard{SecretKeys: []string{"database", "replication-password"}, Options: server.Options},
 	}
 }
 

@@ -2,6 +2,7 @@ package mariadb
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"tripod.dev/tripod/failover/driver"
@@ -11,7 +12,8 @@ import (
 
 // monitors keep a client for each dataset's copy in this cluster.
 type monitors struct {
-	secrets catalog.Secrets
+	secrets   catalog.Secrets
+	passwords catalog.RecentPasswords
 
 	mu   sync.Mutex
 	open map[string]monitor
@@ -22,10 +24,20 @@ type monitor struct {
 	client  *server.Client
 }
 
-// login reads the monitor's password.
-func (m *monitors) login(ctx context.Context, set driver.Dataset, address string) (server.Login, error) {
-	password, err := catalog.Password(ctx, m.secrets, set, "monitor-password")
-	return server.Login{Address: address, User: server.MonitorUser, Password: password}, err
+// passwordKeys name the key of the credentials Secret for each of Tripod's accounts.
+var passwordKeys = map[string]string{server.MonitorUser: "monitor-password", server.ReplicationUser: "replication-password"}
+
+// connect logs in with the Secret's password, or with an earlier one. The caller closes the client.
+func (m *monitors) connect(ctx context.Context, set driver.Dataset, login server.Login) (*server.Client, error) {
+	passwords, err := m.passwords.Read(ctx, m.secrets, set, passwordKeys[login.User])
+	if err != nil {
+		return nil, err
+	}
+	c, _, err := server.Connect(ctx, login, passwords)
+	if server.WrongPassword(err) {
+		err = errors.New("the database " + catalog.RefusesPassword(set, passwordKeys[login.User]))
+	}
+	return c, err
 }
 
 // ask lets use ask this cluster's copy. After an error the password is read anew.
@@ -36,11 +48,11 @@ func (m *monitors) ask(ctx context.Context, set driver.Dataset, address string, 
 	m.mu.Unlock()
 	if !taken || known.address != address {
 		known.close()
-		login, err := m.login(ctx, set, address)
+		client, err := m.connect(ctx, set, server.Login{Address: address, User: server.MonitorUser})
 		if err != nil {
 			return err
 		}
-		known = monitor{address, server.Open(login)}
+		known = monitor{address, client}
 	}
 	if err := use(known.client); err != nil {
 		known.close()

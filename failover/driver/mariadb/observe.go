@@ -34,6 +34,7 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 	status, address, _ := d.guards.Host(set.Namespace, set.Name).Status()
 	o = fromStatus(status)
 	defer d.explain(set, &o)
+	o.Checks = d.checks(set, status)
 	switch {
 	case o.Role == driver.RoleNone:
 		d.keep(set.Key(), monitor{})

@@ -47,6 +47,8 @@ type resync struct {
 	discard bool
 	source  *agentv1.SourceFacts
 	result  driver.Resynced
+	// applyFailure is the error for which the copy could not apply its relay log, or empty.
+	applyFailure string
 }
 
 func (r *resync) run(ctx context.Context) error {
@@ -76,11 +78,10 @@ func (r *resync) readSource(ctx context.Context) error {
 	c := r.copy.Call
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	login, err := r.login(ctx, c.Dataset, c.PrimaryAddress)
+	source, err := r.connect(ctx, c.Dataset, server.Login{Address: c.PrimaryAddress, User: server.MonitorUser})
 	if err != nil {
-		return err
+		return fmt.Errorf("dataset %s: ask the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
 	}
-	source := server.Open(login)
 	defer source.Close()
 	proof, err := source.Row(ctx, "SELECT epoch FROM tripod.probe WHERE cluster = ?", c.Primary)
 	var state server.State
@@ -134,6 +135,7 @@ func (r *resync) measure(ctx context.Context) (choice, error) {
 	found, err := r.copy.Measure(ctx, r.source)
 	r.result.Divergence = driver.Divergence{Measured: found.GetMeasured() && !found.GetForeign(), Fork: found.GetForkPosition(),
 		Bytes: found.GetBytes(), Commits: found.GetCommits()}
+	r.applyFailure = applyFailure(found)
 	return decide(r.copy.Status, found, r.discard), err
 }
 
@@ -149,6 +151,9 @@ func (r *resync) logGone(ctx context.Context) (gone bool) {
 // account says what was taken back.
 func (r *resync) account() string {
 	found, why := r.result.Divergence, "none of them can have been acknowledged"
+	if r.applyFailure != "" {
+		return fmt.Sprintf("the replica was cloned again because it could not apply a transaction (%s); its former data is in tripod/aside/apply-failure on its volume", r.applyFailure)
+	}
 	if found.Commits == 0 {
 		return ""
 	}

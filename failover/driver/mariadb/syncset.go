@@ -40,24 +40,20 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 	if g.Status.GetMode() != guardclient.Primary || g.Status.GetHeldEpoch() != c.Epoch {
 		return driver.Observation{}, fmt.Errorf("dataset %s: this copy is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
 	}
-	kept := choose(g.Standbys(), g.Status.GetWaitsFor(), nil)
-	grows := len(kept) == 0 && len(g.Standbys()) > 0
-	// A status that names nobody may be a moment old: it is no reason to stop waiting.
-	if !grows || len(g.Status.GetWaitsFor()) > 0 {
-		if err := g.WaitFor(ctx, kept, true); err != nil {
-			return driver.Observation{}, err
-		}
+	if kept := choose(g.Standbys(), g.Status.GetWaitsFor(), nil); len(kept) > 0 || len(g.Standbys()) == 0 {
+		err = g.WaitFor(ctx, kept, true)
+	} else if err = d.grow(ctx, g); err != nil {
+		err = fmt.Errorf("dataset %s: wait for %v: %w", c.Dataset.Key(), g.Standbys(), err)
 	}
-	if grows {
-		if err := d.grow(ctx, g); err != nil {
-			return driver.Observation{}, fmt.Errorf("dataset %s: wait for %v: %w", c.Dataset.Key(), g.Standbys(), err)
-		}
+	if err != nil {
+		return driver.Observation{}, err
 	}
 	return d.Observe(ctx, c.Dataset), nil
 }
 
 // grow leaves no gap: a standby has caught up; the primary waits for it; it has confirmed a write
-// made after that, and so has all before; then that is remembered.
+// made after that, and so has all before; then that is remembered. A primary that waits for another
+// standby goes from that one to the new one, and answers no commit without either.
 func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
 	var standby []string
 	if !within(ctx, readyGrace, func() bool {
@@ -66,12 +62,22 @@ func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
 	}) {
 		return fmt.Errorf("no standby receives the log of this primary within %d transactions: one must follow and catch up first", caughtUpTransactions)
 	}
-	err := g.WaitFor(ctx, standby, false)
+	var before server.Row
+	if err := d.ask(ctx, g.Call.Dataset, g.Address, func(c *server.Client) (err error) {
+		before, err = c.Row(ctx, awaitedQuery)
+		return err
+	}); err != nil {
+		return err
+	}
+	err := beginWaiting(ctx, g, standby)
 	if err == nil {
 		err = d.confirm(ctx, g, standby[0])
 	}
 	if err == nil {
 		return g.WaitFor(ctx, standby, true)
+	}
+	if before != nil {
+		return err // commits have waited for a standby so far, and only the hub may end that
 	}
 	// Nothing has relied on the standby yet, and writes must not wait for one that does not come.
 	back, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmTimeout)
@@ -79,15 +85,27 @@ func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
 	return errors.Join(err, g.WaitFor(back, nil, false))
 }
 
+// beginWaiting has the primary wait for a standby that is not confirmed yet.
+func beginWaiting(ctx context.Context, g *guardclient.Copy, standby []string) error {
+	// A status that names nobody may be a moment old: it is no reason to forget a standby.
+	if len(g.Status.GetWaitsFor()) > 0 {
+		if err := g.WaitInstead(ctx, standby); !errors.Is(err, driver.ErrRefused) {
+			return err
+		}
+		if err := g.WaitFor(ctx, nil, true); err != nil { // an older guard must stop waiting first
+			return err
+		}
+	}
+	return g.WaitFor(ctx, standby, false)
+}
+
 func (d *Driver) confirm(ctx context.Context, g *guardclient.Copy, standby string) error {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
-	login, err := d.login(ctx, g.Call.Dataset, g.Address)
+	c, err := d.connect(ctx, g.Call.Dataset, server.Login{Address: g.Address, User: server.MonitorUser, Logged: true})
 	if err != nil {
 		return err
 	}
-	login.Logged = true
-	c := server.Open(login)
 	defer c.Close()
 	if err := c.Exec(ctx, server.Mark); err != nil {
 		return fmt.Errorf("%s did not confirm a write: %w", standby, err)

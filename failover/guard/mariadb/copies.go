@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
-	"tripod.dev/tripod/failover/driver/mariadb/gtid"
 	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -41,8 +39,9 @@ var schema = []string{
 	"GRANT INSERT, DELETE ON tripod.standbys TO " + server.ReplicationUser,
 }
 
-// Form makes the first copy, in a domain of its own.
-func (c copies) Form(ctx context.Context, _ *agentv1.DatabaseSettings) error {
+// Form makes the first copy, in a domain of its own. The application's database gets the character
+// set and the collation of the options.
+func (c copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	secrets := map[string]string{}
 	for _, name := range []string{"database", "client-user", "client-password", "monitor-password", "replication-password"} {
 		var err error
@@ -50,22 +49,26 @@ func (c copies) Form(ctx context.Context, _ *agentv1.DatabaseSettings) error {
 			return err
 		}
 	}
-	err := c.build(ctx, freshID(), func(*daemon) error {
-		login := c.local()
-		login.Logged = true
-		db := server.Open(login)
+	// A database keeps the collation that it was created with, so a refused option cannot be left out.
+	if err := c.tryOptions(ctx, s.GetOptions()); err != nil {
+		return fmt.Errorf("MariaDB refuses the member's parameters, correct them in the Dataset: %w", err)
+	}
+	text := maps.Clone(s.GetOptions())
+	maps.DeleteFunc(text, func(name, _ string) bool { return name != "character_set_server" && name != "collation_server" })
+	err := c.build(ctx, freshID(), text, func(*daemon) error {
+		db := server.Open(c.logged())
 		defer db.Close()
 		for user, key := range map[string]string{secrets["client-user"]: "client-password", server.MonitorUser: "monitor-password", server.ReplicationUser: "replication-password"} {
 			if err := db.Exec(ctx, "CREATE USER ? IDENTIFIED BY ?", user, secrets[key]); err != nil {
 				return fmt.Errorf("make the account %s: %w", user, err)
 			}
 		}
-		database := quoted(secrets["database"])
+		database := server.Quote(secrets["database"])
 		if err := db.All(ctx, append([]string{"CREATE DATABASE " + database}, schema...)...); err != nil {
 			return err
 		}
 		// In a grant, a database's name is a pattern.
-		return db.Exec(ctx, "GRANT ALL ON "+strings.NewReplacer("_", `\_`, "%", `\%`).Replace(database)+".* TO "+quoted(secrets["client-user"]))
+		return db.Exec(ctx, "GRANT ALL ON "+strings.NewReplacer("_", `\_`, "%", `\%`).Replace(database)+".* TO "+server.Quote(secrets["client-user"]))
 	})
 	if err != nil {
 		return err
@@ -73,71 +76,28 @@ func (c copies) Form(ctx context.Context, _ *agentv1.DatabaseSettings) error {
 	return c.swap(c.Volume.Path(going))
 }
 
-func quoted(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
-
-// Copy replaces the copy by a dump of one snapshot of the source.
-func (c copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch int64, keepAside bool) error {
-	host, port, err := net.SplitHostPort(source.GetAddress())
-	if err != nil {
-		return fmt.Errorf("the source's address: %w", err)
-	}
-	password, err := c.secret("replication-password")
-	if err != nil {
-		return err
-	}
-	dump := c.tool("bin/mariadb-dump", "--protocol=tcp", "--host="+host, "--port="+port, "--ssl", "--user="+server.ReplicationUser,
-		"--all-databases", "--single-transaction", "--master-data=1", "--gtid", "--routines", "--events", "--hex-blob", "--dump-history",
-		"--max-allowed-packet=1G", "--ignore-table=mysql.gtid_slave_pos")
-	dump.Env = append(dump.Env, "MYSQL_PWD="+password)
-	err = c.build(ctx, 0, func(d *daemon) error {
-		if err := c.load(ctx, dump, false); err != nil {
-			return err
-		}
-		return inherit(ctx, d.Client, server.Login{Address: source.GetAddress(), User: server.ReplicationUser, Password: password})
-	})
-	if err != nil {
-		return err
-	}
-	if !keepAside {
-		return c.swap(c.Volume.Path(going))
-	}
-	if err := os.MkdirAll(c.aside(epoch), 0o700); err != nil {
-		return err
-	}
-	return c.swap(filepath.Join(c.aside(epoch), "data-"+time.Now().UTC().Format("20060102T150405Z")))
-}
-
-// inherit gives a fresh copy its source's history up to the dump, by which others will compare
-// themselves with it.
-func inherit(ctx context.Context, fresh *server.Client, from server.Login) error {
-	source := server.Open(from)
-	defer source.Close()
-	state, err := source.State(ctx)
-	if err != nil {
-		return fmt.Errorf("ask the source for its history: %w", err)
-	}
-	row, err := fresh.Row(ctx, "SELECT @@gtid_slave_pos AS dumped")
-	if err != nil {
-		return err
-	}
-	dumped, err := gtid.Parse(row["dumped"])
-	if err != nil || !state.History.Holds(dumped.End()) {
-		return fmt.Errorf("the dump ends at %q, which is not of the source's history %s", row["dumped"], state.History)
-	}
-	return fresh.Exec(ctx, "SET GLOBAL gtid_binlog_state = ?", state.History.Until(dumped.End()).String())
-}
-
 // build makes a new database beside the copy, and has it filled. It is whole on return, or gone.
-func (c copies) build(ctx context.Context, domain uint32, fill func(*daemon) error) error {
+func (c copies) build(ctx context.Context, domain uint32, options map[string]string, fill func(*daemon) error) error {
+	version, err := c.version(ctx)
+	if err == nil {
+		err = version.CheckSupported()
+	}
+	if err != nil {
+		return err
+	}
+	args, err := c.arguments(c.Volume.Path(coming), domain, options)
+	if err != nil {
+		return err
+	}
 	folder := c.Volume.Path(coming)
 	if err := errors.Join(os.RemoveAll(folder), c.makeFolder(folder)); err != nil {
 		return err
 	}
 	const quick = "--innodb-flush-log-at-trx-commit=0" // the whole is flushed at the end
-	_, err := c.Processes.Output(ctx, c.tool("bin/mariadb-install-db", "--datadir="+folder, "--skip-test-db", "--skip-name-resolve", "--force",
+	_, err = c.Processes.Output(ctx, c.tool("bin/mariadb-install-db", "--basedir="+c.Programs, "--datadir="+folder, "--skip-test-db", "--skip-name-resolve", "--force",
 		"--auth-root-authentication-method=socket", "--auth-root-socket-user="+c.admin, "--innodb-log-file-size=32M", quick), "")
 	if err == nil {
-		err = c.apart(ctx, folder, domain, []string{quick, "--max-allowed-packet=1G"}, fill)
+		err = c.apart(ctx, append(args, quick, "--max-allowed-packet=1G"), fill)
 	}
 	if err == nil {
 		err = flush(folder)

@@ -67,13 +67,9 @@ func (d *daemon) shutDown(ctx context.Context) error {
 	}
 }
 
-// apart runs a server on the copy in folder that nobody else can reach, for the time of work.
-func (p *place) apart(ctx context.Context, folder string, domain uint32, more []string, work func(*daemon) error) error {
-	args, err := p.arguments(folder, domain, nil)
-	if err != nil {
-		return err
-	}
-	d, err := p.launch(ctx, append(append(args, "--skip-networking"), more...))
+// apart runs a server that nobody else can reach, for the time of work.
+func (p *place) apart(ctx context.Context, args []string, work func(*daemon) error) error {
+	d, err := p.launch(ctx, append(args, "--skip-networking"))
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,6 +24,7 @@ const letClientsIn = "SET GLOBAL init_connect = ''"
 type engine struct {
 	*place
 	early      *earlyAnswers
+	options    *tuner
 	goroutines sync.WaitGroup
 	// current is nil before the first start.
 	current atomic.Pointer[life]
@@ -33,15 +36,26 @@ type life struct {
 	writable atomic.Bool
 	// gate names the standby that clients wait for; nil when they are let in.
 	gate atomic.Pointer[[]string]
-	// unfollow returns when the guard no longer steers the replica. It is the worker's alone.
-	unfollow func()
+	// unfollow returns when the guard no longer steers the replica, and stopEvents when it no longer
+	// records the primary's events. They are the worker's alone.
+	unfollow, stopEvents func()
 }
 
-func newEngine(p *place) *engine { return &engine{place: p, early: newEarlyAnswers()} }
+func newEngine(p *place) *engine {
+	return &engine{place: p, early: newEarlyAnswers(), options: &tuner{place: p}}
+}
 
 // Start runs the copy as mode and returns when it accepts connections.
 func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) error {
-	args, err := e.arrange(ctx, s)
+	upgrade, err := e.needsUpgrade(ctx)
+	if err != nil {
+		return err
+	}
+	applied, received, err := e.stageRelayLog(ctx)
+	if err != nil {
+		return err
+	}
+	args, err := e.arrange(received.Domain, e.options.start(ctx, s.GetOptions()))
 	if err != nil {
 		return err
 	}
@@ -49,7 +63,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	l := &life{daemon: d, unfollow: func() {}}
+	l := &life{daemon: d, unfollow: func() {}, stopEvents: func() {}}
 	e.current.Store(l)
 	e.early.reset()
 	e.goroutines.Go(func() {
@@ -58,10 +72,27 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 		d.Close()
 	})
 	e.beside(l, func(ctx context.Context) { e.watch(ctx, l) })
-	if err := e.applySalvage(ctx); err != nil {
+	if err := e.prepareSystemTables(ctx, d, upgrade); err != nil {
 		return err
 	}
-	if mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY {
+	if !e.Apart {
+		e.beside(l, (&passwordKeeper{place: e.place, db: l.Client}).run)
+	}
+	primary := mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
+	if !primary {
+		if err := openMemoryTables(ctx, l.Client); err != nil {
+			return err
+		}
+	}
+	if received != applied {
+		if err := e.applyRelayLog(ctx, d, received); err != nil {
+			return err
+		}
+	}
+	if err := os.RemoveAll(e.data(applyFailure)); err != nil {
+		return err
+	}
+	if primary {
 		return e.startPrimary(ctx, l, s.GetWaitFor())
 	}
 	e.follow(l, s.GetPrimaryAddress())
@@ -69,17 +100,27 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 }
 
 // arrange readies the stopped copy, and returns the arguments of its server.
-func (e *engine) arrange(ctx context.Context, s *agentv1.DatabaseSettings) ([]string, error) {
-	held, err := e.salvage(ctx)
-	if err != nil {
-		return nil, err
-	}
-	args, err := e.arguments(e.data(), held.End().Domain, s.GetOptions())
+func (e *engine) arrange(domain uint32, options map[string]string) ([]string, error) {
+	args, err := e.arguments(e.data(), domain, options)
 	if err != nil {
 		return nil, err
 	}
 	network, err := e.network()
 	return append(args, network...), errors.Join(err, os.RemoveAll(e.data(unused)))
+}
+
+// prepareSystemTables upgrades them if the binaries are newer, and fills in the time zones.
+func (e *engine) prepareSystemTables(ctx context.Context, d *daemon, upgrade bool) error {
+	if upgrade {
+		if err := e.upgrade(ctx); err != nil {
+			return err
+		}
+	}
+	// A copy works without time zones, and the preflight check TimeZones reports their absence.
+	if err := e.loadTimeZones(ctx, d.Client); err != nil {
+		slog.Warn("time zones are not loaded", "error", err)
+	}
+	return ctx.Err()
 }
 
 // beside runs work until the database ends, or until stop is called; stop waits for it.
@@ -103,8 +144,8 @@ func (e *engine) beside(l *life, work func(context.Context)) (stop func()) {
 
 func (e *engine) watch(ctx context.Context, l *life) {
 	_ = every(ctx, lookEvery, func() (bool, error) { // until ctx ends
-		if row, err := l.Row(ctx, "SELECT NOT @@read_only AS writable"); err == nil {
-			l.writable.Store(row.Int("writable") == 1)
+		if writable, err := l.Writable(ctx); err == nil {
+			l.writable.Store(writable)
 		}
 		e.early.look(ctx, l.Client)
 		return false, nil
@@ -117,17 +158,15 @@ func (e *engine) startPrimary(ctx context.Context, l *life, standbys []string) e
 	if err := e.waitFor(ctx, l, standbys, 0); err != nil {
 		return err
 	}
-	if len(standbys) == 0 {
-		return l.All(ctx, letClientsIn, "SET GLOBAL read_only = OFF")
-	}
-	if err := l.Exec(ctx, "SET GLOBAL read_only = OFF"); err != nil {
+	if err := e.acceptWrites(ctx, l); err != nil {
 		return err
+	}
+	if len(standbys) == 0 {
+		return l.Exec(ctx, letClientsIn)
 	}
 	l.gate.Store(&standbys)
 	e.beside(l, func(ctx context.Context) {
-		login := e.local()
-		login.Logged = true
-		c := server.Open(login)
+		c := server.Open(e.logged())
 		defer c.Close()
 		if every(ctx, lookEvery, func() (bool, error) { return c.All(ctx, server.Mark, letClientsIn) == nil, nil }) == nil {
 			l.gate.Store(nil)
@@ -146,7 +185,20 @@ func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error
 	if err := e.waitFor(ctx, l, s.GetWaitFor(), 0); err != nil {
 		return err
 	}
-	return l.Exec(ctx, "SET GLOBAL read_only = OFF")
+	return e.acceptWrites(ctx, l)
+}
+
+// acceptWrites makes the copy writable, and starts the work that only a primary has.
+func (e *engine) acceptWrites(ctx context.Context, l *life) error {
+	if err := l.Exec(ctx, "SET GLOBAL read_only = OFF"); err != nil || e.Apart {
+		return err
+	}
+	e.beside(l, func(ctx context.Context) {
+		keepUp(ctx, lookEvery, "resend lost acknowledgements", func() error { return e.acknowledgeReceived(ctx, l.Client) })
+	})
+	scheduler := !strings.EqualFold(e.options.started["event_scheduler"], "OFF")
+	l.stopEvents = e.beside(l, (&eventKeeper{place: e.place, db: l.Client, scheduler: scheduler}).run)
+	return nil
 }
 
 // Configure makes a replica follow another address, or a primary wait for another standby.
@@ -163,6 +215,7 @@ func (e *engine) Configure(ctx context.Context, s *agentv1.DatabaseSettings) err
 func (e *engine) Stop(ctx context.Context) error {
 	if l := e.current.Load(); l != nil && !l.ended() {
 		l.unfollow()
+		l.stopEvents()
 		if err := l.shutDown(ctx); err != nil {
 			return err
 		}

@@ -21,10 +21,11 @@ func (c copies) holds(ctx context.Context) (own ownLog, unapplied int64, err err
 	if own, err = c.readLog(ctx); err != nil {
 		return own, 0, err
 	}
-	own.history, err = c.readUnapplied(ctx, own.history, func(_, events []byte) error {
+	received, err := c.readUnapplied(ctx, own.history, func(_, events []byte) error {
 		unapplied += int64(len(events))
 		return nil
 	})
+	own.history = received.history
 	return own, unapplied, err
 }
 
@@ -53,7 +54,13 @@ func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found
 	end := own.history.End()
 	fork, related := own.history.Fork(theirs)
 	found = &agentv1.Divergence{Measured: true, Foreign: !related, ForkPosition: fork.String(), EndPosition: end.String()}
-	if !related || fork == end {
+	if !related {
+		return found, nil, nil
+	}
+	if fork == end {
+		if reason, err := os.ReadFile(c.data(applyFailure)); err == nil {
+			found.Facts = append([]byte(server.CannotApply), reason...)
+		}
 		return found, nil, nil
 	}
 	if own.unclean {
@@ -95,7 +102,14 @@ func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch i
 	if err != nil {
 		return false, fmt.Errorf("keep the log aside: %w", err)
 	}
-	if err := c.apart(ctx, c.data(), 0, []string{"--init-rpl-role=SLAVE"}, func(*daemon) error { return nil }); err != nil {
+	if _, err := c.needsUpgrade(ctx); err != nil {
+		return false, err
+	}
+	args, err := c.arguments(c.data(), 0, nil)
+	if err == nil {
+		err = c.apart(ctx, append(args, "--init-rpl-role=SLAVE"), func(*daemon) error { return nil })
+	}
+	if err != nil {
 		return false, err
 	}
 	left, err := c.Measure(ctx, source)

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"os/user"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -26,6 +28,8 @@ type place struct {
 	guard.Place
 	// admin is the guard's own user. MariaDB lets it in over the local socket, by its uid.
 	admin string
+	// installed is the version of the binaries; nil until it was asked for.
+	installed atomic.Pointer[server.Version]
 }
 
 func newPlace(at guard.Place) (*place, error) {
@@ -46,6 +50,13 @@ func (p *place) socket() string { return p.Volume.Path("run", "mariadb.sock") }
 // local is the guard's login; its writes stay out of the log.
 func (p *place) local() server.Login {
 	return server.Login{Address: p.socket(), Local: true, User: p.admin}
+}
+
+// logged is the guard's login for writes that every copy shall get.
+func (p *place) logged() server.Login {
+	login := p.local()
+	login.Logged = true
+	return login
 }
 
 // makeFolder makes one that belongs to the database's user.
@@ -76,13 +87,18 @@ func (p *place) tool(program string, args ...string) process.Spec {
 		Env: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", "TMPDIR=" + p.Volume.Path("run")}}
 }
 
-// load runs the statements that a tool prints. In binary mode the client obeys none of its own
-// commands in them.
-func (p *place) load(ctx context.Context, from process.Spec, logged bool) error {
-	into := p.tool("bin/mariadb", "--binary-mode", "--max-allowed-packet=1G", "--socket="+p.socket(), "--user="+p.admin,
-		fmt.Sprintf("--init-command=SET sql_log_bin = %t", logged))
-	into.User = nil
-	return p.Processes.Pipe(ctx, from, into)
+// adminTool describes a client that logs in as the guard does.
+func (p *place) adminTool(program string, args ...string) process.Spec {
+	spec := p.tool(program, append(args, "--socket="+p.socket(), "--user="+p.admin, "--skip-ssl")...)
+	spec.User = nil
+	return spec
+}
+
+// load runs the statements that a tool prints, and keeps them out of the binlog. In binary mode the
+// client obeys none of its own commands in them.
+func (p *place) load(ctx context.Context, from process.Spec) error {
+	return p.Processes.Pipe(ctx, from, p.adminTool("bin/mariadb", "--binary-mode", "--max-allowed-packet=1G", "--database=mysql",
+		"--init-command=SET sql_log_bin = 0"))
 }
 
 func (p *place) listening(ctx context.Context) bool {
@@ -126,6 +142,19 @@ func every(ctx context.Context, pause time.Duration, step func() (done bool, err
 			return ctx.Err()
 		}
 	}
+}
+
+// keepUp calls step after every pause until ctx ends, and logs an error once for as long as it lasts.
+func keepUp(ctx context.Context, pause time.Duration, task string, step func() error) {
+	var logged string
+	_ = every(ctx, pause, func() (bool, error) { // until ctx ends
+		err := step()
+		if err != nil && err.Error() != logged && ctx.Err() == nil {
+			slog.Warn("background task failed and is retried", "task", task, "error", err)
+		}
+		logged = fmt.Sprint(err)
+		return false, nil
+	})
 }
 
 func exists(path string) bool {

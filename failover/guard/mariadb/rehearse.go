@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"tripod.dev/tripod/failover/driver/mariadb/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -63,7 +64,7 @@ func (r rehearsal) count(ctx context.Context, m *measured) error {
 	tables, err := db.Rows(ctx, `SELECT table_name AS name FROM information_schema.TABLES
 		WHERE table_schema = ? AND table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') ORDER BY data_length DESC LIMIT 32`, database)
 	for _, table := range tables {
-		row, err := db.Row(ctx, "SELECT count(*) AS n FROM "+quoted(database)+"."+quoted(table["name"]))
+		row, err := db.Row(ctx, "SELECT count(*) AS n FROM "+server.Quote(database, table["name"]))
 		if err != nil {
 			return err
 		}

@@ -40,8 +40,8 @@ var owned = []string{
 	"--rpl-semi-sync-master-wait-point=AFTER_SYNC", "--rpl-semi-sync-master-wait-no-slave", "--rpl-semi-sync-master-timeout=315360000000",
 	// A promotion must not wait long for the dead primary.
 	"--rpl-semi-sync-slave-kill-conn-timeout=1", "--slave-net-timeout=4",
-	// The guard says when the copy follows, is written to, and lets clients in.
-	"--skip-slave-start", "--read-only", "--init-connect=SIGNAL SQLSTATE '08004' SET MESSAGE_TEXT = 'the guard lets no client in yet'",
+	// The guard says when the copy follows, runs events, is written to, and lets clients in.
+	"--skip-slave-start", "--event-scheduler=OFF", "--read-only", "--init-connect=SIGNAL SQLSTATE '08004' SET MESSAGE_TEXT = 'the guard lets no client in yet'",
 	"--skip-name-resolve", "--log-warnings=1",
 }
 
@@ -61,7 +61,7 @@ func (p *place) arguments(folder string, domain uint32, options map[string]strin
 	return slices.Concat(args, owned, []string{
 		fmt.Sprint("--max-connections=", connections), fmt.Sprint("--max-user-connections=", connections-ownConnections),
 		fmt.Sprint("--server-id=", freshID()), fmt.Sprint("--gtid-domain-id=", domain),
-		"--datadir=" + folder, "--socket=" + p.socket(), "--pid-file=" + p.Volume.Path("run", "mariadb.pid"),
+		"--basedir=" + p.Programs, "--datadir=" + folder, "--socket=" + p.socket(), "--pid-file=" + p.Volume.Path("run", "mariadb.pid"),
 	}), nil
 }
 

@@ -31,6 +31,7 @@ var options = map[string]form{
 	"character_set_server":       words,
 	"collation_server":           words,
 	"sql_mode":                   words,
+	"event_scheduler":            {regexp.MustCompile(`^(?i:ON|OFF)$`), "ON or OFF"},
 }
 
 // CheckOption says what is wrong with an option.

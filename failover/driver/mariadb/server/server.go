@@ -3,7 +3,9 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha1"
 	"crypto/tls"
 	"database/sql"
 	"errors"
@@ -34,6 +36,10 @@ const StandbyPrefix = "tripod_standby_"
 // Unclean says, as the facts of a Divergence, that the copy's database did not stop in order.
 const Unclean = "unclean"
 
+// CannotApply begins the facts of a Divergence when the copy's applier has failed on a transaction
+// in its relay log. MariaDB's error follows it.
+const CannotApply = "cannot apply: "
+
 // Mark is a write that goes into the log. It returns when the awaited standby has it, and so
 // everything before it.
 const Mark = "REPLACE INTO tripod.mark VALUES (1, UUID())"
@@ -54,7 +60,9 @@ type Login struct {
 type Client struct{ db *sql.DB }
 
 // Open connects to nothing yet.
-func Open(l Login) *Client {
+func Open(l Login) *Client { return open(l.config()) }
+
+func (l Login) config() *mysql.Config {
 	cfg := mysql.NewConfig()
 	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd = "unix", l.Address, l.User, l.Password
 	cfg.Timeout, cfg.InterpolateParams, cfg.Logger = dialTimeout, true, &mysql.NopLogger{}
@@ -65,12 +73,64 @@ func Open(l Login) *Client {
 	if !l.Logged {
 		cfg.Params = map[string]string{"sql_log_bin": "0"}
 	}
+	return cfg
+}
+
+func open(cfg *mysql.Config) *Client {
 	connector, err := mysql.NewConnector(cfg)
 	if err != nil {
 		panic(err) // only for a collation or a network that is not set here
 	}
 	return &Client{sql.OpenDB(connector)}
 }
+
+const accessDenied = 1045
+
+// ErrorNumber is MariaDB's number for an error that the server has sent, and 0 for any other.
+func ErrorNumber(err error) int {
+	if refused, ok := errors.AsType[*mysql.MySQLError](err); ok {
+		return int(refused.Number)
+	}
+	return 0
+}
+
+// Connect logs in with the first of the passwords that the server accepts, and returns that password.
+func Connect(ctx context.Context, l Login, passwords []string) (c *Client, password string, err error) {
+	for _, l.Password = range passwords {
+		c = Open(l)
+		if err = c.db.PingContext(ctx); err == nil {
+			return c, l.Password, nil
+		}
+		if c.Close(); !WrongPassword(err) {
+			break
+		}
+	}
+	return nil, "", cmp.Or(err, errors.New("no password is known for "+l.User))
+}
+
+// WrongPassword is true if the server has refused a login's user or password.
+func WrongPassword(err error) bool { return ErrorNumber(err) == accessDenied }
+
+// PasswordHash is what MariaDB stores of a password under mysql_native_password. A statement that
+// has the hash shows no password in the process list.
+func PasswordHash(password string) string {
+	once := sha1.Sum([]byte(password))
+	return fmt.Sprintf("*%X", sha1.Sum(once[:]))
+}
+
+// Quote makes one identifier of each name, and joins them by dots.
+func Quote(names ...string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = "`" + strings.ReplaceAll(name, "`", "``") + "`"
+	}
+	return strings.Join(quoted, ".")
+}
+
+// UserTables ends a query for the tables that are neither MariaDB's own nor views. Its columns
+// table_schema, table_name and engine are read without opening a table.
+const UserTables = ` FROM information_schema.TABLES WHERE table_type <> 'VIEW'
+	AND table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`
 
 // Close ends the connections.
 func (c *Client) Close() { _ = c.db.Close() }
@@ -142,13 +202,22 @@ type State struct {
 
 // State takes no lock that a waiting commit holds.
 func (c *Client) State(ctx context.Context) (State, error) {
-	row, err := c.Row(ctx, "SELECT NOT @@read_only AS writable, @@gtid_binlog_state AS history")
+	row, err := c.Row(ctx, "SELECT @@read_only AS read_only, @@gtid_binlog_state AS history")
 	if err != nil {
 		return State{}, err
 	}
 	history, err := gtid.Parse(row["history"])
-	return State{Writable: row.Int("writable") == 1, History: history}, err
+	return State{Writable: writable(row["read_only"]), History: history}, err
 }
+
+// Writable is true if clients may write.
+func (c *Client) Writable(ctx context.Context) (bool, error) {
+	row, err := c.Row(ctx, "SELECT @@read_only AS read_only")
+	return writable(row["read_only"]), err
+}
+
+// writable reads @@read_only, which is a number up to MariaDB 11 and a word from 12 on.
+func writable(readOnly string) bool { return readOnly == "0" || readOnly == "OFF" }
 
 // Replication is how a replica does; zero if it follows nobody.
 type Replication struct {
@@ -161,7 +230,9 @@ type Replication struct {
 	Behind *int64
 	// LogGone: the source no longer has the log that comes next.
 	LogGone bool
-	Error   string
+	// Denied: the source refuses the password that the replica was given.
+	Denied bool
+	Error  string
 }
 
 // OnDisk is the history that the replica would hold after a loss of power.
@@ -182,6 +253,7 @@ func (c *Client) Replication(ctx context.Context) (Replication, error) {
 	received, err := gtid.Parse(row["Gtid_IO_Pos"])
 	r := Replication{Receives: row["Slave_IO_Running"] == "Yes", Applies: row["Slave_SQL_Running"] == "Yes", Received: received.End(),
 		Confirms: strings.HasPrefix(row["Master_User"], StandbyPrefix), LogGone: row.Int("Last_IO_Errno") == fatalErrorReadingBinlog, Error: row["Last_SQL_Error"]}
+	r.Denied = row.Int("Last_IO_Errno") == accessDenied
 	if r.Error == "" {
 		r.Error = row["Last_IO_Error"]
 	}

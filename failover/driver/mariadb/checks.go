@@ -1,0 +1,175 @@
+package mariadb
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/guardclient"
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// schemaPause is the pause between two readings of the schema, as a multiple of the time that the
+// last one took. That time grows with the number of tables.
+const schemaPause = 50
+
+// inspection is what Maintain last found in a running copy.
+type inspection struct {
+	server, schema []driver.Check
+	// bytes is the size of the InnoDB tables, by their statistics.
+	bytes      int64
+	nextSchema time.Time
+}
+
+func (d *Driver) inspected(set driver.Dataset) inspection {
+	stored, _ := d.inspections.Load(set.Key())
+	found, _ := stored.(inspection)
+	return found
+}
+
+// checks are the copy's part of the preflight; status is nil while no guard is connected.
+func (d *Driver) checks(set driver.Dataset, status *agentv1.GuardStatus) []driver.Check {
+	if status == nil {
+		return nil
+	}
+	found := d.inspected(set)
+	settings := driver.Check{Name: "Settings"}
+	switch facts := status.GetSettings(); {
+	case facts == nil:
+		settings.Problem, settings.Advisory = "the guard is too old to validate parameters, and can lose a transaction at a restart: give the StatefulSet a newer guard image", true
+	case facts.GetRefusal() != "":
+		settings.Problem = fmt.Sprintf("MariaDB refuses a parameter, which keeps its former value (%s): kubectl -n %s edit dset %s", facts.GetRefusal(), set.Namespace, set.Name)
+	}
+	return slices.Concat([]driver.Check{settings, guardclient.RoomCheck(status.GetVolumeBytes(), status.GetFreeBytes(), found.bytes)}, found.server, found.schema)
+}
+
+// inspect renews the checks that need SQL. Only the replication user can see the whole schema.
+func (d *Driver) inspect(ctx context.Context, g *guardclient.Copy) error {
+	set, primary := g.Call.Dataset, g.Status.GetMode() == guardclient.Primary
+	found, source := d.inspected(set), g.Address
+	if !primary {
+		source = cmp.Or(g.Call.PrimaryAddress, source)
+	}
+	found.server = []driver.Check{d.credentialsCheck(ctx, set, source)}
+	defer func() { d.inspections.Store(set.Key(), found) }()
+	c, err := d.connect(ctx, set, server.Login{Address: g.Address, User: server.ReplicationUser})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	checks, err := serverChecks(ctx, c, set)
+	if found.server = append(found.server, checks...); err != nil || time.Now().Before(found.nextSchema) {
+		return err
+	}
+	began := time.Now()
+	size, unsized := c.Row(ctx, "SELECT sum(clustered_index_size + sum_of_other_index_sizes) * @@innodb_page_size AS bytes FROM mysql.innodb_table_stats")
+	if checks, err = schemaChecks(ctx, c, g.Options, primary); err == nil {
+		found.bytes, found.schema, found.nextSchema = size.Int("bytes"), checks, time.Now().Add(schemaPause*time.Since(began))
+	}
+	return errors.Join(unsized, err)
+}
+
+// credentialsCheck asks whether the primary accepts the passwords of this cluster's Secret.
+func (d *Driver) credentialsCheck(ctx context.Context, set driver.Dataset, primary string) driver.Check {
+	check := driver.Check{Name: "Credentials"}
+	for _, user := range []string{server.ReplicationUser, server.MonitorUser} {
+		password, err := catalog.Password(ctx, d.secrets, set, passwordKeys[user])
+		if err != nil {
+			check.Problem = err.Error()
+			return check
+		}
+		c, _, err := server.Connect(ctx, server.Login{Address: primary, User: user}, []string{password})
+		if server.WrongPassword(err) {
+			check.Problem = "the primary " + catalog.RefusesPassword(set, passwordKeys[user])
+		}
+		if err != nil {
+			return check
+		}
+		c.Close()
+	}
+	return check
+}
+
+// serverChecks are Connections, Version and TimeZones.
+func serverChecks(ctx context.Context, c *server.Client, set driver.Dataset) ([]driver.Check, error) {
+	row, err := c.Row(ctx, `SELECT @@version AS version, EXISTS (SELECT 1 FROM mysql.time_zone_name) AS zones,
+		@@max_connections - variable_value AS free, @@GLOBAL.max_user_connections - variable_value AS for_clients
+		FROM information_schema.GLOBAL_STATUS WHERE variable_name = 'THREADS_CONNECTED'`)
+	if err != nil {
+		return nil, err
+	}
+	const forAStandby = 4 // its receiver, its guard, its agent and a dump
+	connections := driver.Check{Name: "Connections"}
+	switch {
+	case row.Int("free") < forAStandby:
+		connections.Problem = "too few connections are free for a standby to return: close sessions, or raise the parameter max_connections"
+	case row.Int("for_clients") <= 0:
+		connections.Problem, connections.Advisory = "clients hold nearly every connection: shrink their pools, or raise the parameter max_connections", true
+	}
+	zones := driver.Check{Name: "TimeZones", Advisory: true}
+	if row.Int("zones") == 0 {
+		zones.Problem = fmt.Sprintf("MariaDB knows no time zone by name: the image in %s needs /usr/share/zoneinfo and mariadb-tzinfo-to-sql", set.Cluster)
+	}
+	return []driver.Check{connections, versionCheck(row["version"]), zones}, nil
+}
+
+func versionCheck(text string) driver.Check {
+	version, err := server.ParseVersion(text)
+	if err == nil {
+		err = version.CheckSupported()
+	}
+	if err != nil {
+		return driver.Check{Name: "Version", Problem: err.Error()}
+	}
+	if err := version.CheckTested(); err != nil {
+		return driver.Check{Name: "Version", Problem: err.Error(), Advisory: true}
+	}
+	return driver.Check{Name: "Version"}
+}
+
+// schemaChecks are Engines, Collation and Events. None of them holds up a promotion.
+func schemaChecks(ctx context.Context, c *server.Client, options map[string]string, primary bool) ([]driver.Check, error) {
+	var checks []driver.Check
+	for _, s := range []struct {
+		name, query, problem string
+		args                 []any
+	}{
+		{"Engines", "SELECT concat(table_schema, '.', table_name) AS name" + server.UserTables + " AND engine <> 'InnoDB'",
+			"only InnoDB tables are protected, and these are not: %s. Run ALTER TABLE ... ENGINE = InnoDB on the primary", nil},
+		{"Collation", `SELECT schema_name AS name FROM information_schema.SCHEMATA WHERE ? AND default_collation_name <> @@GLOBAL.collation_server
+			AND schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'tripod')`,
+			"new tables in these databases do not get the parameter collation_server: %s. Run ALTER DATABASE ... COLLATE on the primary", []any{options["collation_server"] != ""}},
+		{"Events", "SELECT concat(db, '.', name) AS name FROM mysql.event WHERE ? AND status = 'SLAVESIDE_DISABLED'",
+			"these events do not run, because their status on the former primary is not known: %s. Run ALTER EVENT ... ENABLE or DISABLE", []any{primary}},
+	} {
+		rows, err := c.Rows(ctx, s.query+" ORDER BY 1 LIMIT 4", s.args...)
+		if err != nil {
+			return nil, fmt.Errorf("check %s: %w", s.name, err)
+		}
+		check := driver.Check{Name: s.name, Advisory: true}
+		if len(rows) > 0 {
+			check.Problem = fmt.Sprintf(s.problem, firstNames(rows))
+		}
+		checks = append(checks, check)
+	}
+	return checks, nil
+}
+
+// firstNames lists three names at most.
+func firstNames(rows []server.Row) string {
+	var names []string
+	for _, row := range rows[:min(3, len(rows))] {
+		names = append(names, row["name"])
+	}
+	if len(rows) > len(names) {
+		return strings.Join(names, ", ") + " and more"
+	}
+	return strings.Join(names, ", ")
+}

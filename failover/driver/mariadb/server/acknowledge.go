@@ -1,0 +1,56 @@
+package server
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"time"
+)
+
+// Acknowledge tells a primary that its standby has the binlog up to an offset in a file, which ends
+// the wait of the commits below it. The caller must have proof of that. The login must be Local.
+//
+// MariaDB has no statement for this. But it takes the position from which a semi-synchronous
+// replica asks for the binlog as acknowledged (Repl_semi_sync_master::dump_start), so this function
+// asks as one and hangs up.
+func Acknowledge(ctx context.Context, l Login, file string, offset int64) error {
+	if offset > math.MaxUint32 {
+		return fmt.Errorf("acknowledge %s: the replication protocol cannot name offset %d", file, offset)
+	}
+	var raw net.Conn
+	cfg := l.config()
+	cfg.DialFunc = func(ctx context.Context, network, address string) (_ net.Conn, err error) {
+		raw, err = new(net.Dialer).DialContext(ctx, network, address)
+		return raw, err
+	}
+	c := open(cfg)
+	defer c.Close()
+	if err := c.Exec(ctx, "SET @rpl_semi_sync_slave = 1, @master_binlog_checksum = @@binlog_checksum, @mariadb_slave_capability = 4"); err != nil {
+		return err
+	}
+	// COM_BINLOG_DUMP has the offset, flags, the replica's server ID and the file.
+	const binlogDump, nonBlocking, noServerID, errorPacket = 0x12, 1, 0, 0xff
+	command := binary.LittleEndian.AppendUint32([]byte{binlogDump}, uint32(offset))
+	command = binary.LittleEndian.AppendUint16(command, nonBlocking)
+	command = append(binary.LittleEndian.AppendUint32(command, noServerID), file...)
+	packet := append(binary.LittleEndian.AppendUint32(nil, uint32(len(command))), command...)
+	var answer [5]byte
+	err := raw.SetDeadline(time.Now().Add(dialTimeout))
+	if err == nil {
+		_, err = raw.Write(packet)
+	}
+	if err == nil {
+		_, err = io.ReadFull(raw, answer[:])
+	}
+	if err == nil && answer[4] == errorPacket {
+		err = errors.New("MariaDB refuses the position")
+	}
+	if err != nil {
+		return fmt.Errorf("acknowledge %s up to offset %d: %w", file, offset, err)
+	}
+	return nil
+}

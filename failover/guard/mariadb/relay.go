@@ -1,0 +1,161 @@
+package mariadb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"tripod.dev/tripod/failover/driver/mariadb/gtid"
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/failover/guard/mariadb/binlog"
+	"tripod.dev/tripod/internal/durable"
+)
+
+// A replica that follows by GTID deletes its relay log when replication starts, although it has
+// acknowledged the transactions in it. So the guard rewrites the relay log of the stopped copy into
+// one file of the unapplied transactions, and has MariaDB's own applier read that file by position.
+// A SQL client must never replay it: a client commits CREATE TABLE ... SELECT as two transactions,
+// and the second takes the GTID of the next one.
+
+// Names in the data directory.
+const (
+	// salvaged holds the unapplied transactions while the old relay log is removed.
+	salvaged = "tripod.salvaged"
+	// stagedRelayLog is the name under which MariaDB finds them.
+	stagedRelayLog = relayLogs + ".000001"
+	// applyFailure says why the last start could not apply the relay log.
+	applyFailure = "tripod.apply-failure"
+)
+
+// relayLog is what the relay log of a stopped copy adds to its binlog.
+type relayLog struct {
+	// history is all that the copy holds, applied or not.
+	history gtid.History
+	// defect says why the relay log cannot be applied, or is nil.
+	defect error
+}
+
+// readUnapplied shows each transaction of the relay log that continues applied, in order.
+func (p *place) readUnapplied(ctx context.Context, applied gtid.History, show func(format, events []byte) error) (relayLog, error) {
+	files, err := p.series(relayLogs)
+	if exists(p.data(salvaged)) {
+		files = slices.Insert(files, 0, p.data(salvaged))
+	}
+	found, forked := relayLog{history: applied}, false
+	var log binlog.Log
+	log.Whole = func(id gtid.ID, events []byte) error {
+		end := found.history.End()
+		switch {
+		case forked || found.history.Holds(id):
+			return nil
+		case id.Sequence <= end.Sequence:
+			// The history keeps its own end, so that a measurement finds the divergence.
+			found.defect, forked = fmt.Errorf("the replica has a transaction of its own in the place of %s", id), true
+			return nil
+		case id.Sequence > end.Sequence+1 && found.defect == nil:
+			found.defect = fmt.Errorf("the relay log is damaged: %s follows %s", id, end)
+		}
+		found.history = found.history.With(id)
+		return show(log.Format, events)
+	}
+	for _, file := range files {
+		if err == nil {
+			err = log.Read(ctx, file)
+		}
+	}
+	return found, err
+}
+
+// stageRelayLog leaves the stopped copy with a relay log of exactly its unapplied transactions, or
+// with none. It returns the last transaction of the binlog and that of the relay log, which are
+// equal if nothing is unapplied. A crash at any step loses nothing.
+func (p *place) stageRelayLog(ctx context.Context) (applied, received gtid.ID, err error) {
+	own, err := p.readLog(ctx)
+	if err != nil {
+		return applied, received, err
+	}
+	applied = own.history.End()
+	if received, err = p.salvage(ctx, own.history); err != nil {
+		return applied, received, fmt.Errorf("salvage the relay log: %w", err)
+	}
+	index := p.data(relayLogs + ".index")
+	old, err := p.series(relayLogs)
+	for _, path := range append(old, index, p.data("relay-log.info"), p.data("master.info")) {
+		err = errors.Join(err, os.RemoveAll(path))
+	}
+	// No old file may return after a power loss, behind the staged one.
+	if err := errors.Join(err, durable.SyncDir(p.data())); err != nil {
+		return applied, received, err
+	}
+	if received == applied {
+		return applied, received, os.Remove(p.data(salvaged))
+	}
+	return applied, received, errors.Join(durable.Rename(p.data(salvaged), p.data(stagedRelayLog)),
+		durable.WriteFile(index, []byte("./"+stagedRelayLog+"\n"), 0o600), p.own(index))
+}
+
+// salvage writes the unapplied transactions into the file salvaged, and returns the last one.
+func (p *place) salvage(ctx context.Context, applied gtid.History) (gtid.ID, error) {
+	file, err := os.Create(p.data(salvaged + ".new"))
+	if err != nil {
+		return gtid.ID{}, err
+	}
+	defer os.Remove(file.Name())
+	begun := false
+	found, err := p.readUnapplied(ctx, applied, func(format, events []byte) error {
+		if !begun {
+			begun, events = true, slices.Concat([]byte(binlog.Magic), format, events)
+		}
+		_, err := file.Write(events)
+		return err
+	})
+	if err := errors.Join(err, file.Sync(), file.Close(), p.own(file.Name())); err != nil {
+		return gtid.ID{}, err
+	}
+	if found.defect != nil {
+		return gtid.ID{}, p.rememberApplyFailure(found.defect)
+	}
+	return found.history.End(), durable.Rename(file.Name(), p.data(salvaged))
+}
+
+// applyRelayLog has the running copy apply the staged relay log, which ends with last. Only the
+// applier is started, so the host that MariaDB demands is never contacted.
+func (p *place) applyRelayLog(ctx context.Context, d *daemon, last gtid.ID) error {
+	err := d.All(ctx, "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos", fmt.Sprintf(
+		"CHANGE MASTER TO MASTER_HOST = 'none.invalid', MASTER_USE_GTID = no, RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %d", stagedRelayLog, len(binlog.Magic)),
+		"START SLAVE SQL_THREAD")
+	if err == nil {
+		err = awaitApplied(ctx, d.Client, last)
+	}
+	if errors.Is(err, errApplierStopped) {
+		err = p.rememberApplyFailure(err)
+	}
+	if err != nil {
+		return fmt.Errorf("apply the transactions that the replica received before it stopped: %w", err)
+	}
+	return resetReplication(ctx, d.Client)
+}
+
+// rememberApplyFailure records on the volume that only a new clone helps, and returns the reason.
+func (p *place) rememberApplyFailure(reason error) error {
+	return errors.Join(reason, durable.WriteFile(p.data(applyFailure), []byte(reason.Error()), 0o600))
+}
+
+// openMemoryTables opens each MEMORY table in a session that is not logged. MariaDB logs a TRUNCATE
+// for the first session that opens one after a start, and on a replica that statement would take
+// the GTID of the primary's next transaction.
+func openMemoryTables(ctx context.Context, c *server.Client) error {
+	return eachMemoryTable(ctx, c, "SELECT 1 FROM %s LIMIT 1")
+}
+
+func eachMemoryTable(ctx context.Context, c *server.Client, statement string) error {
+	tables, err := c.Rows(ctx, "SELECT table_schema AS db, table_name AS name"+server.UserTables+" AND engine = 'MEMORY'")
+	for _, table := range tables {
+		if err == nil {
+			err = c.All(ctx, fmt.Sprintf(statement, server.Quote(table["db"], table["name"])))
+		}
+	}
+	return err
+}

@@ -1,0 +1,92 @@
+package mariadb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/internal/durable"
+)
+
+// upgradeInfo names the files in which MariaDB 11 and MariaDB 10 record the version of the system tables.
+var upgradeInfo = []string{"mariadb_upgrade_info", "mysql_upgrade_info"}
+
+// version is that of the installed binaries.
+func (p *place) version(ctx context.Context) (server.Version, error) {
+	if known := p.installed.Load(); known != nil {
+		return *known, nil
+	}
+	out, err := p.Processes.Output(ctx, p.tool("sbin/mariadbd", "--version"), "")
+	if err != nil {
+		return server.Version{}, fmt.Errorf("ask MariaDB for its version; the image must be one of MariaDB: %w", err)
+	}
+	version, err := server.ParseVersion(string(out))
+	if err == nil {
+		p.installed.Store(&version)
+	}
+	return version, err
+}
+
+// needsUpgrade says whether the binaries are of a newer series than the copy's system tables. It
+// fails if they must not touch the copy: MariaDB changes its files at the first start, for good.
+func (p *place) needsUpgrade(ctx context.Context) (bool, error) {
+	installed, err := p.version(ctx)
+	if err != nil {
+		return false, err
+	}
+	stored := installed
+	for _, name := range upgradeInfo {
+		if text, err := os.ReadFile(p.data(name)); err == nil {
+			stored, _ = server.ParseVersion(string(text)) // a damaged file counts as the oldest version
+			break
+		}
+	}
+	switch order := installed.CompareSeries(stored); {
+	case order < 0:
+		return false, fmt.Errorf("the data is of MariaDB %s, and MariaDB %s cannot downgrade it: use the newer image again", stored, installed)
+	case order > 0:
+		return true, installed.CheckSupported()
+	}
+	return false, nil
+}
+
+// upgrade brings the system tables of the running copy to the version of the binaries. Each copy
+// does that for itself, outside the binlog.
+func (p *place) upgrade(ctx context.Context) error {
+	installed, err := p.version(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := p.Processes.Output(ctx, p.adminTool("bin/mariadb-upgrade", "--force", "--upgrade-system-tables", "--skip-write-binlog"), ""); err != nil {
+		return fmt.Errorf("upgrade the system tables to MariaDB %s: %w", installed, err)
+	}
+	return p.recordVersion(p.data(), installed)
+}
+
+// recordVersion writes the version of the system tables into a data directory, as mariadb-upgrade does.
+func (p *place) recordVersion(directory string, version server.Version) error {
+	path, other := filepath.Join(directory, upgradeInfo[0]), filepath.Join(directory, upgradeInfo[1])
+	if version.Major < 11 {
+		path, other = other, path
+	}
+	if err := durable.WriteFile(path, []byte(version.String()+"-MariaDB"), 0o644); err != nil {
+		return err
+	}
+	return errors.Join(p.own(path), os.RemoveAll(other))
+}
+
+// sourceVersion fails for a source whose system tables the installed binaries could not read.
+func (p *place) sourceVersion(ctx context.Context, source *server.Client) (server.Version, error) {
+	installed, err := p.version(ctx)
+	if err != nil {
+		return server.Version{}, err
+	}
+	theirs, err := source.Version(ctx)
+	if err == nil && installed.CompareSeries(theirs) < 0 {
+		err = fmt.Errorf("the source runs MariaDB %s, which MariaDB %s cannot clone: give this pod the newer image", theirs, installed)
+	}
+	return theirs, err
+}

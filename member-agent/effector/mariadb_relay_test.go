@@ -1,0 +1,170 @@
+package effector_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// unapplied has the standby acknowledge statements that it cannot apply yet, and cuts its power.
+func (f *mariadbs) unapplied(statements ...string) {
+	f.t.Helper()
+	f.agree("north-1", "north-2")
+	must(f.t, f.root("north-2").Exec(f.t.Context(), "FLUSH TABLES WITH READ LOCK"))
+	must(f.t, f.client("north-1").All(f.t.Context(), statements...))
+	f.powerOff("north-2")
+}
+
+// A SQL client commits CREATE TABLE ... SELECT as two transactions, and the first session that opens
+// a MEMORY table logs a TRUNCATE. Either would use up the GTID of the next transaction.
+func TestMariaDBAppliesEveryTransactionOfItsRelayLogAfterARestart(t *testing.T) {
+	t.Parallel()
+	f := formedMariaDBs(t)
+	must(t, f.client("north-1").Exec(t.Context(), "CREATE TABLE ledger.cache (id int PRIMARY KEY) ENGINE = MEMORY"))
+	f.transfers("north-1", 2)
+	f.unapplied("CREATE TABLE ledger.report AS SELECT * FROM ledger.transfer", "INSERT INTO ledger.transfer VALUES (-1)",
+		"INSERT INTO ledger.cache VALUES (1)", "INSERT INTO ledger.transfer VALUES (-2)", "CREATE TABLE ledger.last AS SELECT * FROM ledger.transfer")
+	history := f.value("north-1", "@@gtid_binlog_state")
+	f.powerOff("north-1") // so nothing can come from anywhere but the relay log
+
+	f.comeBack("north-2")
+	f.failOver("north-2")
+	for query, want := range map[string]string{
+		"@@gtid_binlog_state": history, "SELECT group_concat(id ORDER BY id) FROM ledger.transfer": "-2,-1,1,2",
+		"SELECT count(*) FROM ledger.report": "2", "SELECT count(*) FROM ledger.last": "4",
+	} {
+		if got := f.value("north-2", query); got != want {
+			t.Errorf("%s is %s, want %s", query, got, want)
+		}
+	}
+}
+
+func (f *mariadbs) awaitClone(name string) {
+	f.t.Helper()
+	wait(f.t, 2*time.Minute, name+" was cloned again and streams", func() bool {
+		o := f.observed(name)
+		return o.GetState() == "Streaming" && strings.Contains(o.GetMessage(), "cloned again because it could not apply")
+	})
+}
+
+// The clone is made while commits wait for this standby, from a primary with views that
+// mariadb-dump fails on.
+func TestMariaDBClonesAStandbyThatCannotApplyATransaction(t *testing.T) {
+	t.Parallel()
+	f := formedMariaDBs(t)
+	must(t, f.client("north-1").All(t.Context(), "CREATE TABLE ledger.c (a int PRIMARY KEY, b int)", "INSERT INTO ledger.c VALUES (20, 0)",
+		"CREATE ALGORITHM = MERGE VIEW ledger.`stale ü.v` AS SELECT a, b, 'it''s \\\\ 账\\n' AS text FROM ledger.c WHERE a > 0 WITH CHECK OPTION", "ALTER TABLE ledger.c DROP b",
+		"CREATE FUNCTION ledger.twice (n int) RETURNS int DETERMINISTIC RETURN 2 * n",
+		"CREATE SQL SECURITY INVOKER VIEW ledger.calls AS SELECT ledger.twice(a) AS n FROM ledger.c",
+		"CREATE VIEW ledger.above AS SELECT n + 2 AS n FROM ledger.calls"))
+	must(t, f.root("north-1").All(t.Context(), "SET STATEMENT sql_log_bin = 0 FOR CREATE USER local_only", "ALTER USER local_only IDENTIFIED BY 'x'"))
+	f.waitState("north-2", "Copying")
+	answer := f.stuck("north-1", "")
+	f.awaitClone("north-2")
+	must(t, <-answer)
+
+	must(t, f.client("north-1").Exec(t.Context(), "ALTER TABLE ledger.c ADD b int"))
+	f.transfers("north-1", 1)
+	f.agree("north-1", "north-2")
+	for _, query := range []string{"SELECT count(*) FROM mysql.user WHERE user = 'local_only'", "SELECT n FROM ledger.above", "SELECT hex(text) FROM ledger.`stale ü.v`",
+		`SELECT group_concat(concat_ws('|', table_name, view_definition, check_option, is_updatable, definer, security_type, collation_connection, algorithm)
+			ORDER BY table_name) FROM information_schema.VIEWS WHERE table_schema = 'ledger'`} {
+		if want, got := f.value("north-1", query), f.value("north-2", query); got != want || strings.HasPrefix(want, "Error") {
+			t.Errorf("%s\nthe primary answers %s\nthe clone answers   %s", query, want, got)
+		}
+	}
+	if _, err := os.Stat(filepath.Join(f.centers["north-2"].dir, "volume", "tripod", "aside", "apply-failure", "ledger", "c.ibd")); err != nil {
+		t.Errorf("the former data is not kept: %v", err)
+	}
+	if *wholeMariaDB {
+		f.drill("north-2")
+	}
+}
+
+// Each of these tables would make the applier of every new clone fail again.
+func TestMariaDBClonesTablesWithoutTransactionsThatAreWrittenTo(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	f.awaits()
+	c := f.client("north-1")
+	must(t, c.All(t.Context(), "CREATE TABLE ledger.visits (id int AUTO_INCREMENT PRIMARY KEY) ENGINE = MyISAM",
+		"CREATE TABLE ledger.cache (id int PRIMARY KEY, n int) ENGINE = MEMORY", "INSERT INTO ledger.cache VALUES (1, 0)"))
+	f.awaitCheck("north-1", "Engines", "ledger.cache, ledger.visits")
+	f.awaitValue("north-2", "SELECT count(*) FROM ledger.cache", "1")
+	f.restart("north-2")
+	must(t, c.Exec(t.Context(), "UPDATE ledger.cache SET n = n + 1"))
+	cloned := make(chan struct{})
+	stop := sync.OnceFunc(func() { close(cloned) })
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer stop()
+	writer.Go(func() {
+		tick := time.NewTicker(5 * time.Millisecond)
+		defer tick.Stop()
+		for c.Exec(t.Context(), "INSERT INTO ledger.visits VALUES ()") == nil {
+			select {
+			case <-cloned:
+				return
+			case <-tick.C:
+			}
+		}
+	})
+	f.awaitClone("north-2")
+	stop()
+	writer.Wait()
+	must(t, c.Exec(t.Context(), "UPDATE ledger.cache SET n = n + 1"))
+	f.awaitValue("north-2", "SELECT n FROM ledger.cache", "2")
+	f.awaitValue("north-2", "SELECT count(*) FROM ledger.visits", f.value("north-1", "SELECT count(*) FROM ledger.visits"))
+	log, _ := os.ReadFile(filepath.Join(f.centers["north-2"].dir, "log"))
+	if clones := strings.Count(string(log), "Copy"); clones != 2 {
+		t.Errorf("north-2 was cloned %d times, want once at first and once again", clones)
+	}
+}
+
+// The standby's own transaction has the sequence number of one that it has acknowledged.
+func TestMariaDBNeitherPromotesNorDiscardsAStandbyWithATransactionOfItsOwn(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	f.agree("north-1", "north-2")
+	must(t, f.root("north-2").Exec(t.Context(), "INSERT INTO ledger.transfer VALUES (-1)"))
+	f.transfers("north-1", 1)
+	f.waitState("north-2", "Diverged")
+	f.powerOff("north-1")
+	f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })
+	if r := f.direct("north-2", agentv1.Verb_VERB_PROMOTE, time.Minute, nil); !strings.Contains(r.GetMessage(), "a transaction of its own in the place of") {
+		t.Fatalf("the promotion would lose an acknowledged transfer: %v", r)
+	}
+}
+
+// The standby has two groups of commits, and its acknowledgements were lost. MariaDB does not send
+// it those again, and writes no third group.
+func TestMariaDBGoesOnWhenItsStandbyHasWhatItNeverAcknowledged(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	f.agree("north-1", "north-2")
+	standby := f.root("north-2")
+	reconnect := func(acknowledges string) {
+		must(t, standby.All(t.Context(), "STOP SLAVE IO_THREAD", "SET GLOBAL rpl_semi_sync_slave_enabled = "+acknowledges, "START SLAVE IO_THREAD"))
+	}
+	// The guard learns of the standby's position by its reports, which this lock holds up.
+	reports := f.root("north-1")
+	must(t, reports.Exec(t.Context(), "LOCK TABLES tripod.standbys READ"))
+	reconnect("OFF")
+	first, second := f.stuck("north-1", ""), f.stuck("north-1", "")
+	f.awaitValue("north-2", "SELECT count(*) FROM ledger.transfer", "2")
+	reconnect("ON")
+	if len(first)+len(second) > 0 {
+		t.Fatal("a commit was answered without an acknowledgement or a report")
+	}
+	reports.Close()
+	wait(t, 30*time.Second, "both commits are answered", func() bool { return len(first)+len(second) == 2 })
+	must(t, <-first)
+	must(t, <-second)
+	f.transfers("north-1", 1)
+	f.agree("north-1", "north-2")
+}
