@@ -1,0 +1,234 @@
+package effector_test
+
+import (
+	"context"
+	"crypto/tls"
+	"database/sql"
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	_ "github.com/jackc/pgx/v5/stdlib"
+
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	"tripod.dev/tripod/test/workload"
+)
+
+const asynchronousReplica = "south-1"
+
+// databaseFamily is a formed fleet, and what differs between PostgreSQL and MariaDB.
+type databaseFamily struct {
+	fleet   *fleet
+	dialect *workload.Dialect
+	// client and admin return a connection pool, which the caller closes.
+	client, admin func(name string) *sql.DB
+	// serverName is the name of the database's main process.
+	serverName string
+	// pauseApply makes a standby acknowledge transactions without applying them, until it restarts.
+	pauseApply string
+}
+
+func newPostgreSQLFamily(t *testing.T) databaseFamily {
+	f := newFleet(t, "north-1", "north-2", asynchronousReplica)
+	f.form()
+	f.superuser("north-1", "CREATE ROLE inspector LOGIN SUPERUSER PASSWORD 'inspector'; ALTER ROLE ledger CREATEROLE")
+	open := func(name string, user *url.Userinfo) *sql.DB {
+		address := url.URL{Scheme: "postgres", User: user, Host: f.centers[name].address, Path: passwords["database"],
+			RawQuery: "sslmode=require&default_query_exec_mode=simple_protocol"}
+		db, err := sql.Open("pgx", address.String())
+		must(t, err)
+		return db
+	}
+	return databaseFamily{
+		fleet: f, dialect: workload.PostgreSQL, serverName: "postgres", pauseApply: "SELECT pg_wal_replay_pause()",
+		client: func(name string) *sql.DB {
+			return open(name, url.UserPassword(passwords["client-user"], passwords["client-password"]))
+		},
+		admin: func(name string) *sql.DB { return open(name, url.UserPassword("inspector", "inspector")) },
+	}
+}
+
+func newMariaDBFamily(t *testing.T) databaseFamily {
+	f := formedMariaDBs(t, asynchronousReplica)
+	must(t, f.root("north-1").All(t.Context(), "GRANT CREATE USER ON *.* TO ledger", "GRANT SELECT ON ledger.* TO ledger WITH GRANT OPTION"))
+	open := func(configure func(*mysql.Config)) *sql.DB {
+		cfg := mysql.NewConfig()
+		cfg.DBName, cfg.Logger = passwords["database"], &mysql.NopLogger{}
+		configure(cfg)
+		connector, err := mysql.NewConnector(cfg)
+		must(t, err)
+		return sql.OpenDB(connector)
+	}
+	return databaseFamily{
+		fleet: f.fleet, dialect: workload.MariaDB, serverName: "mariadbd", pauseApply: "FLUSH TABLES WITH READ LOCK",
+		client: func(name string) *sql.DB {
+			return open(func(cfg *mysql.Config) {
+				cfg.Net, cfg.Addr, cfg.TLS = "tcp", f.centers[name].address, &tls.Config{InsecureSkipVerify: true}
+				cfg.User, cfg.Passwd = passwords["client-user"], passwords["client-password"]
+			})
+		},
+		admin: func(name string) *sql.DB {
+			return open(func(cfg *mysql.Config) {
+				cfg.Net, cfg.Addr, cfg.User = "unix", f.volume(name, "run", "mariadb.sock"), "root"
+			})
+		},
+	}
+}
+
+// workloadRig runs a workload on a primary, a synchronous standby and an asynchronous replica.
+type workloadRig struct {
+	*fleet
+	family           databaseFamily
+	load             *workload.Workload
+	random           *rand.Rand
+	primary, standby string
+
+	// run is the load of the current round.
+	run *workload.Run
+	// mayDiverge is true after a failover from a primary whose clients can end a commit's wait,
+	// as MariaDB's can. A server that is ahead of the new primary then needs an approval.
+	mayDiverge bool
+}
+
+// newWorkloadRig writes to non-transactional tables for even seeds.
+func newWorkloadRig(t *testing.T, family databaseFamily, seed uint64) *workloadRig {
+	r := &workloadRig{fleet: family.fleet, family: family, primary: "north-1", standby: "north-2", random: rand.New(rand.NewPCG(seed, 0)),
+		load: workload.New(workload.Config{Dialect: family.dialect, Seed: seed, Clients: 3, NonTransactional: seed%2 == 0})}
+	db := family.client(r.primary)
+	defer db.Close()
+	must(t, r.load.CreateSchema(t.Context(), db))
+	return r
+}
+
+// round injects one fault under load, waits for the recovery, and compares all servers.
+func (r *workloadRig) round(fault string) {
+	inject, known := workloadFaultsByName[fault]
+	if !known {
+		r.t.Fatalf("there is no fault %q", fault)
+	}
+	began, db := time.Now(), r.family.client(r.primary)
+	defer db.Close()
+	ctx, cancel := context.WithCancel(r.t.Context())
+	defer cancel()
+	r.eventually(r.primary+" accepts clients", func() bool {
+		r.run, _ = r.load.Start(ctx, db)
+		return r.run != nil
+	})
+	defer func() { cancel(); _ = r.run.Wait() }() // on a failure, too
+	r.writeMore(r.load.Cycle()/2 + r.random.IntN(r.load.Cycle()))
+	r.t.Logf("%s: injecting the fault; the primary is %s", fault, r.primary)
+	r.mayDiverge = false
+	inject(r)
+	r.run.Stop()
+	r.eventually("the clients' last operations end", r.run.Ended)
+	must(r.t, r.run.Wait())
+	r.awaitReplication()
+	r.compare()
+	r.t.Logf("%s: %d operations were acknowledged, and all servers agree after %v", fault, r.run.Acknowledged(), time.Since(began).Round(time.Second))
+}
+
+// writeMore returns when n more operations were acknowledged, or when no client is left.
+func (r *workloadRig) writeMore(n int) {
+	target := r.run.Acknowledged() + n
+	r.eventually("the clients make progress", func() bool { return r.run.Acknowledged() >= target || r.run.Ended() })
+}
+
+// awaitReplication returns when both replicas stream and the primary waits for the standby.
+func (r *workloadRig) awaitReplication() {
+	for _, name := range []string{r.standby, asynchronousReplica} {
+		r.eventually(name+" streams from "+r.primary, func() bool {
+			o := r.observed(name)
+			if o.GetState() == "Diverged" && r.mayDiverge {
+				r.t.Logf("approving the re-clone of %s: %s", name, o.GetMessage())
+				r.direct(name, agentv1.Verb_VERB_DISCARD, *workloadTimeout, nil)
+			}
+			return o.GetState() == "Streaming" && o.GetEpoch() == r.epoch && slices.Contains(r.observed(r.primary).GetStreaming(), name)
+		})
+	}
+	set := []string{r.primary, r.standby}
+	r.order(r.primary, agentv1.Verb_VERB_SET_SYNC_SET, func(d *agentv1.Directive) { d.Role.SyncSet = set })
+	r.commit(func() { r.syncSet = set })
+}
+
+// compare checks the primary against the acknowledged operations, and waits until each replica
+// has the primary's contents. A replica that has skipped a transaction never does.
+func (r *workloadRig) compare() {
+	var primary *workload.Contents
+	r.poll("the primary can be read", func() (err error) { primary, err = r.read(r.primary); return err })
+	must(r.t, r.load.Verify(primary))
+	for _, name := range []string{r.standby, asynchronousReplica} {
+		r.poll(name+" has the contents of "+r.primary, func() error {
+			replica, err := r.read(name)
+			if err != nil || len(workload.Diff(primary, replica)) == 0 {
+				return err
+			}
+			if current, err := r.read(r.primary); err == nil { // an event may have run since
+				primary = current
+			}
+			return fmt.Errorf("the replica differs: %s", strings.Join(workload.Diff(primary, replica), "; "))
+		})
+	}
+}
+
+func (r *workloadRig) read(name string) (*workload.Contents, error) {
+	db := r.family.admin(name)
+	defer db.Close()
+	ctx, cancel := context.WithTimeout(r.t.Context(), *workloadTimeout)
+	defer cancel()
+	return workload.Read(ctx, r.family.dialect, db)
+}
+
+// order repeats a directive until it is done, as the hub does.
+func (r *workloadRig) order(name string, verb agentv1.Verb, change func(*agentv1.Directive)) (result *agentv1.DirectiveResult) {
+	r.poll(verb.String()+" in "+name, func() error {
+		if result = r.direct(name, verb, 30*time.Second, change); result.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
+			return fmt.Errorf("%v: %s", result.GetOutcome(), result.GetMessage())
+		}
+		return nil
+	})
+	return result
+}
+
+func (r *workloadRig) eventually(what string, met func() bool) {
+	r.t.Helper()
+	r.poll(what, func() error {
+		if !met() {
+			return context.DeadlineExceeded
+		}
+		return nil
+	})
+}
+
+// poll repeats try until it succeeds. At the timeout it fails with the state of every server.
+func (r *workloadRig) poll(what string, try func() error) {
+	r.t.Helper()
+	deadline := time.Now().Add(*workloadTimeout)
+	every := time.NewTicker(50 * time.Millisecond)
+	defer every.Stop()
+	for err := try(); err != nil; err = try() {
+		if time.Now().After(deadline) {
+			for name := range r.centers {
+				o := r.observed(name)
+				r.t.Logf("%s is %s at %s: %s %s", name, o.GetState(), o.GetPosition(), o.GetMessage(), o.GetWaits())
+			}
+			r.t.Fatalf("not within %v: %s: %v", *workloadTimeout, what, err)
+		}
+		<-every.C
+	}
+}
+
+// serverProcess returns the PID of the database's main process, or 0. A parent is listed before its children.
+func (r *workloadRig) serverProcess(name string) int {
+	for _, pid := range below(r.centers[name].guard.Process.Pid) {
+		if command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)); strings.TrimSpace(string(command)) == r.family.serverName {
+			return pid
+		}
+	}
+	return 0
+}
