@@ -18,6 +18,8 @@ const (
 	failuresKept = 3
 	// messageBytes bounds what a cluster has said about a backup.
 	messageBytes = 1024
+	// nameTimeLayout formats the start of a backup in its name.
+	nameTimeLayout = "20060102-150405"
 )
 
 // turn is one call of Next.
@@ -91,8 +93,8 @@ func clip(message string) string {
 	return strings.ToValidUTF8(message[:min(len(message), messageBytes)], "")
 }
 
-// forget drops what has expired, older failures, and stores that have left the spec and
-// hold nothing any more.
+// forget drops expired backups that are not retained, older failures, and stores that have
+// left the spec and hold nothing any more.
 func (t turn) forget() {
 	var kept []v1alpha1.Backup
 	failures, holds := map[string]int{}, map[string]bool{}
@@ -101,7 +103,12 @@ func (t turn) forget() {
 		if failed {
 			failures[b.Store]++
 		}
-		if t.Now.Before(b.ExpiresAt.Time) && (!failed || failures[b.Store] <= failuresKept) {
+		keep := t.Now.Before(b.ExpiresAt.Time)
+		if !keep && b.Phase == v1alpha1.BackupGood {
+			b.Message = t.retainedBecause(b)
+			keep = b.Message != ""
+		}
+		if keep && (!failed || failures[b.Store] <= failuresKept) {
 			kept, holds[b.Store] = append(kept, b), true
 		}
 	}
@@ -172,6 +179,11 @@ func (t turn) nameFor(store string) string {
 	part := func(name string, most int) string {
 		return strings.TrimRight(strings.ReplaceAll(name[:min(len(name), most)], ".", "-"), "-")
 	}
-	sum := sha256.Sum256([]byte(string(t.Policy.UID) + "/" + store))
-	return fmt.Sprintf("%s-%s-%s-%x", part(t.spec.Application, 20), part(store, 16), t.now.UTC().Format("20060102-150405"), sum[:4])
+	return fmt.Sprintf("%s-%s-%s-%s", part(t.spec.Application, 20), part(store, 16), t.now.UTC().Format(nameTimeLayout), nameSuffix(t.Policy, store))
+}
+
+// nameSuffix ends the name of each backup that a policy takes to a store.
+func nameSuffix(policy *v1alpha1.BackupPolicy, store string) string {
+	sum := sha256.Sum256([]byte(string(policy.UID) + "/" + store))
+	return fmt.Sprintf("%x", sum[:4])
 }

@@ -69,7 +69,7 @@ func (w *world) judge(t *rapid.T, before v1alpha1.BackupPolicyStatus) {
 		}
 	}
 	for _, b := range before.Backups {
-		if b.Phase == v1alpha1.BackupGood && w.now.Before(b.ExpiresAt.Time) != slices.Contains(now.Backups, b) {
+		if b.Phase == v1alpha1.BackupGood && w.now.Before(b.ExpiresAt.Time) && !slices.Contains(now.Backups, b) {
 			t.Fatalf("good backup %s expires at %v, and at %v the backups are %+v", b.Name, b.ExpiresAt, w.now, now.Backups)
 		}
 	}

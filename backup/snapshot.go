@@ -23,6 +23,11 @@ type Snapshot struct {
 	Locations map[string]map[string]Location
 	// Reports are about the backups that Policy has as Taking or Checking, by name.
 	Reports map[string]Report
+	// Restores says which backups the namespace's runs and datasets depend on.
+	Restores Restores
+	// RetentionFault says why a cluster's Velero may still delete a backup that must be retained.
+	// It is empty if there is no such cluster, and nil until the leader has looked.
+	RetentionFault *string
 }
 
 // Source is where the application is active.

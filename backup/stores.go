@@ -104,6 +104,9 @@ func (t turn) judgeFresh() {
 
 func (t turn) judgeStored() {
 	reason, message := t.misstored()
+	if fault := t.retentionFault(); reason == "" && fault != "" {
+		reason, message = reasonRetentionNotEnforced, fault
+	}
 	t.condition(v1alpha1.ConditionStored, reason, cmp.Or(message, "the stores are in different centers, available and locked"))
 }
 

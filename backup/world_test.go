@@ -23,6 +23,7 @@ type world struct {
 	lockedDays    int32
 	// takes and checks are the work that clusters were asked for, by backup.
 	takes, checks map[string]*work
+	restores      Restores
 }
 
 type work struct {
@@ -53,7 +54,7 @@ func (w *world) moveTo(cluster string) {
 
 // look is what a leader's pass does before it commits.
 func (w *world) look() v1alpha1.BackupPolicyStatus {
-	s := &Snapshot{Now: w.now, Policy: w.policy, Source: w.source, Reports: map[string]Report{}, Locations: map[string]map[string]Location{}}
+	s := &Snapshot{Now: w.now, Policy: w.policy, Source: w.source, Restores: w.restores, Reports: map[string]Report{}, Locations: map[string]map[string]Location{}}
 	for _, cluster := range centers {
 		if w.dark[cluster] {
 			continue

@@ -29,7 +29,8 @@ type shelved struct {
 	store *v1alpha1.BackupStore
 }
 
-// good are the backups of an application that have passed their check, newest first.
+// good are the backups of an application that have passed their check, newest first. A policy
+// lists an expired backup only while it retains it, so that one can be restored, too.
 func (s shelf) good(app *v1alpha1.Application) (all []shelved) {
 	if app == nil {
 		return nil
@@ -37,7 +38,7 @@ func (s shelf) good(app *v1alpha1.Application) (all []shelved) {
 	for _, p := range s.indexed().policies[key(app)] {
 		for i := range p.Status.Backups {
 			b := &p.Status.Backups[i]
-			if store := p.Status.Store(b.Store); b.Phase == v1alpha1.BackupGood && store != nil && s.Now.Before(b.ExpiresAt.Time) {
+			if store := p.Status.Store(b.Store); b.Phase == v1alpha1.BackupGood && store != nil {
 				all = append(all, shelved{b, store})
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -62,6 +63,8 @@ type term struct {
 	queue    workqueue.TypedDelayingInterface[types.NamespacedName]
 	// sweeps wakes the removal of checks that have ended.
 	sweeps chan struct{}
+	// retentionFaults has the result of the last retention round by policy UID; nil before the first.
+	retentionFaults atomic.Pointer[map[types.UID]string]
 }
 
 // Run works until ctx ends, and returns when all of its goroutines have.
@@ -90,6 +93,7 @@ func (c *Controller) lead(ctx context.Context, hub client.Client) error {
 	var work sync.WaitGroup
 	work.Go(func() { informer.RunWithContext(ctx) })
 	work.Go(func() { t.sweepAlways(ctx, policies) })
+	work.Go(func() { t.enforceRetentionAlways(ctx) })
 	for range workers {
 		work.Go(func() { t.work(ctx) })
 	}

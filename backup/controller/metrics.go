@@ -21,6 +21,7 @@ var (
 	maxAge   = describe("tripod_backup_max_age_seconds", "The age that the policy allows.")
 	stored   = describe("tripod_backup_stored", "1 while the policy's stores are in different centers, available and locked.")
 	failures = describe("tripod_backup_store_failures", "Backups to a store that have failed since the last good one.", "store")
+	retained = describe("tripod_backup_retained", "Good backups in a store that are kept after their expiry, because no newer one is good or a run has chosen them.", "store")
 	backups  = describe("tripod_backups", "Backups that the policy has in its status.", "phase")
 )
 
@@ -42,7 +43,7 @@ func (*metrics) OnlyGauges() {}
 
 // Describe implements prometheus.Collector.
 func (m *metrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{age, maxAge, stored, failures, backups} {
+	for _, d := range []*prometheus.Desc{age, maxAge, stored, failures, retained, backups} {
 		out <- d
 	}
 }
@@ -74,8 +75,15 @@ func collect(p *v1alpha1.BackupPolicy, out chan<- prometheus.Metric) {
 	gauge(age, seconds)
 	gauge(maxAge, float64(p.Spec.MaxAgeSeconds))
 	gauge(stored, kept)
+	overdue := map[string]float64{}
+	for _, b := range p.Status.Backups {
+		if isRetained(b) {
+			overdue[b.Store]++
+		}
+	}
 	for _, s := range p.Status.Stores {
 		gauge(failures, float64(s.Failures), s.Name)
+		gauge(retained, overdue[s.Name], s.Name)
 	}
 	counts := map[v1alpha1.BackupPhase]float64{v1alpha1.BackupGood: 0}
 	for _, b := range p.Status.Backups {

@@ -48,7 +48,13 @@ func (t *term) pass(ctx context.Context, name types.NamespacedName) (time.Durati
 	}
 	s.Source = backup.SourceOf(&p.policy, app, datasets, p.fleet.Items)
 	s.Locations = t.clusters.locations(ctx, backup.Concerned(&p.policy, s.Source, datasets))
-	s.Now = time.Now()
+	s.Now, s.RetentionFault = time.Now(), t.retentionFault(&p.policy)
+	expired := func(b v1alpha1.Backup) bool { return b.Phase == v1alpha1.BackupGood && !s.Now.Before(b.ExpiresAt.Time) }
+	if slices.ContainsFunc(p.policy.Status.Backups, expired) {
+		if s.Restores, err = t.restores(ctx, name.Namespace); err != nil {
+			return 0, err
+		}
+	}
 	if err := p.commit(ctx, backup.Next(s)); err != nil {
 		return 0, err
 	}
@@ -163,6 +169,7 @@ func (p *pass) commit(ctx context.Context, next v1alpha1.BackupPolicyStatus) err
 	} else if err != nil {
 		return fmt.Errorf("write the status: %w", err)
 	}
+	p.reportRetention(ctx, before.Backups, next.Backups)
 	for _, was := range before.Backups {
 		i := slices.IndexFunc(next.Backups, func(b v1alpha1.Backup) bool { return b.Name == was.Name })
 		if !backup.UnderWay(was) || i < 0 || next.Backups[i].Phase == was.Phase {

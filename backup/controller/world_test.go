@@ -209,8 +209,8 @@ func (w *world) judgeWrite(was, next *everystep.Object) error {
 	case next.GetNamespace() == "files", next.GetKind() == "Restore" && next.Text("spec.namespaceMapping.files") == "":
 		w.t.Errorf("%s reaches into the application's namespace", next.Path)
 	case next.GetKind() == "Backup" && w.hub.Get(policyPath) != nil:
-		if b := w.backup(next.GetName()); b.Name == "" || next.Text("spec.ttl") != "48h0m0s" {
-			w.t.Errorf("%s is ordered for %s, and the journal has %+v", next.Path, next.Text("spec.ttl"), b)
+		if b := w.backup(next.GetName()); b.Name == "" || next.GetAnnotations()["tripod.dev/expires-at"] != b.StartedAt.Add(48*time.Hour).UTC().Format(time.RFC3339) {
+			w.t.Errorf("%s is ordered with %v, and the journal has %+v", next.Path, next.GetAnnotations(), b)
 		}
 	}
 	return nil

@@ -45,11 +45,12 @@ func (c Cluster) Take(ctx context.Context, policy *v1alpha1.BackupPolicy, b v1al
 // backupOf moves the snapshots' data to the store, so that another cluster can read it.
 func backupOf(policy *v1alpha1.BackupPolicy, b v1alpha1.Backup) *velerov1.Backup {
 	order := &velerov1.Backup{
-		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: b.Name, Labels: map[string]string{LabelNamespace: policy.Namespace}},
+		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: b.Name, Labels: map[string]string{LabelNamespace: policy.Namespace},
+			Annotations: map[string]string{annotationExpiresAt: b.ExpiresAt.UTC().Format(time.RFC3339)}},
 		Spec: velerov1.BackupSpec{
 			IncludedNamespaces: []string{policy.Namespace}, StorageLocation: b.Store,
 			SnapshotMoveData: new(true), DefaultVolumesToFsBackup: new(false),
-			TTL: metav1.Duration{Duration: b.ExpiresAt.Sub(b.StartedAt.Time)}, ItemOperationTimeout: metav1.Duration{Duration: policy.Spec.Timeout()},
+			TTL: metav1.Duration{Duration: heldTTL}, ItemOperationTimeout: metav1.Duration{Duration: policy.Spec.Timeout()},
 		},
 	}
 	for _, h := range policy.Spec.Hooks {

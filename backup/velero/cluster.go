@@ -1,5 +1,6 @@
 // Package velero speaks to the Velero of one cluster through Velero's own API objects.
-// Every call may be repeated: an object is made if it is missing, and then only read.
+// Every call may be repeated: an object is made if it is missing, and then only read, except
+// for the expiration of a Backup.
 // Objects that people have made are never changed.
 package velero
 

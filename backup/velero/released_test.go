@@ -48,3 +48,23 @@ func TestReleasedBackupCanBeRestored(t *testing.T) {
 		}
 	})
 }
+
+func TestReleasedBackupOutlivesItsTTL(t *testing.T) {
+	released.SampleObject(t, "tripod-hub-backup-policy.yaml", takeAndCheck, func(t *testing.T, stored releasedBackup) {
+		cluster, good := clusterWith(t, stored.Backup), stored.Policy.Status.Backups[0]
+		if err := cluster.HoldLegacyBackups(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		records, err := cluster.Records(t.Context())
+		if err != nil || len(records) != 1 {
+			t.Fatalf("the cluster lists %+v, %v", records, err)
+		}
+		r := records[0]
+		if expiration := r.object.Status.Expiration; expiration.Sub(good.ExpiresAt.Time) < 50*365*24*time.Hour {
+			t.Errorf("Velero deletes the backup at %v", expiration)
+		}
+		if !r.ExpiresAt.Equal(good.ExpiresAt.Time) || r.Owner([]v1alpha1.BackupPolicy{*stored.Policy}) == nil {
+			t.Errorf("the backup has lost its expiry or its policy, so it would never be deleted: %+v", r.Stored)
+		}
+	})
+}

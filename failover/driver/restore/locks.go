@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -14,7 +15,7 @@ const (
 )
 
 // Run implements driver.Runner: it notes on each store that is offered to policies for how long
-// the store locks what is written to it.
+// the store locks what is written to it, and keeps Velero from expiring backups by itself.
 func (d *Driver) Run(ctx context.Context) error {
 	if d.cluster.Client == nil {
 		<-ctx.Done()
@@ -22,6 +23,9 @@ func (d *Driver) Run(ctx context.Context) error {
 	}
 	ticker := time.NewTicker(listEvery)
 	defer ticker.Stop()
+	var holder sync.WaitGroup
+	defer holder.Wait()
+	holder.Go(func() { d.holdBackups(ctx) })
 	for asked := map[types.UID]time.Time{}; ; {
 		asked = d.noteLocks(ctx, asked)
 		select {

@@ -198,8 +198,9 @@ spec:
                       minLength: 1
                       type: string
                     keepHours:
-                      description: KeepHours is how long such a backup is kept. Then
-                        Velero deletes it.
+                      description: |-
+                        KeepHours is how long such a backup is kept. The newest good backup of each store, and
+                        one that a run has chosen, are kept for longer.
                       format: int32
                       maximum: 262800
                       minimum: 1
@@ -244,8 +245,8 @@ spec:
               leader goes on from it.'
             properties:
               backups:
-                description: Backups are those that have not expired and the last
-                  that have failed, oldest first.
+                description: Backups are those that have not expired or are retained,
+                  and the last that have failed, oldest first.
                 items:
                   description: Backup is one backup in one store.
                   properties:
@@ -266,12 +267,13 @@ spec:
                       format: int64
                       type: integer
                     expiresAt:
-                      description: ExpiresAt is when the backup's time is over.
+                      description: ExpiresAt is when the backup is deleted, unless
+                        it is retained.
                       format: date-time
                       type: string
                     message:
-                      description: Message says what the backup waits for, or why
-                        it has failed.
+                      description: Message says what the backup waits for, why it
+                        has failed, or why it is retained after ExpiresAt.
                       type: string
                     name:
                       description: Name is that of Velero's Backup, too.

@@ -50,7 +50,7 @@ const (
 	// ConditionFresh: a good backup outside the application's center is younger than spec.maxAgeSeconds.
 	ConditionFresh = "Fresh"
 	// ConditionStored: the stores are in two centers or more, one of them without the
-	// application, and each is available and locks what it holds.
+	// application, each is available and locks what it holds, and Velero expires no retained backup.
 	ConditionStored = "Stored"
 )
 
@@ -109,7 +109,8 @@ type BackupSchedule struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=128
 	Cron string `json:"cron"`
-	// KeepHours is how long such a backup is kept. Then Velero deletes it.
+	// KeepHours is how long such a backup is kept. The newest good backup of each store, and
+	// one that a run has chosen, are kept for longer.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=262800
 	KeepHours int32 `json:"keepHours"`
@@ -191,7 +192,7 @@ type BackupPolicyStatus struct {
 	LastGood *metav1.Time `json:"lastGood,omitempty"`
 	// Stores are those of the spec, as the clusters see them.
 	Stores []BackupStore `json:"stores,omitempty"`
-	// Backups are those that have not expired and the last that have failed, oldest first.
+	// Backups are those that have not expired or are retained, and the last that have failed, oldest first.
 	Backups []Backup `json:"backups,omitempty"`
 	// Conditions are Fresh and Stored.
 	// +listType=map
@@ -251,13 +252,13 @@ type Backup struct {
 	Epoch int64 `json:"epoch,omitempty"`
 	// Phase is Taking, Taken, Checking, Good or Failed. Only a good backup is restored by a run.
 	Phase BackupPhase `json:"phase"`
-	// Message says what the backup waits for, or why it has failed.
+	// Message says what the backup waits for, why it has failed, or why it is retained after ExpiresAt.
 	Message string `json:"message,omitempty"`
 	// StartedAt is an instant before the backup: it holds what was written until then.
 	StartedAt metav1.Time `json:"startedAt"`
 	// ChangedAt is when the backup entered its phase.
 	ChangedAt metav1.Time `json:"changedAt"`
-	// ExpiresAt is when the backup's time is over.
+	// ExpiresAt is when the backup is deleted, unless it is retained.
 	ExpiresAt metav1.Time `json:"expiresAt"`
 	// CheckedIn is the cluster that restores and checks the backup.
 	CheckedIn string `json:"checkedIn,omitempty"`

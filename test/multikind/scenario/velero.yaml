@@ -53,7 +53,7 @@ spec:
   template:
     metadata: {labels: {deploy: velero, component: velero}}
     spec:{{template "pod"}}
-        args: [server, --features=EnableCSI, --item-operation-sync-frequency=2s, --store-validation-frequency=20s, --backup-sync-period=10s]
+        args: [server, --features=EnableCSI, --item-operation-sync-frequency=2s, --store-validation-frequency=20s, --backup-sync-period=10s, --garbage-collection-frequency=10s]
 ---
 apiVersion: apps/v1
 kind: DaemonSet
