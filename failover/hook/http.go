@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"tripod.dev/tripod/failover"
+	"tripod.dev/tripod/failover/internal/egress"
 )
 
 // most of an answer that is read.
@@ -79,7 +80,8 @@ func (r *Runner) call(ctx context.Context, c failover.HookCall, q request) (stri
 	if err != nil {
 		return "", err
 	}
-	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true, DialContext: r.dialer(c).DialContext}
+	req.Close = true // The transport serves only this request.
+	transport := egress.New(config, r.dialer(c))
 	defer transport.CloseIdleConnections()
 	one := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	answer, err := one.Do(req)

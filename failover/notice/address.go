@@ -16,6 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"tripod.dev/tripod/failover/hook"
+	"tripod.dev/tripod/failover/internal/egress"
 )
 
 const (
@@ -40,7 +41,7 @@ func readAddress(secret *corev1.Secret, dialer *net.Dialer) *address {
 	a := &address{url: value("url"), authorization: value("authorization")}
 	trusted, err := hook.Trust(value("caBundle"))
 	faults := []error{err}
-	a.client = &http.Client{Timeout: answerWithin, Transport: &http.Transport{TLSClientConfig: trusted, DialContext: dialer.DialContext, IdleConnTimeout: time.Minute},
+	a.client = &http.Client{Timeout: answerWithin, Transport: egress.New(trusted, dialer),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	if server, err := url.Parse(a.url); err != nil || server.Host == "" || server.Scheme != "https" && server.Scheme != "http" {
 		faults = append(faults, errors.New("url is not https://HOST/PATH or http://HOST/PATH, in UTF-8"))
