@@ -66,6 +66,7 @@ func New(config Config) (*Console, error) {
 		"GET " + consoledoor.Root + "issuers":    signIn.serveIssuers,
 		"POST " + consoledoor.Root + "authorize": signIn.serveAuthorize,
 		"POST " + consoledoor.Root + "token":     signIn.serveToken,
+		"POST " + consoledoor.Root + "revoke":    signIn.serveRevoke,
 	} {
 		c.open.HandleFunc(pattern, handler)
 	}

@@ -60,6 +60,7 @@ type discovery struct {
 	Issuer    string   `json:"issuer"`
 	Authorize string   `json:"authorization_endpoint"`
 	Token     string   `json:"token_endpoint"`
+	Revoke    string   `json:"revocation_endpoint"` // RFC 8414
 	Scopes    []string `json:"scopes_supported"`
 }
 

@@ -46,6 +46,8 @@ type step struct {
 	Verifier     string `json:"verifier"`
 	Code         string `json:"code"`
 	RefreshToken string `json:"refreshToken"`
+	// Reauthenticate makes the directory ask for credentials even if the browser has a session there.
+	Reauthenticate bool `json:"reauthenticate"`
 }
 
 // nonce binds the ID token to the verifier, which only the page knows. So a stolen code is worthless
@@ -84,8 +86,11 @@ func (s *signIn) serveAuthorize(w http.ResponseWriter, r *http.Request) {
 		fail(w, err)
 		return
 	}
-	address := flow.AuthCodeURL(asked.State, oauth2.S256ChallengeOption(asked.Verifier), oauth2.SetAuthURLParam("nonce", asked.nonce()))
-	answer(w, map[string]string{"address": address})
+	options := []oauth2.AuthCodeOption{oauth2.S256ChallengeOption(asked.Verifier), oauth2.SetAuthURLParam("nonce", asked.nonce())}
+	if asked.Reauthenticate {
+		options = append(options, oauth2.SetAuthURLParam("prompt", "login"))
+	}
+	answer(w, map[string]string{"address": flow.AuthCodeURL(asked.State, options...)})
 }
 
 // serveToken trades a code or a refresh token for an ID token.
