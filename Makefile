@@ -17,7 +17,7 @@ KINE_VERSION := v0.16.4
 # Debian packages that building, tests and the lab need; bin/multikind installs
 # what the lab needs by itself too.
 PACKAGES := containerd runc containernetworking-plugins iproute2 iptables nftables conntrack \
-	postgresql-15 mariadb-server-core mariadb-client etcd-client protobuf-compiler libprotobuf-dev curl jq gcc libc6-dev xz-utils btrfs-progs unbound-host
+	postgresql-15 mariadb-server-core mariadb-client tzdata pgbackrest etcd-client protobuf-compiler libprotobuf-dev curl jq gcc libc6-dev xz-utils btrfs-progs unbound-host
 
 # The next release. Other builds are called by their commit.
 RELEASE_VERSION ?= 0.1.0
@@ -223,8 +223,10 @@ patience: deps module ## A replay, a base copy and a reader stand still for 70 s
 	$(GO) test ./member-agent/effector -run Patience -count 1 -v -standstill 70s
 
 .PHONY: mariadb
-mariadb: deps ## Real MariaDBs under real guards: losses, killed waits, restarts, divergence, switchover and drill
-	$(GO) test ./member-agent/effector -run MariaDB -count 1 -v -mariadb
+mariadb: deps ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, restarts, clones, passwords, events, parameters and an upgrade
+	@$(MAKE) --no-print-directory deps PACKAGES=patchelf
+	newer=$$(test/mariadb/programs.sh) && $(GO) test ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -newer-mariadb $$newer && \
+		$(GO) test ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -mariadb-programs $$newer
 
 # The second run hides PostgreSQL 15, so that the guards find 17 on the PATH.
 .PHONY: test-postgresql

@@ -41,7 +41,7 @@ metadata:
 spec:
   replicas: 1
   serviceName: ledger-db
-  # A new template must not restart all copies at once (docs/mariadb.md).
+  # A new template must not restart all copies at once (docs/databases.md#planned-changes).
   updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app: ledger-db}

@@ -15,7 +15,7 @@ import (
 const MariaDBReference = "tripod.dev/mariadb:10.11"
 
 // mariadbWanted are the packages of the image; mariadb-install-db is a shell script.
-var mariadbWanted = []string{"mariadb-server-core", "mariadb-client", "base-files", "bash", "coreutils", "dash", "grep", "hostname", "libc-bin", "sed"}
+var mariadbWanted = []string{"mariadb-server-core", "mariadb-client", "base-files", "bash", "coreutils", "dash", "grep", "hostname", "libc-bin", "sed", "tzdata"}
 
 const (
 	mariadbUsers  = "root:x:0:0:root:/root:/bin/bash\nmysql:x:999:999:MariaDB:/nonexistent:/bin/false\n"

@@ -169,6 +169,15 @@ func TestS72MariaDBSwitchesOverAndIsDrilled(t *testing.T) {
 	audit(t, b)
 }
 
+func TestS72MariaDBRollsOutASettingAndNewPasswords(t *testing.T) {
+	f := mariadbFleet(t)
+	f.rollsUnder(t, mariadbBusiness(t, f, false), func(string) { f.changeSettingAndPasswords(t) })
+	f.remoteFollows(t)
+	if said := must(t)(f.Tripodctl(t.Context(), "preflight", "pay/ledger")); !strings.Contains(said, "TimeZones") || strings.Contains(said, "knows no time zone") {
+		t.Errorf("the preflight says:\n%s", said)
+	}
+}
+
 // remoteFollows waits for the asynchronous copy. If that copy had received a commit that the
 // standby had not, it waits for a person, who is played here.
 func (f *Fleet) remoteFollows(t *testing.T) {

@@ -39,15 +39,17 @@ func TestS40ANewTemplateRolls(t *testing.T) {
 // S40: a setting that needs a restart, together with new passwords.
 func TestS40ANewSettingRolls(t *testing.T) {
 	f := fleet(t)
-	f.rolls(t, func(string) {
-		_, _, d := f.pair(t)
-		must(t)(f.atHub(t, "-n", "pay", "patch", "secret", "ledger-db-credentials", "-p",
-			fmt.Sprintf(`{"stringData":{"monitor-password":"m%d","replication-password":"r%[1]d"}}`, d.Status.Epoch)))
-		for i := range d.Spec.Members {
-			must(t)(f.atHub(t, "-n", "pay", "patch", "dset", "ledger-db", "--type", "json", "-p",
-				fmt.Sprintf(`[{"op":"add","path":"/spec/members/%d/parameters/max_connections","value":"%d"}]`, i, 100+d.Status.Epoch)))
-		}
-	})
+	f.rolls(t, func(string) { f.changeSettingAndPasswords(t) })
+}
+
+func (f *Fleet) changeSettingAndPasswords(t *testing.T) {
+	_, _, d := f.pair(t)
+	must(t)(f.atHub(t, "-n", "pay", "patch", "secret", "ledger-db-credentials", "-p",
+		fmt.Sprintf(`{"stringData":{"monitor-password":"m%d","replication-password":"r%[1]d"}}`, d.Status.Epoch)))
+	for i := range d.Spec.Members {
+		must(t)(f.atHub(t, "-n", "pay", "patch", "dset", "ledger-db", "--type", "json", "-p",
+			fmt.Sprintf(`[{"op":"add","path":"/spec/members/%d/parameters/max_connections","value":"%d"}]`, i, 100+d.Status.Epoch)))
+	}
 }
 
 // S40: the primary's node is cordoned, and a budget leaves the eviction to Tripod.
@@ -68,8 +70,15 @@ func TestS40ADrainRolls(t *testing.T) {
 // rolls makes a change under traffic, and wants one switchover and no long pause.
 func (f *Fleet) rolls(t *testing.T, change func(primary string)) {
 	t.Helper()
+	if pauses := f.rollsUnder(t, business(t, f), change); pauses[0] > 2*time.Second || pauses[1] > time.Second {
+		t.Error("want one pause of 2 s at most")
+	}
+}
+
+// rollsUnder makes a change under traffic, wants one switchover, and returns the pauses of writes, the longest first.
+func (f *Fleet) rollsUnder(t *testing.T, b *Business, change func(primary string)) []time.Duration {
+	t.Helper()
 	primary, standby, before := f.pair(t)
-	b := business(t, f)
 	must(t)("", b.AwaitTransfers(t.Context(), 100, time.Minute))
 	began := traffic.Monotonic()
 	change(primary)
@@ -86,10 +95,11 @@ func (f *Fleet) rolls(t *testing.T, change func(primary string)) {
 	must(t)("", err)
 	b.longest = pauses[0]
 	t.Logf("the longest pauses of writes were %v", pauses[:3])
-	if _, _, after := f.pair(t); pauses[0] > 2*time.Second || pauses[1] > time.Second || after.Status.Epoch != before.Status.Epoch+1 {
-		t.Errorf("from epoch %d to %d: want one switchover, and one pause of 2 s at most", before.Status.Epoch, after.Status.Epoch)
+	if _, _, after := f.pair(t); after.Status.Epoch != before.Status.Epoch+1 {
+		t.Errorf("from epoch %d to %d: want one switchover", before.Status.Epoch, after.Status.Epoch)
 	}
 	audit(t, b)
+	return pauses
 }
 
 // S41: deletions that would stop the ledger are refused, and writes that wait are told.
