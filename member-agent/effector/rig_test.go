@@ -150,6 +150,8 @@ type center struct {
 	guard  *exec.Cmd
 	// flags are added to the guard's.
 	flags []string
+	// env is added to the guard's environment, which the database inherits.
+	env []string
 }
 
 // besideName is a driver that a test may put beside the agent, at the path beside.
@@ -255,6 +257,7 @@ func (f *fleet) powerOn(name string) {
 		"--volume", filepath.Join(c.dir, "volume"), "--credentials", filepath.Join(c.dir, "credentials"), "--secrets", filepath.Join(c.dir, "secrets"))
 	c.guard.Args = append(c.guard.Args, f.guardFlags...)
 	c.guard.Args = append(c.guard.Args, c.flags...)
+	c.guard.Env = append(os.Environ(), c.env...)
 	c.guard.Stdout, c.guard.Stderr = log, log
 	must(f.t, c.guard.Start())
 }

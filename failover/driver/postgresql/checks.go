@@ -7,11 +7,22 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/internal/pginspection"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
+// Names of checks that alert rules or the hub refer to.
+const (
+	checkRoom      = "Room"
+	checkArchiving = "WALArchiving"
+	// A replica that fails checkCollation is no promotion target.
+	checkCollation = "Collation"
+	// checkCollationPending exists only while a server has not been inspected since its start.
+	checkCollationPending = "CollationPending"
+)
+
 // guardChecks are the checks that a guard's status answers; an older guard's answers none.
-func guardChecks(set driver.Dataset, status *agentv1.GuardStatus, databaseBytes int64) []driver.Check {
+func guardChecks(set driver.Dataset, status *agentv1.GuardStatus, databaseBytes int64, low []pginspection.Volume) []driver.Check {
 	facts := status.GetSettings()
 	if facts == nil {
 		return nil
@@ -23,20 +34,31 @@ func guardChecks(set driver.Dataset, status *agentv1.GuardStatus, databaseBytes 
 	case facts.GetBelowPrimary():
 		settings.Problem = "the replay has stopped, because the primary has higher limits, such as max_connections: the standby restarts with them"
 	}
-	return []driver.Check{settings, roomCheck(status.GetVolumeBytes(), status.GetFreeBytes(), databaseBytes)}
+	return []driver.Check{settings, roomCheck(status.GetVolumeBytes(), status.GetFreeBytes(), databaseBytes, low)}
 }
 
-func roomCheck(volume, free, database int64) driver.Check {
+// roomCheck covers the data volume, and in low the file systems of pg_wal and of the tablespaces.
+func roomCheck(volume, free, database int64, low []pginspection.Volume) driver.Check {
 	const remedy = ": enlarge the volume, or remove the folders in tripod/aside on it"
-	c := driver.Check{Name: "Room"}
-	switch least := min(1<<30, volume/10); {
+	c := driver.Check{Name: checkRoom}
+	switch least := pginspection.MinimumFree(volume); {
 	case volume == 0:
 	case free < least:
 		c.Problem = "less than " + size(least) + " are free for the log" + remedy
+	case len(low) > 0:
+		c.Problem = lowVolumeProblem(low[0])
 	case free < database:
 		c.Problem, c.Advisory = "a fresh copy would not fit beside this copy"+remedy, true
 	}
 	return c
+}
+
+func lowVolumeProblem(v pginspection.Volume) string {
+	least := size(pginspection.MinimumFree(v.Size))
+	if v.Link == "pg_wal" {
+		return fmt.Sprintf("the WAL volume at %s has less than %s free: enlarge it, and see whether the archive command or a replication slot retains WAL", v.Path, least)
+	}
+	return fmt.Sprintf("the tablespace at %s has less than %s free: enlarge its volume", v.Path, least)
 }
 
 // connectionsCheck asks whether a standby and a client could connect to the copy.

@@ -21,8 +21,10 @@ type record struct {
 	failure string // see noteOutcome
 	work    pace
 	checks  []driver.Check
-	size    int64 // of the database, as of sized
-	sized   time.Time
+	// inspection is as of the last observation that reached the database.
+	inspection inspection
+	size       int64 // of the database, as of sized
+	sized      time.Time
 }
 
 func newFindings() *findings { return &findings{records: map[string]*record{}} }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
 )
 
@@ -29,6 +30,9 @@ func (d *Driver) Maintain(ctx context.Context, c driver.Call, peers []string) er
 		}
 	}
 	checks, err := d.maintainBySQL(ctx, g, peers)
+	if g.Status.GetMode() == guardclient.Primary {
+		err = errors.Join(err, d.recordPrimaryMismatches(ctx, c.Dataset, g.Address))
+	}
 	primary := c.PrimaryAddress
 	if primary == "" || c.Primary == c.Dataset.Cluster {
 		primary = g.Address
@@ -59,7 +63,12 @@ func (d *Driver) maintainBySQL(ctx context.Context, g guarded, peers []string) (
 		d.record(set.Key(), func(r *record) { r.size, r.sized = bytes, time.Now() })
 	}
 	wishes, unchecked := settingsChecks(ctx, conn, set)
-	return append(wishes, check), errors.Join(err, unchecked, keepLog(ctx, conn, peers))
+	checks := append(wishes, check)
+	archiving, archivingErr := archivingCheck(ctx, conn)
+	if archivingErr == nil {
+		checks = append(checks, archiving)
+	}
+	return checks, errors.Join(err, unchecked, archivingErr, keepLog(ctx, conn, peers))
 }
 
 // Each copy has a replication slot for each peer, which the driver moves on. No receiver uses

@@ -51,7 +51,13 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 	}
 	ctx, cancel := context.WithTimeout(ctx, observationTimeout)
 	defer cancel()
-	err := d.withSession(ctx, set, address, func(s *session) error { return s.observe(ctx, status, &o) })
+	err := d.withSession(ctx, set, address, func(s *session) error {
+		if err := s.observe(ctx, status, &o); err != nil {
+			return err
+		}
+		d.observeInspection(ctx, s.conn, set)
+		return nil
+	})
 	if err != nil {
 		o.State, o.Message = driver.StateUnknown, err.Error()
 	}

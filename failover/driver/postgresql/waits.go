@@ -3,6 +3,7 @@ package postgresql
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,6 +46,17 @@ func (d *Driver) noteOutcome(ctx context.Context, set driver.Dataset, err error)
 	})
 }
 
+// dataRisk returns the first problem that endangers the data or its backups, so that the member's
+// status in the Dataset shows it even where no Application runs a preflight.
+func dataRisk(checks []driver.Check) string {
+	for _, c := range checks {
+		if c.Problem != "" && (c.Name == checkArchiving || !c.Advisory && (c.Name == checkRoom || c.Name == checkCollation)) {
+			return c.Problem
+		}
+	}
+	return ""
+}
+
 // explain adds to an observation why the copy waits, its checks and its planned change.
 func (d *Driver) explain(set driver.Dataset, status *agentv1.GuardStatus, o *driver.Observation) {
 	if o.Waits == "" {
@@ -59,8 +71,11 @@ func (d *Driver) explain(set driver.Dataset, status *agentv1.GuardStatus, o *dri
 				o.Message = "the volume holds no copy of this dataset"
 			}
 		}
-		o.Checks = append(guardChecks(set, status, r.size), r.checks...)
+		o.Checks = slices.Concat(guardChecks(set, status, r.size, r.inspection.LowVolumes), r.checks, r.inspection.collationChecks(set))
 	})
+	if o.Message == "" {
+		o.Message = dataRisk(o.Checks)
+	}
 	if pending := status.GetSettings().GetPendingRestart(); len(pending) > 0 && o.Role != driver.RoleNone {
 		o.Outdated = "a new " + strings.Join(pending, " and ")
 	}

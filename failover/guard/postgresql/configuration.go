@@ -72,9 +72,13 @@ func (p *place) writeConfiguration(s *agentv1.DatabaseSettings, replica bool) er
 	if _, err := p.serveCertificate(); err != nil {
 		return err
 	}
+	if err := p.ensureInspectionFile(); err != nil {
+		return err
+	}
 	options := s.GetOptions()
 	chosen, _ := userSettings(options) // vet has named what is left out
 	text := "# Written by tripod-guard before every start; edits are lost.\ninclude_if_exists = 'slots.conf'\n" +
+		"include_if_exists = '" + inspectionFile + "'\n" +
 		parameters.Format(chosen) + parameters.Format(own) + least(options[parameters.Commits])
 	if p.cfg.Apart {
 		text += apart

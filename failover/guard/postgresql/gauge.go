@@ -52,9 +52,12 @@ func (g *Gauge) replay(at segment) *agentv1.WorkProgress {
 }
 
 // Room returns the size of the volume and its free bytes, or zeros.
-func (p *place) Room() (size, free int64) {
+func (p *place) Room() (size, free int64) { return diskSpace(p.volume.Path()) }
+
+// diskSpace returns the size and the free bytes of the file system that holds path, or zeros.
+func diskSpace(path string) (size, free int64) {
 	var stat unix.Statfs_t
-	if err := unix.Statfs(p.volume.Path(), &stat); err != nil {
+	if err := unix.Statfs(path, &stat); err != nil {
 		return 0, 0
 	}
 	return int64(stat.Blocks) * stat.Frsize, int64(stat.Bavail) * stat.Frsize

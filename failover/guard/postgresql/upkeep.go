@@ -6,28 +6,37 @@ import (
 	"fmt"
 	"math/bits"
 	"os"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"tripod.dev/tripod/failover/guard/process"
+	"tripod.dev/tripod/failover/internal/pginspection"
 )
 
-// upkeep follows the Secrets, ALTER SYSTEM and the volume beside one running database.
+// upkeep follows the Secrets, ALTER SYSTEM, the volumes and the collation versions beside one running database.
 type upkeep struct {
 	*Engine
 	database *process.Process
 	applied  credentials
 	bound    int64
 	sharing
+	// collations is nil before the first inspection. published is the content of inspectionFile.
+	collations atomic.Pointer[pginspection.Collations]
+	published  string
 }
 
 func (u *upkeep) run(ctx context.Context) {
+	var inspecting sync.WaitGroup
+	defer inspecting.Wait()
+	inspecting.Go(func() { u.watchCollations(ctx) })
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for told := ""; ; {
 		state, err := u.state()
 		primary := state == inProduction
-		if err := errors.Join(err, u.boundSlots(), u.renewPasswords(ctx, primary), u.renewCertificate(), u.shareAltered(ctx, primary)); err != nil && ctx.Err() == nil && err.Error() != told {
+		if err := errors.Join(err, u.boundSlots(), u.publishInspection(), u.renewPasswords(ctx, primary), u.renewCertificate(), u.shareAltered(ctx, primary)); err != nil && ctx.Err() == nil && err.Error() != told {
 			told = err.Error()
 			fmt.Fprintln(os.Stderr, "tripod-guard:", told)
 		}
@@ -71,14 +80,15 @@ func (u *upkeep) renewPasswords(ctx context.Context, primary bool) error {
 	return p.use(wanted.replication)
 }
 
-// boundSlots lets the log that is kept for absent copies take a quarter of the room that
-// the data leaves. The bound is rounded down to a power of two, so it changes rarely.
+// boundSlots lets the WAL that is kept for absent replicas take a quarter of the space that is
+// available to WAL on the file system of pg_wal. The bound is rounded down to a power of two,
+// so it changes rarely.
 func (u *upkeep) boundSlots() error {
 	segments, size, err := u.segments()
 	if err != nil {
 		return err
 	}
-	_, free := u.Room()
+	_, free := diskSpace(u.data("pg_wal"))
 	megabytes := min(max(1, (free+int64(len(segments))*size)/4>>20), 1<<30)
 	bound := int64(1) << (bits.Len64(uint64(megabytes)) - 1)
 	if bound == u.bound {

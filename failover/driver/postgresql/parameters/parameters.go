@@ -17,6 +17,9 @@ import (
 const (
 	// CopyRate bounds a base copy, as pg_basebackup's --max-rate.
 	CopyRate = "copyRate"
+	// AcceptCollationMismatch is "true" where a replica may be promoted although its collation
+	// libraries differ from the primary's. The operator then rebuilds the affected indexes.
+	AcceptCollationMismatch = "acceptCollationMismatch"
 	// Commits is "on", or "session" where sessions may choose less while no standby is waited for.
 	Commits = "synchronous_commit"
 	// Settings, Rules and UserMaps hold the text of PostgreSQL's files of these names.
@@ -29,7 +32,7 @@ const (
 const maxLength = 32 << 10
 
 // ofTheDriver are the parameters that never reach the guard.
-var ofTheDriver = []string{"statefulSet", "credentialsSecret", CopyRate}
+var ofTheDriver = []string{"statefulSet", "credentialsSecret", CopyRate, AcceptCollationMismatch}
 
 // nameList has the settings of PostgreSQL 15 to 18, in lower case and sorted.
 //
@@ -110,6 +113,8 @@ func Check(name, value string) error {
 		return fmt.Errorf("%s has %d bytes, and may have %d", name, len(value), maxLength)
 	case name == CopyRate && value != "" && !rate.MatchString(value):
 		return fmt.Errorf("%s is bytes a second, as 512k or 20M", name)
+	case name == AcceptCollationMismatch && !slices.Contains([]string{"", "true", "false"}, value):
+		return fmt.Errorf(`%s must be "true" or "false"`, name)
 	case slices.Contains(ofTheDriver, name), name == Commits, name == Rules, name == UserMaps:
 		return nil
 	case name == Settings:

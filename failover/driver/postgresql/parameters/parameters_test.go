@@ -22,6 +22,8 @@ func TestWhatAMemberMayHave(t *testing.T) {
 		{"work_men", "64MB", "no setting of PostgreSQL"},
 		{"statefulset", "db", "statefulSet"},
 		{"copyRate", "20 MB", "as 512k or 20M"},
+		{"acceptCollationMismatch", "true", ""},
+		{"acceptCollationMismatch", "yes", `must be "true" or "false"`},
 		{"FSYNC", "off", "outlast a crash"},
 		{"Synchronous_Commit", "off", "the guard sets"},
 		{"synchronous_standby_names", "", "leads the replication"},
