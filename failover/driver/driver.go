@@ -63,6 +63,13 @@ type Maintainer interface {
 	Restart(ctx context.Context, c Call) error
 }
 
+// Recloner is a Driver that can replace a replica whose contents differ from the primary's.
+type Recloner interface {
+	// Reclone replaces this replica with a new clone of the call's primary and keeps the old data
+	// on the volume. It does nothing if the copy's CopyID is no longer copyID.
+	Reclone(ctx context.Context, c Call, copyID string) (Resynced, error)
+}
+
 // Runner is a Driver with work of its own, such as watches. Every replica of the agent runs it.
 type Runner interface {
 	// Run returns when ctx ends. An error ends the agent.
@@ -236,6 +243,8 @@ type Observation struct {
 	Outdated string
 	// KnownSyncSet is the sync set of Epoch as a replica's volume remembers it.
 	KnownSyncSet []string
+	// CopyID changes whenever the copy is cloned from its primary. It is empty if it is not known.
+	CopyID string
 }
 
 // Never is the time left of work that stands still.

@@ -26,6 +26,10 @@ type worker struct{ *Guard }
 // command takes one command; reply is called once, from another goroutine. A
 // finished command is answered again without being done again.
 func (g worker) command(cmd *agentv1.GuardCommand, reply func(*agentv1.GuardResult)) {
+	if cmd.GetVerify() != nil {
+		enqueue(g.verifyJobs, job{cmd, reply})
+		return
+	}
 	g.parts.Dialect.Hear(cmd)
 	g.mu.Lock()
 	done := g.results[cmd.GetId()]
@@ -38,10 +42,14 @@ func (g worker) command(cmd *agentv1.GuardCommand, reply func(*agentv1.GuardResu
 		reply(done)
 		return
 	}
+	enqueue(g.work, job{cmd, reply})
+}
+
+func enqueue(queue chan<- job, j job) {
 	select {
-	case g.work <- job{cmd, reply}:
+	case queue <- j:
 	default:
-		reply(failed(cmd, errors.New("the guard has too many commands waiting")))
+		j.reply(failed(j.command, errors.New("the guard has too many commands waiting")))
 	}
 }
 
@@ -72,6 +80,9 @@ func (g worker) do(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.Guar
 		return done
 	}
 	g.busy, g.interrupt = name, cancel
+	if g.cancelVerify != nil && cmd.GetWaitFor() == nil && cmd.GetSetOptions() == nil {
+		g.cancelVerify()
+	}
 	if cmd.GetCopy() != nil || cmd.GetRewind() != nil {
 		g.transfer = cmd
 	}

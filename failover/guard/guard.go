@@ -20,7 +20,7 @@ const watchInterval = 25 * time.Millisecond
 // stopTimeout bounds the orderly stop when the container is told to end.
 const stopTimeout = 20 * time.Second
 
-// Parts are what a guard acts through. Waits, Gate, Gauge, Tuner and Dialect may be nil.
+// Parts are what a guard acts through. Waits, Gate, Gauge, Tuner, Dialect and Verifier may be nil.
 type Parts struct {
 	Engine    Engine
 	Copier    Copier
@@ -35,6 +35,8 @@ type Parts struct {
 	Vacant func() error
 	// Dialect is nil for all drivers but the released one.
 	Dialect Dialect
+	// Verifier reads the table contents for a comparison with another copy.
+	Verifier Verifier
 }
 
 // Guard runs one database. Its methods other than Run are called by the
@@ -43,6 +45,8 @@ type Guard struct {
 	cfg   Config
 	parts Parts
 	work  chan job
+	// verifyJobs are done beside work, so that they never delay it.
+	verifyJobs chan job
 
 	// saving orders writes of the memory; it is never held with mu.
 	saving sync.Mutex
@@ -66,6 +70,8 @@ type Guard struct {
 	transfer   *agentv1.GuardCommand     // the copy or rewind under way
 	progress   *agentv1.WorkProgress
 	size, free int64 // of the volume
+	// cancelVerify is set while a snapshot is open, and releases it.
+	cancelVerify context.CancelFunc
 }
 
 // New loads the volume's memory. No database runs before Run.
@@ -83,7 +89,7 @@ func New(cfg Config, parts Parts) (*Guard, error) {
 	}
 	memory.Driver = cfg.Driver
 	return &Guard{
-		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16),
+		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16), verifyJobs: make(chan job, 4),
 		core: NewCore(memory, cfg.Margin), results: map[string]*agentv1.GuardResult{},
 		lastStop: "the guard has just started", changed: make(chan struct{}), ended: make(chan struct{}, 1),
 	}, nil
@@ -109,6 +115,7 @@ func (g *Guard) Run(ctx context.Context) error {
 		return nil
 	})
 	group.Go(func() error { return caller{g}.attach(ctx) })
+	group.Go(func() error { (&verification{Guard: g}).serve(ctx); return nil })
 	group.Go(func() error { g.countCancelled(watching); return nil })
 	group.Go(func() error { meter{g}.watchRoom(ctx); return nil })
 	return group.Wait()
@@ -272,6 +279,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		Position: g.position, Timeline: g.branch, Standby: m.Standby, Closed: m.Closed != 0, Lineage: m.Lineage,
 		Commits:      m.Commits.facts(reason),
 		ClientsAwait: awaits, Progress: g.progress, Settings: settings, VolumeBytes: g.size, FreeBytes: g.free,
+		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil,
 	}
 	g.parts.Dialect.Tell(status)
 	return status

@@ -25,6 +25,8 @@ type Memory struct {
 	Held int64 `json:"held,omitempty"`
 	// Formed is true when the volume holds a whole copy.
 	Formed bool `json:"formed,omitempty"`
+	// CopyID identifies the last clone of the primary that was made on this volume, or is empty.
+	CopyID string `json:"copyID,omitempty"`
 	// Torn is true from before a rewind until after it.
 	Torn   bool `json:"torn,omitempty"`
 	Fenced bool `json:"fenced,omitempty"`

@@ -2,6 +2,7 @@ package guard
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 
@@ -234,7 +235,11 @@ func (g worker) copy(ctx context.Context, epoch int64, w *agentv1.FreshCopy) err
 	}
 	err := g.parts.Copier.Copy(ctx, w.GetSource(), epoch, w.GetKeepAside())
 	if err == nil {
-		g.set(func() { g.core.memory.copied(w.GetSource()) })
+		id := rand.Text()
+		g.set(func() {
+			g.core.memory.copied(w.GetSource())
+			g.core.memory.CopyID = id
+		})
 	}
 	return err
 }

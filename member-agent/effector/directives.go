@@ -33,6 +33,9 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if d.GetVerb() == agentv1.Verb_VERB_VERIFY {
+		return verifyForwarder{e}.forward(ctx, d)
+	}
 	o, message, err := e.carry(ctx, d)
 	r := &agentv1.DirectiveResult{Id: d.GetId(), Outcome: agentv1.Outcome_OUTCOME_DONE, Message: message}
 	switch {
@@ -113,7 +116,11 @@ func (e *Effector) carry(ctx context.Context, d *agentv1.Directive) (*driver.Obs
 	case agentv1.Verb_VERB_CATCH_UP:
 		return e.catchUp(ctx, drv, c, d.GetPositionBytes())
 	case agentv1.Verb_VERB_FOLLOW, agentv1.Verb_VERB_DISCARD:
-		return e.follow(ctx, s, drv, c, d.GetVerb() == agentv1.Verb_VERB_DISCARD)
+		return e.follow(ctx, s, func(ctx context.Context) (driver.Resynced, error) {
+			return s.resync(ctx, drv, c, d.GetVerb() == agentv1.Verb_VERB_DISCARD)
+		})
+	case agentv1.Verb_VERB_RECLONE:
+		return e.follow(ctx, s, func(ctx context.Context) (driver.Resynced, error) { return reclone(ctx, drv, c, d.GetCopyId()) })
 	}
 	ctx, done, err := s.take(ctx, ctx)
 	if err != nil {
@@ -126,7 +133,7 @@ func (e *Effector) carry(ctx context.Context, d *agentv1.Directive) (*driver.Obs
 // follow resynchronises, and goes on with that after the directive's deadline: a
 // copy of a large database takes longer than any directive. Asked again, the
 // same work is found under way or done.
-func (e *Effector) follow(ctx context.Context, s *site, drv driver.Driver, c driver.Call, discard bool) (*driver.Observation, string, error) {
+func (e *Effector) follow(ctx context.Context, s *site, resync func(context.Context) (driver.Resynced, error)) (*driver.Observation, string, error) {
 	long, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	work, done, err := s.take(ctx, long)
 	if err != nil {
@@ -141,7 +148,7 @@ func (e *Effector) follow(ctx context.Context, s *site, drv driver.Driver, c dri
 	if !e.goLong(func() {
 		defer cancel()
 		defer done()
-		r, err := s.resync(work, drv, c, discard)
+		r, err := resync(work)
 		answers <- answer{r, err}
 	}) {
 		cancel()

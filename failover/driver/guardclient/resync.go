@@ -60,3 +60,12 @@ func (g *Copy) Follow(ctx context.Context, lineage []byte) error {
 	return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_StartReplica{
 		StartReplica: &agentv1.StartReplica{Settings: s, Lineage: lineage}}})
 }
+
+// NeedsReclone reports whether the volume still holds the copy with copyID. It refuses a guard
+// that keeps no copy IDs, because every repeated call would then clone the primary again.
+func (g *Copy) NeedsReclone(copyID string) (bool, error) {
+	if !g.Status.GetCanVerify() {
+		return false, fmt.Errorf("dataset %s: re-cloning is not supported by this version of tripod-guard: %w", g.Call.Dataset.Key(), driver.ErrRefused)
+	}
+	return g.Status.GetCopyId() == copyID, g.MayFollow()
+}

@@ -45,7 +45,7 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 	}
 	ctx, cancel := context.WithTimeout(ctx, observationTimeout)
 	defer cancel()
-	if err := d.ask(ctx, set, address, func(c *server.Client) error { return observe(ctx, c, &o) }); err != nil {
+	if err := d.ask(ctx, set, address, func(c *server.Client) error { return observe(ctx, c, &o, status.GetVerifying()) }); err != nil {
 		o.State, o.Message = driver.StateUnknown, err.Error()
 	}
 	return o
@@ -64,7 +64,7 @@ func positionOf(h gtid.History) driver.Position {
 	return driver.Position{Text: h.End().String(), Bytes: h.End().Sequence, Timeline: int64(len(h))}
 }
 
-func observe(ctx context.Context, c *server.Client, o *driver.Observation) error {
+func observe(ctx context.Context, c *server.Client, o *driver.Observation, verifying bool) error {
 	state, err := c.State(ctx)
 	if err != nil {
 		return err
@@ -81,7 +81,8 @@ func observe(ctx context.Context, c *server.Client, o *driver.Observation) error
 	if r.Behind != nil {
 		o.Replay = new(time.Duration(*r.Behind) * time.Second)
 	}
-	if o.State = driver.StateStreaming; !r.Receives || !r.Applies {
+	paused := verifying && r.Error == "" // a verification stops the SQL thread briefly
+	if o.State = driver.StateStreaming; !r.Receives || !r.Applies && !paused {
 		o.State, o.Message = driver.StateDetached, cmp.Or(r.Error, "it receives no log")
 	}
 	return nil

@@ -179,6 +179,7 @@ func (e *engine) startPrimary(ctx context.Context, l *life, standbys []string) e
 func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	l := e.current.Load()
 	l.unfollow()
+	defer e.replay.preempt()()
 	if err := detach(ctx, l.Client); err != nil {
 		return err
 	}

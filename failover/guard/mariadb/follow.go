@@ -99,6 +99,7 @@ func (f *follower) report(ctx context.Context) error {
 // so a replica that always flushed would never catch up with a busy one.
 func (f *follower) connect(ctx context.Context, account string) error {
 	f.account = ""
+	defer f.replay.preempt()()
 	if err := detach(ctx, f.replica); err != nil {
 		return err
 	}

@@ -24,7 +24,8 @@ func open(at guard.Place) (guard.Database, error) {
 		return guard.Database{}, fmt.Errorf("recover the volume: %w", err)
 	}
 	return guard.Database{
-		Parts: guard.Parts{Engine: e, Copier: c, Probe: p.listening, Waits: e.early, Gate: e, Tuner: e.options, Gauge: &gauge{place: p}, Vacant: c.vacant},
-		Wait:  e.goroutines.Wait, Rehearse: rehearsal{e, c}.run,
+		Parts: guard.Parts{Engine: e, Copier: c, Probe: p.listening, Waits: e.early, Gate: e, Tuner: e.options, Gauge: &gauge{place: p}, Vacant: c.vacant,
+			Verifier: verifier{p}},
+		Wait: e.goroutines.Wait, Rehearse: rehearsal{e, c}.run,
 	}, nil
 }

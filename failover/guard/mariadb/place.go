@@ -30,6 +30,8 @@ type place struct {
 	admin string
 	// installed is the version of the binaries; nil until it was asked for.
 	installed atomic.Pointer[server.Version]
+	// replay keeps a verification from pausing the SQL thread while the guard reconfigures replication.
+	replay replayLock
 }
 
 func newPlace(at guard.Place) (*place, error) {

@@ -617,7 +617,15 @@ type GuardStatus struct {
 	// driver is the one whose database the guard runs; a guard that names none runs postgresql.
 	Driver string `protobuf:"bytes,26,opt,name=driver,proto3" json:"driver,omitempty"`
 	// lineage is that of the source that this copy was last made to follow.
-	Lineage       []byte `protobuf:"bytes,27,opt,name=lineage,proto3" json:"lineage,omitempty"`
+	Lineage []byte `protobuf:"bytes,27,opt,name=lineage,proto3" json:"lineage,omitempty"`
+	// copy_id changes whenever the copy is cloned from its primary. It is empty for the first
+	// primary and for a copy that an older guard cloned.
+	CopyId string `protobuf:"bytes,40,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
+	// can_verify is true when the guard answers verify commands.
+	CanVerify bool `protobuf:"varint,41,opt,name=can_verify,json=canVerify,proto3" json:"can_verify,omitempty"`
+	// verifying is true while the guard holds a snapshot for a verification. A replica may then
+	// pause its replay briefly.
+	Verifying     bool `protobuf:"varint,42,opt,name=verifying,proto3" json:"verifying,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -839,6 +847,27 @@ func (x *GuardStatus) GetLineage() []byte {
 		return x.Lineage
 	}
 	return nil
+}
+
+func (x *GuardStatus) GetCopyId() string {
+	if x != nil {
+		return x.CopyId
+	}
+	return ""
+}
+
+func (x *GuardStatus) GetCanVerify() bool {
+	if x != nil {
+		return x.CanVerify
+	}
+	return false
+}
+
+func (x *GuardStatus) GetVerifying() bool {
+	if x != nil {
+		return x.Verifying
+	}
+	return false
 }
 
 type WorkProgress struct {
@@ -1145,6 +1174,7 @@ type GuardCommand struct {
 	//	*GuardCommand_WaitFor
 	//	*GuardCommand_Close
 	//	*GuardCommand_SetOptions
+	//	*GuardCommand_Verify
 	Work isGuardCommand_Work `protobuf_oneof:"work"`
 	// revision of the committed Dataset that justified the directive behind the
 	// command; 0 when there is none. At one epoch a lower one than was carried
@@ -1318,6 +1348,15 @@ func (x *GuardCommand) GetSetOptions() *SetOptions {
 	return nil
 }
 
+func (x *GuardCommand) GetVerify() *VerifyRequest {
+	if x != nil {
+		if x, ok := x.Work.(*GuardCommand_Verify); ok {
+			return x.Verify
+		}
+	}
+	return nil
+}
+
 func (x *GuardCommand) GetRevision() int64 {
 	if x != nil {
 		return x.Revision
@@ -1373,6 +1412,11 @@ type GuardCommand_SetOptions struct {
 	SetOptions *SetOptions `protobuf:"bytes,16,opt,name=set_options,json=setOptions,proto3,oneof"`
 }
 
+type GuardCommand_Verify struct {
+	// verify runs beside the other commands and never delays them.
+	Verify *VerifyRequest `protobuf:"bytes,30,opt,name=verify,proto3,oneof"`
+}
+
 func (*GuardCommand_StartPrimary) isGuardCommand_Work() {}
 
 func (*GuardCommand_StartReplica) isGuardCommand_Work() {}
@@ -1394,6 +1438,8 @@ func (*GuardCommand_WaitFor) isGuardCommand_Work() {}
 func (*GuardCommand_Close) isGuardCommand_Work() {}
 
 func (*GuardCommand_SetOptions) isGuardCommand_Work() {}
+
+func (*GuardCommand_Verify) isGuardCommand_Work() {}
 
 // StartPrimary needs a fresh proof of the primary role at the command's epoch.
 type StartPrimary struct {
@@ -2185,6 +2231,7 @@ type GuardResult struct {
 	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
 	Status        *GuardStatus           `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`
 	Divergence    *Divergence            `protobuf:"bytes,5,opt,name=divergence,proto3" json:"divergence,omitempty"`
+	Verify        *VerifyResponse        `protobuf:"bytes,6,opt,name=verify,proto3" json:"verify,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2250,6 +2297,13 @@ func (x *GuardResult) GetStatus() *GuardStatus {
 func (x *GuardResult) GetDivergence() *Divergence {
 	if x != nil {
 		return x.Divergence
+	}
+	return nil
+}
+
+func (x *GuardResult) GetVerify() *VerifyResponse {
+	if x != nil {
+		return x.Verify
 	}
 	return nil
 }
@@ -2409,7 +2463,7 @@ var File_agent_v1_guard_proto protoreflect.FileDescriptor
 
 const file_agent_v1_guard_proto_rawDesc = "" +
 	"\n" +
-	"\x14agent/v1/guard.proto\x12\x0ftripod.agent.v1\x1a\x16agent/v1/session.proto\"\xee\x01\n" +
+	"\x14agent/v1/guard.proto\x12\x0ftripod.agent.v1\x1a\x16agent/v1/session.proto\x1a\x15agent/v1/verify.proto\"\xee\x01\n" +
 	"\fGuardMessage\x123\n" +
 	"\x05hello\x18\x01 \x01(\v2\x1b.tripod.agent.v1.GuardHelloH\x00R\x05hello\x121\n" +
 	"\x03ask\x18\x02 \x01(\v2\x1d.tripod.agent.v1.ProofRequestH\x00R\x03ask\x126\n" +
@@ -2441,7 +2495,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x10remaining_millis\x18\x02 \x01(\x03R\x0fremainingMillis\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
-	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\"\xdc\a\n" +
+	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\"\xb2\b\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -2472,7 +2526,11 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\n" +
 	"free_bytes\x18\x19 \x01(\x03R\tfreeBytes\x12\x16\n" +
 	"\x06driver\x18\x1a \x01(\tR\x06driver\x12\x18\n" +
-	"\alineage\x18\x1b \x01(\fR\alineage\x1a:\n" +
+	"\alineage\x18\x1b \x01(\fR\alineage\x12\x17\n" +
+	"\acopy_id\x18( \x01(\tR\x06copyId\x12\x1d\n" +
+	"\n" +
+	"can_verify\x18) \x01(\bR\tcanVerify\x12\x1c\n" +
+	"\tverifying\x18* \x01(\bR\tverifying\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"N\n" +
@@ -2501,7 +2559,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\bsync_set\x18\x03 \x03(\tR\asyncSet\x12;\n" +
 	"\n" +
 	"protection\x18\x04 \x01(\x0e2\x1b.tripod.agent.v1.ProtectionR\n" +
-	"protection\"\xb1\x06\n" +
+	"protection\"\xeb\x06\n" +
 	"\fGuardCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -2519,7 +2577,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\bwait_for\x18\r \x01(\v2\x18.tripod.agent.v1.WaitForH\x00R\awaitFor\x126\n" +
 	"\x05close\x18\x0f \x01(\v2\x1e.tripod.agent.v1.CloseDatabaseH\x00R\x05close\x12>\n" +
 	"\vset_options\x18\x10 \x01(\v2\x1b.tripod.agent.v1.SetOptionsH\x00R\n" +
-	"setOptions\x12\x1a\n" +
+	"setOptions\x128\n" +
+	"\x06verify\x18\x1e \x01(\v2\x1e.tripod.agent.v1.VerifyRequestH\x00R\x06verify\x12\x1a\n" +
 	"\brevision\x18\x0e \x01(\x03R\brevisionB\x06\n" +
 	"\x04work\"a\n" +
 	"\fStartPrimary\x12\x12\n" +
@@ -2582,7 +2641,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\aoptions\x18\x04 \x03(\v2..tripod.agent.v1.DatabaseSettings.OptionsEntryR\aoptions\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xde\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x97\x02\n" +
 	"\vGuardResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.tripod.agent.v1.OutcomeR\aoutcome\x12\x18\n" +
@@ -2590,7 +2649,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x06status\x18\x04 \x01(\v2\x1c.tripod.agent.v1.GuardStatusR\x06status\x12;\n" +
 	"\n" +
 	"divergence\x18\x05 \x01(\v2\x1b.tripod.agent.v1.DivergenceR\n" +
-	"divergence\"\x95\x03\n" +
+	"divergence\x127\n" +
+	"\x06verify\x18\x06 \x01(\v2\x1f.tripod.agent.v1.VerifyResponseR\x06verify\"\x95\x03\n" +
 	"\n" +
 	"Divergence\x12\x1a\n" +
 	"\bmeasured\x18\x01 \x01(\bR\bmeasured\x12#\n" +
@@ -2667,7 +2727,9 @@ var file_agent_v1_guard_proto_goTypes = []any{
 	nil,                       // 34: tripod.agent.v1.DatabaseSettings.OptionsEntry
 	(*RoleGrant)(nil),         // 35: tripod.agent.v1.RoleGrant
 	(Protection)(0),           // 36: tripod.agent.v1.Protection
-	(Outcome)(0),              // 37: tripod.agent.v1.Outcome
+	(*VerifyRequest)(nil),     // 37: tripod.agent.v1.VerifyRequest
+	(Outcome)(0),              // 38: tripod.agent.v1.Outcome
+	(*VerifyResponse)(nil),    // 39: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_guard_proto_depIdxs = []int32{
 	3,  // 0: tripod.agent.v1.GuardMessage.hello:type_name -> tripod.agent.v1.GuardHello
@@ -2698,27 +2760,29 @@ var file_agent_v1_guard_proto_depIdxs = []int32{
 	22, // 25: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
 	18, // 26: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
 	23, // 27: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
-	26, // 28: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	26, // 29: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	31, // 30: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
-	26, // 31: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	24, // 32: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
-	24, // 33: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	24, // 34: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	32, // 35: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
-	25, // 36: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
-	33, // 37: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
-	34, // 38: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
-	37, // 39: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
-	7,  // 40: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
-	28, // 41: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
-	1,  // 42: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
-	2,  // 43: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
-	43, // [43:44] is the sub-list for method output_type
-	42, // [42:43] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	37, // 28: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
+	26, // 29: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	26, // 30: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	31, // 31: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
+	26, // 32: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	24, // 33: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
+	24, // 34: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	24, // 35: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	32, // 36: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
+	25, // 37: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
+	33, // 38: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
+	34, // 39: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
+	38, // 40: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
+	7,  // 41: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
+	28, // 42: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
+	39, // 43: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	1,  // 44: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
+	2,  // 45: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
+	45, // [45:46] is the sub-list for method output_type
+	44, // [44:45] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_guard_proto_init() }
@@ -2727,6 +2791,7 @@ func file_agent_v1_guard_proto_init() {
 		return
 	}
 	file_agent_v1_session_proto_init()
+	file_agent_v1_verify_proto_init()
 	file_agent_v1_guard_proto_msgTypes[0].OneofWrappers = []any{
 		(*GuardMessage_Hello)(nil),
 		(*GuardMessage_Ask)(nil),
@@ -2750,6 +2815,7 @@ func file_agent_v1_guard_proto_init() {
 		(*GuardCommand_WaitFor)(nil),
 		(*GuardCommand_Close)(nil),
 		(*GuardCommand_SetOptions)(nil),
+		(*GuardCommand_Verify)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

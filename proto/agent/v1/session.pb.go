@@ -162,6 +162,11 @@ const (
 	Verb_VERB_WITHHOLD Verb = 9
 	// RESTART: restart a replica that is outdated. Any other copy is left as it is.
 	Verb_VERB_RESTART Verb = 10
+	// VERIFY: forward one step of a comparison of table contents to the guard. It changes no data.
+	Verb_VERB_VERIFY Verb = 22
+	// RECLONE: replace the replica that copy_id names with a new clone of the primary, and keep the
+	// old data directory. A copy with another ID is left as it is.
+	Verb_VERB_RECLONE Verb = 23
 )
 
 // Enum value maps for Verb.
@@ -180,6 +185,8 @@ var (
 		21: "VERB_DRILL_STOP",
 		9:  "VERB_WITHHOLD",
 		10: "VERB_RESTART",
+		22: "VERB_VERIFY",
+		23: "VERB_RECLONE",
 	}
 	Verb_value = map[string]int32{
 		"VERB_UNSPECIFIED":  0,
@@ -195,6 +202,8 @@ var (
 		"VERB_DRILL_STOP":   21,
 		"VERB_WITHHOLD":     9,
 		"VERB_RESTART":      10,
+		"VERB_VERIFY":       22,
+		"VERB_RECLONE":      23,
 	}
 )
 
@@ -1828,7 +1837,9 @@ type DatasetObservation struct {
 	KnownSyncSet []string `protobuf:"bytes,29,rep,name=known_sync_set,json=knownSyncSet,proto3" json:"known_sync_set,omitempty"`
 	// behind_millis is a primary's word for replicas that have no position of their own: each
 	// surely holds everything that was acknowledged until this long before the observation.
-	BehindMillis  map[string]int64 `protobuf:"bytes,40,rep,name=behind_millis,json=behindMillis,proto3" json:"behind_millis,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	BehindMillis map[string]int64 `protobuf:"bytes,40,rep,name=behind_millis,json=behindMillis,proto3" json:"behind_millis,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// copy_id changes whenever the copy is cloned from its primary; see GuardStatus.copy_id.
+	CopyId        string `protobuf:"bytes,41,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2073,6 +2084,13 @@ func (x *DatasetObservation) GetBehindMillis() map[string]int64 {
 	return nil
 }
 
+func (x *DatasetObservation) GetCopyId() string {
+	if x != nil {
+		return x.CopyId
+	}
+	return ""
+}
+
 // CopyCheck is one question about a copy. Its text has no number that jitters.
 type CopyCheck struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2161,6 +2179,10 @@ type Directive struct {
 	Revision int64 `protobuf:"varint,12,opt,name=revision,proto3" json:"revision,omitempty"`
 	// position_bytes is what CATCH_UP waits for.
 	PositionBytes int64 `protobuf:"varint,13,opt,name=position_bytes,json=positionBytes,proto3" json:"position_bytes,omitempty"`
+	// verify is the request of VERIFY.
+	Verify *VerifyRequest `protobuf:"bytes,14,opt,name=verify,proto3" json:"verify,omitempty"`
+	// copy_id names the copy that RECLONE replaces.
+	CopyId        string `protobuf:"bytes,15,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2286,6 +2308,20 @@ func (x *Directive) GetPositionBytes() int64 {
 	return 0
 }
 
+func (x *Directive) GetVerify() *VerifyRequest {
+	if x != nil {
+		return x.Verify
+	}
+	return nil
+}
+
+func (x *Directive) GetCopyId() string {
+	if x != nil {
+		return x.CopyId
+	}
+	return ""
+}
+
 type DirectiveResult struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Id      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -2298,7 +2334,9 @@ type DirectiveResult struct {
 	Observation   *DatasetObservation `protobuf:"bytes,7,opt,name=observation,proto3" json:"observation,omitempty"`
 	// proof is set for a PROMOTE or PROBE that is done, by a driver that tries no write: it says
 	// what the driver has seen instead.
-	Proof         string `protobuf:"bytes,8,opt,name=proof,proto3" json:"proof,omitempty"`
+	Proof string `protobuf:"bytes,8,opt,name=proof,proto3" json:"proof,omitempty"`
+	// verify is the response to a VERIFY that is done.
+	Verify        *VerifyResponse `protobuf:"bytes,9,opt,name=verify,proto3" json:"verify,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2387,6 +2425,13 @@ func (x *DirectiveResult) GetProof() string {
 		return x.Proof
 	}
 	return ""
+}
+
+func (x *DirectiveResult) GetVerify() *VerifyResponse {
+	if x != nil {
+		return x.Verify
+	}
+	return nil
 }
 
 // DesiredState carries rendered objects and tombstones, never an instruction by
@@ -3833,7 +3878,7 @@ var File_agent_v1_session_proto protoreflect.FileDescriptor
 
 const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
-	"\x16agent/v1/session.proto\x12\x0ftripod.agent.v1\"\xd5\x03\n" +
+	"\x16agent/v1/session.proto\x12\x0ftripod.agent.v1\x1a\x15agent/v1/verify.proto\"\xd5\x03\n" +
 	"\fAgentMessage\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x16.tripod.agent.v1.HelloH\x00R\x05hello\x12:\n" +
 	"\theartbeat\x18\x02 \x01(\v2\x1a.tripod.agent.v1.HeartbeatH\x00R\theartbeat\x120\n" +
@@ -3960,7 +4005,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x9e\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xb7\n" +
 	"\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
@@ -3998,7 +4043,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"sendMillis\x12\x1a\n" +
 	"\boutdated\x18\x1c \x01(\tR\boutdated\x12$\n" +
 	"\x0eknown_sync_set\x18\x1d \x03(\tR\fknownSyncSet\x12Z\n" +
-	"\rbehind_millis\x18( \x03(\v25.tripod.agent.v1.DatasetObservation.BehindMillisEntryR\fbehindMillis\x1a=\n" +
+	"\rbehind_millis\x18( \x03(\v25.tripod.agent.v1.DatasetObservation.BehindMillisEntryR\fbehindMillis\x12\x17\n" +
+	"\acopy_id\x18) \x01(\tR\x06copyId\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +
@@ -4012,7 +4058,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\tCopyCheck\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aproblem\x18\x02 \x01(\tR\aproblem\x12\x1a\n" +
-	"\badvisory\x18\x03 \x01(\bR\badvisory\"\xa5\x03\n" +
+	"\badvisory\x18\x03 \x01(\bR\badvisory\"\xf6\x03\n" +
 	"\tDirective\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\tR\x03run\x12\x12\n" +
@@ -4027,7 +4073,9 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	" \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12'\n" +
 	"\x0fdeadline_millis\x18\v \x01(\x03R\x0edeadlineMillis\x12\x1a\n" +
 	"\brevision\x18\f \x01(\x03R\brevision\x12%\n" +
-	"\x0eposition_bytes\x18\r \x01(\x03R\rpositionBytes\"\xab\x02\n" +
+	"\x0eposition_bytes\x18\r \x01(\x03R\rpositionBytes\x126\n" +
+	"\x06verify\x18\x0e \x01(\v2\x1e.tripod.agent.v1.VerifyRequestR\x06verify\x12\x17\n" +
+	"\acopy_id\x18\x0f \x01(\tR\x06copyId\"\xe4\x02\n" +
 	"\x0fDirectiveResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.tripod.agent.v1.OutcomeR\aoutcome\x12\x18\n" +
@@ -4036,7 +4084,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\btimeline\x18\x05 \x01(\x03R\btimeline\x12%\n" +
 	"\x0eelapsed_millis\x18\x06 \x01(\x03R\relapsedMillis\x12E\n" +
 	"\vobservation\x18\a \x01(\v2#.tripod.agent.v1.DatasetObservationR\vobservation\x12\x14\n" +
-	"\x05proof\x18\b \x01(\tR\x05proof\"\x9d\x02\n" +
+	"\x05proof\x18\b \x01(\tR\x05proof\x127\n" +
+	"\x06verify\x18\t \x01(\v2\x1f.tripod.agent.v1.VerifyResponseR\x06verify\"\x9d\x02\n" +
 	"\fDesiredState\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x128\n" +
@@ -4176,7 +4225,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x16PROTECTION_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14PROTECTION_ZERO_LOSS\x10\x01\x12\x1f\n" +
 	"\x1bPROTECTION_MAX_AVAILABILITY\x10\x02\x12\x1b\n" +
-	"\x17PROTECTION_ASYNCHRONOUS\x10\x03*\xfb\x01\n" +
+	"\x17PROTECTION_ASYNCHRONOUS\x10\x03*\x9e\x02\n" +
 	"\x04Verb\x12\x14\n" +
 	"\x10VERB_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -4194,7 +4243,9 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x0fVERB_DRILL_STOP\x10\x15\x12\x11\n" +
 	"\rVERB_WITHHOLD\x10\t\x12\x10\n" +
 	"\fVERB_RESTART\x10\n" +
-	"*v\n" +
+	"\x12\x0f\n" +
+	"\vVERB_VERIFY\x10\x16\x12\x10\n" +
+	"\fVERB_RECLONE\x10\x17*v\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_DONE\x10\x01\x12\x13\n" +
@@ -4265,6 +4316,8 @@ var file_agent_v1_session_proto_goTypes = []any{
 	nil,                        // 42: tripod.agent.v1.DatasetObservation.SendMillisEntry
 	nil,                        // 43: tripod.agent.v1.DatasetObservation.BehindMillisEntry
 	nil,                        // 44: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	(*VerifyRequest)(nil),      // 45: tripod.agent.v1.VerifyRequest
+	(*VerifyResponse)(nil),     // 46: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_session_proto_depIdxs = []int32{
 	9,  // 0: tripod.agent.v1.AgentMessage.hello:type_name -> tripod.agent.v1.Hello
@@ -4304,38 +4357,40 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	15, // 34: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
 	2,  // 35: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
 	16, // 36: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
-	3,  // 37: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
-	20, // 38: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
-	31, // 39: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
-	32, // 40: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
-	29, // 41: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
-	30, // 42: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
-	24, // 43: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
-	28, // 44: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
-	30, // 45: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
-	35, // 46: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
-	34, // 47: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
-	30, // 48: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
-	30, // 49: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
-	44, // 50: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	30, // 51: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
-	35, // 52: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
-	34, // 53: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
-	30, // 54: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
-	30, // 55: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
-	37, // 56: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
-	37, // 57: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
-	40, // 58: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
-	30, // 59: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
-	4,  // 60: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
-	4,  // 61: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
-	5,  // 62: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
-	5,  // 63: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
-	62, // [62:64] is the sub-list for method output_type
-	60, // [60:62] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	45, // 37: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
+	3,  // 38: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
+	20, // 39: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
+	46, // 40: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	31, // 41: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
+	32, // 42: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
+	29, // 43: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
+	30, // 44: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
+	24, // 45: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
+	28, // 46: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
+	30, // 47: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
+	35, // 48: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
+	34, // 49: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
+	30, // 50: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
+	30, // 51: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
+	44, // 52: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	30, // 53: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
+	35, // 54: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
+	34, // 55: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
+	30, // 56: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
+	30, // 57: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
+	37, // 58: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
+	37, // 59: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
+	40, // 60: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
+	30, // 61: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
+	4,  // 62: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
+	4,  // 63: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
+	5,  // 64: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
+	5,  // 65: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
+	64, // [64:66] is the sub-list for method output_type
+	62, // [62:64] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_session_proto_init() }
@@ -4343,6 +4398,7 @@ func file_agent_v1_session_proto_init() {
 	if File_agent_v1_session_proto != nil {
 		return
 	}
+	file_agent_v1_verify_proto_init()
 	file_agent_v1_session_proto_msgTypes[0].OneofWrappers = []any{
 		(*AgentMessage_Hello)(nil),
 		(*AgentMessage_Heartbeat)(nil),

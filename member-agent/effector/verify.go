@@ -1,0 +1,52 @@
+package effector
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/guardclient"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// verifyForwarder passes the steps of a verification to the dataset's guard. It does not take the
+// dataset's turn, so no role change waits for it. It neither logs nor caches results, because a
+// verification has thousands of steps.
+type verifyForwarder struct{ *Effector }
+
+func (e verifyForwarder) forward(ctx context.Context, d *agentv1.Directive) *agentv1.DirectiveResult {
+	response, err := e.ask(ctx, d)
+	r := &agentv1.DirectiveResult{Id: d.GetId(), Outcome: agentv1.Outcome_OUTCOME_DONE, Verify: response}
+	switch {
+	case errors.Is(err, driver.ErrOlder), errors.Is(err, driver.ErrRefused):
+		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_REFUSED, err.Error()
+	case err != nil:
+		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_FAILED, err.Error()
+	}
+	return r
+}
+
+func (e verifyForwarder) ask(ctx context.Context, d *agentv1.Directive) (*agentv1.VerifyResponse, error) {
+	set := driver.Dataset{Namespace: d.GetDataset().GetNamespace(), Name: d.GetDataset().GetName()}
+	if name := d.GetRole().GetDriver(); e.cfg.Catalog.Find(name).Guard == nil || d.GetVerify() == nil {
+		return nil, fmt.Errorf("verification is not supported by driver %q: %w", name, driver.ErrRefused)
+	}
+	g, err := guardclient.Begin(e.links, driver.Call{Incarnation: d.GetIncarnation(), Epoch: d.GetEpoch(), Dataset: set})
+	if err != nil {
+		return nil, err
+	}
+	if !g.Status.GetCanVerify() {
+		return nil, fmt.Errorf("verification is not supported by this version of tripod-guard; restart the database pod with the current version: %w", driver.ErrRefused)
+	}
+	r, err := g.Do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Verify{Verify: d.GetVerify()}})
+	return r.GetVerify(), err
+}
+
+func reclone(ctx context.Context, drv driver.Driver, c driver.Call, copyID string) (driver.Resynced, error) {
+	recloner, ok := drv.(driver.Recloner)
+	if !ok {
+		return driver.Resynced{}, fmt.Errorf("dataset %s: driver %s cannot re-clone a replica: %w", c.Dataset.Key(), drv.Identity().Name, driver.ErrRefused)
+	}
+	return recloner.Reclone(ctx, c, copyID)
+}
