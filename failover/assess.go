@@ -31,6 +31,7 @@ func Assess(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v
 	}
 	st.Preflight = slices.Concat(st.Preflight, advisory, noted, s.backups().checks(app))
 	assessUpToDate(s, app, datasets)
+	assessReplicasEqual(s, app, datasets)
 	assessObjectives(s, app, datasets)
 	if ready {
 		if why := s.inspect().unanswered(det, app, datasets); why != nil {
@@ -126,6 +127,7 @@ func preflightChecks(s *Snapshot, det Detection, app *v1alpha1.Application, data
 				continue
 			}
 			checks = append(checks, reachable(det, m.Cluster), syncMember(s, d, m), lag(s, d, m.Cluster))
+			checks = append(checks, contentsCheck(d, m.Cluster)...)
 			if !asked[m.Cluster] {
 				asked[m.Cluster] = true
 				checks = append(checks, s.inspect().heldCheck(app, d, m.Cluster))

@@ -47,6 +47,7 @@ func Protect(s *Snapshot, det Detection, d *v1alpha1.Dataset) (*v1alpha1.Dataset
 		rollout{p}.advance()
 		p.syncSet()
 		p.follow()
+		verification{p}.advance()
 	}
 	p.members()
 	p.holds()
@@ -219,7 +220,7 @@ func (p *protection) detached(primary Observed, name string) bool {
 // joinable is true for a synchronous member that streams and has so little to
 // catch up that the primary's writes may wait for it.
 func (p *protection) joinable(m v1alpha1.DatasetMember, primary Observed) bool {
-	if m.Link == v1alpha1.LinkAsynchronous || !slices.Contains(primary.Streaming, m.Cluster) {
+	if m.Link == v1alpha1.LinkAsynchronous || !slices.Contains(primary.Streaming, m.Cluster) || recloning(p.was, m.Cluster) {
 		return false
 	}
 	if slices.Contains(primary.CaughtUp, m.Cluster) {
@@ -259,7 +260,7 @@ func (p *protection) follow() {
 // DiscardSubject is what an Approval names (spec.run) to let a diverged copy be
 // copied anew from the primary of epoch; what it held is kept aside.
 func DiscardSubject(d *v1alpha1.Dataset, cluster string) string {
-	return v1alpha1.Discard{Namespace: d.Namespace, Dataset: d.Name, Cluster: cluster, Epoch: d.Status.Epoch}.Subject()
+	return d.RecloneSubject(cluster)
 }
 
 func (p *protection) discardApproved(cluster string) bool {

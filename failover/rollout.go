@@ -29,10 +29,19 @@ func rolloutOf(d *v1alpha1.Dataset) *v1alpha1.Rollout {
 	return nil
 }
 
+// change names why a copy must restart, or is empty. A rollout also takes a replica out of the sync
+// set for its re-clone.
+func (s copyFacts) change(d *v1alpha1.Dataset, cluster string) string {
+	if recloning(d, cluster) {
+		return "its re-clone"
+	}
+	return s.Observed[Copy{key(d), cluster}].Outdated
+}
+
 // outdated are the members that must restart, those outside the sync set first.
 func (s copyFacts) outdated(d *v1alpha1.Dataset) (names []string) {
 	for _, m := range d.Spec.Members {
-		if o, ok := s.fresh(d, m.Cluster); ok && o.Outdated != "" {
+		if o, ok := s.fresh(d, m.Cluster); ok && (o.Outdated != "" || recloning(d, m.Cluster) && slices.Contains(d.Status.SyncTarget, m.Cluster)) {
 			names = append(names, m.Cluster)
 		}
 	}
@@ -81,7 +90,7 @@ func (p rollout) advance() {
 			st.Rollout = &v1alpha1.Rollout{Epoch: st.Epoch, Since: metav1.NewTime(p.Now.Truncate(time.Second))}
 		}
 		next := append(without(outdated, st.Primary), st.Primary)[0]
-		p.rolling = fmt.Sprintf("%s must restart for %s: %s", next, p.Observed[Copy{key(p.was), next}].Outdated, p.begin(next))
+		p.rolling = fmt.Sprintf("%s must restart for %s: %s", next, p.copies().change(p.was, next), p.begin(next))
 	}
 }
 
@@ -102,9 +111,13 @@ func (p rollout) begin(next string) string {
 		return "that begins when the other standbys' agents have confirmed the sync set; to restart the copy now, delete its pod"
 	}
 	if slices.Contains(p.was.Status.SyncTarget, next) && !p.covered(next) {
-		i := slices.IndexFunc(p.was.Spec.Members, func(m v1alpha1.DatasetMember) bool { return !inSyncSet(p.was, m.Cluster) })
+		i := slices.IndexFunc(p.was.Spec.Members, func(m v1alpha1.DatasetMember) bool {
+			return !inSyncSet(p.was, m.Cluster) && difference(p.was, m.Cluster) == nil
+		})
 		if i >= 0 {
 			r.StandIn = p.was.Spec.Members[i].Cluster
+		} else if p.was.Spec.Protection == v1alpha1.ZeroLoss && recloning(p.was, next) {
+			return "no third copy can stand in, so writes would wait for the whole clone. To let writes continue with one copy meanwhile: " + lowerProtection(p.was)
 		} else if p.was.Spec.Protection == v1alpha1.ZeroLoss {
 			return "no third copy can stand in. Delete its pod, and writes wait until it is back; or let writes go on with one copy meanwhile: " + lowerProtection(p.was)
 		}
@@ -125,22 +138,30 @@ func (p rollout) covered(name string) bool {
 // turn when it is level again.
 func (p rollout) restart(r *v1alpha1.Rollout) {
 	name, m := r.Restarting, member(p.was, r.Restarting)
-	o, seen := p.copies().fresh(p.was, name)
+	_, seen := p.copies().fresh(p.was, name)
+	change := p.copies().change(p.was, name)
 	primary, serves := p.primary()
 	p.rolling = fmt.Sprintf("%s restarts for a planned change (%s)", name, narrator(p).of(name))
 	switch {
-	case m == nil || o.Outdated == "" && p.copies().level(p.was, *m):
+	case m == nil || change == "" && p.copies().level(p.was, *m):
 		p.now.Status.Rollout.Restarting = ""
-	case !seen || !serves || o.Outdated == "":
-	case slices.Contains(p.was.Status.SyncTarget, name) || slices.Contains(primary.Acknowledges, name),
-		p.was.Spec.Protection == v1alpha1.ZeroLoss && r.StandIn != "" && !p.covered(name):
+	case !seen || !serves || change == "":
+	case p.awaited(name, primary):
 		p.rolling = name + " leaves the sync set for its restart, when the other standbys have caught up and their agents have confirmed it; to restart it now, delete its pod"
+	case recloning(p.was, name): // verification.reclone sends the command
 	default:
 		p.send(Command{Cluster: name, Verb: VerbRestart}, "restart", restartEvery)
 		if result, ok := p.Results[p.commands[len(p.commands)-1].ID]; ok && result.Outcome != Done {
 			p.rolling = fmt.Sprintf("%s is asked again to restart: %s", name, result.Message)
 		}
 	}
+}
+
+// awaited is true while writes wait for a standby, or while its stand-in has not joined the sync set.
+func (p rollout) awaited(name string, primary Observed) bool {
+	r := rolloutOf(p.was)
+	uncovered := r != nil && r.Restarting == name && r.StandIn != "" && p.was.Spec.Protection == v1alpha1.ZeroLoss && !p.covered(name)
+	return uncovered || slices.Contains(p.was.Status.SyncTarget, name) || slices.Contains(primary.Acknowledges, name)
 }
 
 // waitsFor says whether the primary shall wait for a standby, where the rollout decides that.
@@ -160,7 +181,7 @@ func (p rollout) waitsFor(name string, primary Observed) (waited, decided bool) 
 		return slices.Contains(primary.CaughtUp, name), true
 	case name == r.StandIn:
 		return slices.Contains(primary.Streaming, name) || strict && !inSyncSet(p.was, r.Restarting), true
-	case name != r.Restarting || p.Observed[Copy{key(p.was), name}].Outdated == "":
+	case name != r.Restarting || p.copies().change(p.was, name) == "":
 		return false, false
 	}
 	spare := p.covered(name) || !strict && r.StandIn == ""
@@ -175,10 +196,11 @@ func (p rollout) singleStandby(r *v1alpha1.Rollout, primary Observed) string {
 	o, seen := p.copies().fresh(p.was, r.Restarting)
 	standsIn := slices.Contains(p.was.Status.SyncTarget, r.StandIn)
 	present, other := r.Restarting, r.StandIn
-	change := o.Outdated != "" && (!strict || p.replicasRemember(r.Restarting, false))
+	outdated := p.copies().change(p.was, r.Restarting) != ""
+	change := outdated && (!strict || p.replicasRemember(r.Restarting, false))
 	if standsIn {
 		present, other = other, present
-		change = seen && o.State == v1alpha1.StateStreaming && (o.Outdated == "" || !slices.Contains(primary.Streaming, present))
+		change = seen && o.State == v1alpha1.StateStreaming && (!outdated || !slices.Contains(primary.Streaming, present))
 	}
 	switch {
 	case change && slices.Contains(primary.CaughtUp, other):

@@ -17,6 +17,7 @@ type rolling struct {
 	restart  int            // beats that a restart takes
 	deaf     bool           // replicas hear no new sync set
 	deeds    []string
+	copyIDs  map[string]string
 }
 
 func newRolling(w *world) *rolling {
@@ -47,7 +48,7 @@ func (r *rolling) play() string {
 				if o.KnownSyncSet = was.LastingSyncSet(); r.deaf {
 					o.KnownSyncSet = was.SyncSet
 				}
-				if r.outdated[m.Cluster] {
+				if o.CopyID = r.copyIDs[m.Cluster]; r.outdated[m.Cluster] {
 					o.Outdated = "a new image"
 				}
 			})

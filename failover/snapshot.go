@@ -50,6 +50,8 @@ type Observed struct {
 	Outdated string
 	// KnownSyncSet is the sync set as a replica's volume remembers it.
 	KnownSyncSet []string
+	// CopyID changes whenever the copy is cloned from its primary. It is empty if it is not known.
+	CopyID string
 	// Age is the time since the agent saw it, on the leader's clock.
 	Age time.Duration
 	// Runs is for how long before it came nothing else was heard of the copy than that
@@ -126,6 +128,7 @@ const (
 	VerbDrillStart Verb = "DRILL_START"
 	VerbDrillStop  Verb = "DRILL_STOP"
 	VerbRestart    Verb = "RESTART"
+	VerbReclone    Verb = "RECLONE"
 	// VerbWithhold: remember the epoch for good, give no more pledges for an
 	// older one, and answer when the last one is over.
 	VerbWithhold Verb = "WITHHOLD"
@@ -156,6 +159,8 @@ type Command struct {
 	Bound         time.Duration
 	// Parameters say what the PROMOTE of a dataset that moves by restore begins with.
 	Parameters map[string]string
+	// CopyID names the copy that a RECLONE replaces.
+	CopyID string
 }
 
 // Outcome of a command.

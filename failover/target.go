@@ -27,6 +27,8 @@ type candidate struct {
 	unsettled string
 	inSet     bool
 	held      string // why it should not take over now, or empty
+	// differs describes a replica that may be promoted although it differs from its primary, or is empty.
+	differs string
 }
 
 // Choose returns the best target for the datasets that move together, or why
@@ -59,7 +61,7 @@ func choose(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v
 		return candidate{}, "no target: " + why + "bring one of them back, or add a member"
 	}
 	slices.SortStableFunc(found, func(a, b candidate) int {
-		return cmp.Or(first(a.sync, b.sync), first(a.inSet, b.inSet), first(a.sameRegion, b.sameRegion), first(a.held == "", b.held == ""),
+		return cmp.Or(first(a.differs == "", b.differs == ""), first(a.sync, b.sync), first(a.inSet, b.inSet), first(a.sameRegion, b.sameRegion), first(a.held == "", b.held == ""),
 			cmp.Compare(a.Loss.Bytes, b.Loss.Bytes))
 	})
 	return found[0], ""
@@ -95,6 +97,11 @@ func weigh(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v1
 		if o, ok := s.Observed[Copy{key(d), name}]; ok && o.State == v1alpha1.StateDiverged {
 			return c, "has diverged"
 		}
+		if why, allowed := differs(d, name); allowed {
+			c.differs = cmp.Or(c.differs, why)
+		} else if why != "" {
+			return c, why
+		}
 		if why := s.copies().incomplete(d, name); why != "" {
 			return c, why
 		}
@@ -121,6 +128,8 @@ func weigh(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v1
 func needsApproval(app *v1alpha1.Application, c candidate, to Cluster) string {
 	policy := app.Spec.Failover
 	switch {
+	case c.differs != "":
+		return c.Cluster + " " + c.differs + ": its promotion makes that difference permanent"
 	case c.restores:
 		return c.Cluster + " would begin with a backup: what was written after it is lost"
 	case c.unsettled != "" && c.inSet:

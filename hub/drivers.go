@@ -9,6 +9,7 @@ import (
 	"tripod.dev/tripod/failover/driver/builtin"
 	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/hub/internal/verification"
 )
 
 // releasedDriver has always been built in. The names of the others were free for drivers beside
@@ -27,7 +28,7 @@ func (c Config) checkDataset(d *v1alpha1.Dataset) field.ErrorList {
 	if slices.Contains(c.Drivers, d.Spec.Driver) {
 		return nil
 	}
-	return builtin.Drivers().Check(d)
+	return append(builtin.Drivers().Check(d), verification.Validate(d)...)
 }
 
 // driverTraits are those of the built-in drivers whose names no driver beside the agents has.

@@ -140,6 +140,7 @@ func (m *Member) openLeaderWork(context.Context) error {
 		{Name: "standby", Run: inTerm(standby.Run)},
 		{Name: "notices", Run: inTerm(notices.Run)},
 		{Name: "backups", Run: inTerm(backups.Run)},
+		{Name: "verification", Run: inTerm(m.verifyReplicas)},
 		{Name: "fleet-metrics", Run: inTerm(m.monitoring.fleet.Lead)},
 		{Name: "traces", Run: inTerm(m.traceRuns)},
 		{Name: "evidence-key", Run: inTerm(m.publishEvidenceKey)},

@@ -34,7 +34,8 @@ A word counts for this run, and for no later run of its name. The rejection of a
 failover stands until the lost cluster is heard again: the next loss is answered anew.
 
 A copy that has diverged from its primary waits for a person, too: its dataset's
-condition Diverged names what to give for RUN.`,
+condition Diverged names what to give for RUN. For a replica whose table contents
+differ, "tripodctl verify" and the condition ReplicasEqual name it.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: door.withAPI(func(cmd *cobra.Command, api hubAPI, args []string) error {
 			loss, err := acceptedLoss(acceptLoss)

@@ -96,7 +96,7 @@ nothing was moved, 3 a run waits for a person, 4 what became of a run is not kno
 		newFailbackCommand(&door),
 		newBackupsCommand(&door), newBackupCommand(&door), newRestoreCommand(&door),
 		newHoldCommand(&door),
-		newDrillCommand(&door),
+		newDrillCommand(&door), newVerifyCommand(&door),
 		newDriverCommand(),
 		newRunsCommand(&door),
 		newRunCommand(&door),

@@ -59,7 +59,7 @@ func directive(cmd failover.Command, d *v1alpha1.Dataset) *agentv1.Directive {
 		role.Parameters = cmd.Parameters
 	}
 	return &agentv1.Directive{Id: cmd.ID, Run: cmd.Run, Step: cmd.Step, Attempt: cmd.Attempt, Epoch: cmd.Epoch, Dataset: key,
-		Verb: verbs[cmd.Verb], Role: role, DeadlineMillis: cmd.Bound.Milliseconds(), Revision: cmd.Revision, PositionBytes: cmd.PositionBytes}
+		Verb: verbs[cmd.Verb], Role: role, DeadlineMillis: cmd.Bound.Milliseconds(), Revision: cmd.Revision, PositionBytes: cmd.PositionBytes, CopyId: cmd.CopyID}
 }
 
 var verbs = map[failover.Verb]agentv1.Verb{
@@ -75,6 +75,7 @@ var verbs = map[failover.Verb]agentv1.Verb{
 	failover.VerbDrillStop:  agentv1.Verb_VERB_DRILL_STOP,
 	failover.VerbWithhold:   agentv1.Verb_VERB_WITHHOLD,
 	failover.VerbRestart:    agentv1.Verb_VERB_RESTART,
+	failover.VerbReclone:    agentv1.Verb_VERB_RECLONE,
 }
 
 var verbRoles = map[failover.Verb]agentv1.Role{
@@ -90,6 +91,7 @@ var verbRoles = map[failover.Verb]agentv1.Role{
 	failover.VerbDrillStop:  agentv1.Role_ROLE_REPLICA,
 	failover.VerbWithhold:   agentv1.Role_ROLE_REPLICA,
 	failover.VerbRestart:    agentv1.Role_ROLE_REPLICA,
+	failover.VerbReclone:    agentv1.Role_ROLE_REPLICA,
 }
 
 var protections = map[v1alpha1.Protection]agentv1.Protection{

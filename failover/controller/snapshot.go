@@ -172,7 +172,7 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 		LagBytes: d.LagBytes, LagSeconds: d.LagSeconds, Guarded: v1alpha1.GuardUnknown,
 		Acknowledges: d.GetAcknowledges(), Streaming: d.GetStreaming(), CaughtUp: d.GetCaughtUp(), Message: d.GetMessage(), Age: age,
 		Copy: v1alpha1.CopyState(d.GetCopy()), ClientsAwait: d.GetClientsAwait(),
-		Waits: d.GetWaits(), Outdated: d.GetOutdated(), KnownSyncSet: d.GetKnownSyncSet(), ReplayMillis: d.ReplayMillis, SendMillis: d.GetSendMillis()}
+		CopyID: d.GetCopyId(), Waits: d.GetWaits(), Outdated: d.GetOutdated(), KnownSyncSet: d.GetKnownSyncSet(), ReplayMillis: d.ReplayMillis, SendMillis: d.GetSendMillis()}
 	for _, c := range d.GetChecks() {
 		o.Checks = append(o.Checks, failover.CopyCheck{Name: c.GetName(), Problem: c.GetProblem(), Advisory: c.GetAdvisory()})
 	}

@@ -78,6 +78,7 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, dataset := range fleet.Datasets {
 		s.dataset(dataset)
+		s.verification(dataset)
 	}
 	for _, service := range fleet.Services {
 		s.service(service)

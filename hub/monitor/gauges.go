@@ -39,6 +39,11 @@ var (
 	lagBytes         = gauge("tripod_dataset_lag_bytes", "Log that a copy lacks, as the dataset's status has it.", "namespace", "dataset", "cluster")
 	lagSeconds       = gauge("tripod_dataset_lag_seconds", "How far a copy is behind, as the dataset's status has it.", "namespace", "dataset", "cluster")
 
+	replicaVerified = gauge("tripod_dataset_verification_timestamp_seconds", "When a replica's table contents were last compared with the primary, by result.",
+		"namespace", "dataset", "cluster", "result")
+	replicaDifference = gauge("tripod_dataset_replica_difference", "1 for each of the first ten tables in which a replica differs from the primary.",
+		"namespace", "dataset", "cluster", "table", "key_range")
+
 	serviceCondition = gauge("tripod_service_condition", ofCondition, "namespace", "service", "condition")
 
 	runsByPhase = gauge("tripod_runs", "Recovery runs that the hub keeps, by action and phase.", "action", "phase")
@@ -97,6 +102,22 @@ func (s scrape) dataset(d *v1alpha1.Dataset) {
 		}
 		if m.LagSeconds != nil {
 			s.tell(lagSeconds, float64(*m.LagSeconds), d.Namespace, d.Name, m.Cluster)
+		}
+	}
+}
+
+func (s scrape) verification(d *v1alpha1.Dataset) {
+	if d.Status.Verification == nil {
+		return
+	}
+	for _, r := range d.Status.Verification.Replicas {
+		s.tell(replicaVerified, float64(r.CheckedAt.Unix()), d.Namespace, d.Name, r.Cluster, string(r.Result))
+		seen := map[string]bool{} // a duplicate series would fail the scrape
+		for _, f := range r.Differences {
+			if !seen[f.Table] {
+				s.tell(replicaDifference, 1, d.Namespace, d.Name, r.Cluster, f.Table, f.KeyRange)
+			}
+			seen[f.Table] = true
 		}
 	}
 }

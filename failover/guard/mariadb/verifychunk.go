@@ -12,6 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/go-sql-driver/mysql"
 
+	"tripod.dev/tripod/failover/driver/mariadb/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -62,7 +63,7 @@ func stateOf(err error) (agentv1.ChunkState, string) {
 
 func (s *snapshot) readChunk(ctx context.Context, r *agentv1.VerifyRequest) (*agentv1.VerifyChunk, error) {
 	if s.scan != nil {
-		if s.scan.table.name != quoted(s.database)+"."+quoted(r.GetTable().GetName()) || string(r.GetCursor()) != strconv.FormatInt(s.scan.read, 10) {
+		if s.scan.table.name != server.Quote(s.database, r.GetTable().GetName()) || string(r.GetCursor()) != strconv.FormatInt(s.scan.read, 10) {
 			return nil, errors.New("the scan of another chunk is still open")
 		}
 		return s.scan.next(ctx, r.GetLimit())
@@ -96,7 +97,7 @@ func (s *snapshot) readChunk(ctx context.Context, r *agentv1.VerifyRequest) (*ag
 func (s *snapshot) lockTable(ctx context.Context, r *agentv1.VerifyRequest) (table *tableDefinition, err error) {
 	const noSuchTable, noSuchDatabase = 1146, 1049
 	name := r.GetTable().GetName()
-	err = s.exec(ctx, "SELECT 1 FROM "+quoted(s.database)+"."+quoted(name)+" LIMIT 0")
+	err = s.exec(ctx, "SELECT 1 FROM "+server.Quote(s.database, name)+" LIMIT 0")
 	var failure *mysql.MySQLError
 	if errors.As(err, &failure) && (failure.Number == noSuchTable || failure.Number == noSuchDatabase) {
 		err = nil

@@ -13,6 +13,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/cespare/xxhash/v2"
+
+	"tripod.dev/tripod/failover/driver/mariadb/server"
 )
 
 var (
@@ -47,7 +49,7 @@ func (s *snapshot) describe(ctx context.Context, name string) (*tableDefinition,
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
-	t := &tableDefinition{name: quoted(s.database) + "." + quoted(name), engine: found[0][0]}
+	t := &tableDefinition{name: server.Quote(s.database, name), engine: found[0][0]}
 	_, _ = fmt.Sscan(found[0][1], &t.rowBytes) // only an estimate of the progress depends on it
 	columns, err := s.query(ctx, "SELECT column_name, data_type, character_set_name FROM information_schema.COLUMNS"+where+
 		" AND is_generated = 'NEVER' ORDER BY ordinal_position", s.database, name)
@@ -76,7 +78,7 @@ func (t *tableDefinition) checksum() uint64 { return xxhash.Sum64String(fmt.Spri
 func (t *tableDefinition) selectAll() string {
 	values := make([]string, len(t.columns))
 	for i, c := range t.columns {
-		if values[i] = quoted(c.name); largeType.MatchString(c.dataType) {
+		if values[i] = server.Quote(c.name); largeType.MatchString(c.dataType) {
 			values[i] = "SHA1(" + values[i] + ")"
 		}
 	}
@@ -92,7 +94,7 @@ func (t *tableDefinition) selectAfter(cursor []byte, limit int64) (string, error
 	var order, alternatives []string
 	equal := ""
 	for part, i := range t.key {
-		name := quoted(t.columns[i].name)
+		name := server.Quote(t.columns[i].name)
 		if order = append(order, name); after == nil {
 			continue
 		}

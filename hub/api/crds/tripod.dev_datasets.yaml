@@ -122,6 +122,25 @@ spec:
                 - MaxAvailability
                 - Asynchronous
                 type: string
+              verification:
+                description: Verification schedules and throttles the comparison of
+                  table contents between the primary and its replicas.
+                properties:
+                  dutyPercent:
+                    description: |-
+                      DutyPercent is the share of the time during which a verification reads the databases. The
+                      default is 5. A higher value finishes sooner and slows clients down more.
+                    format: int32
+                    maximum: 100
+                    minimum: 1
+                    type: integer
+                  schedule:
+                    description: |-
+                      Schedule has the five fields of a crontab line, or is @hourly, @daily, @weekly or @monthly, in
+                      UTC. Without a schedule, only `tripodctl verify` starts a verification.
+                    maxLength: 128
+                    type: string
+                type: object
             required:
             - driver
             - members
@@ -137,6 +156,9 @@ spec:
               rule: self.driver != 'postgresql' || self.members.all(m, !has(m.parameters)
                 || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit']
                 in ['on', 'session'])
+            - message: 'only the drivers postgresql and mariadb support verification:
+                remove spec.verification'
+              rule: '!has(self.verification) || self.driver in [''postgresql'', ''mariadb'']'
           status:
             description: 'DatasetStatus is committed state: roles are granted from
               it alone.'
@@ -174,8 +196,8 @@ spec:
                 - target
                 type: object
               conditions:
-                description: Conditions are Available, Protected, WritesWait, UpToDate
-                  and Diverged.
+                description: Conditions are Available, Protected, WritesWait, UpToDate,
+                  Diverged and ReplicasEqual.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -456,6 +478,162 @@ spec:
                   acknowledged what no other copy holds. 0 while it is Steady.
                 format: int64
                 type: integer
+              verification:
+                description: Verification holds the results of comparing each replica's
+                  table contents with the primary.
+                properties:
+                  phase:
+                    description: Phase is Pending, Running or Completed.
+                    type: string
+                  progress:
+                    description: Progress is set while the phase is Running.
+                    properties:
+                      cluster:
+                        description: Cluster holds the replica that is being compared.
+                        maxLength: 63
+                        type: string
+                      percent:
+                        description: Percent estimates how much of the replica's data
+                          has been compared.
+                        format: int32
+                        type: integer
+                      table:
+                        description: Table is the table that is being compared.
+                        maxLength: 512
+                        type: string
+                    required:
+                    - cluster
+                    - percent
+                    type: object
+                  replicas:
+                    description: Replicas holds the last result for each replica that
+                      was verified.
+                    items:
+                      description: ReplicaVerification is the result of comparing
+                        one replica with the primary.
+                      properties:
+                        checkedAt:
+                          description: CheckedAt is when the result was recorded.
+                          format: date-time
+                          type: string
+                        cluster:
+                          description: Cluster holds the replica.
+                          maxLength: 63
+                          type: string
+                        copyID:
+                          description: CopyID identifies the data directory that was
+                            compared. A re-clone changes it.
+                          maxLength: 64
+                          type: string
+                        differences:
+                          description: Differences lists the first tables that differ.
+                          items:
+                            description: TableFinding describes a table that differs
+                              or could not be compared.
+                            properties:
+                              keyRange:
+                                description: KeyRange locates the first difference
+                                  in the table by primary key values.
+                                maxLength: 512
+                                type: string
+                              message:
+                                description: Message describes the difference, or
+                                  says why the table was not compared.
+                                maxLength: 512
+                                type: string
+                              table:
+                                description: Table is DATABASE.TABLE for MariaDB and
+                                  DATABASE.SCHEMA.TABLE for PostgreSQL.
+                                maxLength: 512
+                                type: string
+                            required:
+                            - table
+                            type: object
+                          maxItems: 10
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        differentTables:
+                          description: DifferentTables counts the tables that differ.
+                          format: int64
+                          type: integer
+                        equalRows:
+                          description: EqualRows counts the rows of those tables.
+                          format: int64
+                          type: integer
+                        equalTables:
+                          description: EqualTables counts the tables that were found
+                            equal.
+                          format: int64
+                          type: integer
+                        message:
+                          description: Message says why the last verification ended
+                            early.
+                          maxLength: 512
+                          type: string
+                        recloneApprovedAt:
+                          description: RecloneApprovedAt is set once the re-cloning
+                            of a Different replica has been approved.
+                          format: date-time
+                          type: string
+                        result:
+                          description: |-
+                            Result is Equal, Different or Incomplete. A Different replica is not promoted. It stays
+                            Different until it is re-cloned or a later verification finds it Equal.
+                          type: string
+                        skipped:
+                          description: Skipped lists the first tables that could not
+                            be compared.
+                          items:
+                            description: TableFinding describes a table that differs
+                              or could not be compared.
+                            properties:
+                              keyRange:
+                                description: KeyRange locates the first difference
+                                  in the table by primary key values.
+                                maxLength: 512
+                                type: string
+                              message:
+                                description: Message describes the difference, or
+                                  says why the table was not compared.
+                                maxLength: 512
+                                type: string
+                              table:
+                                description: Table is DATABASE.TABLE for MariaDB and
+                                  DATABASE.SCHEMA.TABLE for PostgreSQL.
+                                maxLength: 512
+                                type: string
+                            required:
+                            - table
+                            type: object
+                          maxItems: 10
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        skippedTables:
+                          description: SkippedTables counts the tables that could
+                            not be compared.
+                          format: int64
+                          type: integer
+                      required:
+                      - checkedAt
+                      - cluster
+                      - result
+                      type: object
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - cluster
+                    x-kubernetes-list-type: map
+                  request:
+                    description: Request is the last value of the annotation tripod.dev/verify
+                      that the hub has accepted.
+                    maxLength: 128
+                    type: string
+                  startedAt:
+                    description: StartedAt is when the hub accepted the request or
+                      the schedule was due.
+                    format: date-time
+                    type: string
+                type: object
             type: object
         required:
         - spec

@@ -69,6 +69,7 @@ const (
 // DatasetSpec declares the copies.
 // +kubebuilder:validation:XValidation:rule="self.protection != 'ZeroLoss' || self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] == 'on')",message="ZeroLoss answers no commit early: leave the parameter synchronous_commit out, or choose another protection"
 // +kubebuilder:validation:XValidation:rule="self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] in ['on', 'session'])",message="synchronous_commit is 'on', or 'session' where sessions may choose less while no standby is waited for"
+// +kubebuilder:validation:XValidation:rule="!has(self.verification) || self.driver in ['postgresql', 'mariadb']",message="only the drivers postgresql and mariadb support verification: remove spec.verification"
 type DatasetSpec struct {
 	// Driver is built in, or the name of a driver socket.
 	// +kubebuilder:validation:MinLength=1
@@ -86,6 +87,8 @@ type DatasetSpec struct {
 	// +listType=map
 	// +listMapKey=cluster
 	Members []DatasetMember `json:"members"`
+	// Verification schedules and throttles the comparison of table contents between the primary and its replicas.
+	Verification *VerificationPolicy `json:"verification,omitempty"`
 }
 
 // DatasetMember is one copy.
@@ -187,7 +190,9 @@ type DatasetStatus struct {
 	FormerMembers []string `json:"formerMembers,omitempty"`
 	// Rollout is set while the copies restart in turn for a planned change.
 	Rollout *Rollout `json:"rollout,omitempty"`
-	// Conditions are Available, Protected, WritesWait, UpToDate and Diverged.
+	// Verification holds the results of comparing each replica's table contents with the primary.
+	Verification *VerificationStatus `json:"verification,omitempty"`
+	// Conditions are Available, Protected, WritesWait, UpToDate, Diverged and ReplicasEqual.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`

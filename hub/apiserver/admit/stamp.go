@@ -213,7 +213,7 @@ func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, dis
 	epoch, _, _ := unstructured.NestedInt64(dataset.Object, "status", "epoch")
 	primary, _, _ := unstructured.NestedString(dataset.Object, "status", "primary")
 	if epoch != discard.Epoch || primary == discard.Cluster {
-		return admission.NewForbidden(a, fmt.Errorf("dataset %s/%s is at epoch %d with its primary in %q: its condition Diverged says what may be approved now",
+		return admission.NewForbidden(a, fmt.Errorf("dataset %s/%s is at epoch %d with its primary in %q: its condition Diverged or ReplicasEqual says what may be approved now",
 			discard.Namespace, discard.Dataset, epoch, primary))
 	}
 	return nil
