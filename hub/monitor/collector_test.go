@@ -34,6 +34,9 @@ Datasets:
   status:
     epoch: 2
     members: [{cluster: north-1, role: Replica, state: Streaming, lagBytes: 512, lagSeconds: 0}, {cluster: north-1}, {cluster: south-1}]
+    verification:
+      replicas:
+      - {cluster: south-1, result: Different, checkedAt: "1970-01-01T00:03:00Z", differences: [{table: db.t, keyRange: id=7}, {table: db.t, keyRange: id=7}]}
 Services:
 - metadata: {namespace: pay, name: web}
   status: {conditions: [{type: Answering, status: "False"}]}
@@ -59,6 +62,8 @@ tripod_dataset_copy south-1 db pay None Unknown 1
 tripod_dataset_epoch db pay 2
 tripod_dataset_lag_bytes north-1 db pay 512
 tripod_dataset_lag_seconds north-1 db pay 0
+tripod_dataset_replica_difference south-1 db id=7 pay db.t 1
+tripod_dataset_verification_timestamp_seconds south-1 db pay Different 180
 tripod_run_start_timestamp_seconds Failover AwaitingApproval asks 120
 tripod_run_waits_for_person asks 1
 tripod_runs Drill Completed 2

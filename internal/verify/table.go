@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	agentv1 "tripod.dev/tripod/proto/agent/v1" //nolint:depguard // the wire contract, which imports nothing of ours
 )
 
 var errSchemaChanged = errors.New("DDL changed the table during every attempt to compare it")
@@ -55,9 +55,10 @@ func (c *comparison) compareTable(ctx context.Context, t table) error {
 				return err
 			}
 		}
+		err = c.throttle(ctx)
 		c.report.CopyID = c.copyID
 		c.Progress(Progress{t.String(), c.done + min(s.bytes, t.GetSizeBytes()), c.total, c.report})
-		if err := c.throttle(ctx); err != nil || finished {
+		if err != nil || finished {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	agentv1 "tripod.dev/tripod/proto/agent/v1"
+	agentv1 "tripod.dev/tripod/proto/agent/v1" //nolint:depguard // the wire contract, which imports nothing of ours
 )
 
 const (
@@ -56,7 +56,7 @@ func ResponseOf(cluster string, result *agentv1.DirectiveResult) (*agentv1.Verif
 type Options struct {
 	// DutyPercent is the share of the time during which the databases read, from 1 to 100.
 	DutyPercent int
-	// Progress is called after each chunk.
+	// Progress is called after each chunk and the pause that follows it.
 	Progress func(Progress)
 	// SnapshotLifetime is the age at which a snapshot is replaced, so that vacuum and purge can proceed.
 	SnapshotLifetime time.Duration

@@ -1,0 +1,112 @@
+package effector_test
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"tripod.dev/tripod/internal/verify"
+)
+
+var verifyBenchMegabytes = flag.Int("verify-bench", 0, "size in `MB` of each table of `make bench-verify`; 0 skips the benchmark")
+
+const (
+	benchRowBytes        = 1000
+	benchSlowdownPercent = 10
+	benchWarmUp          = 3 * time.Second
+	benchBaseline        = 10 * time.Second
+	// benchWrittenRows are the rows that clients update. The changed row is not among them.
+	benchWrittenRows = 5000
+)
+
+type verifyBenchRow struct {
+	Bench        string  `json:"bench"`
+	TableMB      int     `json:"tableMB"`
+	Found        bool    `json:"found"`
+	KeyRange     string  `json:"keyRange"`
+	Seconds      float64 `json:"seconds"`
+	WritesBefore float64 `json:"writesPerSecondBefore"`
+	WritesDuring float64 `json:"writesPerSecondDuring"`
+	WritesAfter  float64 `json:"writesPerSecondAfter"`
+	Slowdown     float64 `json:"slowdownPercent"`
+	Goal         string  `json:"goal"`
+	Met          bool    `json:"met"`
+}
+
+// TestBenchVerify changes the last row of a table on the replica, and measures four clients that
+// write to that table as fast as they can while a verification with default settings finds the row.
+func TestBenchVerify(t *testing.T) {
+	if *verifyBenchMegabytes == 0 {
+		t.Skip("`make bench-verify` runs it")
+	}
+	for _, family := range []string{"postgresql", "mariadb"} {
+		t.Run(family, func(t *testing.T) {
+			parameters := map[string]string{"shared_buffers": "256MB", "max_wal_size": "8GB"}
+			if family == "mariadb" {
+				parameters = map[string]string{"innodb_buffer_pool_size": "256M", "innodb_log_file_size": "1G"}
+			}
+			r := newVerifyRig(t, family, parameters)
+			rows := max(2*benchWrittenRows, *verifyBenchMegabytes<<20/benchRowBytes)
+			r.loadBenchTable(rows)
+			r.changeOnReplica(map[string]string{"bench": fmt.Sprintf("note-%d.", rows)}, false)
+			r.measureVerify(family+"/no-primary-key", "")
+			// MariaDB rebuilds the table on each copy from its own rows, and PostgreSQL only adds an index.
+			r.run(r.db, "ALTER TABLE bench ADD PRIMARY KEY (id)")
+			r.measureVerify(family+"/primary-key", fmt.Sprint("id = ", rows))
+		})
+	}
+}
+
+func (r *verifyRig) loadBenchTable(rows int) {
+	const batch = 20000
+	r.run(r.db, "CREATE TABLE bench (id int NOT NULL, n int, note varchar(40), filler varchar(1000))", "CREATE INDEX bench_id ON bench (id)")
+	for first := 1; first <= rows; first += batch {
+		r.run(r.db, "INSERT INTO bench SELECT seq, 0, concat('note-', seq, '.'), repeat(md5(concat(seq)), 31) FROM "+r.series(first, min(rows, first+batch-1)))
+	}
+	if r.mariadb {
+		r.run(r.db, "ANALYZE TABLE bench")
+	} else {
+		r.run(r.db, "ANALYZE bench")
+	}
+}
+
+// measureVerify takes the mean of the write rates before and after the verification as the
+// baseline, so that a steady drift cancels out. The row shows both.
+func (r *verifyRig) measureVerify(name, key string) {
+	r.awaitReplay()
+	commits, stop := r.writers(benchWrittenRows, slices.Repeat([]string{"UPDATE bench SET n = n + 1 WHERE id = $n"}, 4)...)
+	defer stop()
+	tenths := func(x float64) float64 { return math.Round(10*x) / 10 }
+	rate := func(period func()) (perSecond, seconds float64) {
+		before, began := commits.Load(), time.Now()
+		period()
+		seconds = time.Since(began).Seconds()
+		return tenths(float64(commits.Load()-before) / seconds), tenths(seconds)
+	}
+	idle := func() { <-time.After(benchBaseline) }
+	row := verifyBenchRow{Bench: "verify/" + name, TableMB: *verifyBenchMegabytes,
+		Goal: fmt.Sprintf("one changed row in 1024 MB is found, and writes slow down by less than %d%%", benchSlowdownPercent)}
+	var report verify.Report
+	<-time.After(benchWarmUp)
+	row.WritesBefore, _ = rate(idle)
+	row.WritesDuring, row.Seconds = rate(func() {
+		report = verify.Compare(r.t.Context(), r.guardOf("north-1"), r.guardOf("north-2"), verify.Options{})
+	})
+	row.WritesAfter, _ = rate(idle)
+	row.Slowdown = tenths(100 * (1 - 2*row.WritesDuring/(row.WritesBefore+row.WritesAfter)))
+	if len(report.Differences) == 1 && report.Err == nil {
+		row.KeyRange = report.Differences[0].KeyRange
+		row.Found = report.Differences[0].Table == r.table("bench") && strings.Contains(row.KeyRange, key)
+	}
+	row.Met = row.Found && row.TableMB >= 1024 && row.Slowdown < benchSlowdownPercent
+	line, err := json.Marshal(row)
+	must(r.t, err)
+	if fmt.Printf("%s\n", line); !row.Found {
+		r.t.Errorf("the changed row was not found: %+v", report)
+	}
+}
