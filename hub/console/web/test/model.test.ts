@@ -56,6 +56,7 @@ const verdicts: [string, Partial<Facts>, string, RegExp][] = [
   ["an approval that the policy asks for is no fault", { applications: [app("a", "Available=True", "Ready=False:ApprovalNeeded")] }, "good", /well/],
   ["nor is a copy that is declared asynchronous", { applications: [farCopy("Passed")] }, "good", /well/],
   ["unless it does not follow", { applications: [farCopy("Failed")] }, "warn", /Could not recover/],
+  ["a replica that differs is one", { applications: [app("a", "Available=True", "ReplicasEqual=False")] }, "warn", /replica differs/],
   ["a missing target is one", { applications: [app("a", "Available=True", "Ready=False:NoTargetReady")] }, "warn", /Could not recover/],
   ["the pause of a planned move is no outage", { applications: [app("a", "Available=False")], runs: [run("Switchover")] }, "busy", /Planned move/],
   ["that of a failover is", { applications: [app("a", "Available=False")], runs: [run("Failover")] }, "bad", /Not serving/],

@@ -68,6 +68,8 @@ export function applicationHealth(app: Application, move: RecoveryRun | undefine
   }
   if (move) return waitsForPerson(move) ? runHealth(move) : { ...runHealth(move), label: t("Moving", "切换中") };
   if (!condition(app, "Available")) return { tone: "unknown", label: t("Not assessed", "尚未评估") };
+  const differs = failed(app, "ReplicasEqual");
+  if (differs) return { tone: "warn", label: t("A replica differs", "副本数据不一致"), message: differs.message };
   if (exposed) return { tone: "warn", label: t("Less protected", "保护降级"), message: exposed.message };
   if (unready && readiness(app).tone !== "ask")
     return { tone: "warn", label: t("Could not recover now", "暂不能自动恢复"), message: unready.message };
@@ -106,6 +108,8 @@ export function copiesOf(dataset: Dataset): Copy[] {
     const standby = link === "Asynchronous" ? t("Async copy", "异步副本") : inSync ? t("Sync copy", "同步副本") : t("Copy", "副本");
     const copy = { cluster, dataset: dataset.metadata.name, primary, inSync, lagSeconds: seen?.lagSeconds, message: seen?.waits ?? seen?.message };
     if (holdsNoCopies(dataset)) return { ...copy, ...standingBy(dataset, primary, copyState(seen?.state, inSync, undefined)) };
+    if (!primary && seen?.state === "Streaming" && status?.verification?.replicas?.some((r) => r.cluster === cluster && r.result === "Different"))
+      return { ...copy, role: standby, tone: "bad", label: t("differs from the primary", "与主库不一致") };
     return { ...copy, role: primary ? t("Primary", "主库") : standby, ...copyState(seen?.state, inSync, seen?.lagSeconds) };
   });
 }

@@ -62,6 +62,7 @@ export const checkName = dictionary({
   TargetReachable: ["Contact with the target", "目标连通性"],
   SyncSet: ["Completeness of the copy", "副本完整性"],
   ReplicationLag: ["Replication", "复制状态"],
+  ReplicasEqual: ["Table contents", "表内容一致性"],
   Replay: ["Log to replay", "日志回放"],
   Settings: ["Settings", "数据库参数"],
   Credentials: ["Passwords", "凭据"],

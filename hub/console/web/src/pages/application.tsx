@@ -17,6 +17,7 @@ import { Backups } from "./backups";
 import { HoldDialog } from "./clusters";
 import { CopyChip } from "./map";
 import { OrderDialog, type Action } from "./order";
+import { isVerifiable, Verification } from "./verification";
 
 export function ApplicationPage({ name }: { name: string }) {
   const [dialog, setDialog] = useState<Action | "Hold">();
@@ -59,6 +60,9 @@ export function ApplicationPage({ name }: { name: string }) {
         <Protection row={row} />
         <Readiness title={t("Could it move now?", "现在能否切换？")} of={row.app} />
       </div>
+      {row.datasets.filter(isVerifiable).map((dataset) => (
+        <Verification key={dataset.metadata.uid} dataset={dataset} />
+      ))}
       {backupPolicies.all.map(
         (policy) =>
           `${policy.metadata.namespace}/${policy.spec.application}` === name && <Backups key={policy.metadata.uid} policy={policy} row={row} />,
