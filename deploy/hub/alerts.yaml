@@ -168,6 +168,19 @@ groups:
     annotations:
       summary: The copy of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} is {{ $value | humanizeDuration }} behind.
       runbook: tripodctl apps
+  - alert: TripodReplicaDiffers
+    expr: max by (namespace, dataset, cluster, table, key_range) (tripod_dataset_replica_difference) == 1
+    labels: {severity: critical}
+    annotations:
+      summary: The replica of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} differs from the primary in table {{ $labels.table }}{{ with $labels.key_range }} at {{ . }}{{ end }}, and is not a failover target.
+      runbook: docs/verify.md#when-a-replica-differs
+  - alert: TripodVerificationIncomplete
+    expr: count by (namespace, dataset, cluster) (tripod_dataset_verification_timestamp_seconds{result="Incomplete"}) > 0
+    for: 30m
+    labels: {severity: info}
+    annotations:
+      summary: The last verification of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} did not compare every table.
+      runbook: docs/verify.md#what-is-compared
   - alert: TripodServiceUnwell
     expr: min by (namespace, service, condition) (tripod_service_condition{condition=~"Ready|Answering"}) == 0
     for: 5m

@@ -236,3 +236,25 @@ tests:
   - eval_time: 10m
     expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodBackupsFail", alertstate="firing"})
     exp_samples: [{labels: '{namespace="pay",application="ledger",policy="daily",store="south"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_dataset_replica_difference{namespace="pay",dataset="db",cluster="north-2",table="ledger.transfer",key_range="id = 42"}', values: '_x10 1+0x5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodReplicaDiffers"}', exp_samples: []}
+  alert_rule_test:
+  - eval_time: 11m
+    alertname: TripodReplicaDiffers
+    exp_alerts:
+    - exp_labels: {severity: critical, namespace: pay, dataset: db, cluster: north-2, table: ledger.transfer, key_range: id = 42}
+      exp_annotations:
+        summary: The replica of pay/db in north-2 differs from the primary in table ledger.transfer at id = 42, and is not a failover target.
+        runbook: docs/verify.md#when-a-replica-differs
+- interval: 1m
+  input_series:
+  - {series: 'tripod_dataset_verification_timestamp_seconds{namespace="pay",dataset="db",cluster="south-1",result="Equal"}', values: '1+0x45'}
+  - {series: 'tripod_dataset_verification_timestamp_seconds{namespace="pay",dataset="db",cluster="north-2",result="Incomplete"}', values: '_x10 600+0x35'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodVerificationIncomplete"}', exp_samples: []}
+  - eval_time: 41m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodVerificationIncomplete", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",dataset="db",cluster="north-2"}', value: 1}]
