@@ -156,9 +156,6 @@ spec:
               rule: self.driver != 'postgresql' || self.members.all(m, !has(m.parameters)
                 || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit']
                 in ['on', 'session'])
-            - message: 'only the drivers postgresql and mariadb support verification:
-                remove spec.verification'
-              rule: '!has(self.verification) || self.driver in [''postgresql'', ''mariadb'']'
           status:
             description: 'DatasetStatus is committed state: roles are granted from
               it alone.'

@@ -69,7 +69,6 @@ const (
 // DatasetSpec declares the copies.
 // +kubebuilder:validation:XValidation:rule="self.protection != 'ZeroLoss' || self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] == 'on')",message="ZeroLoss answers no commit early: leave the parameter synchronous_commit out, or choose another protection"
 // +kubebuilder:validation:XValidation:rule="self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] in ['on', 'session'])",message="synchronous_commit is 'on', or 'session' where sessions may choose less while no standby is waited for"
-// +kubebuilder:validation:XValidation:rule="!has(self.verification) || self.driver in ['postgresql', 'mariadb']",message="only the drivers postgresql and mariadb support verification: remove spec.verification"
 type DatasetSpec struct {
 	// Driver is built in, or the name of a driver socket.
 	// +kubebuilder:validation:MinLength=1

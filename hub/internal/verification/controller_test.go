@@ -175,9 +175,12 @@ func TestAScheduleRunsOncePerPeriod(t *testing.T) {
 
 func TestAnInvalidScheduleIsRejected(t *testing.T) {
 	for schedule, valid := range map[string]bool{"": true, "@weekly": true, "0 3 * * sun": true, "nightly": false, "@every 1s": false, "TZ=": false, "0 0 30 2 *": false} {
-		d := &v1alpha1.Dataset{Spec: v1alpha1.DatasetSpec{Verification: &v1alpha1.VerificationPolicy{Schedule: schedule}}}
+		d := &v1alpha1.Dataset{Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Verification: &v1alpha1.VerificationPolicy{Schedule: schedule}}}
 		if problems := Validate(d); (len(problems) == 0) != valid {
 			t.Errorf("%q: %v", schedule, problems)
+		}
+		if d.Spec.Driver = "velero"; len(Validate(d)) == 0 {
+			t.Errorf("%q is accepted for a driver that cannot verify", schedule)
 		}
 	}
 }

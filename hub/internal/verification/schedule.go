@@ -13,9 +13,12 @@ import (
 
 const maxRequestLength = 128
 
-// Validate checks what the schema of a Dataset cannot.
+// Validate checks a Dataset's spec.verification.
 func Validate(d *v1alpha1.Dataset) field.ErrorList {
 	policy := d.Spec.Verification
+	if policy != nil && !d.Verifiable() {
+		return field.ErrorList{field.Forbidden(field.NewPath("spec", "verification"), "only the drivers postgresql and mariadb support verification")}
+	}
 	if policy == nil || policy.Schedule == "" {
 		return nil
 	}
