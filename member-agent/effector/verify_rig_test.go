@@ -46,7 +46,7 @@ func newVerifyRig(t *testing.T, family string, parameters map[string]string) *ve
 	r := &verifyRig{fleet: newFleet(t, "north-1", "north-2"), mariadb: family == "mariadb"}
 	r.commit(func() {
 		if r.mariadb {
-			r.driver, r.guardFlags = family, []string{"--driver=mariadb", "--user=nobody"}
+			r.driver, r.guardFlags = family, []string{"--driver=mariadb", "--user=nobody", "--programs=" + *mariadbPrograms}
 		}
 		r.primary, r.epoch, r.syncSet, r.parameters = "north-1", 1, []string{"north-1"}, parameters
 	})
@@ -236,9 +236,7 @@ func (r *verifyRig) changeOnReplica(markers map[string]string, keepPageChecksums
 	c.guard = nil
 	data := filepath.Join(c.dir, "volume", "data")
 	if !keepPageChecksums {
-		version, err := os.ReadFile(filepath.Join(data, "PG_VERSION"))
-		must(r.t, err)
-		must(r.t, exec.Command("/usr/lib/postgresql/"+strings.TrimSpace(string(version))+"/bin/pg_checksums", "--disable", "--no-sync", data).Run())
+		must(r.t, exec.Command(filepath.Join(programs(), "pg_checksums"), "--disable", "--no-sync", data).Run())
 	}
 	for file, marker := range files {
 		overwriteMarker(r.t, filepath.Join(data, file), marker)

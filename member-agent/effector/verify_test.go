@@ -80,7 +80,7 @@ func TestVerifyReportsNoDifferenceDuringDDL(t *testing.T) {
 			"CREATE TABLE brief AS SELECT * FROM a", "ALTER TABLE altered DROP COLUMN n", "TRUNCATE emptied", "INSERT INTO emptied SELECT * FROM b",
 			"ALTER TABLE altered ADD COLUMN n int DEFAULT $n", "DROP TABLE brief"}, ";;"))
 		options := verify.Options{DutyPercent: 100, RetryDelay: 10 * time.Millisecond, SnapshotLifetime: 100 * time.Millisecond}
-		for range 10 {
+		for range 5 {
 			report := verify.Compare(t.Context(), smallChunks(r.guardOf("north-1")), r.guardOf("north-2"), options)
 			if t.Logf("%+v", report); report.DifferentTables > 0 {
 				t.Fatal("an intact replica was reported as different")

@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	lockWaiterPoll = 50 * time.Millisecond
-	eventsPerPage  = 2000
+	lockWaiterPoll = 200 * time.Millisecond
+	// eventsPerPage is small because SHOW BINLOG EVENTS holds the lock that commits need.
+	eventsPerPage = 200
 	// maxCheckedEvents bounds the part of the binlog that is searched for DDL.
 	maxCheckedEvents = 1_000_000
 )

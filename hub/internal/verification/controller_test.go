@@ -25,7 +25,9 @@ type rig struct {
 	hub client.Client
 	// differs changes table a on the replica, and unreachable cuts the replica off.
 	differs, unreachable atomic.Bool
-	stop                 func()
+	// hangs leaves requests that release a snapshot unanswered.
+	hangs atomic.Bool
+	stop  func()
 }
 
 func newRig(t *testing.T, policy *v1alpha1.VerificationPolicy) *rig {
@@ -63,6 +65,10 @@ func (r *rig) lead() {
 func (r *rig) direct(ctx context.Context, cluster string, d *agentv1.Directive) (*agentv1.DirectiveResult, error) {
 	if cluster == "north-2" && r.unreachable.Load() {
 		return &agentv1.DirectiveResult{Outcome: agentv1.Outcome_OUTCOME_UNREACHABLE, Message: "no agent"}, nil
+	}
+	if d.GetVerify().GetStep() == agentv1.VerifyStep_VERIFY_STEP_CLOSE && r.hangs.Load() {
+		<-ctx.Done()
+		return nil, ctx.Err()
 	}
 	chunk := &agentv1.VerifyChunk{State: agentv1.ChunkState_CHUNK_STATE_READ, Rows: 1, Last: true, LastKey: "id = 7"}
 	if table := d.GetVerify().GetTable().GetName(); table == "a" && cluster == "north-2" && r.differs.Load() {
@@ -140,7 +146,12 @@ func TestANewLeaderRestartsAnInterruptedVerification(t *testing.T) {
 		r := newRig(t, nil)
 		r.request("1")
 		r.after(10*time.Second, "Running")
-		r.stop()
+		r.hangs.Store(true)
+		began := time.Now()
+		if r.stop(); time.Since(began) > 0 {
+			t.Errorf("the end of the term waited %v for an agent", time.Since(began))
+		}
+		r.hangs.Store(false)
 		r.after(time.Hour, "Running")
 		r.lead()
 		r.after(2*time.Minute, "Completed Equal")

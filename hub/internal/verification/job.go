@@ -83,7 +83,7 @@ func (j *job) compareReplicas(term, work context.Context) error {
 		if m.Cluster == d.Status.Primary || work.Err() != nil {
 			continue
 		}
-		report := j.compare(work, d, m.Cluster)
+		report := j.compare(term, work, d, m.Cluster)
 		if term.Err() != nil {
 			return term.Err()
 		}
@@ -94,7 +94,7 @@ func (j *job) compareReplicas(term, work context.Context) error {
 	return nil
 }
 
-func (j *job) compare(ctx context.Context, d *v1alpha1.Dataset, cluster string) verify.Report {
+func (j *job) compare(term, ctx context.Context, d *v1alpha1.Dataset, cluster string) verify.Report {
 	switch {
 	case !d.Verifiable():
 		return verify.Report{Err: fmt.Errorf("verification is not supported by driver %q", d.Spec.Driver)}
@@ -105,15 +105,17 @@ func (j *job) compare(ctx context.Context, d *v1alpha1.Dataset, cluster string) 
 	if policy := d.Spec.Verification; policy != nil {
 		options.DutyPercent = int(policy.DutyPercent)
 	}
-	return verify.Compare(ctx, j.guardOf(d, d.Status.Primary), j.guardOf(d, cluster), options)
+	return verify.Compare(ctx, j.guardOf(term, d, d.Status.Primary), j.guardOf(term, d, cluster), options)
 }
 
 // guardOf sends requests at the dataset's epoch, so the guards refuse them after a role change.
-func (j *job) guardOf(d *v1alpha1.Dataset, cluster string) verify.Copy {
+// Even a request that releases a snapshot ends with the term: the next term must not wait for it.
+func (j *job) guardOf(term context.Context, d *v1alpha1.Dataset, cluster string) verify.Copy {
 	key := &agentv1.DatasetKey{Namespace: d.Namespace, Name: d.Name}
 	return func(ctx context.Context, request *agentv1.VerifyRequest) (*agentv1.VerifyResponse, error) {
 		ctx, cancel := context.WithTimeout(ctx, stepTimeout+5*time.Second) // the guard's own error comes first
 		defer cancel()
+		defer context.AfterFunc(term, cancel)()
 		result, err := j.Direct(ctx, cluster, &agentv1.Directive{Id: "verify/" + rand.Text(), Run: "verify", Step: request.GetStep().String(),
 			Incarnation: j.Incarnation(), Term: j.Term(), Epoch: d.Status.Epoch, Dataset: key, Verb: agentv1.Verb_VERB_VERIFY,
 			Role:           &agentv1.RoleGrant{Dataset: key, Epoch: d.Status.Epoch, Driver: d.Spec.Driver},
