@@ -114,11 +114,12 @@ func (p rollout) begin(next string) string {
 		i := slices.IndexFunc(p.was.Spec.Members, func(m v1alpha1.DatasetMember) bool {
 			return !inSyncSet(p.was, m.Cluster) && difference(p.was, m.Cluster) == nil
 		})
-		if i >= 0 {
+		switch strict := p.was.Spec.Protection == v1alpha1.ZeroLoss; {
+		case i >= 0:
 			r.StandIn = p.was.Spec.Members[i].Cluster
-		} else if p.was.Spec.Protection == v1alpha1.ZeroLoss && recloning(p.was, next) {
+		case strict && recloning(p.was, next):
 			return "no third copy can stand in, so writes would wait for the whole clone. To let writes continue with one copy meanwhile: " + lowerProtection(p.was)
-		} else if p.was.Spec.Protection == v1alpha1.ZeroLoss {
+		case strict:
 			return "no third copy can stand in. Delete its pod, and writes wait until it is back; or let writes go on with one copy meanwhile: " + lowerProtection(p.was)
 		}
 	}

@@ -93,7 +93,7 @@ func TestARollout(t *testing.T) {
 			r.answer = func(c Command) (Result, bool) { result, _ := answer(c); return result, c.Verb != VerbCatchUp }
 		}, "RESTART south-1, RESTART north-2, CLOSE north-1", "is not repeated"},
 	} {
-		for suffix, single := range map[string]bool{"": false, " with a single standby": true} {
+		for suffix, single := range map[string]bool{"": false, "/single standby": true} {
 			t.Run(name+suffix, func(t *testing.T) {
 				r := newRolling(newWorld(t))
 				r.s.Traits = map[string]traits.Set{r.db().Spec.Driver: {SingleStandby: single}}

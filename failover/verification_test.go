@@ -116,7 +116,7 @@ func TestAnApprovedRecloneClearsTheDifferenceAndBlocksNoWrite(t *testing.T) {
 		"both replicas, one after the other":   {[]string{"north-2", "south-1"}, []string{"north-2", "south-1"}, "RECLONE south-1, RECLONE north-2", ""},
 		"a different replica is no substitute": {[]string{"north-2", "south-1"}, []string{"north-2"}, "", "no third copy can stand in"},
 	} {
-		for suffix, single := range map[string]bool{"": false, " with a single standby": true} {
+		for suffix, single := range map[string]bool{"": false, "/single standby": true} {
 			t.Run(name+suffix, func(t *testing.T) {
 				r := recloningWorld(t, tc.different...)
 				r.s.Traits = map[string]traits.Set{r.db().Spec.Driver: {SingleStandby: single}}

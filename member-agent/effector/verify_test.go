@@ -59,7 +59,8 @@ func TestVerifyFindsAChangedRowAndARecloneRepairsIt(t *testing.T) {
 			r.must("north-2", agentv1.Verb_VERB_RECLONE, func(d *agentv1.Directive) { d.CopyId = report.CopyID })
 		}
 		r.awaitStreaming()
-		aside, _ := filepath.Glob(filepath.Join(r.centers["north-2"].dir, "volume", "tripod", "aside", "epoch-*", "*"))
+		marker := map[bool]string{false: "PG_VERSION", true: "data-*/ibdata1"}[r.mariadb]
+		aside, _ := filepath.Glob(filepath.Join(r.centers["north-2"].dir, "volume", "tripod", "aside", "epoch-*", marker))
 		if id := r.observed("north-2").GetCopyId(); len(aside) != 1 || id == "" || id == report.CopyID {
 			t.Fatalf("want one old data directory and a new copy ID, got %v and %q after %q", aside, id, report.CopyID)
 		}
