@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -38,6 +39,35 @@ func (a adopter) begun() string { return a.volume.Path("tripod", "adopting") }
 // returning is there when a release has only the way back left.
 func (a adopter) returning() string { return a.volume.Path("tripod", "returning") }
 
+// savedAutoConf is postgresql.auto.conf as the takeover found it. The guard removes the settings that
+// it owns from that file, such as listen_addresses, and the original server needs them after a rollback.
+func (a adopter) savedAutoConf() string {
+	return a.volume.Path("tripod", "postgresql.auto.conf.original")
+}
+
+func (a adopter) saveAutoConf() error {
+	content, err := os.ReadFile(filepath.Join(a.layout().own, "postgresql.auto.conf"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return durable.WriteFile(a.savedAutoConf(), content, 0o600)
+}
+
+// restoreAutoConf only acts on a takeover that did not complete. A regular release keeps later changes.
+func (a adopter) restoreAutoConf() error {
+	if !exists(a.begun()) || exists(a.returning()) || !exists(a.savedAutoConf()) {
+		return nil
+	}
+	content, err := os.ReadFile(a.savedAutoConf())
+	if err != nil {
+		return err
+	}
+	return a.writeOwned(filepath.Join(a.layout().own, "postgresql.auto.conf"), content, 0o600)
+}
+
 // adopt may be repeated after a kill at any moment, until the guard remembers a copy.
 func (a adopter) adopt(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	statements, err := a.ownSchema()
@@ -47,6 +77,9 @@ func (a adopter) adopt(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	if !exists(a.begun()) {
 		if err := a.check(); err != nil {
 			return fmt.Errorf("%s is not taken over, and nothing was changed: %w", a.cfg.Adopt, err)
+		}
+		if err := a.saveAutoConf(); err != nil {
+			return err
 		}
 		if err := durable.WriteFile(a.begun(), nil, 0o600); err != nil {
 			return err
@@ -115,6 +148,9 @@ func (a adopter) giveBack(ctx context.Context) error {
 		if err := a.dropOwn(ctx, "-D", a.data(), "--config-file="+a.configuration(), "--synchronous_standby_names="); err != nil {
 			return err
 		}
+		if err := os.RemoveAll(a.savedAutoConf()); err != nil {
+			return err
+		}
 		if err := durable.WriteFile(a.returning(), nil, 0o600); err != nil {
 			return err
 		}
@@ -131,7 +167,7 @@ func (a adopter) moveBack() error {
 		}
 	}
 	a.removeSockets()
-	return errors.Join(a.own(l.own), os.Chmod(l.own, 0o700))
+	return errors.Join(a.restoreAutoConf(), a.own(l.own), os.Chmod(l.own, 0o700))
 }
 
 // removeSockets takes their folder along, unless it holds more. What is left does no harm.

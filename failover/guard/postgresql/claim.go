@@ -6,7 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"os/user"
+	"path/filepath"
 	"strconv"
+	"strings"
+
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 )
 
 // claim makes the volume fit for the database's user. A storage class may hand out a volume that
@@ -21,12 +25,32 @@ func (p *place) claim() error {
 	if p.cfg.User == nil {
 		return errors.Join(errs...)
 	}
-	for _, folder := range []string{p.volume.Path(), p.volume.Path("tripod")} {
-		if info, err := os.Stat(folder); err == nil && info.Mode()&0o011 != 0o011 {
-			errs = append(errs, os.Chmod(folder, info.Mode()|0o011))
-		}
+	for _, directory := range append(p.parentsOnClaim(), p.volume.Path(), p.volume.Path("tripod")) {
+		errs = append(errs, allowTraversal(directory))
 	}
 	return errors.Join(append(errs, nameUser(p.cfg.User.Uid, p.cfg.User.Gid))...)
+}
+
+// parentsOnClaim lists the directories from the claim's mount point down to the guard's volume,
+// when a takeover has put that volume in a subdirectory of the claim.
+func (p *place) parentsOnClaim() (parents []string) {
+	claim := os.Getenv(parameters.ClaimVariable)
+	if !filepath.IsAbs(claim) {
+		return nil
+	}
+	for directory := p.volume.Path(); strings.HasPrefix(directory, filepath.Clean(claim)+"/"); {
+		directory = filepath.Dir(directory)
+		parents = append(parents, directory)
+	}
+	return parents
+}
+
+// allowTraversal lets the database's user pass through a directory, without permission to list it.
+func allowTraversal(directory string) error {
+	if info, err := os.Stat(directory); err == nil && info.Mode()&0o011 != 0o011 {
+		return os.Chmod(directory, info.Mode()|0o011)
+	}
+	return nil
 }
 
 // nameUser enters a user that the image does not know, as Bitnami's 1001: PostgreSQL's programs

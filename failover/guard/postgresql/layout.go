@@ -57,6 +57,9 @@ func (l layout) moveOut() error {
 	if l.own == l.data || !exists(l.data) {
 		return nil
 	}
+	if l.own != l.root && exists(l.own, "PG_VERSION") && !exists(l.data, "PG_VERSION") {
+		return nil // moveIn failed before the rename, for example because the target is a mount point
+	}
 	if l.own == l.root {
 		if err := moveEntries(l.data, l.root, false); err != nil {
 			return err

@@ -65,3 +65,14 @@ func TestAReleaseKeepsTheLogThatAnEarlierOneHasKept(t *testing.T) {
 		}
 	}
 }
+
+// The rename fails when the guard's directory is a mount point, such as the official image's VOLUME.
+func TestAReleaseSucceedsAfterTheRenameHasFailed(t *testing.T) {
+	l := volumeWith(t, "pgdata")
+	c := adopting(t, l)
+	put(t, adopter(*c).begun())
+	noError(t, os.Mkdir(l.data, 0o700))
+	if err := c.RemoveGuardFiles(); err != nil || !holdsAll(l.own) {
+		t.Errorf("the volume has %q: %v", filesIn(t, l.root), err)
+	}
+}

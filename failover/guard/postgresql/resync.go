@@ -185,7 +185,7 @@ func (e *Copies) baseCopy(ctx context.Context, source *agentv1.SourceFacts, fres
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(os.RemoveAll(fresh), e.ownFolder(fresh)); err != nil {
+	if err := errors.Join(e.removeDataDirectory(fresh), e.ownFolder(fresh)); err != nil {
 		return err
 	}
 	if size, free := e.Room(); size > 0 && free < source.GetSizeBytes() {
@@ -196,8 +196,15 @@ func (e *Copies) baseCopy(ctx context.Context, source *agentv1.SourceFacts, fres
 	if rate := source.GetCopyRate(); rate != "" {
 		args = append(args, "--max-rate="+rate)
 	}
+	var walDirectory string
+	if walVolume() != "" {
+		if walDirectory, err = e.createWALDirectory(); err != nil {
+			return fmt.Errorf("create a directory on the WAL volume: %w", err)
+		}
+		args = append(args, "--waldir="+walDirectory)
+	}
 	if err := e.transfer(ctx, "pg_basebackup", args...); err != nil {
-		return errors.Join(err, os.RemoveAll(fresh))
+		return errors.Join(err, os.RemoveAll(walDirectory), os.RemoveAll(fresh))
 	}
 	return nil
 }
@@ -216,11 +223,11 @@ func (e *Copies) recoverSwap() error {
 	}
 	var errs []error
 	if exists(e.data(complete)) {
-		errs = append(errs, os.RemoveAll(e.volume.Path("data.old")))
+		errs = append(errs, e.removeDataDirectory(e.volume.Path("data.old")))
 	}
 	for _, left := range []string{fresh, e.volume.Path("data.form")} {
 		if e.unfinished(left) {
-			errs = append(errs, os.RemoveAll(left))
+			errs = append(errs, e.removeDataDirectory(left))
 		}
 	}
 	return errors.Join(errs...)
