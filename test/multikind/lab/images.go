@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -57,7 +58,11 @@ func (i *imagery) make(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	i.archives = append(i.archives, archive)
+	official, err := image.Official(ctx, cache, archive)
+	if err != nil {
+		return err
+	}
+	i.archives = append(i.archives, archive, official)
 	if err := i.hold(); err != nil {
 		return err
 	}
@@ -99,7 +104,12 @@ func (i *imagery) load(ctx context.Context, b *box) ([]string, error) {
 		if err == nil && string(key) == archive.Key {
 			continue
 		}
-		if out, err := ctr(ctx, b, "images", "import", "--digests=false", archive.Path); err != nil {
+		naming := []string{"--digests=false"}
+		if archive.Reference == image.OfficialReference { // as if pulled from a registry, it is also known by its digest
+			repository, _, _ := strings.Cut(archive.Reference, ":")
+			naming = []string{"--digests", "--base-name", repository}
+		}
+		if out, err := ctr(ctx, b, slices.Concat([]string{"images", "import"}, naming, []string{archive.Path})...); err != nil {
 			return nil, fmt.Errorf("import %s: %w: %s", archive.Reference, err, out)
 		}
 		if err := replaceFile(record, []byte(archive.Key), 0o644); err != nil {
