@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
 	"tripod.dev/tripod/cmd/tripodctl/takeover"
@@ -23,6 +24,8 @@ func newProtectCommand(door *connection) *cobra.Command {
 		Short: "Take a running PostgreSQL over in place, and give it copies in other clusters",
 		Long: `Look at a PostgreSQL that runs in a cluster's StatefulSet, and say what is missing or what
 will be done. --yes does it, at the cost of one restart; after an interruption, enter it again.
+If the database does not come up after the restart, or you interrupt the restart, the command
+rolls back to the original StatefulSet. --rollback abandons an unfinished takeover.
 -o yaml prints the manifests for the hub instead, for kubectl or Git. They leave the running
 database alone: --yes then does the rest. tripodctl remove protection is the way back.`,
 		Example: "  tripodctl protect shop/postgres --cluster north-1 --to north-2,south-1 --host db.shop.example.test",
@@ -34,6 +37,9 @@ database alone: --yes then does the rest. tripodctl remove protection is the way
 				return fmt.Errorf("%q is not NAMESPACE/STATEFULSET: `kubectl --context fleet get statefulsets -A` lists them", args[0])
 			case output != "" && (output != "yaml" || confirmed):
 				return fmt.Errorf("-o is yaml, and changes nothing: leave out -o %s, or --yes", output)
+			}
+			if cmd.Flags().Changed("timeout") && !cmd.Flags().Changed("restart-timeout") {
+				r.RestartTimeout = limit
 			}
 			hub, err := door.oneMember(cmd.Context())
 			if err != nil {
@@ -47,7 +53,7 @@ database alone: --yes then does the rest. tripodctl remove protection is the way
 			case err != nil:
 				return err
 			case confirmed:
-				return t.Steps().Run(cmd.Context(), cmd.OutOrStdout(), limit)
+				return t.Run(cmd.Context(), cmd.OutOrStdout(), max(limit, r.RestartTimeout))
 			case output == "":
 				t.Steps().Print(cmd.OutOrStdout())
 				return nil
@@ -57,6 +63,15 @@ database alone: --yes then does the rest. tripodctl remove protection is the way
 		},
 	}
 	fs := c.Flags()
+	addTakeoverFlags(fs, &r)
+	fs.StringVarP(&output, "output", "o", "", "yaml prints the manifests")
+	fs.BoolVar(&confirmed, "yes", false, "carry the steps out; without it they are only printed")
+	fs.DurationVar(&limit, "timeout", 5*time.Minute, "the most that one step may take")
+	_ = c.MarkFlagRequired("cluster") // it is there
+	return c
+}
+
+func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
 	fs.StringVar(&r.Cluster, "cluster", "", "the cluster in which the database runs")
 	fs.StringSliceVar(&r.To, "to", nil, "the clusters that get a copy: synchronous in the same region, asynchronous in another (default: ask on the terminal)")
 	fs.StringVar((*string)(&r.Protection), "protection", string(v1alpha1.ZeroLoss), "ZeroLoss, MaxAvailability or Asynchronous")
@@ -66,9 +81,7 @@ database alone: --yes then does the rest. tripodctl remove protection is the way
 	fs.StringVar(&r.TLSSecret, "tls-secret", "", `a Secret with the tls.crt and tls.key for clients, or "none" for a self-signed certificate`)
 	fs.StringVar(&r.GuardImage, "guard-image", "", "the image of tripod-guard (default: beside the agent's)")
 	fs.StringVar(&r.Data, "pgdata", "", "the database's folder, where the container's environment does not name it")
-	fs.StringVarP(&output, "output", "o", "", "yaml prints the manifests")
-	fs.BoolVar(&confirmed, "yes", false, "carry the steps out; without it they are only printed")
-	fs.DurationVar(&limit, "timeout", 5*time.Minute, "the most that one step may take")
-	_ = c.MarkFlagRequired("cluster") // it is there
-	return c
+	fs.StringVar(&r.Image, "image", "", "the database's image for every copy (default: the running image, pinned by its digest)")
+	fs.DurationVar(&r.RestartTimeout, "restart-timeout", 2*time.Minute, "how long the database may take to come up under the guard before the takeover is rolled back; follows --timeout if only that is given")
+	fs.BoolVar(&r.Rollback, "rollback", false, "abandon an unfinished takeover, and restore the original StatefulSet")
 }

@@ -6,6 +6,8 @@ for data in "$1" "$PGDATA" "$POSTGRESQL_DATA_DIR" /bitnami/postgresql/data /var/
 done
 [ -n "$data" ] || { echo "no PostgreSQL runs in \$PGDATA: name its folder by --pgdata" >&2; exit 1; }
 { read -r pid; read -r _; read -r _; read -r port; read -r socket; } <"$data/postmaster.pid"
+# A sidecar may mount the same volume.
+case $(cat "/proc/$pid/comm" 2>/dev/null) in postgres | postmaster) ;; *) echo "PostgreSQL does not run in this container" >&2; exit 1 ;; esac
 [ "$2" != stop ] || { kill -INT "$pid"; exit; }
 query=$2
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -38,8 +39,7 @@ func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1
 		&corev1.Service{ObjectMeta: r.named(r.service()), Spec: corev1.ServiceSpec{
 			Type: corev1.ServiceTypeNodePort, Selector: map[string]string{appsv1.StatefulSetPodNameLabel: name + "-0"}, PublishNotReadyAddresses: true,
 			Ports: []corev1.ServicePort{{Name: "postgresql", Port: 5432, TargetPort: intstr.FromInt(s.Port), NodePort: r.Port}}}},
-		r.placement(name, r.all(), []v1alpha1.ResourceSelector{{APIVersion: "v1", Kind: "Secret", Name: r.credentials()},
-			{APIVersion: "v1", Kind: "Service", Name: r.service()}, {APIVersion: "apps/v1", Kind: "StatefulSet", Name: name}}),
+		r.placement(name, r.all(), r.placed()),
 		&v1alpha1.Dataset{ObjectMeta: r.named(name), Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Protection: r.Protection, Members: members}},
 	}
 	if r.Host != "" {
@@ -57,7 +57,26 @@ func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1
 		}
 		objects = append(append(objects, needs...), r.placement(name+"-needs", r.To, selectors))
 	}
-	return append(objects, app, set)
+	objects = append(objects, app)
+	for _, o := range objects[1:] { // a rollback keeps the namespace
+		annotations := map[string]string{annotationCreatedBy: "protect"}
+		maps.Copy(annotations, o.GetAnnotations())
+		o.SetAnnotations(annotations)
+	}
+	return append(objects, set)
+}
+
+// annotationCreatedBy marks the hub's objects that a rollback may delete.
+const annotationCreatedBy = "tripod.dev/created-by"
+
+func createdByProtect(o metav1.Object) bool {
+	return o.GetAnnotations()[annotationCreatedBy] == "protect"
+}
+
+// placed are the objects that every cluster of the Dataset gets.
+func (r Request) placed() []v1alpha1.ResourceSelector {
+	return []v1alpha1.ResourceSelector{{APIVersion: "v1", Kind: "Secret", Name: r.credentials()},
+		{APIVersion: "v1", Kind: "Service", Name: r.service()}, {APIVersion: "apps/v1", Kind: "StatefulSet", Name: r.Set.Name}}
 }
 
 // placement deletes nothing when it goes: the database was there before it.

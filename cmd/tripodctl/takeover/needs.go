@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -168,11 +167,8 @@ func (t *Takeover) guardImage(ctx context.Context) string {
 	return ""
 }
 
-// checkOwners names those who would write the StatefulSet again.
-func (t *Takeover) checkOwners(set *appsv1.StatefulSet) {
-	if owner := metav1.GetControllerOf(set); owner != nil {
-		t.miss("%s %s runs this StatefulSet, and would undo the takeover", owner.Kind, owner.Name)
-	}
+// checkStatefulSet reports what keeps the guard from running the StatefulSet's pod.
+func (t *Takeover) checkStatefulSet(set *appsv1.StatefulSet) {
 	if set.Spec.Replicas != nil && *set.Spec.Replicas != 1 || set.Spec.Ordinals != nil && set.Spec.Ordinals.Start != 0 {
 		t.miss("the StatefulSet must have the one pod %s-0: each cluster holds one copy", set.Name)
 	}

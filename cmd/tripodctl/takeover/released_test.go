@@ -17,7 +17,7 @@ func TestReleasedProtectedStatefulSet(t *testing.T) {
 	}
 	released.SampleObject(t, "tripodctl-protected-statefulset.yaml", func(t *testing.T) sample {
 		original, s := example(t)
-		return sample{original, guarded(original, 0, s, request, &findings{})}
+		return sample{original, guarded(original, exampleDatabase(s), request)}
 	}, func(t *testing.T, stored sample) {
 		pod := &stored.Protected.Spec.Template.Spec
 		if err := Restore(stored.Protected, &pod.Containers[0]); err != nil {

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -29,9 +30,14 @@ const (
 	volumeMemory      = "tripod-shm"
 )
 
+// installContainer is the init container that copies the guard into the pod.
+const installContainer = "tripod-guard"
+
 var (
 	addedVolumes   = []string{volumeProgram, volumeCredentials, volumeGuard, volumeTLS, volumeMemory}
 	addedVariables = []string{"POD_IP", "PGHOST"}
+	// layoutVariables are added where the layout needs them. An earlier tripodctl added none of them.
+	layoutVariables = []string{parameters.ClaimVariable, parameters.WALVolumeVariable, pgBackRestDataVariable, pgBackRestSocketVariable}
 )
 
 // TookOver is true for a StatefulSet that a takeover has written.
@@ -41,52 +47,67 @@ func within(folder, file string) bool {
 	return strings.HasPrefix(path.Clean(file)+"/", path.Clean(folder)+"/")
 }
 
-// volumeOf returns where the container has the volume with the database's folder.
-func volumeOf(set *appsv1.StatefulSet, c *corev1.Container, data string, f *findings) string {
-	var mount corev1.VolumeMount
-	for _, m := range c.VolumeMounts {
-		switch {
-		case within(m.MountPath, data) && len(m.MountPath) > len(mount.MountPath):
-			mount = m
-		case !within(m.MountPath, data) && within(data, m.MountPath):
-			f.miss("%s is mounted inside the database's folder, which has to move: mount it elsewhere", m.MountPath)
-		}
-	}
-	claimed := slices.ContainsFunc(set.Spec.VolumeClaimTemplates, func(c corev1.PersistentVolumeClaim) bool { return c.Name == mount.Name })
-	lasting := slices.ContainsFunc(set.Spec.Template.Spec.Volumes, func(v corev1.Volume) bool {
-		return v.Name == mount.Name && (v.PersistentVolumeClaim != nil || v.HostPath != nil)
-	})
-	if !claimed && !lasting {
-		f.miss("%s is neither on a claim nor on a folder of the node: a restart might lose it, or all copies share it", data)
-	}
-	return path.Clean(mount.MountPath)
-}
+// literal escapes text in a container's command or environment, where Kubernetes expands $(NAME).
+func literal(text string) string { return strings.ReplaceAll(text, "$", "$$") }
 
 // guarded returns the StatefulSet with the guard as the command of the database's container. That
 // container and the guard's init container come first, where a drill looks for them.
-func guarded(was *appsv1.StatefulSet, container int, s survey, r Request, f *findings) *appsv1.StatefulSet {
+func guarded(was *appsv1.StatefulSet, db database, r Request) *appsv1.StatefulSet {
 	set := &appsv1.StatefulSet{ObjectMeta: ownMeta(was), Spec: *was.Spec.DeepCopy()}
 	set.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
 	pod := &set.Spec.Template.Spec
-	pod.Containers[0], pod.Containers[container] = pod.Containers[container], pod.Containers[0]
+	pod.Containers[0], pod.Containers[db.container] = pod.Containers[db.container], pod.Containers[0]
 	c := &pod.Containers[0]
 	former := corev1.Container{Name: c.Name, Command: c.Command, Args: c.Args, Lifecycle: c.Lifecycle, SecurityContext: c.SecurityContext,
 		LivenessProbe: c.LivenessProbe, ReadinessProbe: c.ReadinessProbe, StartupProbe: c.StartupProbe,
 		Env: slices.DeleteFunc(slices.Clone(c.Env), func(v corev1.EnvVar) bool { return !slices.Contains(addedVariables, v.Name) })}
 	text, _ := json.Marshal(former) // a type of the API
 	metav1.SetMetaDataAnnotation(&set.ObjectMeta, annotationFormer, string(text))
+	recordOriginal(set, was)
 
-	volume := volumeOf(was, c, s.Data, f)
-	literal := strings.NewReplacer("$", "$$").Replace // Kubernetes expands $(NAME)
-	c.Command, c.Args = []string{"/tripod/tripod-guard", "run", "--volume=" + literal(volume), "--adopt=" + literal(s.Data),
-		"--user=" + s.User, fmt.Sprint("--port=", s.Port)}, nil
+	c.Image = cmp.Or(db.image, c.Image)
+	c.Command, c.Args = []string{"/tripod/tripod-guard", "run", "--volume=" + literal(db.layout.volume), "--adopt=" + literal(db.layout.data),
+		"--user=" + db.User, fmt.Sprint("--port=", db.Port)}, nil
 	// A copy that is being made, or is fenced, answers no probe and must not be ended for it.
 	c.LivenessProbe, c.ReadinessProbe, c.StartupProbe, c.Lifecycle = nil, nil, nil, nil
-	c.Env = append([]corev1.EnvVar{{Name: "PGHOST", Value: literal(volume) + "/run"},
+	c.Env = append([]corev1.EnvVar{{Name: "PGHOST", Value: literal(db.layout.socketDirectory())},
 		{Name: "POD_IP", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "status.podIP"}}}}, othersVariables(c)...)
+	for _, variable := range db.layout.variables() {
+		c.Env = append(slices.DeleteFunc(c.Env, func(v corev1.EnvVar) bool { return v.Name == variable.Name }), variable)
+	}
 	c.SecurityContext = asRoot(c.SecurityContext)
 	mountAll(pod, r)
 	return set
+}
+
+// variables tell the guard and pgBackRest about the layout.
+func (l layout) variables() (env []corev1.EnvVar) {
+	add := func(needed bool, name, value string) {
+		if needed {
+			env = append(env, corev1.EnvVar{Name: name, Value: literal(value)})
+		}
+	}
+	add(l.volume != l.dataMount, parameters.ClaimVariable, l.dataMount)
+	add(l.walMount != "", parameters.WALVolumeVariable, l.walMount)
+	add(l.pgBackRest, pgBackRestDataVariable, l.guardedData())
+	add(l.pgBackRest, pgBackRestSocketVariable, l.socketDirectory())
+	return env
+}
+
+// restoreLayoutVariables puts the original values last, because they may refer to other variables.
+func restoreLayoutVariables(set *appsv1.StatefulSet, c *corev1.Container) error {
+	if set.Annotations[annotationOriginal] == "" {
+		return nil
+	}
+	original, err := originalOf(set)
+	if err != nil {
+		return err
+	}
+	c.Env = slices.DeleteFunc(c.Env, func(v corev1.EnvVar) bool { return slices.Contains(layoutVariables, v.Name) })
+	if former := containerNamed(original.Spec.Template.Spec.Containers, c.Name); former != nil {
+		c.Env = append(c.Env, slices.DeleteFunc(former.Env, func(v corev1.EnvVar) bool { return !slices.Contains(layoutVariables, v.Name) })...)
+	}
+	return nil
 }
 
 func othersVariables(c *corev1.Container) []corev1.EnvVar {
@@ -121,13 +142,13 @@ func mountAll(pod *corev1.PodSpec, r Request) {
 		mount(volumeMemory, "/dev/shm", corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{Medium: corev1.StorageMediumMemory}})
 	}
 	pod.InitContainers = append([]corev1.Container{{
-		Name: "tripod-guard", Image: r.GuardImage, ImagePullPolicy: corev1.PullIfNotPresent, Command: []string{"/tripod-guard", "install", "/tripod/tripod-guard"},
+		Name: installContainer, Image: r.GuardImage, ImagePullPolicy: corev1.PullIfNotPresent, Command: []string{"/tripod-guard", "install", "/tripod/tripod-guard"},
 		SecurityContext: &corev1.SecurityContext{RunAsUser: new(int64(65532)), AllowPrivilegeEscalation: new(false)}, Resources: c.Resources,
 		VolumeMounts: []corev1.VolumeMount{{Name: volumeProgram, MountPath: "/tripod"}},
 	}}, pod.InitContainers...)
 	pod.InitContainers[0].Resources.Claims = nil
-	if p := pod.SecurityContext; p != nil && p.FSGroup != nil && p.FSGroupChangePolicy == nil {
-		p.FSGroupChangePolicy = new(corev1.FSGroupChangeOnRootMismatch) // else every start walks the volume
+	if p := pod.SecurityContext; p != nil && p.FSGroup != nil {
+		p.FSGroupChangePolicy = new(corev1.FSGroupChangeOnRootMismatch) // with Always, the default, every start walks the volume
 	}
 }
 
@@ -157,7 +178,7 @@ func Restore(set *appsv1.StatefulSet, c *corev1.Container) error {
 	c.LivenessProbe, c.ReadinessProbe, c.StartupProbe = former.LivenessProbe, former.ReadinessProbe, former.StartupProbe
 	c.Env = slices.Concat(former.Env, othersVariables(c.DeepCopy()))
 	c.VolumeMounts = slices.DeleteFunc(slices.Clone(c.VolumeMounts), func(m corev1.VolumeMount) bool { return slices.Contains(addedVolumes, m.Name) })
-	return nil
+	return restoreLayoutVariables(set, c)
 }
 
 // Forget takes the last of a takeover out of a StatefulSet that no longer has a guard.
@@ -166,5 +187,6 @@ func Forget(set *appsv1.StatefulSet) {
 		pod := &set.Spec.Template.Spec
 		pod.Volumes = slices.DeleteFunc(pod.Volumes, func(v corev1.Volume) bool { return slices.Contains(addedVolumes, v.Name) })
 		delete(set.Annotations, annotationFormer)
+		delete(set.Annotations, annotationOriginal)
 	}
 }

@@ -21,6 +21,9 @@ import (
 
 // Steps try everything on the standbys before they touch the database.
 func (t *Takeover) Steps() *procedure.Steps {
+	if t.rollingBack {
+		return t.rollbackSteps()
+	}
 	s := &procedure.Steps{}
 	s.Add(t.lend, "lend namespace %s in %s to the hub's namespace of that name", t.Set.Namespace, strings.Join(t.all(), ", "))
 	if len(t.objects) > 0 {
@@ -32,7 +35,8 @@ func (t *Takeover) Steps() *procedure.Steps {
 	}
 	s.Add(t.awaitStandbys, "wait until a guard runs in %s", strings.Join(t.To, " and "))
 	s.Add(t.handOver, "replace StatefulSet %s in %s by the hub's; its pod and its volume stay", t.Set.Name, t.Cluster)
-	s.Add(t.restart, "restart pod %s under the guard, which adds its roles and renames the database's folder: clients have to connect again", t.pod().Name)
+	s.Add(t.restart, "restart pod %s under the guard, which adds its roles and renames the database's folder: clients have to connect again. If it does not come up, roll back", t.pod().Name)
+	s.Add(t.verifyArchiving, "if WAL archiving is on, check that it still works")
 	for _, note := range t.notes {
 		s.Note("%s", note)
 	}
@@ -103,9 +107,19 @@ func (t *Takeover) awaitMembers(ctx context.Context, clusters []string, what str
 
 // awaitStandbys proves image, volume and rights of the new pod where no client depends on it.
 func (t *Takeover) awaitStandbys(ctx context.Context) error {
-	return t.awaitMembers(ctx, t.To, "the standbys' guards run", func(_ *v1alpha1.Dataset, m v1alpha1.DatasetMemberStatus) bool {
+	if t.sizeKiB == 0 {
+		return nil // the restart has begun, and a standby must not hold up its rollback
+	}
+	err := t.awaitMembers(ctx, t.To, "the standbys' guards run", func(_ *v1alpha1.Dataset, m v1alpha1.DatasetMemberStatus) bool {
 		return m.Guarded == v1alpha1.Guarded
 	})
+	if err == nil {
+		err = t.checkStandbyVolumes(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; the database has not been touched, and --rollback abandons the takeover", err)
+	}
+	return nil
 }
 
 // handOver deletes the cluster's own StatefulSet without its pod, and the agent makes the hub's.
@@ -127,26 +141,84 @@ func (t *Takeover) handOver(ctx context.Context) error {
 		}
 		var pod corev1.Pod
 		err := there.Get(ctx, t.pod(), &pod)
-		return metav1.IsControlledBy(&pod, &set), err
+		return apierrors.IsNotFound(err) || metav1.IsControlledBy(&pod, &set), client.IgnoreNotFound(err)
 	})
 }
 
-// restart writes the buffers out first, and asks for a fast shutdown: the signal of a deletion may
-// make PostgreSQL wait for its clients. Without either the restart takes longer, and is as safe.
+// restart records its failure, for which Run rolls back.
 func (t *Takeover) restart(ctx context.Context) error {
+	err := t.stopOriginal(ctx)
+	if err == nil {
+		err = t.awaitPrimary(ctx)
+	}
+	t.restartFailure = err
+	return err
+}
+
+// stopOriginal writes the buffers out first, and asks for a fast shutdown: the signal of a deletion may
+// make PostgreSQL wait for its clients. Without either the restart takes longer, and is as safe.
+func (t *Takeover) stopOriginal(ctx context.Context) error {
 	there := t.clusters[t.Cluster]
-	var pod corev1.Pod
-	err := there.Get(ctx, t.pod(), &pod)
-	if err == nil && !slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == volumeGuard }) {
-		_, _ = t.inside(ctx, "CHECKPOINT")
-		if err = there.Delete(ctx, &pod, client.Preconditions{UID: &pod.UID}); err == nil {
-			_, _ = t.inside(ctx, "stop")
+	return procedure.Await(ctx, "the original pod has stopped", func() (bool, error) {
+		var pod corev1.Pod
+		if err := there.Get(ctx, t.pod(), &pod); err != nil {
+			return true, client.IgnoreNotFound(err)
+		}
+		if !runsOriginal(&pod) {
+			return pod.DeletionTimestamp == nil, nil
+		}
+		_, _ = t.script(ctx, t.Cluster, inside, t.layout.data, "CHECKPOINT")
+		err := there.Delete(ctx, &pod, client.Preconditions{UID: &pod.UID})
+		if err == nil {
+			_, _ = t.script(ctx, t.Cluster, inside, t.layout.data, "stop")
+		}
+		return false, err
+	})
+}
+
+// awaitPrimary explains a timeout with the state of the pod, which a rollback is about to delete.
+func (t *Takeover) awaitPrimary(ctx context.Context) error {
+	bounded := ctx
+	if t.RestartTimeout > 0 {
+		var cancel context.CancelFunc
+		bounded, cancel = context.WithTimeout(ctx, t.RestartTimeout)
+		defer cancel()
+	}
+	var problem string
+	err := procedure.Await(bounded, "the database runs", func() (bool, error) {
+		var d v1alpha1.Dataset
+		if err := t.hub.Get(bounded, t.Set, &d); err != nil || d.Status.Phase == v1alpha1.DatasetSteady {
+			return true, err
+		}
+		var pod corev1.Pod
+		if err := t.clusters[t.Cluster].Get(bounded, t.pod(), &pod); bounded.Err() == nil {
+			problem = startProblem(&d, t.Cluster, &pod, err)
+		}
+		return false, nil
+	})
+	if err != nil && problem != "" {
+		return fmt.Errorf("%s (%w)", problem, err)
+	}
+	return err
+}
+
+// startProblem says why the guarded pod does not serve the database yet.
+func startProblem(d *v1alpha1.Dataset, cluster string, pod *corev1.Pod, noPod error) string {
+	if noPod != nil {
+		return noPod.Error() + "; see the Events of the StatefulSet"
+	}
+	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if w := status.State.Waiting; w != nil && w.Reason != "PodInitializing" {
+			return strings.TrimSpace(fmt.Sprintf("container %s is in state %s %s", status.Name, w.Reason, w.Message))
 		}
 	}
-	if client.IgnoreNotFound(err) != nil {
-		return err
+	if pod.Status.Phase != corev1.PodRunning {
+		return fmt.Sprintf("pod %s is %s; see its Events", pod.Name, pod.Status.Phase)
 	}
-	return t.awaitMembers(ctx, []string{t.Cluster}, "the database runs", func(d *v1alpha1.Dataset, _ v1alpha1.DatasetMemberStatus) bool {
-		return d.Status.Phase == v1alpha1.DatasetSteady
-	})
+	for _, m := range d.Status.Members {
+		if m.Cluster == cluster {
+			return strings.TrimSpace(m.Message + " " + m.Waits)
+		}
+	}
+	return ""
 }

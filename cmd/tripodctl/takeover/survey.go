@@ -26,6 +26,17 @@ const surveyQuery = `SELECT json_build_object(
 	'ordinary', EXISTS (SELECT FROM pg_roles WHERE rolname = 'postgres' AND NOT (rolsuper AND rolcanlogin)),
 	'largest', (SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate ORDER BY datname = 'postgres', pg_database_size(oid) DESC LIMIT 1),
 	'size', (SELECT pg_size_pretty(sum(pg_database_size(oid))) FROM pg_database),
+	'superuser', current_user, 'bytes', (SELECT sum(pg_database_size(oid)) FROM pg_database),
+	'archiving', current_setting('archive_mode') <> 'off',
+	'archiverFailing', (SELECT last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver),
+	'strings', (SELECT json_object_agg(name, setting) FROM pg_settings WHERE vartype = 'string' AND source IN ('configuration file', 'command line')),
+	'unapplied', (SELECT json_agg(concat_ws(' ', name, 'in', sourcefile || ':' || sourceline)) FROM pg_file_settings f WHERE error IS NOT NULL
+		AND NOT EXISTS (SELECT FROM pg_settings s WHERE lower(s.name) = lower(f.name) AND s.source IN ('command line', 'override'))),
+	'badRules', (SELECT json_agg('line ' || line_number || ': ' || error) FROM pg_hba_file_rules WHERE error IS NOT NULL AND type IS NULL),
+	'missingFiles', (SELECT json_agg(name) FROM pg_settings WHERE name IN ('ssl_ca_file', 'ssl_crl_file', 'ssl_dh_params_file')
+		AND CASE WHEN setting <> '' THEN (pg_stat_file(setting, true)).size IS NULL END),
+	'nameTaken', (to_regrole('tripod_monitor') IS NULL) <> (to_regrole('tripod_replication') IS NULL)
+		OR EXISTS (SELECT FROM pg_namespace WHERE nspname = 'tripod' AND nspowner IS DISTINCT FROM to_regrole('tripod_monitor')),
 	'rules', pg_read_file(current_setting('hba_file')), 'maps', pg_read_file(current_setting('ident_file'), 0, 1000000, true),
 	'settings', (SELECT json_object_agg(lower(name), setting ORDER BY rank) FROM (
 		SELECT name, current_setting(name) AS setting, 0 AS rank FROM pg_settings WHERE name = 'shared_buffers'
@@ -46,6 +57,21 @@ type survey struct {
 	Largest, Size string
 	Rules, Maps   string
 	Settings      map[string]string
+	// Superuser is the role that ran the query, and Bytes the size of all databases.
+	Superuser string
+	Bytes     int64
+	// Archiving is true unless archive_mode is off.
+	Archiving, ArchiverFailing bool
+	// Strings are the configured string settings, including those of ALTER SYSTEM.
+	Strings map[string]string
+	// Unapplied are the settings in the files that the server does not run with.
+	Unapplied []string
+	// BadRules are the invalid lines of pg_hba.conf.
+	BadRules []string
+	// MissingFiles are the TLS settings that name a file which does not exist.
+	MissingFiles []string
+	// NameTaken is true when somebody else's role or schema has a name that the guard creates.
+	NameTaken bool
 }
 
 func parseSurvey(answer []byte) (s survey, err error) {
@@ -121,5 +147,22 @@ func (s survey) check(r Request, f *findings) {
 	}
 	if strings.HasPrefix(s.User, "0:") {
 		f.miss("the database's files belong to root")
+	}
+}
+
+// checkRestart reports what the running server tolerates and its next start would not. A rollback
+// depends on that start too.
+func (s survey) checkRestart(f *findings) {
+	if len(s.Unapplied) > 0 {
+		f.miss("these settings are invalid or wait for a restart: %s. Revert them, or restart the database to prove that it starts with them", strings.Join(s.Unapplied, ", "))
+	}
+	if len(s.BadRules) > 0 {
+		f.miss("the server would not start with its pg_hba.conf: fix %s", strings.Join(s.BadRules, "; "))
+	}
+	for _, name := range s.MissingFiles {
+		f.miss("%s names a file that does not exist, and the guard turns TLS on: reset that setting", name)
+	}
+	if s.NameTaken {
+		f.miss("the guard creates the schema tripod in database postgres and the roles tripod_monitor and tripod_replication, and one of these names is taken: rename that object")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -33,6 +34,12 @@ type Request struct {
 	TLSSecret  string
 	GuardImage string
 	Data       string
+	// Image replaces the database's image, which is otherwise pinned to the running digest.
+	Image string
+	// RestartTimeout is how long the guarded pod may take to start the database; 0 leaves it to the step's limit.
+	RestartTimeout time.Duration
+	// Rollback abandons an unfinished takeover.
+	Rollback bool
 	// Terminal is asked if To is empty; nil asks nobody.
 	Terminal *Terminal
 }
@@ -52,18 +59,31 @@ func (f *findings) note(format string, values ...any) {
 type Takeover struct {
 	Request
 	findings
-	config   *rest.Config
 	hub      client.Client
 	clusters map[string]client.Client
 	// objects are for the hub; there are none when an earlier attempt, or a person, has applied them.
 	objects []*unstructured.Unstructured
 	// container is the database's.
 	container string
+	// guarded is the hub's StatefulSet, and layout what it tells the guard.
+	guarded *appsv1.StatefulSet
+	layout  layout
+	// sizeKiB is the size of the database, or 0 when the restart has begun.
+	sizeKiB int64
+	// rollingBack is true when the steps are those of a rollback.
+	rollingBack bool
+	// restartFailure is why the database has not come up under the guard.
+	restartFailure error
+	// exec runs a command in the database's container in one cluster.
+	exec func(ctx context.Context, cluster string, command []string) ([]byte, error)
 }
 
 // Prepare reads what is there, and changes nothing. Its error lists all that is missing.
 func Prepare(ctx context.Context, hub *rest.Config, r Request) (t *Takeover, err error) {
-	t = &Takeover{Request: r, config: hub, clusters: map[string]client.Client{}}
+	t = &Takeover{Request: r, clusters: map[string]client.Client{}}
+	t.exec = func(ctx context.Context, cluster string, command []string) ([]byte, error) {
+		return procedure.Exec(ctx, hub, cluster, t.pod(), t.container, command)
+	}
 	if t.hub, err = procedure.NewClient(hub); err != nil {
 		return nil, err
 	}
@@ -79,7 +99,11 @@ func Prepare(ctx context.Context, hub *rest.Config, r Request) (t *Takeover, err
 			return nil, err
 		}
 	}
-	if !begun {
+	switch {
+	case t.rollingBack:
+	case begun:
+		err = t.recheck(ctx)
+	default:
 		err = t.plan(ctx)
 	}
 	if err == nil && len(t.missing) > 0 {
@@ -93,18 +117,22 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 	var set appsv1.StatefulSet
 	var d v1alpha1.Dataset
 	noSet, noDataset := t.hub.Get(ctx, t.Set, &set), t.hub.Get(ctx, t.Set, &d)
-	switch err := errors.Join(client.IgnoreNotFound(noSet), client.IgnoreNotFound(noDataset)); {
+	canRollBack, err := t.findRollback(ctx)
+	switch err := errors.Join(err, client.IgnoreNotFound(noSet), client.IgnoreNotFound(noDataset)); {
 	case err != nil:
 		return false, err
 	case noDataset == nil && (d.Home() != t.Cluster || d.Member(t.Cluster).Parameters["credentialsSecret"] != t.credentials()):
 		return false, fmt.Errorf("the hub has a Dataset %s already, which is not of a takeover in %s", t.Set, t.Cluster)
-	case noSet != nil, TookOver(&set) && noDataset != nil:
-		return false, nil
+	case t.Rollback && !canRollBack:
+		return false, fmt.Errorf("the hub has no unfinished takeover of %s to roll back", t.Set)
+	case noSet != nil, TookOver(&set) && noDataset != nil && !t.rollingBack:
+		return t.rollingBack, nil
 	case !TookOver(&set):
 		return false, fmt.Errorf("the hub has a StatefulSet %s already. First give its placement whenRemoved: KeepAll, and delete that placement and the hub's StatefulSet", t.Set)
 	}
 	t.To, t.container = nil, set.Spec.Template.Spec.Containers[0].Name
-	for _, m := range d.Spec.Members[1:] {
+	t.guarded, t.layout = &set, layoutOf(&set)
+	for _, m := range d.Spec.Members[min(1, len(d.Spec.Members)):] {
 		t.To = append(t.To, m.Cluster)
 	}
 	return true, nil
@@ -117,24 +145,25 @@ func (t *Takeover) plan(ctx context.Context) error {
 	}
 	var was appsv1.StatefulSet
 	if err := t.clusters[t.Cluster].Get(ctx, t.Set, &was); err != nil {
-		return fmt.Errorf("in %s: %w: `kubectl --context fleet get statefulsets -A` lists them", t.Cluster, err)
+		return t.explainMissing(ctx, err)
 	}
-	s, container, err := t.survey(ctx, &was)
+	db, err := t.preflight(ctx, &was)
 	if err != nil {
 		return err
 	}
+	s := db.survey
 	s.check(t.Request, &t.findings)
-	t.checkOwners(&was)
+	t.checkStatefulSet(&was)
 	if app := new(v1alpha1.Application); t.hub.Get(ctx, t.Set, app) == nil && !slices.Contains(app.Spec.Datasets, t.Set.Name) {
 		t.miss("the hub's Application %s would not move the database: add %s to its datasets and placements", t.Set, t.Set.Name)
 	}
 	if t.GuardImage == "" {
 		t.GuardImage = t.guardImage(ctx)
 	}
-	set := guarded(&was, container, s, t.Request, &t.findings)
-	volume := volumeOf(&was, &was.Spec.Template.Spec.Containers[container], s.Data, &findings{}) // guarded has named its faults
-	if err := t.checkVolume(ctx, volume, s.Data); err != nil {
-		return err
+	set := guarded(&was, db, t.Request)
+	t.guarded, t.layout = set, db.layout
+	if t.GuardImage != "" {
+		t.checkAdmission(ctx, set)
 	}
 	given := s.parameters(&t.findings)
 	given["credentialsSecret"] = t.credentials()
@@ -204,5 +233,10 @@ func (t *Takeover) pod() client.ObjectKey {
 }
 
 func (t *Takeover) inside(ctx context.Context, what string) ([]byte, error) {
-	return procedure.Exec(ctx, t.config, t.Cluster, t.pod(), t.container, []string{"sh", "-c", inside, "sh", t.Data, what})
+	return t.script(ctx, t.Cluster, inside, t.Data, what)
+}
+
+// script runs a shell script in the database's container in one cluster.
+func (t *Takeover) script(ctx context.Context, cluster, script string, arguments ...string) ([]byte, error) {
+	return t.exec(ctx, cluster, append([]string{"sh", "-c", script, "sh"}, arguments...))
 }

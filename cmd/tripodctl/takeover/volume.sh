@@ -1,5 +1,7 @@
-# Runs in the database's container, and changes nothing. $1 is the volume, $2 the database's folder.
-# Each line of the answer is a word and a path. What the container's user may not read is left out.
-[ -z "$(ls -A "$1/data" 2>/dev/null)" ] || echo "occupied $1/data"
-[ ! -L "$2/pg_wal" ] || echo "log $(readlink "$2/pg_wal")"
-find "$1/" -name base -prune -o -name PG_VERSION -print 2>/dev/null | while IFS= read -r file; do echo "database $file"; done
+# Runs in the database's container and changes nothing. $1 is a directory that could be the guard's
+# volume. Each line of the output is a keyword and a path. Unreadable directories are left out.
+for name in data tripod run data.new data.old data.form; do
+	path=$1/$name
+	if [ -L "$path" ] || [ -f "$path" ] || [ -n "$(ls -A "$path" 2>/dev/null)" ]; then printf 'occupied %s\n' "$path"; fi
+done
+find "$1/" -name base -prune -o -name PG_VERSION -print 2>/dev/null | while IFS= read -r file; do printf 'database %s\n' "$file"; done

@@ -79,13 +79,18 @@ type shop struct {
 
 func (f *Fleet) openShop(t *testing.T, namespace string, port int) *shop {
 	t.Helper()
+	return f.openShopWith(t, namespace, port, bitnamis)
+}
+
+func (f *Fleet) openShopWith(t *testing.T, namespace string, port int, manifests string) *shop {
+	t.Helper()
 	s := &shop{Fleet: f, namespace: namespace, port: port}
 	s.send(f.address("north-1"), 0)
 	f.clearsAway(t, namespace)
 	for _, c := range f.Lab.Centers() {
 		must(t)(f.Kubectl(t.Context(), nil, "--context", "direct-"+c.Name, "apply", "-f", folder+"/deploy/postgresql/folders.yaml"))
 	}
-	s.apply(t, "direct-north-1", bitnamis)
+	s.apply(t, "direct-north-1", manifests)
 	s.kubectl(t, "direct-north-1", "rollout status statefulset/postgres --timeout 3m")
 	s.sql(t, "CREATE TABLE orders (id bigint PRIMARY KEY)")
 	return s

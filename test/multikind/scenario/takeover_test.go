@@ -16,7 +16,7 @@ func TestS63APlainDatabaseIsProtected(t *testing.T) {
 		t.Error("want 200002 orders after the loss, and again after the way back")
 	}
 	set := must(t)(f.Kubectl(t.Context(), nil, "--context", "direct-north-2", "-n", "shop", "get", "statefulset/postgres", "-o", "jsonpath={.spec.template.spec}"))
-	if says(t, set, "/entrypoint/run.sh", "livenessProbe"); strings.Contains(set, "tripod-") {
+	if says(t, set, "max_connections=150", "livenessProbe", "tripod.dev/postgres:15@sha256:"); strings.Contains(set, "tripod-") {
 		t.Errorf("the guard has left something: %s", set)
 	}
 }
