@@ -243,7 +243,7 @@ type Observation struct {
 	Outdated string
 	// KnownSyncSet is the sync set of Epoch as a replica's volume remembers it.
 	KnownSyncSet []string
-	// CopyID changes whenever the copy is cloned from its primary. It is empty if it is not known.
+	// CopyID changes whenever the copy is cloned from its primary. The agent fills it in from the guard.
 	CopyID string
 }
 

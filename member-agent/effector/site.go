@@ -185,6 +185,8 @@ func (e *Effector) observe(ctx context.Context, s *site, role *agentv1.RoleGrant
 }
 
 func (e *Effector) keep(s *site, o driver.Observation) *agentv1.DatasetObservation {
+	status, _, _ := e.links.Host(s.key.namespace, s.key.name).Status()
+	o.CopyID = status.GetCopyId()
 	return s.keep(o, time.Now())
 }
 

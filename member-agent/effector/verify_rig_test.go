@@ -52,7 +52,9 @@ func newVerifyRig(t *testing.T, family string, parameters map[string]string) *ve
 	})
 	r.comeBack("north-1")
 	r.comeBack("north-2")
-	r.must("north-1", agentv1.Verb_VERB_PROMOTE, nil)
+	wait(t, 5*time.Minute, "north-1 is the primary", func() bool {
+		return r.direct("north-1", agentv1.Verb_VERB_PROMOTE, time.Minute, nil).GetOutcome() == agentv1.Outcome_OUTCOME_DONE
+	})
 	r.db = r.superuser("north-1", true)
 	r.awaitStreaming()
 	r.commit(func() { r.syncSet = []string{"north-1", "north-2"} })

@@ -56,7 +56,10 @@ func TestVerifyFindsAChangedRowAndARecloneRepairsIt(t *testing.T) {
 		stop()
 
 		for range 2 { // the second directive must not clone again
-			r.must("north-2", agentv1.Verb_VERB_RECLONE, func(d *agentv1.Directive) { d.CopyId = report.CopyID })
+			result := r.direct("north-2", agentv1.Verb_VERB_RECLONE, 5*time.Minute, func(d *agentv1.Directive) { d.CopyId = report.CopyID })
+			if result.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
+				t.Fatal(result.GetMessage())
+			}
 		}
 		r.awaitStreaming()
 		marker := map[bool]string{false: "PG_VERSION", true: "data-*/ibdata1"}[r.mariadb]

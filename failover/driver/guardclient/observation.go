@@ -19,7 +19,6 @@ func Observation(s *agentv1.GuardStatus) driver.Observation {
 		Position:   driver.Position{Text: s.GetPosition(), Timeline: s.GetTimeline()},
 		GuardKnown: true, Guarded: s.GetInit() && s.GetEnforcing(),
 		HeldEpoch: s.GetHeldEpoch(), HeldSyncSet: s.GetWaitsFor(), Copy: volume(s), Answers: answers(s),
-		CopyID: s.GetCopyId(),
 	}
 	switch s.GetMode() {
 	case Primary:
