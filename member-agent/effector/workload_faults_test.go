@@ -31,14 +31,18 @@ var workloadFaultsByName = map[string]func(*workloadRig){
 		r.losePrimary()
 		r.promoteStandby()
 	},
-	"switchover": (*workloadRig).switchOver,
-	"replica-volume-loss": func(r *workloadRig) {
-		r.powerOff(asynchronousReplica)
-		must(r.t, os.RemoveAll(r.volume(asynchronousReplica)))
-		must(r.t, os.Mkdir(r.volume(asynchronousReplica), 0o755))
-		r.comeBack(asynchronousReplica)
-		r.writeMore(r.load.Cycle())
-	},
+	"switchover":          (*workloadRig).switchOver,
+	"replica-volume-loss": func(r *workloadRig) { r.loseVolume(asynchronousReplica) },
+	"standby-volume-loss": func(r *workloadRig) { r.loseVolume(r.standby) },
+}
+
+// loseVolume has a replica cloned again while the clients write, or wait for it.
+func (r *workloadRig) loseVolume(name string) {
+	r.powerOff(name)
+	must(r.t, os.RemoveAll(r.volume(name)))
+	must(r.t, os.Mkdir(r.volume(name), 0o755))
+	r.comeBack(name)
+	r.writeMore(r.load.Cycle())
 }
 
 func (r *workloadRig) powerCycle(name string) {

@@ -15,7 +15,8 @@ var mariadbInterruptions = []uint16{1053, 1180, 1290, 1317, 1927}
 // GRANT OPTION on its database.
 var MariaDB = &Dialect{
 	catalog: map[string]string{
-		"table": `SELECT table_name, table_type, engine, table_collation FROM information_schema.tables
+		// A clone stores the source's MEMORY tables in InnoDB.
+		"table": `SELECT table_name, IF(engine = 'MEMORY', 'InnoDB', engine), table_collation FROM information_schema.tables
 			WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE'`,
 		"column": `SELECT column_name, table_name, ordinal_position, column_type, column_default, is_nullable, extra
 			FROM information_schema.columns WHERE table_schema = DATABASE()`,
@@ -34,8 +35,9 @@ var MariaDB = &Dialect{
 			FROM mysql.global_priv WHERE user NOT LIKE 'tripod\_standby\_%'`,
 		"grant": `SELECT user, db, table_name, table_priv FROM mysql.tables_priv WHERE db = DATABASE()`,
 	},
-	transactionalTables: `SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE' AND engine = 'InnoDB'`,
-	identifierQuote:     "`",
+	transactionalTables: `SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE'
+		AND table_name NOT RLIKE '_(memory|myisam|aria)$'`,
+	identifierQuote: "`",
 	interrupted: func(err error) bool {
 		var answer *mysql.MySQLError
 		return !errors.As(err, &answer) || slices.Contains(mariadbInterruptions, answer.Number)
