@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/internal/pginspection"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -39,16 +40,9 @@ func guardChecks(set driver.Dataset, status *agentv1.GuardStatus, databaseBytes 
 
 // roomCheck covers the data volume, and in low the file systems of pg_wal and of the tablespaces.
 func roomCheck(volume, free, database int64, low []pginspection.Volume) driver.Check {
-	const remedy = ": enlarge the volume, or remove the folders in tripod/aside on it"
-	c := driver.Check{Name: checkRoom}
-	switch least := pginspection.MinimumFree(volume); {
-	case volume == 0:
-	case free < least:
-		c.Problem = "less than " + size(least) + " are free for the log" + remedy
-	case len(low) > 0:
-		c.Problem = lowVolumeProblem(low[0])
-	case free < database:
-		c.Problem, c.Advisory = "a fresh copy would not fit beside this copy"+remedy, true
+	c := guardclient.RoomCheck(volume, free, database)
+	if len(low) > 0 && (c.Problem == "" || c.Advisory) {
+		c.Problem, c.Advisory = lowVolumeProblem(low[0]), false
 	}
 	return c
 }

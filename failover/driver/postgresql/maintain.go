@@ -62,8 +62,8 @@ func (d *Driver) maintainBySQL(ctx context.Context, g guarded, peers []string) (
 		err = conn.QueryRow(ctx, databaseSize).Scan(&bytes)
 		d.record(set.Key(), func(r *record) { r.size, r.sized = bytes, time.Now() })
 	}
-	wishes, unchecked := settingsChecks(ctx, conn, set)
-	checks := append(wishes, check)
+	checks, unchecked := settingsChecks(ctx, conn, set)
+	checks = append(checks, check)
 	archiving, archivingErr := archivingCheck(ctx, conn)
 	if archivingErr == nil {
 		checks = append(checks, archiving)

@@ -13,7 +13,8 @@ import (
 
 const (
 	// The libraries change only with a restart, which is inspected at once. Later inspections find
-	// new databases and indexes. After a finding they are more frequent, so that a fix shows soon.
+	// new databases and indexes. While a finding is recent they are more frequent, so that a fix
+	// shows soon.
 	collationInterval      = time.Minute
 	collationRetryInterval = 2 * time.Second
 	// collationIdleFactor keeps the inspection of many databases below 5 % of the time.
@@ -52,17 +53,21 @@ const missingLocale = "database locale is incompatible with operating system"
 // watchCollations keeps u.collations current until ctx ends. A failed inspection keeps the last
 // result, which is still valid for the running server's libraries.
 func (u *upkeep) watchCollations(ctx context.Context) {
-	for inspected := false; ; {
-		began, interval := time.Now(), collationRetryInterval
-		switch result, err := u.inspectCollations(ctx); {
+	inspected, changed := false, time.Now()
+	for {
+		began := time.Now()
+		result, err := u.inspectCollations(ctx)
+		switch {
 		case err == nil:
-			inspected = true
-			u.collations.Store(&result)
-			if len(result.Mismatches) == 0 {
-				interval = collationInterval
+			if last := u.collations.Swap(&result); !inspected || !slices.Equal(last.Mismatches, result.Mismatches) {
+				inspected, changed = true, began
 			}
 		case !inspected:
 			u.collations.Store(&pginspection.Collations{Error: err.Error()})
+		}
+		interval := collationInterval
+		if err != nil || len(result.Mismatches) > 0 {
+			interval = min(interval, max(collationRetryInterval, time.Since(changed)/4))
 		}
 		select {
 		case <-time.After(max(interval, min(collationIdleFactor*time.Since(began), 10*collationInterval))):
