@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -46,6 +47,13 @@ func (s responder) rolloutTarget(det Detection, app *v1alpha1.Application, from 
 		if d.Status.Phase != v1alpha1.DatasetSteady || r != nil && r.Restarting+r.StandIn != "" ||
 			s.copies().laggard(d) != "" || len(without(s.copies().outdated(d), d.Status.Primary)) > 0 {
 			return "", "the switchover waits for the standbys of dataset " + d.Name
+		}
+	}
+	for _, d := range moving {
+		for _, c := range s.Observed[Copy{key(d), from}].Checks {
+			if c.Name == traits.GuardCheck && c.Problem != "" {
+				return byHand(c.Problem)
+			}
 		}
 	}
 	if last := s.rank().lastRun(app); last != nil && last.Status.Phase == v1alpha1.RunAborted && last.Spec.Action == v1alpha1.ActionSwitchover && last.Spec.Requester == "" {

@@ -13,6 +13,7 @@ import (
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/failover/driver/traits"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -40,14 +41,16 @@ func (d *Driver) checks(set driver.Dataset, status *agentv1.GuardStatus) []drive
 		return nil
 	}
 	found := d.inspected(set)
-	settings := driver.Check{Name: "Settings"}
+	settings, guard := driver.Check{Name: "Settings"}, driver.Check{Name: traits.GuardCheck, Advisory: true}
 	switch facts := status.GetSettings(); {
-	case facts == nil:
-		settings.Problem, settings.Advisory = "the guard is too old to validate parameters, and can lose a transaction at a restart: give the StatefulSet a newer guard image", true
+	case facts == nil: // only the guard of release 7db1377 sends none
+		guard.Problem = "this guard is of a release whose replicas can lack acknowledged transactions: give the StatefulSet a newer guard image, " +
+			"delete the primary's pod when the replicas have restarted, and run tripodctl verify before any switchover"
 	case facts.GetRefusal() != "":
-		settings.Problem = fmt.Sprintf("MariaDB refuses a parameter, which keeps its former value (%s): kubectl -n %s edit dset %s", facts.GetRefusal(), set.Namespace, set.Name)
+		settings.Problem = fmt.Sprintf("MariaDB refuses a parameter, so it is not used (%s): kubectl -n %s edit dset %s", facts.GetRefusal(), set.Namespace, set.Name)
 	}
-	return slices.Concat([]driver.Check{settings, guardclient.RoomCheck(status.GetVolumeBytes(), status.GetFreeBytes(), found.bytes)}, found.server, found.schema)
+	room := guardclient.RoomCheck(status.GetVolumeBytes(), status.GetFreeBytes(), found.bytes)
+	return slices.Concat([]driver.Check{settings, guard, room}, found.server, found.schema)
 }
 
 // inspect renews the checks that need SQL. Only the replication user can see the whole schema.

@@ -19,3 +19,7 @@ type Set struct {
 	// replaces the synchronous standby in one step, where it would first join it.
 	SingleStandby bool
 }
+
+// GuardCheck names a driver's preflight check of the guard's version. While it reports a problem for
+// the primary, a rollout does not switch over automatically.
+const GuardCheck = "Guard"
