@@ -1,8 +1,10 @@
 package effector_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -61,7 +63,8 @@ func TestMariaDBClonesAStandbyThatCannotApplyATransaction(t *testing.T) {
 		"CREATE ALGORITHM = MERGE VIEW ledger.`stale ü.v` AS SELECT a, b, 'it''s \\\\ 账\\n' AS text FROM ledger.c WHERE a > 0 WITH CHECK OPTION", "ALTER TABLE ledger.c DROP b",
 		"CREATE FUNCTION ledger.twice (n int) RETURNS int DETERMINISTIC RETURN 2 * n",
 		"CREATE SQL SECURITY INVOKER VIEW ledger.calls AS SELECT ledger.twice(a) AS n FROM ledger.c",
-		"CREATE VIEW ledger.above AS SELECT n + 2 AS n FROM ledger.calls"))
+		"CREATE VIEW ledger.above AS SELECT n + 2 AS n FROM ledger.calls",
+		"CREATE SEQUENCE ledger.numbers", "CREATE TABLE ledger.numbered (id int DEFAULT nextval(ledger.numbers))", "INSERT INTO ledger.numbered VALUES ()"))
 	must(t, f.root("north-1").All(t.Context(), "SET STATEMENT sql_log_bin = 0 FOR CREATE USER local_only", "ALTER USER local_only IDENTIFIED BY 'x'"))
 	f.waitState("north-2", "Copying")
 	answer := f.stuck("north-1", "")
@@ -136,7 +139,7 @@ func TestMariaDBNeitherPromotesNorDiscardsAStandbyWithATransactionOfItsOwn(t *te
 	f.waitState("north-2", "Diverged")
 	f.powerOff("north-1")
 	f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })
-	if r := f.direct("north-2", agentv1.Verb_VERB_PROMOTE, time.Minute, nil); !strings.Contains(r.GetMessage(), "a transaction of its own in the place of") {
+	if r := f.direct("north-2", agentv1.Verb_VERB_PROMOTE, time.Minute, nil); !strings.Contains(r.GetMessage(), "a transaction of its own") && !strings.Contains(r.GetMessage(), "out-of-order") {
 		t.Fatalf("the promotion would lose an acknowledged transfer: %v", r)
 	}
 }
@@ -167,4 +170,78 @@ func TestMariaDBGoesOnWhenItsStandbyHasWhatItNeverAcknowledged(t *testing.T) {
 	must(t, <-second)
 	f.transfers("north-1", 1)
 	f.agree("north-1", "north-2")
+}
+
+func TestMariaDBClonesItsStandbyAlthoughASchemaChangeWaitsForIt(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	f.transfers("north-1", 3)
+	f.powerOff("north-2")
+	volume := filepath.Join(f.centers["north-2"].dir, "volume")
+	must(t, errors.Join(os.RemoveAll(volume), os.Mkdir(volume, 0o755)))
+	answer, c := make(chan error, 1), f.client("north-1")
+	go func() { answer <- c.Exec(t.Context(), "ALTER TABLE ledger.transfer ADD INDEX again (id)") }()
+	f.awaitValue("north-1", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE state LIKE 'Waiting for semi-sync%'", "1")
+	f.comeBack("north-2")
+	f.waitState("north-2", "Streaming")
+	if <-answer == nil {
+		t.Error("the schema change was answered before a standby had it")
+	}
+	wait(t, time.Minute, "clients are let in", func() bool { _, err := f.shown("north-1"); return err == nil })
+	f.transfers("north-1", 1)
+	f.agree("north-1", "north-2")
+}
+
+// crashInsideASchemaChange kills the primary when InnoDB has committed a new index that the binlog
+// lacks. Two waiting groups of commits keep the statement out of the binlog.
+func (f *mariadbs) crashInsideASchemaChange() {
+	f.t.Helper()
+	c := f.client("north-1")
+	must(f.t, c.Exec(f.t.Context(), "CREATE TABLE ledger.altered (id int PRIMARY KEY, n int)"))
+	f.agree("north-1", "north-2")
+	f.powerOff("north-2")
+	before := f.value("north-1", "SELECT substring_index(@@gtid_binlog_pos, '-', -1) + 2")
+	first, second := f.stuck("north-1", ""), f.stuck("north-1", "")
+	f.awaitValue("north-1", "SELECT substring_index(@@gtid_binlog_pos, '-', -1)", before)
+	third := make(chan error, 1)
+	go func() { third <- c.Exec(f.t.Context(), "ALTER TABLE ledger.altered ADD INDEX late (n)") }()
+	f.awaitValue("north-1", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE info LIKE 'ALTER%' AND time_ms > 3000", "1")
+	f.powerOff("north-1")
+	if <-first == nil || <-second == nil || <-third == nil {
+		f.t.Fatal("a commit was answered without its standby")
+	}
+}
+
+const lateIndexes = "SELECT count(*) FROM information_schema.STATISTICS WHERE index_name = 'late'"
+
+func TestMariaDBReplicatesASchemaChangeThatItsRecoveryCompletes(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	f.crashInsideASchemaChange()
+	f.comeBack("north-1")
+	f.comeBack("north-2")
+	wait(t, 2*time.Minute, "clients are let in", func() bool { _, err := f.shown("north-1"); return err == nil })
+	f.transfers("north-1", 1)
+	f.agree("north-1", "north-2")
+	f.awaitValue("north-2", lateIndexes, "1")
+	logs, _ := filepath.Glob(filepath.Join(f.centers["north-2"].dir, "volume", "data", "binlog.0*"))
+	if !slices.ContainsFunc(logs, func(path string) bool {
+		content, _ := os.ReadFile(path)
+		return strings.Contains(string(content), "ADD INDEX late")
+	}) {
+		t.Error("the standby's binlog lacks the schema change, so a replica of the standby would miss it")
+	}
+}
+
+func TestMariaDBClonesAFormerPrimaryWhoseRecoveryCompletesASchemaChange(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	f.crashInsideASchemaChange()
+	f.comeBack("north-2")
+	f.failOver("north-2")
+	f.comeBack("north-1")
+	f.awaitClone("north-1")
+	f.transfers("north-2", 1)
+	f.agree("north-2", "north-1")
+	f.awaitValue("north-1", lateIndexes, "0")
 }

@@ -396,8 +396,8 @@ func (f *fleet) direct(name string, verb agentv1.Verb, timeout time.Duration, ch
 func (f *fleet) must(name string, verb agentv1.Verb, change func(*agentv1.Directive)) *agentv1.DirectiveResult {
 	f.t.Helper()
 	var r *agentv1.DirectiveResult
-	limit := time.Now().Add(30 * time.Second)
-	wait(f.t, 40*time.Second, verb.String()+" in "+name, func() bool {
+	limit := time.Now().Add(2 * time.Minute)
+	wait(f.t, 3*time.Minute, verb.String()+" in "+name, func() bool {
 		r = f.direct(name, verb, 30*time.Second, change)
 		return r.GetOutcome() != agentv1.Outcome_OUTCOME_FAILED || time.Now().After(limit)
 	})

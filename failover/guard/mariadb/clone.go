@@ -24,6 +24,9 @@ func (c copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch int
 	}
 	defer from.Close()
 	version, err := c.sourceVersion(ctx, from)
+	if err == nil {
+		err = from.Exec(ctx, "DO GET_LOCK(concat(?, md5(?)), 0)", cloningLock, c.Cluster)
+	}
 	if err != nil {
 		return err
 	}
@@ -119,7 +122,8 @@ func (c clone) dump(without []view) (process.Spec, error) {
 	}
 	dump := c.tool("bin/mariadb-dump", "--protocol=tcp", "--host="+host, "--port="+port, "--ssl", "--skip-ssl-verify-server-cert", "--user="+c.login.User,
 		"--all-databases", "--single-transaction", "--master-data=1", "--gtid", "--routines", "--events", "--hex-blob", "--dump-history",
-		"--max-allowed-packet=1G", "--ignore-table=mysql.gtid_slave_pos")
+		"--max-allowed-packet=1G", "--ignore-table=mysql.gtid_slave_pos",
+		"--skip-add-locks") // LOCK TABLES would leave out the sequence of a column with DEFAULT nextval()
 	for _, v := range without {
 		dump.Args = append(dump.Args, "--ignore-table="+v.database+"."+v.name)
 	}

@@ -48,7 +48,7 @@ func newEngine(p *place) *engine {
 // Start runs the copy as mode and returns when it accepts connections.
 func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv1.DatabaseSettings, exited func(error)) error {
 	upgrade, err := e.needsUpgrade(ctx)
-	if err != nil {
+	if err := errors.Join(err, e.checkTrusted()); err != nil {
 		return err
 	}
 	applied, received, err := e.stageRelayLog(ctx)
@@ -59,7 +59,8 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if err != nil {
 		return err
 	}
-	d, err := e.launch(ctx, args)
+	primary := mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
+	d, err := e.launchAndRecover(ctx, args, primary)
 	if err != nil {
 		return err
 	}
@@ -78,22 +79,18 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	if !e.Apart {
 		e.beside(l, (&passwordKeeper{place: e.place, db: l.Client}).run)
 	}
-	primary := mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
-	if !primary {
-		if err := openMemoryTables(ctx, l.Client); err != nil {
-			return err
-		}
-	}
-	if received != applied {
-		if err := e.applyRelayLog(ctx, d, received); err != nil {
-			return err
-		}
-	}
-	if err := os.RemoveAll(e.data(applyFailure)); err != nil {
-		return err
-	}
 	if primary {
 		return e.startPrimary(ctx, l, s.GetWaitFor())
+	}
+	err = openMemoryTables(ctx, l.Client)
+	if err == nil && received != applied {
+		err = e.applyRelayLog(ctx, d, received)
+	}
+	if err == nil {
+		err = os.RemoveAll(e.data(applyFailure))
+	}
+	if err != nil {
+		return err
 	}
 	e.follow(l, s.GetPrimaryAddress())
 	return l.Exec(ctx, letClientsIn)
@@ -158,13 +155,13 @@ func (e *engine) startPrimary(ctx context.Context, l *life, standbys []string) e
 	if err := e.waitFor(ctx, l, standbys, 0); err != nil {
 		return err
 	}
+	if len(standbys) == 0 {
+		return errors.Join(l.Exec(ctx, letClientsIn), e.acceptWrites(ctx, l))
+	}
+	l.gate.Store(&standbys)
 	if err := e.acceptWrites(ctx, l); err != nil {
 		return err
 	}
-	if len(standbys) == 0 {
-		return l.Exec(ctx, letClientsIn)
-	}
-	l.gate.Store(&standbys)
 	e.beside(l, func(ctx context.Context) {
 		c := server.Open(e.logged())
 		defer c.Close()
@@ -180,7 +177,7 @@ func (e *engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error
 	l := e.current.Load()
 	l.unfollow()
 	defer e.replay.preempt()()
-	if err := detach(ctx, l.Client); err != nil {
+	if err := errors.Join(detach(ctx, l.Client), e.checkTrusted()); err != nil {
 		return err
 	}
 	if err := e.waitFor(ctx, l, s.GetWaitFor(), 0); err != nil {
@@ -195,10 +192,15 @@ func (e *engine) acceptWrites(ctx context.Context, l *life) error {
 		return err
 	}
 	e.beside(l, func(ctx context.Context) {
-		keepUp(ctx, lookEvery, "resend lost acknowledgements", func() error { return e.acknowledgeReceived(ctx, l.Client) })
+		keepUp(ctx, lookEvery, "end waits that would last forever", func() error { return e.endEndlessWaits(ctx, l.daemon) })
 	})
-	scheduler := !strings.EqualFold(e.options.started["event_scheduler"], "OFF")
-	l.stopEvents = e.beside(l, (&eventKeeper{place: e.place, db: l.Client, scheduler: scheduler}).run)
+	events := &eventKeeper{place: e.place, db: l.Client, scheduler: !strings.EqualFold(e.options.started["event_scheduler"], "OFF")}
+	l.stopEvents = e.beside(l, func(ctx context.Context) {
+		// Events are clients, too.
+		if every(ctx, lookEvery, func() (bool, error) { return l.gate.Load() == nil, nil }) == nil {
+			events.run(ctx)
+		}
+	})
 	return nil
 }
 

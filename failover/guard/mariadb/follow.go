@@ -77,6 +77,9 @@ func (f *follower) step(ctx context.Context) (err error) {
 // report tells the primary how much of its log is on the replica's disk.
 func (f *follower) report(ctx context.Context) error {
 	r, err := f.replica.Replication(ctx)
+	if r.OutOfOrder { // the history would hide the transaction that is missing
+		return f.distrust(errors.New(r.Error), nil)
+	}
 	if r.Denied {
 		f.account = "" // the next step logs in again, with the password that the primary accepts now
 		return fmt.Errorf("the primary refuses the replica's password: %s", r.Error)

@@ -21,7 +21,7 @@ func (c copies) holds(ctx context.Context) (own ownLog, unapplied int64, err err
 	if own, err = c.readLog(ctx); err != nil {
 		return own, 0, err
 	}
-	received, err := c.readUnapplied(ctx, own.history, func(_, events []byte) error {
+	received, err := c.readUnapplied(ctx, c.withoutRecoveryWrites(own.history), func(_, events []byte) error {
 		unapplied += int64(len(events))
 		return nil
 	})
@@ -102,14 +102,7 @@ func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch i
 	if err != nil {
 		return false, fmt.Errorf("keep the log aside: %w", err)
 	}
-	if _, err := c.needsUpgrade(ctx); err != nil {
-		return false, err
-	}
-	args, err := c.arguments(c.data(), 0, nil)
-	if err == nil {
-		err = c.apart(ctx, append(args, "--init-rpl-role=SLAVE"), func(*daemon) error { return nil })
-	}
-	if err != nil {
+	if err := c.recoverAsReplica(ctx); err != nil {
 		return false, err
 	}
 	left, err := c.Measure(ctx, source)

@@ -25,8 +25,6 @@ const (
 	salvaged = "tripod.salvaged"
 	// stagedRelayLog is the name under which MariaDB finds them.
 	stagedRelayLog = relayLogs + ".000001"
-	// applyFailure says why the last start could not apply the relay log.
-	applyFailure = "tripod.apply-failure"
 )
 
 // relayLog is what the relay log of a stopped copy adds to its binlog.
@@ -121,11 +119,15 @@ func (p *place) salvage(ctx context.Context, applied gtid.History) (gtid.ID, err
 }
 
 // applyRelayLog has the running copy apply the staged relay log, which ends with last. Only the
-// applier is started, so the host that MariaDB demands is never contacted.
+// applier is started, so the host that MariaDB demands is never contacted. It applies serially: the
+// parallel applier needs the events between transactions, which the staged log does not have.
 func (p *place) applyRelayLog(ctx context.Context, d *daemon, last gtid.ID) error {
-	err := d.All(ctx, "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos", fmt.Sprintf(
-		"CHANGE MASTER TO MASTER_HOST = 'none.invalid', MASTER_USE_GTID = no, RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %d", stagedRelayLog, len(binlog.Magic)),
-		"START SLAVE SQL_THREAD")
+	parallel, err := d.Row(ctx, "SELECT @@slave_parallel_threads AS threads")
+	if err == nil {
+		err = d.All(ctx, "SET GLOBAL slave_parallel_threads = 0", "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos", fmt.Sprintf(
+			"CHANGE MASTER TO MASTER_HOST = 'none.invalid', MASTER_USE_GTID = no, RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %d", stagedRelayLog, len(binlog.Magic)),
+			"START SLAVE SQL_THREAD")
+	}
 	if err == nil {
 		err = awaitApplied(ctx, d.Client, last)
 	}
@@ -135,12 +137,10 @@ func (p *place) applyRelayLog(ctx context.Context, d *daemon, last gtid.ID) erro
 	if err != nil {
 		return fmt.Errorf("apply the transactions that the replica received before it stopped: %w", err)
 	}
-	return resetReplication(ctx, d.Client)
-}
-
-// rememberApplyFailure records on the volume that only a new clone helps, and returns the reason.
-func (p *place) rememberApplyFailure(reason error) error {
-	return errors.Join(reason, durable.WriteFile(p.data(applyFailure), []byte(reason.Error()), 0o600))
+	if err := resetReplication(ctx, d.Client); err != nil {
+		return err
+	}
+	return d.Exec(ctx, "SET GLOBAL slave_parallel_threads = ?", parallel.Int("threads"))
 }
 
 // openMemoryTables opens each MEMORY table in a session that is not logged. MariaDB logs a TRUNCATE

@@ -232,7 +232,9 @@ type Replication struct {
 	LogGone bool
 	// Denied: the source refuses the password that the replica was given.
 	Denied bool
-	Error  string
+	// OutOfOrder: the applier has stopped at a transaction whose sequence number is used already.
+	OutOfOrder bool
+	Error      string
 }
 
 // OnDisk is the history that the replica would hold after a loss of power.
@@ -245,7 +247,7 @@ func (r Replication) OnDisk(applied gtid.History) gtid.History {
 
 // Replication reads SHOW SLAVE STATUS.
 func (c *Client) Replication(ctx context.Context) (Replication, error) {
-	const fatalErrorReadingBinlog = 1236
+	const fatalErrorReadingBinlog, strictOutOfOrder = 1236, 1950
 	row, err := c.Row(ctx, "SHOW SLAVE STATUS")
 	if err != nil {
 		return Replication{}, err
@@ -253,7 +255,7 @@ func (c *Client) Replication(ctx context.Context) (Replication, error) {
 	received, err := gtid.Parse(row["Gtid_IO_Pos"])
 	r := Replication{Receives: row["Slave_IO_Running"] == "Yes", Applies: row["Slave_SQL_Running"] == "Yes", Received: received.End(),
 		Confirms: strings.HasPrefix(row["Master_User"], StandbyPrefix), LogGone: row.Int("Last_IO_Errno") == fatalErrorReadingBinlog, Error: row["Last_SQL_Error"]}
-	r.Denied = row.Int("Last_IO_Errno") == accessDenied
+	r.Denied, r.OutOfOrder = row.Int("Last_IO_Errno") == accessDenied, row.Int("Last_SQL_Errno") == strictOutOfOrder
 	if r.Error == "" {
 		r.Error = row["Last_IO_Error"]
 	}

@@ -1,0 +1,112 @@
+package mariadb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"tripod.dev/tripod/failover/driver/mariadb/gtid"
+	"tripod.dev/tripod/internal/durable"
+)
+
+// When a server crashes inside a schema change that InnoDB has committed, its recovery completes
+// the change and writes it to the binlog under the next GTID. No client was told of that change.
+
+// Names in the data directory. A clone replaces the directory, and these files with it.
+const (
+	// applyFailure says why the copy cannot follow its primary. A start that succeeds removes it.
+	applyFailure = "tripod.apply-failure"
+	// untrusted means that the copy's history does not describe its data, so it must not start
+	// again. The file has the GTID of what the recovery has written, if that is the reason.
+	untrusted = "tripod.untrusted"
+)
+
+// rememberApplyFailure records on the volume why the copy needs a new clone, and returns the reason.
+func (p *place) rememberApplyFailure(reason error) error {
+	return errors.Join(reason, durable.WriteFile(p.data(applyFailure), []byte(reason.Error()), 0o600))
+}
+
+// distrust keeps the copy from starting and from being promoted, and returns the reason.
+func (p *place) distrust(reason error, recovered gtid.History) error {
+	if exists(p.data(untrusted)) {
+		return reason
+	}
+	return errors.Join(p.rememberApplyFailure(reason), durable.WriteFile(p.data(untrusted), []byte(recovered.String()), 0o600))
+}
+
+func (p *place) checkTrusted() error {
+	if !exists(p.data(untrusted)) {
+		return nil
+	}
+	reason, err := os.ReadFile(p.data(applyFailure))
+	return errors.Join(fmt.Errorf("the replica must be cloned again: %s", reason), err)
+}
+
+// withoutRecoveryWrites leaves out what the recovery of a replica has written. Nobody can miss it,
+// so it is no reason to ask for an approval before the clone.
+func (p *place) withoutRecoveryWrites(h gtid.History) gtid.History {
+	text, _ := os.ReadFile(p.data(untrusted))
+	recovered, _ := gtid.Parse(string(text))
+	return slices.DeleteFunc(slices.Clone(h), func(id gtid.ID) bool { return slices.Contains(recovered, id) })
+}
+
+// recoveryWrites is the last transaction that a server which has just started has logged, if any.
+// Each start has a server ID of its own.
+func recoveryWrites(ctx context.Context, d *daemon) (gtid.History, error) {
+	row, err := d.Row(ctx, "SELECT @@GLOBAL.server_id AS server, @@gtid_binlog_state AS history")
+	if err != nil {
+		return nil, err
+	}
+	history, err := gtid.Parse(row["history"])
+	return slices.DeleteFunc(history, func(id gtid.ID) bool { return int64(id.Server) != row.Int("server") }), err
+}
+
+var errRecoveryWrote = errors.New("MariaDB's crash recovery has completed a schema change under a GTID of its own")
+
+// launchAndRecover is launch for a copy that may have crashed.
+func (p *place) launchAndRecover(ctx context.Context, args []string, primary bool) (*daemon, error) {
+	d, err := p.launch(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+	written, err := recoveryWrites(ctx, d)
+	if err == nil && len(written) == 0 {
+		return d, nil
+	}
+	if err == nil && !primary {
+		err = p.distrust(errRecoveryWrote, written)
+	}
+	if err == nil {
+		err = d.shutDown(ctx)
+	}
+	if d.kill(); err != nil {
+		return nil, err
+	}
+	// The recovery does not flag its statement as DDL, so a parallel applier would commit the next
+	// transaction before it. But that applier waits for its workers wherever the primary has restarted.
+	return p.launch(ctx, args)
+}
+
+// recoverAsReplica lets the stopped copy's recovery roll back what InnoDB had only prepared.
+func (p *place) recoverAsReplica(ctx context.Context) error {
+	if _, err := p.needsUpgrade(ctx); err != nil {
+		return err
+	}
+	own, err := p.readLog(ctx)
+	if err != nil {
+		return err
+	}
+	args, err := p.arguments(p.data(), own.history.End().Domain, nil)
+	if err != nil {
+		return err
+	}
+	return p.apart(ctx, append(args, "--init-rpl-role=SLAVE"), func(d *daemon) error {
+		written, err := recoveryWrites(ctx, d)
+		if len(written) > 0 {
+			_ = p.distrust(errRecoveryWrote, written) // without the record the next measurement finds a divergence
+		}
+		return err
+	})
+}
