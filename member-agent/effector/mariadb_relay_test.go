@@ -172,24 +172,48 @@ func TestMariaDBGoesOnWhenItsStandbyHasWhatItNeverAcknowledged(t *testing.T) {
 	f.agree("north-1", "north-2")
 }
 
-func TestMariaDBClonesItsStandbyAlthoughASchemaChangeWaitsForIt(t *testing.T) {
+// waitsWithLocks sends a statement, and returns when it has waited for the standby for some seconds.
+func (f *mariadbs) waitsWithLocks(statement string) (answer chan error) {
+	answer = make(chan error, 1)
+	c := f.root("north-1")
+	go func() { answer <- c.Exec(f.t.Context(), statement) }()
+	f.awaitValue("north-1", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE state LIKE 'Waiting for semi-sync%' AND time >= 5", "1")
+	return answer
+}
+
+func TestMariaDBClonesItsStandbyAlthoughAStatementWithLocksWaitsForIt(t *testing.T) {
 	beyondCI(t)
 	f := formedMariaDBs(t)
-	f.transfers("north-1", 3)
-	f.powerOff("north-2")
-	volume := filepath.Join(f.centers["north-2"].dir, "volume")
-	must(t, errors.Join(os.RemoveAll(volume), os.Mkdir(volume, 0o755)))
-	answer, c := make(chan error, 1), f.client("north-1")
-	go func() { answer <- c.Exec(t.Context(), "ALTER TABLE ledger.transfer ADD INDEX again (id)") }()
-	f.awaitValue("north-1", "SELECT count(*) FROM information_schema.PROCESSLIST WHERE state LIKE 'Waiting for semi-sync%'", "1")
-	f.comeBack("north-2")
-	f.waitState("north-2", "Streaming")
-	if <-answer == nil {
-		t.Error("the schema change was answered before a standby had it")
+	for _, statement := range []string{"ALTER TABLE ledger.transfer ADD INDEX again (id)", "CREATE USER auditor"} {
+		f.powerOff("north-2")
+		volume := filepath.Join(f.centers["north-2"].dir, "volume")
+		must(t, errors.Join(os.RemoveAll(volume), os.Mkdir(volume, 0o755)))
+		answer := f.waitsWithLocks(statement)
+		f.comeBack("north-2")
+		f.waitState("north-2", "Streaming")
+		if <-answer == nil {
+			t.Errorf("%s was answered before a standby had it", statement)
+		}
+		wait(t, time.Minute, "clients are let in", func() bool { _, err := f.shown("north-1"); return err == nil })
+		f.transfers("north-1", 1)
+		f.agree("north-1", "north-2")
 	}
-	wait(t, time.Minute, "clients are let in", func() bool { _, err := f.shown("north-1"); return err == nil })
-	f.transfers("north-1", 1)
-	f.agree("north-1", "north-2")
+}
+
+// Tripod's sessions would pile up behind the statement, until the standby found no free connection.
+func TestMariaDBIsObservedWhileAnAccountStatementWaits(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t, "south-1")
+	f.powerOff("north-2")
+	answer := f.waitsWithLocks("CREATE USER auditor")
+	f.until("north-1", "the primary runs, and south-1 reports to it", func(o *agentv1.DatasetObservation) bool {
+		return o.GetState() == "Running" && slices.Equal(o.GetStreaming(), []string{"south-1"})
+	})
+	if blocked := f.value("north-1", "SELECT group_concat(info) FROM information_schema.PROCESSLIST WHERE user LIKE 'tripod%' AND command = 'Query' AND time >= 4"); blocked != "" {
+		t.Errorf("these statements are blocked: %s", blocked)
+	}
+	f.comeBack("north-2")
+	must(t, <-answer)
 }
 
 // crashInsideASchemaChange kills the primary when InnoDB has committed a new index that the binlog

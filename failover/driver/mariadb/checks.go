@@ -103,17 +103,17 @@ func (d *Driver) credentialsCheck(ctx context.Context, set driver.Dataset, prima
 // serverChecks are Connections, Version and TimeZones.
 func serverChecks(ctx context.Context, c *server.Client, set driver.Dataset) ([]driver.Check, error) {
 	row, err := c.Row(ctx, `SELECT @@version AS version, EXISTS (SELECT 1 FROM mysql.time_zone_name) AS zones,
-		@@max_connections - variable_value AS free, @@GLOBAL.max_user_connections - variable_value AS for_clients
-		FROM information_schema.GLOBAL_STATUS WHERE variable_name = 'THREADS_CONNECTED'`)
-	if err != nil {
+		@@max_connections AS connections, @@GLOBAL.max_user_connections AS for_clients`)
+	connected, uncounted := c.Status(ctx, "Threads_connected")
+	if err := errors.Join(err, uncounted); err != nil {
 		return nil, err
 	}
 	const forAStandby = 4 // its receiver, its guard, its agent and a dump
 	connections := driver.Check{Name: "Connections"}
 	switch {
-	case row.Int("free") < forAStandby:
+	case row.Int("connections")-connected.Int("Value") < forAStandby:
 		connections.Problem = "too few connections are free for a standby to return: close sessions, or raise the parameter max_connections"
-	case row.Int("for_clients") <= 0:
+	case connected.Int("Value") >= row.Int("for_clients"):
 		connections.Problem, connections.Advisory = "clients hold nearly every connection: shrink their pools, or raise the parameter max_connections", true
 	}
 	zones := driver.Check{Name: "TimeZones", Advisory: true}
@@ -152,7 +152,8 @@ func schemaChecks(ctx context.Context, c *server.Client, options map[string]stri
 		{"Events", "SELECT concat(db, '.', name) AS name FROM mysql.event WHERE ? AND status = 'SLAVESIDE_DISABLED'",
 			"these events do not run, because their status on the former primary is not known: %s. Run ALTER EVENT ... ENABLE or DISABLE", []any{primary}},
 	} {
-		rows, err := c.Rows(ctx, s.query+" ORDER BY 1 LIMIT 4", s.args...)
+		// A statement that waits for the standby keeps its locks, and sessions must not pile up behind it.
+		rows, err := c.Rows(ctx, "SET STATEMENT lock_wait_timeout = 2 FOR "+s.query+" ORDER BY 1 LIMIT 4", s.args...)
 		if err != nil {
 			return nil, fmt.Errorf("check %s: %w", s.name, err)
 		}

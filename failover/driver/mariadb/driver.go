@@ -72,7 +72,7 @@ func (d *Driver) Promote(ctx context.Context, c driver.Call) (driver.Observation
 func (d *Driver) prove(ctx context.Context, g *guardclient.Copy) error {
 	set := g.Call.Dataset
 	err := d.ask(ctx, set, g.Address, func(c *server.Client) error {
-		return c.Exec(ctx, "REPLACE INTO tripod.probe VALUES (?, ?, UTC_TIMESTAMP(6))", set.Cluster, g.Call.Epoch)
+		return c.Exec(ctx, "REPLACE INTO tripod.probe (cluster, epoch, at) VALUES (?, ?, UTC_TIMESTAMP(6))", set.Cluster, g.Call.Epoch)
 	})
 	if err != nil {
 		return fmt.Errorf("dataset %s: write to the copy: %w", set.Key(), err)

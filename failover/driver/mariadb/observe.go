@@ -25,9 +25,15 @@ const (
 // standbysQuery lists the standbys whose guards have lately reported that they receive the log.
 const standbysQuery = "SELECT cluster, received FROM tripod.standbys WHERE at > UTC_TIMESTAMP(6) - INTERVAL 3 SECOND ORDER BY cluster"
 
-// awaitedQuery names the standby for which commits wait now, if there is one.
-const awaitedQuery = `SELECT cluster FROM tripod.awaited, information_schema.GLOBAL_STATUS
-	WHERE variable_name = 'RPL_SEMI_SYNC_MASTER_STATUS' AND variable_value = 'ON'`
+// awaited names the standby for which commits wait now, or is empty.
+func awaited(ctx context.Context, c *server.Client) (string, error) {
+	status, err := c.Status(ctx, "Rpl_semi_sync_master_status")
+	if err != nil || status["Value"] != "ON" {
+		return "", err
+	}
+	row, err := c.Row(ctx, "SELECT cluster FROM tripod.awaited WHERE @@rpl_semi_sync_master_enabled")
+	return row["cluster"], err
+}
 
 // Observe asks the guard's status and then the database itself.
 func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Observation) {
@@ -89,12 +95,12 @@ func observe(ctx context.Context, c *server.Client, o *driver.Observation, verif
 }
 
 func observeStandbys(ctx context.Context, c *server.Client, o *driver.Observation) error {
-	awaited, err := c.Row(ctx, awaitedQuery)
+	waitsFor, err := awaited(ctx, c)
 	if err != nil {
 		return err
 	}
-	if slices.Contains(o.HeldSyncSet, awaited["cluster"]) {
-		o.Acknowledges = []string{awaited["cluster"]}
+	if slices.Contains(o.HeldSyncSet, waitsFor) {
+		o.Acknowledges = []string{waitsFor}
 	}
 	standbys, err := c.Rows(ctx, standbysQuery)
 	for _, standby := range standbys {

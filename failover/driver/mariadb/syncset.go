@@ -62,9 +62,9 @@ func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
 	}) {
 		return fmt.Errorf("no standby receives the log of this primary within %d transactions: one must follow and catch up first", caughtUpTransactions)
 	}
-	var before server.Row
+	var before string
 	if err := d.ask(ctx, g.Call.Dataset, g.Address, func(c *server.Client) (err error) {
-		before, err = c.Row(ctx, awaitedQuery)
+		before, err = awaited(ctx, c)
 		return err
 	}); err != nil {
 		return err
@@ -76,7 +76,7 @@ func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
 	if err == nil {
 		return g.WaitFor(ctx, standby, true)
 	}
-	if before != nil {
+	if before != "" {
 		return err // commits have waited for a standby so far, and only the hub may end that
 	}
 	// Nothing has relied on the standby yet, and writes must not wait for one that does not come.
@@ -111,8 +111,8 @@ func (d *Driver) confirm(ctx context.Context, g *guardclient.Copy, standby strin
 		return fmt.Errorf("%s did not confirm a write: %w", standby, err)
 	}
 	// A primary that has restarted meanwhile has answered without waiting.
-	awaited, err := c.Row(ctx, awaitedQuery)
-	if err == nil && awaited["cluster"] != standby {
+	waitsFor, err := awaited(ctx, c)
+	if err == nil && waitsFor != standby {
 		err = fmt.Errorf("the primary does not wait for %s", standby)
 	}
 	return err

@@ -104,7 +104,7 @@ type unversioned struct {
 }
 
 func (c clone) readUnversioned(ctx context.Context) (u unversioned, err error) {
-	row, err := c.source.Row(ctx, "SHOW GLOBAL STATUS LIKE 'Com_rename_table'")
+	row, err := c.source.Status(ctx, "Com_rename_table")
 	if err == nil {
 		u.renames = row.Int("Value")
 		u.views, err = undumpableViews(ctx, c.source)

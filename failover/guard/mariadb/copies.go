@@ -36,8 +36,12 @@ var schema = []string{
 	"GRANT SLAVE MONITOR, BINLOG ADMIN, CONNECTION ADMIN ON *.* TO " + server.MonitorUser,
 	"GRANT SELECT, INSERT, DELETE ON tripod.* TO " + server.MonitorUser,
 	"GRANT REPLICATION SLAVE, BINLOG MONITOR, BINLOG ADMIN, CONNECTION ADMIN, SELECT, SHOW VIEW, TRIGGER, EVENT ON *.* TO " + server.ReplicationUser,
-	"GRANT INSERT, DELETE ON tripod.standbys TO " + server.ReplicationUser,
+	grantReports,
 }
+
+// grantReports lets standbys write to tripod.standbys. A grant on the table alone would be looked up
+// under the lock that an account statement holds while it waits for the standby.
+const grantReports = "GRANT INSERT, DELETE ON tripod.* TO " + server.ReplicationUser
 
 // Form makes the first copy, in a domain of its own. The application's database gets the character
 // set and the collation of the options.

@@ -2,7 +2,6 @@ package mariadb
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -13,27 +12,30 @@ import (
 
 // endEndlessWaits looks at a primary whose commits wait, for the two cases in which the standby
 // could never acknowledge them.
-func (p *place) endEndlessWaits(ctx context.Context, d *daemon) error {
-	waiting, err := d.Row(ctx, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_wait_sessions'")
+func (p *place) endEndlessWaits(ctx context.Context, l *life) error {
+	waiting, err := l.Status(ctx, "Rpl_semi_sync_master_wait_sessions")
 	if err != nil || waiting.Int("Value") == 0 {
 		return err
 	}
-	return errors.Join(p.acknowledgeReceived(ctx, d.Client), restartForClone(ctx, d))
+	if err := p.acknowledgeReceived(ctx, l.Client); err != nil || l.gate.Load() != nil {
+		return err // behind the gate no client holds a lock
+	}
+	return restartForClone(ctx, l.daemon)
 }
 
 // cloningLock, followed by the MD5 of a cluster's name, is a named lock that a guard holds on its
 // source while it clones. The name of a lock has 64 characters at most.
 const cloningLock = "tripod.cloning."
 
-// restartForClone resolves a deadlock: a schema change waits for the standby and holds its locks,
-// and the dump for that standby's clone waits for these locks. Ending the wait would answer the
+// restartForClone resolves a deadlock: a schema or account change waits for the standby and holds its
+// locks, and the dump for that standby's clone waits for these locks. Ending the wait would answer the
 // client too early. A restart answers nobody: the guard starts the primary again, and keeps clients
 // out until the standby has caught up.
 func restartForClone(ctx context.Context, d *daemon) error {
 	const blockedSeconds = 10
 	blocked, err := d.Row(ctx, `SELECT cluster, info FROM tripod.awaited, information_schema.PROCESSLIST
 		WHERE IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))) AND user = ? AND command = 'Query' AND time >= ?
-		AND (state LIKE 'Waiting for %' OR state = 'checking permissions')`, cloningLock, server.ReplicationUser, blockedSeconds)
+		AND coalesce(state, '') NOT IN ('Sending data', 'Writing to net')`, cloningLock, server.ReplicationUser, blockedSeconds)
 	if blocked != nil {
 		slog.Warn("primary restarts because a commit that waits for the standby blocks that standby's clone", "standby", blocked["cluster"], "blocked", blocked["info"])
 		d.child.Signal(syscall.SIGKILL)

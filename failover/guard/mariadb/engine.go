@@ -106,12 +106,20 @@ func (e *engine) arrange(domain uint32, options map[string]string) ([]string, er
 	return append(args, network...), errors.Join(err, os.RemoveAll(e.data(unused)))
 }
 
-// prepareSystemTables upgrades them if the binaries are newer, and fills in the time zones.
+// prepareSystemTables upgrades them if the binaries or the guard are newer, and fills in the time zones.
 func (e *engine) prepareSystemTables(ctx context.Context, d *daemon, upgrade bool) error {
 	if upgrade {
 		if err := e.upgrade(ctx); err != nil {
 			return err
 		}
+	}
+	// Release 7db1377 formed datasets without this grant.
+	granted, err := d.Row(ctx, "SELECT 1 FROM mysql.db WHERE user = ? AND db = 'tripod'", server.ReplicationUser)
+	if err == nil && granted == nil {
+		err = d.Exec(ctx, grantReports)
+	}
+	if err != nil {
+		return err
 	}
 	// A copy works without time zones, and the preflight check TimeZones reports their absence.
 	if err := e.loadTimeZones(ctx, d.Client); err != nil {
@@ -192,7 +200,7 @@ func (e *engine) acceptWrites(ctx context.Context, l *life) error {
 		return err
 	}
 	e.beside(l, func(ctx context.Context) {
-		keepUp(ctx, lookEvery, "end waits that would last forever", func() error { return e.endEndlessWaits(ctx, l.daemon) })
+		keepUp(ctx, lookEvery, "end waits that would last forever", func() error { return e.endEndlessWaits(ctx, l) })
 	})
 	events := &eventKeeper{place: e.place, db: l.Client, scheduler: !strings.EqualFold(e.options.started["event_scheduler"], "OFF")}
 	l.stopEvents = e.beside(l, func(ctx context.Context) {

@@ -94,7 +94,8 @@ func (f *follower) report(ctx context.Context) error {
 		return err
 	}
 	f.reported, f.at = held, time.Now()
-	return f.primary.Exec(ctx, "REPLACE INTO tripod.standbys VALUES (?, ?, UTC_TIMESTAMP(6))", f.Cluster, held)
+	// Without the columns' names the statement would take the lock that grantReports avoids.
+	return f.primary.Exec(ctx, "REPLACE INTO tripod.standbys (cluster, received, at) VALUES (?, ?, UTC_TIMESTAMP(6))", f.Cluster, held)
 }
 
 // connect changes the account, the offer of confirmations and the flushing of the relay log together,

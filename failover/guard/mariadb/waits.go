@@ -91,7 +91,7 @@ const paused = -1
 func newEarlyAnswers() *earlyAnswers { return &earlyAnswers{grown: make(chan struct{}, 1)} }
 
 func unconfirmed(ctx context.Context, c *server.Client) (int64, error) {
-	row, err := c.Row(ctx, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_no_tx'")
+	row, err := c.Status(ctx, "Rpl_semi_sync_master_no_tx")
 	return row.Int("Value"), err
 }
 

@@ -210,6 +210,12 @@ func (c *Client) State(ctx context.Context) (State, error) {
 	return State{Writable: writable(row["read_only"]), History: history}, err
 }
 
+// Status returns the row of a status variable, with its Value. It never reads information_schema.GLOBAL_STATUS: that
+// takes the lock which an account statement holds while it waits for the standby.
+func (c *Client) Status(ctx context.Context, name string) (Row, error) {
+	return c.Row(ctx, "SHOW GLOBAL STATUS LIKE ?", name)
+}
+
 // Writable is true if clients may write.
 func (c *Client) Writable(ctx context.Context) (bool, error) {
 	row, err := c.Row(ctx, "SELECT @@read_only AS read_only")
