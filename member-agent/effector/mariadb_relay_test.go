@@ -55,7 +55,7 @@ func (f *mariadbs) awaitClone(name string) {
 }
 
 // The clone is made while commits wait for this standby, from a primary with views that
-// mariadb-dump fails on.
+// mariadb-dump fails on, and with FLOAT values that it rounds.
 func TestMariaDBClonesAStandbyThatCannotApplyATransaction(t *testing.T) {
 	t.Parallel()
 	f := formedMariaDBs(t)
@@ -64,7 +64,10 @@ func TestMariaDBClonesAStandbyThatCannotApplyATransaction(t *testing.T) {
 		"CREATE FUNCTION ledger.twice (n int) RETURNS int DETERMINISTIC RETURN 2 * n",
 		"CREATE SQL SECURITY INVOKER VIEW ledger.calls AS SELECT ledger.twice(a) AS n FROM ledger.c",
 		"CREATE VIEW ledger.above AS SELECT n + 2 AS n FROM ledger.calls",
-		"CREATE SEQUENCE ledger.numbers", "CREATE TABLE ledger.numbered (id int DEFAULT nextval(ledger.numbers))", "INSERT INTO ledger.numbered VALUES ()"))
+		"CREATE SEQUENCE ledger.numbers", "CREATE TABLE ledger.numbered (id int DEFAULT nextval(ledger.numbers))", "INSERT INTO ledger.numbered VALUES ()",
+		"CREATE TABLE ledger.`rates ü` (rate float, twice float AS (2 * rate / 4), fixed float(12, 2)) WITH SYSTEM VERSIONING",
+		"INSERT INTO ledger.`rates ü` (rate, fixed) VALUES (16777215, 1234567.89), (1234567.9, 0.1), (-3.40282346e38, NULL), (1.2345678e-30, 0)",
+		"CREATE VIEW ledger.rates AS SELECT rate FROM ledger.`rates ü`"))
 	must(t, f.root("north-1").All(t.Context(), "SET STATEMENT sql_log_bin = 0 FOR CREATE USER local_only", "ALTER USER local_only IDENTIFIED BY 'x'"))
 	f.waitState("north-2", "Copying")
 	answer := f.stuck("north-1", "")
@@ -74,7 +77,8 @@ func TestMariaDBClonesAStandbyThatCannotApplyATransaction(t *testing.T) {
 	must(t, f.client("north-1").Exec(t.Context(), "ALTER TABLE ledger.c ADD b int"))
 	f.transfers("north-1", 1)
 	f.agree("north-1", "north-2")
-	for _, query := range []string{"SELECT count(*) FROM mysql.user WHERE user = 'local_only'", "SELECT n FROM ledger.above", "SELECT hex(text) FROM ledger.`stale ü.v`",
+	for _, query := range []string{"SELECT count(*) FROM mysql.user WHERE user = 'local_only'", "SELECT n FROM ledger.above",
+		"SELECT group_concat(concat_ws(' ', CAST(rate AS DOUBLE), CAST(fixed AS DOUBLE)) ORDER BY rate) FROM ledger.`rates ü`", "SELECT hex(text) FROM ledger.`stale ü.v`",
 		`SELECT group_concat(concat_ws('|', table_name, view_definition, check_option, is_updatable, definer, security_type, collation_connection, algorithm)
 			ORDER BY table_name) FROM information_schema.VIEWS WHERE table_schema = 'ledger'`} {
 		if want, got := f.value("north-1", query), f.value("north-2", query); got != want || strings.HasPrefix(want, "Error") {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver/mariadb/gtid"
 	"tripod.dev/tripod/failover/driver/mariadb/server"
+	"tripod.dev/tripod/failover/guard/mariadb/internal/dumpproxy"
 	"tripod.dev/tripod/failover/guard/process"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -68,19 +70,15 @@ func (c clone) fill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	dump, err := c.dump(before.views)
-	if err == nil {
-		err = c.load(ctx, dump)
-	}
-	if err != nil {
+	if err := c.loadDump(ctx, before); err != nil {
 		return err
 	}
 	after, err := c.readUnversioned(ctx)
 	if err != nil {
 		return err
 	}
-	if before.renames != after.renames || !slices.Equal(before.views, after.views) {
-		return errors.New("a table was renamed or a view was changed during the dump, so the clone is repeated")
+	if before.renames != after.renames || !slices.Equal(before.views, after.views) || !maps.EqualFunc(before.floats, after.floats, slices.Equal) {
+		return errors.New("a table was renamed, or a view or a FLOAT column was changed during the dump, so the clone is repeated")
 	}
 	if err := c.createViews(ctx, before.views); err != nil {
 		return err
@@ -101,6 +99,7 @@ type unversioned struct {
 	// renames counts RENAME TABLE statements: two tables that swap names would be swapped twice.
 	renames int64
 	views   []view
+	floats  dumpproxy.Columns
 }
 
 func (c clone) readUnversioned(ctx context.Context) (u unversioned, err error) {
@@ -109,26 +108,75 @@ func (c clone) readUnversioned(ctx context.Context) (u unversioned, err error) {
 		u.renames = row.Int("Value")
 		u.views, err = undumpableViews(ctx, c.source)
 	}
+	if err == nil {
+		u.floats, err = floatColumns(ctx, c.source)
+	}
 	if err != nil {
 		return u, fmt.Errorf("read the source's schema: %w", err)
 	}
 	return u, nil
 }
 
-func (c clone) dump(without []view) (process.Spec, error) {
-	host, port, err := net.SplitHostPort(c.login.Address)
+// floatColumns lists the stored FLOAT columns. Those with a scale are printed with all its digits anyway.
+func floatColumns(ctx context.Context, source *server.Client) (dumpproxy.Columns, error) {
+	tables, err := source.Rows(ctx, "SELECT table_schema AS db, table_name AS name"+server.UserTables+" AND engine NOT IN ('MRG_MyISAM', 'FEDERATED')")
 	if err != nil {
-		return process.Spec{}, fmt.Errorf("the source's address: %w", err)
+		return nil, err
 	}
-	dump := c.tool("bin/mariadb-dump", "--protocol=tcp", "--host="+host, "--port="+port, "--ssl", "--skip-ssl-verify-server-cert", "--user="+c.login.User,
+	dumped := map[string]bool{}
+	for _, table := range tables {
+		dumped[server.Quote(table["db"], table["name"])] = true
+	}
+	columns, err := source.Rows(ctx, `SELECT table_schema AS db, table_name AS name, column_name FROM information_schema.COLUMNS
+		WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
+		AND data_type = 'float' AND numeric_scale IS NULL AND is_generated = 'NEVER' ORDER BY ordinal_position`)
+	floats := dumpproxy.Columns{}
+	for _, column := range columns {
+		if table := server.Quote(column["db"], column["name"]); dumped[table] {
+			floats[table] = append(floats[table], server.Quote(column["column_name"]))
+		}
+	}
+	return floats, err
+}
+
+// loadDump loads a dump of the source, without the views that the dump would fail on.
+func (c clone) loadDump(ctx context.Context, schema unversioned) error {
+	dump := c.tool("bin/mariadb-dump", "--user="+c.login.User,
 		"--all-databases", "--single-transaction", "--master-data=1", "--gtid", "--routines", "--events", "--hex-blob", "--dump-history",
 		"--max-allowed-packet=1G", "--ignore-table=mysql.gtid_slave_pos",
 		"--skip-add-locks") // LOCK TABLES would leave out the sequence of a column with DEFAULT nextval()
-	for _, v := range without {
+	for _, v := range schema.views {
 		dump.Args = append(dump.Args, "--ignore-table="+v.database+"."+v.name)
 	}
 	dump.Env = append(dump.Env, "MYSQL_PWD="+c.login.Password)
-	return dump, nil
+	if len(schema.floats) > 0 {
+		return c.loadThroughProxy(ctx, dump, schema.floats)
+	}
+	host, port, err := net.SplitHostPort(c.login.Address)
+	if err != nil {
+		return fmt.Errorf("the source's address: %w", err)
+	}
+	dump.Args = append(dump.Args, "--protocol=tcp", "--host="+host, "--port="+port, "--ssl", "--skip-ssl-verify-server-cert")
+	return c.load(ctx, dump)
+}
+
+func (c clone) loadThroughProxy(ctx context.Context, dump process.Spec, floats dumpproxy.Columns) error {
+	socket := c.Volume.Path("run", "dump.sock")
+	if err := os.RemoveAll(socket); err != nil {
+		return err
+	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "unix", socket)
+	if err != nil {
+		return err
+	}
+	relayed := make(chan error, 1)
+	go func() { relayed <- dumpproxy.Serve(ctx, listener, c.login.Address, floats) }()
+	dump.Args = append(dump.Args, "--protocol=socket", "--socket="+socket, "--skip-ssl")
+	if err = c.own(socket); err == nil {
+		err = c.load(ctx, dump)
+	}
+	_ = listener.Close() // the dump may have failed before it connected
+	return errors.Join(err, <-relayed)
 }
 
 // converge makes tables without transactions consistent. The dump has read them later than its

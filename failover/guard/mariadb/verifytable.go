@@ -80,6 +80,8 @@ func (t *tableDefinition) selectAll() string {
 	for i, c := range t.columns {
 		if values[i] = server.Quote(c.name); largeType.MatchString(c.dataType) {
 			values[i] = "SHA1(" + values[i] + ")"
+		} else if c.dataType == "float" { // MariaDB prints only six digits of it
+			values[i] = "CAST(" + values[i] + " AS DOUBLE)"
 		}
 	}
 	return "SELECT " + strings.Join(values, ", ") + " FROM " + t.name
