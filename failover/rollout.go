@@ -100,6 +100,9 @@ func (p rollout) begin(next string) string {
 	if name := p.copies().laggard(p.was); name != "" {
 		return fmt.Sprintf("that waits until every copy is level (%s); to restart a copy now, delete its pod", narrator(p).of(name))
 	}
+	if why := p.copies().collationHalt(p.was); why != "" {
+		return why
+	}
 	if p.Now.Sub(r.Since.Time).Abs() < rolloutSettles {
 		return "that begins when the change has reached every cluster"
 	}

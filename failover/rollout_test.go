@@ -16,9 +16,10 @@ type rolling struct {
 	down     map[string]int // beats until the copy is back
 	restart  int            // beats that a restart takes
 	deaf     bool           // replicas hear no new sync set
-	oldGuard bool           // the check Guard fails for outdated copies
 	deeds    []string
-	copyIDs  map[string]string
+	// checks returns the checks that a copy reports, and may be nil.
+	checks  func(cluster string) []CopyCheck
+	copyIDs map[string]string
 }
 
 func newRolling(w *world) *rolling {
@@ -52,8 +53,8 @@ func (r *rolling) play() string {
 				if o.CopyID = r.copyIDs[m.Cluster]; r.outdated[m.Cluster] {
 					o.Outdated = "a new image"
 				}
-				if r.outdated[m.Cluster] && r.oldGuard {
-					o.Checks = []CopyCheck{{Name: traits.GuardCheck, Problem: "verify the replicas first", Advisory: true}}
+				if r.checks != nil {
+					o.Checks = r.checks(m.Cluster)
 				}
 			})
 			if r.down[m.Cluster] <= 0 {
@@ -92,8 +93,11 @@ func TestARollout(t *testing.T) {
 			"RESTART north-2, CLOSE north-1, RESTART north-1", ""},
 		"leaves the move to a person under Manual": {func(r *rolling) { r.app().Spec.Failover.WithinRegion = v1alpha1.FailoverManual },
 			"RESTART south-1, RESTART north-2", "tripodctl switchover pay/ledger"},
-		"does not move a primary whose guard fails its check": {func(r *rolling) { r.oldGuard = true },
-			"RESTART south-1, RESTART north-2", "verify the replicas first"},
+		"does not move a primary whose guard fails its check": {func(r *rolling) {
+			r.checks = func(string) []CopyCheck {
+				return []CopyCheck{{Name: traits.GuardCheck, Problem: "verify the replicas first", Advisory: true}}
+			}
+		}, "RESTART south-1, RESTART north-2", "verify the replicas first"},
 		"does not repeat a switchover that returned": {func(r *rolling) {
 			answer := r.answer
 			r.answer = func(c Command) (Result, bool) { result, _ := answer(c); return result, c.Verb != VerbCatchUp }

@@ -102,6 +102,9 @@ func weigh(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v1
 		} else if why != "" {
 			return c, why
 		}
+		if why := s.copies().collationMismatch(d, name); why != "" {
+			return c, why
+		}
 		if why := s.copies().incomplete(d, name); why != "" {
 			return c, why
 		}

@@ -24,6 +24,27 @@ groups:
     labels: {severity: info}
     annotations:
       summary: "{{ $labels.check }} fails for {{ $labels.namespace }}/{{ $labels.application }} in {{ $labels.target }}."
+  - alert: TripodWALArchivingFailing
+    expr: max by (namespace, application, target) (tripod_preflight_result{check="WALArchiving"}) >= 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: WAL of {{ $labels.namespace }}/{{ $labels.application }} is not archived in {{ $labels.target }}, so it fills the volume and point-in-time recovery falls behind.
+      runbook: docs/databases.md#archive-and-restore
+  - alert: TripodDatabaseVolumeNearlyFull
+    expr: max by (namespace, application, target) (tripod_preflight_result{check="Room"}) == 2
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A data, WAL or tablespace volume of {{ $labels.namespace }}/{{ $labels.application }} in {{ $labels.target }} is nearly full.
+      runbook: docs/databases.md#separate-volumes
+  - alert: TripodCollationVersionMismatch
+    expr: max by (namespace, application, target) (tripod_preflight_result{check="Collation"}) == 2
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The image of {{ $labels.namespace }}/{{ $labels.application }} in {{ $labels.target }} has other collation versions than those that built its indexes.
+      runbook: docs/databases.md#collation-versions
   - alert: TripodPlanNotReady
     expr: max by (plan) (tripod_plan_ready) == 0
     for: 5m

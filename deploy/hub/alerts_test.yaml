@@ -29,6 +29,33 @@ tests:
     exp_samples: [{labels: '{namespace="pay",application="ledger",check="DNS",target="b"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_preflight_result{namespace="pay",application="ledger",check="WALArchiving",target="a"}', values: '0+0x14 1+0x10'}
+  - {series: 'tripod_preflight_result{namespace="pay",application="ledger",check="DNS",target="b"}', values: '2+0x30'}
+  promql_expr_test:
+  - {eval_time: 14m, expr: 'ALERTS{alertname="TripodWALArchivingFailing"}', exp_samples: []}
+  - eval_time: 25m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodWALArchivingFailing", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",target="a"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_preflight_result{namespace="pay",application="ledger",check="Room",target="a"}', values: '1+0x14 2+0x5'}
+  - {series: 'tripod_preflight_result{namespace="pay",application="ledger",check="DNS",target="b"}', values: '2+0x30'}
+  promql_expr_test:
+  - {eval_time: 14m, expr: 'ALERTS{alertname="TripodDatabaseVolumeNearlyFull"}', exp_samples: []}
+  - eval_time: 20m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodDatabaseVolumeNearlyFull", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",target="a"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_preflight_result{namespace="pay",application="ledger",check="Collation",target="a"}', values: '1+0x14 2+0x5'}
+  - {series: 'tripod_preflight_result{namespace="pay",application="ledger",check="DNS",target="b"}', values: '2+0x30'}
+  promql_expr_test:
+  - {eval_time: 14m, expr: 'ALERTS{alertname="TripodCollationVersionMismatch"}', exp_samples: []}
+  - eval_time: 20m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodCollationVersionMismatch", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger",target="a"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_plan_ready{plan="city"}', values: '1+0x9 0+0x5'}
   promql_expr_test:
   - {eval_time: 9m, expr: 'ALERTS{alertname="TripodPlanNotReady"}', exp_samples: []}
