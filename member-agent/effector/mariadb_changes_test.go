@@ -98,7 +98,7 @@ func TestMariaDBHasItsCollationTimeZonesAndEventsOnEveryPrimary(t *testing.T) {
 			t.Errorf("%s answers %q to %s, want %q", query[0], got, query[1], want)
 		}
 	}
-	for _, check := range []string{"Settings", "Guard", "Room", "Credentials", "Connections", "Version", "TimeZones", "Engines", "Collation", "Events"} {
+	for _, check := range []string{"Settings", "Guard", "Room", "Credentials", "Connections", "Version", "TimeZones", "Engines", "DefaultCollation", "Events"} {
 		f.awaitCheck("north-2", check, "")
 	}
 }
@@ -119,7 +119,7 @@ func TestMariaDBValidatesParametersAndRestartsAStandbyForThem(t *testing.T) {
 	f.setParameters(map[string]string{"collation_server": "utf8mb4_bin", "sql_mode": "ANSI_QUOTES,NO_BACKSLASH_ESCAPES"})
 	f.awaitCheck("north-2", "Settings", "")
 	f.must("north-2", agentv1.Verb_VERB_RESTART, nil)
-	f.awaitCheck("north-2", "Collation", "collation_server: ledger.")
+	f.awaitCheck("north-2", "DefaultCollation", "collation_server: ledger.")
 	f.until("north-2", "the standby is up to date", func(o *agentv1.DatasetObservation) bool { return o.GetState() == "Streaming" && o.GetOutdated() == "" })
 	f.switchOver("north-1", "north-2")
 	f.transfers("north-2", 1)

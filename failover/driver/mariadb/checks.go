@@ -137,7 +137,7 @@ func versionCheck(text string) driver.Check {
 	return driver.Check{Name: "Version"}
 }
 
-// schemaChecks are Engines, Collation and Events. None of them holds up a promotion.
+// schemaChecks are Engines, DefaultCollation and Events. None of them holds up a promotion.
 func schemaChecks(ctx context.Context, c *server.Client, options map[string]string, primary bool) ([]driver.Check, error) {
 	var checks []driver.Check
 	for _, s := range []struct {
@@ -146,7 +146,7 @@ func schemaChecks(ctx context.Context, c *server.Client, options map[string]stri
 	}{
 		{"Engines", "SELECT concat(table_schema, '.', table_name) AS name" + server.UserTables + " AND engine <> 'InnoDB'",
 			"only InnoDB tables are protected, and these are not: %s. Run ALTER TABLE ... ENGINE = InnoDB on the primary", nil},
-		{"Collation", `SELECT schema_name AS name FROM information_schema.SCHEMATA WHERE ? AND default_collation_name <> @@GLOBAL.collation_server
+		{"DefaultCollation", `SELECT schema_name AS name FROM information_schema.SCHEMATA WHERE ? AND default_collation_name <> @@GLOBAL.collation_server
 			AND schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'tripod')`,
 			"new tables in these databases do not get the parameter collation_server: %s. Run ALTER DATABASE ... COLLATE on the primary", []any{options["collation_server"] != ""}},
 		{"Events", "SELECT concat(db, '.', name) AS name FROM mysql.event WHERE ? AND status = 'SLAVESIDE_DISABLED'",
