@@ -78,8 +78,12 @@ func printBackups(w io.Writer, policies []v1alpha1.BackupPolicy, each bool, now 
 		fmt.Fprintln(table, "\nBACKUP\tPHASE\tBEGUN (UTC)\tEXPIRES IN\tTAKEN IN\tSTORE\tCHECKED IN\tMESSAGE")
 		for _, p := range policies {
 			for _, b := range slices.Backward(p.Status.Backups) {
+				expires := "retained"
+				if b.ExpiresAt.After(now) {
+					expires = duration.HumanDuration(b.ExpiresAt.Sub(now))
+				}
 				fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", b.Name, b.Phase, b.StartedAt.UTC().Format(time.DateTime),
-					duration.HumanDuration(b.ExpiresAt.Sub(now)), b.Cluster, b.Store, cmp.Or(b.CheckedIn, "-"), oneLine(b.Message))
+					expires, b.Cluster, b.Store, cmp.Or(b.CheckedIn, "-"), oneLine(b.Message))
 			}
 		}
 	}

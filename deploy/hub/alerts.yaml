@@ -225,6 +225,13 @@ groups:
     annotations:
       summary: The stores of policy {{ $labels.namespace }}/{{ $labels.policy }} are not in different centers, available and locked.
       runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
+  - alert: TripodBackupRetained
+    expr: max by (namespace, application, policy, store) (tripod_backup_retained) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: An expired backup of {{ $labels.namespace }}/{{ $labels.application }} stays in store {{ $labels.store }}, because no newer one is good or a run needs it.
+      runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
   - alert: TripodBackupsFail
     expr: max by (namespace, application, policy, store) (tripod_backup_store_failures) > 1
     labels: {severity: warning}

@@ -113,7 +113,8 @@ rules:
 {{- else if eq $feature "backups"}}
 # Velero's work, and the lock of its stores. Who may order a restore has Velero's own rights.
 - {apiGroups: [velero.io], resources: [backups, restores], verbs: [create]}
-- {apiGroups: [velero.io], resources: [backupstoragelocations], verbs: [patch]}
+# Tripod, not Velero's TTL, decides when a backup expires.
+- {apiGroups: [velero.io], resources: [backups, backupstoragelocations], verbs: [patch]}
 - {apiGroups: [""], resources: [configmaps], verbs: [create]}
 # The namespace in which a backup is checked, and the fence of an application that moves by restore.
 - {apiGroups: [""], resources: [namespaces, pods, resourcequotas], verbs: [create, delete]}
