@@ -153,7 +153,7 @@ RELEASE ?= $(shell git rev-parse --short=7 HEAD)
 
 .PHONY: release-surface
 release-surface: programs ## Write down in test/released/RELEASE what this commit lets others rely on (docs/checklists/release.md)
-	TRIPOD_PROGRAMS=$(CURDIR)/bin TRIPOD_RELEASE_FOLDER=$(CURDIR)/test/released/$(RELEASE) $(GO) test -count 1 -run '^TestReleased' ./cmd/... ./failover/... ./hub ./member-agent/... ./test/released/...
+	TRIPOD_PROGRAMS=$(CURDIR)/bin TRIPOD_RELEASE_FOLDER=$(CURDIR)/test/released/$(RELEASE) $(GO) test -count 1 -run '^TestReleased' ./backup/... ./cmd/... ./failover/... ./hub/... ./member-agent/... ./test/released/...
 
 .PHONY: scenarios
 scenarios: deps build clients velero ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -56,6 +57,7 @@ func (u *upgrade) play() {
 	measured(t, u.clients)
 	u.works("the release runs")
 	u.operatedBy(u.next)
+	level := u.level()
 	began := traffic.Monotonic()
 
 	u.member("south-1", u.next)
@@ -74,7 +76,7 @@ func (u *upgrade) play() {
 	for _, c := range u.Lab.Centers() {
 		u.member(c.Name, u.next)
 	}
-	u.noWayBack("south-1")
+	u.downgrade("south-1", level)
 	for _, c := range u.Lab.Centers() {
 		u.agent(c.Name, u.next)
 	}
@@ -178,10 +180,25 @@ func (u *upgrade) agent(cluster string, v version) {
 	u.works("the agent of " + cluster + " runs " + v.programs)
 }
 
-// noWayBack waits for the new level of the command set, at which the old program refuses to run.
-func (u *upgrade) noWayBack(at string) {
+// level is the level of the hub's command set, as tripodctl prints it.
+func (u *upgrade) level() string {
+	out := must(u.t)(u.Tripodctl(u.t.Context(), "hub", "members"))
+	level := regexp.MustCompile(`level \d+`).FindString(out)
+	if level == "" {
+		u.t.Fatalf("tripodctl hub members prints no level:\n%s", out)
+	}
+	return level
+}
+
+// downgrade starts the released binary on one member of a fully upgraded hub. The binary must
+// refuse to run if the upgrade has raised the level of the command set, and must work otherwise.
+func (u *upgrade) downgrade(at, releasedLevel string) {
 	u.awaitOutput(u.t, "waits:", false, "hub", "members")
-	saysError(u.t, u.replaceMember(at, u.old), "install the tripod-hub that the other members run")
+	if u.level() == releasedLevel {
+		u.member(at, u.old)
+	} else {
+		saysError(u.t, u.replaceMember(at, u.old), "install the tripod-hub that the other members run")
+	}
 	u.member(at, u.next)
 }
 
