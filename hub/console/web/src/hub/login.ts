@@ -11,6 +11,7 @@ type Begun = { issuer: string; state: string; verifier: string; page: string };
 
 const newFor = 5000;
 const renewAgainAfter = 3000;
+const revokeTimeout = 3000;
 
 export const person = signal<{ username: string; groups?: string[] } | undefined>(undefined);
 /** Why nobody is signed in. */
@@ -54,7 +55,8 @@ export async function signInWith(login: Login): Promise<void> {
 
 export async function beginSignIn(issuer: string): Promise<void> {
   const begun: Begun = { issuer, state: chance(), verifier: chance(), page: location.hash };
-  const { address } = await request<{ address: string }>("/console/authorize", { body: begun, prefix: "" });
+  const body = { ...begun, reauthenticate: localStorage.getItem("signedOut") !== null };
+  const { address } = await request<{ address: string }>("/console/authorize", { body, prefix: "" });
   sessionStorage.setItem("begun", JSON.stringify(begun));
   location.assign(address);
 }
@@ -70,10 +72,27 @@ async function finishSignIn(): Promise<Login | undefined> {
   }
   if (!answer.has("code")) throw new Error(answer.get("error_description") ?? answer.get("error") ?? "no code");
   location.replace(begun.page || "#/");
-  return { issuer: begun.issuer, ...(await request<Login>("/console/token", { body: { ...begun, code: answer.get("code") }, prefix: "" })) };
+  const tokens = await request<Login>("/console/token", { body: { ...begun, code: answer.get("code") }, prefix: "" });
+  localStorage.removeItem("signedOut");
+  return { issuer: begun.issuer, ...tokens };
 }
 
-export function signOut(): void {
+/** Revokes the refresh token, and makes the next sign-in in this browser ask for credentials. */
+export async function signOut(): Promise<void> {
+  localStorage.setItem("signedOut", "true");
+  sessionStorage.removeItem("login");
+  const revoke = async () => {
+    await renewing; // A renewal in flight replaces the refresh token.
+    clearTimeout(renewal);
+    const { issuer, refreshToken } = kept.login;
+    if (refreshToken) await request("/console/revoke", { body: { issuer, refreshToken } });
+  };
+  // An unreachable directory must not keep the person signed in.
+  await Promise.race([revoke().catch(() => undefined), pause(revokeTimeout)]);
+  forgetLogin();
+}
+
+function forgetLogin(): void {
   sessionStorage.removeItem("login");
   location.reload();
 }
@@ -125,6 +144,6 @@ function renew(): Promise<void> {
 onRefusedBearer.mend = async (refused) => {
   if (refused !== bearer.peek()) return true;
   if (kept.login.refreshToken && Date.now() - kept.at > newFor) return renew().then(() => true);
-  if (person.peek() && !doors.peek().kubeconfig) signOut();
+  if (person.peek() && !doors.peek().kubeconfig) forgetLogin();
   return false;
 };

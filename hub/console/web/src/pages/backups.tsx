@@ -41,7 +41,7 @@ export function Backups({ policy, row }: { policy: BackupPolicy; row: Applicatio
   };
   const columns: Column<Backup>[] = [
     [t("Backup", "备份"), (backup) => backup.name],
-    [t("State", "状态"), (backup) => [<State of={backupHealth(backup)} />, backup.phase !== "Good" && <Said text={backup.message} />]],
+    [t("State", "状态"), (backup) => [<State of={backupHealth(backup)} />, backup.message && <Said text={backup.message} />]],
     [t("Taken", "备份时间"), (backup) => <time>{moment(backup.startedAt)}</time>],
     [t("Store", "存储"), (backup) => <span class="name">{backup.store}</span>],
     [t("Kept until", "保留至"), (backup) => <time>{moment(backup.expiresAt)}</time>],
