@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/guardclient"
 	"tripod.dev/tripod/failover/internal/pginspection"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -81,14 +82,14 @@ const noSenders = "too few log senders are free for a standby to return: end bac
 func (d *dialer) credentialsCheck(ctx context.Context, set driver.Dataset, primary string) driver.Check {
 	c := driver.Check{Name: "Credentials"}
 	for _, as := range []login{asSender, asMonitor} {
-		passwords, err := d.passwords(ctx, set, as.key)
+		passwords, err := d.passwords.Read(ctx, d.secrets, set, as.key)
 		if err != nil {
 			c.Problem = err.Error()
 			return c
 		}
 		conn, err := as.open(ctx, primary, passwords[0])
 		if wrongPassword(err) {
-			c.Problem = "the primary " + refusesPassword(set, as)
+			c.Problem = "the primary " + catalog.RefusesPassword(set, as.key)
 		}
 		if err != nil {
 			return c

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
@@ -16,10 +15,6 @@ import (
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 )
-
-// passwordsKept is how many values of one key of a Secret are tried. A new Secret reaches
-// the agent before it reaches the database.
-const passwordsKept = 3
 
 // login is a user and the key of its password in the credentials Secret.
 type login struct{ user, key string }
@@ -62,7 +57,7 @@ func (l login) open(ctx context.Context, address, password string) (*pgx.Conn, e
 
 // open connects with the Secret's password, or with an earlier one.
 func (d *dialer) open(ctx context.Context, set driver.Dataset, address string, as login) (*pgx.Conn, error) {
-	passwords, err := d.passwords(ctx, set, as.key)
+	passwords, err := d.passwords.Read(ctx, d.secrets, set, as.key)
 	if err != nil {
 		return nil, err
 	}
@@ -71,28 +66,10 @@ func (d *dialer) open(ctx context.Context, set driver.Dataset, address string, a
 			return conn, err
 		}
 	}
-	return nil, errors.New("the database " + refusesPassword(set, as))
-}
-
-// passwords are the values that this process has seen for a key, the present one first.
-func (d *dialer) passwords(ctx context.Context, set driver.Dataset, key string) ([]string, error) {
-	present, err := catalog.Password(ctx, d.secrets, set, key)
-	if err != nil {
-		return nil, err
-	}
-	d.seenMu.Lock()
-	defer d.seenMu.Unlock()
-	name := set.Key() + "/" + key
-	earlier := slices.DeleteFunc(slices.Clone(d.seen[name]), func(p string) bool { return p == present })
-	d.seen[name] = append([]string{present}, earlier[:min(len(earlier), passwordsKept-1)]...)
-	return d.seen[name], nil
+	return nil, errors.New("the database " + catalog.RefusesPassword(set, as.key))
 }
 
 func wrongPassword(err error) bool {
 	var refused *pgconn.PgError
 	return errors.As(err, &refused) && refused.Code == "28P01"
-}
-
-func refusesPassword(set driver.Dataset, as login) string {
-	return fmt.Sprintf("refuses the %s of Secret %s/%s in %s: give that Secret the same values in every cluster", as.key, set.Namespace, SecretName(set), set.Cluster)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/catalog"
 )
 
 // Users, keys of the credentials Secret, and the database that tripod's own
@@ -91,8 +92,7 @@ type dialer struct {
 	secrets  Secrets
 	sessions sessions
 
-	seenMu sync.Mutex
-	seen   map[string][]string // see passwords
+	passwords catalog.RecentPasswords
 }
 
 // withSession runs f on the kept connection to this copy. A connection on which

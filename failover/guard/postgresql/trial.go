@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/failover/guard/internal/vetting"
 )
 
 // trial lets PostgreSQL itself judge options, beside a database that may run. Its folder has
@@ -28,33 +29,10 @@ func (t trial) vet(ctx context.Context, wanted, last map[string]string) (accepte
 		return maps.Clone(wanted), nil
 	}
 	defer os.RemoveAll(t.folder())
-	if t.prepare() != nil || t.try(ctx, wanted, last) == nil || t.try(ctx, nil, nil) != nil {
+	if t.prepare() != nil {
 		return maps.Clone(wanted), nil
 	}
-	accepted = map[string]string{}
-	maps.Copy(accepted, last)
-	both := maps.Clone(accepted)
-	maps.Copy(both, wanted)
-	// Twice, because one setting may need another, as reserved connections need max_connections.
-	for range 2 {
-		refusal = nil
-		for _, name := range sortedKeys(both) {
-			next := maps.Clone(accepted)
-			delete(next, name)
-			if value, has := wanted[name]; has {
-				next[name] = value
-			}
-			if maps.Equal(next, accepted) {
-				continue
-			}
-			if err := t.try(ctx, next, accepted); err != nil {
-				refusal = errors.Join(refusal, fmt.Errorf("%s: %w", name, err))
-			} else {
-				accepted = next
-			}
-		}
-	}
-	return accepted, refusal
+	return vetting.Accept(wanted, last, func(options, good map[string]string) error { return t.try(ctx, options, good) })
 }
 
 func (t trial) prepare() error {
