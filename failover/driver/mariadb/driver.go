@@ -45,10 +45,21 @@ func (*Driver) Identity() driver.Identity {
 
 func (d *Driver) beginIdle(ctx context.Context, c driver.Call) (*guardclient.Copy, error) {
 	g, err := guardclient.BeginIdle(ctx, d.guards, c)
-	if err == nil {
-		g.Options = server.Options(c.Dataset.Parameters)
+	if err != nil {
+		return nil, err
 	}
-	return g, err
+	if g.Options = server.Options(c.Dataset.Parameters); g.Status.GetSettings() == nil {
+		g.Options = optionsOfEveryGuard(c.Dataset.Parameters)
+	}
+	return g, nil
+}
+
+// optionsOfEveryGuard leaves out the option with which the guard of release 7db1377 would not start.
+// Neither that guard nor a drill runs events.
+func optionsOfEveryGuard(parameters map[string]string) map[string]string {
+	options := server.Options(parameters)
+	delete(options, "event_scheduler")
+	return options
 }
 
 // Promote makes this copy the primary at the call's epoch. Of several standbys it waits for one.

@@ -17,7 +17,7 @@ func Entry() catalog.Entry {
 		New:    func(a catalog.Agent) (driver.Driver, error) { return New(a.Guards, a.Secrets), nil },
 		Check:  check,
 		Traits: traits.Set{SingleStandby: true},
-		Guard:  &catalog.Guard{SecretKeys: []string{"database", "replication-password"}, Options: server.Options},
+		Guard:  &catalog.Guard{SecretKeys: []string{"database", "replication-password"}, Options: optionsOfEveryGuard},
 	}
 }
 
