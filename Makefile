@@ -228,6 +228,20 @@ mariadb: deps ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, rest
 	newer=$$(test/mariadb/programs.sh) && $(GO) test ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -newer-mariadb $$newer && \
 		$(GO) test ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -mariadb-programs $$newer
 
+.PHONY: workload
+workload: deps module ## DDL, routines and accounts on real PostgreSQL and MariaDB under every fault, then all contents are compared; SEEDS=2 SEED=1
+	$(GO) test ./member-agent/effector -run TestWorkload -count 1 -v -timeout 0 -workload.seeds $(SEEDS) -workload.seed $(SEED)
+workload: SEEDS = 2
+workload: SEED = 1
+
+.PHONY: test-verify
+test-verify: deps module ## Replica verification on real databases: DDL, lag, a promotion, damaged pages, missing rows; TRIPOD_OLD_GUARD=BINARY adds an upgrade
+	$(GO) test ./member-agent/effector -run '^TestVerify' -count 1 -timeout 30m -v -verify
+
+.PHONY: bench-verify
+bench-verify: deps module ## Find one changed row while clients write, in both database families, a JSON line a row; MB=1024
+	$(GO) test ./member-agent/effector -run '^TestBenchVerify' -count 1 -timeout 0 -v -verify-bench $(or $(MB),1024)
+
 # The second run hides PostgreSQL 15, so that the guards find 17 on the PATH.
 .PHONY: test-postgresql
 test-postgresql: deps module ## Takeovers, a restore and a major upgrade under real guards; then the guards' tests with PostgreSQL 17
