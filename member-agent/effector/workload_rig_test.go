@@ -129,8 +129,17 @@ func (r *workloadRig) round(fault string) {
 	r.eventually("the clients' last operations end", r.run.Ended)
 	must(r.t, r.run.Wait())
 	r.awaitReplication()
+	r.poll("interrupted statements are repeated", r.repeatNonAtomic)
 	r.compare()
 	r.t.Logf("%s: %d operations were acknowledged, and all servers agree after %v", fault, r.run.Acknowledged(), time.Since(began).Round(time.Second))
+}
+
+func (r *workloadRig) repeatNonAtomic() error {
+	db := r.family.client(r.primary)
+	defer db.Close()
+	ctx, cancel := context.WithTimeout(r.t.Context(), *workloadTimeout)
+	defer cancel()
+	return r.load.RepeatNonAtomic(ctx, db)
 }
 
 // writeMore returns when n more operations were acknowledged, or when no client is left.

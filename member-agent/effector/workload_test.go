@@ -20,7 +20,7 @@ var (
 )
 
 // defaultFaults are the faults of a plain `go test`.
-var defaultFaults = []string{"failover", "switchover"}
+var defaultFaults = []string{"lagging-standby-power-loss", "failover", "switchover"}
 
 func TestWorkloadOnPostgreSQL(t *testing.T) { testWorkload(t, newPostgreSQLFamily) }
 func TestWorkloadOnMariaDB(t *testing.T)    { testWorkload(t, newMariaDBFamily) }

@@ -84,5 +84,6 @@ var MariaDB = &Dialect{
 		alter:  []string{"ALTER USER {name} IDENTIFIED BY 'secret {n}' WITH MAX_QUERIES_PER_HOUR {n}"},
 		drop:   []string{"DROP USER {name}"},
 	}},
+	nonAtomicKinds: []string{"account", "grant", "routine", "event", "table as select"},
 	storageEngines: []string{"MEMORY", "MyISAM", "Aria"},
 }

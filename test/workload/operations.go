@@ -15,6 +15,16 @@ type operation struct {
 	apply      func(*model)
 	// mayFail marks a write to a non-transactional table, which a crash may leave corrupt.
 	mayFail bool
+	// kind is that of the changed object, for the kinds that a dialect may list as non-atomic.
+	kind string
+}
+
+// ofKind sets the kind of an operation, which may be nil.
+func (op *operation) ofKind(kind string) *operation {
+	if op != nil {
+		op.kind = kind
+	}
+	return op
 }
 
 // generator chooses one client's operations from a seed and from the client's model.
@@ -42,10 +52,11 @@ func (g *generator) cycle() []func() *operation {
 	all := []func() *operation{
 		g.insert, g.insert, g.update, g.delete, g.savepoint, g.rollback, g.largeTransaction, g.temporaryTable, g.drawTicket,
 		g.createTable, g.createTableAsSelect, g.renameTable, g.truncateTable, g.dropTable, g.dropTable,
-		g.callProcedure, g.toggleTrigger, g.insertOrder, g.grant,
+		g.callProcedure, g.toggleTrigger, g.insertOrder,
+		func() *operation { return g.grant().ofKind("grant") },
 	}
 	for _, kind := range g.dialect.objects {
-		all = append(all, func() *operation { return g.changeObject(kind) })
+		all = append(all, func() *operation { return g.changeObject(kind).ofKind(kind.kind) })
 	}
 	for _, engine := range g.engines {
 		all = append(all, func() *operation { return g.writeNonTransactional(engine) })
@@ -189,7 +200,8 @@ func (g *generator) createTable() *operation {
 
 func (g *generator) createTableAsSelect() *operation {
 	name, source := g.newName("scratch"), g.anyTable()
-	return g.operation(name, func(m *model) { m.addTable(name, m.rows[source]) }, "CREATE TABLE {name} AS SELECT id, v FROM "+source)
+	return g.operation(name, func(m *model) { m.addTable(name, m.rows[source]) }, "CREATE TABLE {name} AS SELECT id, v FROM "+source).
+		ofKind("table as select")
 }
 
 // onScratchTable returns nil while the client has fewer than least scratch tables.
