@@ -38,7 +38,7 @@ type verifyBenchRow struct {
 	Met          bool    `json:"met"`
 }
 
-// TestBenchVerify changes the last row of a table on the replica, and measures four clients that
+// TestBenchVerify changes a row near the end of a table on the replica, and measures four clients that
 // write to that table as fast as they can while a verification with default settings finds the row.
 func TestBenchVerify(t *testing.T) {
 	if *verifyBenchMegabytes == 0 {
@@ -53,11 +53,13 @@ func TestBenchVerify(t *testing.T) {
 			r := newVerifyRig(t, family, parameters)
 			rows := max(2*benchWrittenRows, *verifyBenchMegabytes<<20/benchRowBytes)
 			r.loadBenchTable(rows)
-			r.changeOnReplica(map[string]string{"bench": fmt.Sprintf("note-%d.", rows)}, false)
+			// PostgreSQL adds row versions to the last page, and its full-page image would undo a change there.
+			changed := rows - 100
+			r.changeOnReplica(map[string]string{"bench": fmt.Sprintf("note-%d.", changed)}, false)
 			r.measureVerify(family+"/no-primary-key", "")
 			// MariaDB rebuilds the table on each copy from its own rows, and PostgreSQL only adds an index.
 			r.run(r.db, "ALTER TABLE bench ADD PRIMARY KEY (id)")
-			r.measureVerify(family+"/primary-key", fmt.Sprint("id = ", rows))
+			r.measureVerify(family+"/primary-key", fmt.Sprint("id = ", changed))
 		})
 	}
 }
@@ -107,6 +109,8 @@ func (r *verifyRig) measureVerify(name, key string) {
 	line, err := json.Marshal(row)
 	must(r.t, err)
 	if fmt.Printf("%s\n", line); !row.Found {
-		r.t.Errorf("the changed row was not found: %+v", report)
+		var planted int
+		must(r.t, r.superuser("north-2", false).QueryRow("SELECT count(*) FROM bench WHERE note LIKE '#%'").Scan(&planted))
+		r.t.Errorf("the replica has %d changed rows, and the report is %+v", planted, report)
 	}
 }

@@ -49,10 +49,11 @@ func TestVerifyFindsAChangedRowAndARecloneRepairsIt(t *testing.T) {
 		}
 		stop()
 
-		r.changeOnReplica(map[string]string{"keyed": "note-3217.", "keyless": "note-4321."}, false)
+		r.run(r.db, "CREATE TABLE tail AS SELECT * FROM keyed WHERE id > 500 ORDER BY id", "ALTER TABLE tail ADD PRIMARY KEY (id)")
+		r.changeOnReplica(map[string]string{"keyed": "note-3217.", "keyless": "note-4321.", "tail": "note-5000."}, false)
 		stop = r.startWorkload()
 		report := r.compare()
-		r.requireDifferences(report, map[string]string{"keyed": "id = 3217", "keyless": "contents differ"})
+		r.requireDifferences(report, map[string]string{"keyed": "id = 3217", "keyless": "contents differ", "tail": "id = 5000"})
 		stop()
 
 		for range 2 { // the second directive must not clone again
