@@ -23,14 +23,15 @@ func (f *mariadbs) unapplied(statements ...string) {
 }
 
 // A SQL client commits CREATE TABLE ... SELECT as two transactions, and the first session that opens
-// a MEMORY table logs a TRUNCATE. Either would use up the GTID of the next transaction.
+// a MEMORY table logs a TRUNCATE. Either would use up the GTID of the next transaction. The row that
+// is deleted from the MEMORY table is gone after the restart.
 func TestMariaDBAppliesEveryTransactionOfItsRelayLogAfterARestart(t *testing.T) {
 	t.Parallel()
 	f := formedMariaDBs(t)
-	must(t, f.client("north-1").Exec(t.Context(), "CREATE TABLE ledger.cache (id int PRIMARY KEY) ENGINE = MEMORY"))
+	must(t, f.client("north-1").All(t.Context(), "CREATE TABLE ledger.cache (id int PRIMARY KEY) ENGINE = MEMORY", "INSERT INTO ledger.cache VALUES (0)"))
 	f.transfers("north-1", 2)
 	f.unapplied("CREATE TABLE ledger.report AS SELECT * FROM ledger.transfer", "INSERT INTO ledger.transfer VALUES (-1)",
-		"INSERT INTO ledger.cache VALUES (1)", "INSERT INTO ledger.transfer VALUES (-2)", "CREATE TABLE ledger.last AS SELECT * FROM ledger.transfer")
+		"INSERT INTO ledger.cache VALUES (1)", "DELETE FROM ledger.cache WHERE id = 0", "INSERT INTO ledger.transfer VALUES (-2)", "CREATE TABLE ledger.last AS SELECT * FROM ledger.transfer")
 	history := f.value("north-1", "@@gtid_binlog_state")
 	f.powerOff("north-1") // so nothing can come from anywhere but the relay log
 

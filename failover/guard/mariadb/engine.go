@@ -84,7 +84,7 @@ func (e *engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	}
 	err = openMemoryTables(ctx, l.Client)
 	if err == nil && received != applied {
-		err = e.applyRelayLog(ctx, d, received)
+		err = e.applyRelayLog(ctx, d, received, s.GetPrimaryAddress() == "")
 	}
 	if err == nil {
 		err = os.RemoveAll(e.data(applyFailure))

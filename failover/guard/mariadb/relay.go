@@ -121,8 +121,14 @@ func (p *place) salvage(ctx context.Context, applied gtid.History) (gtid.ID, err
 // applyRelayLog has the running copy apply the staged relay log, which ends with last. Only the
 // applier is started, so the host that MariaDB demands is never contacted. It applies serially: the
 // parallel applier needs the events between transactions, which the staged log does not have.
-func (p *place) applyRelayLog(ctx context.Context, d *daemon, last gtid.ID) error {
-	parallel, err := d.Row(ctx, "SELECT @@slave_parallel_threads AS threads")
+//
+// The restart has emptied every MEMORY table, so the applier fails on a change to their rows. A
+// replica is then cloned again. One that is about to be promoted has no source, and skips such rows.
+func (p *place) applyRelayLog(ctx context.Context, d *daemon, last gtid.ID, promoting bool) error {
+	before, err := d.Row(ctx, "SELECT @@slave_parallel_threads AS threads, EXISTS (SELECT 1"+server.UserTables+" AND engine = 'MEMORY') AS memory")
+	if err == nil && promoting && before.Int("memory") == 1 {
+		err = d.Exec(ctx, "SET GLOBAL slave_exec_mode = IDEMPOTENT")
+	}
 	if err == nil {
 		err = d.All(ctx, "SET GLOBAL slave_parallel_threads = 0", "SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos", fmt.Sprintf(
 			"CHANGE MASTER TO MASTER_HOST = 'none.invalid', MASTER_USE_GTID = no, RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %d", stagedRelayLog, len(binlog.Magic)),
@@ -140,7 +146,7 @@ func (p *place) applyRelayLog(ctx context.Context, d *daemon, last gtid.ID) erro
 	if err := resetReplication(ctx, d.Client); err != nil {
 		return err
 	}
-	return d.Exec(ctx, "SET GLOBAL slave_parallel_threads = ?", parallel.Int("threads"))
+	return d.Exec(ctx, "SET GLOBAL slave_exec_mode = STRICT, slave_parallel_threads = ?", before.Int("threads"))
 }
 
 // openMemoryTables opens each MEMORY table in a session that is not logged. MariaDB logs a TRUNCATE
