@@ -65,9 +65,9 @@ var MariaDB = &Dialect{
 		drop:   []string{"DROP VIEW {name}"},
 	}, {
 		kind:   "routine",
-		create: []string{"CREATE FUNCTION {name}() RETURNS bigint DETERMINISTIC RETURN {n}"},
+		create: []string{"CREATE FUNCTION IF NOT EXISTS {name}() RETURNS bigint DETERMINISTIC RETURN {n}"},
 		alter:  []string{"ALTER FUNCTION {name} COMMENT '{n}'"},
-		drop:   []string{"DROP FUNCTION {name}"},
+		drop:   []string{"DROP FUNCTION IF EXISTS {name}"},
 	}, {
 		kind:   "sequence",
 		create: []string{"CREATE SEQUENCE {name} START WITH {n} COMMENT '{n}'"},
@@ -75,15 +75,16 @@ var MariaDB = &Dialect{
 	}, {
 		// Each event writes one row, however often it runs, so the database becomes quiet.
 		kind:   "event",
-		create: []string{"CREATE EVENT {name} ON SCHEDULE EVERY 1 SECOND DO INSERT IGNORE INTO {p}event_runs VALUES ({n}, 0)"},
+		create: []string{"CREATE EVENT IF NOT EXISTS {name} ON SCHEDULE EVERY 1 SECOND DO INSERT IGNORE INTO {p}event_runs VALUES ({n}, 0)"},
 		alter:  []string{"ALTER EVENT {name} DO INSERT IGNORE INTO {p}event_runs VALUES ({n}, 1)"},
-		drop:   []string{"DROP EVENT {name}"},
+		drop:   []string{"DROP EVENT IF EXISTS {name}"},
 	}, {
 		kind:   "account",
-		create: []string{"CREATE USER {name} IDENTIFIED BY 'secret {n}' WITH MAX_QUERIES_PER_HOUR {n}"},
+		create: []string{"CREATE USER IF NOT EXISTS {name} IDENTIFIED BY 'secret {n}' WITH MAX_QUERIES_PER_HOUR {n}"},
 		alter:  []string{"ALTER USER {name} IDENTIFIED BY 'secret {n}' WITH MAX_QUERIES_PER_HOUR {n}"},
-		drop:   []string{"DROP USER {name}"},
+		drop:   []string{"DROP USER IF EXISTS {name}"},
 	}},
+	// The statements of these kinds say IF [NOT] EXISTS, so that repeating one does not stop a replica that has it.
 	nonAtomicKinds: []string{"account", "grant", "routine", "event", "table as select"},
 	storageEngines: []string{"MEMORY", "MyISAM", "Aria"},
 }
