@@ -44,7 +44,7 @@ func InSlice(test string) bool {
 }
 
 func disasters() []Scenario {
-	return slices.Concat(losses(), operations(), runbooks(), backups(), databases(), adoption(), volumes(), standbys(), takeovers(), viewing(), monitoring(), mariadbs(), console())
+	return slices.Concat(losses(), operations(), runbooks(), backups(), databases(), adoption(), volumes(), standbys(), takeovers(), viewing(), monitoring(), mariadbs(), verifications(), console())
 }
 
 func losses() []Scenario {
