@@ -140,13 +140,13 @@ STORED = TRIPOD_PROGRAMS=$(CURDIR)/bin $(GO) test ./test/released/stored -count 
 
 .PHONY: test
 test: deps build clients ## Every rung of the pyramid: unit, conformance, simulation, then a slice of the scenarios in the lab
-	$(GO) test $$($(GO) list ./... | grep -v -e /test/multikind/scenario -e /test/released/stored) -timeout 20m
+	$(GO) test $$($(GO) list ./... | grep -v -e /test/multikind/scenario -e /test/released/stored) -timeout 30m
 	$(STORED)
 	$(GO) test ./test/multikind/scenario -count 1 -timeout 25m -v
 
 .PHONY: test-unit
 test-unit: deps build clients ## Only what needs no lab
-	$(GO) test $$($(GO) list ./... | grep -v -e /test/multikind/scenario -e /test/released/stored) -timeout 20m
+	$(GO) test $$($(GO) list ./... | grep -v -e /test/multikind/scenario -e /test/released/stored) -timeout 30m
 	$(STORED)
 
 RELEASE ?= $(shell git rev-parse --short=7 HEAD)

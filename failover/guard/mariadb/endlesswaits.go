@@ -2,42 +2,61 @@ package mariadb
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"tripod.dev/tripod/failover/driver/mariadb/server"
 )
 
-// endEndlessWaits looks at a primary whose commits wait, for the two cases in which the standby
-// could never acknowledge them.
-func (p *place) endEndlessWaits(ctx context.Context, l *life) error {
-	waiting, err := l.Status(ctx, "Rpl_semi_sync_master_wait_sessions")
-	if err != nil || waiting.Int("Value") == 0 {
-		return err
-	}
-	if err := p.acknowledgeReceived(ctx, l.Client); err != nil || l.gate.Load() != nil {
-		return err // behind the gate no client holds a lock
-	}
-	return restartForClone(ctx, l.daemon)
+// endEndlessWaits watches a primary until ctx ends, for the two cases in which the standby could
+// never acknowledge the commits that wait.
+func (p *place) endEndlessWaits(ctx context.Context, l *life) {
+	var clone cloneWatch
+	keepUp(ctx, lookEvery, "end waits that would last forever", func() error {
+		waiting, err := l.Status(ctx, "Rpl_semi_sync_master_wait_sessions")
+		if err != nil || waiting.Int("Value") == 0 {
+			clone = cloneWatch{}
+			return err
+		}
+		if l.gate.Load() == nil { // behind the gate no client holds a lock
+			err = clone.restartIfBlocked(ctx, l.daemon)
+		}
+		return errors.Join(err, p.acknowledgeReceived(ctx, l.Client))
+	})
 }
 
 // cloningLock, followed by the MD5 of a cluster's name, is a named lock that a guard holds on its
 // source while it clones. The name of a lock has 64 characters at most.
 const cloningLock = "tripod.cloning."
 
-// restartForClone resolves a deadlock: a schema or account change waits for the standby and holds its
-// locks, and the dump for that standby's clone waits for these locks. Ending the wait would answer the
-// client too early. A restart answers nobody: the guard starts the primary again, and keeps clients
-// out until the standby has caught up.
-func restartForClone(ctx context.Context, d *daemon) error {
-	const blockedSeconds = 10
-	blocked, err := d.Row(ctx, `SELECT cluster, info FROM tripod.awaited, information_schema.PROCESSLIST
-		WHERE IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))) AND user = ? AND command = 'Query' AND time >= ?
-		AND coalesce(state, '') NOT IN ('Sending data', 'Writing to net')`, cloningLock, server.ReplicationUser, blockedSeconds)
-	if blocked != nil {
-		slog.Warn("primary restarts because a commit that waits for the standby blocks that standby's clone", "standby", blocked["cluster"], "blocked", blocked["info"])
+// blockedFor is how long a dump may send nothing before it counts as blocked.
+const blockedFor = 10 * time.Second
+
+// cloneWatch resolves a deadlock: a statement waits for the standby and keeps its locks, and the
+// dump for that standby's clone waits for these locks. Ending the wait would answer the client too
+// early. A restart answers nobody: the guard starts the primary again, and keeps clients out until
+// the standby has caught up.
+type cloneWatch struct {
+	// query is the ID of the statement that has sent nothing at any look since since.
+	query string
+	since time.Time
+}
+
+// restartIfBlocked cannot tell a lock by the session's state, which does not show every kind. But a
+// dump that runs is seen writing to the network, because its reader is slower.
+func (w *cloneWatch) restartIfBlocked(ctx context.Context, d *daemon) error {
+	silent, err := d.Row(ctx, `SELECT cluster, query_id, info FROM tripod.awaited, information_schema.PROCESSLIST
+		WHERE IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))) AND user = ? AND command NOT IN ('Sleep', 'Binlog Dump')
+		AND NOT state <=> 'Writing to net' ORDER BY query_id LIMIT 1`, cloningLock, server.ReplicationUser)
+	switch {
+	case silent == nil || silent["query_id"] != w.query:
+		w.query, w.since = silent["query_id"], time.Now()
+	case time.Since(w.since) >= blockedFor:
+		slog.Warn("primary restarts because a commit that waits for the standby blocks that standby's clone", "standby", silent["cluster"], "blocked", silent["info"])
 		d.child.Signal(syscall.SIGKILL)
 	}
 	return err

@@ -199,9 +199,7 @@ func (e *engine) acceptWrites(ctx context.Context, l *life) error {
 	if err := l.Exec(ctx, "SET GLOBAL read_only = OFF"); err != nil || e.Apart {
 		return err
 	}
-	e.beside(l, func(ctx context.Context) {
-		keepUp(ctx, lookEvery, "end waits that would last forever", func() error { return e.endEndlessWaits(ctx, l) })
-	})
+	e.beside(l, func(ctx context.Context) { e.endEndlessWaits(ctx, l) })
 	events := &eventKeeper{place: e.place, db: l.Client, scheduler: !strings.EqualFold(e.options.started["event_scheduler"], "OFF")}
 	l.stopEvents = e.beside(l, func(ctx context.Context) {
 		// Events are clients, too.
