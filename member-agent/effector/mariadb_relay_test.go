@@ -189,6 +189,7 @@ func (f *mariadbs) waitsWithLocks(statement string) (answer chan error) {
 func TestMariaDBClonesItsStandbyAlthoughAStatementWithLocksWaitsForIt(t *testing.T) {
 	beyondCI(t)
 	f := formedMariaDBs(t)
+	must(t, f.client("north-1").Exec(t.Context(), "CREATE VIEW ledger.transfers AS SELECT id FROM ledger.transfer"))
 	for _, statement := range []string{"ALTER TABLE ledger.transfer ADD INDEX again (id)", "CREATE USER auditor"} {
 		f.powerOff("north-2")
 		volume := filepath.Join(f.centers["north-2"].dir, "volume")

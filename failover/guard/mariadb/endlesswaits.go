@@ -47,10 +47,12 @@ type cloneWatch struct {
 }
 
 // restartIfBlocked cannot tell a lock by the session's state, which does not show every kind. But a
-// dump that runs is seen writing to the network, because its reader is slower.
+// dump that runs is seen writing to the network, because its reader is slower. A session that opens
+// a view is listed under the view's definer, so the user alone does not identify the clone's sessions.
 func (w *cloneWatch) restartIfBlocked(ctx context.Context, d *daemon) error {
-	silent, err := d.Row(ctx, `SELECT cluster, query_id, info FROM tripod.awaited, information_schema.PROCESSLIST
-		WHERE IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))) AND user = ? AND command NOT IN ('Sleep', 'Binlog Dump')
+	silent, err := d.Row(ctx, `SELECT cluster, query_id, info FROM information_schema.PROCESSLIST,
+		(SELECT cluster, IS_USED_LOCK(concat(?, md5(CONVERT(cluster USING utf8mb4)))) AS guard FROM tripod.awaited) AS cloning
+		WHERE guard AND (user = ? OR id = guard OR info LIKE 'SHOW %') AND command NOT IN ('Sleep', 'Binlog Dump')
 		AND NOT state <=> 'Writing to net' ORDER BY query_id LIMIT 1`, cloningLock, server.ReplicationUser)
 	switch {
 	case silent == nil || silent["query_id"] != w.query:
