@@ -62,15 +62,17 @@ linters:
           deny:
             - {pkg: tripod.dev/tripod, desc: the wire contracts import nothing of ours}
         api:
-          files: ["**/hub/api/**"]
+          files: ["**/hub/api/**", "!**/released_test.go"]
           list-mode: lax
           allow: [tripod.dev/tripod/hub/api/]
           deny:
             - {pkg: tripod.dev/tripod, desc: the kinds import nothing of ours}
         internal:
           files: ["${base-path}/internal/**", "!$test"]
+          list-mode: lax
+          allow: [tripod.dev/tripod/proto/]
           deny:
-            - {pkg: tripod.dev/tripod, desc: what every program may import imports nothing of ours}
+            - {pkg: tripod.dev/tripod, desc: what every program may import imports only the wire contracts}
         pure:
           files:
             - "**/placement/*.go"

@@ -148,7 +148,14 @@ func (m *Member) openLeaderWork(context.Context) error {
 	for _, upstream := range m.apiserver.LeaderControllers() {
 		runnables = append(runnables, term.Runnable{Name: upstream.Name, Run: inTerm(upstream.Run)})
 	}
-	// A restored hub changes nothing before it is approved.
+	m.runner = term.NewRunner(term.RunnerConfig{
+		Subscribe: m.leaderships, Barrier: m.store.Barrier, Runnables: m.behindSeal(runnables), Logger: m.logger,
+	})
+	return nil
+}
+
+// behindSeal makes each runnable wait for the seal: a restored hub changes nothing before it is approved.
+func (m *Member) behindSeal(runnables []term.Runnable) []term.Runnable {
 	for i, r := range runnables {
 		runnables[i].Run = func(ctx context.Context, term uint64) error {
 			if err := m.seal.wait(ctx); err != nil {
@@ -157,10 +164,7 @@ func (m *Member) openLeaderWork(context.Context) error {
 			return r.Run(ctx, term)
 		}
 	}
-	m.runner = term.NewRunner(term.RunnerConfig{
-		Subscribe: m.leaderships, Barrier: m.store.Barrier, Runnables: runnables, Logger: m.logger,
-	})
-	return nil
+	return runnables
 }
 
 // whenServed has run start when this member's API server serves Tripod's kinds.

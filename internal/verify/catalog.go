@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode"
 
-	agentv1 "tripod.dev/tripod/proto/agent/v1" //nolint:depguard // the wire contract, which imports nothing of ours
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 // maxTables bounds the memory of a comparison.

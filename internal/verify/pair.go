@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	agentv1 "tripod.dev/tripod/proto/agent/v1" //nolint:depguard // the wire contract, which imports nothing of ours
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 const closeTimeout = 5 * time.Second

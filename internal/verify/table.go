@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	agentv1 "tripod.dev/tripod/proto/agent/v1" //nolint:depguard // the wire contract, which imports nothing of ours
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 var errSchemaChanged = errors.New("DDL changed the table during every attempt to compare it")

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	agentv1 "tripod.dev/tripod/proto/agent/v1" //nolint:depguard // the wire contract, which imports nothing of ours
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 const (
