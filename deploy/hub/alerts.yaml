@@ -193,7 +193,7 @@ groups:
     expr: max by (namespace, dataset, cluster, table, key_range) (tripod_dataset_replica_difference) == 1
     labels: {severity: critical}
     annotations:
-      summary: The replica of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} differs from the primary in table {{ $labels.table }}{{ with $labels.key_range }} at {{ . }}{{ end }}, and is not a failover target.
+      summary: The replica of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} differs from the primary in table {{ $labels.table }} at {{ or $labels.key_range "an unknown key" }}, and is not a failover target.
       runbook: docs/verify.md#when-a-replica-differs
   - alert: TripodVerificationIncomplete
     expr: count by (namespace, dataset, cluster) (tripod_dataset_verification_timestamp_seconds{result="Incomplete"}) > 0
