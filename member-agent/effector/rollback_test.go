@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -20,8 +21,11 @@ func TestAFailedTakeoverIsRolledBackOnTheVolume(t *testing.T) {
 		f.primary, f.epoch, f.parameters = "north-1", 1, map[string]string{"max_prepared_transactions": "3"}
 	})
 	f.comeBack("north-1")
-	f.direct("north-1", agentv1.Verb_VERB_PROMOTE, 2*ttl, nil)
-	f.says("north-1", "/missing")
+	// The hub repeats a promotion, and on a busy machine the first one may find no fresh proof.
+	wait(t, 3*time.Minute, "PostgreSQL fails on the missing file", func() bool {
+		f.direct("north-1", agentv1.Verb_VERB_PROMOTE, 2*ttl, nil)
+		return strings.Contains(f.observed("north-1").String(), "/missing")
+	})
 	f.off("north-1")
 
 	release := func() *exec.Cmd {

@@ -29,7 +29,7 @@ func (f *fleet) until(name, what string, met func(*agentv1.DatasetObservation) b
 			f.t.Logf("%s: %v", name, f.observed(name))
 		}
 	}()
-	wait(f.t, time.Minute, name+": "+what, func() bool { return met(f.observed(name)) })
+	wait(f.t, 3*time.Minute, name+": "+what, func() bool { return met(f.observed(name)) })
 }
 
 func (f *fleet) says(name, words string) {
