@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -254,6 +255,12 @@ func overwriteMarker(t *testing.T, path, marker string) {
 	must(t, err)
 	defer file.Close()
 	for page, offset := make([]byte, 8192), int64(0); ; offset += 8192 {
+		if offset == 1<<30 { // PostgreSQL continues a table in the files NAME.1, NAME.2 and so on
+			name, segment, _ := strings.Cut(filepath.Base(path), ".")
+			n, _ := strconv.Atoi(segment)
+			overwriteMarker(t, filepath.Join(filepath.Dir(path), fmt.Sprintf("%s.%d", name, n+1)), marker)
+			return
+		}
 		_, err := file.ReadAt(page, offset)
 		must(t, err)
 		if at := bytes.Index(page, []byte(marker)); at >= 0 {
