@@ -96,6 +96,9 @@ type Cluster struct {
 	AgentAddress string
 	// Hold is why a person keeps roles away from it now, or empty.
 	Hold string
+	// Maintenance is true while the cluster is under planned maintenance, or has the taint
+	// Evacuate: primaries, synchronous standbys and names are kept out of it where possible.
+	Maintenance bool
 }
 
 // HubMember is one possible vantage.
