@@ -24,6 +24,9 @@ const (
 	// MaxFindings bounds each list in a Report.
 	MaxFindings = 10
 
+	// defaultSnapshotLifetime is short because rows that change often keep every version while a
+	// snapshot is open, which slows writes down more than the reading does.
+	defaultSnapshotLifetime = 5 * time.Second
 	// attempts is how often a step may fail in a row.
 	attempts = 5
 	// maxPause is below the time after which a guard releases an unused snapshot.
@@ -110,7 +113,7 @@ type comparison struct {
 // Compare returns when every table has been compared, a copy stays unavailable, or ctx ends.
 func Compare(ctx context.Context, primary, replica Copy, options Options) Report {
 	options.DutyPercent = cmp.Or(options.DutyPercent, DefaultDutyPercent)
-	options.SnapshotLifetime = cmp.Or(options.SnapshotLifetime, 30*time.Second)
+	options.SnapshotLifetime = cmp.Or(options.SnapshotLifetime, defaultSnapshotLifetime)
 	options.RetryDelay = cmp.Or(options.RetryDelay, time.Second)
 	if options.Progress == nil {
 		options.Progress = func(Progress) {}

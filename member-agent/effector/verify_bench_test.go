@@ -19,7 +19,7 @@ const (
 	benchRowBytes        = 1000
 	benchSlowdownPercent = 10
 	benchWarmUp          = 3 * time.Second
-	benchBaseline        = 10 * time.Second
+	benchBaseline        = 20 * time.Second
 	// benchWrittenRows are the rows that clients update. The changed row is not among them.
 	benchWrittenRows = 5000
 )
