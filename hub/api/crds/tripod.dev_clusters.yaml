@@ -103,7 +103,7 @@ spec:
                 description: |-
                   AgentAddress is HOST:PORT where the agents of other clusters reach this
                   cluster's agent, for the pledges that keep a primary while the hub is gone.
-                  Without it no primary elsewhere that needs this cluster's pledge goes on then.
+                  If it is empty, they use the discovered addresses in status.agent.addresses.
                 maxLength: 260
                 pattern: ^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$
                 type: string
@@ -192,6 +192,46 @@ spec:
           status:
             description: ClusterStatus is what the hub knows of a cluster.
             properties:
+              agent:
+                description: |-
+                  Agent describes the network between this cluster's agent and the agents of
+                  other clusters. It is absent while the agent is too old to report it.
+                properties:
+                  addresses:
+                    description: |-
+                      Addresses are the HOST:PORT candidates that the agent found for itself, from its
+                      Service and the cluster's nodes. spec.agentAddress overrides them.
+                    items:
+                      maxLength: 260
+                      type: string
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  peers:
+                    description: Peers are the results of this agent's probes of the
+                      clusters that share a Dataset with it.
+                    items:
+                      description: AgentPeer is the result of a mutually authenticated
+                        probe of another cluster's agent.
+                      properties:
+                        cluster:
+                          description: Cluster is the cluster whose agent was probed.
+                          maxLength: 63
+                          type: string
+                        error:
+                          description: Error says why the probe fails. It is empty
+                            while the probe succeeds.
+                          maxLength: 256
+                          type: string
+                      required:
+                      - cluster
+                      type: object
+                    maxItems: 1024
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - cluster
+                    x-kubernetes-list-type: map
+                type: object
               buriedRevision:
                 description: |-
                   BuriedRevision is the revision of the latest tombstone carried out there.

@@ -60,7 +60,7 @@ type ClusterSpec struct {
 	Admission ClusterAdmission `json:"admission,omitempty"`
 	// AgentAddress is HOST:PORT where the agents of other clusters reach this
 	// cluster's agent, for the pledges that keep a primary while the hub is gone.
-	// Without it no primary elsewhere that needs this cluster's pledge goes on then.
+	// If it is empty, they use the discovered addresses in status.agent.addresses.
 	// +kubebuilder:validation:MaxLength=260
 	// +kubebuilder:validation:Pattern=`^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$`
 	AgentAddress string `json:"agentAddress,omitempty"`
@@ -154,9 +154,52 @@ type ClusterStatus struct {
 	// Vantages are the hub members that hear the cluster.
 	Vantages   []Vantage         `json:"vantages,omitempty"`
 	Kubernetes *KubernetesStatus `json:"kubernetes,omitempty"`
+	// Agent describes the network between this cluster's agent and the agents of
+	// other clusters. It is absent while the agent is too old to report it.
+	Agent *AgentStatus `json:"agent,omitempty"`
 	// BuriedRevision is the revision of the latest tombstone carried out there.
 	// What the cluster is told to run is never of an older state.
 	BuriedRevision int64 `json:"buriedRevision,omitempty"`
+}
+
+// AgentStatus describes the network between agents, on which primaries depend while the hub is down.
+type AgentStatus struct {
+	// Addresses are the HOST:PORT candidates that the agent found for itself, from its
+	// Service and the cluster's nodes. spec.agentAddress overrides them.
+	// +kubebuilder:validation:MaxItems=8
+	// +kubebuilder:validation:items:MaxLength=260
+	// +listType=atomic
+	Addresses []string `json:"addresses,omitempty"`
+	// Peers are the results of this agent's probes of the clusters that share a Dataset with it.
+	// +kubebuilder:validation:MaxItems=1024
+	// +listType=map
+	// +listMapKey=cluster
+	Peers []AgentPeer `json:"peers,omitempty"`
+}
+
+// AgentPeer is the result of a mutually authenticated probe of another cluster's agent.
+type AgentPeer struct {
+	// Cluster is the cluster whose agent was probed.
+	// +kubebuilder:validation:MaxLength=63
+	Cluster string `json:"cluster"`
+	// Error says why the probe fails. It is empty while the probe succeeds.
+	// +kubebuilder:validation:MaxLength=256
+	Error string `json:"error,omitempty"`
+}
+
+// ConditionSurvivesHubOutage, of an Application, is True if its primaries would keep accepting
+// writes while all hub members are down. It is absent if no guard runs a primary of the Application.
+const ConditionSurvivesHubOutage = "SurvivesHubOutage"
+
+// AgentAddresses returns the addresses at which other agents try to reach the cluster's agent.
+func (c *Cluster) AgentAddresses() []string {
+	switch {
+	case c.Spec.AgentAddress != "":
+		return []string{c.Spec.AgentAddress}
+	case c.Status.Agent != nil:
+		return c.Status.Agent.Addresses
+	}
+	return nil
 }
 
 // Vantage is one hub member's view of a cluster's liveness.

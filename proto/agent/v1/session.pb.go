@@ -3475,7 +3475,9 @@ type ClusterFacts struct {
 	// missing_images are those that pods wait for in vain, sorted.
 	MissingImages []string `protobuf:"bytes,10,rep,name=missing_images,json=missingImages,proto3" json:"missing_images,omitempty"`
 	// crowded are the namespaces with pods for which there is no room, sorted.
-	Crowded       []string `protobuf:"bytes,11,rep,name=crowded,proto3" json:"crowded,omitempty"`
+	Crowded []string `protobuf:"bytes,11,rep,name=crowded,proto3" json:"crowded,omitempty"`
+	// agent is absent in the facts of older agents.
+	Agent         *AgentFacts `protobuf:"bytes,12,opt,name=agent,proto3" json:"agent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3587,6 +3589,122 @@ func (x *ClusterFacts) GetCrowded() []string {
 	return nil
 }
 
+func (x *ClusterFacts) GetAgent() *AgentFacts {
+	if x != nil {
+		return x.Agent
+	}
+	return nil
+}
+
+// AgentFacts describe the network between this cluster's agent and the others.
+type AgentFacts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// addresses are HOST:PORT candidates at which other clusters may reach this agent.
+	Addresses []string `protobuf:"bytes,1,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	// probes are the latest results for the peers of the Directory, sorted by cluster.
+	Probes        []*PeerProbe `protobuf:"bytes,2,rep,name=probes,proto3" json:"probes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AgentFacts) Reset() {
+	*x = AgentFacts{}
+	mi := &file_agent_v1_session_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AgentFacts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AgentFacts) ProtoMessage() {}
+
+func (x *AgentFacts) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AgentFacts.ProtoReflect.Descriptor instead.
+func (*AgentFacts) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *AgentFacts) GetAddresses() []string {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
+
+func (x *AgentFacts) GetProbes() []*PeerProbe {
+	if x != nil {
+		return x.Probes
+	}
+	return nil
+}
+
+// PeerProbe is the result of a mutually authenticated request to another agent.
+type PeerProbe struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Cluster string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// error is empty if the active replica of that cluster's agent answered.
+	Error         string `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerProbe) Reset() {
+	*x = PeerProbe{}
+	mi := &file_agent_v1_session_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerProbe) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerProbe) ProtoMessage() {}
+
+func (x *PeerProbe) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerProbe.ProtoReflect.Descriptor instead.
+func (*PeerProbe) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *PeerProbe) GetCluster() string {
+	if x != nil {
+		return x.Cluster
+	}
+	return ""
+}
+
+func (x *PeerProbe) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 type SyncedResource struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
@@ -3603,7 +3721,7 @@ type SyncedResource struct {
 
 func (x *SyncedResource) Reset() {
 	*x = SyncedResource{}
-	mi := &file_agent_v1_session_proto_msgTypes[33]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +3733,7 @@ func (x *SyncedResource) String() string {
 func (*SyncedResource) ProtoMessage() {}
 
 func (x *SyncedResource) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[33]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +3746,7 @@ func (x *SyncedResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncedResource.ProtoReflect.Descriptor instead.
 func (*SyncedResource) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{33}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SyncedResource) GetGroup() string {
@@ -3698,7 +3816,7 @@ type ViewSubscription struct {
 
 func (x *ViewSubscription) Reset() {
 	*x = ViewSubscription{}
-	mi := &file_agent_v1_session_proto_msgTypes[34]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3710,7 +3828,7 @@ func (x *ViewSubscription) String() string {
 func (*ViewSubscription) ProtoMessage() {}
 
 func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[34]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3723,7 +3841,7 @@ func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewSubscription.ProtoReflect.Descriptor instead.
 func (*ViewSubscription) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{34}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ViewSubscription) GetStart() bool {
@@ -3753,7 +3871,7 @@ type ViewDelta struct {
 
 func (x *ViewDelta) Reset() {
 	*x = ViewDelta{}
-	mi := &file_agent_v1_session_proto_msgTypes[35]
+	mi := &file_agent_v1_session_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3765,7 +3883,7 @@ func (x *ViewDelta) String() string {
 func (*ViewDelta) ProtoMessage() {}
 
 func (x *ViewDelta) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[35]
+	mi := &file_agent_v1_session_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3778,7 +3896,7 @@ func (x *ViewDelta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewDelta.ProtoReflect.Descriptor instead.
 func (*ViewDelta) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{35}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ViewDelta) GetResource() *SyncedResource {
@@ -3839,7 +3957,7 @@ type ViewObject struct {
 
 func (x *ViewObject) Reset() {
 	*x = ViewObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[36]
+	mi := &file_agent_v1_session_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3851,7 +3969,7 @@ func (x *ViewObject) String() string {
 func (*ViewObject) ProtoMessage() {}
 
 func (x *ViewObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[36]
+	mi := &file_agent_v1_session_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3864,7 +3982,7 @@ func (x *ViewObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewObject.ProtoReflect.Descriptor instead.
 func (*ViewObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{36}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ViewObject) GetObject() []byte {
@@ -4172,7 +4290,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\acontent\x18\f \x01(\x06R\acontent\x12\x14\n" +
 	"\x05state\x18\r \x01(\fR\x05state\x12\x14\n" +
 	"\x05stuck\x18\x0e \x01(\bR\x05stuck\x12\x16\n" +
-	"\x06notice\x18\x0f \x01(\tR\x06notice\"\xb0\x03\n" +
+	"\x06notice\x18\x0f \x01(\tR\x06notice\"\xe3\x03\n" +
 	"\fClusterFacts\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x14\n" +
 	"\x05nodes\x18\x02 \x01(\x05R\x05nodes\x12\x1f\n" +
@@ -4186,7 +4304,15 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x0fstorage_classes\x18\t \x03(\tR\x0estorageClasses\x12%\n" +
 	"\x0emissing_images\x18\n" +
 	" \x03(\tR\rmissingImages\x12\x18\n" +
-	"\acrowded\x18\v \x03(\tR\acrowded\"\xed\x01\n" +
+	"\acrowded\x18\v \x03(\tR\acrowded\x121\n" +
+	"\x05agent\x18\f \x01(\v2\x1b.tripod.agent.v1.AgentFactsR\x05agent\"^\n" +
+	"\n" +
+	"AgentFacts\x12\x1c\n" +
+	"\taddresses\x18\x01 \x03(\tR\taddresses\x122\n" +
+	"\x06probes\x18\x02 \x03(\v2\x1a.tripod.agent.v1.PeerProbeR\x06probes\";\n" +
+	"\tPeerProbe\x12\x18\n" +
+	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
+	"\x05error\x18\x02 \x01(\tR\x05error\"\xed\x01\n" +
 	"\x0eSyncedResource\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1a\n" +
@@ -4269,7 +4395,7 @@ func file_agent_v1_session_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_session_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_agent_v1_session_proto_goTypes = []any{
 	(Role)(0),                  // 0: tripod.agent.v1.Role
 	(Protection)(0),            // 1: tripod.agent.v1.Protection
@@ -4308,21 +4434,23 @@ var file_agent_v1_session_proto_goTypes = []any{
 	(*LeftObject)(nil),         // 34: tripod.agent.v1.LeftObject
 	(*AppliedObject)(nil),      // 35: tripod.agent.v1.AppliedObject
 	(*ClusterFacts)(nil),       // 36: tripod.agent.v1.ClusterFacts
-	(*SyncedResource)(nil),     // 37: tripod.agent.v1.SyncedResource
-	(*ViewSubscription)(nil),   // 38: tripod.agent.v1.ViewSubscription
-	(*ViewDelta)(nil),          // 39: tripod.agent.v1.ViewDelta
-	(*ViewObject)(nil),         // 40: tripod.agent.v1.ViewObject
-	nil,                        // 41: tripod.agent.v1.RoleGrant.ParametersEntry
-	nil,                        // 42: tripod.agent.v1.DatasetObservation.SendMillisEntry
-	nil,                        // 43: tripod.agent.v1.DatasetObservation.BehindMillisEntry
-	nil,                        // 44: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	(*VerifyRequest)(nil),      // 45: tripod.agent.v1.VerifyRequest
-	(*VerifyResponse)(nil),     // 46: tripod.agent.v1.VerifyResponse
+	(*AgentFacts)(nil),         // 37: tripod.agent.v1.AgentFacts
+	(*PeerProbe)(nil),          // 38: tripod.agent.v1.PeerProbe
+	(*SyncedResource)(nil),     // 39: tripod.agent.v1.SyncedResource
+	(*ViewSubscription)(nil),   // 40: tripod.agent.v1.ViewSubscription
+	(*ViewDelta)(nil),          // 41: tripod.agent.v1.ViewDelta
+	(*ViewObject)(nil),         // 42: tripod.agent.v1.ViewObject
+	nil,                        // 43: tripod.agent.v1.RoleGrant.ParametersEntry
+	nil,                        // 44: tripod.agent.v1.DatasetObservation.SendMillisEntry
+	nil,                        // 45: tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	nil,                        // 46: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	(*VerifyRequest)(nil),      // 47: tripod.agent.v1.VerifyRequest
+	(*VerifyResponse)(nil),     // 48: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_session_proto_depIdxs = []int32{
 	9,  // 0: tripod.agent.v1.AgentMessage.hello:type_name -> tripod.agent.v1.Hello
 	11, // 1: tripod.agent.v1.AgentMessage.heartbeat:type_name -> tripod.agent.v1.Heartbeat
-	39, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
+	41, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
 	33, // 3: tripod.agent.v1.AgentMessage.applied:type_name -> tripod.agent.v1.AppliedStatus
 	23, // 4: tripod.agent.v1.AgentMessage.result:type_name -> tripod.agent.v1.DirectiveResult
 	36, // 5: tripod.agent.v1.AgentMessage.facts:type_name -> tripod.agent.v1.ClusterFacts
@@ -4332,7 +4460,7 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	14, // 9: tripod.agent.v1.HubMessage.grant:type_name -> tripod.agent.v1.Grant
 	24, // 10: tripod.agent.v1.HubMessage.desired:type_name -> tripod.agent.v1.DesiredState
 	22, // 11: tripod.agent.v1.HubMessage.directive:type_name -> tripod.agent.v1.Directive
-	38, // 12: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
+	40, // 12: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
 	7,  // 13: tripod.agent.v1.HubMessage.members:type_name -> tripod.agent.v1.HubMembers
 	6,  // 14: tripod.agent.v1.HubMessage.authorities:type_name -> tripod.agent.v1.HubAuthorities
 	26, // 15: tripod.agent.v1.HubMessage.changes:type_name -> tripod.agent.v1.DesiredChanges
@@ -4344,7 +4472,7 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	15, // 21: tripod.agent.v1.Grant.gone:type_name -> tripod.agent.v1.DatasetKey
 	15, // 22: tripod.agent.v1.RoleGrant.dataset:type_name -> tripod.agent.v1.DatasetKey
 	0,  // 23: tripod.agent.v1.RoleGrant.role:type_name -> tripod.agent.v1.Role
-	41, // 24: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
+	43, // 24: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
 	1,  // 25: tripod.agent.v1.RoleGrant.protection:type_name -> tripod.agent.v1.Protection
 	18, // 26: tripod.agent.v1.RoleGrant.peers:type_name -> tripod.agent.v1.DatasetPeer
 	17, // 27: tripod.agent.v1.RoleGrant.failsafe:type_name -> tripod.agent.v1.Failsafe
@@ -4352,15 +4480,15 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	0,  // 29: tripod.agent.v1.DatasetObservation.role:type_name -> tripod.agent.v1.Role
 	19, // 30: tripod.agent.v1.DatasetObservation.answers:type_name -> tripod.agent.v1.Answers
 	21, // 31: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
-	42, // 32: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
-	43, // 33: tripod.agent.v1.DatasetObservation.behind_millis:type_name -> tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	44, // 32: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
+	45, // 33: tripod.agent.v1.DatasetObservation.behind_millis:type_name -> tripod.agent.v1.DatasetObservation.BehindMillisEntry
 	15, // 34: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
 	2,  // 35: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
 	16, // 36: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
-	45, // 37: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
+	47, // 37: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
 	3,  // 38: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
 	20, // 39: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
-	46, // 40: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	48, // 40: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
 	31, // 41: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
 	32, // 42: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
 	29, // 43: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
@@ -4372,25 +4500,27 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	34, // 49: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
 	30, // 50: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
 	30, // 51: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
-	44, // 52: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	46, // 52: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
 	30, // 53: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
 	35, // 54: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
 	34, // 55: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
 	30, // 56: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
 	30, // 57: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
-	37, // 58: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
-	37, // 59: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
-	40, // 60: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
-	30, // 61: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
-	4,  // 62: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
-	4,  // 63: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
-	5,  // 64: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
-	5,  // 65: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
-	64, // [64:66] is the sub-list for method output_type
-	62, // [62:64] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	39, // 58: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
+	37, // 59: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
+	38, // 60: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
+	39, // 61: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
+	42, // 62: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
+	30, // 63: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
+	4,  // 64: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
+	4,  // 65: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
+	5,  // 66: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
+	5,  // 67: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
+	66, // [66:68] is the sub-list for method output_type
+	64, // [64:66] is the sub-list for method input_type
+	64, // [64:64] is the sub-list for extension type_name
+	64, // [64:64] is the sub-list for extension extendee
+	0,  // [0:64] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_session_proto_init() }
@@ -4426,7 +4556,7 @@ func file_agent_v1_session_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_session_proto_rawDesc), len(file_agent_v1_session_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   41,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
