@@ -16,7 +16,7 @@ import (
 
 func up(which *selection) *cobra.Command {
 	var centers []string
-	nodes, store := "", ""
+	nodes, store, volume := "", "", ""
 	hub, storage := true, false
 	command := &cobra.Command{
 		Use:   "up",
@@ -28,7 +28,7 @@ func up(which *selection) *cobra.Command {
 				return err
 			}
 			config.Centers, config.Nodes, config.Store = centers, lab.Nodes(nodes), lab.Store(store)
-			config.Storage = storage
+			config.Storage, config.Volume = storage, volume
 			if cmd.Flags().Changed("hub") {
 				config.Hub = &hub
 			}
@@ -40,6 +40,7 @@ func up(which *selection) *cobra.Command {
 	command.Flags().StringVar(&store, "store", "", "etcd, or tripod: the clusters keep their objects in the hub's store (default etcd in a new lab)")
 	command.Flags().StringVar(&nodes, "nodes", "", "real: clusters run pods; none: control planes only (default real in a new lab)")
 	command.Flags().BoolVar(&storage, "storage", false, "add a CSI driver with snapshots and replication to each center")
+	command.Flags().StringVar(&volume, "volume", "", "directory that is a separate file system on every node, for the volume faults; the ledger uses /var/lib/ledger-db")
 	command.Flags().BoolVar(&hub, "hub", true, "run a hub member and an agent in each center")
 	return command
 }
@@ -98,6 +99,9 @@ func inject(which *selection) *cobra.Command {
   cut CENTER CENTER|outside --one-way   lose only packets from the first to the second
   isolate CENTER                    cut it from all other centers and the outside
   slow-disk CENTER                  make every write of what runs in the center wait
+  fill-volume NODE                  use up the free space of the node's volume (ENOSPC); needs up --volume
+  fail-volume NODE                  fail every read and write of the volume's block device (EIO)
+  repair-volume NODE                undo both; containers that use a failed volume are restarted
   heal                              undo every cut and slow disk
   kill|stop|cont PROCESS@CENTER     SIGKILL, SIGSTOP or SIGCONT: hub, agent, apiserver, etcd,
                                     controller-manager, scheduler, kubelet, proxy, containerd, guard, postgres

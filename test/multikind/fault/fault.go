@@ -23,6 +23,10 @@ const (
 	Kill     Kind = "kill"
 	Stop     Kind = "stop"
 	Cont     Kind = "cont"
+
+	FillVolume   Kind = "fill-volume"
+	FailVolume   Kind = "fail-volume"
+	RepairVolume Kind = "repair-volume"
 )
 
 // Outside stands for everything beyond the lab's centers: the host and the clients
@@ -34,6 +38,9 @@ type Fault struct {
 	Kind Kind `json:"kind"`
 	// Center is where it happens; for Cut, where the lost packets come from.
 	Center string `json:"center,omitempty"`
+	// Node is the target of a fault that affects one node. A center's first node has the
+	// center's name.
+	Node string `json:"node,omitempty"`
 	// Peer is where the packets lost by Cut were going.
 	Peer string `json:"peer,omitempty"`
 	// OneWay limits Cut to packets from Center to Peer.
@@ -64,6 +71,10 @@ var usage = map[Kind]string{
 	Kill:     "PROCESS@CENTER",
 	Stop:     "PROCESS@CENTER",
 	Cont:     "PROCESS@CENTER",
+
+	FillVolume:   "NODE",
+	FailVolume:   "NODE",
+	RepairVolume: "NODE",
 }
 
 // Parse reads a fault as written on the command line. Names of centers and processes
@@ -104,7 +115,11 @@ func Parse(arguments []string, oneWay bool) (Fault, error) {
 		if len(rest) != 1 {
 			return Fault{}, wrong
 		}
-		f.Center = rest[0]
+		if shape == "NODE" {
+			f.Node = rest[0]
+		} else {
+			f.Center = rest[0]
+		}
 	}
 	return f, nil
 }
@@ -117,6 +132,8 @@ func (f Fault) String() string {
 		words = append(words, f.Process+"@"+f.Center)
 	case f.Center != "":
 		words = append(words, f.Center)
+	case f.Node != "":
+		words = append(words, f.Node)
 	}
 	if f.Peer != "" {
 		words = append(words, f.Peer)

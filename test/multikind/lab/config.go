@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -54,6 +55,9 @@ type Config struct {
 	// Storage adds a CSI driver with snapshots and replication to each center with real
 	// nodes. A lab that has it keeps it.
 	Storage bool
+	// Volume is a directory that is a separate file system on every node, so that it can
+	// be filled and failed. It cannot be changed in an existing lab.
+	Volume string
 }
 
 // Store is what an API server keeps its objects in.
@@ -88,6 +92,9 @@ func (c Config) withDefaults() (Config, error) {
 	return c, c.Validate()
 }
 
+// volumeDirectory matches directories on a node's own disk. Other paths belong to the host.
+var volumeDirectory = regexp.MustCompile(`^/(var/lib|tmp)/[\w./-]+$`)
+
 // Validate reports everything that is wrong with the configuration.
 func (c Config) Validate() error {
 	var wrong []error
@@ -99,6 +106,9 @@ func (c Config) Validate() error {
 	}
 	if !slices.Contains([]Store{"", StoreEtcd, StoreTripod}, c.Store) {
 		wrong = append(wrong, fmt.Errorf("store %q must be %q or %q", c.Store, StoreEtcd, StoreTripod))
+	}
+	if c.Volume != "" && (!volumeDirectory.MatchString(c.Volume) || filepath.Clean(c.Volume) != c.Volume) {
+		wrong = append(wrong, fmt.Errorf("volume %q must be a directory below /var/lib or /tmp, such as /var/lib/ledger-db", c.Volume))
 	}
 	return errors.Join(wrong...)
 }

@@ -47,6 +47,12 @@ func (l *Lab) inject(ctx context.Context, f fault.Fault) (fault.Effect, error) {
 			err = l.healDisks()
 		}
 		return effect(f, at, 0), err
+	case fault.FillVolume, fault.FailVolume, fault.RepairVolume:
+		node, err := l.plan(f.Node)
+		if err != nil {
+			return fault.Effect{}, err
+		}
+		return l.injectVolumeFault(ctx, f, node)
 	}
 	plan, err := l.plan(f.Center)
 	if err != nil {
@@ -87,12 +93,9 @@ func (l *Lab) injectPowerOn(ctx context.Context, f fault.Fault, plan center.Plan
 // of them was struck. It returns when the center, too, knows of those that were
 // killed: whoever repairs it at once would take them for running.
 func (l *Lab) signal(ctx context.Context, f fault.Fault, plan center.Plan, signal unix.Signal) (fault.Effect, error) {
-	b, err := l.findBox(ctx, plan)
+	b, err := l.runningBox(ctx, plan)
 	if err != nil {
 		return fault.Effect{}, err
-	}
-	if b == nil {
-		return fault.Effect{}, fmt.Errorf("%s has no power", plan.Name)
 	}
 	defer b.Close()
 	victims, err := l.victims(ctx, b, f.Process)

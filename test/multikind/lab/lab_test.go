@@ -134,6 +134,7 @@ func TestConfigRefuses(t *testing.T) {
 		"a name that leaves the folder":       {Name: "../x"},
 		"the name of the shared cache":        {Name: "cache"},
 		"a kind of nodes that does not exist": {Nodes: "virtual"},
+		"a volume in a directory of the host": {Volume: "/var/lib/../../etc"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := config.withDefaults(); err == nil {

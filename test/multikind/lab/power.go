@@ -63,6 +63,15 @@ func (l *Lab) findBox(ctx context.Context, plan center.Plan) (*box, error) {
 	return &box{plan: plan, client: client, pid: pid}, nil
 }
 
+// runningBox is findBox for callers that need the machine to have power.
+func (l *Lab) runningBox(ctx context.Context, plan center.Plan) (*box, error) {
+	b, err := l.findBox(ctx, plan)
+	if err == nil && b == nil {
+		err = fmt.Errorf("%s has no power", plan.Name)
+	}
+	return b, err
+}
+
 // findInit returns the host process number of the center's PID 1, or 0.
 func (l *Lab) findInit(plan center.Plan) (int, error) {
 	pids, err := plan.Cgroup.Processes()

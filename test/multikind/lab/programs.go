@@ -27,6 +27,7 @@ var packages = map[string]string{
 	"/usr/sbin/ip":            "iproute2",
 	"/usr/bin/nsenter":        "util-linux",
 	"/usr/bin/etcdctl":        "etcd-client",
+	"/usr/sbin/mkfs.ext4":     "e2fsprogs",
 	"/usr/sbin/ldconfig":      "libc-bin",
 }
 

@@ -29,6 +29,7 @@ type state struct {
 	Hub     bool              `json:"hub"`
 	Store   Store             `json:"store,omitempty"` // empty is etcd
 	Storage bool              `json:"storage,omitempty"`
+	Volume  string            `json:"volume,omitempty"`
 	Cuts    []fault.Direction `json:"cuts,omitempty"`
 }
 
@@ -84,7 +85,9 @@ func create(config Config) (*Lab, error) {
 		if config.Centers == nil {
 			config.Centers = DefaultCenters()
 		}
-		l = &Lab{name: config.Name, root: config.StateRoot, state: state{Centers: config.Centers, Nodes: NodesReal, Hub: true, Store: config.Store}}
+		l = &Lab{name: config.Name, root: config.StateRoot, state: state{
+			Centers: config.Centers, Nodes: NodesReal, Hub: true, Store: config.Store, Volume: config.Volume,
+		}}
 		l.state.Index, err = freeIndex(config)
 	}
 	if err != nil {
@@ -97,6 +100,9 @@ func create(config Config) (*Lab, error) {
 	if config.Store != "" && config.Store != cmp.Or(l.state.Store, StoreEtcd) {
 		return nil, fmt.Errorf("the clusters of lab %s keep their objects in %s, not in %s; run multikind down first, or use another --name",
 			l.name, cmp.Or(l.state.Store, StoreEtcd), config.Store)
+	}
+	if config.Volume != "" && config.Volume != l.state.Volume {
+		return nil, fmt.Errorf("lab %s was created without the volume %s; run multikind down first, or use another --name", l.name, config.Volume)
 	}
 	if config.Nodes != "" {
 		l.state.Nodes = config.Nodes

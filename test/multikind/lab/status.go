@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/test/multikind/fault"
+	"tripod.dev/tripod/test/multikind/internal/volume"
 	"tripod.dev/tripod/test/multikind/machine"
 	"tripod.dev/tripod/test/multikind/network"
 )
@@ -28,6 +29,8 @@ type CenterStatus struct {
 	Power     bool            `json:"power"`
 	Connected bool            `json:"connected"`
 	Processes []ProcessStatus `json:"processes"`
+	// Volume is empty in a lab without volumes, and while the power is off.
+	Volume volume.State `json:"volume,omitempty"`
 }
 
 // ProcessStatus is one process that runs, or ran, in a center. Pods' processes are
@@ -67,6 +70,9 @@ func (l *Lab) Status(ctx context.Context) (Status, error) {
 		if b != nil {
 			c.Power = true
 			c.Processes, err = b.processes(ctx)
+			if err == nil && fresh.state.Volume != "" {
+				c.Volume, err = fresh.volume(b).State()
+			}
 			_ = b.Close()
 		}
 		if err != nil {
@@ -139,6 +145,9 @@ func (s Status) String() string {
 				word += "(" + strings.TrimSpace(string(p.State)+" "+p.Detail) + ")"
 			}
 			out.WriteString(" " + word)
+		}
+		if c.Volume != "" {
+			fmt.Fprintf(&out, " volume(%s)", c.Volume)
 		}
 		out.WriteString("\n")
 	}

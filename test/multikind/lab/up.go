@@ -19,8 +19,9 @@ import (
 )
 
 // Up makes the lab that config describes, or repairs it: cuts are healed, power is
-// restored, dead processes are started and stopped ones go on. It returns when every
-// part is ready. progress is called with one line at a time, never concurrently.
+// restored, volumes are repaired, dead processes are started and stopped ones go on. It
+// returns when every part is ready. progress is called with one line at a time, never
+// concurrently.
 func Up(ctx context.Context, config Config, progress func(string)) (*Lab, error) {
 	config, err := config.withDefaults()
 	if err != nil {
@@ -116,6 +117,9 @@ func (l *Lab) bringUp(ctx context.Context, plan center.Plan, images *imagery) er
 		return err
 	}
 	defer b.Close()
+	if err := l.repairVolume(ctx, b); err != nil {
+		return err
+	}
 	if err := l.resume(b); err != nil || l.state.Nodes == NodesBare {
 		return err
 	}

@@ -1,0 +1,91 @@
+package volume
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// failedSize is the capacity in bytes of a failed device. It is less than one file system
+// block, so the block layer rejects every request. Zero would mean "no limit".
+const failedSize = 512
+
+// loopDevice is a loop device's MAJOR:MINOR.
+type loopDevice string
+
+// attach returns a new loop device for image. The kernel detaches it when the returned file
+// is closed and its last mount is gone, so a node that loses power leaves no device behind.
+// mount(8) cannot do this for a repair: it refuses an image that a failed device still has.
+func attach(image string) (*os.File, error) {
+	backing, err := os.OpenFile(image, os.O_RDWR, 0)
+	if err != nil {
+		return nil, fmt.Errorf("open volume image: %w", err)
+	}
+	defer backing.Close()
+	control, err := os.Open("/dev/loop-control")
+	if err != nil {
+		return nil, fmt.Errorf("find a free loop device: %w", err)
+	}
+	defer control.Close()
+	config := unix.LoopConfig{Fd: uint32(backing.Fd()), Info: unix.LoopInfo64{Flags: unix.LO_FLAGS_AUTOCLEAR}}
+	for {
+		number, err := unix.IoctlRetInt(int(control.Fd()), unix.LOOP_CTL_GET_FREE)
+		if err != nil {
+			return nil, fmt.Errorf("find a free loop device: %w", err)
+		}
+		device, err := os.OpenFile(fmt.Sprintf("/dev/loop%d", number), os.O_RDWR, 0)
+		if err != nil {
+			return nil, fmt.Errorf("open loop device: %w", err)
+		}
+		if err = unix.IoctlLoopConfigure(int(device.Fd()), &config); err == nil {
+			return device, nil
+		}
+		_ = device.Close()
+		// EBUSY means that another node took the device first.
+		if !errors.Is(err, unix.EBUSY) {
+			return nil, fmt.Errorf("attach %s to %s: %w", image, device.Name(), err)
+		}
+	}
+}
+
+func (d loopDevice) sysfs() string { return "/sys/dev/block/" + string(d) }
+
+func (d loopDevice) fail() error {
+	target, err := os.Readlink(d.sysfs())
+	if err != nil {
+		return fmt.Errorf("find loop device: %w", err)
+	}
+	device, err := os.OpenFile("/dev/"+filepath.Base(target), os.O_RDWR, 0)
+	if err != nil {
+		return fmt.Errorf("open loop device: %w", err)
+	}
+	defer device.Close()
+	info, err := unix.IoctlLoopGetStatus64(int(device.Fd()))
+	if err == nil {
+		info.Sizelimit = failedSize
+		err = unix.IoctlLoopSetStatus64(int(device.Fd()), info)
+	}
+	if err != nil {
+		return fmt.Errorf("shrink %s: %w", device.Name(), err)
+	}
+	return nil
+}
+
+func (d loopDevice) failed() (bool, error) {
+	limit, err := os.ReadFile(d.sysfs() + "/loop/sizelimit")
+	if err != nil {
+		return false, fmt.Errorf("read size limit of loop device: %w", err)
+	}
+	return strings.TrimSpace(string(limit)) != "0", nil
+}
+
+// mountedBy reports whether the device is in a process's mount table. A process that has
+// exited has no mounts.
+func (d loopDevice) mountedBy(pid int) bool {
+	table, _ := mountTable(pid)
+	return strings.Contains(table, " "+string(d)+" ")
+}
