@@ -16,6 +16,7 @@ import (
 
 func up(which *selection) *cobra.Command {
 	var centers []string
+	var workers map[string]int
 	nodes, store, volume := "", "", ""
 	hub, storage := true, false
 	command := &cobra.Command{
@@ -28,7 +29,7 @@ func up(which *selection) *cobra.Command {
 				return err
 			}
 			config.Centers, config.Nodes, config.Store = centers, lab.Nodes(nodes), lab.Store(store)
-			config.Storage, config.Volume = storage, volume
+			config.Storage, config.Volume, config.Workers = storage, volume, workers
 			if cmd.Flags().Changed("hub") {
 				config.Hub = &hub
 			}
@@ -40,6 +41,7 @@ func up(which *selection) *cobra.Command {
 	command.Flags().StringVar(&store, "store", "", "etcd, or tripod: the clusters keep their objects in the hub's store (default etcd in a new lab)")
 	command.Flags().StringVar(&nodes, "nodes", "", "real: clusters run pods; none: control planes only (default real in a new lab)")
 	command.Flags().BoolVar(&storage, "storage", false, "add a CSI driver with snapshots and replication to each center")
+	command.Flags().StringToIntVar(&workers, "workers", nil, "additional nodes per center, such as north-1=1,north-2=1; they are named north-1-worker1 and so on")
 	command.Flags().StringVar(&volume, "volume", "", "directory that is a separate file system on every node, for the volume faults; the ledger uses /var/lib/ledger-db")
 	command.Flags().BoolVar(&hub, "hub", true, "run a hub member and an agent in each center")
 	return command
@@ -99,13 +101,18 @@ func inject(which *selection) *cobra.Command {
   cut CENTER CENTER|outside --one-way   lose only packets from the first to the second
   isolate CENTER                    cut it from all other centers and the outside
   slow-disk CENTER                  make every write of what runs in the center wait
+  power-off-node NODE               one node loses power; up --workers gives a cluster several
+  power-on-node NODE                boot it again and wait until it is Ready
+  isolate-node NODE                 lose all of its packets, also those within its cluster
   fill-volume NODE                  use up the free space of the node's volume (ENOSPC); needs up --volume
   fail-volume NODE                  fail every read and write of the volume's block device (EIO)
   repair-volume NODE                undo both; containers that use a failed volume are restarted
-  heal                              undo every cut and slow disk
+  heal                              undo every cut, isolation and slow disk
   kill|stop|cont PROCESS@CENTER     SIGKILL, SIGSTOP or SIGCONT: hub, agent, apiserver, etcd,
                                     controller-manager, scheduler, kubelet, proxy, containerd, guard, postgres
 
+A center's first node has the center's name. agent, guard and postgres are signalled on all nodes
+of the center, other processes on its first node; PROCESS@WORKER selects one worker.
 A killed process of a pod is restarted by its kubelet, any other by multikind up.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
@@ -131,8 +138,8 @@ A killed process of a pod is restarted by its kubelet, any other by multikind up
 
 func execute(which *selection) *cobra.Command {
 	command := &cobra.Command{
-		Use:   "exec CENTER [--] COMMAND ...",
-		Short: "Run a command inside a center, also an isolated one",
+		Use:   "exec NODE [--] COMMAND ...",
+		Short: "Run a command on a node, also an isolated one; a center's first node has the center's name",
 		Args:  cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, arguments []string) error {
 			l, err := lab.Open(which.stateRoot, which.name)

@@ -4,8 +4,24 @@ kind: StorageClass
 metadata:
   name: standard
   annotations: {storageclass.kubernetes.io/is-default-class: "true"}
-provisioner: kubernetes.io/host-path
+provisioner: kubernetes.io/{{if .Plan.Workers}}no-provisioner{{else}}host-path{{end}}
 volumeBindingMode: WaitForFirstConsumer
+{{- range $worker := .Plan.Workers}}{{range .LocalVolumes}}
+---
+# The host-path provisioner does not bind a volume to a node, so workers have static volumes.
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: {{.}}}
+spec:
+  storageClassName: standard
+  accessModes: [ReadWriteOnce]
+  capacity: {storage: 1Ti}
+  hostPath: {path: /tmp/hostpath_pv/{{.}}, type: DirectoryOrCreate}
+  nodeAffinity:
+    required:
+      nodeSelectorTerms:
+      - matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [{{$worker.Name}}]}]
+{{- end}}{{end}}
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -69,6 +85,11 @@ spec:
       serviceAccountName: coredns
       priorityClassName: system-cluster-critical
       dnsPolicy: Default
+{{- if .Plan.Workers}}
+      # The only replica must survive the loss of a worker.
+      nodeSelector: {kubernetes.io/hostname: {{.Plan.Name}}}
+      tolerations: [{key: node-role.kubernetes.io/control-plane, operator: Exists}]
+{{- end}}
       containers:
       - name: coredns
         image: tripod.dev/coredns:dev

@@ -54,7 +54,7 @@ func (p Plan) Node() []machine.Process {
 			"--kubeconfig="+configDir+"/kubelet.kubeconfig",
 			"--hostname-override="+p.Name,
 			"--node-ip="+p.Address.String(),
-			"--node-labels=topology.kubernetes.io/zone="+p.Name+",topology.kubernetes.io/region="+p.Region,
+			"--node-labels=topology.kubernetes.io/zone="+p.Center+",topology.kubernetes.io/region="+p.Region,
 		),
 		kubernode(Proxy, "kube-proxy", "--config="+configDir+"/kube-proxy.yaml"),
 	}

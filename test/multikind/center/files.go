@@ -56,6 +56,15 @@ func (p Plan) Prepare(lib string) (*api.Config, error) {
 			return nil, fmt.Errorf("encode kubeconfig %s: %w", name, err)
 		}
 	}
+	if err := p.writeFiles(folder, files); err != nil {
+		return nil, err
+	}
+	return kubeconfig(ca, "admin", p.APIServer(), pki.Request{
+		CommonName: "multikind:admin", Organizations: []string{"system:masters"},
+	})
+}
+
+func (p Plan) writeFiles(folder string, files map[string][]byte) error {
 	for name, content := range files {
 		path := filepath.Join(folder, name)
 		// A component may watch its file and end when it is written, even with the same content.
@@ -63,15 +72,13 @@ func (p Plan) Prepare(lib string) (*api.Config, error) {
 			continue
 		}
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return nil, fmt.Errorf("make folder: %w", err)
+			return fmt.Errorf("make folder: %w", err)
 		}
 		if err := os.WriteFile(path, content, 0o600); err != nil {
-			return nil, fmt.Errorf("write configuration of %s: %w", p.Name, err)
+			return fmt.Errorf("write configuration of %s: %w", p.Name, err)
 		}
 	}
-	return kubeconfig(ca, "admin", p.APIServer(), pki.Request{
-		CommonName: "multikind:admin", Organizations: []string{"system:masters"},
-	})
+	return nil
 }
 
 // PacketRules are the nft rules of the machine: pods leave it under its address.
@@ -109,7 +116,7 @@ func (p Plan) render() (map[string][]byte, error) {
 		"kubelet.yaml":           kubeletConfig,
 		"kube-proxy.yaml":        proxyConfig,
 		"cni/10-tripod.conflist": networkConfig,
-		"resolv.conf":            "nameserver {{.Address}}\n",
+		"resolv.conf":            "nameserver {{.CenterAddress}}\n",
 	} {
 		content, err := execute(name, text, p)
 		if err != nil {
@@ -160,8 +167,7 @@ func (p Plan) certificates(folder string) (*pki.Authority, error) {
 			"kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local",
 		}},
 		"apiserver-kubelet-client": {CommonName: "kube-apiserver-kubelet-client", Organizations: []string{"system:masters"}},
-		"kubelet-serving": {CommonName: "system:node:" + p.Name, Organizations: []string{"system:nodes"},
-			Hosts: []string{p.Name, p.Address.String()}},
+		"kubelet-serving":          p.kubeletServing(),
 	}
 	maps.Copy(requests, p.storeCertificates())
 	for name, request := range requests {
@@ -170,6 +176,10 @@ func (p Plan) certificates(folder string) (*pki.Authority, error) {
 		}
 	}
 	return ca, nil
+}
+
+func (p Plan) kubeletServing() pki.Request {
+	return pki.Request{CommonName: "system:node:" + p.Name, Organizations: []string{"system:nodes"}, Hosts: []string{p.Name, p.Address.String()}}
 }
 
 // users are the components with a kubeconfig of their own.

@@ -17,6 +17,9 @@ clusterDNS: ["{{.DNSAddress}}"]
 clusterDomain: cluster.local
 resolvConf: /var/lib/kubernetes/resolv.conf
 maxPods: 250
+{{- if .Workers}}
+registerWithTaints: [{key: node-role.kubernetes.io/control-plane, effect: NoSchedule}]
+{{- end}}
 # Images come from the lab, not from a registry: what is removed cannot be pulled again.
 imageGCHighThresholdPercent: 100
 imageGCLowThresholdPercent: 99

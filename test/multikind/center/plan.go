@@ -25,11 +25,24 @@ const (
 // MaxCenters is how many centers a lab can have.
 const MaxCenters = 16
 
+// nodePodBits is the prefix length of one node's part of the pod network.
+const nodePodBits = 20
+
 // Plan is where a center lives. Two labs have different subnets; pod and service
 // networks repeat in every lab, since they never leave their center.
+//
+// A center's plan also describes its first node, which runs the control plane and the
+// hub member. Each worker has a Plan of its own.
 type Plan struct {
 	Name   string
 	Region string
+	// Center and CenterAddress are the name and address of the center's first node.
+	Center        string
+	CenterAddress netip.Addr
+	// Workers are the center's other nodes.
+	Workers []Plan
+	// NodePodCIDR is this node's part of PodCIDR.
+	NodePodCIDR netip.Prefix
 	// Index counts the lab's centers from 0.
 	Index int
 	// Address is the center's address on the lab's bridge, Gateway the host's.
@@ -69,22 +82,33 @@ func Plans(lab string, index int, names []string) ([]Plan, error) {
 			return nil, fmt.Errorf("plan lab: center %s is named twice", name)
 		}
 		seen[name] = true
+		address := netip.AddrFrom4([4]byte{10, 210, byte(index), byte(11 + i)})
+		gateway := netip.AddrFrom4([4]byte{10, 210, byte(index), 1})
+		pods := netip.AddrFrom4([4]byte{10, byte(100 + i), 0, 0})
 		plans = append(plans, Plan{
 			Name:                name,
 			Region:              region(name),
 			Index:               i,
-			Address:             netip.AddrFrom4([4]byte{10, 210, byte(index), byte(11 + i)}),
-			Gateway:             netip.AddrFrom4([4]byte{10, 210, byte(index), 1}),
-			HardwareAddr:        fmt.Sprintf("02:d2:00:00:%02x:%02x", index, 11+i),
-			GatewayHardwareAddr: fmt.Sprintf("02:d2:00:00:%02x:01", index),
+			Center:              name,
+			CenterAddress:       address,
+			Address:             address,
+			Gateway:             gateway,
+			HardwareAddr:        hardwareAddr(address),
+			GatewayHardwareAddr: hardwareAddr(gateway),
 			HostLink:            fmt.Sprintf("tripod%dc%d", index, i),
 			Bridge:              Bridge(index),
-			PodCIDR:             netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(100 + i), 0, 0}), 16),
+			PodCIDR:             netip.PrefixFrom(pods, 16),
+			NodePodCIDR:         netip.PrefixFrom(pods, nodePodBits),
 			ServiceCIDR:         netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(150 + i), 0, 0}), 16),
 			Cgroup:              LabCgroup(lab) + "/" + cgroup.Group(name),
 		})
 	}
 	return plans, nil
+}
+
+func hardwareAddr(address netip.Addr) string {
+	bytes := address.As4()
+	return fmt.Sprintf("02:d2:00:00:%02x:%02x", bytes[2], bytes[3])
 }
 
 // Bridge is the name of the host bridge of the lab with the given index.
@@ -94,7 +118,7 @@ func Bridge(index int) string { return fmt.Sprintf("tripod%d", index) }
 func LabCgroup(lab string) cgroup.Group { return cgroup.Group("tripod-lab-" + lab) }
 
 // APIServer is the URL of the cluster's own API server.
-func (p Plan) APIServer() string { return fmt.Sprintf("https://%s:%d", p.Address, APIServerPort) }
+func (p Plan) APIServer() string { return fmt.Sprintf("https://%s:%d", p.CenterAddress, APIServerPort) }
 
 // HubMember is the name of the center's hub member.
 func (p Plan) HubMember() string { return "hub-" + p.Name }

@@ -24,6 +24,9 @@ const (
 	Stop     Kind = "stop"
 	Cont     Kind = "cont"
 
+	PowerOffNode Kind = "power-off-node"
+	PowerOnNode  Kind = "power-on-node"
+	IsolateNode  Kind = "isolate-node"
 	FillVolume   Kind = "fill-volume"
 	FailVolume   Kind = "fail-volume"
 	RepairVolume Kind = "repair-volume"
@@ -72,6 +75,9 @@ var usage = map[Kind]string{
 	Stop:     "PROCESS@CENTER",
 	Cont:     "PROCESS@CENTER",
 
+	PowerOffNode: "NODE",
+	PowerOnNode:  "NODE",
+	IsolateNode:  "NODE",
 	FillVolume:   "NODE",
 	FailVolume:   "NODE",
 	RepairVolume: "NODE",

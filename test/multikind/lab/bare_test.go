@@ -2,10 +2,16 @@ package lab
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/vishvananda/netns"
+	"golang.org/x/sys/unix"
 
 	"tripod.dev/tripod/test/multikind/fault"
 )
@@ -84,4 +90,65 @@ func statusMustShow(t *testing.T, l *Lab, want string) {
 	if got := strings.Join(strings.Fields(status.String()), " "); !strings.Contains(got, want) {
 		t.Errorf("the status lacks %q:\n%s", want, status)
 	}
+}
+
+const (
+	// answerTimeout is how long a test waits for an answer that must come.
+	answerTimeout = time.Minute
+	// silence is how long a test waits for an answer that must not come.
+	silence = 300 * time.Millisecond
+)
+
+// roundTrip measures how long a TCP connection from one node to a closed port of another
+// takes to be refused, which is one round trip. answered is false after the timeout.
+func roundTrip(t *testing.T, l *Lab, from, to string, timeout time.Duration) (elapsed time.Duration, answered bool) {
+	t.Helper()
+	target, err := l.node(to)
+	if err != nil {
+		t.Fatal(err)
+	}
+	socket := socketOn(t, l, from)
+	defer unix.Close(socket)
+	limit := unix.NsecToTimeval(timeout.Nanoseconds())
+	if err := unix.SetsockoptTimeval(socket, unix.SOL_SOCKET, unix.SO_SNDTIMEO, &limit); err != nil {
+		t.Fatal(err)
+	}
+	start := time.Now()
+	for err = unix.EINTR; errors.Is(err, unix.EINTR); {
+		err = unix.Connect(socket, &unix.SockaddrInet4{Addr: target.Address.As4(), Port: 9})
+	}
+	return time.Since(start), errors.Is(err, unix.ECONNREFUSED)
+}
+
+// socketOn opens a TCP socket in a node's network namespace.
+func socketOn(t *testing.T, l *Lab, name string) (socket int) {
+	t.Helper()
+	node, err := l.node(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pid, err := l.findInit(node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	namespace, err := netns.GetFromPid(pid)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer namespace.Close()
+	host, err := netns.Get()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer host.Close()
+	runtime.LockOSThread()
+	if err := netns.Set(namespace); err != nil {
+		t.Fatal(err)
+	}
+	socket, err = unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	if err := errors.Join(err, netns.Set(host)); err != nil {
+		t.Fatal(err)
+	}
+	runtime.UnlockOSThread()
+	return socket
 }

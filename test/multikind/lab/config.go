@@ -58,6 +58,10 @@ type Config struct {
 	// Volume is a directory that is a separate file system on every node, so that it can
 	// be filled and failed. It cannot be changed in an existing lab.
 	Volume string
+	// Workers is the number of additional nodes by the name of their center. In a cluster
+	// with workers, applications run only on the workers. It cannot be changed in an
+	// existing lab.
+	Workers map[string]int
 }
 
 // Store is what an API server keeps its objects in.

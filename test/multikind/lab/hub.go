@@ -44,7 +44,7 @@ func (l *Lab) retireHub(ctx context.Context, b *box) error {
 	if err != nil || !list[center.Hub].Running {
 		return err
 	}
-	victims, err := l.victims(ctx, b, center.Hub)
+	victims, err := l.victims(ctx, center.Hub, b)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,70 +36,103 @@ func (l *Lab) Inject(ctx context.Context, f fault.Fault) (fault.Effect, error) {
 }
 
 func (l *Lab) inject(ctx context.Context, f fault.Fault) (fault.Effect, error) {
-	switch f.Kind {
-	case fault.Cut, fault.Isolate, fault.Heal:
-		if f.Kind == fault.Isolate {
-			if _, err := l.plan(f.Center); err != nil {
-				return fault.Effect{}, err
-			}
-		}
-		at, err := l.setCuts(ctx, l.cuts().With(f, l.state.Centers))
-		if err == nil && f.Kind == fault.Heal {
-			err = l.healDisks()
-		}
-		return effect(f, at, 0), err
-	case fault.FillVolume, fault.FailVolume, fault.RepairVolume:
-		node, err := l.plan(f.Node)
-		if err != nil {
-			return fault.Effect{}, err
-		}
-		return l.injectVolumeFault(ctx, f, node)
+	if f.Kind == fault.Cut || f.Kind == fault.Heal {
+		return l.injectCut(ctx, f)
 	}
-	plan, err := l.plan(f.Center)
+	nodes, err := l.targets(f)
 	if err != nil {
 		return fault.Effect{}, err
 	}
 	switch f.Kind {
-	case fault.PowerOff:
-		at, count, err := l.powerOff(ctx, plan)
+	case fault.Isolate, fault.IsolateNode:
+		return l.injectCut(ctx, f)
+	case fault.PowerOff, fault.PowerOffNode:
+		at, count, err := l.powerOff(ctx, nodes...)
 		return effect(f, at, count), err
+	case fault.PowerOn, fault.PowerOnNode:
+		return l.injectPowerOn(ctx, f, nodes)
 	case fault.SlowDisk:
-		err := l.limitDisk(plan, slowDiskWrites)
+		err := l.limitDisks(nodes, slowDiskWrites)
 		return effect(f, now(), 0), err
-	case fault.PowerOn:
-		return l.injectPowerOn(ctx, f, plan)
+	case fault.FillVolume, fault.FailVolume, fault.RepairVolume:
+		return l.injectVolumeFault(ctx, f, nodes[0])
 	}
 	signals := map[fault.Kind]unix.Signal{fault.Kill: unix.SIGKILL, fault.Stop: unix.SIGSTOP, fault.Cont: unix.SIGCONT}
 	if signal, ok := signals[f.Kind]; ok {
-		return l.signal(ctx, f, plan, signal)
+		return l.signal(ctx, f, nodes, signal)
 	}
 	return fault.Effect{}, fmt.Errorf("the lab does not know how to %s", f.Kind)
 }
 
-func (l *Lab) injectPowerOn(ctx context.Context, f fault.Fault, plan center.Plan) (fault.Effect, error) {
-	b, err := l.ensurePower(ctx, plan)
-	if err != nil {
+// targets returns the nodes that f affects.
+func (l *Lab) targets(f fault.Fault) ([]center.Plan, error) {
+	if f.Node == "" && f.Process == "" {
+		plan, err := l.plan(f.Center)
+		return plan.Machines(), err
+	}
+	node, err := l.node(cmp.Or(f.Node, f.Center))
+	if _, inPod := containerPrograms[f.Process]; inPod {
+		return node.Machines(), err
+	}
+	return []center.Plan{node}, err
+}
+
+// injectCut changes which packets the bridge drops. Heal also ends slow disks.
+func (l *Lab) injectCut(ctx context.Context, f fault.Fault) (fault.Effect, error) {
+	cuts, isolated := l.cuts().With(f, l.state.Centers), l.state.IsolatedNodes
+	switch {
+	case f.Kind == fault.Heal:
+		isolated = nil
+	case f.Kind == fault.IsolateNode && !slices.Contains(isolated, f.Node):
+		isolated = append(isolated, f.Node)
+	}
+	if err := network.Cut(ctx, l.machines(), cuts, isolated); err != nil {
 		return fault.Effect{}, err
 	}
 	at := now()
-	if err := b.Close(); err != nil {
-		return fault.Effect{}, fmt.Errorf("close machine: %w", err)
+	l.state.Cuts, l.state.IsolatedNodes = cuts.Sorted(), isolated
+	err := l.save()
+	if err == nil && f.Kind == fault.Heal {
+		err = l.limitDisks(l.machines(), 0)
 	}
+	return effect(f, at, 0), err
+}
+
+func (l *Lab) injectPowerOn(ctx context.Context, f fault.Fault, nodes []center.Plan) (fault.Effect, error) {
+	for _, node := range nodes {
+		b, err := l.ensurePower(ctx, node)
+		if err != nil {
+			return fault.Effect{}, err
+		}
+		if err := b.Close(); err != nil {
+			return fault.Effect{}, fmt.Errorf("close machine: %w", err)
+		}
+	}
+	at := now()
 	images := newImagery(l)
 	close(images.done) // the disk has the images
-	return effect(f, at, 0), l.bringUp(ctx, plan, images)
+	return effect(f, at, 0), l.bringUpMachines(ctx, nodes, images)
 }
 
 // signal strikes all victims, then takes the time: the fault is in force when the last
-// of them was struck. It returns when the center, too, knows of those that were
-// killed: whoever repairs it at once would take them for running.
-func (l *Lab) signal(ctx context.Context, f fault.Fault, plan center.Plan, signal unix.Signal) (fault.Effect, error) {
-	b, err := l.runningBox(ctx, plan)
-	if err != nil {
-		return fault.Effect{}, err
+// of them was struck. It returns when the nodes, too, know of those that were
+// killed: whoever repairs them at once would take them for running.
+func (l *Lab) signal(ctx context.Context, f fault.Fault, nodes []center.Plan, signal unix.Signal) (fault.Effect, error) {
+	var boxes []*box
+	for _, node := range nodes {
+		b, err := l.findBox(ctx, node)
+		if err != nil {
+			return fault.Effect{}, err
+		}
+		if b != nil {
+			defer b.Close()
+			boxes = append(boxes, b)
+		}
 	}
-	defer b.Close()
-	victims, err := l.victims(ctx, b, f.Process)
+	if len(boxes) == 0 {
+		return fault.Effect{}, fmt.Errorf("%s has no power", f.Center)
+	}
+	victims, err := l.victims(ctx, f.Process, boxes...)
 	if err != nil {
 		return fault.Effect{}, err
 	}
@@ -109,7 +143,9 @@ func (l *Lab) signal(ctx context.Context, f fault.Fault, plan center.Plan, signa
 	}
 	struck := now()
 	if signal == unix.SIGKILL {
-		err = awaitEnd(ctx, b, f.Process)
+		for _, b := range boxes {
+			err = errors.Join(err, awaitEnd(ctx, b, f.Process))
+		}
 	}
 	return effect(f, struck, len(victims)), err
 }
@@ -118,20 +154,16 @@ func (l *Lab) signal(ctx context.Context, f fault.Fault, plan center.Plan, signa
 // three or so, then waits 150 ms.
 const slowDiskWrites = 20
 
-// limitDisk bounds the writes a second of everything that runs in the center now. A
+// limitDisks bounds the writes a second of everything that runs on the nodes now. A
 // container that starts later is not bounded. Zero is no bound.
-func (l *Lab) limitDisk(plan center.Plan, writes int) error {
+func (l *Lab) limitDisks(nodes []center.Plan, writes int) error {
 	var stat unix.Stat_t
 	if err := unix.Stat(l.path(), &stat); err != nil {
 		return fmt.Errorf("find disk: %w", err)
 	}
 	device := fmt.Sprintf("%d:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev))
-	return plan.Cgroup.LimitWrites(device, writes)
-}
-
-func (l *Lab) healDisks() error {
-	for _, plan := range l.plans {
-		if err := l.limitDisk(plan, 0); err != nil {
+	for _, node := range nodes {
+		if err := node.Cgroup.LimitWrites(device, writes); err != nil {
 			return err
 		}
 	}
@@ -144,16 +176,6 @@ func (l *Lab) cuts() fault.Cuts {
 		cuts[direction] = true
 	}
 	return cuts
-}
-
-// setCuts puts cuts in force, remembers them, and returns since when they are.
-func (l *Lab) setCuts(ctx context.Context, cuts fault.Cuts) (moment, error) {
-	if err := network.Cut(ctx, l.plans, cuts); err != nil {
-		return moment{}, err
-	}
-	at := now()
-	l.state.Cuts = cuts.Sorted()
-	return at, l.save()
 }
 
 func (l *Lab) plan(name string) (center.Plan, error) {

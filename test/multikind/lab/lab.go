@@ -40,10 +40,10 @@ func (l *Lab) Centers() []center.Plan { return slices.Clone(l.plans) }
 // Folder is where the lab keeps the disk of a center (below lib, logs and tmp).
 func (l *Lab) Folder(center string) string { return l.path(center) }
 
-// Command prepares a command that runs inside a center, whatever its network does. Its
-// output and input are the caller's to set.
+// Command prepares a command that runs on a center's first node or on a worker, whatever
+// its network does. Its output and input are the caller's to set.
 func (l *Lab) Command(ctx context.Context, center string, arguments ...string) (*exec.Cmd, error) {
-	plan, err := l.plan(center)
+	plan, err := l.node(center)
 	if err != nil {
 		return nil, err
 	}

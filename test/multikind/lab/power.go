@@ -26,7 +26,7 @@ import (
 // processes; one in an uninterruptible wait cannot act either.
 const freezeLimit = 200 * time.Millisecond
 
-// box is a center with power.
+// box is a node with power.
 type box struct {
 	plan   center.Plan
 	client *machine.Client
@@ -134,7 +134,7 @@ func (l *Lab) powerOn(ctx context.Context, plan center.Plan) (*box, error) {
 	if err := plan.Cgroup.Add(pid); err != nil {
 		return nil, err
 	}
-	if err := network.Connect(plan, l.plans, pid); err != nil {
+	if err := network.Connect(plan, l.machines(), pid); err != nil {
 		return nil, err
 	}
 	if err := json.NewEncoder(gate).Encode(layout); err != nil {
@@ -208,31 +208,43 @@ func (l *Lab) setPacketRules(ctx context.Context, b *box) error {
 	return nil
 }
 
-// powerOff cuts the center's power: from the returned moment on none of its processes
-// runs and no packet leaves it. When it returns they are dead, and their memory,
-// mounts and network are gone; the disk is not.
-func (l *Lab) powerOff(ctx context.Context, plan center.Plan) (moment, int, error) {
-	pids, err := plan.Cgroup.Processes()
-	if err != nil {
-		return moment{}, 0, err
+// powerOff cuts the power of nodes together: from the returned moment on none of their
+// processes runs and no packet leaves them. When it returns the processes are dead, and
+// memory, mounts and network are gone; the disks are not.
+func (l *Lab) powerOff(ctx context.Context, nodes ...center.Plan) (at moment, processes int, err error) {
+	for _, node := range nodes {
+		pids, err := node.Cgroup.Processes()
+		if err != nil {
+			return moment{}, 0, err
+		}
+		processes += len(pids)
 	}
 	limited, cancel := context.WithTimeout(ctx, freezeLimit)
 	defer cancel()
-	if err := plan.Cgroup.Freeze(limited); err != nil && !errors.Is(err, context.DeadlineExceeded) {
-		return moment{}, 0, fmt.Errorf("freeze %s: %w", plan.Name, err)
+	for _, node := range nodes {
+		if err := node.Cgroup.Freeze(limited); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+			return moment{}, 0, fmt.Errorf("freeze %s: %w", node.Name, err)
+		}
 	}
 	// Unplugged before anything dies, or the kernel would say goodbye for the dead.
-	if err := network.Unplug(plan); err != nil {
-		return moment{}, 0, err
+	for _, node := range nodes {
+		if err := network.Unplug(node); err != nil {
+			return moment{}, 0, err
+		}
 	}
-	at := now()
-	if err := plan.Cgroup.Kill(ctx); err != nil {
-		return moment{}, 0, fmt.Errorf("kill %s: %w", plan.Name, err)
+	at = now()
+	for _, node := range nodes {
+		if err := node.Cgroup.Kill(ctx); err != nil {
+			return moment{}, 0, fmt.Errorf("kill %s: %w", node.Name, err)
+		}
+		if err := network.Disconnect(node); err != nil {
+			return moment{}, 0, err
+		}
+		if err := node.Cgroup.Remove(ctx); err != nil {
+			return moment{}, 0, err
+		}
 	}
-	if err := network.Disconnect(plan); err != nil {
-		return moment{}, 0, err
-	}
-	return at, len(pids), plan.Cgroup.Remove(ctx)
+	return at, processes, nil
 }
 
 // moment is one instant on both clocks.

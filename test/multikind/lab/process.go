@@ -49,7 +49,7 @@ func (l *Lab) ensure(ctx context.Context, b *box, processes ...machine.Process) 
 
 // Start runs a process in a center, unless a process of that name runs there.
 func (l *Lab) Start(ctx context.Context, center string, process machine.Process) error {
-	plan, err := l.plan(center)
+	plan, err := l.node(center)
 	if err != nil {
 		return err
 	}
@@ -61,9 +61,26 @@ func (l *Lab) Start(ctx context.Context, center string, process machine.Process)
 	return l.ensure(ctx, b, process)
 }
 
-// victims returns the host process numbers of the process name in a center: a process
-// of the center itself, or all processes of that program in its pods.
-func (l *Lab) victims(ctx context.Context, b *box, name string) ([]int, error) {
+// victims returns the host process IDs of the process name on nodes of one center. It is an
+// error if there is none.
+func (l *Lab) victims(ctx context.Context, name string, boxes ...*box) ([]int, error) {
+	var all []int
+	for _, b := range boxes {
+		found, err := l.findProcesses(ctx, b, name)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, found...)
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("no process %s runs in %s; faults know %s", name, boxes[0].plan.Name, strings.Join(processNames(), ", "))
+	}
+	return all, nil
+}
+
+// findProcesses returns the host process IDs of the process name on a node: a process of
+// the node itself, or all processes of that program in its pods.
+func (l *Lab) findProcesses(ctx context.Context, b *box, name string) ([]int, error) {
 	pids, err := b.plan.Cgroup.Processes()
 	if err != nil {
 		return nil, err
@@ -86,9 +103,6 @@ func (l *Lab) victims(ctx context.Context, b *box, name string) ([]int, error) {
 				found = append(found, pid)
 			}
 		}
-	}
-	if len(found) == 0 {
-		return nil, fmt.Errorf("no process %s runs in %s; faults know %s", name, b.plan.Name, strings.Join(processNames(), ", "))
 	}
 	return found, nil
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -31,6 +32,9 @@ type state struct {
 	Storage bool              `json:"storage,omitempty"`
 	Volume  string            `json:"volume,omitempty"`
 	Cuts    []fault.Direction `json:"cuts,omitempty"`
+	Workers map[string]int    `json:"workers,omitempty"`
+	// IsolatedNodes are the nodes whose packets are all dropped.
+	IsolatedNodes []string `json:"isolatedNodes,omitempty"`
 }
 
 const stateFile = "lab.json"
@@ -72,10 +76,13 @@ func open(config Config) (*Lab, error) {
 // layOut makes the plans of the centers from the state.
 func (l *Lab) layOut() (err error) {
 	l.plans, err = center.Plans(l.name, l.state.Index, l.state.Centers)
+	if err != nil {
+		return err
+	}
 	for i := range l.plans {
 		l.plans[i].HubStore = l.state.Store == StoreTripod
 	}
-	return err
+	return center.AddWorkers(l.plans, l.state.Workers)
 }
 
 // create makes a new lab's state, or changes that of an existing one to config.
@@ -86,23 +93,15 @@ func create(config Config) (*Lab, error) {
 			config.Centers = DefaultCenters()
 		}
 		l = &Lab{name: config.Name, root: config.StateRoot, state: state{
-			Centers: config.Centers, Nodes: NodesReal, Hub: true, Store: config.Store, Volume: config.Volume,
+			Centers: config.Centers, Nodes: NodesReal, Hub: true, Store: config.Store, Volume: config.Volume, Workers: config.Workers,
 		}}
 		l.state.Index, err = freeIndex(config)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if config.Centers != nil && !slices.Equal(config.Centers, l.state.Centers) {
-		return nil, fmt.Errorf("lab %s has the centers %v, not %v; run multikind down first, or use another --name",
-			l.name, l.state.Centers, config.Centers)
-	}
-	if config.Store != "" && config.Store != cmp.Or(l.state.Store, StoreEtcd) {
-		return nil, fmt.Errorf("the clusters of lab %s keep their objects in %s, not in %s; run multikind down first, or use another --name",
-			l.name, cmp.Or(l.state.Store, StoreEtcd), config.Store)
-	}
-	if config.Volume != "" && config.Volume != l.state.Volume {
-		return nil, fmt.Errorf("lab %s was created without the volume %s; run multikind down first, or use another --name", l.name, config.Volume)
+	if err := l.checkUnchanged(config); err != nil {
+		return nil, err
 	}
 	if config.Nodes != "" {
 		l.state.Nodes = config.Nodes
@@ -112,11 +111,33 @@ func create(config Config) (*Lab, error) {
 	}
 	l.state.Hub = l.state.Hub && l.state.Nodes != NodesBare
 	l.state.Storage = (l.state.Storage || config.Storage) && l.state.Nodes == NodesReal
+	if len(l.state.Workers) > 0 && (l.state.Storage || l.state.Nodes == NodesNone) {
+		return nil, errors.New("a lab with --workers supports neither --storage nor --nodes none")
+	}
 	l.state.BinDir = config.BinDir
 	if err := l.layOut(); err != nil {
 		return nil, err
 	}
 	return l, l.save()
+}
+
+// checkUnchanged refuses a config that changes what is fixed when a lab is created.
+func (l *Lab) checkUnchanged(config Config) error {
+	if config.Centers != nil && !slices.Equal(config.Centers, l.state.Centers) {
+		return fmt.Errorf("lab %s has the centers %v, not %v; run multikind down first, or use another --name",
+			l.name, l.state.Centers, config.Centers)
+	}
+	if config.Store != "" && config.Store != cmp.Or(l.state.Store, StoreEtcd) {
+		return fmt.Errorf("the clusters of lab %s keep their objects in %s, not in %s; run multikind down first, or use another --name",
+			l.name, cmp.Or(l.state.Store, StoreEtcd), config.Store)
+	}
+	if config.Volume != "" && config.Volume != l.state.Volume {
+		return fmt.Errorf("lab %s was created without the volume %s; run multikind down first, or use another --name", l.name, config.Volume)
+	}
+	if len(config.Workers) > 0 && !maps.Equal(config.Workers, l.state.Workers) {
+		return fmt.Errorf("lab %s has the workers %v, not %v; run multikind down first, or use another --name", l.name, l.state.Workers, config.Workers)
+	}
+	return nil
 }
 
 // freeIndex returns the lowest subnet number that no lab of this state root has.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"tripod.dev/tripod/test/multikind/center"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/internal/volume"
 	"tripod.dev/tripod/test/multikind/machine"
@@ -19,6 +20,8 @@ type Status struct {
 	Folder  string            `json:"folder"`
 	Centers []CenterStatus    `json:"centers"`
 	Cuts    []fault.Direction `json:"cuts"`
+	// IsolatedNodes are the nodes whose packets are all dropped.
+	IsolatedNodes []string `json:"isolatedNodes,omitempty"`
 }
 
 // CenterStatus is what one center is at one moment.
@@ -31,6 +34,8 @@ type CenterStatus struct {
 	Processes []ProcessStatus `json:"processes"`
 	// Volume is empty in a lab without volumes, and while the power is off.
 	Volume volume.State `json:"volume,omitempty"`
+	// Workers are the center's other nodes. The fields above describe its first node.
+	Workers []CenterStatus `json:"workers,omitempty"`
 }
 
 // ProcessStatus is one process that runs, or ran, in a center. Pods' processes are
@@ -61,26 +66,34 @@ func (l *Lab) Status(ctx context.Context) (Status, error) {
 		return Status{}, err
 	}
 	status := Status{Name: l.name, Nodes: fresh.state.Nodes, Hub: fresh.state.Hub, Folder: l.path(), Cuts: fresh.state.Cuts}
+	status.IsolatedNodes = fresh.state.IsolatedNodes
 	for _, plan := range fresh.plans {
-		c := CenterStatus{Name: plan.Name, Region: plan.Region, Address: plan.Address.String(), Connected: network.Connected(plan)}
-		b, err := fresh.findBox(ctx, plan)
-		if err != nil {
-			return Status{}, fmt.Errorf("look at %s: %w", plan.Name, err)
-		}
-		if b != nil {
-			c.Power = true
-			c.Processes, err = b.processes(ctx)
-			if err == nil && fresh.state.Volume != "" {
-				c.Volume, err = fresh.volume(b).State()
+		var nodes []CenterStatus
+		for _, node := range plan.Machines() {
+			s, err := fresh.nodeStatus(ctx, node)
+			if err != nil {
+				return Status{}, fmt.Errorf("look at %s: %w", node.Name, err)
 			}
-			_ = b.Close()
+			nodes = append(nodes, s)
 		}
-		if err != nil {
-			return Status{}, fmt.Errorf("look at %s: %w", plan.Name, err)
-		}
-		status.Centers = append(status.Centers, c)
+		nodes[0].Workers = nodes[1:]
+		status.Centers = append(status.Centers, nodes[0])
 	}
 	return status, nil
+}
+
+func (l *Lab) nodeStatus(ctx context.Context, node center.Plan) (CenterStatus, error) {
+	s := CenterStatus{Name: node.Name, Region: node.Region, Address: node.Address.String(), Connected: network.Connected(node)}
+	b, err := l.findBox(ctx, node)
+	if err != nil || b == nil {
+		return s, err
+	}
+	defer b.Close()
+	s.Power = true
+	if s.Processes, err = b.processes(ctx); err == nil && l.state.Volume != "" {
+		s.Volume, err = l.volume(b).State()
+	}
+	return s, err
 }
 
 func (b *box) processes(ctx context.Context) ([]ProcessStatus, error) {
@@ -130,29 +143,40 @@ func stateOf(pid int) ProcessState {
 	return Running
 }
 
-// String is the status for a person: a line a center, then what is not as it should be.
+// String is the status for a person: a line a node, then what is not as it should be.
 func (s Status) String() string {
 	var out strings.Builder
 	for _, c := range s.Centers {
-		power := "on"
-		if !c.Power {
-			power = "off"
+		out.WriteString(c.line())
+		for _, worker := range c.Workers {
+			out.WriteString(worker.line())
 		}
-		fmt.Fprintf(&out, "%-12s %-8s %-14s power %-4s", c.Name, c.Region, c.Address, power)
-		for _, p := range c.Processes {
-			word := p.Name
-			if p.State != Running {
-				word += "(" + strings.TrimSpace(string(p.State)+" "+p.Detail) + ")"
-			}
-			out.WriteString(" " + word)
-		}
-		if c.Volume != "" {
-			fmt.Fprintf(&out, " volume(%s)", c.Volume)
-		}
-		out.WriteString("\n")
 	}
 	for _, cut := range s.Cuts {
-		fmt.Fprintf(&out, "cut          %s\n", cut)
+		fmt.Fprintf(&out, "%-16s %s\n", "cut", cut)
+	}
+	for _, node := range s.IsolatedNodes {
+		fmt.Fprintf(&out, "%-16s %s\n", "isolated", node)
 	}
 	return out.String()
+}
+
+func (c CenterStatus) line() string {
+	var out strings.Builder
+	power := "on"
+	if !c.Power {
+		power = "off"
+	}
+	fmt.Fprintf(&out, "%-16s %-8s %-14s power %-4s", c.Name, c.Region, c.Address, power)
+	for _, p := range c.Processes {
+		word := p.Name
+		if p.State != Running {
+			word += "(" + strings.TrimSpace(string(p.State)+" "+p.Detail) + ")"
+		}
+		out.WriteString(" " + word)
+	}
+	if c.Volume != "" {
+		fmt.Fprintf(&out, " volume(%s)", c.Volume)
+	}
+	return out.String() + "\n"
 }

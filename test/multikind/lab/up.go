@@ -54,7 +54,7 @@ func (l *Lab) up(ctx context.Context) error {
 	if err := l.equip(ctx); err != nil {
 		return err
 	}
-	if err := network.Build(l.plans); err != nil {
+	if err := network.Build(l.machines()); err != nil {
 		return err
 	}
 	if _, err := l.inject(ctx, fault.Fault{Kind: fault.Heal}); err != nil {
@@ -73,7 +73,7 @@ func (l *Lab) up(ctx context.Context) error {
 	}
 	for _, plan := range l.plans {
 		group.Go(func() error {
-			if err := l.bringUp(groupCtx, plan, images); err != nil {
+			if err := l.bringUpMachines(groupCtx, plan.Machines(), images); err != nil {
 				return fmt.Errorf("bring up %s: %w", plan.Name, err)
 			}
 			return nil
@@ -102,26 +102,42 @@ func (l *Lab) upHub(ctx context.Context) error {
 	return l.joinClusters(ctx)
 }
 
-// bringUp takes a center from any condition to ready.
-func (l *Lab) bringUp(ctx context.Context, plan center.Plan, images *imagery) error {
+// prepareCluster writes the configuration of a center's first node, and returns a client
+// of its cluster.
+func (l *Lab) prepareCluster(plan center.Plan) (*cluster, error) {
 	admin, err := plan.Prepare(l.path(plan.Name, "lib"))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	cluster, err := newCluster(admin)
+	return newCluster(admin)
+}
+
+// repairMachine returns a node's machine with power, a healthy volume and no stopped process.
+func (l *Lab) repairMachine(ctx context.Context, plan center.Plan) (*box, error) {
+	b, err := l.ensurePower(ctx, plan)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(l.repairVolume(ctx, b), l.resume(b)); err != nil {
+		_ = b.Close()
+		return nil, err
+	}
+	return b, nil
+}
+
+// bringUp takes a center's first node from any condition to ready.
+func (l *Lab) bringUp(ctx context.Context, plan center.Plan, images *imagery) error {
+	cluster, err := l.prepareCluster(plan)
 	if err != nil {
 		return err
 	}
-	b, err := l.ensurePower(ctx, plan)
+	b, err := l.repairMachine(ctx, plan)
 	if err != nil {
 		return err
 	}
 	defer b.Close()
-	if err := l.repairVolume(ctx, b); err != nil {
-		return err
-	}
-	if err := l.resume(b); err != nil || l.state.Nodes == NodesBare {
-		return err
+	if l.state.Nodes == NodesBare {
+		return nil
 	}
 	if l.state.Hub {
 		if err := l.startHub(ctx, b); err != nil {
@@ -164,8 +180,10 @@ func (l *Lab) bringUpNode(ctx context.Context, b *box, cluster *cluster, images 
 		return err
 	}
 	// Applied while the kubelet starts.
-	if err := l.applyBase(ctx, b.plan); err != nil {
-		return err
+	if !b.plan.IsWorker() {
+		if err := l.applyBase(ctx, b.plan); err != nil {
+			return err
+		}
 	}
 	if err := cluster.awaitNode(ctx, b); err != nil {
 		return err

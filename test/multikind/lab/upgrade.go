@@ -29,7 +29,7 @@ func (l *Lab) AwaitHub(ctx context.Context) error {
 	return err
 }
 
-// LoadImage gives every center an image of one static program. No pod is replaced.
+// LoadImage gives every node an image of one static program. No pod is replaced.
 func (l *Lab) LoadImage(ctx context.Context, reference, program string) error {
 	archive, err := image.Static(filepath.Join(l.root, cacheName), reference, program)
 	if err != nil {
@@ -42,7 +42,7 @@ func (l *Lab) loadEverywhere(ctx context.Context, archive image.Archive) error {
 	images := newImagery(l)
 	images.archives = []image.Archive{archive}
 	close(images.done)
-	for _, plan := range l.plans {
+	for _, plan := range l.machines() {
 		b, err := l.ensurePower(ctx, plan)
 		if err != nil {
 			return err

@@ -1,5 +1,5 @@
 // Package network is the cabling of a lab: one bridge on the host, one cable per
-// center, and the cuts between them. Cuts are rules on the bridge, outside the
+// node, and the cuts between them. Cuts are rules on the bridge, outside the
 // centers, so they outlast a power cut and nothing inside a center can see them.
 package network
 
@@ -10,6 +10,8 @@ import (
 	"net"
 	"net/netip"
 	"os/exec"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/vishvananda/netlink"
@@ -127,6 +129,13 @@ func configureInside(plan center.Plan, others []center.Plan, pid int) error {
 		if err := handle.know(link.Attrs().Index, other.Address, other.HardwareAddr); err != nil {
 			return err
 		}
+		if other.Center != plan.Center {
+			continue
+		}
+		pods := &net.IPNet{IP: other.NodePodCIDR.Addr().AsSlice(), Mask: net.CIDRMask(other.NodePodCIDR.Bits(), 32)}
+		if err := handle.RouteReplace(&netlink.Route{LinkIndex: link.Attrs().Index, Dst: pods, Gw: other.Address.AsSlice()}); err != nil {
+			return fmt.Errorf("route to the pods of %s: %w", other.Name, err)
+		}
 	}
 	return nil
 }
@@ -172,10 +181,10 @@ func Remove(ctx context.Context, index int) error {
 	return nft(ctx, fmt.Sprintf("table bridge %s\ndelete table bridge %s\n", name, name))
 }
 
-// Cut makes the bridge drop exactly the given directions, at once and together; an
-// empty set heals everything.
-func Cut(ctx context.Context, plans []center.Plan, cuts fault.Cuts) error {
-	rules, err := cutRules(plans, cuts)
+// Cut makes the bridge drop exactly the given directions between centers, and all packets
+// of the isolated nodes, in one transaction. Without either it heals everything.
+func Cut(ctx context.Context, nodes []center.Plan, cuts fault.Cuts, isolated []string) error {
+	rules, err := cutRules(nodes, cuts, isolated)
 	if err != nil {
 		return err
 	}
@@ -184,28 +193,35 @@ func Cut(ctx context.Context, plans []center.Plan, cuts fault.Cuts) error {
 
 // cutRules renders cuts. The host itself, and whoever reaches the lab through it, is
 // fault.Outside: its packets pass the bridge's input and output, not its forwarding.
-func cutRules(plans []center.Plan, cuts fault.Cuts) (string, error) {
-	links := map[string]string{}
-	for _, plan := range plans {
-		links[plan.Name] = plan.HostLink
-	}
+func cutRules(nodes []center.Plan, cuts fault.Cuts, isolated []string) (string, error) {
 	chains := map[string]*strings.Builder{"input": {}, "output": {}, "forward": {}}
+	links := map[string][]string{}
+	for _, node := range nodes {
+		link := strconv.Quote(node.HostLink)
+		links[node.Center] = append(links[node.Center], link)
+		if slices.Contains(isolated, node.Name) {
+			fmt.Fprintf(chains["input"], "\t\tiifname %s drop\n", link)
+			fmt.Fprintf(chains["output"], "\t\toifname %s drop\n", link)
+			fmt.Fprintf(chains["forward"], "\t\tiifname %[1]s drop\n\t\toifname %[1]s drop\n", link)
+		}
+	}
 	for _, cut := range cuts.Sorted() {
 		for _, end := range []string{cut.From, cut.To} {
-			if end != fault.Outside && links[end] == "" {
+			if end != fault.Outside && links[end] == nil {
 				return "", fmt.Errorf("cut %s: the lab has no center %s", cut, end)
 			}
 		}
+		from, to := strings.Join(links[cut.From], ", "), strings.Join(links[cut.To], ", ")
 		switch {
 		case cut.From == fault.Outside:
-			fmt.Fprintf(chains["output"], "\t\toifname %q drop\n", links[cut.To])
+			fmt.Fprintf(chains["output"], "\t\toifname { %s } drop\n", to)
 		case cut.To == fault.Outside:
-			fmt.Fprintf(chains["input"], "\t\tiifname %q drop\n", links[cut.From])
+			fmt.Fprintf(chains["input"], "\t\tiifname { %s } drop\n", from)
 		default:
-			fmt.Fprintf(chains["forward"], "\t\tiifname %q oifname %q drop\n", links[cut.From], links[cut.To])
+			fmt.Fprintf(chains["forward"], "\t\tiifname { %s } oifname { %s } drop\n", from, to)
 		}
 	}
-	table := plans[0].Bridge
+	table := nodes[0].Bridge
 	var out strings.Builder
 	fmt.Fprintf(&out, "table bridge %s\ndelete table bridge %s\ntable bridge %s {\n", table, table, table)
 	for _, hook := range []string{"input", "output", "forward"} {

@@ -21,13 +21,13 @@ func TestCutRules(t *testing.T) {
 	}{
 		"a healthy network drops nothing": {nil, nil},
 		"one direction between centers is dropped while forwarding": {
-			fault.Cuts{{From: "a-1", To: "c-1"}: true}, []string{`iifname "tripod7c0" oifname "tripod7c2" drop`}},
+			fault.Cuts{{From: "a-1", To: "c-1"}: true}, []string{`iifname { "tripod7c0" } oifname { "tripod7c2" } drop`}},
 		"to and from the outside is the host's own input and output": {
 			fault.Cuts{{From: "b-1", To: fault.Outside}: true, {From: fault.Outside, To: "b-1"}: true},
-			[]string{`iifname "tripod7c1" drop`, `oifname "tripod7c1" drop`}},
+			[]string{`iifname { "tripod7c1" } drop`, `oifname { "tripod7c1" } drop`}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			rules, err := cutRules(plans, tc.cuts)
+			rules, err := cutRules(plans, tc.cuts, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -45,7 +45,7 @@ func TestCutRules(t *testing.T) {
 			}
 		})
 	}
-	if _, err := cutRules(plans, fault.Cuts{{From: "a-1", To: "z-9"}: true}); err == nil {
+	if _, err := cutRules(plans, fault.Cuts{{From: "a-1", To: "z-9"}: true}, nil); err == nil {
 		t.Error("a cut from an unknown center was accepted")
 	}
 }
