@@ -100,6 +100,9 @@ func inject(which *selection) *cobra.Command {
   cut CENTER CENTER|outside         lose all packets between the two
   cut CENTER CENTER|outside --one-way   lose only packets from the first to the second
   isolate CENTER                    cut it from all other centers and the outside
+  delay CENTER CENTER ROUND-TRIP [JITTER]   set the link's latency, such as 30ms 2ms; 0 removes it
+  distances real|none               set all links: 2 ms within a region and 30 ms between regions,
+                                    or no delay; heal and up keep delays
   slow-disk CENTER                  make every write of what runs in the center wait
   power-off-node NODE               one node loses power; up --workers gives a cluster several
   power-on-node NODE                boot it again and wait until it is Ready

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/test/multikind/internal/delay"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/machine"
 )
@@ -67,7 +68,7 @@ func root() *cobra.Command {
 	lab := &selection{}
 	command.PersistentFlags().StringVar(&lab.name, "name", "default", "which lab; two can stand side by side")
 	command.PersistentFlags().StringVar(&lab.stateRoot, "state", "/var/lib/tripod-lab", "folder of all labs of this machine")
-	command.AddCommand(up(lab), env(lab), status(lab), inject(lab), execute(lab), down(lab), demo(lab), bench(lab), benchPeers(lab), noise(lab), firstProcess())
+	command.AddCommand(up(lab), env(lab), status(lab), inject(lab), execute(lab), down(lab), demo(lab), bench(lab), benchPeers(lab), noise(lab), firstProcess(), delayPackets())
 	sayUsage(command)
 	return command
 }
@@ -82,6 +83,16 @@ func sayUsage(root *cobra.Command) {
 			}
 			return nil
 		}
+	}
+}
+
+// delayPackets runs on each node that has a delayed link. Only the lab starts it.
+func delayPackets() *cobra.Command {
+	return &cobra.Command{
+		Use:    lab.DelayCommand,
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		RunE:   func(*cobra.Command, []string) error { return delay.Run() },
 	}
 }
 

@@ -3,6 +3,7 @@
 package fault
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,6 +31,9 @@ const (
 	FillVolume   Kind = "fill-volume"
 	FailVolume   Kind = "fail-volume"
 	RepairVolume Kind = "repair-volume"
+
+	Delay     Kind = "delay"
+	Distances Kind = "distances"
 )
 
 // Outside stands for everything beyond the lab's centers: the host and the clients
@@ -44,12 +48,16 @@ type Fault struct {
 	// Node is the target of a fault that affects one node. A center's first node has the
 	// center's name.
 	Node string `json:"node,omitempty"`
-	// Peer is where the packets lost by Cut were going.
+	// Peer is where the packets lost by Cut were going, or the other end of Delay's link.
 	Peer string `json:"peer,omitempty"`
 	// OneWay limits Cut to packets from Center to Peer.
 	OneWay bool `json:"oneWay,omitempty"`
 	// Process is the victim of Kill, Stop and Cont.
 	Process string `json:"process,omitempty"`
+	// Latency is what Delay gives the link between Center and Peer. Zero removes the delay.
+	Latency Latency `json:"latency,omitzero"`
+	// Preset is what Distances gives all links.
+	Preset Preset `json:"preset,omitempty"`
 }
 
 // Effect is a fault that took effect.
@@ -81,6 +89,9 @@ var usage = map[Kind]string{
 	FillVolume:   "NODE",
 	FailVolume:   "NODE",
 	RepairVolume: "NODE",
+
+	Delay:     "CENTER CENTER ROUND-TRIP [JITTER]",
+	Distances: "real|none",
 }
 
 // Parse reads a fault as written on the command line. Names of centers and processes
@@ -94,40 +105,45 @@ func Parse(arguments []string, oneWay bool) (Fault, error) {
 	if !known {
 		return Fault{}, fmt.Errorf("fault: %q is not a fault; want one of %s", f.Kind, kinds())
 	}
-	rest := arguments[1:]
-	wrong := fmt.Errorf("fault: want %q, got %q", strings.TrimSpace(string(f.Kind)+" "+shape), strings.Join(arguments, " "))
-	if oneWay && f.Kind != Cut {
-		return Fault{}, wrong
+	err := errWrongArguments
+	if !oneWay || f.Kind == Cut {
+		err = f.parseArguments(arguments[1:])
 	}
-	switch f.Kind {
-	case Heal:
-		if len(rest) != 0 {
-			return Fault{}, wrong
-		}
-	case Cut:
-		if len(rest) != 2 || rest[0] == rest[1] {
-			return Fault{}, wrong
-		}
-		f.Center, f.Peer = rest[0], rest[1]
-	case Kill, Stop, Cont:
-		if len(rest) != 1 {
-			return Fault{}, wrong
-		}
-		var found bool
-		if f.Process, f.Center, found = strings.Cut(rest[0], "@"); !found || f.Process == "" || f.Center == "" {
-			return Fault{}, wrong
-		}
-	default:
-		if len(rest) != 1 {
-			return Fault{}, wrong
-		}
-		if shape == "NODE" {
-			f.Node = rest[0]
-		} else {
-			f.Center = rest[0]
-		}
+	if errors.Is(err, errWrongArguments) {
+		return Fault{}, fmt.Errorf("fault: want %q, got %q", strings.TrimSpace(string(f.Kind)+" "+shape), strings.Join(arguments, " "))
+	}
+	if err != nil {
+		return Fault{}, fmt.Errorf("fault: %w", err)
 	}
 	return f, nil
+}
+
+var errWrongArguments = errors.New("the arguments do not match the usage")
+
+// parseArguments sets the fields that f.Kind uses.
+func (f *Fault) parseArguments(arguments []string) (err error) {
+	switch n, shape := len(arguments), usage[f.Kind]; {
+	case f.Kind == Heal && n == 0:
+	case f.Kind == Cut && n == 2 && arguments[0] != arguments[1]:
+		f.Center, f.Peer = arguments[0], arguments[1]
+	case f.Kind == Delay && (n == 3 || n == 4) && arguments[0] != arguments[1]:
+		f.Center, f.Peer = arguments[0], arguments[1]
+		f.Latency, err = parseLatency(arguments[2:])
+	case f.Kind == Distances && n == 1:
+		f.Preset = Preset(arguments[0])
+		err = f.Preset.Validate()
+	case shape == "PROCESS@CENTER" && n == 1:
+		if f.Process, f.Center, _ = strings.Cut(arguments[0], "@"); f.Process == "" || f.Center == "" {
+			err = errWrongArguments
+		}
+	case shape == "CENTER" && n == 1:
+		f.Center = arguments[0]
+	case shape == "NODE" && n == 1:
+		f.Node = arguments[0]
+	default:
+		err = errWrongArguments
+	}
+	return err
 }
 
 // String is the fault as Parse reads it.
@@ -140,9 +156,14 @@ func (f Fault) String() string {
 		words = append(words, f.Center)
 	case f.Node != "":
 		words = append(words, f.Node)
+	case f.Preset != "":
+		words = append(words, string(f.Preset))
 	}
 	if f.Peer != "" {
 		words = append(words, f.Peer)
+	}
+	if f.Kind == Delay {
+		words = append(words, f.Latency.RoundTrip.String(), f.Latency.Jitter.String())
 	}
 	if f.OneWay {
 		words = append(words, "--one-way")

@@ -15,6 +15,8 @@ func TestParse(t *testing.T) {
 		"isolate south-1":        {Kind: Isolate, Center: "south-1"},
 		"slow-disk south-1":      {Kind: SlowDisk, Center: "south-1"},
 		"fail-volume north-1":    {Kind: FailVolume, Node: "north-1"},
+		"distances real":         {Kind: Distances, Preset: RealDistances},
+		"delay a-1 b-1 30ms 2ms": {Kind: Delay, Center: "a-1", Peer: "b-1", Latency: Latency{30 * time.Millisecond, 2 * time.Millisecond}},
 		"heal":                   {Kind: Heal},
 		"cut north-1 south-1":    {Kind: Cut, Center: "north-1", Peer: "south-1"},
 		"cut a-1 b-1 --one-way":  {Kind: Cut, Center: "a-1", Peer: "b-1", OneWay: true},
@@ -51,6 +53,11 @@ func TestParseRefuses(t *testing.T) {
 		"a process without a center":    "kill hub",
 		"a center without a process":    "kill @a-1",
 		"a process at nowhere":          "kill hub@",
+		"a delay without a unit":        "delay a-1 b-1 30",
+		"a negative delay":              "delay a-1 b-1 -1ms",
+		"a delay above the limit":       "delay a-1 b-1 3s",
+		"more jitter than delay":        "delay a-1 b-1 1ms 2ms",
+		"an unknown preset":             "distances far",
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got, err := parseLine(line); err == nil {

@@ -36,8 +36,11 @@ func (l *Lab) Inject(ctx context.Context, f fault.Fault) (fault.Effect, error) {
 }
 
 func (l *Lab) inject(ctx context.Context, f fault.Fault) (fault.Effect, error) {
-	if f.Kind == fault.Cut || f.Kind == fault.Heal {
+	switch f.Kind {
+	case fault.Cut, fault.Heal:
 		return l.injectCut(ctx, f)
+	case fault.Delay, fault.Distances:
+		return l.injectDelay(ctx, f)
 	}
 	nodes, err := l.targets(f)
 	if err != nil {

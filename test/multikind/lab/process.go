@@ -109,7 +109,7 @@ func (l *Lab) findProcesses(ctx context.Context, b *box, name string) ([]int, er
 
 func processNames() []string {
 	names := []string{center.Etcd, center.APIServer, center.ControllerManager, center.Scheduler,
-		center.Containerd, center.Kubelet, center.Proxy, center.Hub,
+		center.Containerd, center.Kubelet, center.Proxy, center.Hub, DelayCommand,
 		center.Storage, center.Provisioner, center.Snapshotter, center.SnapshotController}
 	for name := range containerPrograms {
 		names = append(names, name)

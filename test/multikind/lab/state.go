@@ -34,7 +34,8 @@ type state struct {
 	Cuts    []fault.Direction `json:"cuts,omitempty"`
 	Workers map[string]int    `json:"workers,omitempty"`
 	// IsolatedNodes are the nodes whose packets are all dropped.
-	IsolatedNodes []string `json:"isolatedNodes,omitempty"`
+	IsolatedNodes []string     `json:"isolatedNodes,omitempty"`
+	Delays        []fault.Link `json:"delays,omitempty"`
 }
 
 const stateFile = "lab.json"

@@ -21,7 +21,8 @@ type Status struct {
 	Centers []CenterStatus    `json:"centers"`
 	Cuts    []fault.Direction `json:"cuts"`
 	// IsolatedNodes are the nodes whose packets are all dropped.
-	IsolatedNodes []string `json:"isolatedNodes,omitempty"`
+	IsolatedNodes []string     `json:"isolatedNodes,omitempty"`
+	Delays        []fault.Link `json:"delays,omitempty"`
 }
 
 // CenterStatus is what one center is at one moment.
@@ -66,7 +67,7 @@ func (l *Lab) Status(ctx context.Context) (Status, error) {
 		return Status{}, err
 	}
 	status := Status{Name: l.name, Nodes: fresh.state.Nodes, Hub: fresh.state.Hub, Folder: l.path(), Cuts: fresh.state.Cuts}
-	status.IsolatedNodes = fresh.state.IsolatedNodes
+	status.IsolatedNodes, status.Delays = fresh.state.IsolatedNodes, fresh.state.Delays
 	for _, plan := range fresh.plans {
 		var nodes []CenterStatus
 		for _, node := range plan.Machines() {
@@ -157,6 +158,9 @@ func (s Status) String() string {
 	}
 	for _, node := range s.IsolatedNodes {
 		fmt.Fprintf(&out, "%-16s %s\n", "isolated", node)
+	}
+	for _, link := range s.Delays {
+		fmt.Fprintf(&out, "%-16s %s\n", "delay", link)
 	}
 	return out.String()
 }

@@ -112,13 +112,14 @@ func (l *Lab) prepareCluster(plan center.Plan) (*cluster, error) {
 	return newCluster(admin)
 }
 
-// repairMachine returns a node's machine with power, a healthy volume and no stopped process.
+// repairMachine returns a node's machine with power, a healthy volume, no stopped process
+// and the delays of its links.
 func (l *Lab) repairMachine(ctx context.Context, plan center.Plan) (*box, error) {
 	b, err := l.ensurePower(ctx, plan)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(l.repairVolume(ctx, b), l.resume(b)); err != nil {
+	if err := errors.Join(l.repairVolume(ctx, b), l.resume(b), l.applyDelays(ctx, b)); err != nil {
 		_ = b.Close()
 		return nil, err
 	}
