@@ -207,9 +207,9 @@ bench-gateway: build ## Measure gateway and tunnel beside bare proxies, TLS and 
 	@bin/bench gateway $(BENCH)
 
 .PHONY: bench-failover
-bench-failover: deps build ## Failovers and switchovers under traffic, a JSON line a row, then bench-peers; ROUNDS=10
-	@bin/multikind --name bench bench --rounds $(ROUNDS); code=$$?; bin/multikind --name bench down >/dev/null; exit $$code
-	@$(MAKE) --no-print-directory bench-peers
+bench-failover: deps build ## Single failures, failovers and switchovers under traffic, a JSON line a row, then bench-peers; ROUNDS=10; ONLY='standby-.*/0ms' chooses rows and omits the peers
+	@bin/multikind --name bench bench --rounds $(ROUNDS) --only '$(ONLY)'; code=$$?; bin/multikind --name bench down >/dev/null; exit $$code
+	@$(if $(ONLY),,$(MAKE) --no-print-directory bench-peers)
 
 PEER_PACKAGES := curl patroni python3-etcd etcd-server pg-auto-failover-cli postgresql-15-auto-failover postgresql-15-repmgr
 

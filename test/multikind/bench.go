@@ -12,26 +12,37 @@ import (
 
 func bench(which *selection) *cobra.Command {
 	rounds := 10
-	folder := "_bench"
+	folder, only := "_bench", ""
 	command := &cobra.Command{
 		Use:   "bench",
-		Short: "Measure failovers and switchovers under traffic; one JSON object a line",
-		Args:  cobra.NoArgs,
+		Short: "Measure single failures, failovers and switchovers under traffic; one JSON object a line",
+		Long: `Measure single failures, failovers and switchovers under traffic; one JSON object a line.
+
+The rows failure/COMPONENT/0ms and failure/COMPONENT/real-distances report the longest time without
+an acknowledged write. They create and remove a lab called NAME-failures. COMPONENT is standby-link,
+standby-node, standby-center, primary-crash, primary-disk, primary-hang, primary-node or primary-center.
+The row failover-and-switchover reports the phases of a failover, and a switchover, in the lab NAME.`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if rounds < 1 || rounds > 1000 {
 				return fmt.Errorf("rounds is %d: use 1 to 1000", rounds)
+			}
+			chosen, err := regexp.Compile(only)
+			if err != nil {
+				return fmt.Errorf("--only: %w", err)
 			}
 			config, err := which.realLab()
 			if err != nil {
 				return err
 			}
 			return scenario.Bench(cmd.Context(), scenario.BenchConfig{
-				Lab:    config,
+				Lab: config, Only: chosen,
 				Rounds: rounds, Folder: folder, Out: cmd.OutOrStdout(), Tell: cmd.ErrOrStderr(),
 			})
 		},
 	}
-	command.Flags().IntVar(&rounds, "rounds", rounds, "how many times the primary's center is lost; in every second one with the hub's leader")
+	command.Flags().IntVar(&rounds, "rounds", rounds, "how often each row is measured; in every second round the hub's leader is in the affected center")
+	command.Flags().StringVar(&only, "only", "", "regular expression that selects rows, such as 'standby-.*/0ms'")
 	command.Flags().StringVar(&folder, "folder", folder, "where the clients' journals go")
 	return command
 }

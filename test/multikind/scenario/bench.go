@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"tripod.dev/tripod/deploy/ledger"
@@ -18,9 +20,11 @@ import (
 // BenchConfig is what a person may choose about the benchmark of failovers.
 type BenchConfig struct {
 	Lab lab.Config
-	// Rounds of losing the primary's center, with the hub's leader in every second
-	// one, and of a planned switchover.
+	// Rounds is how often each row is measured. In every second round the hub's leader
+	// is in the affected center.
 	Rounds int
+	// Only selects rows by name; nil selects all.
+	Only *regexp.Regexp
 	// Folder takes the clients' journals.
 	Folder string
 	// Out gets one JSON object a line, Tell what happens meanwhile.
@@ -44,12 +48,40 @@ type samples struct {
 	rto, rtoWithLeader, detect, engine, pause []float64
 }
 
-// Bench measures failovers and switchovers under traffic, and audits the ledger. A
-// figure over its objective is printed like any other; only a lost, double or
+// failoverAndSwitchover selects the figures of benchFailoverAndSwitchover, which come from the same rounds.
+const failoverAndSwitchover = "failover-and-switchover"
+
+// Bench measures single failures, failovers and switchovers under traffic, and audits the
+// ledger. A figure over its objective is printed like any other; only a lost, double or
 // twice accepted transfer is an error.
 func Bench(ctx context.Context, config BenchConfig) error {
 	start := time.Now()
 	tell := func(line string) { fmt.Fprintf(config.Tell, "%6.1fs  %s\n", time.Since(start).Seconds(), line) }
+	selected := func(name string) bool { return config.Only == nil || config.Only.MatchString(name) }
+	names := []string{failoverAndSwitchover}
+	var rows []failureRow
+	for _, row := range failureRows() {
+		names = append(names, row.name)
+		if selected(row.name) {
+			rows = append(rows, row)
+		}
+	}
+	if !slices.ContainsFunc(names, selected) {
+		return fmt.Errorf("%q matches none of the rows %s", config.Only, strings.Join(names, ", "))
+	}
+	if len(rows) > 0 {
+		if err := benchFailures(ctx, config, rows, tell); err != nil {
+			return err
+		}
+	}
+	if !selected(failoverAndSwitchover) {
+		return nil
+	}
+	return benchFailoverAndSwitchover(ctx, config, tell)
+}
+
+// benchFailoverAndSwitchover measures the phases of a failover, and a switchover, in the default lab.
+func benchFailoverAndSwitchover(ctx context.Context, config BenchConfig, tell func(string)) error {
 	journals, err := emptyJournals(config.Folder)
 	if err != nil {
 		return err
@@ -61,7 +93,7 @@ func Bench(ctx context.Context, config BenchConfig) error {
 	if err := fleet.Deploy(ctx); err != nil {
 		return err
 	}
-	business, err := fleet.OpenBusiness(ctx, journals, fmt.Sprintf("bench%d", start.Unix()))
+	business, err := fleet.OpenBusiness(ctx, journals, fmt.Sprintf("bench%d", time.Now().Unix()))
 	if err != nil {
 		return err
 	}

@@ -167,6 +167,8 @@ func beside() []Scenario {
 			Proofs: []Proof{always("TestBadInput")}},
 		{Disaster: "kubectl through the gateway and the fleet", Passes: "as on a cluster of its own",
 			Proofs: []Proof{always("TestGateway")}},
+		{Disaster: "one of a cluster's two worker nodes loses power", Passes: "the other nodes stay Ready; a pod with a claim waits for its node, and finds its data there",
+			Proofs: []Proof{sometimes("TestAClaimStaysOnItsNode")}},
 		{Disaster: "a cluster on the hub's store in etcd's place, the store killed", Passes: "nothing is lost, what is deleted is gone",
 			Proofs: []Proof{sometimes("TestAClusterOnTheHubsStore")}},
 	}

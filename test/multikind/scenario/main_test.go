@@ -5,6 +5,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -86,10 +87,22 @@ func record(t *testing.T) {
 // fleet returns the shared fleet with the ledger deployed, repaired.
 func fleet(t *testing.T) *Fleet {
 	t.Helper()
+	return fleetOf(t, lab.Config{})
+}
+
+// fleetWithWorkers is fleet for scenarios in which a database's node or volume fails.
+func fleetWithWorkers(t *testing.T) *Fleet {
+	t.Helper()
+	return fleetOf(t, withWorkers(lab.Config{}))
+}
+
+// fleetOf is fleet with the Workers and Volume of config. It replaces a shared lab that has others.
+func fleetOf(t *testing.T, config lab.Config) *Fleet {
+	t.Helper()
 	record(t)
 	start := time.Now()
 	tell := func(line string) { fmt.Printf("%7.1fs  %s\n", time.Since(start).Seconds(), line) }
-	if shared.fleet != nil && shared.fleet == onMariaDB {
+	if f := shared.fleet; f != nil && (f == onMariaDB || f.config.Volume != config.Volume || !maps.Equal(f.config.Workers, config.Workers)) {
 		discardLab(t)
 	}
 	shared.once.Do(func() {
@@ -98,7 +111,7 @@ func fleet(t *testing.T) *Fleet {
 			shared.err = err
 			return
 		}
-		config := lab.Config{Name: labName(), BinDir: bin, Nodes: lab.NodesReal}
+		config.Name, config.BinDir, config.Nodes = labName(), bin, lab.NodesReal
 		shared.fleet, shared.err = Boot(t.Context(), config, tell)
 		if shared.err == nil {
 			shared.err = shared.fleet.Deploy(t.Context())

@@ -1,0 +1,216 @@
+package scenario
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"tripod.dev/tripod/test/multikind/fault"
+	"tripod.dev/tripod/test/multikind/lab"
+	"tripod.dev/tripod/test/multikind/traffic"
+	"tripod.dev/tripod/test/multikind/validate"
+)
+
+const (
+	// outageTimeout is how long a round waits for writes to resume before it repairs the lab.
+	outageTimeout = 30 * time.Second
+	// observation is the least time for which a round keeps the fault in force. It includes
+	// the end of a lease and a change of the sync set, either of which may pause writes again.
+	observation = 12 * time.Second
+)
+
+// failureRow is one failure at one set of distances.
+type failureRow struct {
+	name string
+	// goal is the longest acceptable time without an acknowledged write, in seconds.
+	goal      float64
+	failure   failure
+	distances fault.Preset
+}
+
+func failureRows() (rows []failureRow) {
+	for _, distances := range []struct {
+		name   string
+		preset fault.Preset
+	}{{"0ms", fault.NoDistances}, {"real-distances", fault.RealDistances}} {
+		add := func(name string, goal float64, x failure) {
+			rows = append(rows, failureRow{"failure/" + name + "/" + distances.name, goal, x, distances.preset})
+		}
+		add("standby-link", 0.5, failure{fault: ofReplicationLink})
+		add("standby-node", 0.5, failure{fault: ofNode(fault.PowerOffNode)})
+		add("standby-center", 0.5, failure{fault: ofCenter(fault.PowerOff)})
+		add("primary-crash", 5, failure{ofPrimary: true, fault: ofPostgres(fault.Kill), damage: hideControlFile, undo: restoreControlFile})
+		add("primary-disk", 5, failure{ofPrimary: true, fault: ofNode(fault.FailVolume)})
+		add("primary-hang", 10, failure{ofPrimary: true, fault: ofPostgres(fault.Stop)})
+		add("primary-node", leaseSeconds+1.5, failure{ofPrimary: true, fault: ofNode(fault.PowerOffNode)})
+		add("primary-center", leaseSeconds+1, failure{ofPrimary: true, fault: ofCenter(fault.PowerOff)})
+	}
+	return rows
+}
+
+// failureRound is the result of one round.
+type failureRound struct {
+	// pause is the longest time without an acknowledged write while the fault was in force.
+	pause time.Duration
+	// recovered is false if writes did not resume, or the primary did not move, in time.
+	recovered bool
+	audit     validate.Report
+}
+
+// failureFigure is the output line of a row. Ours is the 95th percentile of the pauses. It
+// is only a lower bound if Unrecovered is not zero.
+type failureFigure struct {
+	figure
+	Goal        string `json:"goal"`
+	Met         bool   `json:"met"`
+	Unrecovered int    `json:"unrecovered"`
+	Lost        int    `json:"lost"`
+	Duplicated  int    `json:"duplicated"`
+	// TwoWriters counts transfers that an old primary accepted after a new one had begun to.
+	TwoWriters int `json:"twoWriters"`
+}
+
+func (row failureRow) figure(rounds []failureRound) failureFigure {
+	result := failureFigure{Goal: fmt.Sprintf("at most %g s", row.goal)}
+	var pauses []float64
+	clean := true
+	for _, r := range rounds {
+		pauses = append(pauses, seconds(r.pause))
+		if !r.recovered {
+			result.Unrecovered++
+		}
+		result.Lost += r.audit.Lost + r.audit.FoundLost + r.audit.ReadLost
+		result.Duplicated += r.audit.Duplicated
+		result.TwoWriters += r.audit.AcceptedByTwoEpochs
+		clean = clean && r.audit.Clean()
+	}
+	p95 := percentile(pauses, 0.95)
+	result.figure = figure{Bench: row.name, Ours: p95, Peer: "objective", Theirs: row.goal, Unit: "s",
+		Ratio: math.Round(p95/row.goal*1000) / 1000, Better: "lower", Rounds: len(rounds)}
+	result.Met = p95 <= row.goal && result.Unrecovered == 0 && clean
+	return result
+}
+
+// benchFailures measures rows in a lab with workers and volumes, which it creates and removes.
+func benchFailures(ctx context.Context, config BenchConfig, rows []failureRow, tell func(string)) (err error) {
+	journals, err := emptyJournals(config.Folder)
+	if err != nil {
+		return err
+	}
+	config.Lab.Name += "-failures"
+	// The audit needs a ledger without the transfers of an earlier, interrupted run.
+	down := func() error { return lab.Down(context.WithoutCancel(ctx), config.Lab.StateRoot, config.Lab.Name, tell) }
+	if err := down(); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, down()) }()
+	f, err := Boot(ctx, withWorkers(config.Lab), tell)
+	if err != nil {
+		return err
+	}
+	if err := f.Deploy(ctx); err != nil {
+		return err
+	}
+	for _, row := range rows {
+		rounds, err := row.measure(ctx, f, journals, config.Rounds)
+		if len(rounds) > 0 {
+			err = errors.Join(err, json.NewEncoder(config.Out).Encode(row.figure(rounds)))
+		}
+		if err != nil {
+			return fmt.Errorf("measure %s: %w", row.name, err)
+		}
+	}
+	return nil
+}
+
+// measure runs the row's rounds. It stops at the first violation, because every later
+// audit would count that violation again.
+func (row failureRow) measure(ctx context.Context, f *Fleet, journals string, count int) (rounds []failureRound, err error) {
+	if _, err := f.Inject(ctx, fault.Fault{Kind: fault.Distances, Preset: row.distances}); err != nil {
+		return nil, err
+	}
+	for n := range count {
+		f.tell(fmt.Sprintf("%s: round %d of %d", row.name, n+1, count))
+		round, err := row.failure.measure(ctx, f, journals, n%2 == 1)
+		if err != nil {
+			return rounds, err
+		}
+		rounds = append(rounds, round)
+		if err := round.audit.Err(); err != nil {
+			return rounds, err
+		}
+	}
+	return rounds, nil
+}
+
+// measure injects the failure under load, repairs the lab and audits the ledger. The hub's
+// leader is in the affected center if withLeader is set, and otherwise in the other center
+// of that region.
+func (x failure) measure(ctx context.Context, f *Fleet, journals string, withLeader bool) (round failureRound, err error) {
+	r, err := f.awaitRoles(ctx)
+	if err != nil {
+		return round, err
+	}
+	leader := r.primary
+	if x.ofPrimary != withLeader {
+		leader = r.standby
+	}
+	if err := f.LeadFrom(ctx, leader); err != nil {
+		return round, err
+	}
+	b, err := f.OpenBusiness(ctx, journals, fmt.Sprintf("bench%d", time.Now().Unix()))
+	if err != nil {
+		return round, err
+	}
+	b.Start(ctx)
+	defer func() { err = errors.Join(err, b.Stop()) }()
+	if err := b.AwaitTransfers(ctx, 500, time.Minute); err != nil {
+		return round, err
+	}
+	effect, repair, err := x.inject(ctx, f, r)
+	if err != nil {
+		return round, err
+	}
+	if err := x.observe(ctx, b, r); err != nil {
+		f.tell("no recovery: " + err.Error())
+	} else {
+		round.recovered = true
+	}
+	if round.pause, err = b.longestPauseSoFar(int64(effect.Monotonic)); err != nil {
+		return round, err
+	}
+	f.tell(fmt.Sprintf("the longest time without an acknowledged write was %.3f s", round.pause.Seconds()))
+	if err := repair(ctx); err != nil {
+		return round, err
+	}
+	if _, err := f.awaitRoles(ctx); err != nil {
+		return round, err
+	}
+	round.audit, err = b.AwaitCopies(ctx, 2*time.Minute)
+	return round, err
+}
+
+// observe keeps the fault in force, and returns an error unless the ledger recovers from it.
+func (x failure) observe(ctx context.Context, b *Business, r roles) error {
+	ctx, cancel := context.WithTimeout(ctx, outageTimeout)
+	defer cancel()
+	if err := b.fleet.outlive(ctx, observation); err != nil {
+		return err
+	}
+	if x.ofPrimary {
+		if err := b.fleet.awaitPromotion(ctx, r, outageTimeout); err != nil {
+			return err
+		}
+	}
+	return b.AwaitTransfers(ctx, 100, outageTimeout)
+}
+
+// longestPauseSoFar is longestPause, but it also counts a pause that has not ended yet.
+func (b *Business) longestPauseSoFar(since int64) (time.Duration, error) {
+	current := time.Duration(traffic.Monotonic() - max(since, b.ledger.Counters().LastAcknowledged.Load()))
+	ended, err := b.longestPause(since)
+	return max(ended, current), err
+}
