@@ -51,6 +51,7 @@ func TestHub(t *testing.T) {
 		{"an application and the kinds stay while a run has changed something", testWhatARunNeeds},
 		{"nothing that a database needs is deleted", testWhatADatabaseNeeds},
 		{"there is one move at a time", testOneMoveAtATime},
+		{"there is one maintenance at a time, and every operator may end it", testMaintenances},
 		{"a run can be applied twice", testOrderUnderItsOwnName},
 		{"a word counts for one run of a name", testWordsAreBound},
 		{"a plan is refused with what to mend", testPlans},

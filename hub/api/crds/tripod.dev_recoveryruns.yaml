@@ -70,12 +70,13 @@ spec:
             description: RecoveryRunSpec orders one run.
             properties:
               action:
-                description: Action is Failover, Switchover, Failback or Drill.
+                description: Action is Failover, Switchover, Failback, Drill or Maintenance.
                 enum:
                 - Failover
                 - Switchover
                 - Failback
                 - Drill
+                - Maintenance
                 type: string
               application:
                 description: |-
@@ -158,8 +159,9 @@ spec:
                 maxLength: 253
                 type: string
               to:
-                description: To is the place that takes over; empty lets the engine
-                  choose.
+                description: |-
+                  To is the place that takes over; empty lets the engine choose. In a Maintenance it must
+                  equal From, so that a hub member that does not know this action finds nothing to move.
                 properties:
                   center:
                     description: Center is the name of a center.
@@ -184,11 +186,12 @@ spec:
                 cluster, center or region in from, or the plan of a Drill or Failback'
               rule: has(self.application) && size(self.application.name) > 0 || [has(self.from.cluster),
                 has(self.from.center), has(self.from.region)].exists(x, x) || has(self.plan)
-                && size(self.plan) > 0 && self.action in ['Drill', 'Failback']
+                && size(self.plan) > 0 && self.action in ['Drill', 'Failback'] ||
+                has(self.parent)
             - message: 'pauseLimitSeconds bounds the write pause of a Switchover or
                 Failback: leave it out of other actions'
               rule: '!has(self.pauseLimitSeconds) || self.action in [''Switchover'',
-                ''Failback'']'
+                ''Failback'', ''Maintenance'']'
             - message: 'insteadOf is for the Failover of one application: name it,
                 and order another action without'
               rule: '!has(self.insteadOf) || self.action == ''Failover'' && has(self.application)
@@ -200,6 +203,13 @@ spec:
                 && has(self.application) && !has(self.insteadOf) && has(self.to.cluster)
                 && has(self.from.cluster) && self.from.cluster == self.to.cluster
                 && !has(self.from.center) && !has(self.from.region)'
+            - message: 'a Maintenance names one center or one cluster, in both from
+                and to, and no application: tripodctl maintenance start writes it
+                so'
+              rule: 'self.action != ''Maintenance'' || !has(self.application) && !has(self.from.region)
+                && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster)
+                && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster)
+                && has(self.to.cluster) && self.to.cluster == self.from.cluster)'
             - message: 'a run''s spec never changes: start another run'
               rule: self == oldSelf
           status:
@@ -354,7 +364,8 @@ spec:
                 description: Automatic is true when no person was asked.
                 type: boolean
               conditions:
-                description: Conditions are WaitsForPerson, Finished and Succeeded.
+                description: Conditions are WaitsForPerson, Finished and Succeeded,
+                  and in a maintenance SafeToPowerOff.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -525,6 +536,108 @@ spec:
                     type: integer
                 required:
                 - possible
+                type: object
+              maintenance:
+                description: Maintenance is present in a maintenance run that has
+                  begun.
+                properties:
+                  applications:
+                    description: Applications had a primary there at the start. The
+                      end switches them back.
+                    items:
+                      description: MaintenanceOrigin records where an object was active
+                        before a maintenance.
+                      properties:
+                        cluster:
+                          description: Cluster in which the object was active.
+                          type: string
+                        name:
+                          description: Name of the object.
+                          type: string
+                        namespace:
+                          description: Namespace of the object.
+                          type: string
+                      required:
+                      - cluster
+                      - name
+                      - namespace
+                      type: object
+                    type: array
+                  blockers:
+                    description: Blockers are the first 20 things that the run waits
+                      for.
+                    items:
+                      description: MaintenanceFinding is a blocker or a warning.
+                      properties:
+                        command:
+                          description: Command resolves the finding, or shows more
+                            about it.
+                          type: string
+                        message:
+                          description: Message describes the object's state.
+                          type: string
+                        object:
+                          description: Object is the kind and the name, such as "Dataset
+                            pay/ledger-db".
+                          type: string
+                      required:
+                      - message
+                      - object
+                      type: object
+                    type: array
+                  drainedAt:
+                    description: DrainedAt is when the center or cluster could first
+                      be switched off.
+                    format: date-time
+                    type: string
+                  endedBy:
+                    description: EndedBy is the user who has ended the maintenance.
+                    type: string
+                  services:
+                    description: Services are the ActiveOnly GlobalServices that led
+                      there at the start.
+                    items:
+                      description: MaintenanceOrigin records where an object was active
+                        before a maintenance.
+                      properties:
+                        cluster:
+                          description: Cluster in which the object was active.
+                          type: string
+                        name:
+                          description: Name of the object.
+                          type: string
+                        namespace:
+                          description: Namespace of the object.
+                          type: string
+                      required:
+                      - cluster
+                      - name
+                      - namespace
+                      type: object
+                    type: array
+                  warnings:
+                    description: |-
+                      Warnings are the first 20 things that are unavailable or less protected while the
+                      center or cluster is switched off. They do not hold the run back.
+                    items:
+                      description: MaintenanceFinding is a blocker or a warning.
+                      properties:
+                        command:
+                          description: Command resolves the finding, or shows more
+                            about it.
+                          type: string
+                        message:
+                          description: Message describes the object's state.
+                          type: string
+                        object:
+                          description: Object is the kind and the name, such as "Dataset
+                            pay/ledger-db".
+                          type: string
+                      required:
+                      - message
+                      - object
+                      type: object
+                    type: array
                 type: object
               measured:
                 description: Measured says how long each phase took.
@@ -717,7 +830,8 @@ spec:
                         the next attempt has a new key. Unreachable: no answer came, and the key stays.
                       type: string
                     run:
-                      description: Run is the run of the plan that the hook calls.
+                      description: Run is the run of the plan that the hook calls,
+                        or that a maintenance has started.
                       type: string
                     startedAt:
                       description: StartedAt is when the step was begun.

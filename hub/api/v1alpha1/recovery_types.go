@@ -167,7 +167,7 @@ type RecoveryRunList struct {
 }
 
 // Action is what a run does.
-// +kubebuilder:validation:Enum=Failover;Switchover;Failback;Drill
+// +kubebuilder:validation:Enum=Failover;Switchover;Failback;Drill;Maintenance
 type Action string
 
 // Actions of a run.
@@ -200,10 +200,11 @@ func (p Place) Name() string { return cmp.Or(p.Cluster, p.Center, p.Region) }
 
 // RecoveryRunSpec orders one run.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.application) && size(self.application.name) > 0 || [has(self.from.cluster), has(self.from.center), has(self.from.region)].exists(x, x) || has(self.plan) && size(self.plan) > 0 && self.action in ['Drill', 'Failback']",message="a run without an application is for a whole place: name its cluster, center or region in from, or the plan of a Drill or Failback"
-// +kubebuilder:validation:XValidation:rule="!has(self.pauseLimitSeconds) || self.action in ['Switchover', 'Failback']",message="pauseLimitSeconds bounds the write pause of a Switchover or Failback: leave it out of other actions"
+// +kubebuilder:validation:XValidation:rule="has(self.application) && size(self.application.name) > 0 || [has(self.from.cluster), has(self.from.center), has(self.from.region)].exists(x, x) || has(self.plan) && size(self.plan) > 0 && self.action in ['Drill', 'Failback'] || has(self.parent)",message="a run without an application is for a whole place: name its cluster, center or region in from, or the plan of a Drill or Failback"
+// +kubebuilder:validation:XValidation:rule="!has(self.pauseLimitSeconds) || self.action in ['Switchover', 'Failback', 'Maintenance']",message="pauseLimitSeconds bounds the write pause of a Switchover or Failback: leave it out of other actions"
 // +kubebuilder:validation:XValidation:rule="!has(self.insteadOf) || self.action == 'Failover' && has(self.application) && size(self.application.name) > 0",message="insteadOf is for the Failover of one application: name it, and order another action without"
 // +kubebuilder:validation:XValidation:rule="!has(self.backup) || self.action in ['Failover', 'Drill'] && has(self.application) && !has(self.insteadOf) && has(self.to.cluster) && has(self.from.cluster) && self.from.cluster == self.to.cluster && !has(self.from.center) && !has(self.from.region)",message="backup is for the Failover or Drill of one application, with the cluster that restores in both from and to: tripodctl restore writes it so"
+// +kubebuilder:validation:XValidation:rule="self.action != 'Maintenance' || !has(self.application) && !has(self.from.region) && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster) && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster) && has(self.to.cluster) && self.to.cluster == self.from.cluster)",message="a Maintenance names one center or one cluster, in both from and to, and no application: tripodctl maintenance start writes it so"
 // +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a run's spec never changes: start another run"
 type RecoveryRunSpec struct {
 	// Plan is the RecoveryPlan whose waves, hooks and approvals the run uses.
@@ -220,11 +221,12 @@ type RecoveryRunSpec struct {
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=63
 	ParentUID types.UID `json:"parentUID,omitempty"`
-	// Action is Failover, Switchover, Failback or Drill.
+	// Action is Failover, Switchover, Failback, Drill or Maintenance.
 	Action Action `json:"action"`
 	// From is the place that is left; empty in the drill or failback of a whole plan.
 	From Place `json:"from"`
-	// To is the place that takes over; empty lets the engine choose.
+	// To is the place that takes over; empty lets the engine choose. In a Maintenance it must
+	// equal From, so that a hub member that does not know this action finds nothing to move.
 	To Place `json:"to"`
 	// Backup makes a run a restore. A Failover stops the application wherever it runs, and begins
 	// in To with this backup; a Drill restores it there beside the application. From must equal

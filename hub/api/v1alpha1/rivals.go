@@ -65,9 +65,11 @@ func (r *RecoveryRun) UnderWay() bool {
 
 // Rivals is true when s cannot be carried out beside first: both are of one application,
 // of one plan, or of all in one place. A drill is in the way of nothing but its repetition,
-// and another drill of its plan.
+// and another drill of its plan. A maintenance conflicts with every other maintenance, and with nothing else.
 func (s *RecoveryRunSpec) Rivals(first *RecoveryRunSpec) bool {
 	switch {
+	case s.Action == ActionMaintenance || first.Action == ActionMaintenance:
+		return s.Action == first.Action
 	case s.Application != first.Application:
 		return false
 	case !s.ForPlan():
@@ -110,6 +112,9 @@ func (s *RecoveryRunSpec) RefusedFor(first *RecoveryRun) (reason, message string
 	if s.Repeats(&first.Spec) {
 		return ReasonSameOrder, fmt.Sprintf("the same order is under way as run %s: follow it with tripodctl run %[1]s -w", first.Name)
 	}
+	if first.Spec.Action == ActionMaintenance {
+		return ReasonOtherRun, secondMaintenance(first)
+	}
 	message = fmt.Sprintf("run %s, a %s, is under way, and there is one move at a time: follow it with tripodctl run %[1]s -w", first.Name, first.Spec.Action)
 	canReturn := first.Spec.Action.Planned() && first.Status.Stands() != RunRouting && first.Status.Stands() != RunVerifying
 	switch {
@@ -125,6 +130,9 @@ func (s *RecoveryRunSpec) RefusedFor(first *RecoveryRun) (reason, message string
 func (r *RecoveryRun) Destination() Place {
 	if len(r.Status.Datasets) > 0 {
 		return Place{Cluster: r.Status.Datasets[0].Target}
+	}
+	if r.Spec.Action == ActionMaintenance {
+		return Place{}
 	}
 	return r.Spec.To
 }

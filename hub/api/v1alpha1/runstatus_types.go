@@ -61,6 +61,8 @@ type RecoveryRunStatus struct {
 	Applications []RunApplication `json:"applications,omitempty"`
 	// Progress counts the applications of a plan's run.
 	Progress *RunProgress `json:"progress,omitempty"`
+	// Maintenance is present in a maintenance run that has begun.
+	Maintenance *MaintenanceStatus `json:"maintenance,omitempty"`
 	// Orders are what people said while the run was under way, as far as it was
 	// followed.
 	Orders []RunOrder `json:"orders,omitempty"`
@@ -76,7 +78,7 @@ type RecoveryRunStatus struct {
 	Measured *Measured `json:"measured,omitempty"`
 	// Evidence is the signed end of the run's record.
 	Evidence EvidenceHead `json:"evidence,omitempty"`
-	// Conditions are WaitsForPerson, Finished and Succeeded.
+	// Conditions are WaitsForPerson, Finished and Succeeded, and in a maintenance SafeToPowerOff.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -199,7 +201,7 @@ type RunStep struct {
 	Outcome string `json:"outcome,omitempty"`
 	// Asks is the text of a hook that asks people.
 	Asks string `json:"asks,omitempty"`
-	// Run is the run of the plan that the hook calls.
+	// Run is the run of the plan that the hook calls, or that a maintenance has started.
 	Run string `json:"run,omitempty"`
 }
 

@@ -31,6 +31,9 @@ func (r *RecoveryRun) Ways() []Way {
 	if r.Spec.Requester != "" {
 		steerers = r.Spec.Requester + " or an approver"
 	}
+	if r.whyNotEnd() == "" {
+		ways = append(ways, Way{StepEnd, "an operator", r.EndCommand()})
+	}
 	for _, step := range []string{StepResume, StepRetry, StepPause, StepAbort} {
 		if r.unsteerable(step) == "" {
 			ways = append(ways, Way{step, steerers, "tripodctl run " + step + " " + r.Name})
@@ -114,6 +117,8 @@ func (r *RecoveryRun) Refuses(word *ApprovalSpec) string {
 		why = cmp.Or(why, r.discounts(q, word))
 	case asked:
 		why = r.discounts(q, word)
+	case step == StepEnd && word.Decision == DecisionApprove:
+		why = r.whyNotEnd()
 	case !stops && step != StepResume && step != StepRetry:
 		why = fmt.Sprintf("is %s and has no open question %q", r.phaseText(), step)
 	case stops != (word.Decision == DecisionReject):
@@ -189,6 +194,8 @@ func (r *RecoveryRun) unpausable() string {
 	switch st := &r.Status; {
 	case st.Phase == RunPaused && st.Reason != ReasonFenceUnproven && st.Reason != ReasonTargetLost:
 		return "is paused already"
+	case r.Spec.Action == ActionMaintenance:
+		return "is a maintenance, which is not paused: pause the run of its switchovers"
 	case r.Spec.ForPlan():
 	case r.Spec.Action == ActionDrill:
 		return "is the drill of one application, which is not paused"

@@ -175,6 +175,8 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 	steers := step == v1alpha1.StepResume || step == v1alpha1.StepRetry // the engine counts neither as an approval of the requester's
 	asked := ordered.Spec.OrderedBy(a.GetUserInfo().GetName())
 	switch {
+	case step == v1alpha1.StepEnd && ordered.Spec.Action == v1alpha1.ActionMaintenance:
+		return s.mayEnd(ctx, a, name)
 	case asked && (decision == string(v1alpha1.DecisionReject) || steers):
 		return nil
 	case asked:
@@ -198,6 +200,21 @@ func (s *stamp) mayApprove(ctx context.Context, a admission.Attributes, run stri
 			a.GetUserInfo().GetName(), "tripod:approver", reason))
 	}
 	return nil
+}
+
+// mayEnd lets every operator end a maintenance, not only its requester, because a maintenance outlasts a shift.
+func (s *stamp) mayEnd(ctx context.Context, a admission.Attributes, run string) error {
+	decision, _, err := s.authorizer.Authorize(ctx, authorizer.AttributesRecord{
+		User: a.GetUserInfo(), Verb: "update", APIGroup: runResource.Group, APIVersion: runResource.Version,
+		Resource: runResource.Resource, Name: run, ResourceRequest: true,
+	})
+	switch {
+	case decision == authorizer.DecisionAllow:
+		return nil
+	case err != nil:
+		return apierrors.NewInternalError(fmt.Errorf("check whether %q may end maintenance %q: %w", a.GetUserInfo().GetName(), run, err))
+	}
+	return admission.NewForbidden(a, fmt.Errorf("%q may not end maintenance %s: that requires the verb update on recoveryruns, which the role tripod:operator has", a.GetUserInfo().GetName(), run))
 }
 
 // validateDiscard refuses the approval of a copy that is not there at that

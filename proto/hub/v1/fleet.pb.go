@@ -229,9 +229,11 @@ type Cluster struct {
 	// A person keeps the primary role away from the cluster.
 	Held bool `protobuf:"varint,7,opt,name=held,proto3" json:"held,omitempty"`
 	// The hub members that hear the cluster.
-	HeardBy       []string         `protobuf:"bytes,8,rep,name=heard_by,json=heardBy,proto3" json:"heard_by,omitempty"`
-	Conditions    []*Condition     `protobuf:"bytes,9,rep,name=conditions,proto3" json:"conditions,omitempty"`
-	Object        *structpb.Struct `protobuf:"bytes,10,opt,name=object,proto3" json:"object,omitempty"`
+	HeardBy    []string         `protobuf:"bytes,8,rep,name=heard_by,json=heardBy,proto3" json:"heard_by,omitempty"`
+	Conditions []*Condition     `protobuf:"bytes,9,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	Object     *structpb.Struct `protobuf:"bytes,10,opt,name=object,proto3" json:"object,omitempty"`
+	// The cluster is under planned maintenance.
+	Maintenance   bool `protobuf:"varint,11,opt,name=maintenance,proto3" json:"maintenance,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -334,6 +336,13 @@ func (x *Cluster) GetObject() *structpb.Struct {
 		return x.Object
 	}
 	return nil
+}
+
+func (x *Cluster) GetMaintenance() bool {
+	if x != nil {
+		return x.Maintenance
+	}
+	return false
 }
 
 type ListClustersRequest struct {
@@ -1033,7 +1042,7 @@ const file_hub_v1_fleet_proto_rawDesc = "" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x04 \x01(\tR\amessage\x12;\n" +
 	"\vchange_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"changeTime\"\x8c\x03\n" +
+	"changeTime\"\xae\x03\n" +
 	"\aCluster\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x16\n" +
@@ -1047,7 +1056,8 @@ const file_hub_v1_fleet_proto_rawDesc = "" +
 	"conditions\x18\t \x03(\v2\x18.tripod.hub.v1.ConditionR\n" +
 	"conditions\x12/\n" +
 	"\x06object\x18\n" +
-	" \x01(\v2\x17.google.protobuf.StructR\x06object\x1a9\n" +
+	" \x01(\v2\x17.google.protobuf.StructR\x06object\x12 \n" +
+	"\vmaintenance\x18\v \x01(\bR\vmaintenance\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd1\x01\n" +

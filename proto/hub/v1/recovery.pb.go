@@ -34,6 +34,8 @@ const (
 	Run_DRILL              Run_Action = 4
 	// A failover to a named backup, which is the run's source.
 	Run_RESTORE Run_Action = 5
+	// Drains a center or a cluster, and restores it after ApproveRun with the step "end".
+	Run_MAINTENANCE Run_Action = 6
 )
 
 // Enum value maps for Run_Action.
@@ -45,6 +47,7 @@ var (
 		3: "FAILBACK",
 		4: "DRILL",
 		5: "RESTORE",
+		6: "MAINTENANCE",
 	}
 	Run_Action_value = map[string]int32{
 		"ACTION_UNSPECIFIED": 0,
@@ -53,6 +56,7 @@ var (
 		"FAILBACK":           3,
 		"DRILL":              4,
 		"RESTORE":            5,
+		"MAINTENANCE":        6,
 	}
 )
 
@@ -940,10 +944,12 @@ type Run struct {
 	Ways      []*Run_Way      `protobuf:"bytes,15,rep,name=ways,proto3" json:"ways,omitempty"`
 	Parts     []*Run_Part     `protobuf:"bytes,16,rep,name=parts,proto3" json:"parts,omitempty"`
 	// The first ten runs that this run has made and that wait for a person.
-	WaitingRuns   []string               `protobuf:"bytes,17,rep,name=waiting_runs,json=waitingRuns,proto3" json:"waiting_runs,omitempty"`
-	CreateTime    *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	EndTime       *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
-	Object        *structpb.Struct       `protobuf:"bytes,20,opt,name=object,proto3" json:"object,omitempty"`
+	WaitingRuns []string               `protobuf:"bytes,17,rep,name=waiting_runs,json=waitingRuns,proto3" json:"waiting_runs,omitempty"`
+	CreateTime  *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
+	EndTime     *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	Object      *structpb.Struct       `protobuf:"bytes,20,opt,name=object,proto3" json:"object,omitempty"`
+	// Present in a MAINTENANCE that has begun.
+	Maintenance   *Run_Maintenance `protobuf:"bytes,21,opt,name=maintenance,proto3" json:"maintenance,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1118,6 +1124,13 @@ func (x *Run) GetObject() *structpb.Struct {
 	return nil
 }
 
+func (x *Run) GetMaintenance() *Run_Maintenance {
+	if x != nil {
+		return x.Maintenance
+	}
+	return nil
+}
+
 // Loss is the time in which writes that may be lost were acknowledged.
 type Loss struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -1188,7 +1201,7 @@ type StartRunRequest struct {
 	// The cluster that takes over or is drilled; for a move of many also a center or a region.
 	// Empty lets the engine choose.
 	To string `protobuf:"bytes,7,opt,name=to,proto3" json:"to,omitempty"`
-	// The longest write pause of a SWITCHOVER or FAILBACK: whole seconds up to an hour; 10 s if absent.
+	// The longest write pause of a SWITCHOVER, FAILBACK or MAINTENANCE: whole seconds up to an hour; 10 s if absent.
 	PauseLimit *durationpb.Duration `protobuf:"bytes,8,opt,name=pause_limit,json=pauseLimit,proto3" json:"pause_limit,omitempty"`
 	// runs/NAME: the failover whose place this FAILOVER takes.
 	InsteadOf string `protobuf:"bytes,9,opt,name=instead_of,json=insteadOf,proto3" json:"instead_of,omitempty"`
@@ -1197,7 +1210,9 @@ type StartRunRequest struct {
 	// Checks the order and the caller's rights, and starts nothing.
 	ValidateOnly bool `protobuf:"varint,11,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// The good backup with which a RESTORE begins.
-	Backup        string `protobuf:"bytes,12,opt,name=backup,proto3" json:"backup,omitempty"`
+	Backup string `protobuf:"bytes,12,opt,name=backup,proto3" json:"backup,omitempty"`
+	// The cluster of a MAINTENANCE that is not for a whole center.
+	FromCluster   string `protobuf:"bytes,13,opt,name=from_cluster,json=fromCluster,proto3" json:"from_cluster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1312,6 +1327,13 @@ func (x *StartRunRequest) GetValidateOnly() bool {
 func (x *StartRunRequest) GetBackup() string {
 	if x != nil {
 		return x.Backup
+	}
+	return ""
+}
+
+func (x *StartRunRequest) GetFromCluster() string {
+	if x != nil {
+		return x.FromCluster
 	}
 	return ""
 }
@@ -2565,6 +2587,131 @@ func (x *Run_Part) GetRun() string {
 	return ""
 }
 
+type Run_Maintenance struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The center or cluster may be switched off now.
+	SafeToPowerOff bool `protobuf:"varint,1,opt,name=safe_to_power_off,json=safeToPowerOff,proto3" json:"safe_to_power_off,omitempty"`
+	// The first 20 things that the run waits for.
+	Blockers []*Run_Maintenance_Finding `protobuf:"bytes,2,rep,name=blockers,proto3" json:"blockers,omitempty"`
+	// The first 20 things that are unavailable or less protected while the power is off.
+	Warnings      []*Run_Maintenance_Finding `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Run_Maintenance) Reset() {
+	*x = Run_Maintenance{}
+	mi := &file_hub_v1_recovery_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Run_Maintenance) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Run_Maintenance) ProtoMessage() {}
+
+func (x *Run_Maintenance) ProtoReflect() protoreflect.Message {
+	mi := &file_hub_v1_recovery_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Run_Maintenance.ProtoReflect.Descriptor instead.
+func (*Run_Maintenance) Descriptor() ([]byte, []int) {
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 4}
+}
+
+func (x *Run_Maintenance) GetSafeToPowerOff() bool {
+	if x != nil {
+		return x.SafeToPowerOff
+	}
+	return false
+}
+
+func (x *Run_Maintenance) GetBlockers() []*Run_Maintenance_Finding {
+	if x != nil {
+		return x.Blockers
+	}
+	return nil
+}
+
+func (x *Run_Maintenance) GetWarnings() []*Run_Maintenance_Finding {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+type Run_Maintenance_Finding struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The kind and the name, such as "Dataset pay/ledger-db".
+	Object  string `protobuf:"bytes,1,opt,name=object,proto3" json:"object,omitempty"`
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// Resolves the finding, or shows more about it.
+	Command       string `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Run_Maintenance_Finding) Reset() {
+	*x = Run_Maintenance_Finding{}
+	mi := &file_hub_v1_recovery_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Run_Maintenance_Finding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Run_Maintenance_Finding) ProtoMessage() {}
+
+func (x *Run_Maintenance_Finding) ProtoReflect() protoreflect.Message {
+	mi := &file_hub_v1_recovery_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Run_Maintenance_Finding.ProtoReflect.Descriptor instead.
+func (*Run_Maintenance_Finding) Descriptor() ([]byte, []int) {
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 4, 0}
+}
+
+func (x *Run_Maintenance_Finding) GetObject() string {
+	if x != nil {
+		return x.Object
+	}
+	return ""
+}
+
+func (x *Run_Maintenance_Finding) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *Run_Maintenance_Finding) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
 var File_hub_v1_recovery_proto protoreflect.FileDescriptor
 
 const file_hub_v1_recovery_proto_rawDesc = "" +
@@ -2648,7 +2795,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x06action\x18\x02 \x01(\x0e2\x19.tripod.hub.v1.Run.ActionR\x06action\x12\x1b\n" +
 	"\trun_count\x18\x03 \x01(\x05R\brunCount\x121\n" +
 	"\x06median\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x06median\x123\n" +
-	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\xf0\f\n" +
+	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\xdd\x0f\n" +
 	"\x03Run\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\tR\x03uid\x121\n" +
@@ -2671,7 +2818,8 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\vcreate_time\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"createTime\x125\n" +
 	"\bend_time\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12/\n" +
-	"\x06object\x18\x14 \x01(\v2\x17.google.protobuf.StructR\x06object\x1a\xc5\x02\n" +
+	"\x06object\x18\x14 \x01(\v2\x17.google.protobuf.StructR\x06object\x12@\n" +
+	"\vmaintenance\x18\x15 \x01(\v2\x1e.tripod.hub.v1.Run.MaintenanceR\vmaintenance\x1a\xc5\x02\n" +
 	"\x04Step\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x18\n" +
@@ -2701,7 +2849,15 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x04wave\x18\x02 \x01(\tR\x04wave\x12\x14\n" +
 	"\x05state\x18\x03 \x01(\tR\x05state\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x10\n" +
-	"\x03run\x18\x05 \x01(\tR\x03run\"d\n" +
+	"\x03run\x18\x05 \x01(\tR\x03run\x1a\x97\x02\n" +
+	"\vMaintenance\x12)\n" +
+	"\x11safe_to_power_off\x18\x01 \x01(\bR\x0esafeToPowerOff\x12B\n" +
+	"\bblockers\x18\x02 \x03(\v2&.tripod.hub.v1.Run.Maintenance.FindingR\bblockers\x12B\n" +
+	"\bwarnings\x18\x03 \x03(\v2&.tripod.hub.v1.Run.Maintenance.FindingR\bwarnings\x1aU\n" +
+	"\aFinding\x12\x16\n" +
+	"\x06object\x18\x01 \x01(\tR\x06object\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x18\n" +
+	"\acommand\x18\x03 \x01(\tR\acommand\"u\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -2709,7 +2865,8 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\bFAILOVER\x10\x02\x12\f\n" +
 	"\bFAILBACK\x10\x03\x12\t\n" +
 	"\x05DRILL\x10\x04\x12\v\n" +
-	"\aRESTORE\x10\x05\"_\n" +
+	"\aRESTORE\x10\x05\x12\x0f\n" +
+	"\vMAINTENANCE\x10\x06\"_\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aRUNNING\x10\x01\x12\x16\n" +
@@ -2718,7 +2875,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\aABORTED\x10\x04\":\n" +
 	"\x04Loss\x12\x18\n" +
 	"\aseconds\x18\x01 \x01(\x03R\aseconds\x12\x18\n" +
-	"\aunknown\x18\x02 \x01(\bR\aunknown\"\x9b\x03\n" +
+	"\aunknown\x18\x02 \x01(\bR\aunknown\"\xbe\x03\n" +
 	"\x0fStartRunRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x121\n" +
@@ -2737,7 +2894,8 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x06repeat\x18\n" +
 	" \x01(\tR\x06repeat\x12#\n" +
 	"\rvalidate_only\x18\v \x01(\bR\fvalidateOnly\x12\x16\n" +
-	"\x06backup\x18\f \x01(\tR\x06backup\"\xbb\x01\n" +
+	"\x06backup\x18\f \x01(\tR\x06backup\x12!\n" +
+	"\ffrom_cluster\x18\r \x01(\tR\vfromCluster\"\xbb\x01\n" +
 	"\x0fListRunsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -2831,7 +2989,7 @@ func file_hub_v1_recovery_proto_rawDescGZIP() []byte {
 }
 
 var file_hub_v1_recovery_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hub_v1_recovery_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_hub_v1_recovery_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_hub_v1_recovery_proto_goTypes = []any{
 	(Run_Action)(0),                    // 0: tripod.hub.v1.Run.Action
 	(Run_State)(0),                     // 1: tripod.hub.v1.Run.State
@@ -2867,26 +3025,28 @@ var file_hub_v1_recovery_proto_goTypes = []any{
 	(*Run_Question)(nil),               // 31: tripod.hub.v1.Run.Question
 	(*Run_Way)(nil),                    // 32: tripod.hub.v1.Run.Way
 	(*Run_Part)(nil),                   // 33: tripod.hub.v1.Run.Part
-	(*Condition)(nil),                  // 34: tripod.hub.v1.Condition
-	(*structpb.Struct)(nil),            // 35: google.protobuf.Struct
-	(View)(0),                          // 36: tripod.hub.v1.View
-	(*timestamppb.Timestamp)(nil),      // 37: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 38: google.protobuf.Duration
+	(*Run_Maintenance)(nil),            // 34: tripod.hub.v1.Run.Maintenance
+	(*Run_Maintenance_Finding)(nil),    // 35: tripod.hub.v1.Run.Maintenance.Finding
+	(*Condition)(nil),                  // 36: tripod.hub.v1.Condition
+	(*structpb.Struct)(nil),            // 37: google.protobuf.Struct
+	(View)(0),                          // 38: tripod.hub.v1.View
+	(*timestamppb.Timestamp)(nil),      // 39: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 40: google.protobuf.Duration
 }
 var file_hub_v1_recovery_proto_depIdxs = []int32{
 	27, // 0: tripod.hub.v1.Application.labels:type_name -> tripod.hub.v1.Application.LabelsEntry
-	34, // 1: tripod.hub.v1.Application.conditions:type_name -> tripod.hub.v1.Condition
+	36, // 1: tripod.hub.v1.Application.conditions:type_name -> tripod.hub.v1.Condition
 	3,  // 2: tripod.hub.v1.Application.datasets:type_name -> tripod.hub.v1.Dataset
-	35, // 3: tripod.hub.v1.Application.object:type_name -> google.protobuf.Struct
-	36, // 4: tripod.hub.v1.ListApplicationsRequest.view:type_name -> tripod.hub.v1.View
+	37, // 3: tripod.hub.v1.Application.object:type_name -> google.protobuf.Struct
+	38, // 4: tripod.hub.v1.ListApplicationsRequest.view:type_name -> tripod.hub.v1.View
 	2,  // 5: tripod.hub.v1.ListApplicationsResponse.applications:type_name -> tripod.hub.v1.Application
-	36, // 6: tripod.hub.v1.GetApplicationRequest.view:type_name -> tripod.hub.v1.View
-	34, // 7: tripod.hub.v1.Plan.conditions:type_name -> tripod.hub.v1.Condition
-	35, // 8: tripod.hub.v1.Plan.object:type_name -> google.protobuf.Struct
-	36, // 9: tripod.hub.v1.ListPlansRequest.view:type_name -> tripod.hub.v1.View
+	38, // 6: tripod.hub.v1.GetApplicationRequest.view:type_name -> tripod.hub.v1.View
+	36, // 7: tripod.hub.v1.Plan.conditions:type_name -> tripod.hub.v1.Condition
+	37, // 8: tripod.hub.v1.Plan.object:type_name -> google.protobuf.Struct
+	38, // 9: tripod.hub.v1.ListPlansRequest.view:type_name -> tripod.hub.v1.View
 	7,  // 10: tripod.hub.v1.ListPlansResponse.plans:type_name -> tripod.hub.v1.Plan
-	36, // 11: tripod.hub.v1.GetPlanRequest.view:type_name -> tripod.hub.v1.View
-	34, // 12: tripod.hub.v1.PreflightResponse.ready:type_name -> tripod.hub.v1.Condition
+	38, // 11: tripod.hub.v1.GetPlanRequest.view:type_name -> tripod.hub.v1.View
+	36, // 12: tripod.hub.v1.PreflightResponse.ready:type_name -> tripod.hub.v1.Condition
 	28, // 13: tripod.hub.v1.PreflightResponse.checks:type_name -> tripod.hub.v1.PreflightResponse.Check
 	29, // 14: tripod.hub.v1.PreflightResponse.estimates:type_name -> tripod.hub.v1.PreflightResponse.Estimate
 	0,  // 15: tripod.hub.v1.Run.action:type_name -> tripod.hub.v1.Run.Action
@@ -2895,67 +3055,70 @@ var file_hub_v1_recovery_proto_depIdxs = []int32{
 	31, // 18: tripod.hub.v1.Run.questions:type_name -> tripod.hub.v1.Run.Question
 	32, // 19: tripod.hub.v1.Run.ways:type_name -> tripod.hub.v1.Run.Way
 	33, // 20: tripod.hub.v1.Run.parts:type_name -> tripod.hub.v1.Run.Part
-	37, // 21: tripod.hub.v1.Run.create_time:type_name -> google.protobuf.Timestamp
-	37, // 22: tripod.hub.v1.Run.end_time:type_name -> google.protobuf.Timestamp
-	35, // 23: tripod.hub.v1.Run.object:type_name -> google.protobuf.Struct
-	0,  // 24: tripod.hub.v1.StartRunRequest.action:type_name -> tripod.hub.v1.Run.Action
-	38, // 25: tripod.hub.v1.StartRunRequest.pause_limit:type_name -> google.protobuf.Duration
-	36, // 26: tripod.hub.v1.ListRunsRequest.view:type_name -> tripod.hub.v1.View
-	13, // 27: tripod.hub.v1.ListRunsResponse.runs:type_name -> tripod.hub.v1.Run
-	36, // 28: tripod.hub.v1.GetRunRequest.view:type_name -> tripod.hub.v1.View
-	36, // 29: tripod.hub.v1.WatchRunRequest.view:type_name -> tripod.hub.v1.View
-	13, // 30: tripod.hub.v1.WatchRunResponse.run:type_name -> tripod.hub.v1.Run
-	30, // 31: tripod.hub.v1.WatchRunResponse.changed_steps:type_name -> tripod.hub.v1.Run.Step
-	38, // 32: tripod.hub.v1.WaitRunRequest.timeout:type_name -> google.protobuf.Duration
-	14, // 33: tripod.hub.v1.AnswerRunRequest.accept_loss:type_name -> tripod.hub.v1.Loss
-	13, // 34: tripod.hub.v1.Word.run:type_name -> tripod.hub.v1.Run
-	13, // 35: tripod.hub.v1.Report.run:type_name -> tripod.hub.v1.Run
-	38, // 36: tripod.hub.v1.Report.rto:type_name -> google.protobuf.Duration
-	0,  // 37: tripod.hub.v1.PreflightResponse.Estimate.action:type_name -> tripod.hub.v1.Run.Action
-	38, // 38: tripod.hub.v1.PreflightResponse.Estimate.median:type_name -> google.protobuf.Duration
-	38, // 39: tripod.hub.v1.PreflightResponse.Estimate.longest:type_name -> google.protobuf.Duration
-	37, // 40: tripod.hub.v1.Run.Step.start_time:type_name -> google.protobuf.Timestamp
-	37, // 41: tripod.hub.v1.Run.Step.end_time:type_name -> google.protobuf.Timestamp
-	14, // 42: tripod.hub.v1.Run.Question.loss:type_name -> tripod.hub.v1.Loss
-	4,  // 43: tripod.hub.v1.Recovery.ListApplications:input_type -> tripod.hub.v1.ListApplicationsRequest
-	6,  // 44: tripod.hub.v1.Recovery.GetApplication:input_type -> tripod.hub.v1.GetApplicationRequest
-	8,  // 45: tripod.hub.v1.Recovery.ListPlans:input_type -> tripod.hub.v1.ListPlansRequest
-	10, // 46: tripod.hub.v1.Recovery.GetPlan:input_type -> tripod.hub.v1.GetPlanRequest
-	11, // 47: tripod.hub.v1.Recovery.Preflight:input_type -> tripod.hub.v1.PreflightRequest
-	15, // 48: tripod.hub.v1.Recovery.StartRun:input_type -> tripod.hub.v1.StartRunRequest
-	16, // 49: tripod.hub.v1.Recovery.ListRuns:input_type -> tripod.hub.v1.ListRunsRequest
-	18, // 50: tripod.hub.v1.Recovery.GetRun:input_type -> tripod.hub.v1.GetRunRequest
-	19, // 51: tripod.hub.v1.Recovery.WatchRun:input_type -> tripod.hub.v1.WatchRunRequest
-	21, // 52: tripod.hub.v1.Recovery.WaitRun:input_type -> tripod.hub.v1.WaitRunRequest
-	22, // 53: tripod.hub.v1.Recovery.ApproveRun:input_type -> tripod.hub.v1.AnswerRunRequest
-	22, // 54: tripod.hub.v1.Recovery.RejectRun:input_type -> tripod.hub.v1.AnswerRunRequest
-	23, // 55: tripod.hub.v1.Recovery.PauseRun:input_type -> tripod.hub.v1.SteerRunRequest
-	23, // 56: tripod.hub.v1.Recovery.ResumeRun:input_type -> tripod.hub.v1.SteerRunRequest
-	23, // 57: tripod.hub.v1.Recovery.RetryRun:input_type -> tripod.hub.v1.SteerRunRequest
-	23, // 58: tripod.hub.v1.Recovery.AbortRun:input_type -> tripod.hub.v1.SteerRunRequest
-	25, // 59: tripod.hub.v1.Recovery.GetReport:input_type -> tripod.hub.v1.GetReportRequest
-	5,  // 60: tripod.hub.v1.Recovery.ListApplications:output_type -> tripod.hub.v1.ListApplicationsResponse
-	2,  // 61: tripod.hub.v1.Recovery.GetApplication:output_type -> tripod.hub.v1.Application
-	9,  // 62: tripod.hub.v1.Recovery.ListPlans:output_type -> tripod.hub.v1.ListPlansResponse
-	7,  // 63: tripod.hub.v1.Recovery.GetPlan:output_type -> tripod.hub.v1.Plan
-	12, // 64: tripod.hub.v1.Recovery.Preflight:output_type -> tripod.hub.v1.PreflightResponse
-	13, // 65: tripod.hub.v1.Recovery.StartRun:output_type -> tripod.hub.v1.Run
-	17, // 66: tripod.hub.v1.Recovery.ListRuns:output_type -> tripod.hub.v1.ListRunsResponse
-	13, // 67: tripod.hub.v1.Recovery.GetRun:output_type -> tripod.hub.v1.Run
-	20, // 68: tripod.hub.v1.Recovery.WatchRun:output_type -> tripod.hub.v1.WatchRunResponse
-	13, // 69: tripod.hub.v1.Recovery.WaitRun:output_type -> tripod.hub.v1.Run
-	24, // 70: tripod.hub.v1.Recovery.ApproveRun:output_type -> tripod.hub.v1.Word
-	24, // 71: tripod.hub.v1.Recovery.RejectRun:output_type -> tripod.hub.v1.Word
-	24, // 72: tripod.hub.v1.Recovery.PauseRun:output_type -> tripod.hub.v1.Word
-	24, // 73: tripod.hub.v1.Recovery.ResumeRun:output_type -> tripod.hub.v1.Word
-	24, // 74: tripod.hub.v1.Recovery.RetryRun:output_type -> tripod.hub.v1.Word
-	24, // 75: tripod.hub.v1.Recovery.AbortRun:output_type -> tripod.hub.v1.Word
-	26, // 76: tripod.hub.v1.Recovery.GetReport:output_type -> tripod.hub.v1.Report
-	60, // [60:77] is the sub-list for method output_type
-	43, // [43:60] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	39, // 21: tripod.hub.v1.Run.create_time:type_name -> google.protobuf.Timestamp
+	39, // 22: tripod.hub.v1.Run.end_time:type_name -> google.protobuf.Timestamp
+	37, // 23: tripod.hub.v1.Run.object:type_name -> google.protobuf.Struct
+	34, // 24: tripod.hub.v1.Run.maintenance:type_name -> tripod.hub.v1.Run.Maintenance
+	0,  // 25: tripod.hub.v1.StartRunRequest.action:type_name -> tripod.hub.v1.Run.Action
+	40, // 26: tripod.hub.v1.StartRunRequest.pause_limit:type_name -> google.protobuf.Duration
+	38, // 27: tripod.hub.v1.ListRunsRequest.view:type_name -> tripod.hub.v1.View
+	13, // 28: tripod.hub.v1.ListRunsResponse.runs:type_name -> tripod.hub.v1.Run
+	38, // 29: tripod.hub.v1.GetRunRequest.view:type_name -> tripod.hub.v1.View
+	38, // 30: tripod.hub.v1.WatchRunRequest.view:type_name -> tripod.hub.v1.View
+	13, // 31: tripod.hub.v1.WatchRunResponse.run:type_name -> tripod.hub.v1.Run
+	30, // 32: tripod.hub.v1.WatchRunResponse.changed_steps:type_name -> tripod.hub.v1.Run.Step
+	40, // 33: tripod.hub.v1.WaitRunRequest.timeout:type_name -> google.protobuf.Duration
+	14, // 34: tripod.hub.v1.AnswerRunRequest.accept_loss:type_name -> tripod.hub.v1.Loss
+	13, // 35: tripod.hub.v1.Word.run:type_name -> tripod.hub.v1.Run
+	13, // 36: tripod.hub.v1.Report.run:type_name -> tripod.hub.v1.Run
+	40, // 37: tripod.hub.v1.Report.rto:type_name -> google.protobuf.Duration
+	0,  // 38: tripod.hub.v1.PreflightResponse.Estimate.action:type_name -> tripod.hub.v1.Run.Action
+	40, // 39: tripod.hub.v1.PreflightResponse.Estimate.median:type_name -> google.protobuf.Duration
+	40, // 40: tripod.hub.v1.PreflightResponse.Estimate.longest:type_name -> google.protobuf.Duration
+	39, // 41: tripod.hub.v1.Run.Step.start_time:type_name -> google.protobuf.Timestamp
+	39, // 42: tripod.hub.v1.Run.Step.end_time:type_name -> google.protobuf.Timestamp
+	14, // 43: tripod.hub.v1.Run.Question.loss:type_name -> tripod.hub.v1.Loss
+	35, // 44: tripod.hub.v1.Run.Maintenance.blockers:type_name -> tripod.hub.v1.Run.Maintenance.Finding
+	35, // 45: tripod.hub.v1.Run.Maintenance.warnings:type_name -> tripod.hub.v1.Run.Maintenance.Finding
+	4,  // 46: tripod.hub.v1.Recovery.ListApplications:input_type -> tripod.hub.v1.ListApplicationsRequest
+	6,  // 47: tripod.hub.v1.Recovery.GetApplication:input_type -> tripod.hub.v1.GetApplicationRequest
+	8,  // 48: tripod.hub.v1.Recovery.ListPlans:input_type -> tripod.hub.v1.ListPlansRequest
+	10, // 49: tripod.hub.v1.Recovery.GetPlan:input_type -> tripod.hub.v1.GetPlanRequest
+	11, // 50: tripod.hub.v1.Recovery.Preflight:input_type -> tripod.hub.v1.PreflightRequest
+	15, // 51: tripod.hub.v1.Recovery.StartRun:input_type -> tripod.hub.v1.StartRunRequest
+	16, // 52: tripod.hub.v1.Recovery.ListRuns:input_type -> tripod.hub.v1.ListRunsRequest
+	18, // 53: tripod.hub.v1.Recovery.GetRun:input_type -> tripod.hub.v1.GetRunRequest
+	19, // 54: tripod.hub.v1.Recovery.WatchRun:input_type -> tripod.hub.v1.WatchRunRequest
+	21, // 55: tripod.hub.v1.Recovery.WaitRun:input_type -> tripod.hub.v1.WaitRunRequest
+	22, // 56: tripod.hub.v1.Recovery.ApproveRun:input_type -> tripod.hub.v1.AnswerRunRequest
+	22, // 57: tripod.hub.v1.Recovery.RejectRun:input_type -> tripod.hub.v1.AnswerRunRequest
+	23, // 58: tripod.hub.v1.Recovery.PauseRun:input_type -> tripod.hub.v1.SteerRunRequest
+	23, // 59: tripod.hub.v1.Recovery.ResumeRun:input_type -> tripod.hub.v1.SteerRunRequest
+	23, // 60: tripod.hub.v1.Recovery.RetryRun:input_type -> tripod.hub.v1.SteerRunRequest
+	23, // 61: tripod.hub.v1.Recovery.AbortRun:input_type -> tripod.hub.v1.SteerRunRequest
+	25, // 62: tripod.hub.v1.Recovery.GetReport:input_type -> tripod.hub.v1.GetReportRequest
+	5,  // 63: tripod.hub.v1.Recovery.ListApplications:output_type -> tripod.hub.v1.ListApplicationsResponse
+	2,  // 64: tripod.hub.v1.Recovery.GetApplication:output_type -> tripod.hub.v1.Application
+	9,  // 65: tripod.hub.v1.Recovery.ListPlans:output_type -> tripod.hub.v1.ListPlansResponse
+	7,  // 66: tripod.hub.v1.Recovery.GetPlan:output_type -> tripod.hub.v1.Plan
+	12, // 67: tripod.hub.v1.Recovery.Preflight:output_type -> tripod.hub.v1.PreflightResponse
+	13, // 68: tripod.hub.v1.Recovery.StartRun:output_type -> tripod.hub.v1.Run
+	17, // 69: tripod.hub.v1.Recovery.ListRuns:output_type -> tripod.hub.v1.ListRunsResponse
+	13, // 70: tripod.hub.v1.Recovery.GetRun:output_type -> tripod.hub.v1.Run
+	20, // 71: tripod.hub.v1.Recovery.WatchRun:output_type -> tripod.hub.v1.WatchRunResponse
+	13, // 72: tripod.hub.v1.Recovery.WaitRun:output_type -> tripod.hub.v1.Run
+	24, // 73: tripod.hub.v1.Recovery.ApproveRun:output_type -> tripod.hub.v1.Word
+	24, // 74: tripod.hub.v1.Recovery.RejectRun:output_type -> tripod.hub.v1.Word
+	24, // 75: tripod.hub.v1.Recovery.PauseRun:output_type -> tripod.hub.v1.Word
+	24, // 76: tripod.hub.v1.Recovery.ResumeRun:output_type -> tripod.hub.v1.Word
+	24, // 77: tripod.hub.v1.Recovery.RetryRun:output_type -> tripod.hub.v1.Word
+	24, // 78: tripod.hub.v1.Recovery.AbortRun:output_type -> tripod.hub.v1.Word
+	26, // 79: tripod.hub.v1.Recovery.GetReport:output_type -> tripod.hub.v1.Report
+	63, // [63:80] is the sub-list for method output_type
+	46, // [46:63] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_hub_v1_recovery_proto_init() }
@@ -2970,7 +3133,7 @@ func file_hub_v1_recovery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hub_v1_recovery_proto_rawDesc), len(file_hub_v1_recovery_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   32,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

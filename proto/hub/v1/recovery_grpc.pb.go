@@ -57,9 +57,10 @@ type RecoveryClient interface {
 	GetRun(ctx context.Context, in *GetRunRequest, opts ...grpc.CallOption) (*Run, error)
 	// WatchRun sends the run as it is and after each change, and ends with the run.
 	WatchRun(ctx context.Context, in *WatchRunRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchRunResponse], error)
-	// WaitRun returns when the run has ended or waits for a person, or as the run is after the timeout.
+	// WaitRun returns when the run has ended or waits for a person, when a maintenance is safe
+	// to power off, or as the run is after the timeout.
 	WaitRun(ctx context.Context, in *WaitRunRequest, opts ...grpc.CallOption) (*Run, error)
-	// ApproveRun says yes to one of the run's questions.
+	// ApproveRun says yes to one of the run's questions. With the step "end" it ends a maintenance.
 	ApproveRun(ctx context.Context, in *AnswerRunRequest, opts ...grpc.CallOption) (*Word, error)
 	// RejectRun says no to one of the run's questions.
 	RejectRun(ctx context.Context, in *AnswerRunRequest, opts ...grpc.CallOption) (*Word, error)
@@ -278,9 +279,10 @@ type RecoveryServer interface {
 	GetRun(context.Context, *GetRunRequest) (*Run, error)
 	// WatchRun sends the run as it is and after each change, and ends with the run.
 	WatchRun(*WatchRunRequest, grpc.ServerStreamingServer[WatchRunResponse]) error
-	// WaitRun returns when the run has ended or waits for a person, or as the run is after the timeout.
+	// WaitRun returns when the run has ended or waits for a person, when a maintenance is safe
+	// to power off, or as the run is after the timeout.
 	WaitRun(context.Context, *WaitRunRequest) (*Run, error)
-	// ApproveRun says yes to one of the run's questions.
+	// ApproveRun says yes to one of the run's questions. With the step "end" it ends a maintenance.
 	ApproveRun(context.Context, *AnswerRunRequest) (*Word, error)
 	// RejectRun says no to one of the run's questions.
 	RejectRun(context.Context, *AnswerRunRequest) (*Word, error)

@@ -1,0 +1,29 @@
+package v1alpha1
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Evacuates is true if one of the taints has the effect Evacuate.
+func Evacuates(taints []ClusterTaint) bool {
+	return slices.ContainsFunc(taints, func(t ClusterTaint) bool { return t.Effect == TaintEvacuate })
+}
+
+// WhyRequires says why the dataset's replica in a cluster must not be evacuated now, and what
+// changes that. It is empty if the replica may be deleted.
+func (d *Dataset) WhyRequires(cluster string) string {
+	st, name := &d.Status, d.Namespace+"/"+d.Name
+	member := d.Member(cluster)
+	switch awaited := slices.Contains(st.SyncSet, cluster) || slices.Contains(st.SyncTarget, cluster); {
+	case member == nil && !awaited, d.Annotations[AnnotationRetire] == "true":
+		return ""
+	case st.Run != "":
+		return fmt.Sprintf("run %s is moving dataset %s", st.Run, name)
+	case st.Primary == cluster:
+		return fmt.Sprintf("it has the primary of dataset %s; move that with tripodctl switchover %s/APPLICATION", name, d.Namespace)
+	case awaited, d.Spec.Protection != Asynchronous && member.Link != LinkAsynchronous && len(st.SyncSet) == 1:
+		return fmt.Sprintf("it has the synchronous standby of dataset %s until another replica stands in; if there is none, add one or take %s out of spec.members", name, cluster)
+	}
+	return ""
+}

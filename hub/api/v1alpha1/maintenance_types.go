@@ -1,0 +1,116 @@
+package v1alpha1
+
+import (
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// ActionMaintenance drains a center or a cluster, keeps it drained, and restores it when
+// an Approval with StepEnd ends the maintenance.
+const ActionMaintenance Action = "Maintenance"
+
+// StepEnd, with the decision Approve, ends a maintenance.
+const StepEnd = "end"
+
+// Phases of a maintenance run, between Pending and Completed or Aborted.
+const (
+	RunDraining  RunPhase = "Draining"
+	RunDrained   RunPhase = "Drained"
+	RunRestoring RunPhase = "Restoring"
+)
+
+// Conditions of a maintenance.
+const (
+	// ConditionSafeToPowerOff is True on a maintenance run while its center or cluster may be switched off.
+	ConditionSafeToPowerOff = "SafeToPowerOff"
+	// ConditionMaintenance is present on a Cluster under maintenance, and on each Placement that
+	// divides replicas over such a cluster. Its reason is a MaintenanceStage. On a Placement it is
+	// False if replicas cannot leave the cluster.
+	ConditionMaintenance = "Maintenance"
+)
+
+// MaintenanceStage is how far the maintenance of a cluster has come.
+type MaintenanceStage string
+
+// Stages of a maintenance, in order.
+const (
+	// MaintenanceDraining means that other clusters take over, while the workloads still run in this one.
+	MaintenanceDraining MaintenanceStage = "Draining"
+	// MaintenanceStoppingWorkloads means that the cluster's share of divided workloads is scaled to zero.
+	MaintenanceStoppingWorkloads MaintenanceStage = "StoppingWorkloads"
+	// MaintenanceDrained means that the cluster is expected to be switched off.
+	MaintenanceDrained MaintenanceStage = "Drained"
+	// MaintenanceRestoring means that the workloads start again, before clients return to them.
+	MaintenanceRestoring MaintenanceStage = "Restoring"
+)
+
+// MaintenanceStage is empty for a cluster that is not under maintenance.
+func (c *Cluster) MaintenanceStage() MaintenanceStage {
+	if condition := meta.FindStatusCondition(c.Status.Conditions, ConditionMaintenance); condition != nil {
+		return MaintenanceStage(condition.Reason)
+	}
+	return ""
+}
+
+// MaintenanceStatus is the part of the journal that only a maintenance run has.
+type MaintenanceStatus struct {
+	// Blockers are the first 20 things that the run waits for.
+	Blockers []MaintenanceFinding `json:"blockers,omitempty"`
+	// Warnings are the first 20 things that are unavailable or less protected while the
+	// center or cluster is switched off. They do not hold the run back.
+	Warnings []MaintenanceFinding `json:"warnings,omitempty"`
+	// Applications had a primary there at the start. The end switches them back.
+	Applications []MaintenanceOrigin `json:"applications,omitempty"`
+	// Services are the ActiveOnly GlobalServices that led there at the start.
+	Services []MaintenanceOrigin `json:"services,omitempty"`
+	// DrainedAt is when the center or cluster could first be switched off.
+	DrainedAt *metav1.MicroTime `json:"drainedAt,omitempty"`
+	// EndedBy is the user who has ended the maintenance.
+	EndedBy string `json:"endedBy,omitempty"`
+}
+
+// MaintenanceFinding is a blocker or a warning.
+type MaintenanceFinding struct {
+	// Object is the kind and the name, such as "Dataset pay/ledger-db".
+	Object string `json:"object"`
+	// Message describes the object's state.
+	Message string `json:"message"`
+	// Command resolves the finding, or shows more about it.
+	Command string `json:"command,omitempty"`
+}
+
+// MaintenanceOrigin records where an object was active before a maintenance.
+type MaintenanceOrigin struct {
+	// Namespace of the object.
+	Namespace string `json:"namespace"`
+	// Name of the object.
+	Name string `json:"name"`
+	// Cluster in which the object was active.
+	Cluster string `json:"cluster"`
+}
+
+// SafeToPowerOff is true while the center or cluster of a maintenance run may be switched off.
+func (r *RecoveryRun) SafeToPowerOff() bool {
+	return meta.IsStatusConditionTrue(r.Status.Conditions, ConditionSafeToPowerOff)
+}
+
+// EndCommand is the command that ends a maintenance run.
+func (r *RecoveryRun) EndCommand() string { return "tripodctl maintenance end " + r.Spec.From.Name() }
+
+// whyNotEnd says why an Approval with StepEnd would have no effect, or is empty.
+func (r *RecoveryRun) whyNotEnd() string {
+	switch {
+	case r.Spec.Action != ActionMaintenance:
+		return "is not a maintenance, so there is nothing to end"
+	case r.Status.Phase.Finished(), r.Status.Phase == RunRestoring:
+		return "is " + r.phaseText() + ": the maintenance has been ended already"
+	}
+	return ""
+}
+
+func secondMaintenance(first *RecoveryRun) string {
+	return fmt.Sprintf("%s is under maintenance (run %s), and a second maintenance would put the hub's majority and the last replicas at risk. End the first one with: %s",
+		first.Spec.From.Name(), first.Name, first.EndCommand())
+}
