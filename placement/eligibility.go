@@ -89,10 +89,15 @@ func lostByMove(p *v1alpha1.Placement, c Cluster) bool {
 	return err == nil && selected
 }
 
-func evacuated(c Cluster) bool {
-	return slices.ContainsFunc(c.Taints, func(t v1alpha1.ClusterTaint) bool {
-		return t.Effect == v1alpha1.TaintEvacuate
-	})
+func evacuated(c Cluster) bool { return v1alpha1.Evacuates(c.Taints) }
+
+// withoutEvacuation returns the cluster with taints that only keep new placements away.
+func withoutEvacuation(c Cluster) Cluster {
+	c.Taints = slices.Clone(c.Taints)
+	for i := range c.Taints {
+		c.Taints[i].Effect = v1alpha1.TaintNoPlacement
+	}
+	return c
 }
 
 func divides(p *v1alpha1.Placement) bool {

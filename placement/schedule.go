@@ -40,7 +40,7 @@ func Schedule(s Snapshot) Decision {
 		return w.stand(ReasonInsufficientCapacity, problem)
 	}
 	return Decision{
-		Shares: shares, Rejected: w.rejected, Left: w.left(shares), Reason: ReasonScheduled,
+		Shares: shares, Rejected: w.rejected, Left: w.left(shares), Reason: ReasonScheduled, NotDrained: w.notDrained,
 		Message: fmt.Sprintf("%d templates in %d clusters", len(w.templates)+s.Others, len(shares)),
 	}
 }
@@ -53,8 +53,9 @@ type work struct {
 	previous  Previous
 	held      map[string]v1alpha1.PlacementDecision
 
-	eligible []Cluster
-	rejected []v1alpha1.RejectedCluster
+	eligible   []Cluster
+	rejected   []v1alpha1.RejectedCluster
+	notDrained string
 }
 
 func newWork(s Snapshot) *work {
@@ -67,6 +68,11 @@ func newWork(s Snapshot) *work {
 		return cmp.Or(cmp.Compare(a.Key(), b.Key()), cmp.Compare(a.Ref.APIVersion, b.Ref.APIVersion))
 	})
 	slices.SortFunc(w.clusters, func(a, b Cluster) int { return cmp.Compare(a.Name, b.Name) })
+	for i, c := range w.clusters {
+		if slices.Contains(s.Required, c.Name) {
+			w.clusters[i] = withoutEvacuation(c)
+		}
+	}
 	for _, share := range s.Previous.Shares {
 		w.held[share.Cluster] = share
 	}
@@ -111,12 +117,18 @@ func (w *work) filter() error {
 	return nil
 }
 
-// prefer orders clusters for choosing: holders of a share, the heavier, by name.
+// prefer orders clusters for choosing: holders of a share, those in service, the heavier, by name.
 func (w *work) prefer(a, b Cluster) int {
 	_, holdsA := w.held[a.Name]
 	_, holdsB := w.held[b.Name]
 	if holdsA != holdsB {
 		if holdsA {
+			return -1
+		}
+		return 1
+	}
+	if inServiceA := a.Maintenance == ""; !holdsA && inServiceA != (b.Maintenance == "") {
+		if inServiceA {
 			return -1
 		}
 		return 1
@@ -197,6 +209,7 @@ func (w *work) share(bs []bound, chosen []Cluster) ([]v1alpha1.PlacementDecision
 		if !d.run() {
 			return nil, w.shortage(d, t)
 		}
+		w.drain(d, t)
 		for i, n := range d.shares {
 			n := int32(n)
 			if len(scaled) == 1 {

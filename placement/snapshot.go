@@ -20,6 +20,9 @@ type Snapshot struct {
 	Clusters []Cluster
 	// Previous is the committed decision, or the zero value at first.
 	Previous Previous
+	// Required are the clusters in which a database depends on the placement's objects. The taint
+	// Evacuate removes nothing from them.
+	Required []string
 }
 
 // Previous is the last committed decision.
@@ -72,6 +75,8 @@ type Cluster struct {
 	Taints               []v1alpha1.ClusterTaint
 	StorageClasses       v1alpha1.StorageClasses
 	Lease                LeaseState
+	// Maintenance is empty for a cluster in service.
+	Maintenance v1alpha1.MaintenanceStage
 	// Free is nil while the cluster's capacity is not known.
 	Free *Amount
 }
@@ -104,6 +109,8 @@ type Decision struct {
 	// Reason and Message are for condition Scheduled.
 	Reason  Reason
 	Message string
+	// NotDrained says why divided replicas stay in a cluster under maintenance, or is empty.
+	NotDrained string
 }
 
 // Scheduled tells whether the decision satisfies the policy.

@@ -52,6 +52,7 @@ func ClusterFrom(c *v1alpha1.Cluster) Cluster {
 	out := Cluster{
 		Name: c.Name, Region: c.Spec.Region, Center: c.Spec.Center, Labels: c.Labels,
 		Accepted: c.Spec.Admission == v1alpha1.AdmissionAccepted, Taints: c.Spec.Taints, StorageClasses: c.Spec.StorageClasses,
+		Maintenance: c.MaintenanceStage(),
 	}
 	if leased := meta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionLeased); leased != nil {
 		switch leased.Status {

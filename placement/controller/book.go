@@ -27,6 +27,8 @@ type book struct {
 	selection
 	// next is the newest decision, committed or not.
 	next placement.Decision
+	// required says, by evacuated cluster, why a database still needs the objects there.
+	required map[string]string
 	// tallies are by cluster; a missing one is counted anew.
 	tallies map[string]*tally
 	// unmirrored are the templates whose status may be out of date.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"reflect"
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -22,7 +23,11 @@ func (b *book) previous() placement.Previous {
 }
 
 // schedule makes the book's next decision.
-func (n *namespace) schedule(b *book) {
+func (n *namespace) schedule(ctx context.Context, b *book) (err error) {
+	previous := n.inherited(b)
+	if b.required, err = n.requiredClusters(ctx, b, previous); err != nil {
+		return err
+	}
 	var scaled []placement.Template
 	for _, d := range b.demands {
 		if d.Replicas != nil && b.p.Spec.Replicas.Strategy == v1alpha1.StrategyDivide {
@@ -30,8 +35,10 @@ func (n *namespace) schedule(b *book) {
 		}
 	}
 	b.next = placement.Schedule(placement.Snapshot{
-		Placement: b.p, Templates: scaled, Others: len(b.selected) - len(scaled), Clusters: n.fleet, Previous: n.inherited(b),
+		Placement: b.p, Templates: scaled, Others: len(b.selected) - len(scaled), Clusters: n.fleet, Previous: previous,
+		Required: slices.Collect(maps.Keys(b.required)),
 	})
+	return nil
 }
 
 // commit writes what is out of date of one placement.
@@ -81,6 +88,7 @@ func (n *namespace) decide(ctx context.Context, b *book) error {
 	}
 	s.Templates, s.Needs = int32(len(b.placed.entries)), needs(s.Decisions, maps.Values(b.demands))
 	n.setScheduled(p, b.next.Reason, n.scheduledMessage(p, b.next))
+	n.describeMaintenance(b, p)
 	b.changed, b.undecided, b.lettingGo = postponed, len(postponed) > 0, time.Time{}
 	if err = n.writeSlices(ctx, p, b.placed); err == nil {
 		err = n.writeStatus(ctx, b, p)

@@ -109,6 +109,9 @@ func decidingPart(c *v1alpha1.Cluster) v1alpha1.Cluster {
 	if leased := meta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionLeased); leased != nil {
 		part.Status.Conditions = []metav1.Condition{{Type: leased.Type, Status: leased.Status}}
 	}
+	if stage := c.MaintenanceStage(); stage != "" {
+		part.Status.Conditions = append(part.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionMaintenance, Status: metav1.ConditionTrue, Reason: string(stage)})
+	}
 	if k := c.Status.Kubernetes; k != nil {
 		part.Status.Kubernetes = &v1alpha1.KubernetesStatus{Allocatable: k.Allocatable, Requested: k.Requested}
 	}

@@ -66,7 +66,7 @@ func (n *namespace) step(ctx context.Context, heard *news) {
 	var takers, givers []*book
 	for _, b := range n.books {
 		if b.due() {
-			n.schedule(b)
+			b.err = cmp.Or(b.err, n.schedule(ctx, b))
 		}
 		if b.due() && len(b.unselected()) > 0 {
 			givers = append(givers, b)
@@ -131,7 +131,7 @@ func (n *namespace) applyNews(b *book, heard *news) {
 	if b.reselect || len(heard.kinds) > 0 && heard.kinds.HasAny(b.kinds()...) {
 		n.reselect(b)
 	}
-	if heard.clusters || heard.capacity && b.p.Spec.Replicas.By == v1alpha1.DivideByFreeCapacity {
+	if heard.clusters || len(b.required) > 0 || heard.capacity && b.p.Spec.Replicas.By == v1alpha1.DivideByFreeCapacity {
 		b.undecided = true
 	}
 	if heard.clusters || b.tallies == nil { // a cluster that is lost or dropped counts no longer

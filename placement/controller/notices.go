@@ -17,9 +17,12 @@ import (
 	"tripod.dev/tripod/placement"
 )
 
-// describeNotices sets condition Notice, from the agents' notices and from divided budgets.
+// describeNotices sets condition Notice, from the agents' notices, from divided budgets and from postponed evacuations.
 func (c *Controller) describeNotices(b *book, p *v1alpha1.Placement) {
 	notices := sets.New(b.blockedDrains(p)...)
+	for cluster, why := range b.required {
+		notices.Insert("cluster " + cluster + " is not evacuated yet: " + why)
+	}
 	for cluster, t := range b.tallies {
 		for _, o := range t.troubled {
 			if o.GetNotice() != "" {

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/admission"
+	"k8s.io/apiserver/pkg/warning"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/apiserver/direct"
@@ -40,6 +41,8 @@ func (c *databaseCheck) Validate(ctx context.Context, a admission.Attributes, _ 
 		why, err = c.keeps(ctx, a, old)
 	} else if a.GetResource().GroupResource() == v1alpha1.Resource("datasets") {
 		why, err = keepsPrimary(a)
+	} else if a.GetResource().GroupResource() == v1alpha1.Resource("clusters") {
+		err = c.warnOfEvacuation(ctx, a)
 	}
 	switch {
 	case err != nil:
@@ -138,6 +141,20 @@ func (c *databaseCheck) objection(ctx context.Context, namespace string, ask fun
 		}
 	}
 	return "", nil
+}
+
+// warnOfEvacuation tells the user who adds the taint Evacuate that a database stays for now.
+func (c *databaseCheck) warnOfEvacuation(ctx context.Context, a admission.Attributes) error {
+	old, badOld := typedObject[v1alpha1.Cluster](a.GetOldObject())
+	next, badNext := typedObject[v1alpha1.Cluster](a.GetObject())
+	if err := errors.Join(badOld, badNext); err != nil || v1alpha1.Evacuates(old.Spec.Taints) || !v1alpha1.Evacuates(next.Spec.Taints) {
+		return err
+	}
+	why, err := c.objection(ctx, "", func(d *v1alpha1.Dataset) string { return d.WhyRequires(next.Name) })
+	if why != "" {
+		warning.AddWarning(ctx, "", fmt.Sprintf("databases stay in %s while they need it: %s. For planned work: tripodctl maintenance start %[1]s", next.Name, why))
+	}
+	return err
 }
 
 // keepsPrimary says why the primary's cluster stays in spec.members, or is empty.

@@ -1,0 +1,30 @@
+package controller
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement"
+)
+
+// describeMaintenance sets the condition Maintenance of a placement that divides replicas. The
+// maintenance run waits for its reason, which is the stage that the decision was made for.
+func (n *namespace) describeMaintenance(b *book, p *v1alpha1.Placement) {
+	i := slices.IndexFunc(n.fleet, func(c placement.Cluster) bool {
+		_, holds := v1alpha1.ShareOf(b.next.Shares, c.Name)
+		return c.Maintenance != "" && (holds || slices.Contains(b.next.Left, c.Name))
+	})
+	switch {
+	case i < 0 || p.Spec.Replicas.Strategy != v1alpha1.StrategyDivide:
+		n.unset(p, v1alpha1.ConditionMaintenance)
+	case !b.next.Scheduled():
+		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionFalse, string(n.fleet[i].Maintenance), "it cannot be rescheduled: see the condition Scheduled")
+	case b.next.NotDrained != "":
+		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionFalse, string(n.fleet[i].Maintenance), b.next.NotDrained)
+	default:
+		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionTrue, string(n.fleet[i].Maintenance),
+			"other clusters run the replicas of "+n.fleet[i].Name+", which is under maintenance")
+	}
+}
