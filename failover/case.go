@@ -140,6 +140,9 @@ func (c *Case) abortedBy() string {
 				return a.Spec.Approver
 			}
 		}
+		if by := ix.drainEndedBy(run); by != "" {
+			return by
+		}
 	}
 	return ""
 }

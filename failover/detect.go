@@ -49,6 +49,9 @@ func Detect(c Config, prev Detection, f Fleet, uptime time.Duration) Detection {
 	for _, cl := range f.Clusters {
 		class, reason := classify(c, f, cl)
 		d.Classes[cl.Name], d.Reasons[cl.Name] = class, reason
+		if cl.ExpectedDown {
+			continue
+		}
 		if class == Silent {
 			silent[cl.Center] = append(silent[cl.Center], cl.Name)
 		}
@@ -65,7 +68,7 @@ func Detect(c Config, prev Detection, f Fleet, uptime time.Duration) Detection {
 	}
 	for _, cl := range f.Clusters {
 		s := f.Sightings[cl.Name]
-		if s.Lapsed > 0 && s.Lapsed < c.BreakerWindow && !d.counts(cl.Name) {
+		if s.Lapsed > 0 && s.Lapsed < c.BreakerWindow && !d.counts(cl.Name) && !cl.ExpectedDown {
 			d.Losses = append(d.Losses, Loss{Cluster: cl.Name, Center: cl.Center, At: uptime - s.Lapsed})
 		}
 	}
@@ -90,7 +93,7 @@ func classify(c Config, f Fleet, cl Cluster) (Class, string) {
 			}
 			return Healthy, ""
 		}
-		if m.Center != cl.Center {
+		if m.Center != cl.Center || s.LeaseOver && f.witnessExpectedDown(c, cl.Center) {
 			missing[m.Center] = true
 		}
 	}

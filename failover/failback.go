@@ -35,6 +35,9 @@ func (s responder) shut(det Detection, app *v1alpha1.Application, away []*v1alph
 	if to != "" && to != home {
 		return ReasonNoHome, fmt.Sprintf("the home of dataset %s is %s, not %s: use tripodctl switchover %s/%s --to %s", away[0].Name, home, to, app.Namespace, app.Name, to)
 	}
+	if s.underMaintenance(home) {
+		return ReasonHeld, maintenanceHold(home)
+	}
 	if class := det.Classes[home]; class != Healthy {
 		return ReasonHomeAway, fmt.Sprintf("%s is %s: %s", home, orUnknown(class), det.Reasons[home])
 	}

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -99,6 +100,9 @@ type Cluster struct {
 	// Maintenance is true while the cluster is under planned maintenance, or has the taint
 	// Evacuate: primaries, synchronous standbys and names are kept out of it where possible.
 	Maintenance bool
+	// ExpectedDown is true while a maintenance has released the cluster to be switched off, and
+	// the cluster has no primary. Its silence then is no loss.
+	ExpectedDown bool
 }
 
 // HubMember is one possible vantage.
@@ -107,6 +111,12 @@ type HubMember struct {
 	// Reported is the age of the member's last report to the leader; the
 	// leader's own is 0.
 	Reported time.Duration
+}
+
+// HubVoter is a hub member with a vote in Raft, whether it is connected or not.
+type HubVoter struct {
+	Name, Center string
+	Leader       bool
 }
 
 // Sighting is what the leader knows of one cluster's liveness, all on its own
@@ -132,6 +142,7 @@ type Sighting struct {
 type Fleet struct {
 	Clusters  []Cluster
 	Members   []HubMember
+	Voters    []HubVoter
 	Sightings map[string]Sighting
 	// Watching is how long this leader has collected sightings in its term.
 	Watching time.Duration
@@ -167,6 +178,17 @@ func (f Fleet) says(c Config, cl Cluster) bool {
 		}
 	}
 	return false
+}
+
+// witnessExpectedDown is true when a maintenance has taken the hub members of a center other than
+// lost away. The members in lost then confirm a loss in their place: otherwise no loss could be
+// confirmed in a fleet of three centers.
+func (f Fleet) witnessExpectedDown(c Config, lost string) bool {
+	return slices.ContainsFunc(f.Clusters, func(cl Cluster) bool {
+		return cl.ExpectedDown && cl.Center != lost && !slices.ContainsFunc(f.Members, func(m HubMember) bool {
+			return m.Center == cl.Center && m.Reported <= c.VantageAge
+		})
+	})
 }
 
 // Cluster returns a cluster by name.

@@ -30,6 +30,9 @@ func (s copyFacts) held(app *v1alpha1.Application, datasets []*v1alpha1.Dataset,
 	if c, ok := s.Fleet.Cluster(cluster); ok && c.Hold != "" {
 		return fmt.Sprintf("%s is held by a person (%s): to end that: tripodctl hold %s --clear", cluster, c.Hold, cluster)
 	}
+	if s.underMaintenance(cluster) && !s.onlyLosslessTarget(datasets, cluster) {
+		return maintenanceHold(cluster)
+	}
 	for _, d := range datasets {
 		ms := memberStatus(d, cluster)
 		if ms == nil || ms.HeldSince == nil {
@@ -59,7 +62,8 @@ func (p *protection) holds() {
 	for i := range p.now.Status.Members {
 		ms := &p.now.Status.Members[i]
 		class := p.det.Classes[ms.Cluster]
-		switch {
+		switch cluster, _ := p.Fleet.Cluster(ms.Cluster); {
+		case cluster.ExpectedDown:
 		case class == Lost && (ms.HeldSince == nil || p.Previous.Classes[ms.Cluster] != Lost):
 			at := metav1.NewMicroTime(p.Now)
 			ms.HeldSince = &at
@@ -72,7 +76,7 @@ func (p *protection) holds() {
 // heldCheck is the preflight's word: a held target is taken only by a person.
 func (s inspector) heldCheck(app *v1alpha1.Application, d *v1alpha1.Dataset, cluster string) v1alpha1.PreflightCheck {
 	c := check("Hold", cluster)
-	if held, ok := s.Fleet.Cluster(cluster); ok && held.Hold != "" {
+	if held, ok := s.Fleet.Cluster(cluster); ok && held.Hold != "" || held.Maintenance && !s.copies().onlyLosslessTarget([]*v1alpha1.Dataset{d}, cluster) {
 		c.Result, c.Message = v1alpha1.PreflightWarning, s.copies().held(app, []*v1alpha1.Dataset{d}, cluster)
 	} else if ms := memberStatus(d, cluster); ms != nil && ms.HeldSince != nil {
 		// No time left: it would change the status each second.

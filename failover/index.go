@@ -20,6 +20,8 @@ type index struct {
 	// runsOf are the runs of an application, in the order of the snapshot.
 	runsOf   map[types.NamespacedName][]*v1alpha1.RecoveryRun
 	planRuns []*v1alpha1.RecoveryRun
+	// maintenances are the maintenance runs that have not ended.
+	maintenances []*v1alpha1.RecoveryRun
 	// traced are the runs that a dataset names, or that have made the run of an application.
 	traced map[*v1alpha1.RecoveryRun]bool
 	// calling are the runs that have made the run of another plan.
@@ -105,6 +107,12 @@ func (ix *index) fileRuns(s *Snapshot) {
 		ix.runs[r.Name] = r
 		if byEngine(r) {
 			ix.noteVetoes(r)
+		}
+		if r.Spec.Action == v1alpha1.ActionMaintenance {
+			if !Finished(r.Status.Phase) {
+				ix.maintenances = append(ix.maintenances, r)
+			}
+			continue
 		}
 		if r.Spec.ForPlan() {
 			ix.planRuns = append(ix.planRuns, r)

@@ -70,8 +70,9 @@ func (s planner) chosen(run *v1alpha1.RecoveryRun, plan matcher) []*v1alpha1.App
 		return s.response().struck(run)
 	}
 	var out []*v1alpha1.Application
+	origins, restores := s.indexed().originsFor(run)
 	for _, app := range s.Applications {
-		if len(app.DatasetNames()) == 0 || !plan.selects(app) {
+		if len(app.DatasetNames()) == 0 || !plan.selects(app) || restores && originOf(origins, key(app)) == "" {
 			continue
 		}
 		moving := s.movedBy(run, s.datasetsOf(app))

@@ -60,6 +60,9 @@ func (s responder) rolloutTarget(det Detection, app *v1alpha1.Application, from 
 		return byHand("run " + last.Name + " was aborted, and is not repeated")
 	}
 	target, why := Choose(s.Snapshot, det, app, moving)
+	if why == "" && s.underMaintenance(target.Cluster) {
+		return byHand(maintenanceHold(target.Cluster))
+	}
 	if why != "" || target.NeedsApproval != "" || !det.Automatic() {
 		return byHand("no standby may take over without a person now")
 	}

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -16,6 +17,8 @@ import (
 // first endpoint whose cluster is not lost, and it stays there until that one
 // is. AllHealthy leads to every cluster that is not lost; when none is left the
 // last answer stands (an empty answer helps nobody).
+//
+// A cluster under maintenance is left while another one can answer.
 //
 // Drained and silent endpoints are left out only after the clusters have been chosen, so that
 // neither leads a name to a standby.
@@ -90,6 +93,9 @@ func destination(s *Snapshot, det Detection, datasets []*v1alpha1.Dataset, g *v1
 				active = append(active, e.Cluster)
 			}
 		}
+		if rest := slices.DeleteFunc(slices.Clone(active), s.drainsNames); len(rest) > 0 {
+			active = rest
+		}
 		return active, 1, len(active) > 0
 	}
 	if len(datasets) == 0 {
@@ -111,18 +117,38 @@ func destination(s *Snapshot, det Detection, datasets []*v1alpha1.Dataset, g *v1
 // cluster is lost, and moves it only when the engine may act; to a cluster that
 // a person holds only when there is no other.
 func stateless(s *Snapshot, det Detection, g *v1alpha1.GlobalService) ([]string, int64, bool) {
-	if len(g.Status.Active) > 0 && (det.Classes[g.Status.Active[0]] != Lost || !det.Automatic()) {
+	if origin := s.restoredOrigin(g); det.Classes[origin] == Healthy {
+		return []string{origin}, 1, true
+	}
+	stays := len(g.Status.Active) > 0 && (det.Classes[g.Status.Active[0]] != Lost || !det.Automatic())
+	if stays && !s.drainsNames(g.Status.Active[0]) {
 		return g.Status.Active, g.Status.Epoch, true
 	}
-	for _, held := range []bool{false, true} {
-		for _, e := range g.Spec.Endpoints {
-			c, _ := s.Fleet.Cluster(e.Cluster)
-			if det.Classes[e.Cluster] == Healthy && (c.Hold != "") == held {
-				return []string{e.Cluster}, 1, true
-			}
+	best := bestEndpoint(s, det, g)
+	if stays && (best == "" || s.underMaintenance(best)) {
+		return g.Status.Active, g.Status.Epoch, true
+	}
+	if best == "" {
+		return nil, 0, false
+	}
+	return []string{best}, 1, true
+}
+
+// bestEndpoint is the first healthy cluster of a name, or empty. A held cluster comes after
+// the others, and one under maintenance comes last.
+func bestEndpoint(s *Snapshot, det Detection, g *v1alpha1.GlobalService) string {
+	var healthy []Cluster
+	for _, e := range g.Spec.Endpoints {
+		if c, _ := s.Fleet.Cluster(e.Cluster); det.Classes[e.Cluster] == Healthy {
+			healthy = append(healthy, c)
 		}
 	}
-	return nil, 0, false
+	if len(healthy) == 0 {
+		return ""
+	}
+	return slices.MinFunc(healthy, func(a, b Cluster) int {
+		return cmp.Or(first(!a.Maintenance, !b.Maintenance), first(a.Hold == "", b.Hold == ""))
+	}).Name
 }
 
 // settle ends a role change on the dataset: the new primary alone is in the

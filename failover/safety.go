@@ -32,10 +32,11 @@ func (s planner) vantages(but string) int {
 func (s planner) brokenRule(plan *v1alpha1.RecoveryPlan, center string, class func(Cluster) Class) string {
 	rules, lost, active := plan.Spec.Safety, 0, map[string]bool{}
 	for _, c := range s.Fleet.Clusters {
-		switch class(c) {
-		case Lost:
+		switch {
+		case c.ExpectedDown:
+		case class(c) == Lost:
 			lost++
-		case Healthy:
+		case class(c) == Healthy:
 			active[c.Center] = true
 		}
 	}

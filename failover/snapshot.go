@@ -241,6 +241,10 @@ type Effects struct {
 	Besides   []Beside
 	Notes     []Note
 	Detection Detection
+	// Maintenance is the condition Maintenance of each cluster that is to have it.
+	Maintenance map[string]metav1.Condition
+	// TransferLeadership names the hub member that is to become the leader, or is empty.
+	TransferLeadership string
 }
 
 // key of a namespaced object.

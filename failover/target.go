@@ -61,7 +61,8 @@ func choose(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v
 		return candidate{}, "no target: " + why + "bring one of them back, or add a member"
 	}
 	slices.SortStableFunc(found, func(a, b candidate) int {
-		return cmp.Or(first(a.differs == "", b.differs == ""), first(a.sync, b.sync), first(a.inSet, b.inSet), first(a.sameRegion, b.sameRegion), first(a.held == "", b.held == ""),
+		return cmp.Or(first(a.differs == "", b.differs == ""), first(a.sync, b.sync), first(a.inSet, b.inSet),
+			first(!s.underMaintenance(a.Cluster), !s.underMaintenance(b.Cluster)), first(a.sameRegion, b.sameRegion), first(a.held == "", b.held == ""),
 			cmp.Compare(a.Loss.Bytes, b.Loss.Bytes))
 	})
 	return found[0], ""

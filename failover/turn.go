@@ -19,6 +19,7 @@ func Turn(s *Snapshot) Effects {
 	s = &indexed
 	t := &turn{Snapshot: s, moved: map[types.NamespacedName]bool{}, steered: map[types.NamespacedName]bool{}}
 	t.out.Reported = map[types.NamespacedName]bool{}
+	t.markMaintenance()
 	t.out.Detection = Detect(s.Config, s.Previous, s.Fleet, s.Uptime)
 	t.plans()
 	routed := map[types.NamespacedName]bool{}
@@ -43,6 +44,7 @@ func Turn(s *Snapshot) Effects {
 
 // care is what may wait in a brief turn, beside the assessment of applications.
 func (t *turn) care() {
+	t.advanceMaintenance()
 	t.assessPlans()
 	for _, run := range t.Runs {
 		if echoes(run) && len(t.occasion().revived(run)) > 0 {

@@ -148,6 +148,9 @@ func (x *planStep) child(a *v1alpha1.RunApplication) *v1alpha1.RecoveryRun {
 	if child.Spec.Action == v1alpha1.ActionFailback {
 		child.Spec.To = v1alpha1.Place{} // home
 	}
+	if origins, restores := x.indexed().originsFor(x.was.Run); restores {
+		child.Spec.To = v1alpha1.Place{Cluster: originOf(origins, entryKey(a))}
+	}
 	child.Spec.Application = v1alpha1.ApplicationReference{Namespace: a.Namespace, Name: a.Name}
 	if app := x.applicationNamed(a); app != nil && child.Spec.Requester == "" {
 		if lost := x.response().lostDatasets(x.det, app); len(lost) > 0 {

@@ -68,6 +68,7 @@ func (m *Member) openServices(context.Context) (err error) {
 		}),
 		Clusters:   clients(func(ctx context.Context, cluster string) (net.Conn, error) { return m.sessions.Dial(ctx, cluster) }),
 		Restorer:   m.restoreBeside,
+		Raft:       raftMembers{m.store},
 		Traits:     m.config.driverTraits(),
 		StepDialer: net.Dialer{Control: reach.Control(m.limits.Step)}, JobKey: jobKey,
 		HubPledges: func() bool { return m.store.Level() >= hubstore.LevelPledges },

@@ -91,6 +91,14 @@ type Directives interface {
 	Direct(ctx context.Context, cluster string, d *agentv1.Directive) (*agentv1.DirectiveResult, error)
 }
 
+// Raft is the hub's own membership, which a maintenance needs.
+type Raft interface {
+	// Voters are the hub members with a vote.
+	Voters() []failover.HubVoter
+	// TransferLeadership makes another member the leader.
+	TransferLeadership(ctx context.Context, member string) error
+}
+
 // Statuses writes the status of an object, as an API server does.
 type Statuses interface {
 	// Update replaces the status of the object at obj's resource version and sets the
@@ -128,6 +136,8 @@ type Config struct {
 	Vantages     Vantages
 	Observations Observations
 	Directives   Directives
+	// Raft is nil where a maintenance is to ignore the hub's members.
+	Raft Raft
 	// Clusters is how hooks make Jobs; nil if they may make none.
 	Clusters Clusters
 	// Restorer is nil where no backup is restored beside its application.

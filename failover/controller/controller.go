@@ -59,6 +59,8 @@ type Controller struct {
 	// rested is when the engine may turn again, careful when a turn is not brief again;
 	// ends is when the next lease does, which waits for neither.
 	rested, careful, ends time.Duration
+	// nextTransfer is when the leadership may be transferred again.
+	nextTransfer time.Duration
 	// since and afterOutage describe the term: see failover.Fleet.
 	since       time.Duration
 	afterOutage *bool
@@ -267,6 +269,10 @@ func (c *Controller) turn(ctx context.Context) (again bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	clusters, err := c.addMaintenanceInputs(ctx, s)
+	if err != nil {
+		return false, err
+	}
 	e := failover.Turn(s)
 	took := time.Since(begin)
 	c.metrics.turns.Observe(took.Seconds())
@@ -291,7 +297,8 @@ func (c *Controller) turn(ctx context.Context) (again bool, err error) {
 		c.hook(ctx, call)
 	}
 	c.sender.forget(unfinished(s), s.Uptime)
-	again = c.commit(ctx, e, accounts)
+	again = c.commit(ctx, e, append(accounts, maintenanceConditions(clusters, e.Maintenance)...))
+	c.transferLeadership(ctx, e.TransferLeadership)
 	c.accounts.written(c.uptime())
 	return again, nil
 }

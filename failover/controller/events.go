@@ -40,6 +40,10 @@ func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 	if run.Spec.ForPlan() {
 		about = corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "RecoveryRun", Name: run.Name}
 	}
+	if run.Spec.Action == v1alpha1.ActionMaintenance {
+		c.record(ctx, about, kind, "Maintenance"+string(phase), run.Status.Message)
+		return
+	}
 	c.record(ctx, about, kind, "Recovery"+string(phase),
 		fmt.Sprintf("run %s: %s -> %s is %s %s %s", run.Name, cmp.Or(run.Spec.Backup, orPlace(run.Spec.From)), orPlace(run.Spec.To), phase, run.Status.Reason, run.Status.Message))
 }

@@ -1,0 +1,83 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/failover"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// transferInterval is the least time between two attempts to transfer the leadership.
+const transferInterval = 5 * time.Second
+
+// addMaintenanceInputs marks the evacuated clusters in a snapshot. During a maintenance it adds
+// the hub's voters, and the placements that belong to no application. It returns all Clusters.
+func (c *Controller) addMaintenanceInputs(ctx context.Context, s *failover.Snapshot) ([]*v1alpha1.Cluster, error) {
+	var cl v1alpha1.ClusterList
+	clusters, err := list(ctx, c.objects, &cl, pointers(&cl.Items))
+	if err != nil {
+		return nil, fmt.Errorf("list clusters: %w", err)
+	}
+	for _, cluster := range clusters {
+		if !v1alpha1.Evacuates(cluster.Spec.Taints) {
+			continue
+		}
+		if i := slices.IndexFunc(s.Fleet.Clusters, func(c failover.Cluster) bool { return c.Name == cluster.Name }); i >= 0 {
+			s.Fleet.Clusters[i].Maintenance = true
+		}
+	}
+	if !slices.ContainsFunc(s.Runs, func(r *v1alpha1.RecoveryRun) bool {
+		return r.Spec.Action == v1alpha1.ActionMaintenance && !r.Status.Phase.Finished()
+	}) {
+		return clusters, nil
+	}
+	if c.cfg.Raft != nil {
+		s.Fleet.Voters = c.cfg.Raft.Voters()
+	}
+	var pl v1alpha1.PlacementList
+	if s.Placements, err = list(ctx, c.objects, &pl, pointers(&pl.Items)); err != nil {
+		return nil, fmt.Errorf("list placements: %w", err)
+	}
+	byName(s.Placements)
+	return clusters, nil
+}
+
+// maintenanceConditions returns the Clusters whose condition Maintenance has to be written or
+// removed. Placement reads that condition.
+func maintenanceConditions(clusters []*v1alpha1.Cluster, wanted map[string]metav1.Condition) (changed []client.Object) {
+	for _, cluster := range clusters {
+		condition, present := wanted[cluster.Name]
+		if string(cluster.MaintenanceStage()) == condition.Reason {
+			continue
+		}
+		next := cluster.DeepCopy()
+		if present {
+			meta.SetStatusCondition(&next.Status.Conditions, condition)
+		} else {
+			meta.RemoveStatusCondition(&next.Status.Conditions, v1alpha1.ConditionMaintenance)
+		}
+		changed = append(changed, next)
+	}
+	return changed
+}
+
+// transferLeadership works beside the turns. A successful transfer ends ctx.
+func (c *Controller) transferLeadership(ctx context.Context, member string) {
+	if member == "" || c.uptime() < c.nextTransfer {
+		return
+	}
+	c.nextTransfer = c.uptime() + transferInterval
+	c.log.Info("transferring the leadership out of a center under maintenance", "peer", member)
+	c.sender.running.Go(func() {
+		if err := c.cfg.Raft.TransferLeadership(ctx, member); err != nil && ctx.Err() == nil {
+			c.log.Warn("the leadership transfer failed, and will be retried", "peer", member, "error", err)
+		}
+	})
+}
