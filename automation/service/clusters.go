@@ -70,7 +70,7 @@ func showCluster(c *v1alpha1.Cluster, view hubv1.View) *hubv1.Cluster {
 	conditions := c.Status.Conditions
 	shown := &hubv1.Cluster{Name: named(clusters, c.Name), Region: c.Spec.Region, Center: c.Spec.Center, Labels: c.Labels,
 		Ready: meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionReady), Leased: meta.IsStatusConditionTrue(conditions, v1alpha1.ConditionLeased),
-		Held: c.Spec.Hold.Holds(time.Now()), Conditions: each(conditions, view, showCondition), Object: whole(c, view)}
+		Held: c.Spec.Hold.Holds(time.Now()), Maintenance: c.MaintenanceStage() != "", Conditions: each(conditions, view, showCondition), Object: whole(c, view)}
 	for _, v := range c.Status.Vantages {
 		if v.Connected {
 			shown.HeardBy = append(shown.HeardBy, v.Member)

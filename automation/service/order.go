@@ -64,7 +64,11 @@ func (o *order) ofPlace(ctx context.Context) error {
 		return fmt.Errorf("list clusters: %w", err)
 	}
 	if from := o.spec.From; from.Name() != "" && len(within(list.Items, from)) == 0 {
-		return noClusterIn(map[bool]string{true: "from_center", false: "from_region"}[from.Center != ""], from)
+		return noClusterIn(fieldOf(from), from)
+	}
+	if o.spec.Action == v1alpha1.ActionMaintenance {
+		o.spec.To = o.spec.From
+		return nil
 	}
 	to := o.asked.GetTo()
 	for _, o.spec.To = range []v1alpha1.Place{{Cluster: to}, {Center: to}, {Region: to}} {
@@ -73,6 +77,17 @@ func (o *order) ofPlace(ctx context.Context) error {
 		}
 	}
 	return invalid("to", "the target %s is no cluster, center or region: `tripodctl clusters` lists them", to)
+}
+
+// fieldOf is the field of the request that names a place.
+func fieldOf(from v1alpha1.Place) string {
+	switch {
+	case from.Cluster != "":
+		return "from_cluster"
+	case from.Center != "":
+		return "from_center"
+	}
+	return "from_region"
 }
 
 func (o *order) ofApplication(ctx context.Context) error {

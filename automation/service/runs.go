@@ -55,7 +55,9 @@ func (r *recovery) WatchRun(asked *hubv1.WatchRunRequest, stream hubv1.Recovery_
 func (r *recovery) WaitRun(ctx context.Context, asked *hubv1.WaitRunRequest) (*hubv1.Run, error) {
 	run, err := r.run(ctx, asked.GetName(), "")
 	if err == nil {
-		run, err = r.await(ctx, run, min(cmp.Or(asked.GetTimeout().AsDuration(), longestWait), longestWait), (*v1alpha1.RecoveryRun).WaitsForPerson)
+		run, err = r.await(ctx, run, min(cmp.Or(asked.GetTimeout().AsDuration(), longestWait), longestWait), func(now *v1alpha1.RecoveryRun) bool {
+			return now.WaitsForPerson() || now.SafeToPowerOff()
+		})
 	}
 	return showRun(run, hubv1.View_BASIC), err
 }

@@ -39,7 +39,8 @@ func showRun(run *v1alpha1.RecoveryRun, view hubv1.View) *hubv1.Run {
 	shown := &hubv1.Run{Name: named(runs, run.Name), Uid: string(run.UID), Action: showAction(spec.Action), Requester: spec.Requester,
 		Application: ApplicationName(spec.Application.Namespace, spec.Application.Name), Plan: named(plans, spec.Plan),
 		Source: spec.From.Name(), Target: run.Destination().Name(), State: stateOf(run), Phase: string(st.Phase), Reason: st.Reason, Message: run.BareMessage(),
-		CreateTime: timestamppb.New(run.CreationTimestamp.Time), EndTime: showTime(st.Timeline.FinishedAt), Object: whole(run, view)}
+		CreateTime: timestamppb.New(run.CreationTimestamp.Time), EndTime: showTime(st.Timeline.FinishedAt), Object: whole(run, view),
+		Maintenance: showMaintenance(run)}
 	if spec.Backup != "" {
 		shown.Action, shown.Source = hubv1.Run_RESTORE, spec.Backup
 	}
@@ -68,4 +69,18 @@ func showRun(run *v1alpha1.RecoveryRun, view hubv1.View) *hubv1.Run {
 		shown.WaitingRuns = append(shown.WaitingRuns, named(runs, name))
 	}
 	return shown
+}
+
+func showMaintenance(run *v1alpha1.RecoveryRun) *hubv1.Run_Maintenance {
+	m := run.Status.Maintenance
+	if m == nil {
+		return nil
+	}
+	show := func(findings []v1alpha1.MaintenanceFinding) (shown []*hubv1.Run_Maintenance_Finding) {
+		for _, f := range findings {
+			shown = append(shown, &hubv1.Run_Maintenance_Finding{Object: f.Object, Message: f.Message, Command: f.Command})
+		}
+		return shown
+	}
+	return &hubv1.Run_Maintenance{SafeToPowerOff: run.SafeToPowerOff(), Blockers: show(m.Blockers), Warnings: show(m.Warnings)}
 }

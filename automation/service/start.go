@@ -22,6 +22,7 @@ const annotationRequest = "tripod.dev/request"
 var actions = map[hubv1.Run_Action]v1alpha1.Action{
 	hubv1.Run_SWITCHOVER: v1alpha1.ActionSwitchover, hubv1.Run_FAILOVER: v1alpha1.ActionFailover,
 	hubv1.Run_FAILBACK: v1alpha1.ActionFailback, hubv1.Run_DRILL: v1alpha1.ActionDrill, hubv1.Run_RESTORE: v1alpha1.ActionFailover,
+	hubv1.Run_MAINTENANCE: v1alpha1.ActionMaintenance,
 }
 
 func (r *recovery) StartRun(ctx context.Context, asked *hubv1.StartRunRequest) (*hubv1.Run, error) {
@@ -71,10 +72,13 @@ func draft(asked *hubv1.StartRunRequest) (run *v1alpha1.RecoveryRun, err error) 
 		}
 		return name
 	}
-	spec := v1alpha1.RecoveryRunSpec{Action: actions[asked.GetAction()], From: v1alpha1.Place{Center: asked.GetFromCenter(), Region: asked.GetFromRegion()},
+	spec := v1alpha1.RecoveryRunSpec{Action: actions[asked.GetAction()], From: v1alpha1.Place{Center: asked.GetFromCenter(), Region: asked.GetFromRegion(), Cluster: asked.GetFromCluster()},
 		To: v1alpha1.Place{Cluster: asked.GetTo()}, PauseLimitSeconds: int32(asked.GetPauseLimit().GetSeconds()),
 		Plan: optional(plans, "plan", asked.GetPlan()), InsteadOf: optional(runs, "instead_of", asked.GetInsteadOf()), Backup: asked.GetBackup()}
 	prefix := cmp.Or(spec.Plan, nameOfPlace(spec.From)) + ".ordered-"
+	if spec.Action == v1alpha1.ActionMaintenance {
+		prefix = nameOfPlace(spec.From) + ".maintenance-"
+	}
 	if asked.GetApplication() != "" && err == nil {
 		var key client.ObjectKey
 		key, err = applicationKey("application", asked.GetApplication())
@@ -87,7 +91,7 @@ func draft(asked *hubv1.StartRunRequest) (run *v1alpha1.RecoveryRun, err error) 
 		return nil, err
 	}
 	run = &v1alpha1.RecoveryRun{Spec: spec}
-	run.Annotations = map[string]string{annotationRequest: digest(spec.Action, spec.Plan, spec.From.Center, spec.From.Region, asked.GetTo(), spec.InsteadOf+spec.Backup, spec.PauseLimit())}
+	run.Annotations = map[string]string{annotationRequest: digest(spec.Action, spec.Plan, spec.From.Center, spec.From.Region, asked.GetTo()+spec.From.Cluster, spec.InsteadOf+spec.Backup, spec.PauseLimit())}
 	run.Name, err = keyedName(prefix, asked.GetRequestId())
 	return run, err
 }
@@ -107,7 +111,11 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 		return invalid("repeat", "repeat gives an earlier order again: leave the other fields out")
 	case asked.GetRepeat() != "":
 	case spec.Action == "":
-		return invalid("action", "give an action: SWITCHOVER, FAILOVER, FAILBACK, DRILL or RESTORE")
+		return invalid("action", "give an action: SWITCHOVER, FAILOVER, FAILBACK, DRILL, RESTORE or MAINTENANCE")
+	case spec.Action != v1alpha1.ActionMaintenance && spec.From.Cluster != "":
+		return invalid("from_cluster", "only a maintenance names a cluster: give an application, a center or a region")
+	case spec.Action == v1alpha1.ActionMaintenance && ((spec.From.Center == "") == (spec.From.Cluster == "") || spec.From.Region+asked.GetTo() != ""):
+		return invalid("from_center", "a maintenance names either a center or a cluster, and no region or target")
 	case (asked.GetAction() == hubv1.Run_RESTORE) != (spec.Backup != ""), spec.Backup != "" && (spec.ForPlan() || asked.GetTo() == "" || spec.InsteadOf != ""):
 		return invalid("backup", "a restore, and nothing else, names an application, a backup (--from) and the cluster that restores it (--to)")
 	case asked.GetPauseLimit() != nil && (limit < time.Second || limit > time.Hour || limit%time.Second != 0):

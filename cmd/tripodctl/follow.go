@@ -28,6 +28,8 @@ type follower struct {
 	timeout    time.Duration
 	untilAsked bool
 	output     string
+	// until, if set, ends the wait before the run has ended.
+	until func(*hubv1.Run) bool
 }
 
 func (f *follower) flags(c *cobra.Command) {
@@ -87,6 +89,9 @@ func (f *follower) wait(cmd *cobra.Command, api hubAPI, run *hubv1.Run, wanted h
 			fmt.Fprintf(f.progress(cmd), "%s  %s\n", time.Now().Format("15:04:05.000"), line)
 			seen = line
 		}
+		if f.until != nil && f.until(now) {
+			return true
+		}
 		return wanted == hubv1.Run_COMPLETED && now.GetState() == hubv1.Run_WAITING_FOR_PERSON && (f.untilAsked || api.stopped(ctx, now))
 	})
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil { // what was seen last may be old
@@ -127,6 +132,11 @@ func (api hubAPI) failedWithin(ctx context.Context, run *hubv1.Run) bool {
 
 func progressLine(run *hubv1.Run) string {
 	line := strings.TrimSpace(oneLine(fmt.Sprintf("%s %s %s", run.GetPhase(), run.GetReason(), run.GetMessage())))
+	for _, b := range run.GetMaintenance().GetBlockers() {
+		if b.GetCommand() != "" {
+			line += fmt.Sprintf("\n              %s   # %s %s", oneLine(b.GetCommand()), b.GetObject(), oneLine(b.GetMessage()))
+		}
+	}
 	if run.GetState() == hubv1.Run_WAITING_FOR_PERSON {
 		for _, way := range run.GetWays() {
 			line += fmt.Sprintf("\n              %s   # %s", way.GetCommand(), oneLine(way.GetWho()))

@@ -23,8 +23,11 @@ func newHoldCommand(door *connection) *cobra.Command {
 A held cluster is no automatic target and no target of a failback, and any other
 move to it needs an approval. What it runs now stays: to move it away use
 "tripodctl switchover". --until takes a duration or a time as
-2026-11-21T18:00:00Z; without it the hold lasts until --clear.`,
-		Example: "  tripodctl hold north-1 --until 4h --reason 'power works'\n  tripodctl hold north-1 --clear",
+2026-11-21T18:00:00Z; without it the hold lasts until --clear.
+
+A hold does not make it safe to switch a cluster off: writes may still wait for its
+standbys. Use "tripodctl maintenance start" for that.`,
+		Example: "  tripodctl hold north-1 --until 4h --reason 'unstable storage'\n  tripodctl hold north-1 --clear",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			hold, err := holdOf(until, reason, clearIt, time.Now())

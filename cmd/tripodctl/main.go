@@ -95,7 +95,7 @@ nothing was moved, 3 a run waits for a person, 4 what became of a run is not kno
 		newFailoverCommand(&door),
 		newFailbackCommand(&door),
 		newBackupsCommand(&door), newBackupCommand(&door), newRestoreCommand(&door),
-		newHoldCommand(&door),
+		newHoldCommand(&door), newMaintenanceCommand(&door),
 		newDrillCommand(&door), newVerifyCommand(&door),
 		newDriverCommand(),
 		newRunsCommand(&door),

@@ -130,7 +130,11 @@ func (o *order) carryOut(cmd *cobra.Command, api hubAPI, run *hubv1.Run) (err er
 		if run.GetAction() == hubv1.Run_SWITCHOVER && run.GetEndTime() == nil {
 			fmt.Fprintf(o.progress(cmd), "to go back while it is under way: tripodctl run abort %s\n", name)
 		}
-		run, err = o.wait(cmd, api, run, hubv1.Run_COMPLETED)
+		if run.GetAction() == hubv1.Run_MAINTENANCE {
+			run, err = o.awaitDrained(cmd, api, run)
+		} else {
+			run, err = o.wait(cmd, api, run, hubv1.Run_COMPLETED)
+		}
 	}
 	if first := firstRunOf.FindStringSubmatch(run.GetMessage()); run.GetReason() == v1alpha1.ReasonSameOrder && first != nil {
 		return o.repeated(cmd, api, first[1])

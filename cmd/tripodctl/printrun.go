@@ -13,11 +13,16 @@ import (
 
 func printRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	s := run.Status
-	fmt.Fprintf(w, "%s: %s of %s from %s to %s\n", run.Name, run.Spec.Deed(), subject(run), cmp.Or(run.Spec.Backup, run.Spec.From.Name(), "anywhere"), cmp.Or(run.Destination().Name(), "the best target"))
+	if run.Spec.Action == v1alpha1.ActionMaintenance {
+		fmt.Fprintf(w, "%s: Maintenance of %s\n", run.Name, run.Spec.From.Name())
+	} else {
+		fmt.Fprintf(w, "%s: %s of %s from %s to %s\n", run.Name, run.Spec.Deed(), subject(run), cmp.Or(run.Spec.Backup, run.Spec.From.Name(), "anywhere"), cmp.Or(run.Destination().Name(), "the best target"))
+	}
 	fmt.Fprintf(w, "phase     %s %s\n", cmp.Or(s.Phase, "Pending"), s.Reason)
 	if s.Message != "" {
 		fmt.Fprintf(w, "message   %s\n", oneLine(run.BareMessage()))
 	}
+	printFindings(w, s.Maintenance)
 	for _, way := range run.Ways() {
 		fmt.Fprintf(w, "next      %s   # %s\n", way.Command, oneLine(way.Who))
 	}
