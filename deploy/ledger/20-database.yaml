@@ -84,3 +84,18 @@ spec:
       # Made by the cluster's agent for this dataset alone; the pod waits for it.
       - name: guard
         secret: {secretName: tripod-guard-ledger-db, defaultMode: 0400}
+---
+# With the StatefulSet's name, the budget makes `kubectl drain` wait until Tripod has moved the
+# primary or replaced the synchronous standby.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: ledger-db
+  namespace: pay
+  labels: {app: ledger-db}
+spec:
+  minAvailable: 1
+  # A database that does not run blocks no drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {app: ledger-db}

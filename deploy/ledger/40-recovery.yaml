@@ -9,6 +9,7 @@ spec:
   - {apiVersion: v1, kind: Secret, name: ledger-db-credentials}
   - {apiVersion: v1, kind: Service, name: ledger-db}
   - {apiVersion: apps/v1, kind: StatefulSet, name: ledger-db}
+  - {apiVersion: policy/v1, kind: PodDisruptionBudget, name: ledger-db}
   - {apiVersion: v1, kind: Secret, name: ledger-pooler}
   - {apiVersion: v1, kind: Service, name: ledger-pooler}
   - {apiVersion: apps/v1, kind: Deployment, name: ledger-pooler}

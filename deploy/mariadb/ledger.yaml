@@ -102,6 +102,21 @@ spec:
       - name: guard
         secret: {secretName: tripod-guard-ledger-db, defaultMode: 0400}
 ---
+# With the StatefulSet's name, the budget makes `kubectl drain` wait until Tripod has moved the
+# primary or replaced the synchronous standby.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: ledger-db
+  namespace: pay
+  labels: {app: ledger-db}
+spec:
+  minAvailable: 1
+  # A database that does not run blocks no drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {app: ledger-db}
+---
 # What moves together, where, and under which protection.
 apiVersion: tripod.dev/v1alpha1
 kind: Placement
@@ -113,6 +128,7 @@ spec:
   - {apiVersion: v1, kind: Secret, name: ledger-db-credentials}
   - {apiVersion: v1, kind: Service, name: ledger-db}
   - {apiVersion: apps/v1, kind: StatefulSet, name: ledger-db}
+  - {apiVersion: policy/v1, kind: PodDisruptionBudget, name: ledger-db}
   clusters:
     names: [{{range $i, $c := .Clusters}}{{if $i}}, {{end}}{{$c.Name}}{{end}}]
   replicas: {strategy: Duplicate}

@@ -11,6 +11,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -55,7 +56,7 @@ func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, err
 	}
 	s.Add(db.restartPlain, "restart pod %s as a plain PostgreSQL, without Tripod's roles, slots and files: clients have to connect again", db.pod().Name)
 	s.Add(db.dropGuard, "take the guard out of StatefulSet %s, without another restart", db.set.Name)
-	if err := db.leaveApplications(ctx, s); err != nil {
+	if err := errors.Join(db.removeBudget(ctx, s), db.leaveApplications(ctx, s)); err != nil {
 		return nil, err
 	}
 	s.Add(db.deleteDataset, "delete Dataset %s; the agents delete its guards' Secrets", key)
@@ -227,6 +228,19 @@ func (db *database) restartPlain(ctx context.Context) error {
 			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 		}), nil
 	})
+}
+
+// removeBudget deletes the PodDisruptionBudget that protect has added. Without Tripod, nothing
+// would move the pod, and the budget would block every drain of its node.
+func (db *database) removeBudget(ctx context.Context, s *Steps) error {
+	key := client.ObjectKeyFromObject(&db.set)
+	added, err := takeover.BudgetObjects(ctx, db.hub.api, key)
+	if len(added) > 0 {
+		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, added...) }, "delete PodDisruptionBudget %s, which protect has added", key)
+	} else if db.there.Get(ctx, key, &policyv1.PodDisruptionBudget{}) == nil {
+		s.Note("PodDisruptionBudget %s stays, and Tripod no longer moves the pod for a node drain: delete the budget if drains are to complete.", key)
+	}
+	return err
 }
 
 // leaveApplications pins the names of an application that loses its last dataset: at the next

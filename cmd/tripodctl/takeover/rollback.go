@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -197,6 +198,10 @@ func (t *Takeover) awaitOriginal(ctx context.Context) error {
 
 // deleteHubObjects keeps the objects that were there before the takeover. The main Placement goes last.
 func (t *Takeover) deleteHubObjects(ctx context.Context) error {
+	budget, err := BudgetObjects(ctx, t.hub, t.Set)
+	if err := cmp.Or(err, procedure.DeleteAndAwait(ctx, t.hub, budget...)); err != nil {
+		return err
+	}
 	needs, main := &v1alpha1.Placement{ObjectMeta: t.named(t.Set.Name + "-needs")}, &v1alpha1.Placement{ObjectMeta: t.named(t.Set.Name)}
 	var placements []*v1alpha1.Placement
 	for _, p := range []*v1alpha1.Placement{needs, main} {

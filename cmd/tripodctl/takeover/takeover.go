@@ -178,7 +178,7 @@ func (t *Takeover) plan(ctx context.Context) error {
 	t.note("PostgreSQL %d has %s in %s, which each standby copies while writes go on: tripodctl apps shows how far.", s.Version/10000, s.Size, s.Data)
 	t.note("A Service of one cluster leads to that cluster's copy, which takes no writes after a move: give clients %s, port %d.",
 		cmp.Or(t.Host, "every member's address and target_session_attrs=read-write"), t.Port)
-	for _, o := range t.manifests(set, s, members, needs) {
+	for _, o := range t.manifests(set, s, members, needs, t.budgetManifests(ctx, set)...) {
 		u, err := written(t.hub, o)
 		if err != nil {
 			return err

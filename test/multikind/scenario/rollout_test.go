@@ -52,15 +52,13 @@ func (f *Fleet) changeSettingAndPasswords(t *testing.T) {
 	}
 }
 
-// S40: the primary's node is cordoned, and a budget leaves the eviction to Tripod.
+// S40: the primary's node is cordoned, and the ledger's PodDisruptionBudget leaves the eviction to Tripod.
 func TestS40ADrainRolls(t *testing.T) {
 	f := fleet(t)
 	f.rolls(t, func(primary string) {
 		there := func(arguments ...string) {
 			must(t)(f.Kubectl(context.WithoutCancel(t.Context()), nil, append([]string{"--context", "direct-" + primary, "-n", "pay"}, arguments...)...))
 		}
-		there("create", "pdb", "ledger-db", "--selector", "app=ledger-db", "--min-available", "1")
-		defer there("delete", "pdb", "ledger-db")
 		there("cordon", "-l", "kubernetes.io/hostname")
 		defer there("uncordon", "-l", "kubernetes.io/hostname")
 		f.awaitOutput(t, primary+" has a pod that does not run (Pending)", true, "apps")

@@ -12,13 +12,17 @@ import (
 func TestS63APlainDatabaseIsProtected(t *testing.T) {
 	f := fleet(t)
 	f.clearsAway(t, "shop")
-	if out := f.follows(t, "protect-a-database", ""); strings.Count(out, "200002") != 2 {
+	out := f.follows(t, "protect-a-database", "")
+	if says(t, out, "delete PodDisruptionBudget shop/postgres"); strings.Count(out, "200002") != 2 {
 		t.Error("want 200002 orders after the loss, and again after the way back")
 	}
 	set := must(t)(f.Kubectl(t.Context(), nil, "--context", "direct-north-2", "-n", "shop", "get", "statefulset/postgres", "-o", "jsonpath={.spec.template.spec}"))
 	if says(t, set, "max_connections=150", "livenessProbe", "tripod.dev/postgres:15@sha256:"); strings.Contains(set, "tripod-") {
 		t.Errorf("the guard has left something: %s", set)
 	}
+	noError(t, f.await(t.Context(), time.Minute, "the PodDisruptionBudget is deleted", func(ctx context.Context) (string, error) {
+		return f.Kubectl(ctx, nil, "--context", "direct-north-2", "-n", "shop", "get", "poddisruptionbudgets", "-o", "name")
+	}))
 }
 
 // S64: the manifests are applied by kubectl, and tripodctl is killed at each of its steps.
