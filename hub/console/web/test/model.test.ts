@@ -53,6 +53,18 @@ const verdicts: [string, Partial<Facts>, string, RegExp][] = [
     "bad",
     /Center north-1 is lost/,
   ],
+  [
+    "a center that is switched off for maintenance is not lost",
+    { clusters: [cluster("north-1", "Ready=Unknown", "Leased=False:Expired", "Maintenance=True:Drained")] },
+    "good",
+    /well/,
+  ],
+  [
+    "a center that fails before it is drained is lost",
+    { clusters: [cluster("north-1", "Ready=Unknown", "Leased=False:Expired", "Maintenance=True:Draining")] },
+    "bad",
+    /Center north-1 is lost/,
+  ],
   ["an approval that the policy asks for is no fault", { applications: [app("a", "Available=True", "Ready=False:ApprovalNeeded")] }, "good", /well/],
   ["nor is a copy that is declared asynchronous", { applications: [farCopy("Passed")] }, "good", /well/],
   ["unless it does not follow", { applications: [farCopy("Failed")] }, "warn", /Could not recover/],

@@ -21,6 +21,9 @@ function failed(of: Conditioned, type: string): Condition | undefined {
 }
 
 export const isLost = (cluster: Cluster): boolean => failed(cluster, "Leased")?.reason === "Expired";
+export const underMaintenance = (cluster: Cluster): boolean => condition(cluster, "Maintenance") !== undefined;
+/** A drained cluster may be switched off, so its silence is no fault. */
+export const isDrained = (cluster: Cluster): boolean => condition(cluster, "Maintenance")?.reason === "Drained";
 export const isHeld = ({ spec: { hold } }: Cluster, now: number): boolean => hold !== undefined && (!hold.until || Date.parse(hold.until) > now);
 
 /** That the members in down do not hear a cluster is no news about the cluster. */
@@ -30,10 +33,13 @@ export function clusterHealth(cluster: Cluster, down: readonly string[], now: nu
   const partial = deaf ? failed(cluster, "Connected") : undefined;
   if (cluster.spec.admission === "Pending") return { tone: "ask", label: t("Waits for admission", "等待准入") };
   if (!ready || ready.reason === "NotJoined") return { tone: "unknown", label: t("Not joined", "尚未加入"), message: ready?.message };
+  const maintenance: Health = { tone: "held", label: t("Under maintenance", "维护中") };
+  if (isDrained(cluster)) return maintenance;
   if (isLost(cluster)) return { tone: "bad", label: t("Lost", "失联"), message: ready.message };
   if (ready.status === "False") return { tone: "bad", label: t("Not ready", "未就绪"), message: ready.message };
   if (ready.status !== "True") return { tone: "warn", label: t("Silent", "无心跳"), message: ready.message };
   if (partial) return { tone: "warn", label: t("Partly heard", "部分连通"), message: partial.message };
+  if (underMaintenance(cluster)) return maintenance;
   if (isHeld(cluster, now)) return { tone: "held", label: t("Held", "已锁定"), message: cluster.spec.hold?.reason };
   return { tone: "good", label: t("Ready", "就绪") };
 }
@@ -48,6 +54,8 @@ export function runHealth(run: RecoveryRun): Health {
   const phase = run.status?.phase;
   const message = withoutCommands(run.status?.message);
   if (waitsForPerson(run)) return { tone: "ask", label: t("Waits for a person", "等待人工处理"), message };
+  if (phase === "Drained" && failed(run, "SafeToPowerOff")) return { tone: "warn", label: t("Not safe to switch off", "暂不可断电"), message };
+  if (phase === "Drained") return { tone: "held", label: phaseName(phase), message };
   return { tone: phase === "Completed" ? "good" : phase === "Aborted" || phase === "Paused" ? "warn" : "busy", label: phaseName(phase), message };
 }
 

@@ -1,7 +1,19 @@
 // The fleet at one moment, and the verdict on it. "All is well" is said only of what is known to be current.
 import type { Application, BackupPolicy, Cluster, Dataset, RecoveryRun } from "api-types";
 import { clock, many, some, t } from "../language";
-import { applicationHealth, clusterHealth, condition, isLost, isOpen, runHealth, waitsForPerson, worstFirst, type Health, type Tone } from "./health";
+import {
+  applicationHealth,
+  clusterHealth,
+  condition,
+  isDrained,
+  isLost,
+  isOpen,
+  runHealth,
+  waitsForPerson,
+  worstFirst,
+  type Health,
+  type Tone,
+} from "./health";
 import { runTitle } from "./words";
 
 export type Member = { name: string; region: string; center: string; reachable: boolean; leader: boolean; error: string; problems: string[] };
@@ -78,7 +90,7 @@ function centersOf(clusters: ClusterRow[], members: Member[]): Center[] {
   for (const member of members) at(member).members.push(member);
   for (const center of centers.values()) {
     const joined = center.clusters.filter((row) => row.tone !== "unknown");
-    center.lost = joined.length > 0 && joined.every((row) => isLost(row.cluster));
+    center.lost = joined.length > 0 && joined.every((row) => isLost(row.cluster) && !isDrained(row.cluster));
   }
   return [...centers].sort(([a], [b]) => byName(a, b)).map(([, center]) => center);
 }

@@ -13,6 +13,7 @@ export const actionName = dictionary({
   Failback: ["Failback", "回切"],
   Drill: ["Drill", "演练"],
   Restore: ["Restore", "备份恢复"],
+  Maintenance: ["Maintenance", "维护"],
 });
 
 export const phaseName = dictionary({
@@ -28,6 +29,9 @@ export const phaseName = dictionary({
   Returning: ["Returning", "正在回退"],
   Drilling: ["Drilling", "演练中"],
   Cleaning: ["Cleaning up", "正在清理"],
+  Draining: ["Draining", "正在排空"],
+  Drained: ["May be switched off", "可以断电"],
+  Restoring: ["Restoring", "正在恢复"],
   Paused: ["Paused", "已暂停"],
   Completed: ["Completed", "已完成"],
   Aborted: ["Aborted", "已中止"],
@@ -50,6 +54,19 @@ export const stepName = dictionary({
   reopen: ["Open the source again", "重新开放原主库"],
   drill: ["Promote and probe a separate copy", "提升并探测隔离副本"],
   clean: ["Remove the drill's copy", "清除演练副本"],
+  "switch-over": ["Switch the primaries over", "切走主库"],
+  "replace-standbys": ["Replace the synchronous standbys", "替换同步备库"],
+  "move-leader": ["Move the hub's leadership", "迁移 Hub 主节点"],
+  "scale-up": ["Scale workloads up in other clusters", "在其他集群扩容工作负载"],
+  "drain-names": ["Lead the names to other clusters", "将域名指向其他集群"],
+  "wait-for-ttl": ["Wait for the DNS TTL", "等待 DNS TTL 过期"],
+  "stop-workloads": ["Stop the divided workloads", "停止按份额分配的工作负载"],
+  end: ["End of the maintenance", "结束维护"],
+  reconnect: ["Wait for the clusters", "等待集群恢复连接"],
+  "start-workloads": ["Start the workloads", "启动工作负载"],
+  "catch-up-replicas": ["Let the replicas catch up", "等待副本追平数据"],
+  "switch-back": ["Switch the primaries back", "切回主库"],
+  "rejoin-standbys": ["Restore the synchronous standbys", "恢复同步备库"],
   approve: ["Approval", "审批"],
   "attest-stopped": ["Oath that the power is off", "断电确认"],
   pause: ["Pause", "暂停"],
@@ -147,6 +164,7 @@ export const conditionName = dictionary({
   Leased: ["Holds a lease", "持有租约"],
   Observable: ["Observable", "可观测"],
   Connected: ["Heard by all members", "与所有成员连通"],
+  Maintenance: ["Maintenance", "维护"],
   Scheduled: ["Decided", "已调度"],
   Applied: ["Applied", "已下发"],
   Healthy: ["Healthy", "健康"],
@@ -165,10 +183,13 @@ export const conditionName = dictionary({
 export const placeName = (place: { cluster?: string; center?: string; region?: string } | undefined): string =>
   place?.cluster ?? place?.center ?? place?.region ?? "";
 
-export const targetOf = (run: RecoveryRun): string => run.status?.datasets?.[0]?.target ?? placeName(run.spec.to);
+export const targetOf = (run: RecoveryRun): string =>
+  run.status?.datasets?.[0]?.target ?? (run.spec.action === "Maintenance" ? "" : placeName(run.spec.to));
 
 export function runTitle({ spec }: RecoveryRun): string {
-  const subject = spec.application ? `${spec.application.namespace}/${spec.application.name}` : placeName(spec.from) || spec.plan;
+  const subject = spec.application
+    ? `${spec.application.namespace}/${spec.application.name}`
+    : placeName(spec.from) || spec.plan || placeName(spec.to);
   const action = actionName(spec.backup ? "Restore" : spec.action);
   return t(`${action} of ${subject}`, `${subject} ${action}`);
 }

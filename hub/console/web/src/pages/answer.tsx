@@ -15,7 +15,7 @@ import { Mark, Said } from "../parts/state";
 const attest = "attest-stopped";
 
 /** Says one word, which counts once however often it is sent, and for no later run of the same name. */
-function useWord(run: RecoveryRun) {
+export function useWord(run: RecoveryRun) {
   const [about] = useState(() => ({ uid: run.metadata.uid, requestId: crypto.randomUUID() }));
   return (verb: string, body: object) => request(`/v1/runs/${run.metadata.name}:${verb}`, { body: { ...about, ...body } });
 }
@@ -110,6 +110,10 @@ export function SteerDialog({ run, step, close }: { run: RecoveryRun; step: stri
     pause: t("The run begins nothing new until somebody lets it go on.", "任务不再开始新的步骤，直至有人让其继续。"),
     resume: t("The run goes on where it has paused.", "任务从暂停处继续执行。"),
     retry: t("The applications that have failed are tried again.", "重试失败的应用。"),
+    abortMaintenance: t(
+      "The maintenance ends at once. The primaries stay where they are, and clients may return before the workloads run.",
+      "维护立即结束。主库留在当前位置，流量可能在工作负载启动之前返回。",
+    ),
     abort: t(
       "The run ends. A planned move under way returns to its source; steps that are done stay done.",
       "任务将结束。进行中的计划切换会回退到源端；已完成的步骤不会撤销。",
@@ -117,13 +121,13 @@ export function SteerDialog({ run, step, close }: { run: RecoveryRun; step: stri
   };
   return (
     <Dialog title={runTitle(run)} confirm={stepName(step)} danger={step === "abort"} act={({ comment }) => say(step, { comment })} close={close}>
-      <p>{effects[step]}</p>
+      <p>{effects[step + run.spec.action] ?? effects[step]}</p>
       <Comment />
     </Dialog>
   );
 }
 
-function Comment() {
+export function Comment() {
   return (
     <Field name={t(`Comment, recorded under the name ${person.value?.username}`, `备注（将以 ${person.value?.username} 的名义记录）`)}>
       <input name="comment" maxLength={200} autocomplete="off" />

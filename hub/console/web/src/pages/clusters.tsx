@@ -10,6 +10,7 @@ import { Card, Conditions, Facts, FilteredTable, Link, Missing, Page, Table, typ
 import { State } from "../parts/state";
 import { route, to } from "../route";
 import { applicationColumns } from "./applications";
+import { MaintenanceButton } from "./maintenance";
 
 export function Clusters() {
   const center = route.value.query.get("center");
@@ -50,6 +51,7 @@ export function ClusterPage({ name }: { name: string }) {
         {t("Objects", "查看对象")}
       </a>
       <button onClick={() => setHolding(true)}>{held ? t("End the hold", "解除锁定") : t("Hold", "锁定")}</button>
+      <MaintenanceButton cluster={row.cluster} />
     </>
   );
   return (

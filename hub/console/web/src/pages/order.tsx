@@ -17,11 +17,17 @@ import { outageOf } from "../parts/runtable";
 import { Problem, State } from "../parts/state";
 import { to } from "../route";
 
-export type Action = RecoveryRun["spec"]["action"];
+export type Action = Exclude<RecoveryRun["spec"]["action"], "Maintenance">;
 type Order = Partial<Omit<v1StartRunRequest, "action">>;
 
 /** Has the hub check an order and the person's rights, and gives it under one key however often it is sent. */
-export function Ordering(props: { title: string; action?: Action | "Restore"; order: Order; close: () => void; children: ComponentChildren }) {
+export function Ordering(props: {
+  title: string;
+  action?: Action | "Restore" | "Maintenance";
+  order: Order;
+  close: () => void;
+  children: ComponentChildren;
+}) {
   const body = { ...props.order, action: props.action?.toUpperCase() };
   const subject = JSON.stringify(body);
   const requestId = useMemo(() => crypto.randomUUID(), [subject]);

@@ -16,6 +16,7 @@ import { Waves } from "../parts/waves";
 import { to } from "../route";
 import { Question, SteerDialog } from "./answer";
 import { lossText } from "./application";
+import { EndDialog, MaintenanceFindings } from "./maintenance";
 import { OrderDialog, Ordering } from "./order";
 
 export function Runs() {
@@ -71,6 +72,7 @@ export function RunPage({ name }: { name: string }) {
           <Figure name={t("Applications done", "已完成应用")} value={`${run.status.progress.completed} / ${run.status.progress.applications}`} />
         )}
       </div>
+      <MaintenanceFindings run={run} />
       {run.status?.applications && <Parts run={run} />}
       <Card title={t("Steps", "步骤")}>
         <Timeline run={run} />
@@ -100,6 +102,11 @@ function Steering({ run, shown }: { run: RecoveryRun; shown: v1Run | undefined }
       {words.map((step) => (
         <button onClick={() => setWord(step)}>{stepName(step)}</button>
       ))}
+      {shown?.ways.some((way) => way.step === "end") && (
+        <button class="primary" onClick={() => setWord("end")}>
+          {t("End the maintenance", "结束维护")}
+        </button>
+      )}
       {row && <button onClick={() => setWord("instead")}>{t("Take another target", "改用其他目标")}</button>}
       {run.status?.phase === "Aborted" && <button onClick={() => setWord("again")}>{t("Order again", "重新下达")}</button>}
       {!isOpen(run) && (
@@ -113,7 +120,8 @@ function Steering({ run, shown }: { run: RecoveryRun; shown: v1Run | undefined }
           <p>{t(`The same order is given again in your name: ${wayOf(run)}`, `将以您的名义重新下达同一指令：${wayOf(run)}`)}</p>
         </Ordering>
       )}
-      {word && word !== "instead" && word !== "again" && <SteerDialog run={run} step={word} close={close} />}
+      {word === "end" && <EndDialog run={run} close={close} />}
+      {word && !["instead", "again", "end"].includes(word) && <SteerDialog run={run} step={word} close={close} />}
     </>
   );
 }
