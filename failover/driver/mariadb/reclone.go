@@ -23,12 +23,6 @@ func (d *Driver) Reclone(ctx context.Context, c driver.Call, copyID string) (_ d
 	if err := r.readSource(ctx); err != nil {
 		return driver.Resynced{}, err
 	}
-	if err := g.Halt(ctx); err != nil {
-		return driver.Resynced{}, err
-	}
-	if err := g.Replace(ctx, r.source, true); err != nil {
-		return driver.Resynced{}, err
-	}
-	err = g.Follow(ctx, nil)
+	err = r.clone(ctx, true)
 	return driver.Resynced{Method: driver.MethodCopy, Observation: d.Observe(ctx, c.Dataset)}, err
 }

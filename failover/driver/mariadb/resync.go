@@ -63,10 +63,15 @@ func (r *resync) run(ctx context.Context) error {
 	}
 	// It was measured that the copy holds nothing of its own.
 	r.result.Method = driver.MethodCopy
+	return r.clone(ctx, false)
+}
+
+// clone replaces the copy by a dump of the source, and starts it as a replica.
+func (r *resync) clone(ctx context.Context, keepAside bool) error {
 	if err := r.copy.Halt(ctx); err != nil {
 		return err
 	}
-	if err := r.copy.Replace(ctx, r.source, false); err != nil {
+	if err := r.copy.Replace(ctx, r.source, keepAside); err != nil {
 		return err
 	}
 	return r.copy.Follow(ctx, nil)

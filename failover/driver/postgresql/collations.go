@@ -96,7 +96,7 @@ func (d *Driver) recordPrimaryMismatches(ctx context.Context, set driver.Dataset
 	return nil
 }
 
-// collationChecks judges the report. Only a failed check halts a rollout or rules out a promotion.
+// collationChecks evaluates the report. Only a failed check halts a rollout or rules out a promotion.
 func (i inspection) collationChecks(set driver.Dataset) []driver.Check {
 	if !i.known {
 		return nil

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/go-sql-driver/mysql"
-
 	"tripod.dev/tripod/failover/driver/mariadb/server"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -24,21 +22,18 @@ type verifier struct{ *place }
 
 // session is a single connection, which a transaction needs.
 type session struct {
-	db   *sql.DB
-	conn *sql.Conn
+	client *server.Client
+	conn   *sql.Conn
 }
 
 func (v verifier) openSession(ctx context.Context) (*session, error) {
-	cfg := mysql.NewConfig()
-	cfg.Net, cfg.Addr, cfg.User, cfg.Logger, cfg.InterpolateParams = "unix", v.socket(), v.admin, &mysql.NopLogger{}, true
-	connector, err := mysql.NewConnector(cfg)
+	client := server.Open(v.local())
+	conn, err := client.Session(ctx)
 	if err != nil {
+		client.Close()
 		return nil, err
 	}
-	s := &session{db: sql.OpenDB(connector)}
-	if s.conn, err = s.db.Conn(ctx); err != nil {
-		return nil, errors.Join(err, s.db.Close())
-	}
+	s := &session{client, conn}
 	if err := s.exec(ctx, verifySettings, "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY"); err != nil {
 		s.close()
 		return nil, err
@@ -48,7 +43,7 @@ func (v verifier) openSession(ctx context.Context) (*session, error) {
 
 func (s *session) close() {
 	_ = s.conn.Close() // the connection may be broken already
-	_ = s.db.Close()
+	s.client.Close()
 }
 
 func (s *session) exec(ctx context.Context, statements ...string) error {

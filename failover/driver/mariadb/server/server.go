@@ -62,6 +62,9 @@ type Client struct{ db *sql.DB }
 // Open connects to nothing yet.
 func Open(l Login) *Client { return open(l.config()) }
 
+// Session returns one connection, as a transaction needs it. The caller closes it before the client.
+func (c *Client) Session(ctx context.Context) (*sql.Conn, error) { return c.db.Conn(ctx) }
+
 func (l Login) config() *mysql.Config {
 	cfg := mysql.NewConfig()
 	cfg.Net, cfg.Addr, cfg.User, cfg.Passwd = "unix", l.Address, l.User, l.Password
