@@ -56,10 +56,10 @@ func TestBenchVerify(t *testing.T) {
 			// PostgreSQL adds row versions to the last page, and its full-page image would undo a change there.
 			changed := rows - 100
 			r.changeOnReplica(map[string]string{"bench": fmt.Sprintf("note-%d.", changed)}, false)
-			r.measureVerify(family+"/no-primary-key", "")
+			t.Run("no-primary-key", func(*testing.T) { r.measureVerify(family+"/no-primary-key", "") })
 			// MariaDB rebuilds the table on each copy from its own rows, and PostgreSQL only adds an index.
 			r.run(r.db, "ALTER TABLE bench ADD PRIMARY KEY (id)")
-			r.measureVerify(family+"/primary-key", fmt.Sprint("id = ", changed))
+			t.Run("primary-key", func(*testing.T) { r.measureVerify(family+"/primary-key", fmt.Sprint("id = ", changed)) })
 		})
 	}
 }
