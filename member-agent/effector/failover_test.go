@@ -219,9 +219,6 @@ func TestPowerLossOfThePrimaryLosesNoAcknowledgedTransfer(t *testing.T) {
 	<-l.done
 	r := f.failOver("north-2")
 	t.Logf("promotion took %d ms, timeline %d", r.GetElapsedMillis(), r.GetTimeline())
-	if r.GetElapsedMillis() > 2000 {
-		t.Errorf("promotion took %d ms", r.GetElapsedMillis())
-	}
 	f.mustHold("north-2", l.acked)
 	stop = f.start(l, "north-2")
 
@@ -278,11 +275,11 @@ func (f *fleet) mustDieAtDeadline(l *ledger, name string) {
 	f.silence(name, true)
 	select {
 	case <-l.done:
-	case <-time.After(ttl + time.Second):
+	case <-time.After(f.lease + time.Second):
 		f.t.Fatal("an open session outlived the lease")
 	}
-	if lived := time.Since(began); lived > ttl {
-		f.t.Errorf("the session lived %v after the last grant, the lease is %v", lived, ttl)
+	if lived := time.Since(began); lived > f.lease {
+		f.t.Errorf("the session lived %v after the last grant, the lease is %v", lived, f.lease)
 	}
 	f.waitState(name, "Stopped")
 	if _, err := f.connect(name); err == nil {

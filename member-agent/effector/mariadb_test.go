@@ -109,7 +109,7 @@ func TestMariaDBIsKilledAtItsDeadlineUnderLoad(t *testing.T) {
 	f.silence("north-1", true)
 	silenced := time.Now()
 	ended()
-	t.Logf("clients were cut off %v after the last grant of %v", time.Since(silenced), ttl)
+	t.Logf("clients were cut off %v after the last grant of %v", time.Since(silenced), f.lease)
 	wait(t, 10*time.Second, "the guard says why", func() bool { return strings.Contains(f.observed("north-1").GetMessage(), "ran out") })
 	t.Logf("promoted in %d ms", f.failOver("north-2").GetElapsedMillis())
 	f.transfers("north-2", 5)

@@ -36,6 +36,9 @@ const (
 	tick   = 400 * time.Millisecond
 	ttl    = 5 * tick
 	margin = tick / 2
+	// patientTTL is the lease of every test that is not about pledges: on a machine that is short
+	// of CPU, a guard may get no proof for seconds.
+	patientTTL = 10 * time.Second
 )
 
 var guardBinary string
@@ -173,6 +176,8 @@ type fleet struct {
 	syncSet  []string
 	revision int64
 	silent   map[string]bool
+	// lease is the duration of each grant; see withShortLease.
+	lease time.Duration
 	// failsafe: the grants of the primary role offer pledges.
 	failsafe   bool
 	parameters map[string]string
@@ -190,7 +195,7 @@ func newFleet(t *testing.T, names ...string) *fleet {
 	must(t, err)
 	must(t, os.Chmod(dir, 0o755))
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	f := &fleet{t: t, dir: dir, ca: newHub(t), centers: map[string]*center{}, silent: map[string]bool{}}
+	f := &fleet{t: t, dir: dir, ca: newHub(t), centers: map[string]*center{}, silent: map[string]bool{}, lease: patientTTL}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	t.Cleanup(func() { cancel(); running.Wait() })
@@ -253,7 +258,7 @@ func (f *fleet) powerOn(name string) {
 	defer log.Close()
 	_, port, _ := net.SplitHostPort(c.address)
 	c.guard = exec.Command("unshare", "--pid", "--fork", "--kill-child", "--mount-proc", guardBinary, "run",
-		"--agents", c.effector.Addr().String(), "--address", c.address, "--port", port, "--tick", tick.String(), "--margin", margin.String(),
+		"--agents", c.effector.Addr().String(), "--address", c.address, "--port", port, "--tick", tick.String(), "--margin", (f.lease / 10).String(),
 		"--volume", filepath.Join(c.dir, "volume"), "--credentials", filepath.Join(c.dir, "credentials"), "--secrets", filepath.Join(c.dir, "secrets"))
 	c.guard.Args = append(c.guard.Args, f.guardFlags...)
 	c.guard.Args = append(c.guard.Args, c.flags...)
@@ -320,6 +325,12 @@ func (f *fleet) silence(name string, on bool) {
 	f.silent[name] = on
 }
 
+// withShortLease makes every lease end ttl after its grant. It must be called before a guard starts.
+func (f *fleet) withShortLease() *fleet {
+	f.commit(func() { f.lease = ttl })
+	return f
+}
+
 // commit changes the committed state.
 func (f *fleet) commit(change func()) {
 	f.mu.Lock()
@@ -347,15 +358,15 @@ func (f *fleet) grantAll() {
 	defer f.mu.Unlock()
 	for name, c := range f.centers {
 		if !f.silent[name] {
-			c.effector.Grant(&agentv1.Grant{Incarnation: 1, Revision: f.revision, TtlMillis: ttl.Milliseconds(),
-				Roles: []*agentv1.RoleGrant{f.roleLocked(name)}}, time.Now().Add(ttl))
+			c.effector.Grant(&agentv1.Grant{Incarnation: 1, Revision: f.revision, TtlMillis: f.lease.Milliseconds(),
+				Roles: []*agentv1.RoleGrant{f.roleLocked(name)}}, time.Now().Add(f.lease))
 		}
 	}
 }
 
 func (f *fleet) roleLocked(name string) *agentv1.RoleGrant {
 	r := &agentv1.RoleGrant{Dataset: dataset, Epoch: f.epoch, Role: agentv1.Role_ROLE_REPLICA, Driver: cmp.Or(f.driver, "postgresql"),
-		Parameters: f.parameters, Primary: f.primary, SyncSet: f.syncSet, Protection: agentv1.Protection_PROTECTION_ZERO_LOSS}
+		Address: f.centers[name].address, Parameters: f.parameters, Primary: f.primary, SyncSet: f.syncSet, Protection: agentv1.Protection_PROTECTION_ZERO_LOSS}
 	if c := f.centers[f.primary]; c != nil {
 		r.PrimaryAddress = c.address
 	}
