@@ -70,6 +70,7 @@ func active(datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService, ol
 
 // assessCondition is true when it is true on every dataset.
 func assessCondition(s *Snapshot, app *v1alpha1.Application, kind string, datasets []*v1alpha1.Dataset, good string) {
+	reason := "AsDeclared"
 	for _, d := range datasets {
 		c := meta.FindStatusCondition(d.Status.Conditions, kind)
 		if c == nil {
@@ -80,12 +81,15 @@ func assessCondition(s *Snapshot, app *v1alpha1.Application, kind string, datase
 			setCondition(s, app, kind, false, c.Reason, "dataset "+d.Name+": "+c.Message)
 			return
 		}
+		if c.Reason == v1alpha1.ReasonStandIn {
+			reason, good = c.Reason, "dataset "+d.Name+": "+c.Message
+		}
 	}
 	if missing := missingDatasets(s, app); missing != "" {
 		setCondition(s, app, kind, false, "DatasetMissing", missing)
 		return
 	}
-	setCondition(s, app, kind, true, "AsDeclared", good)
+	setCondition(s, app, kind, true, reason, good)
 }
 
 func missingDatasets(s *Snapshot, app *v1alpha1.Application) string {

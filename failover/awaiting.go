@@ -60,7 +60,7 @@ func (x awaiting) advance() {
 // answersItself starts a run that would not ask today: the hold of its target has
 // passed, or the policy was changed. target and why are the answer of course.target.
 func (x awaiting) answersItself(moving []*v1alpha1.Dataset, target Target, why string) {
-	if x.unasked() && (!x.det.Automatic() || !x.anyIs(Lost, moving)) {
+	if x.unasked() && (!x.det.Automatic() || !x.anyDown(moving)) {
 		return
 	}
 	if why != "" || target.NeedsApproval != "" {

@@ -74,8 +74,8 @@ func (c *Case) begun() bool {
 	return slices.ContainsFunc(c.was.Datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Run == c.was.Run.Name })
 }
 
-func (c *Case) anyIs(class Class, datasets []*v1alpha1.Dataset) bool {
-	return slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return c.det.Classes[d.Status.Primary] == class })
+func (c *Case) anyDown(datasets []*v1alpha1.Dataset) bool {
+	return slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return c.failures().primaryDown(c.det, d) })
 }
 
 // journalled returns the committed record of a step, or nil.

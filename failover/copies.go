@@ -34,6 +34,9 @@ func (o Observed) behind() *int64 {
 
 func (s copyFacts) observed(ms v1alpha1.DatasetMemberStatus, o Observed) v1alpha1.DatasetMemberStatus {
 	ms.Waits = o.Waits // progress is no change of the copy: ObservedAt paces the sync set
+	if o.Guarded != v1alpha1.GuardUnknown && !o.GuardSilent {
+		ms.LastGuarded = o.Guarded == v1alpha1.Guarded
+	}
 	old := ms
 	ms.State, ms.Epoch, ms.Guarded, ms.Copy = o.State, o.Epoch, o.Guarded, s.copyState(ms.Copy, o)
 	ms.Acknowledges, ms.Message, ms.Timeline = slices.Clone(o.Acknowledges), o.Message, o.Timeline
@@ -101,7 +104,7 @@ func (s copyFacts) behind(det Detection, d *v1alpha1.Dataset, cluster string) st
 	if ms := memberStatus(d, cluster); !ok && ms != nil && !inSyncSet(d, cluster) { // a new leader goes by the committed word
 		o, ok = Observed{Epoch: ms.Epoch, State: ms.State}, true
 	}
-	if !ok || d.Status.Phase != v1alpha1.DatasetSteady || det.Classes[d.Status.Primary] != Healthy {
+	if !ok || d.Status.Phase != v1alpha1.DatasetSteady || det.Classes[d.Status.Primary] != Healthy || s.failures().primaryFailed(det, d) {
 		return ""
 	}
 	stopped := o.State == v1alpha1.StateStopped && s.Observed[Copy{key(d), d.Status.Primary}].State == v1alpha1.StateRunning
@@ -173,12 +176,18 @@ func span(millis int64) string {
 // that can write to it is guarded. The committed word must say so; the leader's
 // own memory must not say otherwise, unless it is from an earlier term and thus
 // older than what another leader has committed since.
+//
+// A guard that is gone together with its database counts as it last reported, as the guard of a
+// lost cluster does. One that is silent while its database answers enforces nothing.
 func (s copyFacts) guarded(d *v1alpha1.Dataset, cluster string) bool {
 	ms := memberStatus(d, cluster)
-	if ms == nil || ms.Guarded != v1alpha1.Guarded {
+	if ms == nil {
 		return false
 	}
 	o, ok := s.Observed[Copy{key(d), cluster}]
 	recent := ok && o.Age <= s.sinceHeard(cluster, 0)+s.Config.Fresh
-	return !recent || o.Guarded == v1alpha1.Guarded
+	if recent && o.Fault.gone() {
+		return ms.LastGuarded
+	}
+	return ms.Guarded == v1alpha1.Guarded && (!recent || o.Guarded == v1alpha1.Guarded)
 }

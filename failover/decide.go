@@ -3,6 +3,7 @@ package failover
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -35,7 +36,7 @@ const (
 	ReasonNoHome        = "NoHome"
 )
 
-// Decide returns the run that the loss of clusters asks for, for an application that has
+// Decide returns the run that the loss of clusters or a failed primary asks for, for an application that has
 // no move; or nil and, when there was a loss, why none is started. It creates automatic
 // runs only for losses within one center (invariant I4). Without a loss it may be a
 // failback, where the policy asks for it, or the switchover of a rollout.
@@ -50,7 +51,7 @@ func Decide(s *Snapshot, det Detection, app *v1alpha1.Application) (*v1alpha1.Re
 		return nil, why
 	}
 	if why := s.response().heldBy(det, app); why != "" {
-		return nil, fmt.Sprintf("%s is lost: %s", from, why)
+		return nil, s.failures().outage(det, lost) + ": " + why
 	}
 	name := s.response().freeName(fmt.Sprintf("%s.%s.%d", app.Namespace, app.Name, nextEpoch(lost)))
 	run := s.response().newRun(name, app, v1alpha1.ActionFailover, from, target.Cluster)
@@ -73,11 +74,11 @@ func (s responder) answerTo(det Detection, app *v1alpha1.Application, lost []*v1
 	}
 	from := lost[0].Status.Primary
 	target, why := Choose(s.Snapshot, det, app, lost)
-	switch {
+	switch why = cmp.Or(s.failures().followed(det, app, lost), why); {
 	case why != "":
-		return Target{}, fmt.Sprintf("%s is lost: %s", from, why)
+		return Target{}, s.failures().outage(det, lost) + ": " + why
 	case s.manual(app, from, target.Cluster):
-		return Target{}, fmt.Sprintf("%s is lost and the policy is Manual: start it with tripodctl failover %s --to %s", from, key(app), target.Cluster)
+		return Target{}, fmt.Sprintf("%s and the policy is Manual: start it with tripodctl failover %s --to %s", s.failures().outage(det, lost), key(app), target.Cluster)
 	}
 	return target, s.occasion().declined(app, lost)
 }
@@ -114,14 +115,21 @@ func (s responder) unconfirmed(det Detection, app *v1alpha1.Application) string 
 	return ""
 }
 
-// lostDatasets are the application's datasets whose primary is lost and that no
-// run owns.
+// lostDatasets are the application's datasets whose primary is lost and that no run owns.
+// Without a loss they are those whose primary shares a cluster with one that has failed.
 func (s responder) lostDatasets(det Detection, app *v1alpha1.Application) []*v1alpha1.Dataset {
 	var lost []*v1alpha1.Dataset
-	for _, d := range s.datasetsOf(app) {
+	all := s.datasetsOf(app)
+	for _, d := range all {
 		if d.Status.Phase == v1alpha1.DatasetSteady && det.Classes[d.Status.Primary] == Lost {
 			lost = append(lost, d)
 		}
+	}
+	if i := slices.IndexFunc(all, func(d *v1alpha1.Dataset) bool { return s.failures().primaryFailed(det, d) }); len(lost) == 0 && i >= 0 {
+		from := all[i].Status.Primary
+		return slices.DeleteFunc(slices.Clone(all), func(d *v1alpha1.Dataset) bool {
+			return d.Status.Phase != v1alpha1.DatasetSteady || d.Status.Primary != from
+		})
 	}
 	return lost
 }

@@ -89,7 +89,7 @@ func (x fencing) fence(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 
 // proven commits, in one write, the proof and the permission that rests on it.
 func (x fencing) proven(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, proof v1alpha1.FenceProof, text string) {
-	since := x.sinceHeard(rd.PreviousPrimary, rd.FencingRevision)
+	since := x.sinceDown(rd)
 	next := x.now.dataset(d.Name)
 	x.permit(d, rd.PreviousPrimary, proof)
 	next.Status.Failsafe, next.Status.FormerMembers = false, nil
@@ -107,6 +107,7 @@ func (x fencing) proven(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, proof v1al
 func (x *step) permit(d *v1alpha1.Dataset, former string, proof v1alpha1.FenceProof) {
 	next := &x.now.dataset(d.Name).Status
 	next.Phase, next.FenceProof, next.UnsettledAfter = v1alpha1.DatasetPromoting, proof, cmp.Or(next.UnsettledAfter, revision(d))
+	next.FirstStandby = x.copies().quickStandby(x.det, d)
 	if proof == v1alpha1.FenceElapsed && x.copies().failsafe(d) && len(x.copies().withholders(d, former)) == 0 {
 		next.Lingers = former
 	}

@@ -157,7 +157,7 @@ func (s responder) unrecovered(det Detection, name types.NamespacedName) string 
 	app := s.application(name)
 	for _, d := range s.datasetsOf(app) {
 		switch {
-		case d.Status.Phase == v1alpha1.DatasetSteady && det.Classes[d.Status.Primary] == Lost:
+		case d.Status.Phase == v1alpha1.DatasetSteady && s.failures().primaryDown(det, d):
 			return "is lost with " + d.Status.Primary
 		case midway(d):
 			return "is being moved by run " + d.Status.Run

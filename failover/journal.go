@@ -190,6 +190,11 @@ func (j *journal) decided() {
 			since = 0 // nothing had to be detected; the source is heard again and again until it is fenced
 		}
 	}
+	for _, d := range j.of.was.Datasets {
+		if f, faulty := j.of.failures().fault(d, d.Status.Primary); faulty && !j.of.planned() && d.Status.Primary == st.Datasets[0].PreviousPrimary {
+			since = max(since, f.Lasted)
+		}
+	}
 	st.Timeline.DetectedAt = j.mark()
 	heard := metav1.NewMicroTime(j.of.Now.Add(-since))
 	st.Timeline.LastHeard = &heard
@@ -215,6 +220,7 @@ func (j *journal) takeRole(d *v1alpha1.Dataset, target string) {
 	if j.of.traits(d).FromBackup {
 		j.commitBackup(d, target)
 	}
+	j.recordFailure(d)
 	advance(d, target)
 	d.Status.Phase = v1alpha1.DatasetFencing
 	d.Status.Run, d.Status.RunUID = j.of.was.Run.Name, j.of.was.Run.UID

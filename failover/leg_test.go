@@ -181,6 +181,7 @@ func TestACopyThatHasNotFollowedAHealthyPrimaryIsNoTarget(t *testing.T) {
 // and is taken first; the remote one never joins, and needs a person.
 func TestBothLegsAreProtectedAnewEachByItself(t *testing.T) {
 	w := newWorld(t).steady()
+	w.db().Spec.StandIn = v1alpha1.StandInNever
 	w.lose("north-1")
 	w.turns(4)
 	zero := int64(0)

@@ -43,6 +43,9 @@ func (s estimator) loss(d *v1alpha1.Dataset, target string) (v1alpha1.LossEstima
 	if silent <= s.Config.Suspect {
 		goesOn = ""
 	}
+	if goesOn == "" && s.failures().primaryFaulty(d) {
+		goesOn = "it has a fault, and may recover before it is fenced"
+	}
 	o, seen := s.Observed[Copy{key(d), target}]
 	switch {
 	case seen && o.Held != nil:

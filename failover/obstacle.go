@@ -105,7 +105,7 @@ func (c lookout) idle(moving []*v1alpha1.Dataset) *obstacle {
 // lossOver ends a run of the engine when its loss has healed before anything was changed.
 func (c lookout) lossOver(moving []*v1alpha1.Dataset) *obstacle {
 	if slices.ContainsFunc(moving, func(d *v1alpha1.Dataset) bool {
-		return c.det.Classes[d.Status.Primary] != "" && !c.occasion().heard(d.Status.Primary)
+		return c.det.Classes[d.Status.Primary] != "" && !c.occasion().heard(d.Status.Primary) || c.failures().primaryFaulty(d)
 	}) {
 		return nil
 	}
@@ -123,7 +123,7 @@ func (c lookout) unsure(moving []*v1alpha1.Dataset) *obstacle {
 		return nil
 	case !c.det.Automatic():
 		return &obstacle{waits, ReasonBreaker, fmt.Sprintf("%s%s. To move it now: tripodctl failover %s", c.det.Breaker, c.det.Waiting, key(c.was.App))}
-	case !c.anyIs(Lost, moving): // a new leader has not watched for long enough yet
+	case !c.anyDown(moving): // a new leader has not watched for long enough yet
 		return &obstacle{then: rests}
 	}
 	return nil

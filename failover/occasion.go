@@ -6,7 +6,8 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// Which loss a run is for. A loss lasts until its cluster is heard again. A failover is for
+// Which loss a run is for. A loss lasts until its cluster is heard again, and the run's
+// application has no faulty primary there. A failover is for
 // the present loss of each cluster that it leaves, until status.alive names the cluster.
 // That mark is committed, so the answer needs no clock and outlasts the leader.
 
@@ -57,7 +58,15 @@ func (s occasions) heard(cluster string) bool {
 // alive is true for a cluster that is not lost now, as far as a run is concerned. An order
 // that comes while the lease still runs was not given for a loss.
 func (s occasions) alive(run *v1alpha1.RecoveryRun, cluster string) bool {
-	return s.heard(cluster) || !byEngine(run) && untouched(run) && !s.Fleet.Sightings[cluster].LeaseOver
+	return (s.heard(cluster) || !byEngine(run) && untouched(run) && !s.Fleet.Sightings[cluster].LeaseOver) && !s.failing(run, cluster)
+}
+
+// failing is true while a primary of the run's application has a fault in the cluster.
+func (s occasions) failing(run *v1alpha1.RecoveryRun, cluster string) bool {
+	app := s.application(applicationKey(run.Spec.Application))
+	return app != nil && slices.ContainsFunc(s.datasetsOf(app), func(d *v1alpha1.Dataset) bool {
+		return d.Status.Primary == cluster && s.failures().primaryFaulty(d)
+	})
 }
 
 // revived are the clusters that status.alive of a failover lacks.

@@ -91,7 +91,7 @@ func (c claim) moot() *obstacle {
 // when the engine has another answer by now: the next run gives that answer.
 func (c claim) bettered(moving []*v1alpha1.Dataset) *obstacle {
 	chosen := cmp.Or(c.course.askedAbout(), c.was.Run.Spec.To.Cluster)
-	if chosen == "" || !c.anyIs(Lost, moving) {
+	if chosen == "" || !c.anyDown(moving) {
 		return nil
 	}
 	answer, why := c.response().answerTo(c.det, c.was.App, moving)
@@ -240,7 +240,7 @@ func (s occasions) declined(app *v1alpha1.Application, lost []*v1alpha1.Dataset)
 	from := lost[0].Status.Primary
 	for _, v := range s.vetoesTo(app) {
 		if s.answers(v.run, from) && (v.epoch == 0 || v.epoch == nextEpoch(lost)) {
-			return fmt.Sprintf("run %s was rejected (%s), which stands until %s is heard again. To move it now: tripodctl failover %s", v.run.Name, v.why, from, key(app))
+			return fmt.Sprintf("run %s was rejected (%s), which stands until %s works again. To move it now: tripodctl failover %s", v.run.Name, v.why, from, key(app))
 		}
 	}
 	return ""
@@ -265,6 +265,9 @@ func (c claim) givesWay() string {
 	for _, d := range c.was.Datasets {
 		if class := c.det.Classes[d.Status.Primary]; class == Lost || class == Silent {
 			return fmt.Sprintf("%s, the primary of dataset %s, is %s", d.Status.Primary, d.Name, class)
+		}
+		if c.failures().primaryFailed(c.det, d) {
+			return c.failures().outage(c.det, c.was.Datasets)
 		}
 		if d.Status.Phase != v1alpha1.DatasetSteady {
 			return fmt.Sprintf("dataset %s is %s", d.Name, d.Status.Phase)

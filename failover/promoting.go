@@ -73,12 +73,12 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	case rd.Promoted:
 		return // it waits for the others of the run
 	}
-	c := Command{Cluster: rd.Target, Dataset: key(d), Verb: VerbPromote, Epoch: d.Status.Epoch, Primary: rd.Target, SyncSet: []string{rd.Target},
-		Parameters: x.backups().parameters(d)}
+	c := Command{Cluster: rd.Target, Dataset: key(d), Verb: VerbPromote, Epoch: d.Status.Epoch, Primary: rd.Target,
+		SyncSet: append([]string{rd.Target}, firstStandbys(d)...), Parameters: x.backups().parameters(d)}
 	if catchUp != nil {
 		// Until it is opened it acknowledges nothing that the source lacks: so
 		// the run can still return without a loss.
-		c.SyncSet = append(c.SyncSet, rd.PreviousPrimary)
+		c.SyncSet = []string{rd.Target, rd.PreviousPrimary}
 	}
 	x.ask(stepPromote, c)
 	result, done := x.answer(stepPromote, d.Name)
@@ -106,7 +106,7 @@ func (x promoting) tookOver(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, result
 	rd.Promoted = true
 	text := proofOfService(result)
 	x.finish(stepPromote, rd.Target, d.Name, text)
-	x.milestone(MarkPromoted, NoteResult, rd.Target, text, x.sinceHeard(rd.PreviousPrimary, rd.FencingRevision))
+	x.milestone(MarkPromoted, NoteResult, rd.Target, text, x.sinceDown(rd))
 }
 
 // commitProven ends the role changes of a paused failover whose promotion is proven.
@@ -129,7 +129,7 @@ func (x promoting) commitProven() {
 func (x promoting) promoted() {
 	st := x.status()
 	rd := st.Datasets[0]
-	since := x.sinceHeard(rd.PreviousPrimary, rd.FencingRevision)
+	since := x.sinceDown(&rd)
 	if st.Timeline.PromotedAt == nil {
 		st.Timeline.PromotedAt = x.mark()
 		st.Measured.PromoteSeconds = seconds(since - total(st.Measured.DetectSeconds, st.Measured.FenceSeconds))

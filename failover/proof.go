@@ -94,6 +94,9 @@ func (c prover) unfenced(d *v1alpha1.Dataset, cluster, name string) string {
 	if why == "" {
 		return ""
 	}
+	if c.copies().guarded(d, cluster) {
+		return fmt.Sprintf("%s did not acknowledge the fence (%s): waiting until its guard's lease is surely over", cluster, why)
+	}
 	return fmt.Sprintf("%s is not proven stopped, and asked again: %s%s", cluster, why, c.attestHint(cluster))
 }
 

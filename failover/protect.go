@@ -133,15 +133,17 @@ func (p *protection) primary() (Observed, bool) {
 //     standby has caught up: what was acknowledged before is there, and what is
 //     acknowledged after waits for it;
 //   - a standby leaves target and set in one commit, and only then may the
-//     primary stop waiting. ZeroLoss lets one leave only in a rollout, while another
-//     standby is in the set.
+//     primary stop waiting. ZeroLoss lets one leave only when another standby has
+//     taken its place (standbys.go).
 func (p *protection) syncSet() {
 	primary, ok := p.primary()
 	if !ok {
 		return
 	}
 	st := &p.now.Status
-	target := p.target(primary)
+	target, replacement := standbys{p, primary}.plan()
+	p.replace(replacement)
+	p.trackFirstStandby(primary)
 	if !slices.Equal(target, st.SyncTarget) {
 		st.SyncTarget = target
 		st.SyncGeneration++
@@ -160,8 +162,21 @@ func (p *protection) syncSet() {
 		return
 	}
 	for _, name := range target {
-		if !slices.Contains(st.SyncSet, name) && slices.Contains(have, name) && slices.Contains(primary.CaughtUp, name) {
+		if !slices.Contains(st.SyncSet, name) && slices.Contains(have, name) && slices.Contains(primary.CaughtUp, name) && !p.lacksEarlierWrites(name, primary) {
 			st.SyncSet = append(st.SyncSet, name)
+		}
+	}
+}
+
+// replace commits the state of the replacement. A rollout shows its stand-in, too.
+func (p *protection) replace(next v1alpha1.Replacement) {
+	st := &p.now.Status
+	if st.Replacement = nil; len(next.Leaving)+len(next.StandIns) > 0 {
+		st.Replacement = &next
+	}
+	if r := rolloutOf(p.now); r != nil && r.Restarting+r.StandIn != "" {
+		if r.StandIn = ""; len(next.StandIns) > 0 {
+			r.StandIn = next.StandIns[0]
 		}
 	}
 }
@@ -177,57 +192,6 @@ func (p *protection) sendSyncSet(target []string) (string, bool) {
 
 func (p *protection) allIn(target []string) bool {
 	return !slices.ContainsFunc(target, func(name string) bool { return !inSyncSet(p.was, name) })
-}
-
-// target is whom the primary should wait for: the sorted members that it waits
-// for now and may not leave, and those that can join.
-func (p *protection) target(primary Observed) []string {
-	var target []string
-	for _, m := range p.was.Spec.Members {
-		if m.Cluster == p.was.Status.Primary || p.was.Spec.Protection == v1alpha1.Asynchronous {
-			continue
-		}
-		if waited, decided := (rollout{p}).waitsFor(m.Cluster, primary); decided {
-			if waited {
-				target = append(target, m.Cluster)
-			}
-		} else if slices.Contains(p.was.Status.SyncTarget, m.Cluster) {
-			if p.was.Spec.Protection == v1alpha1.ZeroLoss || !p.detached(primary, m.Cluster) {
-				target = append(target, m.Cluster)
-			}
-		} else if p.joinable(m, primary) {
-			target = append(target, m.Cluster)
-		}
-	}
-	slices.Sort(target)
-	return target
-}
-
-// detached is true for a standby that is lost or has had no stream for long
-// enough. How long only paces the change; it is safe at any pace, because a new
-// generation needs its own answer and an observation after that.
-func (p *protection) detached(primary Observed, name string) bool {
-	if slices.Contains(primary.Streaming, name) {
-		return false
-	}
-	if p.det.Classes[name] == Lost {
-		return true
-	}
-	ms := memberStatus(p.was, name)
-	return ms != nil && ms.State != v1alpha1.StateStreaming && p.Now.Sub(ms.ObservedAt.Time) >= p.Config.Detach
-}
-
-// joinable is true for a synchronous member that streams and has so little to
-// catch up that the primary's writes may wait for it.
-func (p *protection) joinable(m v1alpha1.DatasetMember, primary Observed) bool {
-	if m.Link == v1alpha1.LinkAsynchronous || !slices.Contains(primary.Streaming, m.Cluster) || recloning(p.was, m.Cluster) {
-		return false
-	}
-	if slices.Contains(primary.CaughtUp, m.Cluster) {
-		return true
-	}
-	o, ok := p.copies().fresh(p.was, m.Cluster)
-	return ok && o.State == v1alpha1.StateStreaming && o.LagBytes != nil && *o.LagBytes <= p.Config.SyncLagBytes
 }
 
 // follow makes every other member that can be reached a replica of the current

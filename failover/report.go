@@ -28,6 +28,8 @@ func (p *protection) members() {
 			// The guard's coverage stays as last known: it is needed to fence.
 			ms.State, ms.Waits, ms.Message = v1alpha1.StateUnknown, "", "not observed: the cluster is "+orUnknown(p.det.Classes[m.Cluster])
 		}
+		f, _ := p.failures().fault(p.was, m.Cluster)
+		ms.Fault = f.Reason
 		next = append(next, ms)
 	}
 	p.former()
@@ -71,7 +73,7 @@ func reported(now, was *v1alpha1.DatasetStatus) bool {
 		ms, old := &same.Members[i], &was.Members[i]
 		ms.State, ms.Epoch, ms.Timeline, ms.Message, ms.ObservedAt = old.State, old.Epoch, old.Timeline, old.Message, old.ObservedAt
 		ms.Position, ms.LagBytes, ms.LagSeconds, ms.Acknowledges = old.Position, old.LagBytes, old.LagSeconds, old.Acknowledges
-		ms.Waits = old.Waits
+		ms.Waits, ms.Fault = old.Waits, old.Fault
 	}
 	return !differ(same, was)
 }
@@ -149,6 +151,9 @@ func (p *protection) available() (bool, string, string) {
 	} else if class == Lost || class == Silent {
 		return false, "Primary" + string(class), fmt.Sprintf("the primary's cluster %s is %s", st.Primary, class)
 	}
+	if f, _ := p.failures().fault(p.was, st.Primary); st.Epoch == p.was.Status.Epoch && p.failures().primaryFailed(p.det, p.was) {
+		return false, "PrimaryFailed", fmt.Sprintf("the primary in %s has failed (%s)", st.Primary, f.describe())
+	}
 	ms := memberStatus(p.now, st.Primary)
 	if ms == nil || ms.State != v1alpha1.StateRunning || ms.Epoch != st.Epoch {
 		return false, "PrimaryNotRunning", fmt.Sprintf("%s does not report a running primary at epoch %d: %s", st.Primary, st.Epoch, narrator{p}.of(st.Primary))
@@ -165,6 +170,9 @@ func (p *protection) available() (bool, string, string) {
 
 // leaveOut says how a primary stops to wait for a standby that stays away.
 func (p *protection) leaveOut() string {
+	if names := p.now.Status.CurrentReplacement().StandIns; len(names) > 0 && !inSyncSet(p.now, names[0]) {
+		return ", or wait until " + names[0] + " has taken its place"
+	}
 	if p.was.Spec.Protection == v1alpha1.ZeroLoss {
 		return ", or set spec.protection to MaxAvailability to go on without it: " + lowerProtection(p.was)
 	}
@@ -191,12 +199,18 @@ func (p *protection) protected() (bool, string, string) {
 		}
 	}
 	sort.Strings(missing)
-	if len(missing) > 0 {
-		return false, "SyncSetIncomplete", fmt.Sprintf("new writes get no synchronous copy in %s (%s)", strings.Join(slices.Compact(missing), ", "), narrator{p}.of(missing[0]))
+	missing = slices.Compact(missing)
+	standIns := slices.DeleteFunc(slices.Clone(p.now.Status.CurrentReplacement().StandIns), func(name string) bool { return !inSyncSet(p.now, name) })
+	if len(missing) > len(standIns) || slices.ContainsFunc(missing, func(name string) bool { return inSyncSet(p.now, name) }) {
+		return false, "SyncSetIncomplete", fmt.Sprintf("new writes get no synchronous copy in %s (%s)", strings.Join(missing, ", "), narrator{p}.of(missing[0]))
 	}
 	open := unenforced(p.now)
 	if c := meta.FindStatusCondition(p.now.Status.Conditions, v1alpha1.ConditionWritesWait); c != nil && c.Reason == reasonLowered {
 		return false, reasonLowered, open
+	}
+	if len(missing) > 0 {
+		return true, v1alpha1.ReasonStandIn, fmt.Sprintf("%s stands in for %s (%s), so commits wait for that round trip",
+			strings.Join(standIns, ", "), strings.Join(missing, ", "), narrator{p}.of(missing[0]))
 	}
 	if open != "" {
 		return true, "SyncSetComplete", "every synchronous member has every write that waited for it; but " + open

@@ -134,11 +134,12 @@ func (x returning) back(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	}
 }
 
-// reopen lets the source write again at its old epoch. A source that is lost is
+// reopen lets the source write again at its old epoch. A source that is lost or has failed is
 // left to the failover that follows; one that returns is opened by Protect.
 func (x returning) reopen(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	a := rd.PreviousPrimary
-	lost := x.det.Classes[a] == Lost
+	_, failed := x.failures().failed(d, a)
+	lost := failed || x.det.Classes[a] == Lost
 	if !lost {
 		x.open(d, a, stepReopen, Command{Verb: VerbPromote})
 	}
@@ -168,7 +169,7 @@ func (x returning) fenceBack(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 func (x returning) promoteBack(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	a := rd.PreviousPrimary
 	x.ask(stepPromoteBack, Command{Cluster: a, Dataset: key(d), Verb: VerbPromote,
-		Epoch: d.Status.Epoch, Primary: a, SyncSet: []string{a}})
+		Epoch: d.Status.Epoch, Primary: a, SyncSet: append([]string{a}, firstStandbys(d)...)})
 	result, done := x.answer(stepPromoteBack, d.Name)
 	if !done || result.Outcome != Done {
 		return

@@ -12,7 +12,7 @@ import (
 
 // A rollout restarts outdated copies one at a time: the standbys, and after a switchover the
 // old primary (rolloutmove.go). A synchronous standby leaves the sync set for its restart, so
-// that no write waits for it. Under ZeroLoss another standby must be in the set meanwhile.
+// that no write waits for it. standbys.go finds it a stand-in.
 type rollout struct{ *protection }
 
 const (
@@ -80,9 +80,7 @@ func (p rollout) advance() {
 	case r != nil && r.Restarting != "":
 		p.restart(r)
 	case r != nil && r.StandIn != "":
-		if p.rolling = r.StandIn + " leaves the sync set, where it has stood in"; !slices.Contains(st.SyncTarget, r.StandIn) {
-			st.Rollout.StandIn = ""
-		}
+		p.rolling = r.StandIn + " leaves the sync set, where it has stood in"
 	case len(outdated) == 0:
 		st.Rollout = nil
 	default:
@@ -110,21 +108,17 @@ func (p rollout) begin(next string) string {
 		_, how := p.response().rolloutTarget(p.det, p.app, next)
 		return how
 	}
-	if p.was.Spec.Protection == v1alpha1.ZeroLoss && inSyncSet(p.was, next) && !p.replicasRemember(next, true) {
+	if p.strict() && inSyncSet(p.was, next) && !p.replicasRemember(next, true) {
 		return "that begins when the other standbys' agents have confirmed the sync set; to restart the copy now, delete its pod"
 	}
-	if slices.Contains(p.was.Status.SyncTarget, next) && !p.covered(next) {
-		i := slices.IndexFunc(p.was.Spec.Members, func(m v1alpha1.DatasetMember) bool {
-			return !inSyncSet(p.was, m.Cluster) && difference(p.was, m.Cluster) == nil
-		})
-		switch strict := p.was.Spec.Protection == v1alpha1.ZeroLoss; {
-		case i >= 0:
-			r.StandIn = p.was.Spec.Members[i].Cluster
-		case strict && recloning(p.was, next):
+	substitute := slices.ContainsFunc(p.was.Spec.Members, func(m v1alpha1.DatasetMember) bool {
+		return m.Cluster != next && (p.mayStandIn(m) || p.awaited(m.Cluster))
+	})
+	if p.strict() && p.awaited(next) && !substitute {
+		if recloning(p.was, next) {
 			return "no third copy can stand in, so writes would wait for the whole clone. To let writes continue with one copy meanwhile: " + lowerProtection(p.was)
-		case strict:
-			return "no third copy can stand in. Delete its pod, and writes wait until it is back; or let writes go on with one copy meanwhile: " + lowerProtection(p.was)
 		}
+		return "no third copy can stand in. Delete its pod, and writes wait until it is back; or let writes go on with one copy meanwhile: " + lowerProtection(p.was)
 	}
 	r.Restarting = next
 	return "its turn has come"
@@ -150,7 +144,7 @@ func (p rollout) restart(r *v1alpha1.Rollout) {
 	case m == nil || change == "" && p.copies().level(p.was, *m):
 		p.now.Status.Rollout.Restarting = ""
 	case !seen || !serves || change == "":
-	case p.awaited(name, primary):
+	case p.needed(name, primary):
 		p.rolling = name + " leaves the sync set for its restart, when the other standbys have caught up and their agents have confirmed it; to restart it now, delete its pod"
 	case recloning(p.was, name): // verification.reclone sends the command
 	default:
@@ -161,69 +155,8 @@ func (p rollout) restart(r *v1alpha1.Rollout) {
 	}
 }
 
-// awaited is true while writes wait for a standby, or while its stand-in has not joined the sync set.
-func (p rollout) awaited(name string, primary Observed) bool {
-	r := rolloutOf(p.was)
-	uncovered := r != nil && r.Restarting == name && r.StandIn != "" && p.was.Spec.Protection == v1alpha1.ZeroLoss && !p.covered(name)
-	return uncovered || slices.Contains(p.was.Status.SyncTarget, name) || slices.Contains(primary.Acknowledges, name)
-}
-
-// waitsFor says whether the primary shall wait for a standby, where the rollout decides that.
-func (p rollout) waitsFor(name string, primary Observed) (waited, decided bool) {
-	r := rolloutOf(p.was)
-	if r == nil {
-		return false, false
-	}
-	waited = slices.Contains(p.was.Status.SyncTarget, name)
-	strict := p.was.Spec.Protection == v1alpha1.ZeroLoss
-	switch {
-	case name == r.StandIn && r.Restarting == "":
-		return false, true
-	case p.traits(p.was).SingleStandby && r.StandIn != "" && (name == r.StandIn || name == r.Restarting):
-		return name == p.singleStandby(r, primary), true
-	case name == r.StandIn && !waited:
-		return slices.Contains(primary.CaughtUp, name), true
-	case name == r.StandIn:
-		return slices.Contains(primary.Streaming, name) || strict && !inSyncSet(p.was, r.Restarting), true
-	case name != r.Restarting || p.copies().change(p.was, name) == "":
-		return false, false
-	}
-	spare := p.covered(name) || !strict && r.StandIn == ""
-	return false, spare && (!waited || !strict || p.replicasRemember(name, false))
-}
-
-// singleStandby chooses between the restarting standby and its stand-in, for a primary that cannot
-// wait for both. The one leaves the sync target in the commit in which the other enters it, and the
-// primary answers no write without one of them. It is empty if writes may go on without either.
-func (p rollout) singleStandby(r *v1alpha1.Rollout, primary Observed) string {
-	strict := p.was.Spec.Protection == v1alpha1.ZeroLoss
-	o, seen := p.copies().fresh(p.was, r.Restarting)
-	standsIn := slices.Contains(p.was.Status.SyncTarget, r.StandIn)
-	present, other := r.Restarting, r.StandIn
-	outdated := p.copies().change(p.was, r.Restarting) != ""
-	change := outdated && (!strict || p.replicasRemember(r.Restarting, false))
-	if standsIn {
-		present, other = other, present
-		change = seen && o.State == v1alpha1.StateStreaming && (!outdated || !slices.Contains(primary.Streaming, present))
-	}
-	switch {
-	case change && slices.Contains(primary.CaughtUp, other):
-		return other
-	case strict || slices.Contains(primary.Streaming, present):
-		return present
-	}
-	return ""
-}
-
-// replicasRemember is true when every other replica reports a sync set with name, or every
-// one a set without name. Under ZeroLoss a replica takes log back without a person by the
-// set that it remembers, so grants leave a standby out before it leaves (LastingSyncSet). A
-// set without the standby counts only after a set with it; otherwise the report may be from
-// before the standby joined.
-func (p rollout) replicasRemember(name string, inSet bool) bool {
-	return !slices.ContainsFunc(p.was.Spec.Members, func(m v1alpha1.DatasetMember) bool {
-		o, ok := p.copies().fresh(p.was, m.Cluster)
-		agrees := ok && o.Epoch == p.was.Status.Epoch && len(o.KnownSyncSet) > 0 && slices.Contains(o.KnownSyncSet, name) == inSet
-		return m.Cluster != name && m.Cluster != p.was.Status.Primary && !agrees
-	})
+// needed is true while writes wait for a standby, or while nobody has taken its place in the sync set.
+func (p rollout) needed(name string, primary Observed) bool {
+	uncovered := p.strict() && len(p.was.Status.SyncTarget) > 0 && !p.covered(name)
+	return uncovered || p.awaited(name) || slices.Contains(primary.Acknowledges, name)
 }

@@ -69,7 +69,7 @@ func (r *rolling) play() string {
 		now := r.db()
 		strict := now.Spec.Protection == v1alpha1.ZeroLoss && was.Phase == v1alpha1.DatasetSteady && len(was.SyncSet) > 1
 		switch single := r.s.traits(now).SingleStandby; {
-		case single && (len(now.Status.SyncTarget) > 1 || strict && len(now.Status.SyncTarget) == 0):
+		case single && strict && len(now.Status.SyncTarget) == 0:
 			r.t.Fatalf("the sync target went from %v to %v", was.SyncTarget, now.Status.SyncTarget)
 		case !single && strict && len(now.Status.SyncSet) < 2:
 			r.t.Fatalf("the sync set went from %v to %v", was.SyncSet, now.Status.SyncSet)

@@ -157,7 +157,8 @@ func bestEndpoint(s *Snapshot, det Detection, g *v1alpha1.GlobalService) string 
 func settle(d *v1alpha1.Dataset, at *metav1.MicroTime) {
 	st := &d.Status
 	st.Phase = v1alpha1.DatasetSteady
-	st.SyncSet, st.SyncTarget = []string{st.Primary}, nil
+	st.SyncSet = []string{st.Primary}
+	beginSyncTarget(d)
 	st.SyncGeneration++
 	planned := st.CatchUp != nil
 	st.Run, st.RunUID, st.CatchUp, st.UnsettledAfter, st.Lingers = "", "", nil, 0, ""

@@ -32,7 +32,7 @@ func (x routing) advance() {
 		return
 	}
 	rd := x.status().Datasets[0]
-	x.routed("routes are committed", x.sinceHeard(rd.PreviousPrimary, rd.FencingRevision))
+	x.routed("routes are committed", x.sinceDown(&rd))
 }
 
 // settled is true when the end of every role change is committed.

@@ -52,6 +52,12 @@ type Observed struct {
 	KnownSyncSet []string
 	// CopyID changes whenever the copy is cloned from its primary. It is empty if it is not known.
 	CopyID string
+	// Fault is empty while the database works, as far as its agent knows. Crashes counts how
+	// often a primary has ended by itself within the last minute.
+	Fault   Fault
+	Crashes int32
+	// GuardSilent is true when the copy is Unguarded only because its guard's report is overdue.
+	GuardSilent bool
 	// Age is the time since the agent saw it, on the leader's clock.
 	Age time.Duration
 	// Runs is for how long before it came nothing else was heard of the copy than that

@@ -98,6 +98,9 @@ func weigh(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v1
 		if o, ok := s.Observed[Copy{key(d), name}]; ok && o.State == v1alpha1.StateDiverged {
 			return c, "has diverged"
 		}
+		if f, failed := s.failures().failed(d, name); failed {
+			return c, "has failed (" + f.describe() + ")"
+		}
 		if why, allowed := differs(d, name); allowed {
 			c.differs = cmp.Or(c.differs, why)
 		} else if why != "" {

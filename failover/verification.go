@@ -91,7 +91,7 @@ func (p verification) approved(r *v1alpha1.ReplicaVerification) bool {
 func (p verification) reclone(r *v1alpha1.ReplicaVerification) {
 	primary, serves := p.primary()
 	o, seen := p.copies().fresh(p.was, r.Cluster)
-	awaited := rollout(p).awaited(r.Cluster, primary)
+	awaited := rollout(p).needed(r.Cluster, primary)
 	if serves && seen && o.State != v1alpha1.StateCopying && (!awaited || !slices.Contains(primary.Streaming, r.Cluster)) {
 		p.send(Command{Cluster: r.Cluster, Verb: VerbReclone, CopyID: r.CopyID}, "reclone"+r.CopyID, followEvery)
 	}

@@ -21,6 +21,9 @@ func (p narrator) of(cluster string) string {
 		return cluster + " is " + orUnknown(class)
 	case ms == nil:
 		return cluster + " has not reported yet"
+	case ms.Fault != "" && ms.Waits == "":
+		f, _ := p.failures().fault(p.was, cluster)
+		return cluster + " has the fault " + f.describe()
 	case ms.Waits != "":
 		return cluster + " " + ms.Waits
 	}

@@ -182,6 +182,27 @@ groups:
     annotations:
       summary: Dataset {{ $labels.namespace }}/{{ $labels.dataset }} lacks copies that it declares.
       runbook: tripodctl apps
+  - alert: TripodPrimaryFailed
+    expr: max by (namespace, dataset, cluster, reason) (tripod_dataset_fault{role="Primary"}) == 1
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: The primary of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} has the fault {{ $labels.reason }}, and no failover has moved it.
+      runbook: tripodctl apps
+  - alert: TripodReplicaFailed
+    expr: max by (namespace, dataset, cluster, reason) (tripod_dataset_fault{role="Replica"}) == 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: The replica of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} has the fault {{ $labels.reason }}.
+      runbook: tripodctl apps
+  - alert: TripodStandIn
+    expr: max by (namespace, dataset, cluster) (tripod_dataset_stand_in) == 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: Commits of {{ $labels.namespace }}/{{ $labels.dataset }} wait for {{ $labels.cluster }}, which stands in for a synchronous standby.
+      runbook: tripodctl apps
   - alert: TripodCopyFarBehind
     expr: max by (namespace, dataset, cluster) (tripod_dataset_lag_seconds) > 300
     for: 10m

@@ -224,6 +224,30 @@ tests:
     exp_samples: [{labels: '{namespace="pay",dataset="db"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_dataset_fault{namespace="pay",dataset="db",cluster="a",reason="DiskFull",role="Primary"}', values: '_x10 1+0x10'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodPrimaryFailed"}', exp_samples: []}
+  - eval_time: 11m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodPrimaryFailed", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",dataset="db",cluster="a",reason="DiskFull"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_dataset_fault{namespace="pay",dataset="db",cluster="b",reason="DiskFull",role="Replica"}', values: '_x10 1+0x10'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodReplicaFailed"}', exp_samples: []}
+  - eval_time: 20m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodReplicaFailed", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",dataset="db",cluster="b",reason="DiskFull"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_dataset_stand_in{namespace="pay",dataset="db",cluster="c"}', values: '_x10 1+0x10'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodStandIn"}', exp_samples: []}
+  - eval_time: 20m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodStandIn", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",dataset="db",cluster="c"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_dataset_lag_seconds{namespace="pay",dataset="db",cluster="b"}', values: '300+0x9 301+0x10'}
   promql_expr_test:
   - {eval_time: 9m, expr: 'ALERTS{alertname="TripodCopyFarBehind"}', exp_samples: []}

@@ -173,6 +173,11 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 		Acknowledges: d.GetAcknowledges(), Streaming: d.GetStreaming(), CaughtUp: d.GetCaughtUp(), Message: d.GetMessage(), Age: age,
 		Copy: v1alpha1.CopyState(d.GetCopy()), ClientsAwait: d.GetClientsAwait(),
 		CopyID: d.GetCopyId(), Waits: d.GetWaits(), Outdated: d.GetOutdated(), KnownSyncSet: d.GetKnownSyncSet(), ReplayMillis: d.ReplayMillis, SendMillis: d.GetSendMillis()}
+	o.Crashes, o.GuardSilent = d.GetCrashes(), d.GetGuardSilent()
+	if f := d.GetFault(); f != nil {
+		o.Fault = failover.Fault{Reason: v1alpha1.FaultReason(f.GetReason()), Message: f.GetMessage(),
+			Lasted: time.Duration(f.GetMillis()) * time.Millisecond, Epoch: f.GetEpoch()}
+	}
 	for _, c := range d.GetChecks() {
 		o.Checks = append(o.Checks, failover.CopyCheck{Name: c.GetName(), Problem: c.GetProblem(), Advisory: c.GetAdvisory()})
 	}

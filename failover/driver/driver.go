@@ -245,6 +245,10 @@ type Observation struct {
 	KnownSyncSet []string
 	// CopyID changes whenever the copy is cloned from its primary. The agent fills it in from the guard.
 	CopyID string
+	// Crashes counts how often a primary has ended by itself within the last minute. GuardSilent is
+	// true when Guarded is false only because the guard's report is overdue. The agent fills both in.
+	Crashes     int32
+	GuardSilent bool
 }
 
 // Never is the time left of work that stands still.

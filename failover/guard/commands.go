@@ -94,6 +94,7 @@ func (g worker) do(ctx context.Context, cmd *agentv1.GuardCommand) *agentv1.Guar
 	// A full disk must not keep a primary alive: a fence needs no memory.
 	if err == nil && (saved == nil || isFence(cmd)) {
 		divergence, err = g.bounded(ctx, cmd)
+		monitor(g).countStart(ctx, cmd, err)
 		saved = g.save()
 	}
 	err = errors.Join(err, saved)

@@ -70,6 +70,7 @@ type Guard struct {
 	transfer   *agentv1.GuardCommand     // the copy or rewind under way
 	progress   *agentv1.WorkProgress
 	size, free int64 // of the volume
+	health     health
 	// cancelVerify is set while a snapshot is open, and releases it.
 	cancelVerify context.CancelFunc
 }
@@ -118,6 +119,8 @@ func (g *Guard) Run(ctx context.Context) error {
 	group.Go(func() error { (&verification{Guard: g}).serve(ctx); return nil })
 	group.Go(func() error { g.countCancelled(watching); return nil })
 	group.Go(func() error { meter{g}.watchRoom(ctx); return nil })
+	group.Go(func() error { monitor{g}.watchStorage(ctx); return nil })
+	group.Go(func() error { monitor{g}.watchProcesses(ctx); return nil })
 	return group.Wait()
 }
 
@@ -172,6 +175,9 @@ func (g *Guard) exits() func(error) {
 	return func(err error) {
 		g.mu.Lock()
 		if g.run == run {
+			if g.serving != nil { // nobody has stopped or killed it
+				g.health.crashed(g.cfg.Clock())
+			}
 			g.endedLocked(err)
 		}
 		g.mu.Unlock()
@@ -280,6 +286,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		Commits:      m.Commits.facts(reason),
 		ClientsAwait: awaits, Progress: g.progress, Settings: settings, VolumeBytes: g.size, FreeBytes: g.free,
 		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil,
+		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick),
 	}
 	g.parts.Dialect.Tell(status)
 	return status

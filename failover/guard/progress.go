@@ -91,15 +91,8 @@ func (g meter) awaitStall(ctx context.Context) error {
 // watchRoom measures the volume until ctx ends. A disk that hangs must not hold up the
 // sessions, which ask for proofs.
 func (g meter) watchRoom(ctx context.Context) {
-	tick := time.NewTicker(g.cfg.Tick)
-	defer tick.Stop()
-	for {
+	g.everyTick(ctx, func() {
 		size, free := g.parts.Gauge.Room()
 		g.set(func() { g.size, g.free = size, free })
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-	}
+	})
 }

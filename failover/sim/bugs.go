@@ -143,6 +143,9 @@ const (
 )
 
 func (b Bug) String() string {
+	if b > firstOfFailures {
+		return failureBugNames[b-firstOfFailures-1]
+	}
 	if b > firstOfRollouts {
 		return [...]string{"NoStandIn", "MemoryNotAskedFor"}[b-firstOfRollouts-1]
 	}

@@ -31,6 +31,7 @@ type checker struct {
 	excused     map[int]bool    // lost with an approval that covered it
 	promoted    map[int64]int
 	lossy       map[int64]bool // epochs whose primary was not in the sync set
+	synchronous map[int64]bool // epochs in which a ZeroLoss dataset has had a synchronous standby
 	lastRenewal map[string]time.Duration
 	// renewedBefore is the last renewal that a decision which is committed now can
 	// have known of, if lastRenewal came while it was on its way.
@@ -72,6 +73,7 @@ func (c *checker) ack(w write) {
 		c.violate("ban", "write %d is acknowledged at epoch %d, which a switchover has not opened yet", w.id, w.epoch)
 	}
 	c.protected(w)
+	c.replicated(w)
 	if c.lastAck > 0 {
 		c.result.Pause = max(c.result.Pause, c.w.now-c.lastAck)
 	}
@@ -254,6 +256,7 @@ func (c *checker) dataset(o, n *v1alpha1.Dataset) {
 	}
 	c.whole(a, b)
 	c.shrunk(o, b)
+	c.noteSyncSet(n)
 	if r := c.w.truth.runs[b.Run]; c.w.crowd.gone[b.Run] && (r == nil || b.RunUID != "" && r.UID != b.RunUID) {
 		return // the run was deleted while this write was on its way
 	}
@@ -336,6 +339,9 @@ func (c *checker) automatic(a, b v1alpha1.DatasetStatus) {
 	}
 	if !slices.Contains(a.SyncSet, b.Primary) {
 		c.violate("I2", "%s is made primary without approval and is not in the sync set %v", b.Primary, a.SyncSet)
+	}
+	if c.lane.sites[siteOf(a.Primary)].failed && c.w.now-c.lastRenewal[a.Primary] < c.w.lease.TTL {
+		return // its database has failed, not its cluster
 	}
 	over := c.w.lease.OverAfter()
 	lostFor := func(name string) time.Duration { return c.w.now - c.renewal(name) - over }

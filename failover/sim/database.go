@@ -3,7 +3,12 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"tripod.dev/tripod/failover/driver/traits"
 )
+
+// modelTraits are those of the modelled database.
+var modelTraits = map[string]traits.Set{"model": {QuickAttach: true}}
 
 // write is one transaction.
 type write struct {

@@ -33,6 +33,10 @@ func (s *site) carry(c failover.Command, answer func(failover.Result)) {
 				answer(failover.Result{Outcome: failover.Refused, Message: "overtaken while in work"})
 				return
 			}
+			if s.fault.hinders(c.Verb) {
+				answer(failover.Result{Outcome: failover.Failed, Message: "the database has a fault"})
+				return
+			}
 			answer(do())
 		})
 	}
@@ -96,6 +100,10 @@ func ordered(c failover.Command) bool {
 // in the log goes to the replicas that receive it before the database is gone.
 func (s *site) closeDown(c failover.Command, finish func(time.Duration, func() failover.Result), answer func(failover.Result)) {
 	db := &s.db
+	if s.fault.hinders(c.Verb) {
+		answer(failover.Result{Outcome: failover.Failed, Message: "the database has a fault"})
+		return
+	}
 	if !db.primary || db.epoch != c.Epoch && s.w.opt.Bug != CloseAtOlderEpoch {
 		answer(failover.Result{Outcome: failover.Refused, Message: "not the primary of this epoch"})
 		return

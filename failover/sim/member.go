@@ -290,11 +290,12 @@ func (m *member) snapshot() *failover.Snapshot {
 		}
 		s.Observed[c] = o.o
 	}
-	s.Fleet = m.fleet()
+	s.Fleet, s.Traits = m.fleet(), modelTraits
 	m.w.opt.Bug.blind(s)
 	m.w.opt.Bug.blindToPledges(s)
 	m.w.opt.Bug.blindToPlans(s)
 	m.w.opt.Bug.blindToPeople(s)
+	m.w.opt.Bug.blindToFailures(s)
 	return s
 }
 
@@ -404,7 +405,7 @@ func (m *member) command(c failover.Command) {
 		m.w.send(via, to, func() {
 			arrived = true
 			site.carry(c, func(r failover.Result) {
-				m.w.send(to, m.id, func() { m.local(func() { answer(r) }) })
+				m.w.send(to, via, func() { m.w.send(via, m.id, func() { m.local(func() { answer(r) }) }) })
 				m.w.after(m.w.lease.TTL, ended) // unless the answer arrives
 			})
 		})

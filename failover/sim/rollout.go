@@ -44,7 +44,7 @@ func (s *site) restart() failover.Result {
 
 // remember keeps a grant's sync set on a replica's volume.
 func (s *site) remember(g grant) {
-	if s.w.opt.Rollout && !s.db.primary && s.db.epoch == g.epoch && len(g.syncSet) > 0 {
+	if !s.db.primary && s.db.epoch == g.epoch && len(g.syncSet) > 0 {
 		s.known = g
 	}
 }
@@ -60,7 +60,7 @@ func (s *site) knownSyncSet(epoch int64) []string {
 func (b Bug) blindToRollout(s *failover.Snapshot) {
 	d := s.Datasets[0].DeepCopy()
 	if r := d.Status.Rollout; b == NoStandIn && r != nil && slices.Contains(d.Status.SyncSet, r.Restarting) {
-		d.Spec.Protection, r.StandIn = v1alpha1.MaxAvailability, ""
+		d.Spec.Protection, d.Spec.StandIn = v1alpha1.MaxAvailability, v1alpha1.StandInNever
 		s.Datasets[0] = d
 	}
 	for c, o := range s.Observed {
@@ -82,7 +82,7 @@ func (c *checker) shrunk(before *v1alpha1.Dataset, b v1alpha1.DatasetStatus) {
 		if slices.Contains(b.SyncSet, name) {
 			continue
 		}
-		if len(b.SyncSet) < 2 {
+		if len(b.SyncSet) < 2 && c.synchronous[b.Epoch] {
 			c.violate("I2", "%s leaves the sync set of a ZeroLoss dataset, and no standby is left in it", name)
 		}
 		for _, s := range c.lane.sites {

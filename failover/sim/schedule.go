@@ -38,12 +38,18 @@ func (w *world) schedule() {
 		return
 	}
 	w.person()
-	w.impatient()
+	if !w.opt.Failures { // an order in the middle of a failover is a second event
+		w.impatient()
+	}
 	if w.opt.Rollout {
 		w.scheduleRollout()
 	}
 	if w.opt.Quiet {
 		w.after(faultsFrom, func() { w.plan(v1alpha1.ActionSwitchover, places[1+w.second.IntN(2)], 10) })
+		return
+	}
+	if w.opt.Failures {
+		w.scheduleFailure()
 		return
 	}
 	if w.opt.Pledges {

@@ -56,6 +56,9 @@ type site struct {
 	outdated string
 	// known is the newest grant whose sync set is on the volume.
 	known grant
+	// fault is the present one; failed is true once there has been one.
+	fault  siteFault
+	failed bool
 }
 
 func newSite(w *world, l *lane, id int) *site {
@@ -113,7 +116,7 @@ func (s *site) stopAgent() { s.agentBoot++; s.agentUp = false }
 // heartbeat asks every hub member for a grant.
 func (s *site) heartbeat() {
 	seq := s.holder.Ask(s.now())
-	o := s.observe()
+	o := s.distort(s.observe())
 	if s.w.deaf[s.id] {
 		return
 	}
@@ -145,6 +148,9 @@ func (s *site) guardTick() {
 	if !s.works() || s.now() >= s.roleEnds() {
 		return
 	}
+	if s.fault.detached && !s.role.primary {
+		return // at worst, a detached guard has a way to every proof of its role, and to no other
+	}
 	asked, remaining, proof := s.guardNow(), s.roleEnds()-s.now(), s.role
 	s.w.send(s.id, s.id, func() {
 		s.proof, s.deadline = proof, asked+remaining
@@ -164,7 +170,7 @@ func (s *site) proven(epoch int64) bool {
 
 // enforce kills a primary without a proof, and starts one again that has it.
 func (s *site) enforce() {
-	if !s.w.power[s.id] {
+	if !s.w.power[s.id] || s.fault.broken || s.fault.frozen {
 		return
 	}
 	db := &s.db

@@ -46,6 +46,8 @@ type Options struct {
 	People bool
 	// Rollout: every copy must restart for a planned change.
 	Rollout bool
+	// Failures: one database, link or standby's center fails, and perhaps more.
+	Failures bool
 	// Quiet: no fault, and one switchover.
 	Quiet bool
 	// Flap: links that flap every 20 s for 10 minutes, and nobody who approves.
@@ -82,6 +84,8 @@ type Result struct {
 	Outages int
 	// Rolled: every copy has restarted for a planned change.
 	Rolled bool
+	// Survived: writes had to resume after a single failure. StoodIn: a stand-in joined a sync set.
+	Survived, StoodIn bool
 	// Pause is the longest time without an acknowledged write once there was one.
 	Pause time.Duration
 	Phase v1alpha1.DatasetPhase

@@ -36,6 +36,8 @@ var (
 	datasetCondition = gauge("tripod_dataset_condition", ofCondition, "namespace", "dataset", "condition")
 	datasetEpoch     = gauge("tripod_dataset_epoch", "The dataset's epoch, which counts its role changes.", "namespace", "dataset")
 	datasetCopy      = gauge("tripod_dataset_copy", "1 for the role and the state of each copy.", "namespace", "dataset", "cluster", "role", "state")
+	datasetFault     = gauge("tripod_dataset_fault", "1 for each copy whose database does not work, by reason.", "namespace", "dataset", "cluster", "role", "reason")
+	datasetStandIn   = gauge("tripod_dataset_stand_in", "1 for each asynchronous copy that stands in for a synchronous standby.", "namespace", "dataset", "cluster")
 	lagBytes         = gauge("tripod_dataset_lag_bytes", "Log that a copy lacks, as the dataset's status has it.", "namespace", "dataset", "cluster")
 	lagSeconds       = gauge("tripod_dataset_lag_seconds", "How far a copy is behind, as the dataset's status has it.", "namespace", "dataset", "cluster")
 
@@ -97,6 +99,12 @@ func (s scrape) dataset(d *v1alpha1.Dataset) {
 		}
 		told[m.Cluster] = true
 		s.tell(datasetCopy, 1, d.Namespace, d.Name, m.Cluster, string(cmp.Or(m.Role, v1alpha1.RoleNone)), string(cmp.Or(m.State, v1alpha1.StateUnknown)))
+		if m.Fault != "" {
+			s.tell(datasetFault, 1, d.Namespace, d.Name, m.Cluster, string(cmp.Or(m.Role, v1alpha1.RoleNone)), string(m.Fault))
+		}
+		if slices.Contains(d.Status.CurrentReplacement().StandIns, m.Cluster) {
+			s.tell(datasetStandIn, 1, d.Namespace, d.Name, m.Cluster)
+		}
 		if m.LagBytes != nil {
 			s.tell(lagBytes, float64(*m.LagBytes), d.Namespace, d.Name, m.Cluster)
 		}

@@ -195,6 +195,9 @@ func (e *Effector) rounds(ctx context.Context) {
 			if !all || !many.add(role) {
 				once(&s.observing, &work, func() { e.observe(ctx, s, role) })
 			}
+			if whole {
+				once(&s.examining, &work, func() { examiner{e}.examine(ctx, s, role) })
+			}
 			once(&s.reconciling, &work, func() { reconciler{e}.reconcile(ctx, s, role) })
 			if d, can := e.drivers[role.GetDriver()].(driver.Maintainer); can {
 				once(&s.maintaining, &work, func() { maintainer{e}.maintain(ctx, s, d, role) })

@@ -263,6 +263,18 @@ func (h host) Status() (*agentv1.GuardStatus, string, bool) {
 	return n.status, n.address, true
 }
 
+// lastReport returns the guard's last status, its age and the database's address. The status is
+// nil while no guard is connected.
+func (h host) lastReport() (status *agentv1.GuardStatus, age time.Duration, address string) {
+	n := h.link()
+	if n == nil {
+		return nil, 0, ""
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.status, time.Since(n.heard), n.address
+}
+
 // Do sends the newest proof and then the command, in this order, and waits.
 func (h host) Do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.GuardResult, error) {
 	n := h.link()

@@ -25,17 +25,19 @@ type site struct {
 	// turn is held by whoever changes the copy: a directive or reconcile.
 	turn chan struct{}
 
-	observing, reconciling, maintaining atomic.Bool // see once
+	observing, examining, reconciling, maintaining atomic.Bool // see once
 
-	care care
-	pod  atomic.Pointer[podState]
+	care   care
+	faults faultHistory // belongs to examine
+	pod    atomic.Pointer[podState]
 
 	mu          sync.Mutex
 	latest      *agentv1.DatasetObservation // not changed while it says the same
 	at          time.Time
 	worded      time.Time                   // when latest got its Waits
-	told        *agentv1.DatasetObservation // latest with its pledgers
-	epoch       int64                       // highest seen
+	told        *agentv1.DatasetObservation // latest with its pledgers and its fault
+	fault       *agentv1.CopyFault
+	epoch       int64 // highest seen
 	incarnation uint64
 	revision    int64              // highest carried out at epoch
 	interrupt   context.CancelFunc // ends the work of whoever has the turn
@@ -167,9 +169,9 @@ func (s *site) observation(pledgers, unpledged []string) (*agentv1.DatasetObserv
 	if s.told == nil {
 		s.told = s.latest
 	}
-	if !slices.Equal(s.told.Pledgers, pledgers) || !slices.Equal(s.told.Unpledged, unpledged) {
+	if !slices.Equal(s.told.Pledgers, pledgers) || !slices.Equal(s.told.Unpledged, unpledged) || s.told.Fault != s.fault {
 		s.told = proto.CloneOf(s.latest)
-		s.told.Pledgers, s.told.Unpledged = pledgers, unpledged
+		s.told.Pledgers, s.told.Unpledged, s.told.Fault = pledgers, unpledged, s.fault
 	}
 	return s.told, s.at
 }
@@ -186,7 +188,8 @@ func (e *Effector) observe(ctx context.Context, s *site, role *agentv1.RoleGrant
 
 func (e *Effector) keep(s *site, o driver.Observation) *agentv1.DatasetObservation {
 	status, _, _ := e.links.Host(s.key.namespace, s.key.name).Status()
-	o.CopyID = status.GetCopyId()
+	o.CopyID, o.Crashes = status.GetCopyId(), status.GetHealth().GetCrashes()
+	o.GuardSilent = o.GuardKnown && !o.Guarded && (status == nil || status.GetInit())
 	return s.keep(o, time.Now())
 }
 

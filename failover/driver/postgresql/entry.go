@@ -6,6 +6,7 @@ import (
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/failover/driver/catalog"
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -16,9 +17,10 @@ import (
 // rely on them. Every further rule belongs in Check.
 func Entry() catalog.Entry {
 	return catalog.Entry{
-		Name:  Name,
-		New:   func(a catalog.Agent) (driver.Driver, error) { return New(a.Guards, a.Secrets), nil },
-		Check: func(d *v1alpha1.Dataset) field.ErrorList { return catalog.EachParameter(d, parameters.Check) },
-		Guard: &catalog.Guard{SecretKeys: []string{"database", "replication-password"}, Options: drillOptions},
+		Name:   Name,
+		New:    func(a catalog.Agent) (driver.Driver, error) { return New(a.Guards, a.Secrets), nil },
+		Check:  func(d *v1alpha1.Dataset) field.ErrorList { return catalog.EachParameter(d, parameters.Check) },
+		Traits: traits.Set{QuickAttach: true},
+		Guard:  &catalog.Guard{SecretKeys: []string{"database", "replication-password"}, Options: drillOptions},
 	}
 }

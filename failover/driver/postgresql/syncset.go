@@ -122,8 +122,12 @@ func (d *Driver) confirm(ctx context.Context, g *guarded, union, added []string)
 	}
 	var marker string
 	err := d.withSession(ctx, set, g.Address, func(s *session) error {
-		if _, err := s.conn.Exec(ctx, "CHECKPOINT"); err != nil {
-			return err
+		// Commits wait already if a standby is confirmed. They may be waiting for a lost one now,
+		// and a checkpoint can take minutes.
+		if len(g.Status.GetWaitsFor()) == 0 {
+			if _, err := s.conn.Exec(ctx, "CHECKPOINT"); err != nil {
+				return err
+			}
 		}
 		if err := s.prove(ctx, g.Call); err != nil {
 			return err

@@ -15,9 +15,12 @@ type Set struct {
 	// NeverGuarded is true if nobody can put a dataset's writers under a guard. The preflight then
 	// warns that a loss needs people's word, where it would fail for a guard that is missing.
 	NeverGuarded bool
-	// SingleStandby is true if a primary can wait for only one standby. A rollout's stand-in then
+	// SingleStandby is true if a primary can wait for only one standby. A stand-in then
 	// replaces the synchronous standby in one step, where it would first join it.
 	SingleStandby bool
+	// QuickAttach is true if positions count bytes, and a replica that is level follows a new primary
+	// within a moment. After a failover, that primary then waits for it from its first write.
+	QuickAttach bool
 }
 
 // GuardCheck names a driver's preflight check of the guard's version. While it reports a problem for

@@ -6,6 +6,18 @@ import (
 	"strings"
 )
 
+// Positions in the result of statFields.
+const stateField, parentField, userTimeField, systemTimeField = 0, 1, 11, 12
+
+// pollingTicks is the CPU time that a process without work may use between two looks.
+const pollingTicks = 2
+
+func cpuTicks(fields []string) int {
+	user, _ := strconv.Atoi(fields[userTimeField])
+	system, _ := strconv.Atoi(fields[systemTimeField])
+	return user + system
+}
+
 // Activity tells whether the descendants of this process work. It is not safe for
 // concurrent use.
 type Activity struct{ ticks map[int]int }
@@ -13,18 +25,15 @@ type Activity struct{ ticks map[int]int }
 // Look returns the command lines of the descendants. active is true when one of them waits
 // for the disk, or has used more processor time since the last look than polling takes.
 func (a *Activity) Look() (titles []string, active bool) {
-	const state, userTime, systemTime, polling = 0, 11, 12, 2
 	before := a.ticks
 	a.ticks = map[int]int{}
 	for _, pid := range Descendants() {
 		fields := statFields(pid)
-		if len(fields) <= systemTime {
+		if len(fields) <= systemTimeField {
 			continue
 		}
-		user, _ := strconv.Atoi(fields[userTime])
-		system, _ := strconv.Atoi(fields[systemTime])
-		a.ticks[pid] = user + system
-		active = active || fields[state] == "D" || a.ticks[pid]-before[pid] > polling
+		a.ticks[pid] = cpuTicks(fields)
+		active = active || fields[stateField] == "D" || a.ticks[pid]-before[pid] > pollingTicks
 		if title, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cmdline"); err == nil {
 			titles = append(titles, strings.ReplaceAll(string(title), "\x00", " "))
 		}

@@ -41,15 +41,7 @@ func (s *Supervisor) KillAll() (left []int) {
 // PID 1 these are all processes of its namespace.
 func Descendants() []int {
 	parents := map[int]int{}
-	entries, err := os.ReadDir("/proc")
-	if err != nil {
-		return nil
-	}
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil {
-			continue
-		}
+	for _, pid := range allProcesses() {
 		if parent, state, ok := stat(pid); ok && state != "Z" && state != "X" {
 			parents[pid] = parent
 		}
@@ -62,6 +54,17 @@ func Descendants() []int {
 		}
 	}
 	return below
+}
+
+// allProcesses lists the processes of this PID namespace.
+func allProcesses() (pids []int) {
+	entries, _ := os.ReadDir("/proc")
+	for _, e := range entries {
+		if pid, err := strconv.Atoi(e.Name()); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
 }
 
 func descends(parents map[int]int, pid, ancestor int) bool {

@@ -83,3 +83,13 @@ func (v *Volume) Save(m any) error {
 	}
 	return nil
 }
+
+// TestWrite overwrites one block of a file and waits until the storage has it.
+func (v *Volume) TestWrite() error {
+	file, err := os.OpenFile(v.Path("tripod", "write-test"), os.O_CREATE|os.O_WRONLY|syscall.O_DSYNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(make([]byte, 512))
+	return errors.Join(err, file.Close())
+}

@@ -121,6 +121,49 @@ spec:
                     format: int32
                     minimum: 0
                     type: integer
+                  primaryFailure:
+                    description: PrimaryFailure holds the thresholds at which a primary
+                      in a healthy cluster has failed.
+                    properties:
+                      crashLimit:
+                        description: CrashLimit is the number of crashes within one
+                          minute at which a primary has failed. The default is 3.
+                        format: int32
+                        minimum: 1
+                        type: integer
+                      errorSeconds:
+                        description: ErrorSeconds is how long a primary may fail to
+                          start, or have a full or failing volume. The default is
+                          2.
+                        format: int32
+                        minimum: 1
+                        type: integer
+                      restartSeconds:
+                        description: RestartSeconds is how long the primary's pod
+                          may take to come back after it has ended. The default is
+                          20.
+                        format: int32
+                        minimum: 1
+                        type: integer
+                      storageTimeoutSeconds:
+                        description: StorageTimeoutSeconds is how long one small write
+                          to the primary's volume may take. The default is 30.
+                        format: int32
+                        minimum: 1
+                        type: integer
+                      unreachableSeconds:
+                        description: UnreachableSeconds is how long the primary's
+                          pod may be silent. The default is the duration of the lease.
+                        format: int32
+                        minimum: 1
+                        type: integer
+                      unresponsiveSeconds:
+                        description: UnresponsiveSeconds is how long a primary may
+                          do no work and answer no connection. The default is 5.
+                        format: int32
+                        minimum: 1
+                        type: integer
+                    type: object
                   withinRegion:
                     default: Automatic
                     description: WithinRegion says who decides a failover inside the

@@ -90,7 +90,8 @@ spec:
                     link:
                       default: Synchronous
                       description: Link Synchronous lets the copy join the sync set;
-                        commits do not wait for an Asynchronous one.
+                        commits wait for an Asynchronous one only while it stands
+                        in.
                       enum:
                       - Synchronous
                       - Asynchronous
@@ -111,16 +112,33 @@ spec:
                 x-kubernetes-list-map-keys:
                 - cluster
                 x-kubernetes-list-type: map
+              minimumReplicas:
+                description: |-
+                  MinimumReplicas 2 makes a new primary acknowledge no write until a second replica has it.
+                  With the default of 1, writes continue on one replica while no other remains after a failover.
+                format: int32
+                maximum: 2
+                minimum: 1
+                type: integer
               protection:
                 default: ZeroLoss
                 description: |-
                   Protection says what the loss of a synchronous standby costs. Under ZeroLoss writes
-                  wait until the standby is back. Under MaxAvailability writes go on without the standby
+                  wait until a stand-in has taken its place, or until it is back. Under MaxAvailability writes go on without the standby
                   after some seconds. Under Asynchronous writes never wait, and a failover may lose some.
                 enum:
                 - ZeroLoss
                 - MaxAvailability
                 - Asynchronous
+                type: string
+              standIn:
+                description: |-
+                  StandIn says whether an asynchronous member takes the place of a synchronous standby that
+                  is unavailable, restarts or is under maintenance. Commits then wait for the round trip to
+                  that member. The default is Automatic.
+                enum:
+                - Automatic
+                - Never
                 type: string
               verification:
                 description: Verification schedules and throttles the comparison of
@@ -156,6 +174,10 @@ spec:
               rule: self.driver != 'postgresql' || self.members.all(m, !has(m.parameters)
                 || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit']
                 in ['on', 'session'])
+            - message: 'minimumReplicas 2 requires the protection ZeroLoss and at
+                least two members: lower it in the same change'
+              rule: '!has(self.minimumReplicas) || self.minimumReplicas < 2 || self.protection
+                == ''ZeroLoss'' && size(self.members) > 1'
           status:
             description: 'DatasetStatus is committed state: roles are granted from
               it alone.'
@@ -268,6 +290,32 @@ spec:
                   FenceProof is how PreviousPrimary was proven stopped before the
                   promotion at Epoch; committed together with Phase Promoting.
                 type: string
+              firstStandby:
+                description: FirstStandby is set from a promotion until the new primary's
+                  first standby has joined the sync set.
+                properties:
+                  cluster:
+                    description: Cluster holds the standby.
+                    maxLength: 63
+                    type: string
+                  epoch:
+                    description: Epoch is that of the new primary.
+                    format: int64
+                    type: integer
+                  positionBytes:
+                    description: PositionBytes is the primary's position at that time.
+                      The standby must reach it before it joins.
+                    format: int64
+                    type: integer
+                  since:
+                    description: Since is when the new primary first reported that
+                      it runs.
+                    format: date-time
+                    type: string
+                required:
+                - cluster
+                - epoch
+                type: object
               formerMembers:
                 description: |-
                   FormerMembers were members at this epoch: the primary may still live on a
@@ -275,6 +323,32 @@ spec:
                 items:
                   type: string
                 type: array
+              lastFailure:
+                description: LastFailure is the last fault of a primary in a healthy
+                  cluster that led to a failover.
+                properties:
+                  at:
+                    description: At is when the failover took the role.
+                    format: date-time
+                    type: string
+                  cluster:
+                    description: Cluster had the primary.
+                    maxLength: 63
+                    type: string
+                  epoch:
+                    description: Epoch is the one that the failover began.
+                    format: int64
+                    type: integer
+                  reason:
+                    description: Reason is the kind of fault.
+                    maxLength: 63
+                    type: string
+                required:
+                - at
+                - cluster
+                - epoch
+                - reason
+                type: object
               lingers:
                 description: |-
                   Lingers is a former primary that may go on until Primary is promoted, on the pledge
@@ -308,6 +382,11 @@ spec:
                       description: Epoch is the one that the member acts on.
                       format: int64
                       type: integer
+                    fault:
+                      description: Fault says why the database does not work, if its
+                        agent knows.
+                      maxLength: 63
+                      type: string
                     guarded:
                       description: GuardCoverage says whether every process that can
                         write is guarded.
@@ -330,6 +409,11 @@ spec:
                         absent when unknown.
                       format: int64
                       type: integer
+                    lastGuarded:
+                      description: |-
+                        LastGuarded is true if the copy was fully guarded when its guard last reported. It keeps
+                        its value while the guard is silent or not connected.
+                      type: boolean
                     message:
                       description: Message is the driver's remark on the state.
                       type: string
@@ -380,6 +464,36 @@ spec:
                   Primary is the cluster with the primary role at Epoch, or the coming
                   one while Phase is Fencing or Promoting.
                 type: string
+              replacement:
+                description: Replacement is set while a synchronous standby is being
+                  replaced, or is replaced.
+                properties:
+                  epoch:
+                    description: Epoch is the one at which the other fields hold.
+                    format: int64
+                    type: integer
+                  leaving:
+                    description: Leaving are members of the sync set that may leave
+                      it soon. Replicas are told not to count on them.
+                    items:
+                      type: string
+                    maxItems: 16
+                    type: array
+                  optional:
+                    description: |-
+                      Optional is true when the stand-ins replace no standby of this epoch, as after a failover.
+                      Writes then continue without a stand-in that fails.
+                    type: boolean
+                  standIns:
+                    description: StandIns are the asynchronous members that the primary
+                      is told to wait for.
+                    items:
+                      type: string
+                    maxItems: 16
+                    type: array
+                required:
+                - epoch
+                type: object
               restored:
                 description: |-
                   Restored is the backup that was chosen with the last role change of a dataset that

@@ -433,6 +433,12 @@ spec:
                       description: Epoch is the one at which the target takes over.
                       format: int64
                       type: integer
+                    failedMillis:
+                      description: |-
+                        FailedMillis is how long the old primary had been failing in a healthy cluster when the
+                        run took its role. The RTO includes it.
+                      format: int64
+                      type: integer
                     fenceProof:
                       description: FenceProof is how the old primary was proven stopped.
                       type: string

@@ -104,6 +104,8 @@ type FailoverPolicy struct {
 	// soon as the home is a caught-up copy and its hold time has passed.
 	// +kubebuilder:default=Manual
 	Failback FailbackMode `json:"failback,omitempty"`
+	// PrimaryFailure holds the thresholds at which a primary in a healthy cluster has failed.
+	PrimaryFailure PrimaryFailurePolicy `json:"primaryFailure,omitempty,omitzero"`
 }
 
 // FailbackMode is who orders a failback.

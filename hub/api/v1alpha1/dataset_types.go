@@ -1,8 +1,6 @@
 package v1alpha1
 
 import (
-	"slices"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -69,16 +67,26 @@ const (
 // DatasetSpec declares the copies.
 // +kubebuilder:validation:XValidation:rule="self.protection != 'ZeroLoss' || self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] == 'on')",message="ZeroLoss answers no commit early: leave the parameter synchronous_commit out, or choose another protection"
 // +kubebuilder:validation:XValidation:rule="self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] in ['on', 'session'])",message="synchronous_commit is 'on', or 'session' where sessions may choose less while no standby is waited for"
+// +kubebuilder:validation:XValidation:rule="!has(self.minimumReplicas) || self.minimumReplicas < 2 || self.protection == 'ZeroLoss' && size(self.members) > 1",message="minimumReplicas 2 requires the protection ZeroLoss and at least two members: lower it in the same change"
 type DatasetSpec struct {
 	// Driver is built in, or the name of a driver socket.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Driver string `json:"driver"`
 	// Protection says what the loss of a synchronous standby costs. Under ZeroLoss writes
-	// wait until the standby is back. Under MaxAvailability writes go on without the standby
+	// wait until a stand-in has taken its place, or until it is back. Under MaxAvailability writes go on without the standby
 	// after some seconds. Under Asynchronous writes never wait, and a failover may lose some.
 	// +kubebuilder:default=ZeroLoss
 	Protection Protection `json:"protection,omitempty"`
+	// StandIn says whether an asynchronous member takes the place of a synchronous standby that
+	// is unavailable, restarts or is under maintenance. Commits then wait for the round trip to
+	// that member. The default is Automatic.
+	StandIn StandInPolicy `json:"standIn,omitempty"`
+	// MinimumReplicas 2 makes a new primary acknowledge no write until a second replica has it.
+	// With the default of 1, writes continue on one replica while no other remains after a failover.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=2
+	MinimumReplicas int32 `json:"minimumReplicas,omitempty"`
 	// Members hold the copies; the first one is the first primary and the home:
 	// a failback leads to it.
 	// +kubebuilder:validation:MinItems=1
@@ -96,7 +104,7 @@ type DatasetMember struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Cluster string `json:"cluster"`
-	// Link Synchronous lets the copy join the sync set; commits do not wait for an Asynchronous one.
+	// Link Synchronous lets the copy join the sync set; commits wait for an Asynchronous one only while it stands in.
 	// +kubebuilder:default=Synchronous
 	Link Link `json:"link,omitempty"`
 	// Address is HOST:PORT where the other members reach this copy.
@@ -189,6 +197,12 @@ type DatasetStatus struct {
 	FormerMembers []string `json:"formerMembers,omitempty"`
 	// Rollout is set while the copies restart in turn for a planned change.
 	Rollout *Rollout `json:"rollout,omitempty"`
+	// Replacement is set while a synchronous standby is being replaced, or is replaced.
+	Replacement *Replacement `json:"replacement,omitempty"`
+	// FirstStandby is set from a promotion until the new primary's first standby has joined the sync set.
+	FirstStandby *FirstStandby `json:"firstStandby,omitempty"`
+	// LastFailure is the last fault of a primary in a healthy cluster that led to a failover.
+	LastFailure *PrimaryFailure `json:"lastFailure,omitempty"`
 	// Verification holds the results of comparing each replica's table contents with the primary.
 	Verification *VerificationStatus `json:"verification,omitempty"`
 	// Conditions are Available, Protected, WritesWait, UpToDate, Diverged and ReplicasEqual.
@@ -209,14 +223,6 @@ type Rollout struct {
 	// StandIn is an asynchronous member that is in the sync set meanwhile.
 	// +kubebuilder:validation:MaxLength=63
 	StandIn string `json:"standIn,omitempty"`
-}
-
-// LastingSyncSet is the sync set without the members that a rollout is going to take out.
-func (s *DatasetStatus) LastingSyncSet() []string {
-	return slices.DeleteFunc(slices.Clone(s.SyncSet), func(name string) bool {
-		r := s.Rollout
-		return r != nil && r.Epoch == s.Epoch && (name == r.Restarting || name == r.StandIn)
-	})
 }
 
 // CatchUp is the proof of a switchover that its target holds everything that
@@ -315,6 +321,12 @@ type DatasetMemberStatus struct {
 	// LagSeconds is how far the copy is behind the primary; absent when unknown.
 	LagSeconds *int64        `json:"lagSeconds,omitempty"`
 	Guarded    GuardCoverage `json:"guarded,omitempty"`
+	// LastGuarded is true if the copy was fully guarded when its guard last reported. It keeps
+	// its value while the guard is silent or not connected.
+	LastGuarded bool `json:"lastGuarded,omitempty"`
+	// Fault says why the database does not work, if its agent knows.
+	// +kubebuilder:validation:MaxLength=63
+	Fault FaultReason `json:"fault,omitempty"`
 	// Copy says whether the volume holds a whole copy. It is Empty when the guard
 	// finds nothing on it, whatever was there before, and stays Partial from
 	// the first sight of a copy that is being made until the copy was seen to

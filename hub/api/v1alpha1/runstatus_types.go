@@ -129,6 +129,9 @@ type RunDataset struct {
 	// FencingRevision is the store revision of the Fencing commit: renewals
 	// applied at or after it cannot have named the role.
 	FencingRevision int64 `json:"fencingRevision,omitempty"`
+	// FailedMillis is how long the old primary had been failing in a healthy cluster when the
+	// run took its role. The RTO includes it.
+	FailedMillis int64 `json:"failedMillis,omitempty"`
 	// FenceProof is how the old primary was proven stopped.
 	FenceProof FenceProof `json:"fenceProof,omitempty"`
 	// LossSeconds bounds what the target lacks of what was acknowledged, as it was found

@@ -625,7 +625,9 @@ type GuardStatus struct {
 	CanVerify bool `protobuf:"varint,41,opt,name=can_verify,json=canVerify,proto3" json:"can_verify,omitempty"`
 	// verifying is true while the guard holds a snapshot for a verification. A replica may then
 	// pause its replay briefly.
-	Verifying     bool `protobuf:"varint,42,opt,name=verifying,proto3" json:"verifying,omitempty"`
+	Verifying bool `protobuf:"varint,42,opt,name=verifying,proto3" json:"verifying,omitempty"`
+	// health is absent from a guard of release 7db1377 or older.
+	Health        *DatabaseHealth `protobuf:"bytes,43,opt,name=health,proto3" json:"health,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -870,6 +872,114 @@ func (x *GuardStatus) GetVerifying() bool {
 	return false
 }
 
+func (x *GuardStatus) GetHealth() *DatabaseHealth {
+	if x != nil {
+		return x.Health
+	}
+	return nil
+}
+
+// DatabaseHealth holds what only the guard can see of a database's faults.
+type DatabaseHealth struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// failed_starts counts the starts that have failed since the last one that succeeded, and
+	// start_error says why the last one did.
+	FailedStarts int32  `protobuf:"varint,1,opt,name=failed_starts,json=failedStarts,proto3" json:"failed_starts,omitempty"`
+	StartError   string `protobuf:"bytes,2,opt,name=start_error,json=startError,proto3" json:"start_error,omitempty"`
+	// crashes counts how often the primary has ended by itself within the last minute.
+	Crashes int32 `protobuf:"varint,3,opt,name=crashes,proto3" json:"crashes,omitempty"`
+	// storage_error is set when the last test write to a primary's volume failed, and
+	// storage_stalled while one has been under way for more than a tick.
+	StorageError   string `protobuf:"bytes,4,opt,name=storage_error,json=storageError,proto3" json:"storage_error,omitempty"`
+	StorageStalled bool   `protobuf:"varint,5,opt,name=storage_stalled,json=storageStalled,proto3" json:"storage_stalled,omitempty"`
+	// idle is true when the primary's processes neither used nor waited for the CPU or the disk
+	// during the last tick.
+	Idle bool `protobuf:"varint,6,opt,name=idle,proto3" json:"idle,omitempty"`
+	// suspended is true when a process that the guard started is stopped by a signal.
+	Suspended     bool `protobuf:"varint,7,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DatabaseHealth) Reset() {
+	*x = DatabaseHealth{}
+	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DatabaseHealth) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DatabaseHealth) ProtoMessage() {}
+
+func (x *DatabaseHealth) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DatabaseHealth.ProtoReflect.Descriptor instead.
+func (*DatabaseHealth) Descriptor() ([]byte, []int) {
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *DatabaseHealth) GetFailedStarts() int32 {
+	if x != nil {
+		return x.FailedStarts
+	}
+	return 0
+}
+
+func (x *DatabaseHealth) GetStartError() string {
+	if x != nil {
+		return x.StartError
+	}
+	return ""
+}
+
+func (x *DatabaseHealth) GetCrashes() int32 {
+	if x != nil {
+		return x.Crashes
+	}
+	return 0
+}
+
+func (x *DatabaseHealth) GetStorageError() string {
+	if x != nil {
+		return x.StorageError
+	}
+	return ""
+}
+
+func (x *DatabaseHealth) GetStorageStalled() bool {
+	if x != nil {
+		return x.StorageStalled
+	}
+	return false
+}
+
+func (x *DatabaseHealth) GetIdle() bool {
+	if x != nil {
+		return x.Idle
+	}
+	return false
+}
+
+func (x *DatabaseHealth) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
+	}
+	return false
+}
+
 type WorkProgress struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	DoneBytes int64                  `protobuf:"varint,1,opt,name=done_bytes,json=doneBytes,proto3" json:"done_bytes,omitempty"`
@@ -881,7 +991,7 @@ type WorkProgress struct {
 
 func (x *WorkProgress) Reset() {
 	*x = WorkProgress{}
-	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	mi := &file_agent_v1_guard_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -893,7 +1003,7 @@ func (x *WorkProgress) String() string {
 func (*WorkProgress) ProtoMessage() {}
 
 func (x *WorkProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[7]
+	mi := &file_agent_v1_guard_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -906,7 +1016,7 @@ func (x *WorkProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkProgress.ProtoReflect.Descriptor instead.
 func (*WorkProgress) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{7}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WorkProgress) GetDoneBytes() int64 {
@@ -940,7 +1050,7 @@ type SettingFacts struct {
 
 func (x *SettingFacts) Reset() {
 	*x = SettingFacts{}
-	mi := &file_agent_v1_guard_proto_msgTypes[8]
+	mi := &file_agent_v1_guard_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -952,7 +1062,7 @@ func (x *SettingFacts) String() string {
 func (*SettingFacts) ProtoMessage() {}
 
 func (x *SettingFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[8]
+	mi := &file_agent_v1_guard_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -965,7 +1075,7 @@ func (x *SettingFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingFacts.ProtoReflect.Descriptor instead.
 func (*SettingFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{8}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SettingFacts) GetOptions() map[string]string {
@@ -1018,7 +1128,7 @@ type CommitFacts struct {
 
 func (x *CommitFacts) Reset() {
 	*x = CommitFacts{}
-	mi := &file_agent_v1_guard_proto_msgTypes[9]
+	mi := &file_agent_v1_guard_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1030,7 +1140,7 @@ func (x *CommitFacts) String() string {
 func (*CommitFacts) ProtoMessage() {}
 
 func (x *CommitFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[9]
+	mi := &file_agent_v1_guard_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1043,7 +1153,7 @@ func (x *CommitFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitFacts.ProtoReflect.Descriptor instead.
 func (*CommitFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{9}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CommitFacts) GetEpoch() int64 {
@@ -1094,7 +1204,7 @@ type KnownSyncSet struct {
 
 func (x *KnownSyncSet) Reset() {
 	*x = KnownSyncSet{}
-	mi := &file_agent_v1_guard_proto_msgTypes[10]
+	mi := &file_agent_v1_guard_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1106,7 +1216,7 @@ func (x *KnownSyncSet) String() string {
 func (*KnownSyncSet) ProtoMessage() {}
 
 func (x *KnownSyncSet) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[10]
+	mi := &file_agent_v1_guard_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1119,7 +1229,7 @@ func (x *KnownSyncSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownSyncSet.ProtoReflect.Descriptor instead.
 func (*KnownSyncSet) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{10}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *KnownSyncSet) GetEpoch() int64 {
@@ -1186,7 +1296,7 @@ type GuardCommand struct {
 
 func (x *GuardCommand) Reset() {
 	*x = GuardCommand{}
-	mi := &file_agent_v1_guard_proto_msgTypes[11]
+	mi := &file_agent_v1_guard_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1198,7 +1308,7 @@ func (x *GuardCommand) String() string {
 func (*GuardCommand) ProtoMessage() {}
 
 func (x *GuardCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[11]
+	mi := &file_agent_v1_guard_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1211,7 +1321,7 @@ func (x *GuardCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GuardCommand.ProtoReflect.Descriptor instead.
 func (*GuardCommand) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{11}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GuardCommand) GetId() string {
@@ -1453,7 +1563,7 @@ type StartPrimary struct {
 
 func (x *StartPrimary) Reset() {
 	*x = StartPrimary{}
-	mi := &file_agent_v1_guard_proto_msgTypes[12]
+	mi := &file_agent_v1_guard_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1465,7 +1575,7 @@ func (x *StartPrimary) String() string {
 func (*StartPrimary) ProtoMessage() {}
 
 func (x *StartPrimary) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[12]
+	mi := &file_agent_v1_guard_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1478,7 +1588,7 @@ func (x *StartPrimary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrimary.ProtoReflect.Descriptor instead.
 func (*StartPrimary) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{12}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StartPrimary) GetForm() bool {
@@ -1508,7 +1618,7 @@ type StartReplica struct {
 
 func (x *StartReplica) Reset() {
 	*x = StartReplica{}
-	mi := &file_agent_v1_guard_proto_msgTypes[13]
+	mi := &file_agent_v1_guard_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1520,7 +1630,7 @@ func (x *StartReplica) String() string {
 func (*StartReplica) ProtoMessage() {}
 
 func (x *StartReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[13]
+	mi := &file_agent_v1_guard_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1533,7 +1643,7 @@ func (x *StartReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartReplica.ProtoReflect.Descriptor instead.
 func (*StartReplica) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{13}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *StartReplica) GetSettings() *DatabaseSettings {
@@ -1567,7 +1677,7 @@ type PromoteReplica struct {
 
 func (x *PromoteReplica) Reset() {
 	*x = PromoteReplica{}
-	mi := &file_agent_v1_guard_proto_msgTypes[14]
+	mi := &file_agent_v1_guard_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1579,7 +1689,7 @@ func (x *PromoteReplica) String() string {
 func (*PromoteReplica) ProtoMessage() {}
 
 func (x *PromoteReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[14]
+	mi := &file_agent_v1_guard_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1592,7 +1702,7 @@ func (x *PromoteReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteReplica.ProtoReflect.Descriptor instead.
 func (*PromoteReplica) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{14}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PromoteReplica) GetSettings() *DatabaseSettings {
@@ -1612,7 +1722,7 @@ type FenceDatabase struct {
 
 func (x *FenceDatabase) Reset() {
 	*x = FenceDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[15]
+	mi := &file_agent_v1_guard_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1624,7 +1734,7 @@ func (x *FenceDatabase) String() string {
 func (*FenceDatabase) ProtoMessage() {}
 
 func (x *FenceDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[15]
+	mi := &file_agent_v1_guard_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1637,7 +1747,7 @@ func (x *FenceDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceDatabase.ProtoReflect.Descriptor instead.
 func (*FenceDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{15}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{16}
 }
 
 // StopDatabase stops in order: what was acknowledged has reached the standbys
@@ -1650,7 +1760,7 @@ type StopDatabase struct {
 
 func (x *StopDatabase) Reset() {
 	*x = StopDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[16]
+	mi := &file_agent_v1_guard_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1662,7 +1772,7 @@ func (x *StopDatabase) String() string {
 func (*StopDatabase) ProtoMessage() {}
 
 func (x *StopDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[16]
+	mi := &file_agent_v1_guard_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1675,7 +1785,7 @@ func (x *StopDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopDatabase.ProtoReflect.Descriptor instead.
 func (*StopDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{16}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{17}
 }
 
 // CloseDatabase stops the primary of the command's epoch in order and remembers
@@ -1690,7 +1800,7 @@ type CloseDatabase struct {
 
 func (x *CloseDatabase) Reset() {
 	*x = CloseDatabase{}
-	mi := &file_agent_v1_guard_proto_msgTypes[17]
+	mi := &file_agent_v1_guard_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1702,7 +1812,7 @@ func (x *CloseDatabase) String() string {
 func (*CloseDatabase) ProtoMessage() {}
 
 func (x *CloseDatabase) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[17]
+	mi := &file_agent_v1_guard_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1715,7 +1825,7 @@ func (x *CloseDatabase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseDatabase.ProtoReflect.Descriptor instead.
 func (*CloseDatabase) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{17}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{18}
 }
 
 // MeasureDivergence compares the stopped copy with a source. It changes nothing.
@@ -1728,7 +1838,7 @@ type MeasureDivergence struct {
 
 func (x *MeasureDivergence) Reset() {
 	*x = MeasureDivergence{}
-	mi := &file_agent_v1_guard_proto_msgTypes[18]
+	mi := &file_agent_v1_guard_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1740,7 +1850,7 @@ func (x *MeasureDivergence) String() string {
 func (*MeasureDivergence) ProtoMessage() {}
 
 func (x *MeasureDivergence) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[18]
+	mi := &file_agent_v1_guard_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1753,7 +1863,7 @@ func (x *MeasureDivergence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeasureDivergence.ProtoReflect.Descriptor instead.
 func (*MeasureDivergence) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{18}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *MeasureDivergence) GetSource() *SourceFacts {
@@ -1774,7 +1884,7 @@ type RewindCopy struct {
 
 func (x *RewindCopy) Reset() {
 	*x = RewindCopy{}
-	mi := &file_agent_v1_guard_proto_msgTypes[19]
+	mi := &file_agent_v1_guard_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1786,7 +1896,7 @@ func (x *RewindCopy) String() string {
 func (*RewindCopy) ProtoMessage() {}
 
 func (x *RewindCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[19]
+	mi := &file_agent_v1_guard_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1799,7 +1909,7 @@ func (x *RewindCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewindCopy.ProtoReflect.Descriptor instead.
 func (*RewindCopy) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{19}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RewindCopy) GetSource() *SourceFacts {
@@ -1821,7 +1931,7 @@ type FreshCopy struct {
 
 func (x *FreshCopy) Reset() {
 	*x = FreshCopy{}
-	mi := &file_agent_v1_guard_proto_msgTypes[20]
+	mi := &file_agent_v1_guard_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1833,7 +1943,7 @@ func (x *FreshCopy) String() string {
 func (*FreshCopy) ProtoMessage() {}
 
 func (x *FreshCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[20]
+	mi := &file_agent_v1_guard_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1846,7 +1956,7 @@ func (x *FreshCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreshCopy.ProtoReflect.Descriptor instead.
 func (*FreshCopy) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{20}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FreshCopy) GetSource() *SourceFacts {
@@ -1880,7 +1990,7 @@ type WaitFor struct {
 
 func (x *WaitFor) Reset() {
 	*x = WaitFor{}
-	mi := &file_agent_v1_guard_proto_msgTypes[21]
+	mi := &file_agent_v1_guard_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1892,7 +2002,7 @@ func (x *WaitFor) String() string {
 func (*WaitFor) ProtoMessage() {}
 
 func (x *WaitFor) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[21]
+	mi := &file_agent_v1_guard_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1905,7 +2015,7 @@ func (x *WaitFor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitFor.ProtoReflect.Descriptor instead.
 func (*WaitFor) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{21}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *WaitFor) GetStandbys() []string {
@@ -1939,7 +2049,7 @@ type SetOptions struct {
 
 func (x *SetOptions) Reset() {
 	*x = SetOptions{}
-	mi := &file_agent_v1_guard_proto_msgTypes[22]
+	mi := &file_agent_v1_guard_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1951,7 +2061,7 @@ func (x *SetOptions) String() string {
 func (*SetOptions) ProtoMessage() {}
 
 func (x *SetOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[22]
+	mi := &file_agent_v1_guard_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1964,7 +2074,7 @@ func (x *SetOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetOptions.ProtoReflect.Descriptor instead.
 func (*SetOptions) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{22}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SetOptions) GetOptions() map[string]string {
@@ -2001,7 +2111,7 @@ type SourceFacts struct {
 
 func (x *SourceFacts) Reset() {
 	*x = SourceFacts{}
-	mi := &file_agent_v1_guard_proto_msgTypes[23]
+	mi := &file_agent_v1_guard_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2013,7 +2123,7 @@ func (x *SourceFacts) String() string {
 func (*SourceFacts) ProtoMessage() {}
 
 func (x *SourceFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[23]
+	mi := &file_agent_v1_guard_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2026,7 +2136,7 @@ func (x *SourceFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceFacts.ProtoReflect.Descriptor instead.
 func (*SourceFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{23}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SourceFacts) GetAddress() string {
@@ -2110,7 +2220,7 @@ type TimelineEnd struct {
 
 func (x *TimelineEnd) Reset() {
 	*x = TimelineEnd{}
-	mi := &file_agent_v1_guard_proto_msgTypes[24]
+	mi := &file_agent_v1_guard_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2122,7 +2232,7 @@ func (x *TimelineEnd) String() string {
 func (*TimelineEnd) ProtoMessage() {}
 
 func (x *TimelineEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[24]
+	mi := &file_agent_v1_guard_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2135,7 +2245,7 @@ func (x *TimelineEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TimelineEnd.ProtoReflect.Descriptor instead.
 func (*TimelineEnd) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{24}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TimelineEnd) GetTimeline() int64 {
@@ -2168,7 +2278,7 @@ type DatabaseSettings struct {
 
 func (x *DatabaseSettings) Reset() {
 	*x = DatabaseSettings{}
-	mi := &file_agent_v1_guard_proto_msgTypes[25]
+	mi := &file_agent_v1_guard_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2180,7 +2290,7 @@ func (x *DatabaseSettings) String() string {
 func (*DatabaseSettings) ProtoMessage() {}
 
 func (x *DatabaseSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[25]
+	mi := &file_agent_v1_guard_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2193,7 +2303,7 @@ func (x *DatabaseSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatabaseSettings.ProtoReflect.Descriptor instead.
 func (*DatabaseSettings) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{25}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DatabaseSettings) GetCluster() string {
@@ -2238,7 +2348,7 @@ type GuardResult struct {
 
 func (x *GuardResult) Reset() {
 	*x = GuardResult{}
-	mi := &file_agent_v1_guard_proto_msgTypes[26]
+	mi := &file_agent_v1_guard_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2250,7 +2360,7 @@ func (x *GuardResult) String() string {
 func (*GuardResult) ProtoMessage() {}
 
 func (x *GuardResult) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[26]
+	mi := &file_agent_v1_guard_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2263,7 +2373,7 @@ func (x *GuardResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GuardResult.ProtoReflect.Descriptor instead.
 func (*GuardResult) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{26}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *GuardResult) GetId() string {
@@ -2340,7 +2450,7 @@ type Divergence struct {
 
 func (x *Divergence) Reset() {
 	*x = Divergence{}
-	mi := &file_agent_v1_guard_proto_msgTypes[27]
+	mi := &file_agent_v1_guard_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2352,7 +2462,7 @@ func (x *Divergence) String() string {
 func (*Divergence) ProtoMessage() {}
 
 func (x *Divergence) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_guard_proto_msgTypes[27]
+	mi := &file_agent_v1_guard_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2365,7 +2475,7 @@ func (x *Divergence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Divergence.ProtoReflect.Descriptor instead.
 func (*Divergence) Descriptor() ([]byte, []int) {
-	return file_agent_v1_guard_proto_rawDescGZIP(), []int{27}
+	return file_agent_v1_guard_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Divergence) GetMeasured() bool {
@@ -2495,7 +2605,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x10remaining_millis\x18\x02 \x01(\x03R\x0fremainingMillis\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
-	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\"\xb2\b\n" +
+	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\"\xeb\b\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -2530,10 +2640,20 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\acopy_id\x18( \x01(\tR\x06copyId\x12\x1d\n" +
 	"\n" +
 	"can_verify\x18) \x01(\bR\tcanVerify\x12\x1c\n" +
-	"\tverifying\x18* \x01(\bR\tverifying\x1a:\n" +
+	"\tverifying\x18* \x01(\bR\tverifying\x127\n" +
+	"\x06health\x18+ \x01(\v2\x1f.tripod.agent.v1.DatabaseHealthR\x06health\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"N\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf0\x01\n" +
+	"\x0eDatabaseHealth\x12#\n" +
+	"\rfailed_starts\x18\x01 \x01(\x05R\ffailedStarts\x12\x1f\n" +
+	"\vstart_error\x18\x02 \x01(\tR\n" +
+	"startError\x12\x18\n" +
+	"\acrashes\x18\x03 \x01(\x05R\acrashes\x12#\n" +
+	"\rstorage_error\x18\x04 \x01(\tR\fstorageError\x12'\n" +
+	"\x0fstorage_stalled\x18\x05 \x01(\bR\x0estorageStalled\x12\x12\n" +
+	"\x04idle\x18\x06 \x01(\bR\x04idle\x12\x1c\n" +
+	"\tsuspended\x18\a \x01(\bR\tsuspended\"N\n" +
 	"\fWorkProgress\x12\x1d\n" +
 	"\n" +
 	"done_bytes\x18\x01 \x01(\x03R\tdoneBytes\x12\x1f\n" +
@@ -2688,7 +2808,7 @@ func file_agent_v1_guard_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_guard_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_agent_v1_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_agent_v1_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_agent_v1_guard_proto_goTypes = []any{
 	(DatabaseMode)(0),         // 0: tripod.agent.v1.DatabaseMode
 	(*GuardMessage)(nil),      // 1: tripod.agent.v1.GuardMessage
@@ -2698,91 +2818,93 @@ var file_agent_v1_guard_proto_goTypes = []any{
 	(*ProofRequest)(nil),      // 5: tripod.agent.v1.ProofRequest
 	(*Proof)(nil),             // 6: tripod.agent.v1.Proof
 	(*GuardStatus)(nil),       // 7: tripod.agent.v1.GuardStatus
-	(*WorkProgress)(nil),      // 8: tripod.agent.v1.WorkProgress
-	(*SettingFacts)(nil),      // 9: tripod.agent.v1.SettingFacts
-	(*CommitFacts)(nil),       // 10: tripod.agent.v1.CommitFacts
-	(*KnownSyncSet)(nil),      // 11: tripod.agent.v1.KnownSyncSet
-	(*GuardCommand)(nil),      // 12: tripod.agent.v1.GuardCommand
-	(*StartPrimary)(nil),      // 13: tripod.agent.v1.StartPrimary
-	(*StartReplica)(nil),      // 14: tripod.agent.v1.StartReplica
-	(*PromoteReplica)(nil),    // 15: tripod.agent.v1.PromoteReplica
-	(*FenceDatabase)(nil),     // 16: tripod.agent.v1.FenceDatabase
-	(*StopDatabase)(nil),      // 17: tripod.agent.v1.StopDatabase
-	(*CloseDatabase)(nil),     // 18: tripod.agent.v1.CloseDatabase
-	(*MeasureDivergence)(nil), // 19: tripod.agent.v1.MeasureDivergence
-	(*RewindCopy)(nil),        // 20: tripod.agent.v1.RewindCopy
-	(*FreshCopy)(nil),         // 21: tripod.agent.v1.FreshCopy
-	(*WaitFor)(nil),           // 22: tripod.agent.v1.WaitFor
-	(*SetOptions)(nil),        // 23: tripod.agent.v1.SetOptions
-	(*SourceFacts)(nil),       // 24: tripod.agent.v1.SourceFacts
-	(*TimelineEnd)(nil),       // 25: tripod.agent.v1.TimelineEnd
-	(*DatabaseSettings)(nil),  // 26: tripod.agent.v1.DatabaseSettings
-	(*GuardResult)(nil),       // 27: tripod.agent.v1.GuardResult
-	(*Divergence)(nil),        // 28: tripod.agent.v1.Divergence
-	nil,                       // 29: tripod.agent.v1.GuardStatus.OriginsEntry
-	nil,                       // 30: tripod.agent.v1.SettingFacts.OptionsEntry
-	nil,                       // 31: tripod.agent.v1.StartReplica.OriginsEntry
-	nil,                       // 32: tripod.agent.v1.SetOptions.OptionsEntry
-	nil,                       // 33: tripod.agent.v1.SourceFacts.OriginsEntry
-	nil,                       // 34: tripod.agent.v1.DatabaseSettings.OptionsEntry
-	(*RoleGrant)(nil),         // 35: tripod.agent.v1.RoleGrant
-	(Protection)(0),           // 36: tripod.agent.v1.Protection
-	(*VerifyRequest)(nil),     // 37: tripod.agent.v1.VerifyRequest
-	(Outcome)(0),              // 38: tripod.agent.v1.Outcome
-	(*VerifyResponse)(nil),    // 39: tripod.agent.v1.VerifyResponse
+	(*DatabaseHealth)(nil),    // 8: tripod.agent.v1.DatabaseHealth
+	(*WorkProgress)(nil),      // 9: tripod.agent.v1.WorkProgress
+	(*SettingFacts)(nil),      // 10: tripod.agent.v1.SettingFacts
+	(*CommitFacts)(nil),       // 11: tripod.agent.v1.CommitFacts
+	(*KnownSyncSet)(nil),      // 12: tripod.agent.v1.KnownSyncSet
+	(*GuardCommand)(nil),      // 13: tripod.agent.v1.GuardCommand
+	(*StartPrimary)(nil),      // 14: tripod.agent.v1.StartPrimary
+	(*StartReplica)(nil),      // 15: tripod.agent.v1.StartReplica
+	(*PromoteReplica)(nil),    // 16: tripod.agent.v1.PromoteReplica
+	(*FenceDatabase)(nil),     // 17: tripod.agent.v1.FenceDatabase
+	(*StopDatabase)(nil),      // 18: tripod.agent.v1.StopDatabase
+	(*CloseDatabase)(nil),     // 19: tripod.agent.v1.CloseDatabase
+	(*MeasureDivergence)(nil), // 20: tripod.agent.v1.MeasureDivergence
+	(*RewindCopy)(nil),        // 21: tripod.agent.v1.RewindCopy
+	(*FreshCopy)(nil),         // 22: tripod.agent.v1.FreshCopy
+	(*WaitFor)(nil),           // 23: tripod.agent.v1.WaitFor
+	(*SetOptions)(nil),        // 24: tripod.agent.v1.SetOptions
+	(*SourceFacts)(nil),       // 25: tripod.agent.v1.SourceFacts
+	(*TimelineEnd)(nil),       // 26: tripod.agent.v1.TimelineEnd
+	(*DatabaseSettings)(nil),  // 27: tripod.agent.v1.DatabaseSettings
+	(*GuardResult)(nil),       // 28: tripod.agent.v1.GuardResult
+	(*Divergence)(nil),        // 29: tripod.agent.v1.Divergence
+	nil,                       // 30: tripod.agent.v1.GuardStatus.OriginsEntry
+	nil,                       // 31: tripod.agent.v1.SettingFacts.OptionsEntry
+	nil,                       // 32: tripod.agent.v1.StartReplica.OriginsEntry
+	nil,                       // 33: tripod.agent.v1.SetOptions.OptionsEntry
+	nil,                       // 34: tripod.agent.v1.SourceFacts.OriginsEntry
+	nil,                       // 35: tripod.agent.v1.DatabaseSettings.OptionsEntry
+	(*RoleGrant)(nil),         // 36: tripod.agent.v1.RoleGrant
+	(Protection)(0),           // 37: tripod.agent.v1.Protection
+	(*VerifyRequest)(nil),     // 38: tripod.agent.v1.VerifyRequest
+	(Outcome)(0),              // 39: tripod.agent.v1.Outcome
+	(*VerifyResponse)(nil),    // 40: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_guard_proto_depIdxs = []int32{
 	3,  // 0: tripod.agent.v1.GuardMessage.hello:type_name -> tripod.agent.v1.GuardHello
 	5,  // 1: tripod.agent.v1.GuardMessage.ask:type_name -> tripod.agent.v1.ProofRequest
 	7,  // 2: tripod.agent.v1.GuardMessage.status:type_name -> tripod.agent.v1.GuardStatus
-	27, // 3: tripod.agent.v1.GuardMessage.result:type_name -> tripod.agent.v1.GuardResult
+	28, // 3: tripod.agent.v1.GuardMessage.result:type_name -> tripod.agent.v1.GuardResult
 	4,  // 4: tripod.agent.v1.GuardOrder.welcome:type_name -> tripod.agent.v1.GuardWelcome
 	6,  // 5: tripod.agent.v1.GuardOrder.proof:type_name -> tripod.agent.v1.Proof
-	12, // 6: tripod.agent.v1.GuardOrder.command:type_name -> tripod.agent.v1.GuardCommand
+	13, // 6: tripod.agent.v1.GuardOrder.command:type_name -> tripod.agent.v1.GuardCommand
 	7,  // 7: tripod.agent.v1.GuardHello.status:type_name -> tripod.agent.v1.GuardStatus
-	35, // 8: tripod.agent.v1.Proof.role:type_name -> tripod.agent.v1.RoleGrant
+	36, // 8: tripod.agent.v1.Proof.role:type_name -> tripod.agent.v1.RoleGrant
 	0,  // 9: tripod.agent.v1.GuardStatus.mode:type_name -> tripod.agent.v1.DatabaseMode
-	11, // 10: tripod.agent.v1.GuardStatus.known:type_name -> tripod.agent.v1.KnownSyncSet
-	29, // 11: tripod.agent.v1.GuardStatus.origins:type_name -> tripod.agent.v1.GuardStatus.OriginsEntry
-	10, // 12: tripod.agent.v1.GuardStatus.commits:type_name -> tripod.agent.v1.CommitFacts
-	8,  // 13: tripod.agent.v1.GuardStatus.progress:type_name -> tripod.agent.v1.WorkProgress
-	9,  // 14: tripod.agent.v1.GuardStatus.settings:type_name -> tripod.agent.v1.SettingFacts
-	30, // 15: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
-	36, // 16: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
-	13, // 17: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
-	14, // 18: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
-	15, // 19: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
-	16, // 20: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
-	17, // 21: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
-	19, // 22: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
-	20, // 23: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
-	21, // 24: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
-	22, // 25: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
-	18, // 26: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
-	23, // 27: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
-	37, // 28: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
-	26, // 29: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	26, // 30: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	31, // 31: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
-	26, // 32: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	24, // 33: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
-	24, // 34: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	24, // 35: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	32, // 36: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
-	25, // 37: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
-	33, // 38: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
-	34, // 39: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
-	38, // 40: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
-	7,  // 41: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
-	28, // 42: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
-	39, // 43: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	1,  // 44: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
-	2,  // 45: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
-	45, // [45:46] is the sub-list for method output_type
-	44, // [44:45] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	12, // 10: tripod.agent.v1.GuardStatus.known:type_name -> tripod.agent.v1.KnownSyncSet
+	30, // 11: tripod.agent.v1.GuardStatus.origins:type_name -> tripod.agent.v1.GuardStatus.OriginsEntry
+	11, // 12: tripod.agent.v1.GuardStatus.commits:type_name -> tripod.agent.v1.CommitFacts
+	9,  // 13: tripod.agent.v1.GuardStatus.progress:type_name -> tripod.agent.v1.WorkProgress
+	10, // 14: tripod.agent.v1.GuardStatus.settings:type_name -> tripod.agent.v1.SettingFacts
+	8,  // 15: tripod.agent.v1.GuardStatus.health:type_name -> tripod.agent.v1.DatabaseHealth
+	31, // 16: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
+	37, // 17: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
+	14, // 18: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
+	15, // 19: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
+	16, // 20: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
+	17, // 21: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
+	18, // 22: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
+	20, // 23: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
+	21, // 24: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
+	22, // 25: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
+	23, // 26: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
+	19, // 27: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
+	24, // 28: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
+	38, // 29: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
+	27, // 30: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	27, // 31: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	32, // 32: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
+	27, // 33: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	25, // 34: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
+	25, // 35: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	25, // 36: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	33, // 37: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
+	26, // 38: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
+	34, // 39: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
+	35, // 40: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
+	39, // 41: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
+	7,  // 42: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
+	29, // 43: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
+	40, // 44: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	1,  // 45: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
+	2,  // 46: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
+	46, // [46:47] is the sub-list for method output_type
+	45, // [45:46] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_guard_proto_init() }
@@ -2803,7 +2925,7 @@ func file_agent_v1_guard_proto_init() {
 		(*GuardOrder_Proof)(nil),
 		(*GuardOrder_Command)(nil),
 	}
-	file_agent_v1_guard_proto_msgTypes[11].OneofWrappers = []any{
+	file_agent_v1_guard_proto_msgTypes[12].OneofWrappers = []any{
 		(*GuardCommand_StartPrimary)(nil),
 		(*GuardCommand_StartReplica)(nil),
 		(*GuardCommand_Promote)(nil),
@@ -2823,7 +2945,7 @@ func file_agent_v1_guard_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_guard_proto_rawDesc), len(file_agent_v1_guard_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   34,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1839,7 +1839,13 @@ type DatasetObservation struct {
 	// surely holds everything that was acknowledged until this long before the observation.
 	BehindMillis map[string]int64 `protobuf:"bytes,40,rep,name=behind_millis,json=behindMillis,proto3" json:"behind_millis,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// copy_id changes whenever the copy is cloned from its primary; see GuardStatus.copy_id.
-	CopyId        string `protobuf:"bytes,41,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
+	CopyId string `protobuf:"bytes,41,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
+	// fault is set while the database does not work. An older agent sends none.
+	Fault *CopyFault `protobuf:"bytes,50,opt,name=fault,proto3" json:"fault,omitempty"`
+	// crashes counts how often this primary has ended by itself within the last minute.
+	Crashes int32 `protobuf:"varint,51,opt,name=crashes,proto3" json:"crashes,omitempty"`
+	// guard_silent is true when the guard's last report is too old to say whether it still enforces.
+	GuardSilent   bool `protobuf:"varint,52,opt,name=guard_silent,json=guardSilent,proto3" json:"guard_silent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2091,6 +2097,98 @@ func (x *DatasetObservation) GetCopyId() string {
 	return ""
 }
 
+func (x *DatasetObservation) GetFault() *CopyFault {
+	if x != nil {
+		return x.Fault
+	}
+	return nil
+}
+
+func (x *DatasetObservation) GetCrashes() int32 {
+	if x != nil {
+		return x.Crashes
+	}
+	return 0
+}
+
+func (x *DatasetObservation) GetGuardSilent() bool {
+	if x != nil {
+		return x.GuardSilent
+	}
+	return false
+}
+
+// CopyFault says why a database does not work.
+type CopyFault struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// reason is a FaultReason of the hub's API.
+	Reason  string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// millis is how long the agent has seen a fault without a break, at the grant's epoch.
+	Millis        int64 `protobuf:"varint,3,opt,name=millis,proto3" json:"millis,omitempty"`
+	Epoch         int64 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyFault) Reset() {
+	*x = CopyFault{}
+	mi := &file_agent_v1_session_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyFault) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyFault) ProtoMessage() {}
+
+func (x *CopyFault) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyFault.ProtoReflect.Descriptor instead.
+func (*CopyFault) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *CopyFault) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *CopyFault) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *CopyFault) GetMillis() int64 {
+	if x != nil {
+		return x.Millis
+	}
+	return 0
+}
+
+func (x *CopyFault) GetEpoch() int64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
 // CopyCheck is one question about a copy. Its text has no number that jitters.
 type CopyCheck struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2105,7 +2203,7 @@ type CopyCheck struct {
 
 func (x *CopyCheck) Reset() {
 	*x = CopyCheck{}
-	mi := &file_agent_v1_session_proto_msgTypes[17]
+	mi := &file_agent_v1_session_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2117,7 +2215,7 @@ func (x *CopyCheck) String() string {
 func (*CopyCheck) ProtoMessage() {}
 
 func (x *CopyCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[17]
+	mi := &file_agent_v1_session_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2130,7 +2228,7 @@ func (x *CopyCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyCheck.ProtoReflect.Descriptor instead.
 func (*CopyCheck) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{17}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CopyCheck) GetName() string {
@@ -2189,7 +2287,7 @@ type Directive struct {
 
 func (x *Directive) Reset() {
 	*x = Directive{}
-	mi := &file_agent_v1_session_proto_msgTypes[18]
+	mi := &file_agent_v1_session_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2201,7 +2299,7 @@ func (x *Directive) String() string {
 func (*Directive) ProtoMessage() {}
 
 func (x *Directive) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[18]
+	mi := &file_agent_v1_session_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2214,7 +2312,7 @@ func (x *Directive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Directive.ProtoReflect.Descriptor instead.
 func (*Directive) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{18}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Directive) GetId() string {
@@ -2343,7 +2441,7 @@ type DirectiveResult struct {
 
 func (x *DirectiveResult) Reset() {
 	*x = DirectiveResult{}
-	mi := &file_agent_v1_session_proto_msgTypes[19]
+	mi := &file_agent_v1_session_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2355,7 +2453,7 @@ func (x *DirectiveResult) String() string {
 func (*DirectiveResult) ProtoMessage() {}
 
 func (x *DirectiveResult) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[19]
+	mi := &file_agent_v1_session_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2368,7 +2466,7 @@ func (x *DirectiveResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DirectiveResult.ProtoReflect.Descriptor instead.
 func (*DirectiveResult) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{19}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DirectiveResult) GetId() string {
@@ -2455,7 +2553,7 @@ type DesiredState struct {
 
 func (x *DesiredState) Reset() {
 	*x = DesiredState{}
-	mi := &file_agent_v1_session_proto_msgTypes[20]
+	mi := &file_agent_v1_session_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2467,7 +2565,7 @@ func (x *DesiredState) String() string {
 func (*DesiredState) ProtoMessage() {}
 
 func (x *DesiredState) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[20]
+	mi := &file_agent_v1_session_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2480,7 +2578,7 @@ func (x *DesiredState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredState.ProtoReflect.Descriptor instead.
 func (*DesiredState) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{20}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DesiredState) GetIncarnation() uint64 {
@@ -2546,7 +2644,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_agent_v1_session_proto_msgTypes[21]
+	mi := &file_agent_v1_session_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2558,7 +2656,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[21]
+	mi := &file_agent_v1_session_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2571,7 +2669,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{21}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Follow) GetId() uint64 {
@@ -2606,7 +2704,7 @@ type DesiredChanges struct {
 
 func (x *DesiredChanges) Reset() {
 	*x = DesiredChanges{}
-	mi := &file_agent_v1_session_proto_msgTypes[22]
+	mi := &file_agent_v1_session_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2618,7 +2716,7 @@ func (x *DesiredChanges) String() string {
 func (*DesiredChanges) ProtoMessage() {}
 
 func (x *DesiredChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[22]
+	mi := &file_agent_v1_session_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2631,7 +2729,7 @@ func (x *DesiredChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredChanges.ProtoReflect.Descriptor instead.
 func (*DesiredChanges) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{22}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DesiredChanges) GetFollow() uint64 {
@@ -2682,7 +2780,7 @@ type ObjectOutcomes struct {
 
 func (x *ObjectOutcomes) Reset() {
 	*x = ObjectOutcomes{}
-	mi := &file_agent_v1_session_proto_msgTypes[23]
+	mi := &file_agent_v1_session_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2694,7 +2792,7 @@ func (x *ObjectOutcomes) String() string {
 func (*ObjectOutcomes) ProtoMessage() {}
 
 func (x *ObjectOutcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[23]
+	mi := &file_agent_v1_session_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2707,7 +2805,7 @@ func (x *ObjectOutcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectOutcomes.ProtoReflect.Descriptor instead.
 func (*ObjectOutcomes) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{23}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ObjectOutcomes) GetBegins() bool {
@@ -2744,7 +2842,7 @@ type ObjectOutcome struct {
 
 func (x *ObjectOutcome) Reset() {
 	*x = ObjectOutcome{}
-	mi := &file_agent_v1_session_proto_msgTypes[24]
+	mi := &file_agent_v1_session_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2756,7 +2854,7 @@ func (x *ObjectOutcome) String() string {
 func (*ObjectOutcome) ProtoMessage() {}
 
 func (x *ObjectOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[24]
+	mi := &file_agent_v1_session_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2769,7 +2867,7 @@ func (x *ObjectOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectOutcome.ProtoReflect.Descriptor instead.
 func (*ObjectOutcome) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{24}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ObjectOutcome) GetKey() *ObjectKey {
@@ -2812,7 +2910,7 @@ type DesiredLeft struct {
 
 func (x *DesiredLeft) Reset() {
 	*x = DesiredLeft{}
-	mi := &file_agent_v1_session_proto_msgTypes[25]
+	mi := &file_agent_v1_session_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2824,7 +2922,7 @@ func (x *DesiredLeft) String() string {
 func (*DesiredLeft) ProtoMessage() {}
 
 func (x *DesiredLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[25]
+	mi := &file_agent_v1_session_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2837,7 +2935,7 @@ func (x *DesiredLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredLeft.ProtoReflect.Descriptor instead.
 func (*DesiredLeft) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{25}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DesiredLeft) GetKey() *ObjectKey {
@@ -2873,7 +2971,7 @@ type ObjectKey struct {
 
 func (x *ObjectKey) Reset() {
 	*x = ObjectKey{}
-	mi := &file_agent_v1_session_proto_msgTypes[26]
+	mi := &file_agent_v1_session_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2885,7 +2983,7 @@ func (x *ObjectKey) String() string {
 func (*ObjectKey) ProtoMessage() {}
 
 func (x *ObjectKey) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[26]
+	mi := &file_agent_v1_session_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2898,7 +2996,7 @@ func (x *ObjectKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectKey.ProtoReflect.Descriptor instead.
 func (*ObjectKey) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{26}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ObjectKey) GetApiVersion() string {
@@ -2960,7 +3058,7 @@ type DesiredObject struct {
 
 func (x *DesiredObject) Reset() {
 	*x = DesiredObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[27]
+	mi := &file_agent_v1_session_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2972,7 +3070,7 @@ func (x *DesiredObject) String() string {
 func (*DesiredObject) ProtoMessage() {}
 
 func (x *DesiredObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[27]
+	mi := &file_agent_v1_session_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2985,7 +3083,7 @@ func (x *DesiredObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredObject.ProtoReflect.Descriptor instead.
 func (*DesiredObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{27}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DesiredObject) GetKey() *ObjectKey {
@@ -3082,7 +3180,7 @@ type Burial struct {
 
 func (x *Burial) Reset() {
 	*x = Burial{}
-	mi := &file_agent_v1_session_proto_msgTypes[28]
+	mi := &file_agent_v1_session_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3094,7 +3192,7 @@ func (x *Burial) String() string {
 func (*Burial) ProtoMessage() {}
 
 func (x *Burial) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[28]
+	mi := &file_agent_v1_session_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3107,7 +3205,7 @@ func (x *Burial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burial.ProtoReflect.Descriptor instead.
 func (*Burial) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{28}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Burial) GetTombstone() string {
@@ -3156,7 +3254,7 @@ type AppliedStatus struct {
 
 func (x *AppliedStatus) Reset() {
 	*x = AppliedStatus{}
-	mi := &file_agent_v1_session_proto_msgTypes[29]
+	mi := &file_agent_v1_session_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3168,7 +3266,7 @@ func (x *AppliedStatus) String() string {
 func (*AppliedStatus) ProtoMessage() {}
 
 func (x *AppliedStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[29]
+	mi := &file_agent_v1_session_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3181,7 +3279,7 @@ func (x *AppliedStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedStatus.ProtoReflect.Descriptor instead.
 func (*AppliedStatus) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{29}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AppliedStatus) GetObjects() []*AppliedObject {
@@ -3223,7 +3321,7 @@ type LeftObject struct {
 
 func (x *LeftObject) Reset() {
 	*x = LeftObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[30]
+	mi := &file_agent_v1_session_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3235,7 +3333,7 @@ func (x *LeftObject) String() string {
 func (*LeftObject) ProtoMessage() {}
 
 func (x *LeftObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[30]
+	mi := &file_agent_v1_session_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3248,7 +3346,7 @@ func (x *LeftObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftObject.ProtoReflect.Descriptor instead.
 func (*LeftObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{30}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LeftObject) GetKey() *ObjectKey {
@@ -3325,7 +3423,7 @@ type AppliedObject struct {
 
 func (x *AppliedObject) Reset() {
 	*x = AppliedObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[31]
+	mi := &file_agent_v1_session_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3337,7 +3435,7 @@ func (x *AppliedObject) String() string {
 func (*AppliedObject) ProtoMessage() {}
 
 func (x *AppliedObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[31]
+	mi := &file_agent_v1_session_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3350,7 +3448,7 @@ func (x *AppliedObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedObject.ProtoReflect.Descriptor instead.
 func (*AppliedObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{31}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AppliedObject) GetKey() *ObjectKey {
@@ -3484,7 +3582,7 @@ type ClusterFacts struct {
 
 func (x *ClusterFacts) Reset() {
 	*x = ClusterFacts{}
-	mi := &file_agent_v1_session_proto_msgTypes[32]
+	mi := &file_agent_v1_session_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3496,7 +3594,7 @@ func (x *ClusterFacts) String() string {
 func (*ClusterFacts) ProtoMessage() {}
 
 func (x *ClusterFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[32]
+	mi := &file_agent_v1_session_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3509,7 +3607,7 @@ func (x *ClusterFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterFacts.ProtoReflect.Descriptor instead.
 func (*ClusterFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{32}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ClusterFacts) GetVersion() string {
@@ -3609,7 +3707,7 @@ type AgentFacts struct {
 
 func (x *AgentFacts) Reset() {
 	*x = AgentFacts{}
-	mi := &file_agent_v1_session_proto_msgTypes[33]
+	mi := &file_agent_v1_session_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3621,7 +3719,7 @@ func (x *AgentFacts) String() string {
 func (*AgentFacts) ProtoMessage() {}
 
 func (x *AgentFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[33]
+	mi := &file_agent_v1_session_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3634,7 +3732,7 @@ func (x *AgentFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentFacts.ProtoReflect.Descriptor instead.
 func (*AgentFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{33}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AgentFacts) GetAddresses() []string {
@@ -3663,7 +3761,7 @@ type PeerProbe struct {
 
 func (x *PeerProbe) Reset() {
 	*x = PeerProbe{}
-	mi := &file_agent_v1_session_proto_msgTypes[34]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3675,7 +3773,7 @@ func (x *PeerProbe) String() string {
 func (*PeerProbe) ProtoMessage() {}
 
 func (x *PeerProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[34]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3688,7 +3786,7 @@ func (x *PeerProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerProbe.ProtoReflect.Descriptor instead.
 func (*PeerProbe) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{34}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PeerProbe) GetCluster() string {
@@ -3721,7 +3819,7 @@ type SyncedResource struct {
 
 func (x *SyncedResource) Reset() {
 	*x = SyncedResource{}
-	mi := &file_agent_v1_session_proto_msgTypes[35]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3733,7 +3831,7 @@ func (x *SyncedResource) String() string {
 func (*SyncedResource) ProtoMessage() {}
 
 func (x *SyncedResource) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[35]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3746,7 +3844,7 @@ func (x *SyncedResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncedResource.ProtoReflect.Descriptor instead.
 func (*SyncedResource) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{35}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SyncedResource) GetGroup() string {
@@ -3816,7 +3914,7 @@ type ViewSubscription struct {
 
 func (x *ViewSubscription) Reset() {
 	*x = ViewSubscription{}
-	mi := &file_agent_v1_session_proto_msgTypes[36]
+	mi := &file_agent_v1_session_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3828,7 +3926,7 @@ func (x *ViewSubscription) String() string {
 func (*ViewSubscription) ProtoMessage() {}
 
 func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[36]
+	mi := &file_agent_v1_session_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3841,7 +3939,7 @@ func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewSubscription.ProtoReflect.Descriptor instead.
 func (*ViewSubscription) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{36}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ViewSubscription) GetStart() bool {
@@ -3871,7 +3969,7 @@ type ViewDelta struct {
 
 func (x *ViewDelta) Reset() {
 	*x = ViewDelta{}
-	mi := &file_agent_v1_session_proto_msgTypes[37]
+	mi := &file_agent_v1_session_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3883,7 +3981,7 @@ func (x *ViewDelta) String() string {
 func (*ViewDelta) ProtoMessage() {}
 
 func (x *ViewDelta) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[37]
+	mi := &file_agent_v1_session_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3896,7 +3994,7 @@ func (x *ViewDelta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewDelta.ProtoReflect.Descriptor instead.
 func (*ViewDelta) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{37}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ViewDelta) GetResource() *SyncedResource {
@@ -3957,7 +4055,7 @@ type ViewObject struct {
 
 func (x *ViewObject) Reset() {
 	*x = ViewObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[38]
+	mi := &file_agent_v1_session_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3969,7 +4067,7 @@ func (x *ViewObject) String() string {
 func (*ViewObject) ProtoMessage() {}
 
 func (x *ViewObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[38]
+	mi := &file_agent_v1_session_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3982,7 +4080,7 @@ func (x *ViewObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewObject.ProtoReflect.Descriptor instead.
 func (*ViewObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{38}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ViewObject) GetObject() []byte {
@@ -4123,8 +4221,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xb7\n" +
-	"\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xa6\v\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.tripod.agent.v1.RoleR\x04role\x12\x14\n" +
@@ -4162,7 +4259,10 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\boutdated\x18\x1c \x01(\tR\boutdated\x12$\n" +
 	"\x0eknown_sync_set\x18\x1d \x03(\tR\fknownSyncSet\x12Z\n" +
 	"\rbehind_millis\x18( \x03(\v25.tripod.agent.v1.DatasetObservation.BehindMillisEntryR\fbehindMillis\x12\x17\n" +
-	"\acopy_id\x18) \x01(\tR\x06copyId\x1a=\n" +
+	"\acopy_id\x18) \x01(\tR\x06copyId\x120\n" +
+	"\x05fault\x182 \x01(\v2\x1a.tripod.agent.v1.CopyFaultR\x05fault\x12\x18\n" +
+	"\acrashes\x183 \x01(\x05R\acrashes\x12!\n" +
+	"\fguard_silent\x184 \x01(\bR\vguardSilent\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +
@@ -4172,7 +4272,12 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"_lag_bytesB\x0e\n" +
 	"\f_lag_secondsB\x10\n" +
-	"\x0e_replay_millis\"U\n" +
+	"\x0e_replay_millis\"k\n" +
+	"\tCopyFault\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
+	"\x06millis\x18\x03 \x01(\x03R\x06millis\x12\x14\n" +
+	"\x05epoch\x18\x04 \x01(\x03R\x05epoch\"U\n" +
 	"\tCopyCheck\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aproblem\x18\x02 \x01(\tR\aproblem\x12\x1a\n" +
@@ -4395,7 +4500,7 @@ func file_agent_v1_session_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_session_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_agent_v1_session_proto_goTypes = []any{
 	(Role)(0),                  // 0: tripod.agent.v1.Role
 	(Protection)(0),            // 1: tripod.agent.v1.Protection
@@ -4418,52 +4523,53 @@ var file_agent_v1_session_proto_goTypes = []any{
 	(*DatasetPeer)(nil),        // 18: tripod.agent.v1.DatasetPeer
 	(*Answers)(nil),            // 19: tripod.agent.v1.Answers
 	(*DatasetObservation)(nil), // 20: tripod.agent.v1.DatasetObservation
-	(*CopyCheck)(nil),          // 21: tripod.agent.v1.CopyCheck
-	(*Directive)(nil),          // 22: tripod.agent.v1.Directive
-	(*DirectiveResult)(nil),    // 23: tripod.agent.v1.DirectiveResult
-	(*DesiredState)(nil),       // 24: tripod.agent.v1.DesiredState
-	(*Follow)(nil),             // 25: tripod.agent.v1.Follow
-	(*DesiredChanges)(nil),     // 26: tripod.agent.v1.DesiredChanges
-	(*ObjectOutcomes)(nil),     // 27: tripod.agent.v1.ObjectOutcomes
-	(*ObjectOutcome)(nil),      // 28: tripod.agent.v1.ObjectOutcome
-	(*DesiredLeft)(nil),        // 29: tripod.agent.v1.DesiredLeft
-	(*ObjectKey)(nil),          // 30: tripod.agent.v1.ObjectKey
-	(*DesiredObject)(nil),      // 31: tripod.agent.v1.DesiredObject
-	(*Burial)(nil),             // 32: tripod.agent.v1.Burial
-	(*AppliedStatus)(nil),      // 33: tripod.agent.v1.AppliedStatus
-	(*LeftObject)(nil),         // 34: tripod.agent.v1.LeftObject
-	(*AppliedObject)(nil),      // 35: tripod.agent.v1.AppliedObject
-	(*ClusterFacts)(nil),       // 36: tripod.agent.v1.ClusterFacts
-	(*AgentFacts)(nil),         // 37: tripod.agent.v1.AgentFacts
-	(*PeerProbe)(nil),          // 38: tripod.agent.v1.PeerProbe
-	(*SyncedResource)(nil),     // 39: tripod.agent.v1.SyncedResource
-	(*ViewSubscription)(nil),   // 40: tripod.agent.v1.ViewSubscription
-	(*ViewDelta)(nil),          // 41: tripod.agent.v1.ViewDelta
-	(*ViewObject)(nil),         // 42: tripod.agent.v1.ViewObject
-	nil,                        // 43: tripod.agent.v1.RoleGrant.ParametersEntry
-	nil,                        // 44: tripod.agent.v1.DatasetObservation.SendMillisEntry
-	nil,                        // 45: tripod.agent.v1.DatasetObservation.BehindMillisEntry
-	nil,                        // 46: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	(*VerifyRequest)(nil),      // 47: tripod.agent.v1.VerifyRequest
-	(*VerifyResponse)(nil),     // 48: tripod.agent.v1.VerifyResponse
+	(*CopyFault)(nil),          // 21: tripod.agent.v1.CopyFault
+	(*CopyCheck)(nil),          // 22: tripod.agent.v1.CopyCheck
+	(*Directive)(nil),          // 23: tripod.agent.v1.Directive
+	(*DirectiveResult)(nil),    // 24: tripod.agent.v1.DirectiveResult
+	(*DesiredState)(nil),       // 25: tripod.agent.v1.DesiredState
+	(*Follow)(nil),             // 26: tripod.agent.v1.Follow
+	(*DesiredChanges)(nil),     // 27: tripod.agent.v1.DesiredChanges
+	(*ObjectOutcomes)(nil),     // 28: tripod.agent.v1.ObjectOutcomes
+	(*ObjectOutcome)(nil),      // 29: tripod.agent.v1.ObjectOutcome
+	(*DesiredLeft)(nil),        // 30: tripod.agent.v1.DesiredLeft
+	(*ObjectKey)(nil),          // 31: tripod.agent.v1.ObjectKey
+	(*DesiredObject)(nil),      // 32: tripod.agent.v1.DesiredObject
+	(*Burial)(nil),             // 33: tripod.agent.v1.Burial
+	(*AppliedStatus)(nil),      // 34: tripod.agent.v1.AppliedStatus
+	(*LeftObject)(nil),         // 35: tripod.agent.v1.LeftObject
+	(*AppliedObject)(nil),      // 36: tripod.agent.v1.AppliedObject
+	(*ClusterFacts)(nil),       // 37: tripod.agent.v1.ClusterFacts
+	(*AgentFacts)(nil),         // 38: tripod.agent.v1.AgentFacts
+	(*PeerProbe)(nil),          // 39: tripod.agent.v1.PeerProbe
+	(*SyncedResource)(nil),     // 40: tripod.agent.v1.SyncedResource
+	(*ViewSubscription)(nil),   // 41: tripod.agent.v1.ViewSubscription
+	(*ViewDelta)(nil),          // 42: tripod.agent.v1.ViewDelta
+	(*ViewObject)(nil),         // 43: tripod.agent.v1.ViewObject
+	nil,                        // 44: tripod.agent.v1.RoleGrant.ParametersEntry
+	nil,                        // 45: tripod.agent.v1.DatasetObservation.SendMillisEntry
+	nil,                        // 46: tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	nil,                        // 47: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	(*VerifyRequest)(nil),      // 48: tripod.agent.v1.VerifyRequest
+	(*VerifyResponse)(nil),     // 49: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_session_proto_depIdxs = []int32{
 	9,  // 0: tripod.agent.v1.AgentMessage.hello:type_name -> tripod.agent.v1.Hello
 	11, // 1: tripod.agent.v1.AgentMessage.heartbeat:type_name -> tripod.agent.v1.Heartbeat
-	41, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
-	33, // 3: tripod.agent.v1.AgentMessage.applied:type_name -> tripod.agent.v1.AppliedStatus
-	23, // 4: tripod.agent.v1.AgentMessage.result:type_name -> tripod.agent.v1.DirectiveResult
-	36, // 5: tripod.agent.v1.AgentMessage.facts:type_name -> tripod.agent.v1.ClusterFacts
-	25, // 6: tripod.agent.v1.AgentMessage.follow:type_name -> tripod.agent.v1.Follow
-	27, // 7: tripod.agent.v1.AgentMessage.outcomes:type_name -> tripod.agent.v1.ObjectOutcomes
+	42, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
+	34, // 3: tripod.agent.v1.AgentMessage.applied:type_name -> tripod.agent.v1.AppliedStatus
+	24, // 4: tripod.agent.v1.AgentMessage.result:type_name -> tripod.agent.v1.DirectiveResult
+	37, // 5: tripod.agent.v1.AgentMessage.facts:type_name -> tripod.agent.v1.ClusterFacts
+	26, // 6: tripod.agent.v1.AgentMessage.follow:type_name -> tripod.agent.v1.Follow
+	28, // 7: tripod.agent.v1.AgentMessage.outcomes:type_name -> tripod.agent.v1.ObjectOutcomes
 	10, // 8: tripod.agent.v1.HubMessage.welcome:type_name -> tripod.agent.v1.Welcome
 	14, // 9: tripod.agent.v1.HubMessage.grant:type_name -> tripod.agent.v1.Grant
-	24, // 10: tripod.agent.v1.HubMessage.desired:type_name -> tripod.agent.v1.DesiredState
-	22, // 11: tripod.agent.v1.HubMessage.directive:type_name -> tripod.agent.v1.Directive
-	40, // 12: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
+	25, // 10: tripod.agent.v1.HubMessage.desired:type_name -> tripod.agent.v1.DesiredState
+	23, // 11: tripod.agent.v1.HubMessage.directive:type_name -> tripod.agent.v1.Directive
+	41, // 12: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
 	7,  // 13: tripod.agent.v1.HubMessage.members:type_name -> tripod.agent.v1.HubMembers
 	6,  // 14: tripod.agent.v1.HubMessage.authorities:type_name -> tripod.agent.v1.HubAuthorities
-	26, // 15: tripod.agent.v1.HubMessage.changes:type_name -> tripod.agent.v1.DesiredChanges
+	27, // 15: tripod.agent.v1.HubMessage.changes:type_name -> tripod.agent.v1.DesiredChanges
 	8,  // 16: tripod.agent.v1.HubMembers.members:type_name -> tripod.agent.v1.HubMember
 	20, // 17: tripod.agent.v1.Heartbeat.datasets:type_name -> tripod.agent.v1.DatasetObservation
 	13, // 18: tripod.agent.v1.Heartbeat.authorities:type_name -> tripod.agent.v1.AuthorityProgress
@@ -4472,55 +4578,56 @@ var file_agent_v1_session_proto_depIdxs = []int32{
 	15, // 21: tripod.agent.v1.Grant.gone:type_name -> tripod.agent.v1.DatasetKey
 	15, // 22: tripod.agent.v1.RoleGrant.dataset:type_name -> tripod.agent.v1.DatasetKey
 	0,  // 23: tripod.agent.v1.RoleGrant.role:type_name -> tripod.agent.v1.Role
-	43, // 24: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
+	44, // 24: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
 	1,  // 25: tripod.agent.v1.RoleGrant.protection:type_name -> tripod.agent.v1.Protection
 	18, // 26: tripod.agent.v1.RoleGrant.peers:type_name -> tripod.agent.v1.DatasetPeer
 	17, // 27: tripod.agent.v1.RoleGrant.failsafe:type_name -> tripod.agent.v1.Failsafe
 	15, // 28: tripod.agent.v1.DatasetObservation.dataset:type_name -> tripod.agent.v1.DatasetKey
 	0,  // 29: tripod.agent.v1.DatasetObservation.role:type_name -> tripod.agent.v1.Role
 	19, // 30: tripod.agent.v1.DatasetObservation.answers:type_name -> tripod.agent.v1.Answers
-	21, // 31: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
-	44, // 32: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
-	45, // 33: tripod.agent.v1.DatasetObservation.behind_millis:type_name -> tripod.agent.v1.DatasetObservation.BehindMillisEntry
-	15, // 34: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
-	2,  // 35: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
-	16, // 36: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
-	47, // 37: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
-	3,  // 38: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
-	20, // 39: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
-	48, // 40: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	31, // 41: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
-	32, // 42: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
-	29, // 43: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
-	30, // 44: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
-	24, // 45: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
-	28, // 46: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
-	30, // 47: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
-	35, // 48: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
-	34, // 49: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
-	30, // 50: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
-	30, // 51: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
-	46, // 52: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	30, // 53: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
-	35, // 54: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
-	34, // 55: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
-	30, // 56: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
-	30, // 57: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
-	39, // 58: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
-	37, // 59: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
-	38, // 60: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
-	39, // 61: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
-	42, // 62: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
-	30, // 63: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
-	4,  // 64: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
-	4,  // 65: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
-	5,  // 66: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
-	5,  // 67: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
-	66, // [66:68] is the sub-list for method output_type
-	64, // [64:66] is the sub-list for method input_type
-	64, // [64:64] is the sub-list for extension type_name
-	64, // [64:64] is the sub-list for extension extendee
-	0,  // [0:64] is the sub-list for field type_name
+	22, // 31: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
+	45, // 32: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
+	46, // 33: tripod.agent.v1.DatasetObservation.behind_millis:type_name -> tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	21, // 34: tripod.agent.v1.DatasetObservation.fault:type_name -> tripod.agent.v1.CopyFault
+	15, // 35: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
+	2,  // 36: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
+	16, // 37: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
+	48, // 38: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
+	3,  // 39: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
+	20, // 40: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
+	49, // 41: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	32, // 42: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
+	33, // 43: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
+	30, // 44: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
+	31, // 45: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
+	25, // 46: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
+	29, // 47: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
+	31, // 48: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
+	36, // 49: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
+	35, // 50: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
+	31, // 51: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
+	31, // 52: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
+	47, // 53: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	31, // 54: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
+	36, // 55: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
+	35, // 56: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
+	31, // 57: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
+	31, // 58: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
+	40, // 59: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
+	38, // 60: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
+	39, // 61: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
+	40, // 62: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
+	43, // 63: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
+	31, // 64: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
+	4,  // 65: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
+	4,  // 66: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
+	5,  // 67: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
+	5,  // 68: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
+	67, // [67:69] is the sub-list for method output_type
+	65, // [65:67] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_session_proto_init() }
@@ -4556,7 +4663,7 @@ func file_agent_v1_session_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_session_proto_rawDesc), len(file_agent_v1_session_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   43,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -23,6 +23,7 @@ const readyLimit = 4 * time.Minute
 var containerPrograms = map[string]string{
 	"agent":    "tripod-agent",
 	"guard":    "tripod-guard",
+	"mariadb":  "mariadbd",
 	"postgres": "postgres",
 }
 

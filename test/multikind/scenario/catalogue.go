@@ -44,7 +44,7 @@ func InSlice(test string) bool {
 }
 
 func disasters() []Scenario {
-	return slices.Concat(losses(), operations(), runbooks(), backups(), databases(), adoption(), volumes(), standbys(), takeovers(), viewing(), monitoring(), mariadbs(), verifications(), console())
+	return slices.Concat(losses(), singleFailures(), operations(), runbooks(), backups(), databases(), adoption(), volumes(), standbys(), takeovers(), viewing(), monitoring(), mariadbs(), verifications(), console())
 }
 
 func losses() []Scenario {
@@ -57,7 +57,7 @@ func losses() []Scenario {
 			Proofs: []Proof{sometimes("TestS3OnlyAnAsynchronousCopyLeft")}},
 		{ID: "S4", Disaster: "one-way partition: the hub's leader cannot reach a cluster", Passes: "nothing happens",
 			Proofs: []Proof{always("TestS4OneWayPartition")}},
-		{ID: "S5", Disaster: "link cut between the two sync centers, both reach the third", Passes: "no role change; ZeroLoss acknowledges nothing meanwhile; MaxAvailability commits a smaller sync set once",
+		{ID: "S5", Disaster: "link cut between the two sync centers, both reach the third", Passes: "no role change; ZeroLoss without a stand-in acknowledges nothing meanwhile; MaxAvailability commits a smaller sync set once",
 			Proofs: []Proof{sometimes("TestS5TheLinkBetweenTheSyncCentersIsCut")}},
 		{ID: "S6", Disaster: "every shape of a three-center partition", Passes: "one writer at most, nothing lost; only a majority that lost the primary moves it",
 			Proofs: []Proof{sometimes("TestS6EveryShapeOfAPartition")}},

@@ -172,16 +172,6 @@ func awaitPledges(t *testing.T, f *Fleet) *v1alpha1.Dataset {
 	return d
 }
 
-// standbyOf is the member of the sync set beside the primary.
-func standbyOf(d *v1alpha1.Dataset) string {
-	for _, name := range d.Status.SyncSet {
-		if name != d.Status.Primary {
-			return name
-		}
-	}
-	return ""
-}
-
 // mustEnd waits until the database of a center takes no connection any more, which
 // must be within a lease's length.
 func mustEnd(t *testing.T, b *Business, center string) {

@@ -37,13 +37,16 @@ type DemoResult struct {
 	validate.Report
 	EvidenceVerified bool     `json:"evidenceVerified"`
 	Rounds           []Result `json:"rounds"`
+	// Failures are those of single components, which follow the rounds.
+	Failures []FailureResult `json:"failures"`
 }
 
 // rtoObjective is what the demo promises with the default profile.
 const rtoObjective = 8.0
 
 // Demo boots a fleet, deploys the ledger, loses the primary's center with the
-// hub's leader in it, and audits. It fails when anything promised is not so.
+// hub's leader in it, then the standby's center, then the primary's database, and audits.
+// It fails when anything promised is not so.
 func Demo(ctx context.Context, config DemoConfig) error {
 	start := time.Now()
 	tell := func(line string) { fmt.Fprintf(config.Out, "%6.1fs  %s\n", time.Since(start).Seconds(), line) }
@@ -80,6 +83,9 @@ func Demo(ctx context.Context, config DemoConfig) error {
 		}
 		result.add(r)
 	}
+	if result.Failures, err = fleet.demoFailures(ctx, business, result.Rounds[len(result.Rounds)-1], chapter); err != nil {
+		return err
+	}
 	chapter("The audit: clients' journals against every copy of the database")
 	if result.Report, err = business.AwaitCopies(ctx, time.Minute); err != nil {
 		return err
@@ -113,6 +119,37 @@ func (f *Fleet) demoRound(ctx context.Context, business *Business, round int, ou
 	}
 	f.tell("power returns to " + r.Lost)
 	return r, business.Restore(ctx, r)
+}
+
+// demoFailures loses the standby's center, and then kills the primary's database. The standby is in
+// the center that the last round lost, so that the breaker stays closed.
+func (f *Fleet) demoFailures(ctx context.Context, business *Business, last Result, chapter func(string)) ([]FailureResult, error) {
+	primary, standby := last.Promoted, last.Lost
+	var results []FailureResult
+	for _, failure := range []struct {
+		name, center string
+		inject       func() (fault.Effect, error)
+		repair       func() error
+	}{
+		{"The standby's center loses power", standby,
+			func() (fault.Effect, error) { return f.Inject(ctx, fault.Fault{Kind: fault.PowerOff, Center: standby}) },
+			func() error { return f.Repair(ctx) }},
+		{"The primary's database is killed and cannot start", primary,
+			func() (fault.Effect, error) { return f.damageDatabase(ctx, primary) },
+			func() error { return f.repairDatabase(ctx, primary) }},
+	} {
+		chapter(failure.name)
+		r, err := business.surviveFailure(ctx, failure.center, failure.inject)
+		if err := errors.Join(err, failure.repair()); err != nil {
+			return nil, err
+		}
+		if err := f.awaitStandInGone(ctx, primary, standby); err != nil {
+			return nil, err
+		}
+		r.Failure = failure.name
+		results = append(results, r)
+	}
+	return results, nil
 }
 
 // show runs an operator's command for the person who watches.
@@ -155,6 +192,10 @@ func (d *DemoResult) print(out io.Writer) {
 		fmt.Fprintf(w, "%d\t%s\t%s\t%.2f s\t%.2f s\t%.2f s\t%.2f s\t%.2f s\t%s\n", r.Round, r.Lost, r.Promoted,
 			r.RTOSeconds, r.DetectSeconds, r.FenceSeconds, r.PromoteSeconds, r.RouteSeconds, evidence)
 	}
+	fmt.Fprintln(w, "\nFAILURE\tLONGEST PAUSE\tWRITES WENT ON IN")
+	for _, r := range d.Failures {
+		fmt.Fprintf(w, "%s\t%.2f s\t%s\n", r.Failure, r.PauseSeconds, strings.Join(r.SyncSet, " and "))
+	}
 	fmt.Fprintln(w)
 	for _, line := range []struct {
 		name  string
@@ -191,7 +232,7 @@ The lab is still up. Try next:
   bin/kubernode kubectl --context fleet get pods -A
   bin/kubernode kubectl --context north-2 -n pay logs ledger-db-0 --tail 5
   bin/tripodctl apps                       (Ready a minute after the last loss; an earlier one waits for a person)
-  bin/multikind fault ` + string(fault.PowerOff) + ` north-2     (then: bin/tripodctl runs)
+  bin/multikind fault ` + string(fault.PowerOff) + ` north-1     (then: bin/tripodctl runs)
   bin/multikind up                         (repairs everything)
   make demo-down                           (removes everything)
 The result is in _demo/result.json.

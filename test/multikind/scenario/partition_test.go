@@ -14,8 +14,8 @@ import (
 
 // S5: the link between the two synchronous centers is cut, and both reach the
 // third. No role changes. What the primary does without its standby is decided
-// once, by the hub: under ZeroLoss nothing is acknowledged until the link is back,
-// under MaxAvailability one commit makes the sync set smaller.
+// once, by the hub: under ZeroLoss without a stand-in nothing is acknowledged until the link
+// is back, under MaxAvailability one commit makes the sync set smaller.
 func TestS5TheLinkBetweenTheSyncCentersIsCut(t *testing.T) {
 	f := fleet(t)
 	b := business(t, f)
@@ -26,6 +26,7 @@ func TestS5TheLinkBetweenTheSyncCentersIsCut(t *testing.T) {
 
 func zeroLossWaits(t *testing.T, b *Business) {
 	f := b.fleet
+	f.withoutStandIn(t)
 	primary, standby, before := f.pair(t)
 	if err := f.LeadFrom(t.Context(), primary); err != nil {
 		t.Fatal(err)

@@ -109,6 +109,7 @@ func TestS41ADatabaseIsNotStoppedInSilence(t *testing.T) {
 			t.Errorf("delete %s: %v", object, err)
 		}
 	}
+	f.withoutStandIn(t)
 	f.inject(t, fault.Fault{Kind: fault.Stop, Process: "postgres", Center: standby})
 	f.awaitOutput(t, "writes are waiting for "+standby, true, "apps")
 	f.inject(t, fault.Fault{Kind: fault.Cont, Process: "postgres", Center: standby})

@@ -28,11 +28,11 @@ type shape struct {
 // shapes are all eight; docs/scenarios.md says why each ends as it does.
 var shapes = []shape{
 	{name: "nothing is cut", transfers: true},
-	{name: "A from B", ab: true},
+	{name: "A from B", ab: true, transfers: true},
 	{name: "A from C", ac: true, transfers: true},
 	{name: "B from C", bc: true, transfers: true},
 	{name: "A alone", ab: true, ac: true, moves: true},
-	{name: "B alone", ab: true, bc: true},
+	{name: "B alone", ab: true, bc: true, transfers: true},
 	{name: "C alone", ac: true, bc: true, transfers: true},
 	{name: "everybody alone", ab: true, ac: true, bc: true},
 }
@@ -78,6 +78,9 @@ func partition(t *testing.T, b *Business, s shape) {
 		}
 	} else if err := f.outlive(t.Context(), partitionLasts); err != nil { // nobody may be there to be asked
 		t.Fatal(err)
+	}
+	if s.transfers {
+		noError(t, b.awaitAfter(t.Context(), effect.Monotonic, time.Minute))
 	}
 	ended := f.heal(t)
 	if s.transfers {

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/test/multikind/fault"
 )
 
@@ -58,7 +57,7 @@ func TestS79ADifferentReplicaIsFoundAndRecloned(t *testing.T) {
 }
 
 func (f *Fleet) inDatabasePod(t *testing.T, center string, command ...string) (string, error) {
-	return f.Kubectl(t.Context(), nil, append([]string{"--context", "direct-" + center, "-n", ledger.Namespace, "exec", "ledger-db-0", "--"}, command...)...)
+	return f.execInDatabase(t.Context(), center, command...)
 }
 
 func (f *Fleet) rootSQL(t *testing.T, center, statements string) {

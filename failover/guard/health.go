@@ -1,0 +1,111 @@
+package guard
+
+import (
+	"context"
+	"os"
+	"slices"
+	"time"
+
+	"tripod.dev/tripod/failover/guard/process"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// crashWindow is how long a crash counts.
+const crashWindow = time.Minute
+
+// health is what the guard knows of its database's faults. The agent turns it into a diagnosis,
+// and the hub decides.
+type health struct {
+	failedStarts    int32
+	startError      string
+	crashes         []Instant
+	storageError    string
+	writing         bool // a test write is under way
+	writeBegan      Instant
+	idle, suspended bool
+}
+
+func (h *health) crashed(now Instant) { h.crashes = append(h.crashes, now) }
+
+func (h *health) report(now Instant, tick time.Duration) *agentv1.DatabaseHealth {
+	h.crashes = slices.DeleteFunc(h.crashes, func(at Instant) bool { return at.Add(crashWindow) < now })
+	return &agentv1.DatabaseHealth{
+		FailedStarts: h.failedStarts, StartError: h.startError, Crashes: int32(len(h.crashes)),
+		StorageError: h.storageError, StorageStalled: h.writing && h.writeBegan.Add(tick) < now,
+		Idle: h.idle, Suspended: h.suspended,
+	}
+}
+
+// monitor keeps the guard's health up to date.
+type monitor struct{ *Guard }
+
+// countStart records the result of a command that starts the database. A start that was
+// interrupted, or whose proof ran out, says nothing about the database.
+func (g monitor) countStart(ctx context.Context, cmd *agentv1.GuardCommand, err error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	asPrimary, asReplica := cmd.GetStartPrimary() != nil, cmd.GetStartReplica() != nil
+	if asReplica {
+		g.health.crashes = nil
+	}
+	switch {
+	case !asPrimary && !asReplica:
+	case err == nil:
+		g.health.failedStarts, g.health.startError = 0, ""
+	case ctx.Err() == nil && (asReplica || g.core.MayBePrimary(g.cfg.Clock())):
+		g.health.failedStarts++
+		g.health.startError = err.Error()
+	}
+}
+
+// watchStorage writes to the primary's volume each tick, because a database without clients does
+// not notice a broken disk. After an error it goes on until a write succeeds, whatever the role.
+func (g monitor) watchStorage(ctx context.Context) {
+	store, ok := g.parts.Store.(interface{ TestWrite() error })
+	if !ok {
+		return
+	}
+	g.everyTick(ctx, func() {
+		var due bool
+		g.set(func() {
+			due = g.core.MayBePrimary(g.cfg.Clock()) || g.health.storageError != ""
+			g.health.writing, g.health.writeBegan = due, g.cfg.Clock()
+		})
+		if !due {
+			return
+		}
+		var problem string
+		if err := store.TestWrite(); err != nil {
+			problem = err.Error()
+		}
+		g.set(func() { g.health.writing, g.health.storageError = false, problem })
+	})
+}
+
+// watchProcesses samples the primary's processes each tick.
+func (g monitor) watchProcesses(ctx context.Context) {
+	if os.Getpid() != 1 {
+		return
+	}
+	var sampler process.Sampler
+	g.everyTick(ctx, func() {
+		var idle, suspended bool
+		if g.mode() == primary {
+			idle, suspended = sampler.Sample()
+		}
+		g.set(func() { g.health.idle, g.health.suspended = idle, suspended })
+	})
+}
+
+func (g *Guard) everyTick(ctx context.Context, do func()) {
+	tick := time.NewTicker(g.cfg.Tick)
+	defer tick.Stop()
+	for {
+		do()
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package v1alpha1
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// StandInPolicy says whether an asynchronous member may take a synchronous standby's place.
+// +kubebuilder:validation:Enum=Automatic;Never
+type StandInPolicy string
+
+// Stand-in policies.
+const (
+	StandInAutomatic StandInPolicy = "Automatic"
+	StandInNever     StandInPolicy = "Never"
+)
+
+// ReasonStandIn is the reason of the condition Protected while a stand-in holds a synchronous
+// standby's place in the sync set.
+const ReasonStandIn = "StandIn"
+
+// Replacement is the state of replacing synchronous standbys that are unavailable, restart or
+// are under maintenance.
+type Replacement struct {
+	// Epoch is the one at which the other fields hold.
+	Epoch int64 `json:"epoch"`
+	// Leaving are members of the sync set that may leave it soon. Replicas are told not to count on them.
+	// +kubebuilder:validation:MaxItems=16
+	Leaving []string `json:"leaving,omitempty"`
+	// StandIns are the asynchronous members that the primary is told to wait for.
+	// +kubebuilder:validation:MaxItems=16
+	StandIns []string `json:"standIns,omitempty"`
+	// Optional is true when the stand-ins replace no standby of this epoch, as after a failover.
+	// Writes then continue without a stand-in that fails.
+	Optional bool `json:"optional,omitempty"`
+}
+
+// FirstStandby is the member that a new primary waits for from its first write on, until it has
+// joined the sync set.
+type FirstStandby struct {
+	// Cluster holds the standby.
+	// +kubebuilder:validation:MaxLength=63
+	Cluster string `json:"cluster"`
+	// Epoch is that of the new primary.
+	Epoch int64 `json:"epoch"`
+	// Since is when the new primary first reported that it runs.
+	Since *metav1.MicroTime `json:"since,omitempty"`
+	// PositionBytes is the primary's position at that time. The standby must reach it before it joins.
+	PositionBytes int64 `json:"positionBytes,omitempty"`
+}
+
+// CurrentReplacement returns the replacement of the present epoch, which may be empty.
+func (s *DatasetStatus) CurrentReplacement() Replacement {
+	if r := s.Replacement; r != nil && r.Epoch == s.Epoch {
+		return *r
+	}
+	return Replacement{Epoch: s.Epoch}
+}
+
+// LastingSyncSet is the sync set without its stand-ins and the members that may leave it soon.
+func (s *DatasetStatus) LastingSyncSet() []string {
+	r, replacement := s.Rollout, s.CurrentReplacement()
+	return slices.DeleteFunc(slices.Clone(s.SyncSet), func(name string) bool {
+		return slices.Contains(replacement.Leaving, name) || slices.Contains(replacement.StandIns, name) ||
+			r != nil && r.Epoch == s.Epoch && (name == r.Restarting || name == r.StandIn)
+	})
+}

@@ -1,0 +1,227 @@
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"tripod.dev/tripod/deploy/ledger"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/test/multikind/fault"
+)
+
+// withoutStandIn makes the ledger's writes wait for its standby until the test ends.
+func (f *Fleet) withoutStandIn(t *testing.T) {
+	t.Helper()
+	patch := func(ctx context.Context, policy string) (string, error) {
+		return f.Kubectl(ctx, nil, "--context", "hub", "-n", ledger.Namespace, "patch", "dset", "ledger-db", "--type", "merge", "-p", `{"spec":{"standIn":`+policy+`}}`)
+	}
+	must(t)(patch(t.Context(), `"Never"`))
+	t.Cleanup(func() {
+		noError(t, f.await(context.WithoutCancel(t.Context()), time.Minute, "stand-ins are allowed again", func(ctx context.Context) (string, error) {
+			_, err := patch(ctx, "null")
+			return "", err
+		}))
+	})
+}
+
+func (f *Fleet) injector(t *testing.T, what fault.Fault) func() (fault.Effect, error) {
+	return func() (fault.Effect, error) { return f.Inject(t.Context(), what) }
+}
+
+// losesStandby fails the standby with a fault, and then undoes that with another.
+func (b *Business) losesStandby(t *testing.T, faults func(primary, standby string) (inject, undo fault.Fault)) {
+	f := b.fleet
+	primary, standby, before := f.pair(t)
+	inject, undo := faults(primary, standby)
+	result, err := b.surviveFailure(t.Context(), standby, f.injector(t, inject))
+	noError(t, err)
+	if !slices.Equal(result.SyncSet, []string{primary, remoteCenter}) {
+		t.Errorf("after %s the sync set is %v", inject, result.SyncSet)
+	}
+	f.inject(t, undo)
+	noError(t, f.Repair(t.Context()))
+	noError(t, f.awaitStandInGone(t.Context(), primary, standby))
+	if wrong, err := unmoved(f, before)(t.Context()); err != nil || wrong != "" {
+		t.Errorf("after %s: %s %v", inject, wrong, err)
+	}
+}
+
+func standbysCenter(_, standby string) (inject, undo fault.Fault) {
+	return fault.Fault{Kind: fault.PowerOff, Center: standby}, fault.Fault{Kind: fault.PowerOn, Center: standby}
+}
+
+func TestS88TheStandbysCenterIsLost(t *testing.T) {
+	b := business(t, fleet(t))
+	b.losesStandby(t, standbysCenter)
+	audit(t, b)
+}
+
+func TestS88TheStandbysLinkOrDatabaseFails(t *testing.T) {
+	b := business(t, fleet(t))
+	b.losesStandby(t, func(primary, standby string) (inject, undo fault.Fault) {
+		return fault.Fault{Kind: fault.Cut, Center: primary, Peer: standby}, fault.Fault{Kind: fault.Heal}
+	})
+	b.losesStandby(t, func(_, standby string) (inject, undo fault.Fault) {
+		return fault.Fault{Kind: fault.Stop, Process: "postgres", Center: standby}, fault.Fault{Kind: fault.Cont, Process: "postgres", Center: standby}
+	})
+	audit(t, b)
+}
+
+func TestS88MariaDBLosesItsStandby(t *testing.T) {
+	b := mariadbBusiness(t, mariadbFleet(t), false)
+	b.losesStandby(t, standbysCenter)
+	audit(t, b)
+}
+
+// primaryFails breaks the primary, and expects a failover for the reason and with the proof.
+func (b *Business) primaryFails(t *testing.T, reason v1alpha1.FaultReason, proof v1alpha1.FenceProof, inject func(primary string) (fault.Effect, error)) (from, to string) {
+	f := b.fleet
+	primary, standby, _ := f.pair(t)
+	_, err := b.surviveFailure(t.Context(), primary, func() (fault.Effect, error) { return inject(primary) })
+	noError(t, err)
+	result := Result{Lost: primary}
+	noError(t, b.describeRun(t.Context(), &result))
+	d, err := f.Dataset(t.Context())
+	noError(t, err)
+	t.Logf("%+v", result)
+	if last := d.Status.LastFailure; d.Status.Primary != standby || last == nil || last.Reason != reason || d.Status.FenceProof != proof || !result.EvidenceVerified {
+		t.Errorf("%s is the primary after the failure %+v, fenced by %s; want %s, %s and %s", d.Status.Primary, last, d.Status.FenceProof, standby, reason, proof)
+	}
+	return primary, standby
+}
+
+// forgetFailure stands for the time after which a new fault no longer counts as the last one's sequel.
+func (f *Fleet) forgetFailure(t *testing.T) {
+	must(t)(f.atHub(t, "-n", ledger.Namespace, "patch", "dset", "ledger-db", "--subresource", "status", "--type", "merge", "-p", `{"status":{"lastFailure":null}}`))
+}
+
+func (b *Business) rejoins(t *testing.T, from, to string) {
+	noError(t, b.fleet.awaitStandInGone(t.Context(), from, to))
+	b.fleet.forgetFailure(t)
+	audit(t, b)
+}
+
+func (b *Business) hangs(t *testing.T, process string) {
+	from, to := b.primaryFails(t, v1alpha1.FaultUnresponsive, v1alpha1.FenceAcknowledged, func(primary string) (fault.Effect, error) {
+		return b.fleet.Inject(t.Context(), fault.Fault{Kind: fault.Stop, Process: process, Center: primary})
+	})
+	b.rejoins(t, from, to)
+}
+
+func TestS89ThePrimaryHangs(t *testing.T) { business(t, fleet(t)).hangs(t, "postgres") }
+
+func TestS89MariaDBHangs(t *testing.T) {
+	mariadbBusiness(t, mariadbFleet(t), false).hangs(t, "mariadb")
+}
+
+func (b *Business) cannotStart(t *testing.T) (from, to string) {
+	return b.primaryFails(t, v1alpha1.FaultCannotStart, v1alpha1.FenceAcknowledged, func(primary string) (fault.Effect, error) {
+		return b.fleet.damageDatabase(t.Context(), primary)
+	})
+}
+
+func TestS89ThePrimaryCannotStart(t *testing.T) {
+	b := business(t, fleet(t))
+	from, to := b.cannotStart(t)
+	noError(t, b.fleet.repairDatabase(t.Context(), from))
+	b.rejoins(t, from, to)
+}
+
+func TestS89ThePrimaryCrashesAgainAndAgain(t *testing.T) {
+	b := business(t, fleet(t))
+	from, to := b.primaryFails(t, v1alpha1.FaultCrashLoop, v1alpha1.FenceAcknowledged, func(primary string) (effect fault.Effect, err error) {
+		for crash := 1; crash <= 3 && err == nil; crash++ {
+			if effect, err = b.fleet.Inject(t.Context(), fault.Fault{Kind: fault.Kill, Process: "postgres", Center: primary}); err == nil && crash < 3 {
+				err = b.awaitAfter(t.Context(), effect.Monotonic, time.Minute)
+			}
+		}
+		return effect, err
+	})
+	b.rejoins(t, from, to)
+}
+
+func (f *Fleet) direct(t *testing.T, center string, arguments ...string) {
+	t.Helper()
+	must(t)(f.Kubectl(context.WithoutCancel(t.Context()), nil, append([]string{"--context", "direct-" + center, "-n", ledger.Namespace}, arguments...)...))
+}
+
+func TestS89ThePrimarysPodCannotBeScheduled(t *testing.T) {
+	f := fleet(t)
+	b := business(t, f)
+	from, to := b.primaryFails(t, v1alpha1.FaultPodMissing, v1alpha1.FenceElapsed, func(primary string) (fault.Effect, error) {
+		// A cordon would start a switchover, which a taint does not.
+		f.direct(t, primary, "taint", "node", primary, "broken:NoSchedule")
+		effect := f.heal(t) // for its time
+		f.direct(t, primary, "delete", "pod", "ledger-db-0")
+		return effect, nil
+	})
+	f.direct(t, from, "taint", "node", from, "broken-")
+	b.rejoins(t, from, to)
+}
+
+func TestS89AFaultFollowsTheRole(t *testing.T) {
+	f := fleet(t)
+	b := business(t, f)
+	from, to := b.cannotStart(t)
+	noError(t, f.repairDatabase(t.Context(), from))
+	noError(t, f.awaitStandInGone(t.Context(), from, to))
+	before, err := f.Dataset(t.Context())
+	noError(t, err)
+	_, err = f.damageDatabase(t.Context(), to)
+	noError(t, err)
+	f.awaitNotReady(t, "the fault has followed the role from "+from)
+	noError(t, f.Throughout(t.Context(), 2*leaseTTL, "the role stays", unmoved(f, before)))
+	noError(t, f.repairDatabase(t.Context(), to))
+	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
+	b.rejoins(t, from, to)
+}
+
+// disturbance lasts longer than every default threshold that it could be mistaken for.
+const disturbance = 3 * leaseTTL
+
+func TestS90WhatIsNoFailure(t *testing.T) {
+	f := fleet(t)
+	primary, standby, before := f.pair(t)
+	b := business(t, f)
+	sessions := func(n int, statement string) func(*testing.T) {
+		return func(t *testing.T) { // a session that finds no free connection fails, and that is expected
+			script := fmt.Sprintf(`for i in $(seq %d); do psql -qAt -h /var/lib/tripod-db/run -U postgres -c "SET statement_timeout = %d" -c "$0" >/dev/null 2>&1 & done; wait`, n, disturbance.Milliseconds())
+			began := time.Now()
+			if must(t)(f.execInDatabase(t.Context(), primary, "sh", "-c", script, statement)); time.Since(began) < disturbance {
+				t.Errorf("no session ran %q until its timeout", statement)
+			}
+		}
+	}
+	stopped := func(process string) func(*testing.T) {
+		return func(t *testing.T) {
+			f.inject(t, fault.Fault{Kind: fault.Stop, Process: process, Center: primary})
+			noError(t, f.outlive(t.Context(), disturbance))
+			f.inject(t, fault.Fault{Kind: fault.Cont, Process: process, Center: primary})
+		}
+	}
+	for _, tc := range []struct {
+		name    string
+		disturb func(*testing.T)
+	}{
+		{"a quick restart", func(t *testing.T) { f.inject(t, fault.Fault{Kind: fault.Kill, Process: "postgres", Center: primary}) }},
+		{"a new pod", func(t *testing.T) { f.direct(t, primary, "delete", "pod", "ledger-db-0") }},
+		{"a slow query", sessions(1, "SELECT pg_sleep(60)")},
+		{"a full connection pool", sessions(150, "SELECT pg_sleep(60)")},
+		{"overload", sessions(20, "DO 'BEGIN LOOP END LOOP; END'")},
+		{"a dead agent", stopped("agent")},
+		{"a dead API server", stopped("kube-apiserver")},
+	} {
+		t.Run(strings.ReplaceAll(tc.name, " ", "_"), func(t *testing.T) {
+			noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
+			tc.disturb(t)
+			noError(t, f.Throughout(t.Context(), leaseTTL, "the primary keeps its role", unmoved(f, before)))
+			noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
+			noError(t, f.awaitStandInGone(t.Context(), primary, standby))
+		})
+	}
+	audit(t, b)
+}
