@@ -112,6 +112,7 @@ func (m *Member) openSessions(ctx context.Context) error {
 		Roots:       m.identity.Roots,
 		Authorities: m.hubAuthorities,
 		PeerTLS:     m.peerTLS,
+		DialMember:  m.store.DialMember,
 		Members:     m.sessionMembers,
 		Sealed:      m.seal.Sealed,
 		Lease:       m.lease,
@@ -177,7 +178,7 @@ func (m *Member) newAdmin() (*rpc.Admin, error) {
 	}
 	standing := m.standing()
 	return rpc.NewAdmin(rpc.Config{
-		Self: m.config.Name, Port: RPCPort, PeerTLS: m.peerTLS,
+		Self: m.config.Name, Port: RPCPort, PeerTLS: m.peerTLS, DialMember: m.store.DialMember,
 		Store: standing, Changes: standing, Upkeep: standing, Encryption: &rotation{member: m}, Authority: &authorityRotation{member: m}, Archive: archive{m.store}, Restored: &restored{member: m},
 		Authorizer: rpc.RBAC{Reviews: reviews.SubjectAccessReviews()}, Version: Version, Logger: m.logger,
 		Certificates: m.certificates,

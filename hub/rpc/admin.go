@@ -64,7 +64,9 @@ type Config struct {
 	// Port on which every member serves this API.
 	Port string
 	// PeerTLS dials another member.
-	PeerTLS    func(member string) *tls.Config
+	PeerTLS func(member string) *tls.Config
+	// DialMember opens TCP connections to other members; nil dials them directly.
+	DialMember func(ctx context.Context, address string) (net.Conn, error)
 	Store      Store
 	Changes    Changes
 	Archive    Archive
@@ -232,7 +234,7 @@ func (a *Admin) member(name string) *hubv1.MemberStatus {
 // are rare and a person waits for them.
 func call[T any](a *Admin, to *hubv1.MemberStatus, do func(hubv1.AdminClient) (T, error)) (T, error) {
 	conn, err := grpc.NewClient("passthrough:///"+net.JoinHostPort(to.GetAddress(), a.config.Port),
-		grpc.WithTransportCredentials(credentials.NewTLS(a.config.PeerTLS(to.GetName()))))
+		grpc.WithTransportCredentials(credentials.NewTLS(a.config.PeerTLS(to.GetName()))), grpc.WithContextDialer(a.config.DialMember))
 	if err != nil {
 		var none T
 		return none, fmt.Errorf("open a connection to %s: %w", to.GetName(), err)

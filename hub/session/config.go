@@ -110,6 +110,8 @@ type Config struct {
 	Authorities func() *agentv1.HubAuthorities
 	// PeerTLS dials another member; its NextProtos are set here.
 	PeerTLS func(member string) *tls.Config
+	// DialMember opens TCP connections to other members; nil dials them directly.
+	DialMember func(ctx context.Context, address string) (net.Conn, error)
 	// Members are all members of the hub now, this one too; agents are told of
 	// them. It is asked often and must be cheap. Nil is this member alone.
 	Members func() []Member

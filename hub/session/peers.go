@@ -87,6 +87,7 @@ func (p *peers) client(member string) (hubv1.PeerClient, error) {
 func (p *peers) dial(member Member) (*grpc.ClientConn, error) {
 	conn, err := grpc.NewClient("passthrough:///"+member.Address,
 		grpc.WithTransportCredentials(credentials.NewTLS(p.config.PeerTLS(member.Name))),
+		grpc.WithContextDialer(p.config.DialMember),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 2 * time.Second,

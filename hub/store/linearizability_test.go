@@ -114,6 +114,11 @@ func history(t *testing.T, read ...clientv3.OpOption) []porcupine.Operation {
 		func() { l := c.Leader(); c.Network.Cut([]string{l.Name}, names(c.Members, l)) },
 		func() { l := c.Leader(); c.Network.Silence([]string{l.Name}, names(c.Members, l)) },
 		func() { f := c.Follower(); c.Network.Cut([]string{f.Name}, names(c.Members, f)) },
+		func() {
+			l, f := c.Leader(), c.Follower()
+			c.Network.Cut([]string{l.Name}, []string{f.Name})
+			c.Eventually("the partial partition is bridged", func() bool { return l.Store.Relays()[f.Name] != "" })
+		},
 		func() { m := c.Leader(); m.Stop(); m.Start() },
 		func() { _ = c.Leader().Store.Membership().Transfer(ctx, c.Follower().Name) },
 	}

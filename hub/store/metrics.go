@@ -47,6 +47,7 @@ func registerMetrics(m *fsm.Metrics, r prometheus.Registerer, s *Store) error {
 			}
 			return 0
 		}),
+		gauge("relayed_peers", "Members that this member reaches only through another member.", func() float64 { return float64(len(s.Relays())) }),
 		gauge("disk_free_bytes", "Free space under the data directory.", func() float64 { return float64(s.space.Free.Load()) }),
 	) {
 		errs = append(errs, r.Register(c))

@@ -130,6 +130,7 @@ func join(s *Store, metrics *fsm.Metrics) error {
 	}), s.disk.Recent.Early.Await)
 	s.transport.Heard = s.intro.Acquaintances.Heard
 	changes := make(chan bool, 64)
+	cfg.Dial = s.layer.Router.Dial
 	s.peers = peering.NewPeers(cfg, s.book)
 	s.auditor = divergence.NewAuditor(cfg, s.machine, s.peers)
 	s.leaders = election.NewLeaderWatch(cfg.Timing.Election, s.machine, changes, s.log)
@@ -180,7 +181,7 @@ func (s *Store) Run(ctx context.Context) error {
 	background, stop := context.WithCancel(context.Background())
 	defer stop()
 	var wg sync.WaitGroup
-	for _, run := range []func(context.Context){s.leaders.Run, s.reader.run, s.leases.run, s.space.Run, s.keepQuota, newCompactor(s, s.cfg).run, s.yield, s.auditor.Run, s.auditor.Traces.Run, s.retire, s.raiser.run, s.patience.Run, s.newcomer.run, s.intro.Acquaintances.Run, s.machine.ReleasePages} {
+	for _, run := range []func(context.Context){s.leaders.Run, s.monitorLinks, s.reader.run, s.leases.run, s.space.Run, s.keepQuota, newCompactor(s, s.cfg).run, s.yield, s.auditor.Run, s.auditor.Traces.Run, s.retire, s.raiser.run, s.patience.Run, s.newcomer.run, s.intro.Acquaintances.Run, s.machine.ReleasePages} {
 		wg.Go(func() { run(background) })
 	}
 	var failure error

@@ -31,9 +31,11 @@ const handshakeTimeout = 5 * time.Second
 // StreamLayer carries Raft over mutual TLS. Handshakes run beside the accept
 // loop, so that a silent or foreign peer holds up nobody.
 type StreamLayer struct {
+	// Router chooses the path to each member. It uses only direct paths until it is run.
+	Router *Router
+
 	config    *tls.Config
 	roots     func() *x509.CertPool
-	dial      func(ctx context.Context, address string) (net.Conn, error)
 	listener  net.Listener
 	advertise string
 	book      *fsm.Book
@@ -85,7 +87,7 @@ func NewStreamLayer(cfg settings.Config, book *fsm.Book, intro *Introduction) (*
 	}
 	self, _ := cfg.Member(cfg.Name)
 	l := &StreamLayer{
-		config: cfg.TLS, roots: cfg.TrustedRoots(), dial: cfg.Dial, listener: listener, advertise: self.RaftAddress,
+		Router: newRouter(cfg, book), config: cfg.TLS, roots: cfg.TrustedRoots(), listener: listener, advertise: self.RaftAddress,
 		book: book, intro: intro, log: cfg.Logger, refused: newQuiet(10 * time.Second),
 		ready: make(chan net.Conn), closed: make(chan struct{}), accepted: map[*acceptedConn]struct{}{},
 	}
@@ -98,7 +100,7 @@ func (l *StreamLayer) acceptLoop() {
 	server.ClientAuth = tls.RequireAndVerifyClientCert
 	server.VerifyConnection = verifyMember
 	server.MinVersion = tls.VersionTLS13
-	server.NextProtos = []string{protocolLives, protocolLevels}
+	server.NextProtos = []string{protocolLives, protocolLevels, protocolRelay}
 	server.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		now := server.Clone()
 		now.ClientCAs = l.roots()
@@ -125,6 +127,10 @@ func (l *StreamLayer) handshake(conn *tls.Conn) {
 		_ = conn.Close()
 		return
 	}
+	if conn.ConnectionState().NegotiatedProtocol == protocolRelay {
+		l.serveRelay(conn)
+		return
+	}
 	peer := strings.TrimPrefix(conn.ConnectionState().PeerCertificates[0].Subject.CommonName, memberPrefix)
 	if err := l.introduce(conn, peer, time.Now().Add(handshakeTimeout)); err != nil {
 		_ = conn.Close()
@@ -140,6 +146,16 @@ func (l *StreamLayer) handshake(conn *tls.Conn) {
 	case <-l.closed:
 		_ = c.Close()
 	}
+}
+
+func (l *StreamLayer) serveRelay(conn net.Conn) {
+	c := &acceptedConn{Conn: conn, layer: l}
+	if !l.track(c) {
+		_ = conn.Close()
+		return
+	}
+	l.Router.serveRelay(c)
+	_ = c.Close()
 }
 
 // introduce lets Raft speak only with members of the same history.
@@ -191,6 +207,7 @@ func (l *StreamLayer) Close() error {
 	l.once.Do(func() {
 		close(l.closed)
 		err = l.listener.Close()
+		l.Router.forwarded.close()
 		l.mu.Lock()
 		l.down = true
 		for c := range l.accepted {
@@ -210,7 +227,7 @@ func (l *StreamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	ctx, cancel := context.WithTimeout(context.Background(), max(timeout, time.Second))
 	defer cancel()
 	name := l.book.NameAt(string(address))
-	conn, err := l.dial(ctx, string(address))
+	conn, err := l.Router.dialRaft(ctx, string(address))
 	if err != nil {
 		l.intro.note(name)
 		return nil, fmt.Errorf("dial member %q: %w", name, err)

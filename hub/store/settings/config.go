@@ -93,6 +93,9 @@ type Config struct {
 	Roots func() *x509.CertPool
 	// Dial opens connections to other members; default: a net.Dialer.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
+	// SessionPort is a further port at each member's Address to which members relay
+	// connections during a partial partition. Optional.
+	SessionPort string
 
 	// OnRenewal is called on every member for each lease renewal applied or
 	// replayed, in log order, on the goroutine that applies: it must not block.
