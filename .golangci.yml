@@ -126,8 +126,9 @@ linters:
             - tripod.dev/tripod/failover/guard
             - tripod.dev/tripod/failover/lease
             - tripod.dev/tripod/failover/pledge
+            - tripod.dev/tripod/failover/traffic/dns
           deny:
-            - {pkg: tripod.dev/tripod/failover, desc: "the hub decides, the agent acts: only drivers, guard, lease and pledge run in it"}
+            - {pkg: tripod.dev/tripod/failover, desc: "the hub decides, the agent acts: only drivers, guard, lease, pledge and DNS run in it"}
             - {pkg: tripod.dev/tripod/placement, desc: "the hub decides, the agent acts"}
         hub-parts:
           files: ["**/hub/*/**", "!$test"]

@@ -30,6 +30,7 @@ func Assess(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v
 		reason, message = restoreReadiness(st.Preflight, datasets[0])
 	}
 	st.Preflight = slices.Concat(st.Preflight, advisory, noted, s.backups().checks(app))
+	assessHubOutage(s, det, app, datasets)
 	assessUpToDate(s, app, datasets)
 	assessReplicasEqual(s, app, datasets)
 	assessObjectives(s, app, datasets)

@@ -93,8 +93,12 @@ func (c Config) Validate() error {
 // Cluster is where a member cluster is.
 type Cluster struct {
 	Name, Region, Center string
-	// AgentAddress is where its agent answers other agents, or empty.
+	// AgentAddress is the configured address at which its agent gives pledges, or empty.
 	AgentAddress string
+	// HasAgentAddress is true if an address is configured or was discovered.
+	HasAgentAddress bool
+	// GivesPledges is true if all replicas of its agent and all hub members support pledges.
+	GivesPledges bool
 	// Hold is why a person keeps roles away from it now, or empty.
 	Hold string
 	// Maintenance is true while the cluster is under planned maintenance, or has the taint
@@ -104,6 +108,9 @@ type Cluster struct {
 	// the cluster has no primary. Its silence then is no loss.
 	ExpectedDown bool
 }
+
+// AgentPair is the direction of a probe between the agents of two clusters.
+type AgentPair struct{ From, To string }
 
 // HubMember is one possible vantage.
 type HubMember struct {
@@ -144,6 +151,8 @@ type Fleet struct {
 	Members   []HubMember
 	Voters    []HubVoter
 	Sightings map[string]Sighting
+	// AgentProbes has the result of each reported probe; true means that it succeeds.
+	AgentProbes map[AgentPair]bool
 	// Watching is how long this leader has collected sightings in its term.
 	Watching time.Duration
 	// AfterOutage is true when the term began after a time in which the hub

@@ -47,7 +47,10 @@ func (p *protection) offerable() bool {
 	pledgers := Pledgers(p.Fleet, p.was)
 	return p.Config.Pledges && len(pledgers) > 0 && !slices.ContainsFunc(pledgers, func(name string) bool {
 		c, ok := p.Fleet.Cluster(name)
-		return !ok || c.AgentAddress == ""
+		// A discovered address counts only once a probe has proven it, because pledges make
+		// fencing harder, and that must not be the price of an address that does not work.
+		proven := c.GivesPledges && p.Fleet.AgentProbes[AgentPair{From: p.was.Status.Primary, To: name}]
+		return !ok || c.AgentAddress == "" && !proven
 	})
 }
 

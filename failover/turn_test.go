@@ -23,7 +23,7 @@ func TestADatasetFormsAndIsProtected(t *testing.T) {
 		t.Errorf("answers: %s", diff)
 	}
 	for _, c := range w.app().Status.Conditions {
-		if c.Status != "True" {
+		if c.Status != "True" && c.Type != v1alpha1.ConditionSurvivesHubOutage { // this fleet's agents have no addresses
 			t.Errorf("condition %s is %s: %s", c.Type, c.Status, c.Message)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"tripod.dev/tripod/hub/fleetstate"
 	"tripod.dev/tripod/hub/gateway"
 	"tripod.dev/tripod/hub/identity"
+	"tripod.dev/tripod/hub/internal/directory"
 	"tripod.dev/tripod/hub/reach"
 	"tripod.dev/tripod/hub/session"
 	hubstore "tripod.dev/tripod/hub/store"
@@ -65,6 +66,7 @@ type Member struct {
 	apiserver    *apiserver.Server
 	sessions     *session.Server
 	services     services
+	directory    *directory.Publisher
 	limits       reach.Limits
 	rules        *access.Rules
 	runner       *term.Runner
@@ -139,6 +141,7 @@ func (m *Member) Run(ctx context.Context) error {
 		{"view", m.senses.view.Run},
 		{"gateway", m.routes.Run},
 		{"API server", m.apiserver.Run},
+		{"agents' directory", m.directory.Run},
 		{"sessions", m.sessions.Run},
 		{"terminals", m.whenServed(m.terminals.Run)},
 		{"automation API", m.whenServed(m.entrance.Run)},

@@ -128,7 +128,7 @@ func (m *Member) openSessions(ctx context.Context) error {
 		Leaser:  m.senses.leaser,
 		View:    m.senses.view,
 		Desired: m.services.renderer,
-		Applied: m.services.reports,
+		Applied: m.services.reports, Directory: m.directory,
 		Join: func(conn net.Conn) {
 			if err := m.identity.ServeJoin(conn.(*tls.Conn)); err != nil {
 				m.logger.Warn("member did not join", "error", err)

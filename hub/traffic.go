@@ -91,6 +91,7 @@ func (m *Member) openTraffic() error {
 	if err != nil {
 		return err
 	}
+	m.directory = m.newDirectory(drivers)
 	m.services.traffic, err = switchboard.New(switchboard.Config{
 		Drivers: drivers, Services: services, WriteStatus: m.apiserver.Statuses().Update, Probes: probes, Registerer: m.metrics, Log: m.logger,
 	})

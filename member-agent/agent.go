@@ -15,10 +15,12 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
+	"tripod.dev/tripod/failover/traffic/dns"
 	"tripod.dev/tripod/hub/api/jointoken"
 	"tripod.dev/tripod/member-agent/applier"
 	"tripod.dev/tripod/member-agent/drill"
 	"tripod.dev/tripod/member-agent/effector"
+	"tripod.dev/tripod/member-agent/internal/directory"
 	"tripod.dev/tripod/member-agent/pledging"
 	"tripod.dev/tripod/member-agent/pods"
 	"tripod.dev/tripod/member-agent/reporter"
@@ -37,6 +39,7 @@ type Agent struct {
 	enrolment    *enrolment
 	memory       *memory
 	lastGrant    *lastGrant
+	directory    *directory.Store
 	probe        *probe
 
 	mu       sync.Mutex
@@ -65,7 +68,7 @@ func New(config Config) (*Agent, error) {
 		return nil, fmt.Errorf("agent: make the datasets' client of this cluster: %w", err)
 	}
 	a := &Agent{leaseMargins: newLeaseMargins(), config: config, local: client, datasets: datasets, credentials: newCredentials(guardsSettle), memory: newMemory(client, config.Namespace, config.Logger),
-		lastGrant: newLastGrant(client, config.Namespace, config.Logger)}
+		lastGrant: newLastGrant(client, config.Namespace, config.Logger), directory: directory.NewStore(client.CoreV1().ConfigMaps(config.Namespace), config.Logger)}
 	a.probe = newProbe(client.CoreV1().RESTClient())
 	a.enrolment = &enrolment{
 		cluster: config.Cluster, namespace: config.Namespace, tokenFile: config.JoinTokenFile,
@@ -116,7 +119,7 @@ func (a *Agent) work(ctx context.Context) error {
 	// Sessions last: what they bring finds the parts at work.
 	group, ctx := errgroup.WithContext(ctx)
 	for _, run := range []func(context.Context) error{
-		a.memory.run, a.lastGrant.run, parts.hall.pledges.Run,
+		a.memory.run, a.lastGrant.run, a.directory.Run, parts.serveDNS, parts.hall.pledges.Run,
 		parts.hall.applier.Run, parts.hall.reporter.Run, parts.hall.effector.Run,
 		parts.election.run,
 		func(ctx context.Context) error { return a.enrolment.keep(ctx, parts.election.isActive) },
@@ -135,6 +138,9 @@ func (a *Agent) recall(ctx context.Context) (incarnation uint64, revision int64,
 		if err == nil {
 			last, err = a.lastGrant.load(ctx)
 		}
+		if err == nil {
+			err = a.directory.Load(ctx)
+		}
 		if err == nil || ctx.Err() != nil {
 			return incarnation, revision, last, err
 		}
@@ -151,7 +157,8 @@ type assembled struct {
 	tunnel   *tunnel.Tunnel
 	election *election
 	// recall takes in the grant of an earlier life.
-	recall func(*agentv1.Grant)
+	recall   func(*agentv1.Grant)
+	serveDNS func(context.Context) error
 }
 
 // assemble makes the parts and ties them together.
@@ -176,7 +183,7 @@ func (a *Agent) assemble(incarnation uint64, revision int64) (*assembled, error)
 		Dial: config.dialHub, Members: config.Hub, Told: a.memory.told(), Addresses: func(hubs []string) { tunnels.Follow(hubs); a.setHubs(hubs) }, RememberMembers: a.memory.rememberMembers,
 		Replica: config.Replica, Version: config.Version, TLS: a.credentials.clientTLS(),
 		Incarnation: incarnation, Revision: revision, Remember: a.memory.remember,
-		Heartbeat: hall.heartbeat, Receiver: hall, Orders: orders, Logger: log,
+		Heartbeat: hall.heartbeat, Receiver: hall, Orders: orders, Directory: a.directory, Logger: log,
 		Authorities: func(said *agentv1.HubAuthorities) { a.credentials.heed(said) },
 	})
 	if err != nil {
@@ -193,14 +200,14 @@ func (a *Agent) assemble(incarnation uint64, revision int64) (*assembled, error)
 func (a *Agent) parts(made *assembled) (err error) {
 	hall := made.hall
 	config, log := a.config, a.config.Logger
-	hall.reporter, err = reporter.New(reporter.Config{RESTConfig: config.RESTConfig, Logger: log})
-	if err != nil {
-		return err
-	}
 	promises, err := pledging.New(pledging.Config{
 		Cluster: config.Cluster, Replicas: config.Replicas, Identity: a.credentials,
 		Record: pledging.ClusterRecord{Client: a.local, Namespace: config.Namespace}, Tenure: made.election.tenure, Log: log,
 	})
+	if err != nil {
+		return err
+	}
+	hall.reporter, err = reporter.New(reporter.Config{RESTConfig: config.RESTConfig, Namespace: config.Namespace, Probes: promises.Probes, Logger: log})
 	if err != nil {
 		return err
 	}
@@ -216,6 +223,23 @@ func (a *Agent) parts(made *assembled) (err error) {
 		return err
 	}
 	hall.pledges, hall.effector, made.recall = promises, acting, acting.Recall
+	names := dns.NewFallback(log)
+	made.serveDNS = func(ctx context.Context) error { return a.serveDNS(ctx, names) }
+	a.directory.OnChange(func(d *agentv1.Directory) {
+		promises.SetPeers(d.GetPeers())
+		names.Set(d.GetDns())
+	})
+	return nil
+}
+
+// serveDNS only logs a failure, because stopping the agent would endanger the cluster's primaries.
+func (a *Agent) serveDNS(ctx context.Context, names *dns.Fallback) error {
+	if a.config.DNSListen == "" {
+		return nil
+	}
+	if err := names.Run(ctx, a.config.DNSListen); err != nil {
+		a.config.Logger.Error("the agent serves no DNS, so names will not resolve while the hub is down; check --listen-dns", "error", err)
+	}
 	return nil
 }
 

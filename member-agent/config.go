@@ -37,6 +37,8 @@ type Config struct {
 	// are served; an empty HealthListen serves none.
 	GuardListen  string
 	HealthListen string
+	// DNSListen is where the hub's zones are served while the hub is down; empty serves none.
+	DNSListen string
 	// Drivers are the dataset drivers beside the agent: the path of each one's Unix
 	// socket by its name.
 	Drivers map[string]string

@@ -32,13 +32,13 @@ manifest with:
   tripodctl agent-manifest NAME | kubectl apply -f -
 
 Every flag may be given as an environment variable instead: --join-token-file is
-TRIPOD_JOIN_TOKEN_FILE. The agent only dials out: to every hub member's ports
-6443 (to join) and 6444. Databases' guards attach to --listen-guard.`
+TRIPOD_JOIN_TOKEN_FILE. The agent dials every hub member's ports 6443 (to join)
+and 6444. Databases' guards and the agents of other clusters connect to --listen-guard.`
 
 type flags struct {
 	cluster, hub, hubAPI, tokenFile, namespace, replica string
 	guard, health, kubeconfig, level, drivers, proxy    string
-	settings                                            string
+	settings, dns                                       string
 }
 
 func main() {
@@ -76,6 +76,7 @@ func newCommand() *cobra.Command {
 	text(&f.replica, "replica", envOr("POD_NAME", hostName()), "name of this replica")
 	text(&f.guard, "listen-guard", ":7443", "address where the guards of databases attach")
 	text(&f.health, "listen-health", ":7080", "address of /healthz, /readyz and /metrics; empty serves none")
+	text(&f.dns, "listen-dns", ":7053", "address of the DNS server that answers for the hub's zones while the hub is down; empty serves none")
 	text(&f.drivers, "drivers", "", "dataset drivers beside the agent, NAME=/path/of/its.sock, separated by commas")
 	text(&f.settings, "driver-settings", "", "settings of built-in dataset drivers, NAME.KEY=VALUE, separated by commas")
 	text(&f.kubeconfig, "kubeconfig", "", "kubeconfig of this cluster; default: the pod's service account")
@@ -129,7 +130,7 @@ func run(ctx context.Context, f flags) error {
 	agent, err := memberagent.New(memberagent.Config{
 		Cluster: f.cluster, Hub: endpoint.Parse(f.hub, endpoint.RPCPort), HubAPI: endpoint.Parse(f.hubAPI, endpoint.APIPort),
 		HubProxy: proxy, JoinTokenFile: f.tokenFile, Namespace: f.namespace, Replica: f.replica, Version: version,
-		GuardListen: f.guard, HealthListen: f.health, RESTConfig: local, Drivers: drivers, DriverSettings: settings, Logger: logger,
+		GuardListen: f.guard, HealthListen: f.health, DNSListen: f.dns, RESTConfig: local, Drivers: drivers, DriverSettings: settings, Logger: logger,
 	})
 	if err != nil {
 		return err

@@ -70,6 +70,7 @@ func printApps(table, notes io.Writer, apps []v1alpha1.Application) error {
 	for i := range apps {
 		noteWaits(notes, &apps[i])
 		noteNotReady(notes, &apps[i])
+		noteHubOutage(notes, &apps[i])
 	}
 	return allWell(apps)
 }

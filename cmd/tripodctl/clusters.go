@@ -37,6 +37,7 @@ func newClustersCommand(door *connection) *cobra.Command {
 			if err := printClusters(cmd, all, output == "wide"); err != nil {
 				return err
 			}
+			noteAgentNetwork(cmd.ErrOrStderr(), all)
 			for _, cl := range all {
 				if !meta.IsStatusConditionTrue(cl.Status.Conditions, v1alpha1.ConditionReady) {
 					return errNotReady

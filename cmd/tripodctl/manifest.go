@@ -27,9 +27,11 @@ The hub keeps the values that you give, by flags or by --values. --upgrade print
 the manifest of this version for a cluster that has joined: with the kept values,
 changed by those you give now, and without a token.
 
-With --agent-address the manifest also makes a Service for the agents of other
-clusters: on every node's port if PORT is one for that (30000 to 32767), else a
-load balancer's with PORT. Lead HOST to it, and let the other clusters through.
+Databases keep accepting writes while the hub is down only if the agents reach each
+other. By default the manifest exposes the agent on a node port, and the agent reports
+its addresses to the hub. If the other clusters cannot reach the nodes, give
+--agent-address HOST:PORT. The Service is then a node port if PORT is 30000 to 32767,
+and a load balancer otherwise. Point HOST at it, and allow the other clusters' traffic.
 
 The agent's rights in the cluster are a role for each feature, never cluster-admin:
 every agent sees the cluster; "datasets" keeps databases' certificates, "volumes" moves
@@ -176,6 +178,9 @@ const rolloutStatus = "kubectl -n " + agent.Namespace + " rollout status deploym
 func (r *manifestRequest) sayNext(notes io.Writer, name string, given, values agent.Values) {
 	if image, _ := values["image"].(string); image != "" && given["image"] == nil {
 		fmt.Fprintf(notes, "# the image stays %s: --image changes it, --registry lets it follow the version\n", image)
+	}
+	if values["autoNodePort"] == false && values["peerPort"] == nil {
+		fmt.Fprintln(notes, "#", askForAgentAddress(name))
 	}
 	if r.upgrade && given["without"] != nil {
 		fmt.Fprintln(notes, "# applying removes no rights: for each feature left out, `kubectl delete clusterrole,clusterrolebinding tripod-agent-FEATURE`")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -34,8 +35,26 @@ func awaitJoin(ctx context.Context, api client.Client, name string, limit time.D
 `, name, time.Since(began).Round(time.Second))
 		return errNotReady
 	}
+	reportAgentAddress(ctx, api, name, progress)
 	fmt.Fprintf(progress, "next: tripodctl kubeconfig > fleet.kubeconfig && kubectl --kubeconfig fleet.kubeconfig --context %s get nodes\n", name)
 	return nil
+}
+
+// discoveryTimeout is how long after Ready an agent may take to report its addresses.
+const discoveryTimeout = 10 * time.Second
+
+// reportAgentAddress prints where other clusters will reach the agent, or asks for an address.
+func reportAgentAddress(ctx context.Context, api client.Client, name string, progress io.Writer) {
+	var cluster v1alpha1.Cluster
+	_ = utilwait.PollUntilContextTimeout(ctx, 500*time.Millisecond, discoveryTimeout, true, func(ctx context.Context) (bool, error) {
+		err := api.Get(ctx, client.ObjectKey{Name: name}, &cluster)
+		return err == nil && (cluster.Status.Agent != nil || cluster.Spec.AgentAddress != ""), nil
+	})
+	if addresses := cluster.AgentAddresses(); len(addresses) > 0 {
+		fmt.Fprintf(progress, "allow TCP from the other clusters to the agent of %s at %s\n", name, strings.Join(addresses, ", "))
+	} else {
+		fmt.Fprintln(progress, askForAgentAddress(name))
+	}
 }
 
 func joinStep(ctx context.Context, api client.Client, name string) (step string, ready bool) {

@@ -29,6 +29,7 @@ type typedValues struct {
 	HubAPI             []string                      `json:"hubAPI"`
 	JoinToken          string                        `json:"joinToken"`
 	PeerPort           uint16                        `json:"peerPort"`
+	AutoNodePort       bool                          `json:"autoNodePort"`
 	Registry           string                        `json:"registry"`
 	Image              string                        `json:"image"`
 	ImagePullSecrets   []corev1.LocalObjectReference `json:"imagePullSecrets"`

@@ -1,10 +1,12 @@
 package agent
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -48,6 +50,30 @@ func TestOnlyClusterrolesWritesKindsOfTheWholeCluster(t *testing.T) {
 					t.Errorf("%s may %v %v", role.Name, rule.Verbs, rule.Resources)
 				}
 			}
+		}
+	}
+}
+
+func TestOtherClustersCanReachTheAgentUnlessThatIsTurnedOff(t *testing.T) {
+	for want, values := range map[string]Values{
+		"tripod-agent-nodeport NodePort 0":  nil,
+		"tripod-agent-peers NodePort 30743": {"peerPort": 30743},
+		"tripod-agent-peers LoadBalancer 0": {"peerPort": 443},
+		"":                                  {"autoNodePort": false},
+	} {
+		manifest, err := RenderChart("dev", values)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		for _, object := range decode(t, manifest) {
+			// No replica is ready while the hub is down.
+			if s, ok := object.(*corev1.Service); ok && s.Spec.Type != "" && s.Spec.PublishNotReadyAddresses {
+				got += fmt.Sprintf("%s %s %d", s.Name, s.Spec.Type, s.Spec.Ports[0].NodePort)
+			}
+		}
+		if got != want {
+			t.Errorf("with %v the exposed Services are %q, want %q", values, got, want)
 		}
 	}
 }

@@ -45,6 +45,21 @@ groups:
     annotations:
       summary: The image of {{ $labels.namespace }}/{{ $labels.application }} in {{ $labels.target }} has other collation versions than those that built its indexes.
       runbook: docs/databases.md#collation-versions
+  - alert: TripodDatabaseWouldStopWithoutHub
+    expr: max by (namespace, application) (tripod_preflight_result{check="HubOutage"}) >= 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A database of {{ $labels.namespace }}/{{ $labels.application }} would stop accepting writes if the hub lost its majority.
+      description: tripodctl apps names the cause and the next command.
+      runbook: docs/operations.md#when-the-hub-is-gone
+  - alert: TripodHubLinkRelayed
+    expr: max by (instance) (tripod_store_relayed_peers) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Hub member {{ $labels.instance }} reaches another member only through a relay, so losing the relay would stop the hub.
+      runbook: docs/hub-at-night.md#two-members-cannot-reach-each-other
   - alert: TripodPlanNotReady
     expr: max by (plan) (tripod_plan_ready) == 0
     for: 5m

@@ -317,3 +317,21 @@ tests:
   - eval_time: 41m
     expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodVerificationIncomplete", alertstate="firing"})
     exp_samples: [{labels: '{namespace="pay",dataset="db",cluster="north-2"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_preflight_result{namespace="pay",application="ledger",check="HubOutage",target="north-1"}', values: '0+0x4 1+0x15'}
+  - {series: 'tripod_preflight_result{namespace="pay",application="cards",check="HubOutage",target="north-1"}', values: '0+0x20'}
+  promql_expr_test:
+  - {eval_time: 14m, expr: 'ALERTS{alertname="TripodDatabaseWouldStopWithoutHub", alertstate="firing"}', exp_samples: []}
+  - eval_time: 16m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodDatabaseWouldStopWithoutHub", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_store_relayed_peers{instance="hub-a"}', values: '0+0x4 1+0x10'}
+  - {series: 'tripod_store_relayed_peers{instance="hub-b"}', values: '0+0x15'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodHubLinkRelayed", alertstate="firing"}', exp_samples: []}
+  - eval_time: 11m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodHubLinkRelayed", alertstate="firing"})
+    exp_samples: [{labels: '{instance="hub-a"}', value: 1}]

@@ -93,7 +93,7 @@ func byName[T client.Object](objects []T) {
 
 func (c *Controller) fleet(clusters []*v1alpha1.Cluster, now time.Time) failover.Fleet {
 	f := failover.Fleet{Members: c.cfg.Vantages.Members(), Sightings: map[string]failover.Sighting{}, Watching: c.uptime() - c.since,
-		Prompt: c.cfg.Leases.Prompt()}
+		Prompt: c.cfg.Leases.Prompt(), AgentProbes: agentProbes(clusters)}
 	youngest := c.uptime()
 	for _, cl := range clusters {
 		// A hub whose clusters are still to join must not open the breaker
@@ -108,7 +108,8 @@ func (c *Controller) fleet(clusters []*v1alpha1.Cluster, now time.Time) failover
 		youngest = min(youngest, silent)
 		sight := c.cfg.Vantages.Sight(cl.Name)
 		f.Clusters = append(f.Clusters, failover.Cluster{Name: cl.Name, Region: cl.Spec.Region, Center: cl.Spec.Center,
-			AgentAddress: c.agentAddress(cl, sight), Hold: hold(cl.Spec.Hold, now)})
+			AgentAddress: c.agentAddress(cl, sight), HasAgentAddress: len(cl.AgentAddresses()) > 0, GivesPledges: c.givesPledges(sight),
+			Hold: hold(cl.Spec.Hold, now)})
 		f.Sightings[cl.Name] = failover.Sighting{LeaseOver: over, Silent: silent, Lapsed: c.cfg.Leases.Lapsed(cl.Name),
 			HeardBy: sight.HeardBy, Unobservable: sight.Unobservable, Stable: sight.Stable}
 	}
@@ -122,10 +123,25 @@ func (c *Controller) fleet(clusters []*v1alpha1.Cluster, now time.Time) failover
 // last member of the hub and the last replica of the agent are upgraded. What was
 // offered once stays, so nobody is to be downgraded after that.
 func (c *Controller) agentAddress(cl *v1alpha1.Cluster, sight Sight) string {
-	if !sight.Pledges || !c.cfg.HubPledges() {
+	if !c.givesPledges(sight) {
 		return ""
 	}
 	return cl.Spec.AgentAddress
+}
+
+func (c *Controller) givesPledges(sight Sight) bool { return sight.Pledges && c.cfg.HubPledges() }
+
+func agentProbes(clusters []*v1alpha1.Cluster) map[failover.AgentPair]bool {
+	probes := map[failover.AgentPair]bool{}
+	for _, cl := range clusters {
+		if cl.Status.Agent == nil {
+			continue
+		}
+		for _, peer := range cl.Status.Agent.Peers {
+			probes[failover.AgentPair{From: cl.Name, To: peer.Cluster}] = peer.Error == ""
+		}
+	}
+	return probes
 }
 
 // hold is why a person keeps roles away from a cluster now, or empty.

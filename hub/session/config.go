@@ -144,6 +144,8 @@ type Config struct {
 	View    ViewSink
 	Desired DesiredSource
 	Applied AppliedSink
+	// Directory is optional: without it agents get none.
+	Directory DirectorySource
 	// Join serves tripod-join/1 connections; it closes them. Nil refuses them.
 	Join func(net.Conn)
 	// Register adds further gRPC services to the port; they authorize their

@@ -126,6 +126,9 @@ func (s *Server) grpcServer() *grpc.Server {
 	agentv1.RegisterSessionsServer(server, s)
 	hubv1.RegisterPeerServer(server, peerService{server: s})
 	agentv1.RegisterGuardsServer(server, guardService{server: s})
+	if s.config.Directory != nil {
+		agentv1.RegisterDirectoriesServer(server, directoryService{server: s})
+	}
 	for _, register := range s.config.Register {
 		register(server)
 	}

@@ -166,6 +166,9 @@ func (c *ClusterStatus) fill(cluster *v1alpha1.Cluster, now time.Time) {
 	c.fillVantages(name, status, now)
 	if facts := c.config.Facts.Facts(name); facts != nil {
 		status.Kubernetes = kubernetesStatus(facts)
+		if facts.GetAgent() != nil {
+			status.Agent = agentStatus(facts.GetAgent())
+		}
 	}
 	over := c.config.Leases.SurelyOver(name)
 	_, _, renewed := c.config.Leases.Last(name)

@@ -13,6 +13,8 @@ import (
 // asker is the side of the primaries. It is safe for concurrent use.
 type asker struct {
 	config Config
+	// discovered returns the addresses of an agent for which the grant has none, or "".
+	discovered func(cluster string) string
 
 	mu        sync.Mutex
 	times     lease.Config
@@ -43,7 +45,7 @@ type question struct {
 }
 
 func newAsker(c Config) *asker {
-	return &asker{config: c, times: c.Lease, roles: map[string]*holding{}}
+	return &asker{config: c, discovered: func(string) string { return "" }, times: c.Lease, roles: map[string]*holding{}}
 }
 
 // granted replaces the roles by those of the newest grant, whose lease ends in
@@ -118,13 +120,14 @@ func (a *asker) due(probe bool) []question {
 			seq = h.collector.Ask(now)
 		}
 		for _, cluster := range h.role.Pledgers {
-			if h.addresses[cluster] == "" {
-				h.missing[cluster] = "no agentAddress in its Cluster"
+			address := a.address(h, cluster)
+			if address == "" {
+				h.missing[cluster] = "no agentAddress in its Cluster, and none was discovered"
 				continue
 			}
 			q := by[cluster]
 			if q == nil {
-				q = &question{cluster: cluster, address: h.addresses[cluster], request: &agentv1.PledgeRequest{TtlMillis: a.times.TTL.Milliseconds()}}
+				q = &question{cluster: cluster, address: address, request: &agentv1.PledgeRequest{TtlMillis: a.times.TTL.Milliseconds()}}
 				by[cluster] = q
 			}
 			if asking {
@@ -140,6 +143,13 @@ func (a *asker) due(probe bool) []question {
 	return questions
 }
 
+func (a *asker) address(h *holding, cluster string) string {
+	if explicit := h.addresses[cluster]; explicit != "" {
+		return explicit
+	}
+	return a.discovered(cluster)
+}
+
 // endpoints are where the agents are that may be asked.
 func (a *asker) endpoints() map[endpoint]bool {
 	a.mu.Lock()
@@ -147,7 +157,7 @@ func (a *asker) endpoints() map[endpoint]bool {
 	all := map[endpoint]bool{}
 	for _, h := range a.roles {
 		for _, cluster := range h.role.Pledgers {
-			all[endpoint{cluster, h.addresses[cluster]}] = true
+			all[endpoint{cluster, a.address(h, cluster)}] = true
 		}
 	}
 	return all

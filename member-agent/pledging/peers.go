@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/resolver"
+	"google.golang.org/grpc/resolver/manual"
 
 	"tripod.dev/tripod/failover/guard"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -25,7 +28,22 @@ type peers struct {
 	closed bool
 }
 
+// endpoint is a cluster's agent. Its address may list several candidates.
 type endpoint struct{ cluster, address string }
+
+const addressSeparator = ","
+
+// resolver hands the candidates to gRPC, which races them and keeps the first one whose TLS
+// handshake proves the right agent. It races them again when that connection fails.
+func (e endpoint) resolver() *manual.Resolver {
+	var state resolver.State
+	for address := range strings.SplitSeq(e.address, addressSeparator) {
+		state.Addresses = append(state.Addresses, resolver.Address{Addr: address})
+	}
+	candidates := manual.NewBuilderWithScheme("agent")
+	candidates.InitialState(state)
+	return candidates
+}
 
 func newPeers(c Config) *peers { return &peers{config: c, conns: map[endpoint]*grpc.ClientConn{}} }
 
@@ -51,7 +69,7 @@ func (p *peers) conn(e endpoint) (*grpc.ClientConn, error) {
 	if conn := p.conns[e]; conn != nil {
 		return conn, nil
 	}
-	conn, err := grpc.NewClient("passthrough:///"+e.address,
+	conn, err := grpc.NewClient("agent:///"+e.cluster, grpc.WithResolvers(e.resolver()),
 		grpc.WithTransportCredentials(credentials.NewTLS(p.clientTLS(e.cluster))),
 		// A peer that was away is found again at once: roles end within a TTL.
 		grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: 2 * p.config.Lease.Tick,

@@ -22,6 +22,7 @@ type Pledges struct {
 	asker   *asker
 	pledger *pledger
 	peers   *peers
+	prober  *prober
 }
 
 // New starts nothing.
@@ -30,7 +31,9 @@ func New(config Config) (*Pledges, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}
-	return &Pledges{config: config, asker: newAsker(config), pledger: newPledger(config), peers: newPeers(config)}, nil
+	p := &Pledges{config: config, asker: newAsker(config), pledger: newPledger(config), peers: newPeers(config), prober: &prober{config: config}}
+	p.asker.discovered = p.prober.address
+	return p, nil
 }
 
 // Register adds the service for other agents to a server whose clients show a
@@ -58,6 +61,13 @@ func (p *Pledges) Granted(g *agentv1.Grant, remaining time.Duration) {
 	p.pledger.granted(g)
 	p.asker.granted(g, remaining)
 }
+
+// SetPeers replaces the agents that are probed. Their addresses are also used for pledges,
+// unless a grant names an address.
+func (p *Pledges) SetPeers(peers []*agentv1.PeerAgent) { p.prober.setPeers(peers) }
+
+// Probes returns the latest result for each peer that has one, sorted by cluster.
+func (p *Pledges) Probes() []*agentv1.PeerProbe { return p.prober.results() }
 
 // Saw takes in an epoch that a guard's volume holds.
 func (p *Pledges) Saw(dataset *agentv1.DatasetKey, epoch int64) {
@@ -95,7 +105,10 @@ func (p *Pledges) rounds(ctx context.Context) error {
 	defer tick.Stop()
 	said := map[string]string{}
 	for round := 0; ; round++ {
-		p.peers.only(p.asker.endpoints())
+		p.probe(ctx, &asking)
+		wanted := p.asker.endpoints()
+		p.prober.addEndpoints(wanted)
+		p.peers.only(wanted)
 		p.ask(ctx, p.asker.due(round%probeRounds == 0), &asking)
 		said = p.report(said)
 		select {
@@ -115,6 +128,17 @@ func (p *Pledges) ask(ctx context.Context, questions []question, asking *sync.Wa
 			if ctx.Err() != context.Canceled {
 				p.asker.answered(q, response, err)
 			}
+		})
+	}
+}
+
+func (p *Pledges) probe(ctx context.Context, asking *sync.WaitGroup) {
+	for _, target := range p.prober.due() {
+		asking.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, probeTimeoutTicks*p.config.Lease.Tick)
+			defer cancel()
+			_, err := p.peers.ask(ctx, target.cluster, target.address, &agentv1.PledgeRequest{})
+			p.prober.finished(target, err)
 		})
 	}
 }

@@ -25,6 +25,10 @@ var (
 
 // factsheet sums up the cluster as its objects come and go.
 type factsheet struct {
+	// namespace and probes are Config.Namespace and Config.Probes.
+	namespace string
+	probes    func() []*agentv1.PeerProbe
+
 	mu        sync.Mutex
 	version   string
 	resources []*agentv1.SyncedResource
@@ -32,16 +36,18 @@ type factsheet struct {
 	pods      map[syncer.Key]amount
 	wants     map[syncer.Key]wants
 	classes   map[syncer.Key]bool
+	services  map[syncer.Key]*corev1.Service // only peerServices
 	published *agentv1.ClusterFacts
 	// requested is the sum over pods.
 	requested amount
 
-	nodesListed, podsListed, classesListed bool
+	nodesListed, podsListed, classesListed, servicesListed bool
 }
 
 type node struct {
 	ready       bool
 	allocatable amount
+	addresses   nodeAddresses
 }
 
 // amount is in milli-CPU and bytes.
@@ -54,7 +60,8 @@ func amountOf(list corev1.ResourceList) amount {
 }
 
 func newFactsheet() *factsheet {
-	return &factsheet{nodes: map[syncer.Key]node{}, pods: map[syncer.Key]amount{}, wants: map[syncer.Key]wants{}, classes: map[syncer.Key]bool{}}
+	return &factsheet{nodes: map[syncer.Key]node{}, pods: map[syncer.Key]amount{}, wants: map[syncer.Key]wants{}, classes: map[syncer.Key]bool{},
+		services: map[syncer.Key]*corev1.Service{}}
 }
 
 // served notes the API server's version and the synced resources.
@@ -78,6 +85,8 @@ func (f *factsheet) note(r syncer.Resource, key syncer.Key, object []byte) {
 		f.noteNode(key, object)
 	case pods:
 		f.notePod(key, object)
+	case services:
+		f.noteService(key, object)
 	case classes:
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -95,7 +104,7 @@ func (f *factsheet) noteNode(key syncer.Key, object []byte) {
 	})
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.nodes[key] = node{ready: ready, allocatable: amountOf(n.Status.Allocatable)}
+	f.nodes[key] = node{ready: ready, allocatable: amountOf(n.Status.Allocatable), addresses: addressesOf(&n)}
 }
 
 // notePod counts what the scheduler counts: the requests of pods that have a
@@ -139,13 +148,15 @@ func (f *factsheet) forget(r syncer.Resource, key syncer.Key) {
 		delete(f.wants, key)
 	case classes:
 		delete(f.classes, key)
+	case services:
+		delete(f.services, key)
 	}
 }
 
 // listed notes that a list was taken in whole and forgets what is not in it.
 func (f *factsheet) listed(r syncer.Resource, objects []syncer.Object) {
 	name := r.GroupVersionResource.GroupResource()
-	if name != nodes && name != pods && name != classes {
+	if name != nodes && name != pods && name != classes && name != services {
 		return
 	}
 	keep := make(map[syncer.Key]bool, len(objects))
@@ -154,6 +165,11 @@ func (f *factsheet) listed(r syncer.Resource, objects []syncer.Object) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if name == services {
+		f.servicesListed = true
+		maps.DeleteFunc(f.services, func(key syncer.Key, _ *corev1.Service) bool { return !keep[key] })
+		return
+	}
 	if name == classes {
 		f.classesListed = true
 		maps.DeleteFunc(f.classes, func(key syncer.Key, _ bool) bool { return !keep[key] })
@@ -182,7 +198,7 @@ func (f *factsheet) publish() bool {
 	if f.version == "" || !f.nodesListed || !f.podsListed || !f.classesListed && f.servesClassesLocked() {
 		return false
 	}
-	facts := &agentv1.ClusterFacts{Version: f.version, Nodes: int32(len(f.nodes)), Resources: f.resources}
+	facts := &agentv1.ClusterFacts{Version: f.version, Nodes: int32(len(f.nodes)), Resources: f.resources, Agent: f.agentFactsLocked()}
 	var allocatable amount
 	for _, n := range f.nodes {
 		if n.ready {

@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/syncer"
 	"tripod.dev/tripod/syncer/view"
 )
@@ -29,6 +30,10 @@ type Config struct {
 	RESTConfig *rest.Config
 	// Selection of the synced resources.
 	Selection view.Selection
+	// Namespace is the agent's, where its Services for other clusters are.
+	Namespace string
+	// Probes returns the results of probing other agents. If it is nil, the facts omit the agent.
+	Probes func() []*agentv1.PeerProbe
 	// RediscoverEvery bounds how long a newly served resource goes unseen when
 	// nothing announced it; 30 s. CustomResourceDefinitions announce theirs.
 	RediscoverEvery time.Duration
@@ -100,11 +105,13 @@ func New(config Config) (*Reporter, error) {
 		return nil, err
 	}
 	ledger := newLedger(config.KeepDeletes, config.Clock)
+	facts := newFactsheet()
+	facts.namespace, facts.probes = config.Namespace, config.Probes
 	return &Reporter{
 		config:     config,
 		client:     client,
 		ledger:     ledger,
-		facts:      newFactsheet(),
+		facts:      facts,
 		rediscover: make(chan struct{}, 1),
 	}, nil
 }

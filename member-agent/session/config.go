@@ -71,6 +71,8 @@ type Config struct {
 	Receiver  Receiver
 	// Orders is optional: without it the Receiver is told whole states, and nothing is reported.
 	Orders Orders
+	// Directory is optional: without it the hub's directory is not fetched.
+	Directory DirectoryStore
 	// Tick is the time between heartbeats until a member has told the fleet's.
 	Tick time.Duration
 	// ConnectTimeout bounds one attempt, from dialling to Welcome.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -142,6 +143,10 @@ func (l *link) once(ctx context.Context) (redial.Outcome, error) {
 		return failed(err)
 	}
 	patience.Stop()
+	var polling sync.WaitGroup
+	defer polling.Wait()
+	defer cancel(nil)
+	polling.Go(func() { l.pollDirectory(ctx, agentv1.NewDirectoriesClient(conn)) })
 	return redial.Lost, l.carry(ctx, cancel, member, welcome, stream)
 }
 

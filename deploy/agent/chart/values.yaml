@@ -6,9 +6,12 @@ hub: []        # the address of every hub member, HOST or HOST:6444
 hubAPI: []     # HOST:PORT of every member's Kubernetes API, where the port is not 6443
 joinToken: ""  # from `tripodctl join-token`; or make the Secret tripod-agent-join with the key token
 
-# The port of --agent-address, where the agents of other clusters reach this agent:
-# a node port from 30000 to 32767, else a load balancer's port. 0 makes no Service.
+# The port where the agents of other clusters reach this agent: a node port if it is
+# 30000 to 32767, else a load balancer's port. --agent-address sets it.
 peerPort: 0
+# While peerPort is 0, expose the agent on a node port that Kubernetes chooses. Without
+# either, databases with a replica in this cluster stop while the hub is down.
+autoNodePort: true
 
 # The image is REGISTRY/agent:VERSION. A whole name in image replaces it, at upgrades too.
 registry: tripod.dev

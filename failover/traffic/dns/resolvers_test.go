@@ -95,7 +95,7 @@ func stanzaOfTheManual(t *testing.T, members ...string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const placeholders = "192.0.2.1 192.0.2.2 192.0.2.3"
+	const placeholders = "192.0.2.1 10.96.0.53 192.0.2.2 192.0.2.3"
 	found := regexp.MustCompile("(?s)```corefile\n(.*?)```").FindSubmatch(page)
 	if found == nil || !strings.Contains(string(found[1]), placeholders) {
 		t.Fatalf("the page has no block of a Corefile that forwards to %s", placeholders)

@@ -128,9 +128,18 @@ func (s *Server) Table() *Table { return s.table }
 
 // Run answers until ctx ends. It is called once.
 func (s *Server) Run(ctx context.Context) error {
+	return serveSockets(ctx, s.udp, s.tcp, s, func(ctx context.Context) {
+		if s.config.Stored != nil {
+			s.followStored(ctx)
+		}
+	})
+}
+
+// serveSockets serves both sockets and runs background, until ctx ends or a socket fails.
+func serveSockets(ctx context.Context, udp net.PacketConn, tcp net.Listener, handler dns.Handler, background func(context.Context)) error {
 	servers := []*dns.Server{
-		{PacketConn: s.udp, Handler: s, UDPSize: 1232},
-		{Listener: s.tcp, Handler: s, ReadTimeout: 5 * time.Second, WriteTimeout: 5 * time.Second},
+		{PacketConn: udp, Handler: handler, UDPSize: 1232},
+		{Listener: tcp, Handler: handler, ReadTimeout: 5 * time.Second, WriteTimeout: 5 * time.Second},
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -142,7 +151,7 @@ func (s *Server) Run(ctx context.Context) error {
 		running.Go(func() {
 			defer close(ended)
 			if err := server.ActivateAndServe(); err != nil && ctx.Err() == nil {
-				failed <- fmt.Errorf("serve DNS on %s: %w", s.Addr(), err)
+				failed <- fmt.Errorf("serve DNS on %s: %w", udp.LocalAddr(), err)
 				cancel()
 			}
 		})
@@ -152,9 +161,7 @@ func (s *Server) Run(ctx context.Context) error {
 		case <-ended:
 		}
 	}
-	if s.config.Stored != nil {
-		running.Go(func() { s.followStored(ctx) })
-	}
+	running.Go(func() { background(ctx) })
 	<-ctx.Done()
 	for _, server := range servers {
 		_ = server.Shutdown()
@@ -171,6 +178,14 @@ func (s *Server) Run(ctx context.Context) error {
 // ServeDNS answers one query.
 func (s *Server) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 	reply := s.answer(query)
+	s.metrics.answered(query, reply)
+	if err := writeReply(w, query, reply); err != nil {
+		s.config.Log.Debug("could not answer a DNS query", "error", err)
+	}
+}
+
+// writeReply truncates a UDP reply to the size that the client accepts.
+func writeReply(w dns.ResponseWriter, query, reply *dns.Msg) error {
 	if w.LocalAddr().Network() == "udp" {
 		size := dns.MinMsgSize
 		if edns := query.IsEdns0(); edns != nil {
@@ -178,8 +193,5 @@ func (s *Server) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 		}
 		reply.Truncate(size)
 	}
-	s.metrics.answered(query, reply)
-	if err := w.WriteMsg(reply); err != nil {
-		s.config.Log.Debug("could not answer a DNS query", "error", err)
-	}
+	return w.WriteMsg(reply)
 }

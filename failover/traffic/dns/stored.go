@@ -51,10 +51,19 @@ func (s *Server) readCurrent(ctx context.Context) *names {
 }
 
 func (s *Server) readStored(ctx context.Context) *names {
-	services, err := s.config.Stored.GlobalServices(ctx)
+	routes, err := s.storedRoutes(ctx)
 	if err != nil {
 		s.config.Log.Debug("names are not answered from this member's disk", "error", err)
 		return nil
+	}
+	return namesOf(routes, 1)
+}
+
+// storedRoutes returns the routes on this member's disk, by service.
+func (s *Server) storedRoutes(ctx context.Context) (map[string]traffic.Route, error) {
+	services, err := s.config.Stored.GlobalServices(ctx)
+	if err != nil {
+		return nil, err
 	}
 	routes := map[string]traffic.Route{}
 	for _, service := range services {
@@ -63,5 +72,5 @@ func (s *Server) readStored(ctx context.Context) *names {
 			routes[route.Service] = route
 		}
 	}
-	return namesOf(routes, 1)
+	return routes, nil
 }

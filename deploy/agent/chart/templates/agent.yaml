@@ -65,6 +65,31 @@ spec:
   - {name: peers, port: {{if $onNodes}}7443{{else}}{{$port}}{{end}}, targetPort: guards{{if $onNodes}}, nodePort: {{$port}}{{end}}}
 ---
 {{- end}}
+{{- if and .Values.autoNodePort (not (int .Values.peerPort))}}
+# The agents of other clusters ask for pledges here while the hub is down. The agent
+# reports the port and its nodes' addresses to the hub. Both sides use mutual TLS.
+apiVersion: v1
+kind: Service
+metadata: {name: tripod-agent-nodeport, namespace: tripod-system, labels: {app.kubernetes.io/name: tripod-agent}}
+spec:
+  type: NodePort
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: tripod-agent}
+  ports:
+  - {name: peers, port: 7443, targetPort: guards}
+---
+{{- end}}
+# CoreDNS forwards the hub's zones here while the hub is down, when no replica is ready.
+apiVersion: v1
+kind: Service
+metadata: {name: tripod-agent-dns, namespace: tripod-system, labels: {app.kubernetes.io/name: tripod-agent}}
+spec:
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: tripod-agent}
+  ports:
+  - {name: dns, port: 53, targetPort: 7053, protocol: UDP}
+  - {name: dns-tcp, port: 53, targetPort: 7053, protocol: TCP}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: tripod-agent, namespace: tripod-system, labels: {app.kubernetes.io/name: tripod-agent}}

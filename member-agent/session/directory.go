@@ -1,0 +1,42 @@
+package session
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+// DirectoryStore is the agent's copy of the hub's directory. It is called concurrently, once per hub member.
+type DirectoryStore interface {
+	// Version is nil while there is no directory.
+	Version() *agentv1.DirectoryVersion
+	// Update ignores a directory that is not newer. It must not block.
+	Update(directory *agentv1.Directory)
+}
+
+// pollDirectory long-polls one member until ctx ends. A failure never ends the session.
+func (l *link) pollDirectory(ctx context.Context, member agentv1.DirectoriesClient) {
+	store := l.sessions.config.Directory
+	for store != nil {
+		response, err := member.GetDirectory(ctx, &agentv1.GetDirectoryRequest{Current: store.Version()})
+		if status.Code(err) == codes.Unimplemented {
+			return
+		}
+		if err == nil {
+			if response.GetDirectory() != nil {
+				store.Update(response.GetDirectory())
+			}
+			continue
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(l.sessions.config.Tick):
+			l.log.Debug("the directory was not fetched; retrying", "error", err)
+		}
+	}
+}
