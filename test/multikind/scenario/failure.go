@@ -24,22 +24,27 @@ type FailureResult struct {
 const controlFile = "/var/lib/tripod-db/data/global/pg_control"
 
 // surviveFailure injects a fault under traffic, and waits until writes are acknowledged again and
-// are on two replicas, none of them in the broken center.
+// are on two replicas. The broken center may be one of them only after a failover, whose fence cures a hang.
 func (b *Business) surviveFailure(ctx context.Context, broken string, inject func() (fault.Effect, error)) (result FailureResult, err error) {
 	f := b.fleet
 	if err := b.AwaitTransfers(ctx, 100, time.Minute); err != nil {
+		return result, err
+	}
+	before, err := f.Dataset(ctx)
+	if err != nil {
 		return result, err
 	}
 	effect, err := inject()
 	if err != nil {
 		return result, err
 	}
-	err = f.await(ctx, 2*time.Minute, "two replicas without "+broken+" have every write", func(ctx context.Context) (string, error) {
+	err = f.await(ctx, 2*time.Minute, "two replicas have every write after the failure in "+broken, func(ctx context.Context) (string, error) {
 		d, err := f.Dataset(ctx, broken)
 		if err != nil {
 			return "", err
 		}
-		if result.SyncSet = d.Status.SyncSet; len(result.SyncSet) < 2 || slices.Contains(result.SyncSet, broken) {
+		moved := d.Status.Epoch > before.Status.Epoch && d.Status.Phase == v1alpha1.DatasetSteady
+		if result.SyncSet = d.Status.SyncSet; len(result.SyncSet) < 2 || slices.Contains(result.SyncSet, broken) && !moved {
 			return fmt.Sprintf("the sync set is %v (%s)", result.SyncSet, states(d)), nil
 		}
 		return "", nil
