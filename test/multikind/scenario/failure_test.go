@@ -213,7 +213,7 @@ func TestS90WhatIsNoFailure(t *testing.T) {
 		{"a full connection pool", sessions(150, "SELECT pg_sleep(60)")},
 		{"overload", sessions(20, "DO 'BEGIN LOOP END LOOP; END'")},
 		{"a dead agent", stopped("agent")},
-		{"a dead API server", stopped("kube-apiserver")},
+		{"a dead API server", stopped("apiserver")},
 	} {
 		t.Run(strings.ReplaceAll(tc.name, " ", "_"), func(t *testing.T) {
 			noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))

@@ -121,6 +121,7 @@ func (f *Fleet) cancelCommits(ctx context.Context, center string, config traffic
 
 func TestS71MariaDBIsCutOff(t *testing.T) {
 	f := mariadbFleet(t)
+	f.withoutStandIn(t)
 	primary, standby, _ := f.pair(t)
 	cancelling := mariadbBusiness(t, f, true)
 	noError(t, cancelling.AwaitTransfers(t.Context(), 50, time.Minute))
