@@ -198,6 +198,15 @@ func TestAMaintenanceNamesWhatPreventsThePowerOff(t *testing.T) {
 	}
 }
 
+func TestAStandbyApplicationInTwoClustersNeedsNoStandIn(t *testing.T) {
+	w := maintenanceWorld(t, "shop")
+	d := w.dbOf("shop")
+	d.Spec.Driver, d.Spec.Members = v1alpha1.DriverPlace, []v1alpha1.DatasetMember{{Cluster: "north-1"}, {Cluster: "north-2"}}
+	d.Status.SyncSet, d.Status.SyncTarget = []string{"north-1", "north-2"}, []string{"north-2"}
+	w.startMaintenance("works", "north-2")
+	w.until("works", v1alpha1.RunDrained)
+}
+
 func TestTheLeadershipLeavesAfterThePrimaries(t *testing.T) {
 	w := maintenanceWorld(t, "ledger")
 	w.s.Fleet.Voters = []HubVoter{{"hub-north-1", "north-1", true}, {"hub-north-2", "north-2", false}, {"hub-south-1", "south-1", false}}

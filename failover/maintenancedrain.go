@@ -67,7 +67,8 @@ func editDataset(d *v1alpha1.Dataset) string {
 func (x *maintenance) standbysLeft() (found findings) {
 	for _, d := range x.Datasets {
 		st := &d.Status
-		if d.Spec.Protection == v1alpha1.Asynchronous || st.Primary == "" || !x.hasReplicaInside(d) {
+		// The dataset of a standby application holds no data, so no write waits for its sync set.
+		if d.Spec.Protection == v1alpha1.Asynchronous || d.Spec.Driver == v1alpha1.DriverPlace || st.Primary == "" || !x.hasReplicaInside(d) {
 			continue
 		}
 		awaited := slices.Concat(st.SyncSet, st.SyncTarget, x.Observed[Copy{key(d), st.Primary}].Acknowledges)

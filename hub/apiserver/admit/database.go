@@ -150,7 +150,12 @@ func (c *databaseCheck) warnOfEvacuation(ctx context.Context, a admission.Attrib
 	if err := errors.Join(badOld, badNext); err != nil || v1alpha1.Evacuates(old.Spec.Taints) || !v1alpha1.Evacuates(next.Spec.Taints) {
 		return err
 	}
-	why, err := c.objection(ctx, "", func(d *v1alpha1.Dataset) string { return d.WhyRequires(next.Name) })
+	why, err := c.objection(ctx, "", func(d *v1alpha1.Dataset) string {
+		if d.Spec.Driver == v1alpha1.DriverPlace { // a standby application has no database
+			return ""
+		}
+		return d.WhyRequires(next.Name)
+	})
 	if why != "" {
 		warning.AddWarning(ctx, "", fmt.Sprintf("databases stay in %s while they need it: %s. For planned work: tripodctl maintenance start %[1]s", next.Name, why))
 	}
