@@ -104,6 +104,22 @@ func TestAMaintenanceDrainsACenterAndItsEndRestoresIt(t *testing.T) {
 	}
 }
 
+func TestAMaintenanceWaitsUntilTheRemoteReplicaStandsIn(t *testing.T) {
+	w := newPlanWorld(t)
+	w.answer = inOrder
+	w.add("ledger")
+	w.startMaintenance("works", "north-1")
+	w.until("works", v1alpha1.RunDrained)
+	if st := w.db().Status; !slices.Equal(st.SyncSet, []string{"north-2", "south-1"}) || !slices.Equal(st.SyncTarget, []string{"south-1"}) {
+		t.Errorf("drained with the sync set %v and the target %v", st.SyncSet, st.SyncTarget)
+	}
+	w.endMaintenance()
+	w.until("works", v1alpha1.RunCompleted)
+	if st := w.db().Status; !slices.Equal(st.SyncSet, []string{"north-1", "north-2"}) {
+		t.Errorf("restored with the sync set %v", st.SyncSet)
+	}
+}
+
 func TestAMaintenanceSurvivesTheLossOfEachWrite(t *testing.T) {
 	for lost, writes := 1, 1; lost <= writes; lost++ {
 		w := maintenanceWorld(t, "ledger")
@@ -181,6 +197,10 @@ func TestAMaintenanceNamesWhatPreventsThePowerOff(t *testing.T) {
 			d := w.dbOf("ledger")
 			d.Spec.Members, d.Status.SyncSet, d.Status.SyncTarget = []v1alpha1.DatasetMember{{Cluster: "north-1"}, {Cluster: "north-2"}}, d.Status.SyncSet[:2], []string{"north-2"}
 		}, []string{"Dataset pay/ledger-db", "could stand in", "MaxAvailability"}},
+		"a dataset that refuses a stand-in": {func(w *world) {
+			d := w.dbOf("ledger")
+			d.Spec.StandIn, d.Spec.Members[0].Link, d.Spec.Members[2].Link = v1alpha1.StandInNever, v1alpha1.LinkSynchronous, v1alpha1.LinkAsynchronous
+		}, []string{"Dataset pay/ledger-db", "spec.standIn"}},
 		"a switchover that needs an approval": {func(w *world) { w.app().Spec.Failover.WithinRegion = v1alpha1.FailoverApproval },
 			[]string{"tripodctl approve works.switch-over"}},
 		"a hub member that is down elsewhere": {func(w *world) {

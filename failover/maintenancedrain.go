@@ -78,7 +78,7 @@ func (x *maintenance) standbysLeft() (found findings) {
 		case !needed && (isProtected(d) || !strict && spare == ""):
 		case spare == "" && strict:
 			found = append(found, findingOf("Dataset", d, lowerProtection(d),
-				"has no replica that could stand in as the synchronous standby, so writes would wait. Add a replica, or let writes continue on one"))
+				"has no replica that could stand in as the synchronous standby, so writes would wait. Add a replica, allow spec.standIn, or let writes continue on one replica"))
 		case spare == "":
 			found = append(found, findingOf("Dataset", d, describeDataset(d), "still waits for its standby in %s", placeName(x.place)))
 		default:
@@ -96,18 +96,20 @@ func (x *maintenance) hasReplicaInside(d *v1alpha1.Dataset) bool {
 	return slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool { return x.inside(m.Cluster) })
 }
 
-// spareReplica is a replica outside that would remain beside the primary, or empty.
+// spareReplica is a replica outside that the primary could wait for, or empty.
 func (x *maintenance) spareReplica(d *v1alpha1.Dataset) string {
-	var outside []string
 	for _, m := range d.Spec.Members {
-		if !x.inside(m.Cluster) {
-			outside = append(outside, m.Cluster)
+		if m.Cluster != d.Status.Primary && x.copies().mayBeAwaited(d, m) {
+			return m.Cluster
 		}
 	}
-	if len(outside) < 2 {
-		return ""
-	}
-	return without(outside, d.Status.Primary)[0]
+	return ""
+}
+
+// leavesOneReplica is true for a replicated dataset with exactly one replica outside.
+func (x *maintenance) leavesOneReplica(d *v1alpha1.Dataset) bool {
+	outside := slices.DeleteFunc(slices.Clone(d.Spec.Members), func(m v1alpha1.DatasetMember) bool { return x.inside(m.Cluster) })
+	return len(outside) == 1 && len(d.Spec.Members) > 1
 }
 
 // isProtected is true when a standby holds every acknowledged write.
@@ -235,7 +237,7 @@ func placementFinding(p *v1alpha1.Placement, message string) v1alpha1.Maintenanc
 // warnings are what no step can move, and what loses no data while the power is off.
 func (x *maintenance) warnings() (found findings) {
 	for _, d := range x.Datasets {
-		if len(d.Spec.Members) > 1 && d.Spec.Protection != v1alpha1.ZeroLoss && x.hasReplicaInside(d) && x.spareReplica(d) == "" {
+		if d.Spec.Protection != v1alpha1.ZeroLoss && x.leavesOneReplica(d) {
 			found = append(found, findingOf("Dataset", d, "", "runs on a single replica until the maintenance ends"))
 		}
 	}
