@@ -42,9 +42,9 @@ func failureRows() (rows []failureRow) {
 		add("standby-link", 0.5, failure{fault: ofReplicationLink})
 		add("standby-node", 0.5, failure{fault: ofNode(fault.PowerOffNode)})
 		add("standby-center", 0.5, failure{fault: ofCenter(fault.PowerOff)})
-		add("primary-crash", 5, failure{ofPrimary: true, fault: ofPostgres(fault.Kill), damage: hideControlFile, undo: restoreControlFile})
+		add("primary-crash", 5, failure{ofPrimary: true, cannotStart: true})
 		add("primary-disk", 5, failure{ofPrimary: true, fault: ofNode(fault.FailVolume)})
-		add("primary-hang", 10, failure{ofPrimary: true, fault: ofPostgres(fault.Stop)})
+		add("primary-hang", 10, failure{ofPrimary: true, fault: hangingDatabase})
 		add("primary-node", leaseSeconds+1.5, failure{ofPrimary: true, fault: ofNode(fault.PowerOffNode)})
 		add("primary-center", leaseSeconds+1, failure{ofPrimary: true, fault: ofCenter(fault.PowerOff)})
 	}
@@ -150,7 +150,7 @@ func (row failureRow) measure(ctx context.Context, f *Fleet, journals string, co
 // leader is in the affected center if withLeader is set, and otherwise in the other center
 // of that region.
 func (x failure) measure(ctx context.Context, f *Fleet, journals string, withLeader bool) (round failureRound, err error) {
-	r, err := f.awaitRoles(ctx)
+	r, err := x.awaitRoles(ctx, f)
 	if err != nil {
 		return round, err
 	}
@@ -170,7 +170,7 @@ func (x failure) measure(ctx context.Context, f *Fleet, journals string, withLea
 	if err := b.AwaitTransfers(ctx, 500, time.Minute); err != nil {
 		return round, err
 	}
-	effect, repair, err := x.inject(ctx, f, r)
+	effect, err := x.inject(ctx, f, r)
 	if err != nil {
 		return round, err
 	}
@@ -183,10 +183,7 @@ func (x failure) measure(ctx context.Context, f *Fleet, journals string, withLea
 		return round, err
 	}
 	f.tell(fmt.Sprintf("the longest time without an acknowledged write was %.3f s", round.pause.Seconds()))
-	if err := repair(ctx); err != nil {
-		return round, err
-	}
-	if _, err := f.awaitRoles(ctx); err != nil {
+	if err := x.repair(ctx, f, r); err != nil {
 		return round, err
 	}
 	round.audit, err = b.AwaitCopies(ctx, 2*time.Minute)

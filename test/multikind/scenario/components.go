@@ -2,7 +2,6 @@ package scenario
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"tripod.dev/tripod/deploy/ledger"
@@ -12,6 +11,10 @@ import (
 
 // ledgerVolume is the ledger's hostPath directory.
 const ledgerVolume = "/var/lib/ledger-db"
+
+// repeatedFailureWindow is how long after a primary's failure the engine assumes that a fault
+// of the new primary has the same cause, and does not fail over again.
+const repeatedFailureWindow = time.Minute
 
 // withWorkers returns config for a lab in which the nodes and volumes of the primary and
 // of its synchronous standby can fail. Both databases run on a worker.
@@ -29,9 +32,8 @@ type failure struct {
 	ofPrimary bool
 	// fault returns the fault to inject, given the center and node of the affected database.
 	fault func(center, node string, r roles) fault.Fault
-	// damage and undo are optional scripts that run on that node before the fault and
-	// before the repair.
-	damage, undo string
+	// cannotStart replaces the fault: the database is damaged and killed.
+	cannotStart bool
 }
 
 func ofCenter(kind fault.Kind) func(string, string, roles) fault.Fault {
@@ -42,21 +44,40 @@ func ofNode(kind fault.Kind) func(string, string, roles) fault.Fault {
 	return func(_, node string, _ roles) fault.Fault { return fault.Fault{Kind: kind, Node: node} }
 }
 
-func ofPostgres(kind fault.Kind) func(string, string, roles) fault.Fault {
-	return func(center, _ string, _ roles) fault.Fault {
-		return fault.Fault{Kind: kind, Center: center, Process: "postgres"}
-	}
+func hangingDatabase(center, _ string, _ roles) fault.Fault {
+	return fault.Fault{Kind: fault.Stop, Center: center, Process: "postgres"}
 }
 
 func ofReplicationLink(_, _ string, r roles) fault.Fault {
 	return fault.Fault{Kind: fault.Cut, Center: r.primary, Peer: r.standby}
 }
 
-// PostgreSQL cannot start without its control file.
-const (
-	hideControlFile    = `find ` + ledgerVolume + ` -path '*/global/pg_control' -exec mv {} {}.hidden ';'`
-	restoreControlFile = `find ` + ledgerVolume + ` -name pg_control.hidden -execdir mv --no-clobber {} pg_control ';'`
-)
+// inject makes the component fail.
+func (x failure) inject(ctx context.Context, f *Fleet, r roles) (fault.Effect, error) {
+	center := x.affected(r)
+	if x.cannotStart {
+		return f.damageDatabase(ctx, center)
+	}
+	node, err := f.Kubectl(ctx, nil, "--context", lab.DirectContext(center), "--namespace", ledger.Namespace,
+		"get", "pod", "ledger-db-0", "--output", "jsonpath={.spec.nodeName}")
+	if err != nil {
+		return fault.Effect{}, err
+	}
+	return f.Inject(ctx, x.fault(center, node, r))
+}
+
+// repair undoes inject, and waits until the northern replicas are the sync set again.
+func (x failure) repair(ctx context.Context, f *Fleet, r roles) error {
+	if x.cannotStart {
+		if err := f.repairDatabase(ctx, x.affected(r)); err != nil {
+			return err
+		}
+	}
+	if err := f.Repair(ctx); err != nil {
+		return err
+	}
+	return f.awaitStandInGone(ctx, r.primary, r.standby)
+}
 
 // affected returns the center whose database the failure affects.
 func (x failure) affected(r roles) string {
@@ -66,43 +87,9 @@ func (x failure) affected(r roles) string {
 	return r.standby
 }
 
-// inject makes the component fail. It returns a function that repairs the lab.
-func (x failure) inject(ctx context.Context, f *Fleet, r roles) (_ fault.Effect, repair func(context.Context) error, _ error) {
-	center := x.affected(r)
-	node, err := f.Kubectl(ctx, nil, "--context", lab.DirectContext(center), "--namespace", ledger.Namespace,
-		"get", "pod", "ledger-db-0", "--output", "jsonpath={.spec.nodeName}")
-	if err != nil {
-		return fault.Effect{}, nil, err
-	}
-	if err := f.runScript(ctx, node, x.damage); err != nil {
-		return fault.Effect{}, nil, err
-	}
-	effect, err := f.Inject(ctx, x.fault(center, node, r))
-	return effect, func(ctx context.Context) error {
-		if err := f.runScript(ctx, node, x.undo); err != nil {
-			return err
-		}
-		return f.Repair(ctx)
-	}, err
-}
-
-func (f *Fleet) runScript(ctx context.Context, node, script string) error {
-	if script == "" {
-		return nil
-	}
-	command, err := f.Lab.Command(ctx, node, "env", "PATH=/usr/bin:/bin", "sh", "-ec", script)
-	if err != nil {
-		return err
-	}
-	if out, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("run %q on %s: %w: %s", script, node, err, out)
-	}
-	return nil
-}
-
-// awaitRoles waits until the ledger would fail over automatically, and returns its roles.
-func (f *Fleet) awaitRoles(ctx context.Context) (roles, error) {
-	if err := f.AwaitProtected(ctx, 3*time.Minute, "north-1", "north-2"); err != nil {
+// awaitRoles waits until the ledger should survive the failure, and returns its roles.
+func (x failure) awaitRoles(ctx context.Context, f *Fleet) (roles, error) {
+	if err := f.awaitStandInGone(ctx, "north-1", "north-2"); err != nil {
 		return roles{}, err
 	}
 	if err := f.AwaitApplication(ctx, 3*time.Minute); err != nil {
@@ -111,6 +98,11 @@ func (f *Fleet) awaitRoles(ctx context.Context) (roles, error) {
 	d, err := f.Dataset(ctx)
 	if err != nil {
 		return roles{}, err
+	}
+	if last := d.Status.LastFailure; x.ofPrimary && last != nil && last.Epoch == d.Status.Epoch {
+		if err := f.outlive(ctx, time.Until(last.At.Add(repeatedFailureWindow))); err != nil {
+			return roles{}, err
+		}
 	}
 	r := roles{primary: d.Status.Primary, standby: "north-1"}
 	if r.primary == r.standby {

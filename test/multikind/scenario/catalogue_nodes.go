@@ -1,0 +1,11 @@
+package scenario
+
+func nodeFailures() []Scenario {
+	const passes = "automatic failover within the region; nothing is lost, and there are never two writers; the old primary rejoins as a replica after the repair"
+	return []Scenario{
+		{ID: "S80", Disaster: "the primary's node loses power or is partitioned, while its cluster's API server and one agent replica keep running", Passes: passes,
+			Proofs: []Proof{sometimes("TestS80ThePrimarysNodeLosesPower"), sometimes("TestS80ThePrimarysNodeIsPartitioned")}},
+		{ID: "S81", Disaster: "the primary's volume is full", Passes: passes,
+			Proofs: []Proof{sometimes("TestS81ThePrimarysVolumeIsFull")}},
+	}
+}
