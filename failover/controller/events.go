@@ -45,7 +45,7 @@ func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 		return
 	}
 	c.record(ctx, about, kind, "Recovery"+string(phase),
-		fmt.Sprintf("run %s: %s -> %s is %s %s %s", run.Name, cmp.Or(run.Spec.Backup, orPlace(run.Spec.From)), orPlace(run.Spec.To), phase, run.Status.Reason, run.Status.Message))
+		fmt.Sprintf("run %s: %s -> %s is %s %s %s", run.Name, cmp.Or(run.Spec.Backup, run.Spec.From.Name(), "anywhere"), orPlace(run.Spec.To), phase, run.Status.Reason, run.Status.Message))
 }
 
 // tellOf records an event about an application or a plan.
@@ -60,10 +60,8 @@ const eventsAtOnce = 4
 
 // record writes one event, beside the turn.
 func (c *Controller) record(ctx context.Context, about corev1.ObjectReference, kind, reason, message string) {
-	namespace := about.Namespace
-	if namespace == "" {
-		namespace = Namespace
-	}
+	// The API server accepts an event about a cluster-scoped object only in the default namespace.
+	namespace := cmp.Or(about.Namespace, metav1.NamespaceDefault)
 	now := metav1.NewTime(time.Now())
 	event := &corev1.Event{
 		ObjectMeta:     metav1.ObjectMeta{Namespace: namespace, GenerateName: about.Name + "."},
