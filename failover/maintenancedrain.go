@@ -31,18 +31,19 @@ func (x *maintenance) primariesLeft() (found findings) {
 	if len(x.status().Maintenance.Applications) > 0 {
 		found = x.switchover(stepSwitchOver, x.place, v1alpha1.Place{}, x.was.Run.Spec.Requester)
 	}
+	switching := len(found) > 0
 	for _, d := range x.Datasets {
 		i := slices.IndexFunc(x.clusters, func(cluster string) bool { return hasPrimaryRole(d, cluster) })
 		if i < 0 {
 			continue
 		}
-		why, command := x.whyPrimaryStays(d)
+		why, command := x.whyPrimaryStays(d, switching)
 		found = append(found, findingOf("Dataset", d, command, "has its primary in %s%s", x.clusters[i], why))
 	}
 	return found
 }
 
-func (x *maintenance) whyPrimaryStays(d *v1alpha1.Dataset) (why, command string) {
+func (x *maintenance) whyPrimaryStays(d *v1alpha1.Dataset, switching bool) (why, command string) {
 	app := x.applicationOf(d)
 	switch {
 	case !slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool { return !x.inside(m.Cluster) }):
@@ -54,6 +55,9 @@ func (x *maintenance) whyPrimaryStays(d *v1alpha1.Dataset) (why, command string)
 	}
 	if run := x.rank().activeRun(app); run != nil {
 		return ", and run " + run.Name + " is moving it", "tripodctl run " + run.Name
+	}
+	if switching { // a manual switchover would compete with the maintenance's own
+		return "", ""
 	}
 	return "", "tripodctl switchover " + key(app).String()
 }
