@@ -20,8 +20,9 @@ func TestMariaDBConforms(t *testing.T) {
 	f := newMariaDBs(t, "north-1")
 	drivertest.Run(t.Context(), t, drivertest.Rig{
 		Driver: f.centers["north-1"].effector.BuiltIn("mariadb"), Name: "mariadb", Address: f.centers["north-1"].address,
-		Dataset: driver.Dataset{Namespace: dataset.GetNamespace(), Name: dataset.GetName(), Cluster: "north-1"},
-		Grant:   func(epoch int64, primary bool) { f.commit(func() { f.epoch, f.fencing = epoch, !primary }) },
+		Patience: 3 * time.Minute, // the first promotion creates the database
+		Dataset:  driver.Dataset{Namespace: dataset.GetNamespace(), Name: dataset.GetName(), Cluster: "north-1"},
+		Grant:    func(epoch int64, primary bool) { f.commit(func() { f.epoch, f.fencing = epoch, !primary }) },
 	})
 }
 
