@@ -170,6 +170,7 @@ groups:
   rules:
   - alert: TripodClusterLost
     expr: max by (cluster) (tripod_failover_cluster_class{class="Lost"}) == 1
+      unless on (cluster) (tripod_cluster_condition{condition="Maintenance"} and on () tripod_runs{action="Maintenance", phase="Drained"} > 0)
     labels: {severity: critical}
     annotations:
       summary: Cluster {{ $labels.cluster }} is lost.

@@ -197,6 +197,14 @@ tests:
     exp_samples: [{labels: '{cluster="a"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_failover_cluster_class{cluster="off",class="Lost"}', values: '1+0x9'}
+  - {series: 'tripod_cluster_condition{cluster="off",condition="Maintenance"}', values: '1+0x9'}
+  - {series: 'tripod_runs{action="Maintenance",phase="Drained"}', values: '0+0x4 1+0x4'}
+  promql_expr_test:
+  - {eval_time: 4m, expr: 'count(ALERTS{alertname="TripodClusterLost"})', exp_samples: [{labels: '{}', value: 1}]}
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodClusterLost"}', exp_samples: []}
+- interval: 1m
+  input_series:
   - {series: 'tripod_cluster_condition{cluster="a",condition="Ready"}', values: '1+0x9 0+0x5'}
   - {series: 'tripod_cluster_condition{cluster="lost",condition="Ready"}', values: '0+0x9 0+0x5'}
   - {series: 'tripod_failover_cluster_class{cluster="lost",class="Lost"}', values: '1+0x9 1+0x5'}
