@@ -2,8 +2,10 @@ package hub
 
 import (
 	"context"
+	"slices"
 
 	"tripod.dev/tripod/failover"
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	hubstore "tripod.dev/tripod/hub/store"
 )
 
@@ -22,4 +24,10 @@ func (r raftMembers) Voters() (voters []failover.HubVoter) {
 
 func (r raftMembers) TransferLeadership(ctx context.Context, member string) error {
 	return r.store.Membership().Transfer(ctx, member)
+}
+
+// underMaintenance keeps preferredCenter from moving the leadership back into a drained center.
+func (m *Member) underMaintenance(ctx context.Context, center string) bool {
+	clusters, _, err := m.senses.committed.Clusters(ctx)
+	return err != nil || slices.ContainsFunc(clusters, func(c *v1alpha1.Cluster) bool { return c.Spec.Center == center && c.MaintenanceStage() != "" })
 }

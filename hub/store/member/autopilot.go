@@ -25,6 +25,8 @@ type Config struct {
 	Patience time.Duration
 	// PreferredCenter is where the leader should be; empty is anywhere.
 	PreferredCenter string
+	// UnderMaintenance, if set, is true for a center to which the leadership must not move.
+	UnderMaintenance func(ctx context.Context, center string) bool
 	// PreferAfter is for how long a member of the preferred center must have been
 	// healthy before leadership moves there; default 1 min.
 	PreferAfter time.Duration

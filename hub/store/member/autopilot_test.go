@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -159,6 +160,20 @@ func TestThreeGrowToFiveAndShrinkAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Eventually("three are left", func() bool { return voters(c.Leader()) == "m0 m1 m2" })
+}
+
+func TestLeadershipStaysOutOfAPreferredCenterUnderMaintenance(t *testing.T) {
+	c := storetest.Start(t, 3, nil)
+	wanted := c.Follower()
+	var refusals atomic.Int32
+	var ended atomic.Bool
+	pilots(t, c, func(config *member.Config) {
+		config.PreferredCenter, config.PreferAfter = wanted.Address.Center, 50*time.Millisecond
+		config.UnderMaintenance = func(context.Context, string) bool { return !ended.Load() && refusals.Add(1) > 0 }
+	})
+	c.Eventually("the transfer is refused three times", func() bool { return refusals.Load() >= 3 })
+	ended.Store(true)
+	c.Eventually("the member of the preferred center leads", wanted.Store.IsLeader)
 }
 
 func TestLeadershipMovesToThePreferredCenter(t *testing.T) {
