@@ -176,6 +176,7 @@ func (t *Takeover) plan(ctx context.Context) error {
 		return err
 	}
 	t.note("PostgreSQL %d has %s in %s, which each standby copies while writes go on: tripodctl apps shows how far.", s.Version/10000, s.Size, s.Data)
+	t.note("While the hub is down, the database accepts writes only if the agents reach each other: see the check HubOutage of tripodctl preflight %s.", t.Set)
 	t.note("A Service of one cluster leads to that cluster's copy, which takes no writes after a move: give clients %s, port %d.",
 		cmp.Or(t.Host, "every member's address and target_session_attrs=read-write"), t.Port)
 	for _, o := range t.manifests(set, s, members, needs, t.budgetManifests(ctx, set)...) {
@@ -200,6 +201,10 @@ func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMembe
 			return nil, err
 		}
 		regions[name] = c.Spec.Region
+		if len(c.AgentAddresses()) == 0 {
+			t.note("WARNING: the agent of %s has no address, so the database can stop while the hub is down. "+
+				"Set one: tripodctl agent-manifest %[1]s --upgrade --agent-address HOST:PORT | kubectl apply -f -", name)
+		}
 		members = append(members, v1alpha1.DatasetMember{Cluster: name, Link: link(regions[t.Cluster], c.Spec.Region)})
 	}
 	near := slices.ContainsFunc(members[1:], func(m v1alpha1.DatasetMember) bool { return m.Link == v1alpha1.LinkSynchronous })
