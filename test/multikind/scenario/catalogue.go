@@ -44,7 +44,8 @@ func InSlice(test string) bool {
 }
 
 func disasters() []Scenario {
-	return slices.Concat(losses(), singleFailures(), nodeFailures(), operations(), runbooks(), backups(), databases(), adoption(), volumes(), standbys(), takeovers(), viewing(), monitoring(), mariadbs(), verifications(), maintenances(), console())
+	return slices.Concat(losses(), singleFailures(), nodeFailures(), operations(), runbooks(), backups(), databases(), adoption(), volumes(),
+		standbys(), takeovers(), viewing(), monitoring(), mariadbs(), verifications(), maintenances(), console(), hubOutages())
 }
 
 func losses() []Scenario {

@@ -1,10 +1,10 @@
 package scenario
 
 func monitoring() []Scenario {
-	return append([]Scenario{
+	return []Scenario{
 		{ID: "S68", Disaster: "endpoints of a name are drained and fall silent, the primary's too, and the hub's leader changes", Passes: "the name leads only to what answers, keeps its last address, and never leads to a standby; nothing is probed that the configuration does not name",
 			Proofs: []Proof{sometimes("TestS68EndpointsAreDrainedAndFallSilent")}},
 		{ID: "S69", Disaster: "Prometheus and a receiver of traces watch a drill, the loss of a center, and a run whose leader changes", Passes: "every query of the dashboards has data; the alerts of the loss fire, and none before; a request and each run are one trace",
 			Proofs: []Proof{sometimes("TestS69OthersToolsWatchADisaster")}},
-	}, hubOutages()...)
+	}
 }

@@ -76,6 +76,7 @@ export const stepName = dictionary({
 
 export const checkName = dictionary({
   FenceCoverage: ["Guard of the primary", "主库守护"],
+  HubOutage: ["Writes without the hub", "无 Hub 时的写入"],
   TargetReachable: ["Contact with the target", "目标连通性"],
   SyncSet: ["Completeness of the copy", "副本完整性"],
   ReplicationLag: ["Replication", "复制状态"],
