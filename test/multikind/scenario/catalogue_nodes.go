@@ -5,7 +5,7 @@ func nodeFailures() []Scenario {
 	return []Scenario{
 		{ID: "S80", Disaster: "the primary's node loses power or is partitioned, while its cluster's API server and one agent replica keep running", Passes: passes,
 			Proofs: []Proof{sometimes("TestS80ThePrimarysNodeLosesPower"), sometimes("TestS80ThePrimarysNodeIsPartitioned")}},
-		{ID: "S81", Disaster: "the primary's volume is full", Passes: passes,
-			Proofs: []Proof{sometimes("TestS81ThePrimarysVolumeIsFull")}},
+		{ID: "S81", Disaster: "the primary's volume is full, or returns I/O errors", Passes: passes,
+			Proofs: []Proof{sometimes("TestS81ThePrimarysVolumeIsFull"), sometimes("TestS81ThePrimarysVolumeFails")}},
 	}
 }

@@ -55,7 +55,9 @@ func TestS83AFleetWithoutConfiguredAddressesSurvivesTheHub(t *testing.T) {
 		must(t)(f.Kubectl(ctx, nil, "--context", "hub", "patch", "clusters.tripod.dev", cluster, "--type", "merge", "-p", `{"spec":{"agentAddress":`+address+`}}`))
 	}
 	for _, c := range f.Lab.Centers() {
-		t.Cleanup(func() { f.reapplyAgent(t, c.Name, "--agent-address", fmt.Sprintf("%s:%d", c.Address, center.AgentPort)) })
+		t.Cleanup(func() {
+			f.reapplyAgent(t, c.Name, "--agent-address", fmt.Sprintf("%s:%d", c.Address, center.AgentPort))
+		})
 		setAddress(c.Name, "null")
 		f.kubectlIn(t, c.Name, "", "-n", "tripod-system", "delete", "service", "tripod-agent-peers", "tripod-agent-nodeport", "--ignore-not-found")
 	}

@@ -13,6 +13,8 @@ func TestS80ThePrimarysNodeIsPartitioned(t *testing.T) { failsOverAfter(t, fault
 
 func TestS81ThePrimarysVolumeIsFull(t *testing.T) { failsOverAfter(t, fault.FillVolume) }
 
+func TestS81ThePrimarysVolumeFails(t *testing.T) { failsOverAfter(t, fault.FailVolume) }
+
 // failsOverAfter injects a fault on the primary's node while the rest of its cluster runs.
 // The standby in the same region must take over automatically, and the old primary must
 // rejoin as a replica after the repair.
