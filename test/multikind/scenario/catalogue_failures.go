@@ -9,7 +9,7 @@ func singleFailures() []Scenario {
 			Passes: "automatic failover with a real fence; nothing lost, one writer; the remote replica becomes synchronous; a fault that follows the role stops after one move",
 			Proofs: []Proof{always("TestS89ThePrimaryHangs"), sometimes("TestS89ThePrimaryCannotStart"), sometimes("TestS89ThePrimaryCrashesAgainAndAgain"),
 				sometimes("TestS89ThePrimarysPodCannotBeScheduled"), sometimes("TestS89AFaultFollowsTheRole"), sometimes("TestS89MariaDBHangs")}},
-		{ID: "S90", Disaster: "a quick restart of the primary or its pod, a long recovery, overload, a full connection pool, a slow query, a dead agent or API server",
+		{ID: "S90", Disaster: "a quick restart of the primary or its pod, overload, a full connection pool, a slow query, a dead agent or API server",
 			Passes: "no failover at the default thresholds",
 			Proofs: []Proof{sometimes("TestS90WhatIsNoFailure")}},
 	}
