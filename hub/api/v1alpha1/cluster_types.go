@@ -187,7 +187,7 @@ type AgentPeer struct {
 	Error string `json:"error,omitempty"`
 }
 
-// ConditionSurvivesHubOutage, of an Application, is True if its primaries would keep accepting
+// ConditionSurvivesHubOutage is True if an Application's primaries would keep accepting
 // writes while all hub members are down. It is absent if no guard runs a primary of the Application.
 const ConditionSurvivesHubOutage = "SurvivesHubOutage"
 

@@ -11,7 +11,7 @@ import (
 // an Approval with StepEnd ends the maintenance.
 const ActionMaintenance Action = "Maintenance"
 
-// StepEnd, with the decision Approve, ends a maintenance.
+// StepEnd ends a maintenance, with the decision Approve.
 const StepEnd = "end"
 
 // Phases of a maintenance run, between Pending and Completed or Aborted.

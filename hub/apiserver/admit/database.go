@@ -37,11 +37,12 @@ func (c *databaseCheck) Validate(ctx context.Context, a admission.Attributes, _ 
 	}
 	var why string
 	var err error
-	if a.GetOperation() == admission.Delete {
+	switch resource := a.GetResource().GroupResource(); {
+	case a.GetOperation() == admission.Delete:
 		why, err = c.keeps(ctx, a, old)
-	} else if a.GetResource().GroupResource() == v1alpha1.Resource("datasets") {
+	case resource == v1alpha1.Resource("datasets"):
 		why, err = keepsPrimary(a)
-	} else if a.GetResource().GroupResource() == v1alpha1.Resource("clusters") {
+	case resource == v1alpha1.Resource("clusters"):
 		err = c.warnOfEvacuation(ctx, a)
 	}
 	switch {

@@ -113,7 +113,8 @@ func (f *Fleet) useDocumentedCorefile(t *testing.T, cluster string) {
 	}
 	original := f.kubectlIn(t, cluster, "", "-n", "kube-system", "get", "configmap", "coredns", "-o", "jsonpath={.data.Corefile}")
 	t.Cleanup(func() { apply(original) })
-	apply(original[:strings.Index(original, "example.test:53")] + stanza)
+	others, _, _ := strings.Cut(original, "example.test:53")
+	apply(others + stanza)
 }
 
 func (f *Fleet) restartCoreDNS(t *testing.T, cluster string) {
