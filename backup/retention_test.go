@@ -151,7 +151,7 @@ func TestTheNewestGoodBackupAndChosenBackupsAreNeverDeleted(t *testing.T) {
 			"checks change":      func(t *rapid.T) { w.rubbish = rapid.Bool().Draw(t, "fail") },
 			"runs end":           func(*rapid.T) { w.restores.Runs = nil },
 			"a run chooses a backup": func(t *rapid.T) {
-				if good := w.backups("south-1", v1alpha1.BackupGood); hubIntact && len(good) > 0 {
+				if good := w.backups("south-1", v1alpha1.BackupGood); hubIntact && !w.policyDeleted && len(good) > 0 {
 					w.orderRestore(rapid.SampledFrom(good).Draw(t, "backup").Name)
 				}
 			},
