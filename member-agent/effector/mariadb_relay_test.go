@@ -275,3 +275,21 @@ func TestMariaDBClonesAFormerPrimaryWhoseRecoveryCompletesASchemaChange(t *testi
 	f.agree("north-2", "north-1")
 	f.awaitValue("north-1", lateIndexes, "0")
 }
+
+// After a start, MariaDB logs a TRUNCATE for the first session that opens a MEMORY table. If that
+// session were the dump's, it would wait for the standby that it is cloning.
+func TestMariaDBClonesItsStandbyFromARestartedPrimaryWithAMemoryTable(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	must(t, f.client("north-1").All(t.Context(), "CREATE TABLE ledger.cache (id int PRIMARY KEY) ENGINE = MEMORY", "INSERT INTO ledger.cache VALUES (1)"))
+	f.powerOff("north-2")
+	must(t, errors.Join(os.RemoveAll(f.volume("north-2")), os.Mkdir(f.volume("north-2"), 0o755)))
+	f.powerOff("north-1")
+	f.comeBack("north-1")
+	f.waitState("north-1", "Running")
+	f.comeBack("north-2")
+	f.waitState("north-2", "Streaming")
+	wait(t, time.Minute, "clients are let in", func() bool { _, err := f.shown("north-1"); return err == nil })
+	f.transfers("north-1", 1)
+	f.agree("north-1", "north-2")
+}

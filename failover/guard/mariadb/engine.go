@@ -160,7 +160,14 @@ func (e *engine) watch(ctx context.Context, l *life) {
 // startPrimary keeps clients away until the standby has the log up to here: the recovery has made
 // every logged commit visible, those that waited, too.
 func (e *engine) startPrimary(ctx context.Context, l *life, standbys []string) error {
-	if err := e.waitFor(ctx, l, standbys, 0); err != nil {
+	// The TRUNCATE of each MEMORY table is logged before commits wait. Otherwise the dump for the
+	// standby's clone could be the session that logs it, and would wait for that standby forever.
+	logged := server.Open(e.logged())
+	err := openMemoryTables(ctx, logged)
+	if logged.Close(); err == nil {
+		err = e.waitFor(ctx, l, standbys, 0)
+	}
+	if err != nil {
 		return err
 	}
 	if len(standbys) == 0 {

@@ -149,9 +149,9 @@ func (p *place) applyRelayLog(ctx context.Context, d *daemon, last gtid.ID, prom
 	return d.Exec(ctx, "SET GLOBAL slave_exec_mode = STRICT, slave_parallel_threads = ?", before.Int("threads"))
 }
 
-// openMemoryTables opens each MEMORY table in a session that is not logged. MariaDB logs a TRUNCATE
-// for the first session that opens one after a start, and on a replica that statement would take
-// the GTID of the primary's next transaction.
+// openMemoryTables opens each MEMORY table. MariaDB logs a TRUNCATE for the first session that opens
+// one after a start. A replica must use a session that is not logged, because that statement would
+// take the GTID of the primary's next transaction.
 func openMemoryTables(ctx context.Context, c *server.Client) error {
 	return eachMemoryTable(ctx, c, "SELECT 1 FROM %s LIMIT 1")
 }
