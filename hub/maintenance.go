@@ -26,8 +26,10 @@ func (r raftMembers) TransferLeadership(ctx context.Context, member string) erro
 	return r.store.Membership().Transfer(ctx, member)
 }
 
-// underMaintenance keeps preferredCenter from moving the leadership back into a drained center.
-func (m *Member) underMaintenance(ctx context.Context, center string) bool {
-	clusters, _, err := m.senses.committed.Clusters(ctx)
+// maintainedCenters keeps preferredCenter from moving the leadership back into a drained center.
+type maintainedCenters struct{ member *Member }
+
+func (m maintainedCenters) UnderMaintenance(ctx context.Context, center string) bool {
+	clusters, _, err := m.member.senses.committed.Clusters(ctx)
 	return err != nil || slices.ContainsFunc(clusters, func(c *v1alpha1.Cluster) bool { return c.Spec.Center == center && c.MaintenanceStage() != "" })
 }

@@ -25,8 +25,8 @@ type Config struct {
 	Patience time.Duration
 	// PreferredCenter is where the leader should be; empty is anywhere.
 	PreferredCenter string
-	// UnderMaintenance, if set, is true for a center to which the leadership must not move.
-	UnderMaintenance func(ctx context.Context, center string) bool
+	// Maintenance, if set, names the centers to which the leadership must not move.
+	Maintenance Maintenance
 	// PreferAfter is for how long a member of the preferred center must have been
 	// healthy before leadership moves there; default 1 min.
 	PreferAfter time.Duration

@@ -162,6 +162,10 @@ func TestThreeGrowToFiveAndShrinkAgain(t *testing.T) {
 	c.Eventually("three are left", func() bool { return voters(c.Leader()) == "m0 m1 m2" })
 }
 
+type maintenanceFunc func() bool
+
+func (f maintenanceFunc) UnderMaintenance(context.Context, string) bool { return f() }
+
 func TestLeadershipStaysOutOfAPreferredCenterUnderMaintenance(t *testing.T) {
 	c := storetest.Start(t, 3, nil)
 	wanted := c.Follower()
@@ -169,7 +173,7 @@ func TestLeadershipStaysOutOfAPreferredCenterUnderMaintenance(t *testing.T) {
 	var ended atomic.Bool
 	pilots(t, c, func(config *member.Config) {
 		config.PreferredCenter, config.PreferAfter = wanted.Address.Center, 50*time.Millisecond
-		config.UnderMaintenance = func(context.Context, string) bool { return !ended.Load() && refusals.Add(1) > 0 }
+		config.Maintenance = maintenanceFunc(func() bool { return !ended.Load() && refusals.Add(1) > 0 })
 	})
 	c.Eventually("the transfer is refused three times", func() bool { return refusals.Load() >= 3 })
 	ended.Store(true)

@@ -28,10 +28,15 @@ func Preferred(peers []Peer, leader, center string, after time.Duration) string 
 	return best.Name
 }
 
+// Maintenance tells whether a center is under planned maintenance.
+type Maintenance interface {
+	UnderMaintenance(ctx context.Context, center string) bool
+}
+
 // prefer moves the leadership to the preferred center.
 func (a *Autopilot) prefer(ctx context.Context) {
 	to := Preferred(a.peers(time.Now()), a.members.Self(), a.config.PreferredCenter, a.config.PreferAfter)
-	if to == "" || a.config.UnderMaintenance != nil && a.config.UnderMaintenance(ctx, a.config.PreferredCenter) {
+	if to == "" || a.config.Maintenance != nil && a.config.Maintenance.UnderMaintenance(ctx, a.config.PreferredCenter) {
 		return
 	}
 	a.config.Logger.Info("handing the leadership over to the preferred center", "peer", to, "center", a.config.PreferredCenter)
