@@ -144,7 +144,7 @@ func (s *site) distort(o failover.Observed) failover.Observed {
 	return o
 }
 
-// survived judges a fleet in which one component has failed at an epoch: I11.
+// survived checks a fleet in which one component has failed at an epoch: I11.
 func (c *checker) survived(epoch int64, survivable, harmless bool) {
 	c.result.Survived = survivable
 	if d := c.unit().dataset.Status; harmless && d.Epoch != epoch {
@@ -155,7 +155,7 @@ func (c *checker) survived(epoch int64, survivable, harmless bool) {
 	}
 }
 
-// replicated judges an acknowledged write under ZeroLoss: once a synchronous member has been in the
+// replicated checks an acknowledged write under ZeroLoss: once a synchronous member has been in the
 // sync set of its epoch, the write must have waited for another replica.
 func (c *checker) replicated(w write) {
 	if d := c.unit().dataset.Status; c.synchronous[w.epoch] && d.Epoch == w.epoch && len(c.lane.sites[siteOf(d.Primary)].db.waits) == 0 {
