@@ -243,6 +243,25 @@ func TestMariaDBSwitchesOverUnderLoadAndBack(t *testing.T) {
 	}
 }
 
+// Events start on the full second, so each close meets workers that are just starting.
+func TestMariaDBClosesInOrderWhileEventsStart(t *testing.T) {
+	beyondCI(t)
+	f := formedMariaDBs(t)
+	c := f.client("north-1")
+	must(t, c.Exec(t.Context(), "CREATE TABLE ledger.beat (id int AUTO_INCREMENT PRIMARY KEY)"))
+	for i := range 60 {
+		must(t, c.Exec(t.Context(), fmt.Sprintf("CREATE EVENT ledger.beat%d ON SCHEDULE EVERY 1 SECOND DO INSERT INTO ledger.beat VALUES ()", i)))
+	}
+	for round := range 8 {
+		f.awaitValue("north-1", "SELECT @@event_scheduler", "ON")
+		<-time.After(time.Until(time.Now().Truncate(time.Second).Add(2*time.Second + time.Duration(round-4)*3*time.Millisecond)))
+		if r := f.direct("north-1", agentv1.Verb_VERB_CLOSE, 30*time.Second, f.decide(func() {})); r.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
+			t.Fatalf("close %d ended with %v: %s", round, r.GetOutcome(), r.GetMessage())
+		}
+		f.must("north-1", agentv1.Verb_VERB_PROMOTE, f.decide(func() {}))
+	}
+}
+
 func TestMariaDBCopiesAReplicaWhoseLogIsGoneAndKillsOneThatWrites(t *testing.T) {
 	beyondCI(t)
 	f := formedMariaDBs(t)

@@ -67,6 +67,31 @@ func (d *daemon) shutDown(ctx context.Context) error {
 	}
 }
 
+// ddlTimeoutSeconds is how long an orderly stop waits for a schema change that runs.
+const ddlTimeoutSeconds = 2
+
+// blockCommits returns when no commit is under way, and keeps new ones from starting until release
+// is called. A shutdown needs that: it kills the sessions that it knows, and stops reading
+// acknowledgements. The commit of an event that was just starting would then wait forever
+// (close_connections in sql/mysqld.cc).
+func (d *daemon) blockCommits(ctx context.Context) (release func(), err error) {
+	session, err := d.Session(ctx)
+	if err != nil {
+		return func() {}, err
+	}
+	const within = "SET STATEMENT lock_wait_timeout = %d FOR BACKUP STAGE %s"
+	for _, statement := range []string{"SET GLOBAL event_scheduler = OFF",
+		fmt.Sprintf(within, ddlTimeoutSeconds, "START"), fmt.Sprintf(within, ddlTimeoutSeconds, "BLOCK_DDL"), "BACKUP STAGE BLOCK_COMMIT"} {
+		if _, err = session.ExecContext(ctx, statement); err != nil {
+			break
+		}
+	}
+	return func() {
+		_, _ = session.ExecContext(ctx, "BACKUP STAGE END") // it fails once the server has ended
+		_ = session.Close()
+	}, err
+}
+
 // apart runs a server that nobody else can reach, for the time of work.
 func (p *place) apart(ctx context.Context, args []string, work func(*daemon) error) error {
 	d, err := p.launch(ctx, append(args, "--skip-networking"))

@@ -232,6 +232,13 @@ func (e *engine) Stop(ctx context.Context) error {
 	if l := e.current.Load(); l != nil && !l.ended() {
 		l.unfollow()
 		l.stopEvents()
+		if l.writable.Load() {
+			release, err := l.blockCommits(ctx)
+			defer release()
+			if err != nil {
+				slog.Warn("primary shuts down while commits may be under way", "error", err)
+			}
+		}
 		if err := l.shutDown(ctx); err != nil {
 			return err
 		}
