@@ -1,6 +1,7 @@
 package effector_test
 
 import (
+	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/internal/verify"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 var verifyBenchMegabytes = flag.Int("verify-bench", 0, "size in `MB` of each table of `make bench-verify`; 0 skips the benchmark")
@@ -19,7 +21,10 @@ const (
 	benchRowBytes        = 1000
 	benchSlowdownPercent = 10
 	benchWarmUp          = 3 * time.Second
-	benchBaseline        = 20 * time.Second
+	// Between two snapshots the verification rests for benchSettle and benchRest. The first still
+	// counts as part of it, because the databases then remove the row versions that it has kept.
+	benchSettle = 300 * time.Millisecond
+	benchRest   = 1200 * time.Millisecond
 	// benchWrittenRows are the rows that clients update. The changed row is not among them.
 	benchWrittenRows = 5000
 )
@@ -30,9 +35,8 @@ type verifyBenchRow struct {
 	Found        bool    `json:"found"`
 	KeyRange     string  `json:"keyRange"`
 	Seconds      float64 `json:"seconds"`
-	WritesBefore float64 `json:"writesPerSecondBefore"`
+	WritesIdle   float64 `json:"writesPerSecondIdle"`
 	WritesDuring float64 `json:"writesPerSecondDuring"`
-	WritesAfter  float64 `json:"writesPerSecondAfter"`
 	Slowdown     float64 `json:"slowdownPercent"`
 	Goal         string  `json:"goal"`
 	Met          bool    `json:"met"`
@@ -77,30 +81,34 @@ func (r *verifyRig) loadBenchTable(rows int) {
 	}
 }
 
-// measureVerify takes the mean of the write rates before and after the verification as the
-// baseline, so that a steady drift cancels out. The row shows both.
+// measureVerify measures the baseline in rests between the verification's snapshots. Checkpoints and
+// autovacuum change the write rate by more than the verification does, and so they hit both alike.
 func (r *verifyRig) measureVerify(name, key string) {
 	r.awaitReplay()
 	commits, stop := r.writers(benchWrittenRows, slices.Repeat([]string{"UPDATE bench SET n = n + 1 WHERE id = $n"}, 4)...)
 	defer stop()
 	tenths := func(x float64) float64 { return math.Round(10*x) / 10 }
-	rate := func(period func()) (perSecond, seconds float64) {
-		before, began := commits.Load(), time.Now()
-		period()
-		seconds = time.Since(began).Seconds()
-		return tenths(float64(commits.Load()-before) / seconds), tenths(seconds)
+	var idleCommits int64
+	var idle time.Duration
+	replica := r.guardOf("north-2")
+	resting := func(ctx context.Context, request *agentv1.VerifyRequest) (*agentv1.VerifyResponse, error) {
+		if request.GetStep() == agentv1.VerifyStep_VERIFY_STEP_PREPARE { // no snapshot is open
+			<-time.After(benchSettle)
+			before, began := commits.Load(), time.Now()
+			<-time.After(benchRest)
+			idleCommits, idle = idleCommits+commits.Load()-before, idle+time.Since(began)
+		}
+		return replica(ctx, request)
 	}
-	idle := func() { <-time.After(benchBaseline) }
 	row := verifyBenchRow{Bench: "verify/" + name, TableMB: *verifyBenchMegabytes,
 		Goal: fmt.Sprintf("one changed row in 1024 MB is found, and writes slow down by less than %d%%", benchSlowdownPercent)}
-	var report verify.Report
 	<-time.After(benchWarmUp)
-	row.WritesBefore, _ = rate(idle)
-	row.WritesDuring, row.Seconds = rate(func() {
-		report = verify.Compare(r.t.Context(), r.guardOf("north-1"), r.guardOf("north-2"), verify.Options{})
-	})
-	row.WritesAfter, _ = rate(idle)
-	row.Slowdown = tenths(100 * (1 - 2*row.WritesDuring/(row.WritesBefore+row.WritesAfter)))
+	before, began := commits.Load(), time.Now()
+	report := verify.Compare(r.t.Context(), r.guardOf("north-1"), resting, verify.Options{})
+	during := (time.Since(began) - idle).Seconds()
+	row.WritesDuring, row.Seconds = tenths(float64(commits.Load()-before-idleCommits)/during), tenths(during)
+	row.WritesIdle = tenths(float64(idleCommits) / idle.Seconds())
+	row.Slowdown = tenths(100 * (1 - row.WritesDuring/row.WritesIdle))
 	if len(report.Differences) == 1 && report.Err == nil {
 		row.KeyRange = report.Differences[0].KeyRange
 		row.Found = report.Differences[0].Table == r.table("bench") && strings.Contains(row.KeyRange, key)
