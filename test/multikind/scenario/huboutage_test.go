@@ -113,8 +113,8 @@ func (f *Fleet) useDocumentedCorefile(t *testing.T, cluster string) {
 	}
 	original := f.kubectlIn(t, cluster, "", "-n", "kube-system", "get", "configmap", "coredns", "-o", "jsonpath={.data.Corefile}")
 	t.Cleanup(func() { apply(original) })
-	others, _, _ := strings.Cut(original, "example.test:53")
-	apply(others + stanza)
+	otherZones, _, _ := strings.Cut(original, "example.test:53")
+	apply(otherZones + stanza)
 }
 
 func (f *Fleet) restartCoreDNS(t *testing.T, cluster string) {
