@@ -95,7 +95,7 @@ func (h *hall) became(active bool) {
 // heartbeat is a new one, without number.
 func (h *hall) heartbeat() *agentv1.Heartbeat {
 	reason := h.unobservable()
-	beat := &agentv1.Heartbeat{Active: h.active(), Observable: reason == "", UnobservableReason: reason, Pledges: true}
+	beat := &agentv1.Heartbeat{Active: h.active(), Observable: reason == "", UnobservableReason: reason, Pledges: true, Quorums: true}
 	var behind []string
 	if beat.Active {
 		beat.Datasets, beat.AgesMillis = h.effector.Observations()

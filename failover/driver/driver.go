@@ -70,6 +70,17 @@ type Recloner interface {
 	Reclone(ctx context.Context, c Call, copyID string) (Resynced, error)
 }
 
+// QuorumDriver is a Driver whose primary can wait for any one of several standbys. Before a
+// promotion the engine compares those standbys.
+type QuorumDriver interface {
+	// Detach makes this replica stop following, also across its restarts. The observation's
+	// position is where its log ends.
+	Detach(ctx context.Context, c Call) (Observation, error)
+	// Fetch makes this replica follow the detached replica at the call's PrimaryAddress. It does
+	// not wait for the log.
+	Fetch(ctx context.Context, c Call) error
+}
+
 // Runner is a Driver with work of its own, such as watches. Every replica of the agent runs it.
 type Runner interface {
 	// Run returns when ctx ends. An error ends the agent.
@@ -145,6 +156,10 @@ type Call struct {
 	Primary        string
 	PrimaryAddress string
 	SyncSet        []string
+	// Alternates, for SetSyncSet of a QuorumDriver, may acknowledge a write in the standby's place.
+	Alternates []string
+	// LosslessEpochs are recent epochs whose primary began with every acknowledged write.
+	LosslessEpochs []int64
 }
 
 // Role of a copy as it was observed, whatever it should be.
@@ -221,6 +236,10 @@ type Observation struct {
 	// Streaming receive the log now; CaughtUp are those nearly without lag.
 	Streaming []string
 	CaughtUp  []string
+	// Quorum names the standbys of which a primary waits for any one; Acknowledges is empty then.
+	// Stalled are those of Streaming that have stopped acknowledging. Only a QuorumDriver tells these.
+	Quorum, Stalled []string
+	SupportsQuorum  bool
 	// Guarded: every process that can write would be killed at the deadline.
 	// GuardKnown is false while no guard answers.
 	Guarded    bool

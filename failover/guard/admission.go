@@ -154,6 +154,9 @@ func (c *Core) admitWaitFor(w *agentv1.WaitFor) error {
 	if c.mode != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY {
 		return fmt.Errorf("only a running primary waits for standbys: %w", ErrRefused)
 	}
+	if len(c.memory.Alternates)+len(w.GetAlternates()) > 0 {
+		return c.admitQuorum(w)
+	}
 	if w.GetConfirmed() {
 		c.memory.WaitsFor = slices.Clone(w.GetStandbys())
 		return nil
@@ -166,5 +169,24 @@ func (c *Core) admitWaitFor(w *agentv1.WaitFor) error {
 			return fmt.Errorf("standby %s is waited for and is not in the unconfirmed list: %w", s, ErrRefused)
 		}
 	}
+	return nil
+}
+
+// admitQuorum begins or ends a quorum. It ends in two steps, and the second one is proven only if the
+// database has waited for those standbys since the first.
+func (c *Core) admitQuorum(w *agentv1.WaitFor) error {
+	standbys, alternates := slices.Clone(w.GetStandbys()), slices.Clone(w.GetAlternates())
+	switch {
+	case len(alternates) > 0 && (!w.GetConfirmed() || len(standbys) != 1 || !slices.Equal(standbys, c.memory.WaitsFor)):
+		return fmt.Errorf("a quorum begins with the one confirmed standby, and this primary waits for %v: %w", c.memory.WaitsFor, ErrRefused)
+	case !w.GetConfirmed() && len(standbys) == 0:
+		return fmt.Errorf("an unconfirmed list must name a standby while there is a quorum: %w", ErrRefused)
+	case !w.GetConfirmed():
+		c.narrowed = standbys
+		return nil
+	case len(alternates) == 0 && slices.ContainsFunc(standbys, func(s string) bool { return !slices.Contains(c.narrowed, s) }):
+		return fmt.Errorf("commits have not waited for %v since the database started", standbys)
+	}
+	c.memory.WaitsFor, c.memory.Alternates, c.narrowed = standbys, alternates, nil
 	return nil
 }

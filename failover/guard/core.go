@@ -34,6 +34,9 @@ type Core struct {
 	claim    *agentv1.RoleGrant
 	revision int64
 	deadline Instant
+	// narrowed are the standbys that every commit waits for while the memory still has a quorum. A
+	// start of the database forgets them.
+	narrowed []string
 }
 
 // NewCore starts with what the volume remembers and, as after every restart,
@@ -46,7 +49,7 @@ func NewCore(memory Memory, margin time.Duration) *Core {
 // Memory returns what must be durable.
 func (c *Core) Memory() Memory {
 	m := c.memory
-	m.WaitsFor = slices.Clone(m.WaitsFor)
+	m.WaitsFor, m.Alternates = slices.Clone(m.WaitsFor), slices.Clone(m.Alternates)
 	m.Known.SyncSet = slices.Clone(m.Known.SyncSet)
 	m.Lineage = slices.Clone(m.Lineage)
 	return m
@@ -57,7 +60,7 @@ func (c *Core) Mode() agentv1.DatabaseMode { return c.mode }
 
 // SetMode records what the database runs as. Primary is set before the first
 // step that could make it writable, so that Check never misses a start.
-func (c *Core) SetMode(mode agentv1.DatabaseMode) { c.mode = mode }
+func (c *Core) SetMode(mode agentv1.DatabaseMode) { c.mode, c.narrowed = mode, nil }
 
 // Deadline returns when the primary role ends, less the margin; zero without a
 // claim of that role.
@@ -163,8 +166,12 @@ func (c *Core) Check(now Instant) (kill bool, reason string) {
 // Waits returns the standbys that a primary starting now must wait for: those
 // asked for, and those that were confirmed at this epoch. The hub commits a
 // standby to the sync set of an epoch only after this memory holds it, so the
-// memory has them all; what a grant says may still be the epoch before's.
+// memory has them all; what a grant says may still be the epoch before's. Only a
+// WaitFor changes a quorum.
 func (c *Core) Waits(self string, asked []string) []string {
+	if len(c.alternates()) > 0 {
+		asked = nil
+	}
 	waits := slices.Clone(asked)
 	if c.memory.Held == c.memory.Epoch {
 		waits = append(waits, c.memory.WaitsFor...)
@@ -172,4 +179,12 @@ func (c *Core) Waits(self string, asked []string) []string {
 	waits = slices.DeleteFunc(waits, func(s string) bool { return s == self })
 	slices.Sort(waits)
 	return slices.Compact(waits)
+}
+
+// alternates are those of the present epoch.
+func (c *Core) alternates() []string {
+	if c.memory.Held != c.memory.Epoch {
+		return nil
+	}
+	return slices.Clone(c.memory.Alternates)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -286,7 +287,10 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		Commits:      m.Commits.facts(reason),
 		ClientsAwait: awaits, Progress: g.progress, Settings: settings, VolumeBytes: g.size, FreeBytes: g.free,
 		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil,
-		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick),
+		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick), SupportsQuorum: true,
+	}
+	if len(m.Alternates) > 0 {
+		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)
 	}
 	g.parts.Dialect.Tell(status)
 	return status

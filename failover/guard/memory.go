@@ -38,6 +38,9 @@ type Memory struct {
 	// wait for, grows after they have caught up and shrinks before the database
 	// stops waiting.
 	WaitsFor []string `json:"waitsFor,omitempty"`
+	// Alternates may have acknowledged a write in the place of WaitsFor, which is then no longer sure
+	// to hold it. WaitsFor still names whose pledge the primary needs.
+	Alternates []string `json:"alternates,omitempty"`
 	// Known is the sync set of the primary this copy followed, as last heard.
 	Known Known `json:"known,omitzero"`
 	// Lineage is the driver's word about the history of the source that this copy was last made
@@ -84,7 +87,7 @@ func (m *Memory) MayRun(driver string) error {
 // commit back until its standbys have it.
 func (m *Memory) holds(epoch int64, enforced bool) {
 	if m.Held != epoch {
-		m.WaitsFor = nil
+		m.WaitsFor, m.Alternates = nil, nil
 		m.Commits = Commits{Epoch: epoch, Enforced: true}
 	}
 	m.Commits.Enforced = m.Commits.Enforced && enforced
@@ -115,7 +118,7 @@ func (m *Memory) becameReplica(address string, lineage []byte, role *agentv1.Rol
 func (m *Memory) copied(source *agentv1.SourceFacts) {
 	m.Lineage = source.GetLineage()
 	m.Formed, m.Torn, m.Standby = true, false, true
-	m.Held, m.WaitsFor, m.Closed, m.Commits = 0, nil, 0, Commits{}
+	m.Held, m.WaitsFor, m.Alternates, m.Closed, m.Commits = 0, nil, nil, 0, Commits{}
 	m.Known = Known{}
 }
 
@@ -124,6 +127,6 @@ func (m *Memory) copied(source *agentv1.SourceFacts) {
 func (m *Memory) rewound(source *agentv1.SourceFacts) {
 	m.Lineage = source.GetLineage()
 	m.Torn, m.Standby = false, true
-	m.Held, m.WaitsFor, m.Closed, m.Commits = 0, nil, 0, Commits{}
+	m.Held, m.WaitsFor, m.Alternates, m.Closed, m.Commits = 0, nil, nil, 0, Commits{}
 	m.Known = Known{}
 }

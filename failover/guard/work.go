@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -49,18 +50,20 @@ func (g worker) carry(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.
 
 // begin marks the database as mode before anything could make it so, and
 // checks the proof once more: the work before may have taken its time.
-func (g worker) begin(mode agentv1.DatabaseMode, epoch int64, asked []string) (waits []string, err error) {
+// It completes the standbys in s from the memory.
+func (g worker) begin(mode agentv1.DatabaseMode, epoch int64, s *agentv1.DatabaseSettings) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if mode == primary {
+	asked := s.GetWaitFor()
+	if s.WaitFor, s.Alternates = nil, nil; mode == primary {
 		if err := g.core.proven(epoch, g.cfg.Clock()); err != nil {
-			return nil, err
+			return err
 		}
+		s.WaitFor, s.Alternates = g.core.Waits(g.cfg.Identity.Cluster, asked), g.core.alternates()
 	}
-	waits = g.core.Waits(g.cfg.Identity.Cluster, asked)
 	g.core.SetMode(mode)
 	g.lastStop = ""
-	return waits, nil
+	return nil
 }
 
 func (g worker) startPrimary(ctx context.Context, epoch int64, w *agentv1.StartPrimary) error {
@@ -86,11 +89,9 @@ func (g worker) startPrimary(ctx context.Context, epoch int64, w *agentv1.StartP
 		}
 	}
 	g.parts.Waits.Prepare(ctx)
-	waits, err := g.begin(primary, epoch, s.GetWaitFor())
-	if err != nil {
+	if err := g.begin(primary, epoch, s); err != nil {
 		return err
 	}
-	s.WaitFor = waits
 	enforced := g.enforced()
 	g.set(func() { g.core.memory.becamePrimary(epoch, enforced) })
 	if err := g.save(); err != nil {
@@ -114,11 +115,9 @@ func (g worker) abandon(err error) error {
 }
 
 func (g worker) configure(ctx context.Context, epoch int64, s *agentv1.DatabaseSettings) error {
-	waits, err := g.begin(primary, epoch, s.GetWaitFor())
-	if err != nil {
+	if err := g.begin(primary, epoch, s); err != nil {
 		return err
 	}
-	s.WaitFor = waits
 	return g.parts.Engine.Configure(ctx, s)
 }
 
@@ -128,10 +127,9 @@ func (g worker) startReplica(ctx context.Context, w *agentv1.StartReplica) error
 	if !running {
 		g.parts.Waits.Prepare(ctx)
 	}
-	if _, err := g.begin(replica, 0, nil); err != nil {
+	if err := g.begin(replica, 0, s); err != nil {
 		return err
 	}
-	s.WaitFor = nil
 	g.set(func() { g.core.memory.becameReplica(s.GetPrimaryAddress(), w.GetLineage(), g.core.claim) })
 	if running {
 		return g.parts.Engine.Configure(ctx, s)
@@ -155,14 +153,12 @@ func (g worker) promote(ctx context.Context, epoch int64, s *agentv1.DatabaseSet
 		g.set(func() { g.core.memory.becamePrimary(epoch, enforced) })
 		return g.configure(ctx, epoch, s)
 	}
-	waits, err := g.begin(primary, epoch, s.GetWaitFor())
-	if err != nil {
+	if err := g.begin(primary, epoch, s); err != nil {
 		return err
 	}
-	s.WaitFor = waits
 	g.set(func() {
 		g.core.memory.holds(epoch, enforced)
-		g.core.memory.WaitsFor = waits
+		g.core.memory.WaitsFor = slices.Clone(s.GetWaitFor())
 	})
 	if err := g.save(); err != nil {
 		return g.abandon(err)
@@ -250,7 +246,7 @@ func (g worker) waitFor(ctx context.Context, w *agentv1.WaitFor) error {
 	if g.mode() != primary {
 		return errors.New("the primary has stopped meanwhile")
 	}
-	return g.parts.Engine.Configure(ctx, &agentv1.DatabaseSettings{WaitFor: w.GetStandbys(), Cluster: g.cfg.Identity.Cluster})
+	return g.parts.Engine.Configure(ctx, &agentv1.DatabaseSettings{WaitFor: w.GetStandbys(), Alternates: w.GetAlternates(), Cluster: g.cfg.Identity.Cluster})
 }
 
 func (g worker) setOptions(ctx context.Context, options map[string]string) error {

@@ -101,7 +101,7 @@ func (e *Effector) carry(ctx context.Context, d *agentv1.Directive) (*driver.Obs
 		return w.stopped(ctx, o, "stopped, and a probe found nobody listening", err)
 	}
 	switch d.GetVerb() {
-	case agentv1.Verb_VERB_PROMOTE:
+	case agentv1.Verb_VERB_PROMOTE, agentv1.Verb_VERB_DETACH:
 		s.preempt()
 		if err := e.cfg.Pledges.Yield(ctx, d.GetIncarnation(), d.GetDataset(), d.GetEpoch()); err != nil {
 			return nil, "", err
@@ -185,6 +185,8 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 	case agentv1.Verb_VERB_SET_SYNC_SET:
 		o, err := drv.SetSyncSet(ctx, c)
 		return seen(o, err), "", err
+	case agentv1.Verb_VERB_DETACH, agentv1.Verb_VERB_FETCH:
+		return e.compare(ctx, drv, d, c)
 	case agentv1.Verb_VERB_RESTART:
 		return nil, "", maintainer{e}.restart(ctx, drv, role, c)
 	case agentv1.Verb_VERB_PROBE:
@@ -228,6 +230,22 @@ func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1
 	e.links.push()
 	o, err := drv.Promote(ctx, c)
 	return seen(o, err), "", err
+}
+
+// compare carries out a replica's part in the comparison of a quorum.
+func (e *Effector) compare(ctx context.Context, drv driver.Driver, d *agentv1.Directive, c driver.Call) (*driver.Observation, string, error) {
+	replica, ok := drv.(driver.QuorumDriver)
+	switch {
+	case !ok:
+		return nil, "", fmt.Errorf("driver %s has no quorum commit: %w", drv.Identity().Name, driver.ErrRefused)
+	case d.GetVerb() == agentv1.Verb_VERB_DETACH:
+		o, err := replica.Detach(ctx, c)
+		return seen(o, err), "follows no primary, and gives no pledges for an older epoch", err
+	}
+	if err := replica.Fetch(ctx, c); err != nil {
+		return nil, "", err
+	}
+	return e.catchUp(ctx, drv, c, d.GetPositionBytes())
 }
 
 // catchUp waits until this replica holds the log up to a position.

@@ -252,7 +252,8 @@ func (e *Effector) dataset(role *agentv1.RoleGrant) driver.Dataset {
 
 func (e *Effector) call(role *agentv1.RoleGrant, incarnation uint64) driver.Call {
 	c := driver.Call{Incarnation: incarnation, Epoch: role.GetEpoch(), Dataset: e.dataset(role),
-		Primary: role.GetPrimary(), PrimaryAddress: role.GetPrimaryAddress(), SyncSet: role.GetSyncSet()}
+		Primary: role.GetPrimary(), PrimaryAddress: role.GetPrimaryAddress(), SyncSet: role.GetSyncSet(),
+		Alternates: role.GetAlternates(), LosslessEpochs: role.GetLosslessEpochs()}
 	for _, p := range role.GetPeers() {
 		if c.PrimaryAddress == "" && p.GetCluster() == c.Primary {
 			c.PrimaryAddress = p.GetAddress()

@@ -169,6 +169,13 @@ func (g *Copy) WaitFor(ctx context.Context, standbys []string, confirmed bool) e
 		WaitFor: &agentv1.WaitFor{Standbys: standbys, Confirmed: confirmed}}})
 }
 
+// WaitForAny makes a running primary wait for any one of its confirmed standbys and the alternates.
+// The volume remembers that first.
+func (g *Copy) WaitForAny(ctx context.Context, standbys, alternates []string) error {
+	return g.order(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_WaitFor{
+		WaitFor: &agentv1.WaitFor{Standbys: standbys, Confirmed: true, Alternates: alternates}}})
+}
+
 // WaitInstead makes a running primary wait for other standbys, which are not confirmed yet. The
 // volume forgets the present ones. A guard of release 7db1377 or older refuses it.
 func (g *Copy) WaitInstead(ctx context.Context, standbys []string) error {

@@ -20,6 +20,8 @@ type evidence struct {
 	// promoted the epoch at which, as the source's own data says.
 	promoter string
 	promoted int64
+	// lossless is true when the hub has committed that promoter began with every acknowledged write.
+	lossless bool
 	// source is the primary of epoch, and timeline the one that it is on.
 	source   string
 	epoch    int64
@@ -97,7 +99,8 @@ func (e evidence) attach() choice {
 // its timeline was acknowledged to nobody. The old primary knows for itself
 // whom it surely waited for. A replica knows only the sync set it heard, which
 // holds under ZeroLoss: there a standby leaves the set only after every replica has heard
-// so. What goes around the rule (answers.go) is asked for last.
+// so. Of a quorum neither knows which standby had a write, so there the hub's word
+// decides. What goes around the rule (answers.go) is asked for last.
 func (e evidence) acknowledged() string {
 	d, s := e.found, e.status
 	switch {
@@ -110,7 +113,7 @@ func (e evidence) acknowledged() string {
 	case s.GetHeldEpoch() > 0 && e.promoted <= s.GetHeldEpoch():
 		return fmt.Sprintf("%s was promoted at epoch %d, not after this copy's %d", e.promoter, e.promoted, s.GetHeldEpoch())
 	case s.GetHeldEpoch() > 0 && !s.GetStandby():
-		if !slices.Contains(s.GetWaitsFor(), e.promoter) {
+		if !e.lossless && !slices.Contains(s.GetWaitsFor(), e.promoter) {
 			return fmt.Sprintf("this copy did not wait for %s", e.promoter)
 		}
 		return early(e.answers, s.GetHeldEpoch())
@@ -119,6 +122,7 @@ func (e evidence) acknowledged() string {
 	switch {
 	case known.GetEpoch() <= 0 || known.GetEpoch() >= e.promoted:
 		return "it is not known whom the primary of this copy waited for"
+	case e.lossless:
 	case known.GetProtection() != agentv1.Protection_PROTECTION_ZERO_LOSS:
 		return "the sync set of its primary may have been made smaller"
 	case !slices.Contains(known.GetSyncSet(), e.promoter):

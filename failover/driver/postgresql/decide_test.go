@@ -71,6 +71,7 @@ func TestDecide(t *testing.T) {
 		e.answers = a
 		return e
 	}
+	lossless := func(e evidence) evidence { e.lossless = true; return e }
 	lowered, cancelled := &driver.Answers{Lowered: []string{"role ledger"}}, &driver.Answers{Early: 7}
 	tests := map[string]struct {
 		e       evidence
@@ -93,6 +94,8 @@ func TestDecide(t *testing.T) {
 		"log without any commit is taken back":                                   {e: promoted(former(), past(0)), want: driver.MethodRewind},
 		"what the promoted standby was waited for was acknowledged to none":      {e: promoted(former("north-2"), past(3)), want: driver.MethodRewind},
 		"a primary that did not wait for the promoted one needs approval":        {e: promoted(former("south-1"), past(3)), refusal: "did not wait for north-2"},
+		"a primary with a quorum is rewound on the hub's word":                   {e: lossless(promoted(former(), past(3))), want: driver.MethodRewind},
+		"but not if clients were told early":                                     {e: lossless(told(cancelled, former())), refusal: "clients were told"},
 		"a primary that waited for nobody needs approval":                        {e: promoted(former(), past(3)), refusal: "did not wait for north-2"},
 		"unless clients may have been told of it early, as nobody counted":       {e: told(nil, former("north-2")), refusal: "not known what clients were told at epoch 1"},
 		"or were, because they cancelled their wait":                             {e: told(cancelled, former("north-2")), refusal: "told of 7 transactions"},

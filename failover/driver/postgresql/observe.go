@@ -32,6 +32,7 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 			Message: "its guard is not connected; see that the pod runs tripod-guard and reaches the agent"}
 	}
 	o = fromStatus(status)
+	o.SupportsQuorum = supportsQuorum(set, status)
 	defer d.explain(set, status, &o)
 	d.record(set.Key(), func(r *record) {
 		if r.account != "" && (o.Role == driver.RoleReplica || o.State == driver.StateCopying) {
@@ -77,8 +78,12 @@ func fromStatus(s *agentv1.GuardStatus) driver.Observation {
 	switch s.GetMode() {
 	case agentv1.DatabaseMode_DATABASE_MODE_PRIMARY:
 		o.Role, o.State, o.Epoch, o.Message = driver.RolePrimary, driver.StateRunning, s.GetHeldEpoch(), ""
+		conjunction := ", "
+		if len(s.GetQuorum()) > 0 {
+			conjunction = " or "
+		}
 		if o.ClientsAwait = s.GetClientsAwait(); len(o.ClientsAwait) > 0 {
-			o.Message = fmt.Sprintf("clients are let in when %s has the log up to the last start", strings.Join(o.ClientsAwait, ", "))
+			o.Message = fmt.Sprintf("clients are let in when %s has the log up to the last start", strings.Join(o.ClientsAwait, conjunction))
 		}
 	case agentv1.DatabaseMode_DATABASE_MODE_REPLICA:
 		o.Role, o.State, o.Message = driver.RoleReplica, driver.StateDetached, ""
@@ -157,6 +162,7 @@ func (s *session) observePrimary(ctx context.Context, status *agentv1.GuardStatu
 			}
 		}
 	}
+	s.observeQuorum(o, status, names, standbys, time.Now())
 	return nil
 }
 

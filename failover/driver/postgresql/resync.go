@@ -3,6 +3,7 @@ package postgresql
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"tripod.dev/tripod/failover/driver"
@@ -134,7 +135,7 @@ func gather(s *agentv1.GuardStatus, own map[int64]string, found *agentv1.Diverge
 		own: own, theirs: src.facts.GetOrigins(),
 		begun: src.lineage[found.GetEndTimeline()].cluster, oldest: src.oldest, discard: discard, answers: src.told(s)}
 	if o, ok := src.lineage[src.history.Next(found.GetForkTimeline())]; ok {
-		e.promoter, e.promoted = o.cluster, o.epoch
+		e.promoter, e.promoted, e.lossless = o.cluster, o.epoch, slices.Contains(c.LosslessEpochs, o.epoch)
 	}
 	return e
 }

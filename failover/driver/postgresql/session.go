@@ -41,6 +41,7 @@ type session struct {
 	noted   string // see noteAnswers
 	replay  pace
 	sends   map[string]*pace // by receiver
+	stalls  map[string]stall // by standby
 }
 
 type sessions struct {
@@ -218,10 +219,11 @@ func writtenTimeline(ctx context.Context, q querier) (int64, error) {
 	return strconv.ParseInt(segment[:8], 16, 64)
 }
 
-// parseStandbys reads what the guard writes as synchronous_standby_names.
+// parseStandbys reads from synchronous_standby_names the standbys that every commit waits for. A
+// quorum has none.
 func parseStandbys(setting string) []string {
-	_, list, found := strings.Cut(setting, "(")
-	if !found {
+	method, list, found := strings.Cut(setting, "(")
+	if !found || strings.HasPrefix(method, "ANY ") {
 		return nil
 	}
 	var names []string

@@ -11,8 +11,11 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// readyGrace is how long a standby may take to be nearly caught up.
-const readyGrace = 3 * time.Second
+const (
+	// readyGrace is how long a standby may take to be nearly caught up.
+	readyGrace  = 3 * time.Second
+	undoTimeout = 5 * time.Second
+)
 
 // SetSyncSet makes this primary wait for exactly the call's sync set.
 //
@@ -28,24 +31,39 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 	if g.Status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY || g.Status.GetHeldEpoch() != c.Epoch {
 		return driver.Observation{}, fmt.Errorf("dataset %s: this copy is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
 	}
-	target, confirmed := g.Standbys(), g.Status.GetWaitsFor()
-	effective, err := d.effective(ctx, &g)
-	if err != nil {
-		return driver.Observation{}, err
-	}
-	if same(target, confirmed) && same(target, effective) {
-		return d.Observe(ctx, c.Dataset), nil
-	}
-	if added := without(target, confirmed); len(added) > 0 {
-		if err := d.grow(ctx, &g, added, effective); err != nil {
-			return driver.Observation{}, fmt.Errorf("dataset %s: wait for %v: %w", c.Dataset.Key(), added, err)
-		}
-	}
-	if err := g.WaitFor(ctx, target, true); err != nil {
-		return driver.Observation{}, err
+	if err := d.setSyncSet(ctx, &g); err != nil {
+		return driver.Observation{}, fmt.Errorf("dataset %s: wait for %v: %w", c.Dataset.Key(), slices.Concat(g.Standbys(), c.Alternates), err)
 	}
 	d.sessions.drop(c.Dataset.Key())
 	return d.Observe(ctx, c.Dataset), nil
+}
+
+func (d *Driver) setSyncSet(ctx context.Context, g *guarded) (err error) {
+	target, alternates, quorum := g.Standbys(), g.Call.Alternates, g.Status.GetQuorum()
+	switch {
+	case len(quorum) == 0:
+		err = d.waitForAll(ctx, g, target)
+	case len(alternates) == 0 || !slices.Equal(quorum, slices.Concat(target, alternates)):
+		err = d.leaveQuorum(ctx, g, target)
+	}
+	if err != nil || len(alternates) == 0 {
+		return err
+	}
+	return d.enterQuorum(ctx, g)
+}
+
+func (d *Driver) waitForAll(ctx context.Context, g *guarded, target []string) error {
+	confirmed := g.Status.GetWaitsFor()
+	effective, err := d.effective(ctx, g)
+	if err != nil || same(target, confirmed) && same(target, effective) {
+		return err
+	}
+	if added := without(target, confirmed); len(added) > 0 {
+		if err := d.grow(ctx, g, added, effective); err != nil {
+			return err
+		}
+	}
+	return g.WaitFor(ctx, target, true)
 }
 
 // grow has the primary wait for added and proves that it does. If that cannot
@@ -61,7 +79,7 @@ func (d *Driver) grow(ctx context.Context, g *guarded, added, effective []string
 	if err := d.confirm(ctx, g, union, added); err != nil {
 		// Writes that wait for a standby that does not come are worse than a
 		// set that did not grow; nothing has relied on it yet.
-		back, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		back, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 		defer cancel()
 		if undo := g.WaitFor(back, effective, false); undo != nil {
 			return fmt.Errorf("%w; and going back failed: %w", err, undo)
@@ -72,7 +90,8 @@ func (d *Driver) grow(ctx context.Context, g *guarded, added, effective []string
 }
 
 // ready waits a little until the standbys receive the log and have nearly all of
-// it: one that has just connected has confirmed nothing yet.
+// it: one that has just connected has confirmed nothing yet. They must also acknowledge a new
+// record, because PostgreSQL lists a lost standby until wal_sender_timeout.
 func (d *Driver) ready(ctx context.Context, g *guarded, added []string) error {
 	ctx, cancel := context.WithTimeout(ctx, readyGrace)
 	defer cancel()
@@ -85,7 +104,7 @@ func (d *Driver) ready(ctx context.Context, g *guarded, added []string) error {
 		}
 		missing := behind(standbys, added, added, reached-min(reached, catchingUpBytes))
 		if len(missing) == 0 {
-			return nil
+			return d.awaitMarker(ctx, g, added, added)
 		}
 		select {
 		case <-tick.C:
@@ -103,32 +122,44 @@ func (d *Driver) ready(ctx context.Context, g *guarded, added []string) error {
 // that a position written after that is flushed. That the position was sent to
 // the standby says that it follows the present timeline (standby.holds).
 func (d *Driver) confirm(ctx context.Context, g *guarded, union, added []string) error {
-	set := g.Call.Dataset
+	if err := d.awaitSetting(ctx, g, union); err != nil {
+		return err
+	}
+	// Commits wait already if a standby is confirmed. They may be waiting for a lost one now,
+	// and a checkpoint can take minutes.
+	if len(g.Status.GetWaitsFor()) == 0 {
+		err := d.withSession(ctx, g.Call.Dataset, g.Address, func(s *session) error {
+			_, err := s.conn.Exec(ctx, "CHECKPOINT")
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return d.awaitMarker(ctx, g, union, added)
+}
+
+// awaitSetting returns when a new session sees that commits wait for all of the standbys.
+func (d *Driver) awaitSetting(ctx context.Context, g *guarded, standbys []string) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		effective, err := d.effective(ctx, g)
-		if err != nil {
+		if err != nil || same(effective, standbys) {
 			return err
-		}
-		if same(effective, union) {
-			break
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("the primary did not take over %v: %w", union, ctx.Err())
+			return fmt.Errorf("the primary did not take over %v: %w", standbys, ctx.Err())
 		}
 	}
+}
+
+// awaitMarker writes a record, and returns when no standby is behind it.
+func (d *Driver) awaitMarker(ctx context.Context, g *guarded, union, added []string) error {
 	var marker string
-	err := d.withSession(ctx, set, g.Address, func(s *session) error {
-		// Commits wait already if a standby is confirmed. They may be waiting for a lost one now,
-		// and a checkpoint can take minutes.
-		if len(g.Status.GetWaitsFor()) == 0 {
-			if _, err := s.conn.Exec(ctx, "CHECKPOINT"); err != nil {
-				return err
-			}
-		}
+	err := d.withSession(ctx, g.Call.Dataset, g.Address, func(s *session) error {
 		if err := s.prove(ctx, g.Call); err != nil {
 			return err
 		}
@@ -137,6 +168,8 @@ func (d *Driver) confirm(ctx context.Context, g *guarded, union, added []string)
 	if err != nil {
 		return err
 	}
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
 	for {
 		standbys, _, err := d.receivers(ctx, g)
 		if err != nil {
@@ -145,6 +178,11 @@ func (d *Driver) confirm(ctx context.Context, g *guarded, union, added []string)
 		missing := behind(standbys, union, added, lsnOf(marker))
 		if len(missing) == 0 {
 			return nil
+		}
+		for _, name := range added {
+			if !slices.ContainsFunc(standbys, func(s standby) bool { return s.name == name }) {
+				return fmt.Errorf("standby %s is not connected", name)
+			}
 		}
 		select {
 		case <-tick.C:

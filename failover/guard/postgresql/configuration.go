@@ -43,7 +43,7 @@ func (p *place) ownSettings(s *agentv1.DatabaseSettings, replica bool) (map[stri
 		"ssl": "on", "ssl_cert_file": p.served(), "ssl_key_file": p.served(),
 		"fsync": "on", "full_page_writes": "on", "wal_log_hints": "on", "recovery_init_sync_method": initSync(kernelRelease()),
 		"cluster_name": s.GetCluster(), "hot_standby": "on", "recovery_target_timeline": "latest",
-		"synchronous_commit": "on", "synchronous_standby_names": synchronous(s.GetWaitFor()),
+		"synchronous_commit": "on", "synchronous_standby_names": synchronous(s),
 		"log_destination": "stderr", "logging_collector": "off", "log_line_prefix": "%m [%p] %a ",
 		// By this the agent tells a guard that passes settings on from an older one.
 		"tripod_guard.takes": "every setting",
@@ -54,7 +54,7 @@ func (p *place) ownSettings(s *agentv1.DatabaseSettings, replica bool) (map[stri
 		own["restart_after_crash"] = "off"
 		return own, nil
 	}
-	own["synchronous_standby_names"] = synchronous([]string{undecided})
+	own["synchronous_standby_names"] = synchronous(&agentv1.DatabaseSettings{WaitFor: []string{undecided}})
 	if s.GetPrimaryAddress() == "" {
 		return own, nil
 	}
@@ -102,14 +102,23 @@ func (p *place) writeConfiguration(s *agentv1.DatabaseSettings, replica bool) er
 	return p.ownFolder(p.volume.Path("run"))
 }
 
-// synchronous waits for all of the standbys, whatever their order.
-func synchronous(standbys []string) string {
+// awaited are the standbys whose acknowledgement counts.
+func awaited(s *agentv1.DatabaseSettings) []string {
+	return slices.Concat(s.GetWaitFor(), s.GetAlternates())
+}
+
+// synchronous waits for all of the standbys, whatever their order, or for any one of a quorum.
+func synchronous(s *agentv1.DatabaseSettings) string {
+	standbys := awaited(s)
 	if len(standbys) == 0 {
 		return ""
 	}
 	quoted := make([]string, len(standbys))
 	for i, s := range standbys {
 		quoted[i] = `"` + strings.ReplaceAll(s, `"`, `""`) + `"`
+	}
+	if len(s.GetAlternates()) > 0 {
+		return fmt.Sprintf("ANY 1 (%s)", strings.Join(quoted, ", "))
 	}
 	return fmt.Sprintf("FIRST %d (%s)", len(standbys), strings.Join(quoted, ", "))
 }

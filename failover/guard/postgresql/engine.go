@@ -173,7 +173,7 @@ func (e *Engine) arrange(ctx context.Context, s *agentv1.DatabaseSettings, repli
 	e.gate.halt()
 	e.gate.await(nil)
 	if !replica {
-		e.gate.await(s.GetWaitFor())
+		e.gate.await(awaited(s))
 	}
 	if err := e.writeConfiguration(e.settings, replica); err != nil {
 		return nil, err
@@ -258,18 +258,15 @@ func (e *Engine) Promote(ctx context.Context, s *agentv1.DatabaseSettings) error
 	return nil
 }
 
-// Configure reloads what s changes; empty fields keep what Start was given.
+// Configure reloads whom a primary waits for, or whom a replica follows.
 func (e *Engine) Configure(_ context.Context, s *agentv1.DatabaseSettings) error {
 	next := proto.CloneOf(e.settings)
-	next.WaitFor = s.GetWaitFor()
-	if s.GetPrimaryAddress() != "" {
-		next.PrimaryAddress = s.GetPrimaryAddress()
-	}
+	next.WaitFor, next.Alternates, next.PrimaryAddress = s.GetWaitFor(), s.GetAlternates(), s.GetPrimaryAddress()
 	_, err := os.Stat(e.data("standby.signal"))
 	e.settings = next
 	e.gate.halt()
 	if len(e.Awaits()) > 0 {
-		e.gate.await(next.GetWaitFor())
+		e.gate.await(awaited(next))
 	}
 	if err := e.writeConfiguration(e.settings, err == nil); err != nil {
 		return err

@@ -111,8 +111,12 @@ func (e *Engine) admit() {
 	if len(awaits) == 0 {
 		return
 	}
+	needed := len(awaits)
+	if len(e.settings.GetAlternates()) > 0 {
+		needed = 1
+	}
 	e.gate.end = e.alongside(func(ctx context.Context) {
-		if !e.confirmed(ctx, awaits) {
+		if !e.confirmed(ctx, awaits, needed) {
 			return
 		}
 		e.gate.await(nil)
@@ -145,10 +149,10 @@ func (e *Engine) alongside(f func(context.Context)) (end func()) {
 	return func() { cancel(); <-ended }
 }
 
-// confirmed is true when every standby has the log up to now, and false when ctx ends
+// confirmed is true when enough of the standbys have the log up to now, and false when ctx ends
 // before that.
-func (e *Engine) confirmed(ctx context.Context, standbys []string) bool {
-	question := haveLog(standbys)
+func (e *Engine) confirmed(ctx context.Context, standbys []string, needed int) bool {
+	question := haveLog(standbys, needed)
 	retry := time.NewTicker(lookPause * looks / 4)
 	defer retry.Stop()
 	for ctx.Err() == nil {
@@ -176,7 +180,7 @@ func (e *Engine) ask(ctx context.Context, statements string) ([]byte, error) {
 // haveLog looks for a second whether the standbys have the log up to its first look. That
 // a position was sent says that the standby follows this timeline: one that was ahead on
 // an older one says for a moment that it holds what it never saw.
-func haveLog(standbys []string) string {
+func haveLog(standbys []string, needed int) string {
 	names := make([]string, len(standbys))
 	for i, name := range standbys {
 		names[i] = "'" + quote(name) + "'"
@@ -187,7 +191,7 @@ DECLARE reached pg_lsn := pg_current_wal_flush_lsn();
 BEGIN
   FOR look IN 1..%d LOOP
     PERFORM pg_stat_clear_snapshot();
-    IF %d = (SELECT count(DISTINCT application_name) FROM pg_stat_replication WHERE state = 'streaming'
+    IF %d <= (SELECT count(DISTINCT application_name) FROM pg_stat_replication WHERE state = 'streaming'
              AND sent_lsn >= reached AND flush_lsn >= reached AND application_name IN (%s)) THEN
       PERFORM set_config('guard.confirmed', 'yes', false);
       RETURN;
@@ -196,5 +200,5 @@ BEGIN
   END LOOP;
 END $$;
 SELECT coalesce(current_setting('guard.confirmed', true), 'no');
-`, looks, len(names), strings.Join(names, ", "), lookPause.Seconds())
+`, looks, needed, strings.Join(names, ", "), lookPause.Seconds())
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
 	"tripod.dev/tripod/internal/durable"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -16,14 +16,14 @@ import (
 // slotSettings are what PostgreSQL 17 needs to keep logical slots on its standbys: a standby
 // receives through its slot, and a primary decodes only what its sync set has.
 func slotSettings(s *agentv1.DatabaseSettings, replica bool) map[string]string {
-	switch on := strings.ToLower(s.GetOptions()["sync_replication_slots"]); {
-	case !slices.Contains([]string{"on", "true", "yes", "1"}, on):
+	switch {
+	case !parameters.SynchronizesSlots(s.GetOptions()):
 		return nil
 	case replica:
 		return map[string]string{"primary_slot_name": wal.SlotOf(s.GetCluster())}
 	}
 	var slots []string
-	for _, standby := range s.GetWaitFor() {
+	for _, standby := range awaited(s) {
 		slots = append(slots, wal.SlotOf(standby))
 	}
 	return map[string]string{"synchronized_standby_slots": strings.Join(slots, ",")}

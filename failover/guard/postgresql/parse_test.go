@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"tripod.dev/tripod/failover/driver/postgresql/wal"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
 const statsOutput = `first record is after 0/1500000, at 0/1501C48, skipping over 7240 bytes
@@ -65,9 +66,12 @@ func TestSynchronous(t *testing.T) {
 		`FIRST 1 ("north-2")`:         {"north-2"},
 		`FIRST 2 ("a""b", "south-1")`: {`a"b`, "south-1"},
 	} {
-		if got := synchronous(standbys); got != want {
+		if got := synchronous(&agentv1.DatabaseSettings{WaitFor: standbys}); got != want {
 			t.Errorf("%v is %q, want %q", standbys, got, want)
 		}
+	}
+	if got := synchronous(&agentv1.DatabaseSettings{WaitFor: []string{"a"}, Alternates: []string{"b"}}); got != `ANY 1 ("a", "b")` {
+		t.Errorf("a quorum is %q", got)
 	}
 }
 

@@ -627,9 +627,15 @@ type GuardStatus struct {
 	// pause its replay briefly.
 	Verifying bool `protobuf:"varint,42,opt,name=verifying,proto3" json:"verifying,omitempty"`
 	// health is absent from a guard of release 7db1377 or older.
-	Health        *DatabaseHealth `protobuf:"bytes,43,opt,name=health,proto3" json:"health,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Health *DatabaseHealth `protobuf:"bytes,43,opt,name=health,proto3" json:"health,omitempty"`
+	// quorum names standbys of which at least one has each write that was acknowledged at held_epoch.
+	// The first is the one whose pledge the primary needs. While it is set, waits_for is empty.
+	Quorum []string `protobuf:"bytes,44,rep,name=quorum,proto3" json:"quorum,omitempty"`
+	// supports_quorum is true if the guard understands alternates, and stops following when a
+	// running replica is started without a primary's address.
+	SupportsQuorum bool `protobuf:"varint,45,opt,name=supports_quorum,json=supportsQuorum,proto3" json:"supports_quorum,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GuardStatus) Reset() {
@@ -877,6 +883,20 @@ func (x *GuardStatus) GetHealth() *DatabaseHealth {
 		return x.Health
 	}
 	return nil
+}
+
+func (x *GuardStatus) GetQuorum() []string {
+	if x != nil {
+		return x.Quorum
+	}
+	return nil
+}
+
+func (x *GuardStatus) GetSupportsQuorum() bool {
+	if x != nil {
+		return x.SupportsQuorum
+	}
+	return false
 }
 
 // DatabaseHealth holds what only the guard can see of a database's faults.
@@ -1983,7 +2003,11 @@ type WaitFor struct {
 	// replace lets an unconfirmed list leave standbys out, for a database that can wait for
 	// only one. The volume forgets those first, and commits never go without a standby. A
 	// guard that does not know this field refuses the command.
-	Replace       bool `protobuf:"varint,3,opt,name=replace,proto3" json:"replace,omitempty"`
+	Replace bool `protobuf:"varint,3,opt,name=replace,proto3" json:"replace,omitempty"`
+	// alternates, with confirmed, make a quorum: a commit waits for any one of standbys and
+	// alternates. A confirmed list without alternates ends the quorum. It must follow an unconfirmed
+	// list with the same standbys, without a restart of the database between the two.
+	Alternates    []string `protobuf:"bytes,4,rep,name=alternates,proto3" json:"alternates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2037,6 +2061,13 @@ func (x *WaitFor) GetReplace() bool {
 		return x.Replace
 	}
 	return false
+}
+
+func (x *WaitFor) GetAlternates() []string {
+	if x != nil {
+		return x.Alternates
+	}
+	return nil
 }
 
 // SetOptions gives a running database new options, and reloads those that need no restart.
@@ -2271,7 +2302,9 @@ type DatabaseSettings struct {
 	// wait_for are the standbys (cluster names) a primary waits for.
 	WaitFor []string `protobuf:"bytes,3,rep,name=wait_for,json=waitFor,proto3" json:"wait_for,omitempty"`
 	// options are settings of the database, as the driver picks them from the parameters.
-	Options       map[string]string `protobuf:"bytes,4,rep,name=options,proto3" json:"options,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Options map[string]string `protobuf:"bytes,4,rep,name=options,proto3" json:"options,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// alternates may acknowledge a commit in the place of wait_for. The guard fills them in.
+	Alternates    []string `protobuf:"bytes,5,rep,name=alternates,proto3" json:"alternates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2330,6 +2363,13 @@ func (x *DatabaseSettings) GetWaitFor() []string {
 func (x *DatabaseSettings) GetOptions() map[string]string {
 	if x != nil {
 		return x.Options
+	}
+	return nil
+}
+
+func (x *DatabaseSettings) GetAlternates() []string {
+	if x != nil {
+		return x.Alternates
 	}
 	return nil
 }
@@ -2605,7 +2645,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x10remaining_millis\x18\x02 \x01(\x03R\x0fremainingMillis\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
-	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\"\xeb\b\n" +
+	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\"\xac\t\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -2641,7 +2681,9 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\n" +
 	"can_verify\x18) \x01(\bR\tcanVerify\x12\x1c\n" +
 	"\tverifying\x18* \x01(\bR\tverifying\x127\n" +
-	"\x06health\x18+ \x01(\v2\x1f.tripod.agent.v1.DatabaseHealthR\x06health\x1a:\n" +
+	"\x06health\x18+ \x01(\v2\x1f.tripod.agent.v1.DatabaseHealthR\x06health\x12\x16\n" +
+	"\x06quorum\x18, \x03(\tR\x06quorum\x12'\n" +
+	"\x0fsupports_quorum\x18- \x01(\bR\x0esupportsQuorum\x1a:\n" +
 	"\fOriginsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf0\x01\n" +
@@ -2724,11 +2766,14 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\tFreshCopy\x124\n" +
 	"\x06source\x18\x01 \x01(\v2\x1c.tripod.agent.v1.SourceFactsR\x06source\x12\x1d\n" +
 	"\n" +
-	"keep_aside\x18\x02 \x01(\bR\tkeepAside\"]\n" +
+	"keep_aside\x18\x02 \x01(\bR\tkeepAside\"}\n" +
 	"\aWaitFor\x12\x1a\n" +
 	"\bstandbys\x18\x01 \x03(\tR\bstandbys\x12\x1c\n" +
 	"\tconfirmed\x18\x02 \x01(\bR\tconfirmed\x12\x18\n" +
-	"\areplace\x18\x03 \x01(\bR\areplace\"\x8c\x01\n" +
+	"\areplace\x18\x03 \x01(\bR\areplace\x12\x1e\n" +
+	"\n" +
+	"alternates\x18\x04 \x03(\tR\n" +
+	"alternates\"\x8c\x01\n" +
 	"\n" +
 	"SetOptions\x12B\n" +
 	"\aoptions\x18\x01 \x03(\v2(.tripod.agent.v1.SetOptions.OptionsEntryR\aoptions\x1a:\n" +
@@ -2753,12 +2798,15 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\";\n" +
 	"\vTimelineEnd\x12\x1a\n" +
 	"\btimeline\x18\x01 \x01(\x03R\btimeline\x12\x10\n" +
-	"\x03end\x18\x02 \x01(\tR\x03end\"\xf6\x01\n" +
+	"\x03end\x18\x02 \x01(\tR\x03end\"\x96\x02\n" +
 	"\x10DatabaseSettings\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12'\n" +
 	"\x0fprimary_address\x18\x02 \x01(\tR\x0eprimaryAddress\x12\x19\n" +
 	"\bwait_for\x18\x03 \x03(\tR\awaitFor\x12H\n" +
-	"\aoptions\x18\x04 \x03(\v2..tripod.agent.v1.DatabaseSettings.OptionsEntryR\aoptions\x1a:\n" +
+	"\aoptions\x18\x04 \x03(\v2..tripod.agent.v1.DatabaseSettings.OptionsEntryR\aoptions\x12\x1e\n" +
+	"\n" +
+	"alternates\x18\x05 \x03(\tR\n" +
+	"alternates\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x97\x02\n" +

@@ -167,6 +167,11 @@ const (
 	// RECLONE: replace the replica that copy_id names with a new clone of the primary, and keep the
 	// old data directory. A copy with another ID is left as it is.
 	Verb_VERB_RECLONE Verb = 23
+	// DETACH: do what WITHHOLD does, stop following any primary, and answer with the position at which
+	// this replica's log ends.
+	Verb_VERB_DETACH Verb = 24
+	// FETCH: receive the log up to position_bytes from the replica that the role names as primary.
+	Verb_VERB_FETCH Verb = 25
 )
 
 // Enum value maps for Verb.
@@ -187,6 +192,8 @@ var (
 		10: "VERB_RESTART",
 		22: "VERB_VERIFY",
 		23: "VERB_RECLONE",
+		24: "VERB_DETACH",
+		25: "VERB_FETCH",
 	}
 	Verb_value = map[string]int32{
 		"VERB_UNSPECIFIED":  0,
@@ -204,6 +211,8 @@ var (
 		"VERB_RESTART":      10,
 		"VERB_VERIFY":       22,
 		"VERB_RECLONE":      23,
+		"VERB_DETACH":       24,
+		"VERB_FETCH":        25,
 	}
 )
 
@@ -1018,7 +1027,9 @@ type Heartbeat struct {
 	// the n-th of the heartbeat before, 0 for the next one in datasets.
 	Same []uint32 `protobuf:"varint,11,rep,packed,name=same,proto3" json:"same,omitempty"`
 	// roles that this replica holds: the grant may say only what has changed since.
-	Roles         *RolesHeld `protobuf:"bytes,12,opt,name=roles,proto3" json:"roles,omitempty"`
+	Roles *RolesHeld `protobuf:"bytes,12,opt,name=roles,proto3" json:"roles,omitempty"`
+	// quorums is true when this replica's program carries out DETACH and FETCH.
+	Quorums       bool `protobuf:"varint,13,opt,name=quorums,proto3" json:"quorums,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1135,6 +1146,13 @@ func (x *Heartbeat) GetRoles() *RolesHeld {
 		return x.Roles
 	}
 	return nil
+}
+
+func (x *Heartbeat) GetQuorums() bool {
+	if x != nil {
+		return x.Quorums
+	}
+	return false
 }
 
 // RolesHeld names what the grants up to one have given.
@@ -1460,9 +1478,13 @@ type RoleGrant struct {
 	// address is HOST:PORT of this cluster's own copy, as others reach it: where the
 	// agent looks for itself whether a copy that nobody of Tripod's guards has
 	// stopped. An older hub sends none.
-	Address       string `protobuf:"bytes,12,opt,name=address,proto3" json:"address,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Address string `protobuf:"bytes,12,opt,name=address,proto3" json:"address,omitempty"`
+	// alternates, in a SET_SYNC_SET, may acknowledge a commit in the place of the one standby of sync_set.
+	Alternates []string `protobuf:"bytes,13,rep,name=alternates,proto3" json:"alternates,omitempty"`
+	// lossless_epochs are recent epochs whose primary began with every write that had been acknowledged.
+	LosslessEpochs []int64 `protobuf:"varint,14,rep,packed,name=lossless_epochs,json=losslessEpochs,proto3" json:"lossless_epochs,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RoleGrant) Reset() {
@@ -1577,6 +1599,20 @@ func (x *RoleGrant) GetAddress() string {
 		return x.Address
 	}
 	return ""
+}
+
+func (x *RoleGrant) GetAlternates() []string {
+	if x != nil {
+		return x.Alternates
+	}
+	return nil
+}
+
+func (x *RoleGrant) GetLosslessEpochs() []int64 {
+	if x != nil {
+		return x.LosslessEpochs
+	}
+	return nil
 }
 
 // Failsafe are the terms under which pledges keep a primary role.
@@ -1845,9 +1881,15 @@ type DatasetObservation struct {
 	// crashes counts how often this primary has ended by itself within the last minute.
 	Crashes int32 `protobuf:"varint,51,opt,name=crashes,proto3" json:"crashes,omitempty"`
 	// guard_silent is true when the guard's last report is too old to say whether it still enforces.
-	GuardSilent   bool `protobuf:"varint,52,opt,name=guard_silent,json=guardSilent,proto3" json:"guard_silent,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	GuardSilent bool `protobuf:"varint,52,opt,name=guard_silent,json=guardSilent,proto3" json:"guard_silent,omitempty"`
+	// quorum names the standbys of which a primary waits for any one. acknowledges is empty then.
+	Quorum []string `protobuf:"bytes,53,rep,name=quorum,proto3" json:"quorum,omitempty"`
+	// stalled are those of streaming that have stopped acknowledging what the primary writes.
+	Stalled []string `protobuf:"bytes,54,rep,name=stalled,proto3" json:"stalled,omitempty"`
+	// supports_quorum is true if the copy's driver, guard and parameters allow a quorum.
+	SupportsQuorum bool `protobuf:"varint,55,opt,name=supports_quorum,json=supportsQuorum,proto3" json:"supports_quorum,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *DatasetObservation) Reset() {
@@ -2114,6 +2156,27 @@ func (x *DatasetObservation) GetCrashes() int32 {
 func (x *DatasetObservation) GetGuardSilent() bool {
 	if x != nil {
 		return x.GuardSilent
+	}
+	return false
+}
+
+func (x *DatasetObservation) GetQuorum() []string {
+	if x != nil {
+		return x.Quorum
+	}
+	return nil
+}
+
+func (x *DatasetObservation) GetStalled() []string {
+	if x != nil {
+		return x.Stalled
+	}
+	return nil
+}
+
+func (x *DatasetObservation) GetSupportsQuorum() bool {
+	if x != nil {
+		return x.SupportsQuorum
 	}
 	return false
 }
@@ -4143,7 +4206,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"ttl_millis\x18\x05 \x01(\x03R\tttlMillis\x12 \n" +
 	"\vdifferences\x18\x06 \x01(\bR\vdifferences\x12\x12\n" +
-	"\x04bulk\x18\a \x01(\bR\x04bulk\"\xbe\x03\n" +
+	"\x04bulk\x18\a \x01(\bR\x04bulk\"\xd8\x03\n" +
 	"\tHeartbeat\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
 	"\areplica\x18\x02 \x01(\tR\areplica\x12\x16\n" +
@@ -4160,7 +4223,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	" \x03(\x03R\n" +
 	"agesMillis\x12\x12\n" +
 	"\x04same\x18\v \x03(\rR\x04same\x120\n" +
-	"\x05roles\x18\f \x01(\v2\x1a.tripod.agent.v1.RolesHeldR\x05roles\"[\n" +
+	"\x05roles\x18\f \x01(\v2\x1a.tripod.agent.v1.RolesHeldR\x05roles\x12\x18\n" +
+	"\aquorums\x18\r \x01(\bR\aquorums\"[\n" +
 	"\tRolesHeld\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x18\n" +
@@ -4187,7 +4251,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"DatasetKey\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\xc6\x04\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\x8f\x05\n" +
 	"\tRoleGrant\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12)\n" +
@@ -4205,7 +4269,11 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05peers\x18\n" +
 	" \x03(\v2\x1c.tripod.agent.v1.DatasetPeerR\x05peers\x125\n" +
 	"\bfailsafe\x18\v \x01(\v2\x19.tripod.agent.v1.FailsafeR\bfailsafe\x12\x18\n" +
-	"\aaddress\x18\f \x01(\tR\aaddress\x1a=\n" +
+	"\aaddress\x18\f \x01(\tR\aaddress\x12\x1e\n" +
+	"\n" +
+	"alternates\x18\r \x03(\tR\n" +
+	"alternates\x12'\n" +
+	"\x0flossless_epochs\x18\x0e \x03(\x03R\x0elosslessEpochs\x1a=\n" +
 	"\x0fParametersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"&\n" +
@@ -4221,7 +4289,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05early\x18\x02 \x01(\x03R\x05early\x12\x1b\n" +
 	"\tlast_unix\x18\x03 \x01(\x03R\blastUnix\x12\x18\n" +
 	"\alowered\x18\x04 \x03(\tR\alowered\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xa6\v\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x81\f\n" +
 	"\x12DatasetObservation\x125\n" +
 	"\adataset\x18\x01 \x01(\v2\x1b.tripod.agent.v1.DatasetKeyR\adataset\x12)\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x15.tripod.agent.v1.RoleR\x04role\x12\x14\n" +
@@ -4262,7 +4330,10 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\acopy_id\x18) \x01(\tR\x06copyId\x120\n" +
 	"\x05fault\x182 \x01(\v2\x1a.tripod.agent.v1.CopyFaultR\x05fault\x12\x18\n" +
 	"\acrashes\x183 \x01(\x05R\acrashes\x12!\n" +
-	"\fguard_silent\x184 \x01(\bR\vguardSilent\x1a=\n" +
+	"\fguard_silent\x184 \x01(\bR\vguardSilent\x12\x16\n" +
+	"\x06quorum\x185 \x03(\tR\x06quorum\x12\x18\n" +
+	"\astalled\x186 \x03(\tR\astalled\x12'\n" +
+	"\x0fsupports_quorum\x187 \x01(\bR\x0esupportsQuorum\x1a=\n" +
 	"\x0fSendMillisEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a?\n" +
@@ -4456,7 +4527,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x16PROTECTION_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14PROTECTION_ZERO_LOSS\x10\x01\x12\x1f\n" +
 	"\x1bPROTECTION_MAX_AVAILABILITY\x10\x02\x12\x1b\n" +
-	"\x17PROTECTION_ASYNCHRONOUS\x10\x03*\x9e\x02\n" +
+	"\x17PROTECTION_ASYNCHRONOUS\x10\x03*\xbf\x02\n" +
 	"\x04Verb\x12\x14\n" +
 	"\x10VERB_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -4476,7 +4547,10 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\fVERB_RESTART\x10\n" +
 	"\x12\x0f\n" +
 	"\vVERB_VERIFY\x10\x16\x12\x10\n" +
-	"\fVERB_RECLONE\x10\x17*v\n" +
+	"\fVERB_RECLONE\x10\x17\x12\x0f\n" +
+	"\vVERB_DETACH\x10\x18\x12\x0e\n" +
+	"\n" +
+	"VERB_FETCH\x10\x19*v\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_DONE\x10\x01\x12\x13\n" +

@@ -154,3 +154,8 @@ func Options(parameters map[string]string) (options map[string]string, leftOut e
 
 // IsFile is true for an option that is the text of a file.
 func IsFile(option string) bool { return option == Rules || option == UserMaps }
+
+// SynchronizesSlots is true when the options have PostgreSQL 17 keep logical slots on its standbys.
+func SynchronizesSlots(options map[string]string) bool {
+	return slices.Contains([]string{"on", "true", "yes", "1"}, strings.ToLower(options["sync_replication_slots"]))
+}

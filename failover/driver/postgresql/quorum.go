@@ -1,0 +1,157 @@
+package postgresql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/failover/driver/postgresql/wal"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+var _ driver.QuorumDriver = (*Driver)(nil)
+
+// supportsQuorum is false where logical slots are synchronized: PostgreSQL holds their decoding
+// back until every named standby has the WAL, and has no quorum for that.
+func supportsQuorum(set driver.Dataset, status *agentv1.GuardStatus) bool {
+	return status.GetSupportsQuorum() && !parameters.SynchronizesSlots(Options(set.Parameters))
+}
+
+// enterQuorum first proves that the alternates follow the present timeline (standby.holds).
+func (d *Driver) enterQuorum(ctx context.Context, g *guarded) error {
+	if err := d.ready(ctx, g, g.Call.Alternates); err != nil {
+		return err
+	}
+	return g.WaitForAny(ctx, g.Standbys(), g.Call.Alternates)
+}
+
+// leaveQuorum has every commit wait for standbys, and proves that they have all earlier ones. If
+// that fails, the quorum goes on.
+func (d *Driver) leaveQuorum(ctx context.Context, g *guarded, standbys []string) error {
+	if len(standbys) == 0 {
+		return g.WaitFor(ctx, nil, true)
+	}
+	if err := d.ready(ctx, g, standbys); err != nil {
+		return err // no commit has waited for a standby that does not answer
+	}
+	quorum := g.Status.GetQuorum()
+	err := d.narrow(ctx, g, standbys)
+	if err == nil {
+		return g.WaitFor(ctx, standbys, true)
+	}
+	back, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
+	defer cancel()
+	if undo := g.WaitForAny(back, quorum[:1], quorum[1:]); undo != nil {
+		return fmt.Errorf("%w; and going back failed: %w", err, undo)
+	}
+	return err
+}
+
+// narrow needs two markers. A WAL sender releases commits by the setting that it has read, and by
+// the positions of all standbys. When a standby has the first marker, its sender has read the new
+// setting. The second marker covers what that sender had released until then.
+func (d *Driver) narrow(ctx context.Context, g *guarded, standbys []string) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*readyGrace)
+	defer cancel()
+	if err := g.WaitFor(ctx, standbys, false); err != nil {
+		return err
+	}
+	if err := d.awaitSetting(ctx, g, standbys); err != nil {
+		return err
+	}
+	if err := d.awaitMarker(ctx, g, standbys, standbys); err != nil {
+		return err
+	}
+	return d.awaitMarker(ctx, g, standbys, standbys)
+}
+
+// detachedQuery is true when the replica receives no WAL and has read all that is on its volume. After
+// a restart it knows the end of that WAL only when it asks for more, or waits to do so.
+const detachedQuery = `SELECT current_setting('primary_conninfo') = '' AND NOT EXISTS (SELECT FROM pg_stat_wal_receiver)
+	AND (pg_last_wal_receive_lsn() IS NOT NULL
+	     OR EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' AND wait_event = 'RecoveryRetrieveRetryInterval'))`
+
+// Detach implements driver.QuorumDriver. It starts a replica that has stopped.
+func (d *Driver) Detach(ctx context.Context, c driver.Call) (driver.Observation, error) {
+	c.PrimaryAddress = ""
+	g, err := d.repoint(ctx, c)
+	if err != nil {
+		return driver.Observation{}, err
+	}
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		var detached bool
+		err := d.withSession(ctx, c.Dataset, g.Address, func(s *session) error { return s.conn.QueryRow(ctx, detachedQuery).Scan(&detached) })
+		if err != nil {
+			return driver.Observation{}, fmt.Errorf("dataset %s: ask whether the replica has stopped following: %w", c.Dataset.Key(), err)
+		}
+		if detached {
+			break
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return driver.Observation{}, fmt.Errorf("dataset %s: the replica still receives or reads WAL: %w", c.Dataset.Key(), ctx.Err())
+		}
+	}
+	o := d.Observe(ctx, c.Dataset)
+	if o.Role != driver.RoleReplica || o.State != driver.StateDetached {
+		return o, fmt.Errorf("dataset %s: the detached replica does not report the end of its WAL: it is %s: %s", c.Dataset.Key(), o.State, o.Message)
+	}
+	return o, nil
+}
+
+// Fetch implements driver.QuorumDriver, by cascading replication.
+func (d *Driver) Fetch(ctx context.Context, c driver.Call) error {
+	_, err := d.repoint(ctx, c)
+	return err
+}
+
+// repoint has a replica follow the call's address. It measures nothing, because the standbys of a
+// quorum have followed one timeline.
+func (d *Driver) repoint(ctx context.Context, c driver.Call) (guarded, error) {
+	g, err := d.beginIdle(ctx, c)
+	switch {
+	case err != nil:
+		return g, err
+	case !g.Status.GetSupportsQuorum() || !g.Status.GetStandby():
+		return g, fmt.Errorf("dataset %s: this copy is no replica under a guard that supports quorum commit: %w", c.Dataset.Key(), driver.ErrRefused)
+	}
+	return g, g.follow(ctx, nil)
+}
+
+// stallLimit is how long a standby may acknowledge nothing of the WAL that it lacks.
+const stallLimit = 1500 * time.Millisecond
+
+// stall is a position at which a standby has been behind the primary since some time.
+type stall struct {
+	flushed wal.LSN
+	since   time.Time
+}
+
+// observeQuorum adds the quorum that is in force, and the standbys that have stalled. PostgreSQL
+// itself notices those only after wal_sender_timeout.
+func (s *session) observeQuorum(o *driver.Observation, status *agentv1.GuardStatus, setting string, standbys []standby, now time.Time) {
+	if strings.HasPrefix(setting, "ANY ") {
+		o.Quorum = status.GetQuorum()
+	}
+	before := s.stalls
+	s.stalls = map[string]stall{}
+	for _, one := range standbys {
+		if !slices.Contains(o.Streaming, one.name) || one.flushed >= wal.LSN(o.Position.Bytes) {
+			continue
+		}
+		was, known := before[one.name]
+		if !known || was.flushed != one.flushed {
+			was = stall{one.flushed, now}
+		}
+		if s.stalls[one.name] = was; now.Sub(was.since) >= stallLimit {
+			o.Stalled = append(o.Stalled, one.name)
+		}
+	}
+}
