@@ -172,7 +172,7 @@ func orUnknown(c Class) string {
 func syncMember(s *Snapshot, d *v1alpha1.Dataset, m v1alpha1.DatasetMember) v1alpha1.PreflightCheck {
 	c := v1alpha1.PreflightCheck{Check: "SyncSet", Target: m.Cluster, Result: v1alpha1.PreflightPassed}
 	switch {
-	case inSyncSet(d, m.Cluster):
+	case synchronous(d, m.Cluster):
 	case s.traits(d).FromBackup:
 		c.Result, c.Message = v1alpha1.PreflightWarning, "it would restore a backup: a recovery to it needs an approval that accepts the loss"
 	case m.Link == v1alpha1.LinkAsynchronous || d.Spec.Protection == v1alpha1.Asynchronous:

@@ -53,7 +53,7 @@ func (s responder) shut(det Detection, app *v1alpha1.Application, away []*v1alph
 		if m.Link == v1alpha1.LinkAsynchronous || d.Spec.Protection == v1alpha1.Asynchronous {
 			continue // the proof of the switchover is enough
 		}
-		if !inSyncSet(d, home) {
+		if !synchronous(d, home) {
 			return ReasonNotCaughtUp, fmt.Sprintf("%s is not in the committed sync set of dataset %s, which is %v: wait until it has caught up", home, key(d), d.Status.SyncSet)
 		}
 	}

@@ -58,8 +58,14 @@ func (x fencing) advance() {
 // fence takes what is known about the old primary of one dataset to the journal: the
 // proof, or whom to ask for it, or that nothing will prove it by itself.
 func (x fencing) fence(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
-	at := cmp.Or(rd.FencingRevision, revision(d))
+	at, comparing := cmp.Or(rd.FencingRevision, revision(d)), x.compare(d)
+	if d.Status.Quorum != nil {
+		d = x.now.dataset(d.Name).DeepCopy() // its sync set may have grown by the comparison
+	}
 	found := x.proofs.stopped(d, rd.PreviousPrimary, at, stepFence)
+	if comparing != "" {
+		found = finding{asks: found.asks, text: comparing}
+	}
 	x.learn(d, found)
 	if found.proof == v1alpha1.FenceNone && found.reason == "" && found.text == "" {
 		return // the old primary is asked; its answer comes before a write would end
@@ -91,6 +97,7 @@ func (x fencing) fence(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 func (x fencing) proven(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, proof v1alpha1.FenceProof, text string) {
 	since := x.sinceDown(rd)
 	next := x.now.dataset(d.Name)
+	noteLossless(next)
 	x.permit(d, rd.PreviousPrimary, proof)
 	next.Status.Failsafe, next.Status.FormerMembers = false, nil
 	rd.FenceProof = proof

@@ -41,6 +41,9 @@ func (s copyFacts) quickStandby(det Detection, d *v1alpha1.Dataset) *v1alpha1.Fi
 			continue
 		}
 		behind := target.PositionBytes - o.PositionBytes
+		if compared(d) && slices.Contains(st.Quorum.Standbys, m.Cluster) { // both have stopped receiving since these reports
+			behind = max(0, behind)
+		}
 		if o.Role == v1alpha1.RoleReplica && o.State.Runs() && o.Fault.Reason == "" && o.Timeline == target.Timeline &&
 			behind >= 0 && behind <= quickBytes && (o.ReplayMillis == nil || *o.ReplayMillis <= quickReplay.Milliseconds()) {
 			return &v1alpha1.FirstStandby{Cluster: m.Cluster, Epoch: st.Epoch}

@@ -99,6 +99,8 @@ type Cluster struct {
 	HasAgentAddress bool
 	// GivesPledges is true if all replicas of its agent and all hub members support pledges.
 	GivesPledges bool
+	// SupportsQuorum is the same for quorum commit.
+	SupportsQuorum bool
 	// Hold is why a person keeps roles away from it now, or empty.
 	Hold string
 	// Maintenance is true while the cluster is under planned maintenance, or has the taint

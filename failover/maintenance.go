@@ -76,7 +76,7 @@ func maintenanceHold(cluster string) string {
 // A failover to it then needs no approval: the maintenance has not released the cluster.
 func (s copyFacts) onlyLosslessTarget(datasets []*v1alpha1.Dataset, cluster string) bool {
 	return !slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool {
-		return !inSyncSet(d, cluster) || slices.ContainsFunc(d.Status.SyncSet, func(other string) bool {
+		return !synchronous(d, cluster) || slices.ContainsFunc(d.Status.Synchronous(), func(other string) bool {
 			return other != d.Status.Primary && !s.underMaintenance(other)
 		})
 	})

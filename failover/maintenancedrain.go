@@ -75,7 +75,7 @@ func (x *maintenance) standbysLeft() (found findings) {
 		if d.Spec.Protection == v1alpha1.Asynchronous || d.Spec.Driver == v1alpha1.DriverPlace || st.Primary == "" || !x.hasReplicaInside(d) {
 			continue
 		}
-		awaited := slices.Concat(st.SyncSet, st.SyncTarget, x.Observed[Copy{key(d), st.Primary}].Acknowledges)
+		awaited := slices.Concat(st.SyncSet, st.SyncTarget, st.Quorum.Members(), x.Observed[Copy{key(d), st.Primary}].Acknowledges)
 		strict, spare := d.Spec.Protection == v1alpha1.ZeroLoss, x.spareReplica(d)
 		switch needed := slices.ContainsFunc(awaited, x.inside); {
 		case x.inside(st.Primary): // primariesLeft reports it

@@ -59,7 +59,7 @@ func hasCopyWithin(s *Snapshot, d *v1alpha1.Dataset, seconds int64) bool {
 	return slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool {
 		o, fresh := s.copies().fresh(d, m.Cluster)
 		lag := o.behind()
-		return m.Cluster != d.Status.Primary && (inSyncSet(d, m.Cluster) || seconds > 0 && fresh && lag != nil && *lag <= seconds)
+		return m.Cluster != d.Status.Primary && (synchronous(d, m.Cluster) || seconds > 0 && fresh && lag != nil && *lag <= seconds)
 	})
 }
 

@@ -169,7 +169,7 @@ func (c lookout) outdated(moves []v1alpha1.RunDataset) *obstacle {
 		return o
 	}
 	for _, rd := range moves {
-		if c.was.Run.Status.Timeline.ApprovedAt == nil && !inSyncSet(c.was.dataset(rd.Name), rd.Target) {
+		if c.was.Run.Status.Timeline.ApprovedAt == nil && !c.copies().lossless(c.det, c.was.dataset(rd.Name), rd.Target) {
 			return &obstacle{ends, ReasonNoTarget, rd.Target + " has left the sync set of " + rd.Name + ": nothing was changed"}
 		}
 	}

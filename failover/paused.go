@@ -1,6 +1,10 @@
 package failover
 
-import "tripod.dev/tripod/hub/api/v1alpha1"
+import (
+	"slices"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
 
 // paused is the phase of a run that cannot go on by itself.
 type paused struct{ *step }
@@ -33,6 +37,10 @@ func (c *Case) over() string {
 			}
 		}
 		return "the target is heard again"
+	case ReasonLossGrown:
+		if slices.ContainsFunc(c.was.Datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Run == c.was.Run.Name && c.comparable(d) }) {
+			return "every standby of the quorum is available again"
+		}
 	}
 	if said := c.resumers(); said.Enough {
 		return "approved by " + said.voices()

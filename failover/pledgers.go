@@ -17,6 +17,9 @@ import (
 // that member before the hub committed it.
 func Pledgers(f Fleet, d *v1alpha1.Dataset) []string {
 	primary := d.Status.Primary
+	if quorum := d.Status.Quorum.Members(); len(quorum) > 0 {
+		return quorum[:1] // a cut between the regions must not stop the primary
+	}
 	if others := without(d.Status.SyncSet, primary); len(others) > 0 {
 		return others
 	}
@@ -70,9 +73,19 @@ func without(names []string, name string) []string {
 // is no member any more.
 func (s copyFacts) withholders(d *v1alpha1.Dataset, cluster string) []string {
 	target := d.Status.Primary
-	others := without(d.Status.SyncSet, cluster)
+	others, q := without(d.Status.SyncSet, cluster), d.Status.Quorum
+	if slices.Contains(q.Members(), cluster) {
+		q = nil // it is not the quorum's primary
+	}
+	if q != nil {
+		others = q.Standbys[:1]
+	}
 	switch {
-	case !s.failsafe(d) && d.Status.Lingers != cluster || slices.Contains(others, target):
+	case !s.failsafe(d) && d.Status.Lingers != cluster:
+		return nil
+	case q != nil && q.Ending: // the primary may have changed from one standby's pledge to another's
+		return without(q.Standbys, target)
+	case slices.Contains(others, target):
 		return nil
 	case len(others) > 0:
 		return others

@@ -63,7 +63,7 @@ func (x *step) plan(moving []*v1alpha1.Dataset, target Target) {
 		}
 		since := x.sinceHeard(d.Status.Primary, 0)
 		x.note(NoteObservation, d.Status.Primary, fmt.Sprintf("%s is %s: %s; sync set of %s is [%s] at epoch %d", d.Status.Primary,
-			x.det.Classes[d.Status.Primary], x.det.Reasons[d.Status.Primary], key(d), strings.Join(d.Status.SyncSet, " "), d.Status.Epoch), since)
+			x.det.Classes[d.Status.Primary], x.det.Reasons[d.Status.Primary], key(d), strings.Join(d.Status.SyncSet, " ")+quorumText(d), d.Status.Epoch), since)
 	}
 	x.keepPolicy()
 	x.decided()

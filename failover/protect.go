@@ -137,7 +137,7 @@ func (p *protection) primary() (Observed, bool) {
 //     taken its place (standbys.go).
 func (p *protection) syncSet() {
 	primary, ok := p.primary()
-	if !ok {
+	if !ok || (quorumCommit{standbys{p, primary}}).advance() {
 		return
 	}
 	st := &p.now.Status
@@ -155,10 +155,10 @@ func (p *protection) syncSet() {
 	have := slices.Clone(primary.Acknowledges)
 	slices.Sort(have)
 	id, confirmed := p.sendSyncSet(target)
-	if confirmed && slices.Equal(have, target) || !confirmed && slices.Equal(have, target) && p.allIn(target) {
-		p.commands = slices.DeleteFunc(p.commands, func(c Command) bool { return c.ID == id })
+	if slices.Equal(have, target) && len(primary.Quorum) == 0 && (confirmed || p.allIn(target)) {
+		p.unsend(id)
 	}
-	if !confirmed || primary.Age >= p.Uptime-p.Results[id].At {
+	if !confirmed || !p.observedSince(primary, id) {
 		return
 	}
 	for _, name := range target {
@@ -182,12 +182,22 @@ func (p *protection) replace(next v1alpha1.Replacement) {
 }
 
 // sendSyncSet orders the committed target and reports whether it was answered.
-func (p *protection) sendSyncSet(target []string) (string, bool) {
-	c := Command{Cluster: p.was.Status.Primary, Verb: VerbSetSyncSet, SyncSet: append([]string{p.was.Status.Primary}, target...)}
+func (p *protection) sendSyncSet(target []string, alternates ...string) (string, bool) {
+	c := Command{Cluster: p.was.Status.Primary, Verb: VerbSetSyncSet, SyncSet: append([]string{p.was.Status.Primary}, target...), Alternates: alternates}
 	p.send(c, fmt.Sprintf("sync-%d", p.was.Status.SyncGeneration), syncEvery)
 	id := p.commands[len(p.commands)-1].ID
 	r, ok := p.Results[id]
 	return id, ok && r.Outcome == Done
+}
+
+// unsend withdraws a command of this turn that is not needed.
+func (p *protection) unsend(id string) {
+	p.commands = slices.DeleteFunc(p.commands, func(c Command) bool { return c.ID == id })
+}
+
+// observedSince is true for an observation that is younger than the answer to a command.
+func (p *protection) observedSince(o Observed, id string) bool {
+	return o.Age < p.Uptime-p.Results[id].At
 }
 
 func (p *protection) allIn(target []string) bool {

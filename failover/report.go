@@ -191,10 +191,10 @@ func (p *protection) protected() (bool, string, string) {
 	}
 	missing := narrator{p}.absentStandbys()
 	for _, m := range p.was.Spec.Members {
-		if m.Link != v1alpha1.LinkAsynchronous && !inSyncSet(p.now, m.Cluster) {
+		if m.Link != v1alpha1.LinkAsynchronous && !synchronous(p.now, m.Cluster) {
 			missing = append(missing, m.Cluster)
 		}
-		if m.Cluster != p.now.Status.Primary && inSyncSet(p.now, m.Cluster) && p.det.Classes[m.Cluster] != Healthy {
+		if m.Cluster != p.now.Status.Primary && synchronous(p.now, m.Cluster) && p.det.Classes[m.Cluster] != Healthy {
 			missing = append(missing, m.Cluster)
 		}
 	}
@@ -211,6 +211,9 @@ func (p *protection) protected() (bool, string, string) {
 	if len(missing) > 0 {
 		return true, v1alpha1.ReasonStandIn, fmt.Sprintf("%s stands in for %s (%s), so commits wait for that round trip",
 			strings.Join(standIns, ", "), strings.Join(missing, ", "), narrator{p}.of(missing[0]))
+	}
+	if q := p.now.Status.Quorum; q != nil && open == "" {
+		return true, "SyncSetComplete", "every acknowledged write is also on " + strings.Join(q.Standbys, " or ")
 	}
 	if open != "" {
 		return true, "SyncSetComplete", "every synchronous member has every write that waited for it; but " + open

@@ -157,7 +157,7 @@ func bestEndpoint(s *Snapshot, det Detection, g *v1alpha1.GlobalService) string 
 func settle(d *v1alpha1.Dataset, at *metav1.MicroTime) {
 	st := &d.Status
 	st.Phase = v1alpha1.DatasetSteady
-	st.SyncSet = []string{st.Primary}
+	st.SyncSet, st.Quorum = []string{st.Primary}, nil
 	beginSyncTarget(d)
 	st.SyncGeneration++
 	planned := st.CatchUp != nil

@@ -33,6 +33,11 @@ type Observed struct {
 	Copy v1alpha1.CopyState
 	// Acknowledges, Streaming and CaughtUp name clusters; a primary tells them.
 	Acknowledges, Streaming, CaughtUp []string
+	// Quorum names the standbys of which a primary waits for any one. Stalled are those of Streaming
+	// that have stopped acknowledging.
+	Quorum, Stalled []string
+	// SupportsQuorum is true if the copy's driver, guard and parameters allow a quorum.
+	SupportsQuorum bool
 	// ClientsAwait are the standbys that must have a primary's log up to its last start
 	// before it lets clients in.
 	ClientsAwait []string
@@ -138,6 +143,10 @@ const (
 	// VerbWithhold: remember the epoch for good, give no more pledges for an
 	// older one, and answer when the last one is over.
 	VerbWithhold Verb = "WITHHOLD"
+	// VerbDetach does that too, ends the replica's stream, and answers with the end of its log.
+	VerbDetach Verb = "DETACH"
+	// VerbFetch receives the log up to PositionBytes from the replica that Primary names.
+	VerbFetch Verb = "FETCH"
 )
 
 // Command is for one agent. Doing it twice has the effect of doing it once, and
@@ -157,10 +166,12 @@ type Command struct {
 	Epoch   int64
 	Primary string
 	SyncSet []string
+	// Alternates may acknowledge a commit in the place of the standby of SyncSet.
+	Alternates []string
 	// Revision of the committed dataset that justifies the command: an effector
 	// refuses a lower (epoch, revision) than it has carried out.
 	Revision int64
-	// PositionBytes is what a CATCH_UP waits for.
+	// PositionBytes is what a CATCH_UP or a FETCH waits for.
 	PositionBytes int64
 	Bound         time.Duration
 	// Parameters say what the PROMOTE of a dataset that moves by restore begins with.
@@ -294,6 +305,11 @@ func memberStatus(d *v1alpha1.Dataset, cluster string) *v1alpha1.DatasetMemberSt
 
 func inSyncSet(d *v1alpha1.Dataset, cluster string) bool {
 	return slices.Contains(d.Status.SyncSet, cluster)
+}
+
+// synchronous also holds for the synchronous standby of a quorum.
+func synchronous(d *v1alpha1.Dataset, cluster string) bool {
+	return slices.Contains(d.Status.Synchronous(), cluster)
 }
 
 // Finished is true in a run's final phases.

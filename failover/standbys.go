@@ -68,7 +68,7 @@ func (p standbys) plan() (target []string, next v1alpha1.Replacement) {
 // link that flaps does not pause writes each time.
 func (p standbys) joins(m v1alpha1.DatasetMember) bool {
 	name := m.Cluster
-	if m.Link == v1alpha1.LinkAsynchronous || !p.streams(name) || recloning(p.was, name) || p.excused(name) && !p.lastResort() {
+	if m.Link == v1alpha1.LinkAsynchronous || !p.acknowledges(name) || recloning(p.was, name) || p.excused(name) && !p.lastResort() {
 		return false
 	}
 	if ms := memberStatus(p.was, name); slices.ContainsFunc(p.standIns(), p.streams) && !p.restarting(name) &&
@@ -107,12 +107,13 @@ func (p standbys) leaves(name string) bool {
 
 // marked is true for a standby that grants must leave out of the sync set. The mark changes only
 // when every other replica has confirmed the present state, so that no report of an earlier state
-// passes for a confirmation. A cluster that falls silent is marked before its stream times out.
+// passes for a confirmation. A cluster that falls silent is marked before its stream times out, and
+// a standby that is to enter a quorum is marked, too.
 func (p standbys) marked(name string) bool {
 	if !p.strict() || !inSyncSet(p.was, name) {
 		return false
 	}
-	suspect := p.retired(name) || p.det.Classes[name] == Silent || p.det.Classes[name] == Lost
+	suspect := p.retired(name) || p.det.Classes[name] == Silent || p.det.Classes[name] == Lost || quorumCommit{p}.alternate() != ""
 	if slices.Contains(p.was.Status.CurrentReplacement().Leaving, name) {
 		return suspect || !p.replicasRemember(name, false)
 	}
@@ -276,6 +277,10 @@ func (p standbys) detached(name string) bool {
 }
 
 func (p standbys) streams(name string) bool { return slices.Contains(p.primary.Streaming, name) }
+
+func (p standbys) acknowledges(name string) bool {
+	return p.streams(name) && !slices.Contains(p.primary.Stalled, name)
+}
 
 func (p *protection) awaited(name string) bool { return slices.Contains(p.was.Status.SyncTarget, name) }
 

@@ -27,6 +27,8 @@ type candidate struct {
 	unsettled string
 	inSet     bool
 	held      string // why it should not take over now, or empty
+	// absent is a standby of the quorum that this one cannot be compared with, or empty.
+	absent string
 	// differs describes a replica that may be promoted although it differs from its primary, or is empty.
 	differs string
 }
@@ -121,8 +123,10 @@ func weigh(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v1
 			c.unsettled = d.Status.Primary
 		}
 		c.inSet, c.restores = c.inSet && inSyncSet(d, name), c.restores || s.traits(d).FromBackup
-		if !inSyncSet(d, name) || unsettled(d) {
-			c.sync = false
+		if !s.copies().lossless(det, d, name) || unsettled(d) {
+			if c.sync = false; slices.Contains(d.Status.Quorum.Members(), name) {
+				c.absent = s.copies().absentFromQuorum(det, d)
+			}
 			loss, soFar := s.estimate().loss(d, name)
 			c.Loss, c.soFar = worse(c.Loss, loss), max(c.soFar, soFar)
 		}
@@ -141,6 +145,8 @@ func needsApproval(app *v1alpha1.Application, c candidate, to Cluster) string {
 		return c.Cluster + " would begin with a backup: what was written after it is lost"
 	case c.unsettled != "" && c.inSet:
 		return fmt.Sprintf("%s was named the primary before %s: what it may have acknowledged may be lost", c.unsettled, c.Cluster)
+	case !c.sync && c.absent != "":
+		return fmt.Sprintf("%s is unavailable, and may have acknowledged writes that %s lacks: they may be lost", c.absent, c.Cluster)
 	case !c.sync:
 		return fmt.Sprintf("%s is not in the committed sync set: acknowledged writes may be lost", c.Cluster)
 	case !c.sameRegion && policy.AcrossRegions != v1alpha1.FailoverAutomatic:

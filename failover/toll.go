@@ -71,6 +71,9 @@ func rpo(st *v1alpha1.RecoveryRunStatus) string {
 		}
 		worst = max(worst, *rd.LossSeconds)
 	}
+	if worst == 0 && st.Timeline.ApprovedAt == nil { // a standby of the quorum came back before anybody accepted the loss
+		return "0" + leftOpen(st)
+	}
 	if worst >= unknownLoss {
 		return "unknown, accepted by approval"
 	}
@@ -95,6 +98,9 @@ func (c prover) tollOf(d *v1alpha1.Dataset, cluster string, revision int64) toll
 	if c.planned() || st.Loss == nil && inSyncSet(d, target) && d.Status.UnsettledAfter == 0 && !c.traits(d).FromBackup {
 		return toll{}
 	}
+	if compared(d) {
+		return toll{found: &v1alpha1.LossEstimate{}}
+	}
 	if st.Loss == nil { // the journal was made up from the dataset: no loss is known to be accepted
 		st.Loss = &v1alpha1.LossEstimate{}
 	}
@@ -105,6 +111,9 @@ func (c prover) tollOf(d *v1alpha1.Dataset, cluster string, revision int64) toll
 		return toll{question: c.moreLost(d, st.Loss, asked.Message)}
 	}
 	loss := c.lost(d, cluster, revision)
+	if d.Status.Quorum != nil && !st.Loss.Possible { // an estimate does not stand in for the comparison
+		loss.Seconds = max(1, loss.Seconds)
+	}
 	if st.Loss.Extent == v1alpha1.LossUnknown || loss.Seconds <= st.Loss.Seconds {
 		return toll{found: &loss}
 	}

@@ -30,11 +30,15 @@ func (p narrator) of(cluster string) string {
 	return strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", cluster, ms.State, ms.Message), ": ")
 }
 
-// absentStandbys are the members of the sync set to which the primary sends no log.
+// absentStandbys are the members of the sync set to which the primary sends no log, or a whole
+// quorum to which it sends none.
 func (p narrator) absentStandbys() []string {
 	primary, ok := p.primary()
 	if !ok || p.now.Status.Epoch != p.was.Status.Epoch {
 		return nil
+	}
+	if quorum := p.now.Status.Quorum.Members(); len(quorum) > 0 && !slices.ContainsFunc(quorum, standbys{p.protection, primary}.streams) {
+		return slices.Clone(quorum)
 	}
 	return slices.DeleteFunc(slices.Clone(primary.Acknowledges), func(name string) bool {
 		return !inSyncSet(p.now, name) || slices.Contains(primary.Streaming, name)

@@ -172,7 +172,7 @@ func (r *restored) adopt(ctx context.Context, adoptions []adoption) error {
 			continue
 		}
 		d.Status.Epoch, d.Status.Primary, d.Status.Phase = a.Epoch, a.Primary, v1alpha1.DatasetSteady
-		d.Status.SyncSet, d.Status.SyncTarget = a.SyncSet, without(a.SyncSet, a.Primary)
+		d.Status.SyncSet, d.Status.SyncTarget, d.Status.Quorum = a.SyncSet, without(a.SyncSet, a.Primary), nil
 		d.Status.PreviousPrimary, d.Status.Run, d.Status.RunUID, d.Status.FenceProof = "", "", "", ""
 		d.Status.SyncGeneration++
 		if err := api.Status().Update(ctx, &d); err != nil {

@@ -125,6 +125,7 @@ func (s sight) Sight(cluster string) controller.Sight {
 		Unobservable: s.vantages.Unobservable(cluster),
 		Stable:       s.vantages.Stable(cluster),
 		Pledges:      s.observations.Pledge(cluster),
+		Quorums:      s.observations.SupportsQuorums(cluster),
 	}
 }
 

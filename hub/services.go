@@ -72,6 +72,7 @@ func (m *Member) openServices(context.Context) (err error) {
 		Traits:     m.config.driverTraits(),
 		StepDialer: net.Dialer{Control: reach.Control(m.limits.Step)}, JobKey: jobKey,
 		HubPledges: func() bool { return m.store.Level() >= hubstore.LevelPledges },
+		HubQuorums: func() bool { return m.store.Level() >= hubstore.LevelQuorum },
 		Signer:     m.identity.EvidenceKey(),
 		Engine:     engine,
 		Log:        m.logger,

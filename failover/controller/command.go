@@ -45,7 +45,7 @@ func (c *Controller) direct(ctx context.Context, cmd failover.Command, d *agentv
 func directive(cmd failover.Command, d *v1alpha1.Dataset) *agentv1.Directive {
 	key := &agentv1.DatasetKey{Namespace: d.Namespace, Name: d.Name}
 	role := &agentv1.RoleGrant{Dataset: key, Epoch: cmd.Epoch, Role: verbRoles[cmd.Verb], Driver: d.Spec.Driver,
-		Primary: cmd.Primary, SyncSet: cmd.SyncSet, Protection: protections[d.Spec.Protection]}
+		Primary: cmd.Primary, SyncSet: cmd.SyncSet, Alternates: cmd.Alternates, Protection: protections[d.Spec.Protection], LosslessEpochs: d.Status.LosslessEpochs}
 	for _, m := range d.Spec.Members {
 		if m.Cluster == cmd.Cluster {
 			role.Parameters, role.Address = m.Parameters, m.Address
@@ -76,6 +76,8 @@ var verbs = map[failover.Verb]agentv1.Verb{
 	failover.VerbWithhold:   agentv1.Verb_VERB_WITHHOLD,
 	failover.VerbRestart:    agentv1.Verb_VERB_RESTART,
 	failover.VerbReclone:    agentv1.Verb_VERB_RECLONE,
+	failover.VerbDetach:     agentv1.Verb_VERB_DETACH,
+	failover.VerbFetch:      agentv1.Verb_VERB_FETCH,
 }
 
 var verbRoles = map[failover.Verb]agentv1.Role{
@@ -92,6 +94,8 @@ var verbRoles = map[failover.Verb]agentv1.Role{
 	failover.VerbWithhold:   agentv1.Role_ROLE_REPLICA,
 	failover.VerbRestart:    agentv1.Role_ROLE_REPLICA,
 	failover.VerbReclone:    agentv1.Role_ROLE_REPLICA,
+	failover.VerbDetach:     agentv1.Role_ROLE_REPLICA,
+	failover.VerbFetch:      agentv1.Role_ROLE_REPLICA,
 }
 
 var protections = map[v1alpha1.Protection]agentv1.Protection{

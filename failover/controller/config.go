@@ -54,6 +54,8 @@ type Sight struct {
 	Stable time.Duration
 	// Pledges: an agent of it is heard, and every replica knows pledges.
 	Pledges bool
+	// Quorums is the same for quorum commit.
+	Quorums bool
 }
 
 // Vantages is who hears whom, on the leader's clock.
@@ -149,6 +151,8 @@ type Config struct {
 	// that pledges may keep a primary alive: an older one that came to lead would
 	// take the end of a lease for a proof.
 	HubPledges func() bool
+	// HubQuorums says the same of quorum commit. Without it no quorum is formed.
+	HubQuorums func() bool
 	// Signer signs the head of each run's evidence; nil leaves it unsigned.
 	Signer crypto.Signer
 

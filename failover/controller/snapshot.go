@@ -109,7 +109,7 @@ func (c *Controller) fleet(clusters []*v1alpha1.Cluster, now time.Time) failover
 		sight := c.cfg.Vantages.Sight(cl.Name)
 		f.Clusters = append(f.Clusters, failover.Cluster{Name: cl.Name, Region: cl.Spec.Region, Center: cl.Spec.Center,
 			AgentAddress: c.agentAddress(cl, sight), HasAgentAddress: len(cl.AgentAddresses()) > 0, GivesPledges: c.givesPledges(sight),
-			Hold: hold(cl.Spec.Hold, now)})
+			SupportsQuorum: sight.Quorums && c.cfg.HubQuorums != nil && c.cfg.HubQuorums(), Hold: hold(cl.Spec.Hold, now)})
 		f.Sightings[cl.Name] = failover.Sighting{LeaseOver: over, Silent: silent, Lapsed: c.cfg.Leases.Lapsed(cl.Name),
 			HeardBy: sight.HeardBy, Unobservable: sight.Unobservable, Stable: sight.Stable}
 	}
@@ -189,6 +189,7 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 		Acknowledges: d.GetAcknowledges(), Streaming: d.GetStreaming(), CaughtUp: d.GetCaughtUp(), Message: d.GetMessage(), Age: age,
 		Copy: v1alpha1.CopyState(d.GetCopy()), ClientsAwait: d.GetClientsAwait(),
 		CopyID: d.GetCopyId(), Waits: d.GetWaits(), Outdated: d.GetOutdated(), KnownSyncSet: d.GetKnownSyncSet(), ReplayMillis: d.ReplayMillis, SendMillis: d.GetSendMillis()}
+	o.Quorum, o.Stalled, o.SupportsQuorum = d.GetQuorum(), d.GetStalled(), d.GetSupportsQuorum()
 	o.Crashes, o.GuardSilent = d.GetCrashes(), d.GetGuardSilent()
 	if f := d.GetFault(); f != nil {
 		o.Fault = failover.Fault{Reason: v1alpha1.FaultReason(f.GetReason()), Message: f.GetMessage(),

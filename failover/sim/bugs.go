@@ -143,6 +143,9 @@ const (
 )
 
 func (b Bug) String() string {
+	if b > firstOfQuorums {
+		return quorumBugNames[b-firstOfQuorums-1]
+	}
 	if b > firstOfFailures {
 		return failureBugNames[b-firstOfFailures-1]
 	}

@@ -74,6 +74,7 @@ func (c *checker) ack(w write) {
 	}
 	c.protected(w)
 	c.replicated(w)
+	c.stored(w)
 	if c.lastAck > 0 {
 		c.result.Pause = max(c.result.Pause, c.w.now-c.lastAck)
 	}
@@ -254,6 +255,11 @@ func (c *checker) dataset(o, n *v1alpha1.Dataset) {
 	if a.Phase == v1alpha1.DatasetSteady && b.Phase == v1alpha1.DatasetFencing {
 		c.lossy[b.Epoch] = !slices.Contains(a.SyncSet, b.Primary)
 	}
+	if slices.Contains(b.LosslessEpochs, b.Epoch) && !slices.Contains(a.LosslessEpochs, b.Epoch) {
+		c.lossy[b.Epoch] = false
+		c.holdsAll(c.lane.sites[siteOf(b.Primary)], "when its epoch was called lossless")
+	}
+	c.joined(a, b)
 	c.whole(a, b)
 	c.shrunk(o, b)
 	c.noteSyncSet(n)
@@ -331,14 +337,11 @@ func (c *checker) automatic(a, b v1alpha1.DatasetStatus) {
 	if r.Spec.Action.Planned() {
 		c.violate("I6", "switchover %s commits epoch %d without closing the source", r.Name, b.Epoch)
 	}
-	if r.Spec.Requester != "" {
-		if !slices.Contains(a.SyncSet, b.Primary) {
-			c.violate("I2", "%s is made primary without approval and is not in the sync set %v", b.Primary, a.SyncSet)
-		}
-		return
-	}
-	if !slices.Contains(a.SyncSet, b.Primary) {
+	if !slices.Contains(slices.Concat(a.SyncSet, a.Quorum.Members()), b.Primary) {
 		c.violate("I2", "%s is made primary without approval and is not in the sync set %v", b.Primary, a.SyncSet)
+	}
+	if r.Spec.Requester != "" {
+		return
 	}
 	if c.lane.sites[siteOf(a.Primary)].failed && c.w.now-c.lastRenewal[a.Primary] < c.w.lease.TTL {
 		return // its database has failed, not its cluster

@@ -32,6 +32,8 @@ type database struct {
 	epoch   int64
 	log     []write
 	waits   []string // standbys whose confirmation a commit needs
+	// alternates may confirm a commit in the place of waits.
+	alternates []string
 
 	// of a primary, by standby
 	flushed [centers]int
@@ -79,11 +81,7 @@ func (s *site) acknowledge() {
 	if !db.running || !db.primary {
 		return
 	}
-	have := len(db.log)
-	for _, name := range db.waits {
-		have = min(have, db.flushed[siteOf(name)])
-	}
-	for len(db.pending) > 0 && db.pending[0].at <= have {
+	for have := db.acknowledgedUpTo(); len(db.pending) > 0 && db.pending[0].at <= have; {
 		done := db.pending[0].done
 		db.pending = db.pending[1:]
 		done()
@@ -147,7 +145,7 @@ func (s *site) follow(primary *site, epoch int64) bool {
 	db.stop()
 	db.log, db.partial = slices.Clone(db.log[:n]), false
 	s.closed = 0
-	db.primary, db.fenced, db.formed, db.waits = false, false, true, nil
+	db.primary, db.fenced, db.formed, db.waits, db.alternates = false, false, true, nil, nil
 	db.epoch, db.follows = epoch, primary.id
 	db.start()
 	return true

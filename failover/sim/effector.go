@@ -40,6 +40,11 @@ func (s *site) carry(c failover.Command, answer func(failover.Result)) {
 			answer(do())
 		})
 	}
+	s.perform(c, finish, answer)
+}
+
+// perform calls finish with the work of a command and its duration, or answers at once.
+func (s *site) perform(c failover.Command, finish func(time.Duration, func() failover.Result), answer func(failover.Result)) {
 	switch c.Verb {
 	case failover.VerbFence:
 		finish(s.w.between(20*time.Millisecond, 300*time.Millisecond), func() failover.Result { return s.fence() })
@@ -55,6 +60,10 @@ func (s *site) carry(c failover.Command, answer func(failover.Result)) {
 		s.catchUp(c, finish, answer)
 	case failover.VerbWithhold:
 		finish(s.w.between(10*time.Millisecond, 100*time.Millisecond), s.withhold)
+	case failover.VerbDetach:
+		finish(s.w.between(10*time.Millisecond, 300*time.Millisecond), s.detach)
+	case failover.VerbFetch:
+		finish(s.w.between(50*time.Millisecond, time.Second), func() failover.Result { return s.fetch(c) })
 	case failover.VerbRestart:
 		finish(s.w.between(50*time.Millisecond, 3*time.Second), s.restart)
 	case failover.VerbProbe:
@@ -201,6 +210,7 @@ func (s *site) promote(c failover.Command) failover.Result {
 	db.log = slices.Clone(db.log)
 	s.closed = 0
 	db.primary, db.formed, db.fenced, db.epoch, db.follows, db.waits = true, true, false, c.Epoch, -1, nil
+	db.alternates = nil
 	for _, name := range c.SyncSet {
 		if name != s.name() {
 			db.waits = append(db.waits, name)
@@ -253,12 +263,16 @@ func (s *site) setSyncSet(c failover.Command) failover.Result {
 			continue
 		}
 		t := siteOf(name)
-		if !slices.Contains(db.waits, name) && (db.heard[t] == 0 || s.w.now-db.heard[t] > time.Second) {
+		answers := db.heard[t] > 0 && s.w.now-db.heard[t] <= time.Second
+		if s.w.quorums() { // the driver waits for the acknowledgement of a new record
+			answers = answers && s.lane.sites[t].db.running && s.w.linked(s.id, t)
+		}
+		if (len(db.alternates) > 0 || !slices.Contains(db.waits, name)) && !answers {
 			return failover.Result{Outcome: failover.Failed, Message: name + " does not stream"}
 		}
 		waits = append(waits, name)
 	}
-	db.waits = waits
+	db.waits, db.alternates = waits, c.Alternates
 	s.acknowledge()
 	return failover.Result{Outcome: failover.Done}
 }

@@ -45,13 +45,20 @@ type siteFault struct {
 // writes must resume while it is broken (I11). In the others, more faults and orders follow.
 func (w *world) scheduleFailure() {
 	at, alone := w.between(faultsFrom+2*time.Second, 15*time.Second), w.chance(0.5)
+	if w.quorums() {
+		at += 8 * time.Second // a quorum takes that long to form
+	}
 	w.after(at, func() {
 		d := w.first().dataset.Status
-		if len(d.SyncSet) < 2 {
+		pair := d.Synchronous()
+		if len(pair) < 2 {
 			return
 		}
-		primary, standby := w.lanes[0].sites[siteOf(d.Primary)], w.lanes[0].sites[siteOf(d.SyncSet[1])]
+		primary, standby := w.lanes[0].sites[siteOf(d.Primary)], w.lanes[0].sites[siteOf(pair[1])]
 		survivable, harmless := w.failOne(primary, standby, alone)
+		if alone && harmless && !primary.failed && len(primary.db.alternates) > 0 {
+			w.lanes[0].check.withoutPause(standby.name())
+		}
 		// A ZeroLoss dataset that declares two standbys waits for both, and one that demands two
 		// replicas may wait for a clone after a failover.
 		spec := w.first().dataset.Spec
@@ -178,7 +185,7 @@ func (c *checker) noteSyncSet(d *v1alpha1.Dataset) {
 
 // blindToFailures plants a bug in what the engine sees of faults and stand-ins.
 func (b Bug) blindToFailures(s *failover.Snapshot) {
-	if b < firstOfFailures {
+	if b < firstOfFailures || b > lastOfFailures {
 		return
 	}
 	d := s.Datasets[0].DeepCopy()

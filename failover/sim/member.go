@@ -296,6 +296,7 @@ func (m *member) snapshot() *failover.Snapshot {
 	m.w.opt.Bug.blindToPlans(s)
 	m.w.opt.Bug.blindToPeople(s)
 	m.w.opt.Bug.blindToFailures(s)
+	m.w.opt.Bug.blindToQuorums(s)
 	return s
 }
 
@@ -318,7 +319,7 @@ func (m *member) fleet() failover.Fleet {
 	f := failover.Fleet{Sightings: map[string]failover.Sighting{}, Watching: m.now() - m.since, Prompt: m.book.Prompt(m.now())}
 	youngest := time.Hour
 	for i, name := range places {
-		f.Clusters = append(f.Clusters, failover.Cluster{Name: name, Region: regions[i], Center: name, AgentAddress: m.w.agentAddress(name)})
+		f.Clusters = append(f.Clusters, failover.Cluster{Name: name, Region: regions[i], Center: name, AgentAddress: m.w.agentAddress(name), SupportsQuorum: true})
 		if m.spoke[i] {
 			f.Members = append(f.Members, failover.HubMember{Name: name, Center: name, Reported: m.now() - m.reported[i]})
 		}
@@ -357,6 +358,7 @@ func (m *member) turn() {
 		m.w.opt.Decided(m.w.opt.Seed, e)
 	}
 	m.w.opt.Bug.twistForPeople(m, &e)
+	m.w.opt.Bug.twistForQuorums(m, &e)
 	commands, writes := m.w.opt.Bug.twist(m, e)
 	for _, c := range commands {
 		m.command(c)

@@ -171,7 +171,7 @@ func (w *world) expectNoStop() {
 	pledgers := s.pledgers()
 	if d.Phase == v1alpha1.DatasetSteady && s.db.running && s.db.primary && s.role.primary && s.role.epoch == d.Epoch &&
 		s.holder.Holds(s.now()) && len(pledgers) > 0 {
-		if !slices.Contains(pledgers, places[2]) && w.chance(0.5) { // it is not needed
+		if (d.Quorum != nil && !d.Quorum.Ending || !slices.Contains(pledgers, places[2])) && w.chance(0.5) { // it is not needed
 			w.after(w.between(0, 3*time.Second), func() { w.trace("FAULT south-1 loses power"); w.powerOff(2) })
 		}
 		w.lanes[0].check.steadfast, w.result.Outages = s, 1

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"tripod.dev/tripod/failover"
@@ -37,6 +38,9 @@ func (s *site) pledgers() []string {
 	var waits []string
 	if s.db.primary && s.db.epoch == s.role.epoch && s.w.opt.Bug != WaitsForgotten {
 		waits = s.db.waits
+	}
+	if s.w.opt.Bug == RemotePledgeNeeded {
+		waits = slices.Concat(waits, s.db.alternates)
 	}
 	return pledge.Needed(s.name(), s.role.pledgers, waits)
 }

@@ -82,7 +82,7 @@ func (c *checker) shrunk(before *v1alpha1.Dataset, b v1alpha1.DatasetStatus) {
 		if slices.Contains(b.SyncSet, name) {
 			continue
 		}
-		if len(b.SyncSet) < 2 && c.synchronous[b.Epoch] {
+		if len(b.SyncSet) < 2 && b.Quorum == nil && c.synchronous[b.Epoch] {
 			c.violate("I2", "%s leaves the sync set of a ZeroLoss dataset, and no standby is left in it", name)
 		}
 		for _, s := range c.lane.sites {

@@ -48,6 +48,10 @@ func (w *world) schedule() {
 		w.after(faultsFrom, func() { w.plan(v1alpha1.ActionSwitchover, places[1+w.second.IntN(2)], 10) })
 		return
 	}
+	if w.opt.Quorum {
+		w.scheduleQuorumFailure()
+		return
+	}
 	if w.opt.Failures {
 		w.scheduleFailure()
 		return

@@ -21,6 +21,7 @@ var (
 	withPeople = flag.Bool("people", false, "with -seed and -plans: people order, steer, delete and edit")
 	inRollout  = flag.Bool("rollout", false, "with -seed: every copy must restart")
 	failures   = flag.Bool("failures", false, "with -seed: a database, a link or the standby's center fails")
+	inQuorum   = flag.Bool("quorum", false, "with -seed: the primary fails after a standby of its quorum")
 	onPledges  = flag.Bool("pledges", false, "with -seed: agents live on pledges")
 )
 
@@ -45,6 +46,9 @@ func judge(t *testing.T, n uint64, opt Options, add func(Result)) (failed int) {
 	}
 	if opt.Failures {
 		flags += " -failures"
+	}
+	if opt.Quorum {
+		flags += " -quorum"
 	}
 	if opt.Pledges {
 		flags += " -pledges"
@@ -185,7 +189,7 @@ func TestReplay(t *testing.T) {
 	if *seed == 0 {
 		t.Skip("give -seed N to replay one schedule")
 	}
-	r := Run(Options{Seed: *seed, Bug: Bug(*bug), Pledges: *onPledges, Rollout: *inRollout, Failures: *failures, Plans: *withPlans, People: *withPeople, Trace: func(l string) { t.Log(l) }})
+	r := Run(Options{Seed: *seed, Bug: Bug(*bug), Pledges: *onPledges, Rollout: *inRollout, Failures: *failures, Quorum: *inQuorum, Plans: *withPlans, People: *withPeople, Trace: func(l string) { t.Log(l) }})
 	for _, v := range r.Violations {
 		t.Error(v)
 	}

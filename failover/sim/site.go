@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"tripod.dev/tripod/failover"
@@ -211,7 +212,7 @@ func (s *site) powerOn() { s.startAgent() }
 func (s *site) observe() failover.Observed {
 	db := &s.db
 	o := failover.Observed{Role: v1alpha1.RoleNone, State: v1alpha1.StateStopped, Epoch: db.epoch, Guarded: v1alpha1.Unguarded,
-		PositionBytes: int64(len(db.log)), Outdated: s.outdated, KnownSyncSet: s.knownSyncSet(db.epoch)}
+		PositionBytes: int64(len(db.log)), Outdated: s.outdated, KnownSyncSet: s.knownSyncSet(db.epoch), SupportsQuorum: s.w.quorums()}
 	if s.guarded {
 		o.Guarded = v1alpha1.Guarded
 	}
@@ -228,7 +229,9 @@ func (s *site) observe() failover.Observed {
 	case db.running && db.primary:
 		o.Role, o.State = v1alpha1.RolePrimary, v1alpha1.StateRunning
 		o.Answers = &failover.Answers{Enforced: true}
-		o.Acknowledges = append(o.Acknowledges, db.waits...)
+		if o.Acknowledges = slices.Clone(db.waits); len(db.alternates) > 0 {
+			o.Acknowledges, o.Quorum = nil, slices.Concat(db.waits, db.alternates)
+		}
 		for _, t := range s.lane.sites {
 			if t != s && db.heard[t.id] > 0 && s.w.now-db.heard[t.id] < time.Second {
 				o.Streaming = append(o.Streaming, t.name())

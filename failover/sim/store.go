@@ -259,6 +259,9 @@ func (w *world) seedLane(l *lane) []metav1.Object {
 	if w.opt.Pledges && w.chance(0.3) {
 		third = v1alpha1.LinkSynchronous
 	}
+	if w.opt.Quorum {
+		protection, third = v1alpha1.ZeroLoss, v1alpha1.LinkAsynchronous
+	}
 	meta := func(name types.NamespacedName) metav1.ObjectMeta {
 		return metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}
 	}

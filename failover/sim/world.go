@@ -48,6 +48,8 @@ type Options struct {
 	Rollout bool
 	// Failures: one database, link or standby's center fails, and perhaps more.
 	Failures bool
+	// Quorum: a standby of a quorum fails, and then the primary.
+	Quorum bool
 	// Quiet: no fault, and one switchover.
 	Quiet bool
 	// Flap: links that flap every 20 s for 10 minutes, and nobody who approves.
@@ -86,6 +88,10 @@ type Result struct {
 	Rolled bool
 	// Survived: writes had to resume after a single failure. StoodIn: a stand-in joined a sync set.
 	Survived, StoodIn bool
+	// Quorum: one was committed. Unpaused: one of its standbys failed alone, and writes had to go on.
+	Quorum, Unpaused bool
+	// Fetched counts the targets that fetched WAL from another standby.
+	Fetched int
 	// Pause is the longest time without an acknowledged write once there was one.
 	Pause time.Duration
 	Phase v1alpha1.DatasetPhase

@@ -18,6 +18,7 @@ type replica struct{ cluster, name string }
 type heardReplica struct {
 	at      time.Duration
 	pledges bool
+	quorums bool
 
 	own   time.Duration // when this member heard it itself
 	hears bool          // it did
@@ -33,7 +34,7 @@ func (r replicas) note(cluster string, heartbeat *agentv1.Heartbeat, own bool, n
 	}
 	who := replica{cluster, heartbeat.GetReplica()}
 	heard := r[who]
-	heard.at, heard.pledges = now, heartbeat.GetPledges()
+	heard.at, heard.pledges, heard.quorums = now, heartbeat.GetPledges(), heartbeat.GetQuorums()
 	if own {
 		heard.own, heard.hears = now, true
 	}
@@ -53,17 +54,16 @@ func (r replicas) news(cluster string, heartbeat *agentv1.Heartbeat, late, now t
 	return true
 }
 
-// pledge is true when an agent of cluster is heard and every replica of it knows
-// pledges: any of them may be the next active one, which has to honour what the
-// one before it promised.
-func (r replicas) pledge(cluster string, now time.Duration) bool {
+// all is true when an agent of cluster is heard and every replica of it has a feature:
+// any of them may be the next active one, which has to honour what the one before it began.
+func (r replicas) all(cluster string, now time.Duration, has func(heardReplica) bool) bool {
 	known := false
 	for who, heard := range r {
 		switch {
 		case who.cluster != cluster:
 		case now-heard.at > forgetReplica:
 			delete(r, who)
-		case !heard.pledges:
+		case !has(heard):
 			return false
 		default:
 			known = true
@@ -77,7 +77,14 @@ func (r replicas) pledge(cluster string, now time.Duration) bool {
 func (o *Observations) Pledge(cluster string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.agents.pledge(cluster, o.clock())
+	return o.agents.all(cluster, o.clock(), func(r heardReplica) bool { return r.pledges })
+}
+
+// SupportsQuorums is the same as Pledge, for quorum commit.
+func (o *Observations) SupportsQuorums(cluster string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.agents.all(cluster, o.clock(), func(r heardReplica) bool { return r.quorums })
 }
 
 // Hears is true when this member hears the replica itself, steadily: what others relay

@@ -3,6 +3,7 @@ package fleetstate
 import (
 	"iter"
 	"maps"
+	"slices"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -34,6 +35,8 @@ func roleGrant(d *v1alpha1.Dataset, self *v1alpha1.DatasetMember) *agentv1.RoleG
 		Address:    self.Address,
 		Parameters: maps.Clone(self.Parameters),
 		Protection: protection(d.Spec.Protection),
+
+		LosslessEpochs: slices.Clone(d.Status.LosslessEpochs),
 	}
 	// Until a role change has settled, the committed set is the epoch before's:
 	// a replica must not take it for this one's.

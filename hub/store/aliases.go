@@ -29,6 +29,7 @@ const (
 	CommandVersion      = commandset.CommandVersion
 	LevelPledges        = commandset.LevelPledges
 	LevelChain          = commandset.LevelChain
+	LevelQuorum         = commandset.LevelQuorum
 	MembersOrganization = peering.MembersOrganization
 )
 

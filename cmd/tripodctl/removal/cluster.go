@@ -117,7 +117,7 @@ func (h *Hub) dropCopy(ctx context.Context, d *v1alpha1.Dataset, cluster *v1alph
 // awaitSyncSet returns when the primary waits for no copy that spec.members has lost.
 func (h *Hub) awaitSyncSet(ctx context.Context, d *v1alpha1.Dataset) error {
 	return procedure.AwaitObject(ctx, h.api, d, "the primary waits for no removed copy (`tripodctl apps` says how it is)", func() bool {
-		awaited := slices.Clone(d.Status.SyncTarget)
+		awaited := slices.Concat(d.Status.SyncTarget, d.Status.Quorum.Members())
 		for _, m := range d.Status.Members {
 			if m.Cluster == d.Status.Primary {
 				awaited = append(awaited, m.Acknowledges...)

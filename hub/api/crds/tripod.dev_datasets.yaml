@@ -35,6 +35,9 @@ spec:
     - jsonPath: .status.syncSet
       name: SyncSet
       type: string
+    - jsonPath: .status.quorum.standbys
+      name: Quorum
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Protected")].status
       name: Protected
       type: string
@@ -135,7 +138,8 @@ spec:
                 description: |-
                   StandIn says whether an asynchronous member takes the place of a synchronous standby that
                   is unavailable, restarts or is under maintenance. Commits then wait for the round trip to
-                  that member. The default is Automatic.
+                  that member. With PostgreSQL, that member also joins a quorum, so that writes do not pause.
+                  The default is Automatic.
                 enum:
                 - Automatic
                 - Never
@@ -356,6 +360,15 @@ spec:
                   proof of its own that it has stopped. Empty while the dataset is Steady.
                 maxLength: 63
                 type: string
+              losslessEpochs:
+                description: |-
+                  LosslessEpochs are the last epochs that a failover began with every acknowledged write. A replica
+                  discards without an approval what such an epoch's primary does not have.
+                items:
+                  format: int64
+                  type: integer
+                maxItems: 8
+                type: array
               members:
                 description: Members are the last observations of the copies.
                 items:
@@ -464,6 +477,25 @@ spec:
                   Primary is the cluster with the primary role at Epoch, or the coming
                   one while Phase is Fencing or Promoting.
                 type: string
+              quorum:
+                description: Quorum is set while commits wait for any one of several
+                  standbys.
+                properties:
+                  ending:
+                    description: |-
+                      Ending is true once the primary is told to wait for the sync target alone. The quorum holds
+                      until that standby is in the sync set.
+                    type: boolean
+                  standbys:
+                    description: Standbys begin with the synchronous standby.
+                    items:
+                      type: string
+                    maxItems: 16
+                    minItems: 2
+                    type: array
+                required:
+                - standbys
+                type: object
               replacement:
                 description: Replacement is set while a synchronous standby is being
                   replaced, or is replaced.

@@ -17,6 +17,7 @@ import (
 // +kubebuilder:printcolumn:name="Epoch",type=integer,JSONPath=`.status.epoch`
 // +kubebuilder:printcolumn:name="Phase",type=string,JSONPath=`.status.phase`
 // +kubebuilder:printcolumn:name="SyncSet",type=string,JSONPath=`.status.syncSet`
+// +kubebuilder:printcolumn:name="Quorum",type=string,JSONPath=`.status.quorum.standbys`
 // +kubebuilder:printcolumn:name="Protected",type=string,JSONPath=`.status.conditions[?(@.type=="Protected")].status`
 type Dataset struct {
 	metav1.TypeMeta   `json:",inline"`
@@ -80,7 +81,8 @@ type DatasetSpec struct {
 	Protection Protection `json:"protection,omitempty"`
 	// StandIn says whether an asynchronous member takes the place of a synchronous standby that
 	// is unavailable, restarts or is under maintenance. Commits then wait for the round trip to
-	// that member. The default is Automatic.
+	// that member. With PostgreSQL, that member also joins a quorum, so that writes do not pause.
+	// The default is Automatic.
 	StandIn StandInPolicy `json:"standIn,omitempty"`
 	// MinimumReplicas 2 makes a new primary acknowledge no write until a second replica has it.
 	// With the default of 1, writes continue on one replica while no other remains after a failover.
@@ -181,6 +183,12 @@ type DatasetStatus struct {
 	// A committed fact, not an observation: the primary stops waiting for a member only
 	// after that member has left the set.
 	SyncSet []string `json:"syncSet,omitempty"`
+	// Quorum is set while commits wait for any one of several standbys.
+	Quorum *Quorum `json:"quorum,omitempty"`
+	// LosslessEpochs are the last epochs that a failover began with every acknowledged write. A replica
+	// discards without an approval what such an epoch's primary does not have.
+	// +kubebuilder:validation:MaxItems=8
+	LosslessEpochs []int64 `json:"losslessEpochs,omitempty"`
 	// SyncTarget holds the standbys that the primary is told to wait for; it
 	// contains the sync set's, and those that are about to join it.
 	SyncTarget []string `json:"syncTarget,omitempty"`

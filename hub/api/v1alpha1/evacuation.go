@@ -15,7 +15,7 @@ func Evacuates(taints []ClusterTaint) bool {
 func (d *Dataset) WhyRequires(cluster string) string {
 	st, name := &d.Status, d.Namespace+"/"+d.Name
 	member := d.Member(cluster)
-	switch awaited := slices.Contains(st.SyncSet, cluster) || slices.Contains(st.SyncTarget, cluster); {
+	switch awaited := slices.Contains(slices.Concat(st.SyncSet, st.SyncTarget, st.Quorum.Members()), cluster); {
 	case member == nil && !awaited, d.Annotations[AnnotationRetire] == "true":
 		return ""
 	case st.Run != "":

@@ -15,7 +15,7 @@ import (
 const (
 	// CommandVersion is the highest level of the command set that this build
 	// understands.
-	CommandVersion = LevelChain
+	CommandVersion = LevelQuorum
 	// FirstLevel is in force until the first raise.
 	FirstLevel = 1
 	// levelIncarnation brought RaiseLevel, and the incarnation in commands;
@@ -28,6 +28,9 @@ const (
 	// LevelChain brought no command. The running hash of what is applied (chain) begins at
 	// the entry that raises it.
 	LevelChain = 4
+	// LevelQuorum brought no command. While it is in force every member keeps status.quorum of a
+	// Dataset, and compares that quorum's standbys before a promotion.
+	LevelQuorum = 5
 )
 
 // ErrTooOld is matched by the error of a member whose program does not understand

@@ -284,7 +284,9 @@ type Dataset struct {
 	// The clusters that hold a copy; the first is the home.
 	Members []string `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
 	// The clusters that hold every acknowledged write.
-	SyncSet       []string `protobuf:"bytes,5,rep,name=sync_set,json=syncSet,proto3" json:"sync_set,omitempty"`
+	SyncSet []string `protobuf:"bytes,5,rep,name=sync_set,json=syncSet,proto3" json:"sync_set,omitempty"`
+	// The standbys of which at least one holds each acknowledged write; empty without quorum commit.
+	Quorum        []string `protobuf:"bytes,6,rep,name=quorum,proto3" json:"quorum,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -350,6 +352,13 @@ func (x *Dataset) GetMembers() []string {
 func (x *Dataset) GetSyncSet() []string {
 	if x != nil {
 		return x.SyncSet
+	}
+	return nil
+}
+
+func (x *Dataset) GetQuorum() []string {
+	if x != nil {
+		return x.Quorum
 	}
 	return nil
 }
@@ -2734,7 +2743,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x06object\x18\v \x01(\v2\x17.google.protobuf.StructR\x06object\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8c\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa4\x01\n" +
 	"\aDataset\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -2742,7 +2751,8 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"protection\x12\x18\n" +
 	"\aprimary\x18\x03 \x01(\tR\aprimary\x12\x18\n" +
 	"\amembers\x18\x04 \x03(\tR\amembers\x12\x19\n" +
-	"\bsync_set\x18\x05 \x03(\tR\asyncSet\"\xbd\x01\n" +
+	"\bsync_set\x18\x05 \x03(\tR\asyncSet\x12\x16\n" +
+	"\x06quorum\x18\x06 \x03(\tR\x06quorum\"\xbd\x01\n" +
 	"\x17ListApplicationsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +

@@ -17,6 +17,7 @@
 //   level 2  RaiseLevel; Command.incarnation; alarm
 //   level 3  no command: every member knows that pledges may keep a primary alive
 //   level 4  no command: the running hash of what is applied begins
+//   level 5  no command: every member knows status.quorum of a Dataset
 
 package raftlogv1
 

@@ -104,6 +104,9 @@ func (x failure) awaitRoles(ctx context.Context, f *Fleet) (roles, error) {
 			return roles{}, err
 		}
 	}
+	if err := f.AwaitQuorum(ctx); err != nil {
+		return roles{}, err
+	}
 	r := roles{primary: d.Status.Primary, standby: "north-1"}
 	if r.primary == r.standby {
 		r.standby = "north-2"

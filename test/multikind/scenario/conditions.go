@@ -101,7 +101,7 @@ func (f *Fleet) AwaitProtected(ctx context.Context, limit time.Duration, centers
 			return "", err
 		}
 		for _, c := range centers {
-			if !slices.Contains(d.Status.SyncSet, c) {
+			if !slices.Contains(d.Status.Synchronous(), c) {
 				return fmt.Sprintf("it is %v (%s)", d.Status.SyncSet, states(d)), nil
 			}
 		}
@@ -109,6 +109,31 @@ func (f *Fleet) AwaitProtected(ctx context.Context, limit time.Duration, centers
 			if m.HeldSince != nil && slices.Contains(centers, m.Cluster) {
 				return m.Cluster + " is held after a change until it has been stable for a while", nil
 			}
+		}
+		return "", nil
+	})
+}
+
+// AwaitQuorum waits until the ledger's primary has a quorum if its Dataset calls for one, and none otherwise.
+func (f *Fleet) AwaitQuorum(ctx context.Context) error {
+	if f.released {
+		return nil
+	}
+	return f.await(ctx, time.Minute, "the quorum is as the Dataset declares it", func(ctx context.Context) (string, error) {
+		d, err := f.Dataset(ctx)
+		if err != nil {
+			return "", err
+		}
+		remote := slices.ContainsFunc(d.Status.Members, func(m v1alpha1.DatasetMemberStatus) bool {
+			declared := d.Member(m.Cluster)
+			return m.State == v1alpha1.StateStreaming && declared != nil && declared.Link == v1alpha1.LinkAsynchronous
+		})
+		due := remote && d.Spec.Driver == "postgresql" && d.Spec.Protection == v1alpha1.ZeroLoss && d.Spec.StandIn != v1alpha1.StandInNever
+		told := slices.ContainsFunc(d.Status.Members, func(m v1alpha1.DatasetMemberStatus) bool {
+			return m.Cluster == d.Status.Primary && len(m.Acknowledges) == 0
+		})
+		if q := d.Status.Quorum; due && (q == nil || q.Ending || !told) || !due && q != nil {
+			return fmt.Sprintf("it is %+v, and the sync set is %v (%s)", q, d.Status.SyncSet, states(d)), nil
 		}
 		return "", nil
 	})

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -27,7 +28,7 @@ const controlFile = "/var/lib/tripod-db/data/global/pg_control"
 // are on two replicas. The broken center may be one of them only after a failover, whose fence cures a hang.
 func (b *Business) surviveFailure(ctx context.Context, broken string, inject func() (fault.Effect, error)) (result FailureResult, err error) {
 	f := b.fleet
-	if err := b.AwaitTransfers(ctx, 100, time.Minute); err != nil {
+	if err := errors.Join(f.AwaitQuorum(ctx), b.AwaitTransfers(ctx, 100, time.Minute)); err != nil {
 		return result, err
 	}
 	before, err := f.Dataset(ctx)
@@ -44,7 +45,7 @@ func (b *Business) surviveFailure(ctx context.Context, broken string, inject fun
 			return "", err
 		}
 		moved := d.Status.Epoch > before.Status.Epoch && d.Status.Phase == v1alpha1.DatasetSteady
-		if result.SyncSet = d.Status.SyncSet; len(result.SyncSet) < 2 || slices.Contains(result.SyncSet, broken) && !moved {
+		if result.SyncSet = d.Status.Synchronous(); len(result.SyncSet) < 2 || slices.Contains(result.SyncSet, broken) && !moved {
 			return fmt.Sprintf("the sync set is %v (%s)", result.SyncSet, states(d)), nil
 		}
 		return "", nil
@@ -97,7 +98,7 @@ func (f *Fleet) awaitStandInGone(ctx context.Context, pair ...string) error {
 
 // standbyOf is the first standby of a dataset's sync set, or empty.
 func standbyOf(d *v1alpha1.Dataset) string {
-	for _, name := range d.Status.SyncSet {
+	for _, name := range d.Status.Synchronous() {
 		if name != d.Status.Primary {
 			return name
 		}

@@ -26,6 +26,7 @@ func (f *Fleet) withoutStandIn(t *testing.T) {
 			return "", err
 		}))
 	})
+	noError(t, f.AwaitQuorum(t.Context()))
 }
 
 func (f *Fleet) injector(t *testing.T, what fault.Fault) func() (fault.Effect, error) {

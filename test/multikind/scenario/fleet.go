@@ -31,6 +31,8 @@ type Fleet struct {
 	Lab    *lab.Lab
 	config lab.Config
 	tell   func(string)
+	// released is true for a fleet that was born on a release, whose guards form no quorum.
+	released bool
 
 	mu sync.Mutex
 	// doors holds the open clients by the centers they avoid.

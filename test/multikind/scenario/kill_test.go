@@ -68,13 +68,13 @@ func killAndRepair(t *testing.T, b *Business, step []victim) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	standby := slices.IndexFunc(before.Status.SyncSet, func(c string) bool { return c != before.Status.Primary })
+	standby := slices.IndexFunc(before.Status.Synchronous(), func(c string) bool { return c != before.Status.Primary })
 	if standby < 0 {
 		t.Fatalf("the sync set %v holds no standby", before.Status.SyncSet)
 	}
 	var last fault.Effect
 	for _, v := range step {
-		center := before.Status.SyncSet[standby]
+		center := before.Status.Synchronous()[standby]
 		if v.atPrimary {
 			center = before.Status.Primary
 		}
@@ -97,7 +97,7 @@ func killAndRepair(t *testing.T, b *Business, step []victim) {
 	if err := b.AwaitTransfers(t.Context(), 50, time.Minute); err != nil {
 		t.Error(err)
 	}
-	if err := f.AwaitProtected(t.Context(), 2*time.Minute, before.Status.SyncSet...); err != nil {
+	if err := f.AwaitProtected(t.Context(), 2*time.Minute, before.Status.Synchronous()...); err != nil {
 		t.Error(err)
 	}
 	if err := f.AwaitApplication(t.Context(), 2*time.Minute); err != nil {

@@ -82,7 +82,7 @@ func (f *Fleet) rollsUnder(t *testing.T, b *Business, change func(primary string
 	change(primary)
 	must(t)("", f.await(t.Context(), 4*time.Minute, "the rollout has ended", func(ctx context.Context) (string, error) {
 		d, err := f.Dataset(ctx)
-		if err != nil || d.Status.Primary == standby && d.Status.Rollout == nil && d.Status.Run == "" && len(d.Status.SyncSet) == 2 {
+		if err != nil || d.Status.Primary == standby && d.Status.Rollout == nil && d.Status.Run == "" && len(d.Status.Synchronous()) == 2 {
 			return "", err
 		}
 		return fmt.Sprintf("%+v", d.Status), nil

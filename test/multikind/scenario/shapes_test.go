@@ -182,7 +182,7 @@ func (f *Fleet) movesOnlyInto(from *v1alpha1.Dataset, to, avoid string) look {
 		}
 		s := now.Status
 		if s.Primary == from.Status.Primary && s.Epoch == from.Status.Epoch {
-			waited = waited || slices.Contains(s.SyncSet, to)
+			waited = waited || slices.Contains(s.Synchronous(), to)
 			return "", nil
 		}
 		if s.Primary != to || s.Epoch != from.Status.Epoch+1 || !waited {

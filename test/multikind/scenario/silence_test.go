@@ -72,6 +72,7 @@ func (f *Fleet) pair(t *testing.T) (primary, standby string, before *v1alpha1.Da
 	if err := f.AwaitProtected(t.Context(), 3*time.Minute, primary, standby); err != nil {
 		t.Fatal(err)
 	}
+	noError(t, f.AwaitQuorum(t.Context()))
 	if before, err = f.Dataset(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -123,6 +123,7 @@ func bootRelease(t *testing.T, commit string) *upgrade {
 		}
 	}
 	u.Fleet = bootOwn(t, installed)
+	u.released = true
 	for _, program := range []string{"agent", "guard"} {
 		noError(t, u.Lab.LoadImage(t.Context(), "tripod.dev/"+program+":next", filepath.Join(bin, "tripod-"+program)))
 	}

@@ -112,7 +112,7 @@ export function copiesOf(dataset: Dataset): Copy[] {
   return dataset.spec.members.map(({ cluster, link }) => {
     const seen = status?.members?.find((m) => m.cluster === cluster);
     const primary = seen?.role === "Primary";
-    const inSync = !primary && (status?.syncSet?.includes(cluster) ?? false);
+    const inSync = !primary && ((status?.syncSet?.includes(cluster) ?? false) || status?.quorum?.standbys[0] === cluster);
     const standby = link === "Asynchronous" ? t("Async copy", "异步副本") : inSync ? t("Sync copy", "同步副本") : t("Copy", "副本");
     const copy = { cluster, dataset: dataset.metadata.name, primary, inSync, lagSeconds: seen?.lagSeconds, message: seen?.waits ?? seen?.message };
     if (holdsNoCopies(dataset)) return { ...copy, ...standingBy(dataset, primary, copyState(seen?.state, inSync, undefined)) };

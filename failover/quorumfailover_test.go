@@ -1,0 +1,99 @@
+package failover
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// quorumWorld has a committed quorum, of which the remote standby is ahead. That one answers DETACH
+// while remoteAnswers is true.
+func quorumWorld(t *testing.T, remoteAnswers *bool) *world {
+	w := newWorld(t).steady()
+	st := &w.db().Status
+	st.SyncSet, st.Quorum = []string{"north-1"}, &v1alpha1.Quorum{Standbys: []string{"north-2", "south-1"}}
+	for c, o := range w.s.Observed {
+		o.Streaming, o.Age = nil, 2*time.Second // nobody can take every commit, so the quorum stays
+		w.s.Observed[c] = o
+	}
+	w.answer = func(c Command) (Result, bool) {
+		switch {
+		case c.Verb == VerbDetach && c.Cluster == "south-1":
+			return Result{Outcome: Done, Position: "0/200", PositionBytes: 200}, *remoteAnswers
+		case c.Verb == VerbDetach:
+			return Result{Outcome: Done, Position: "0/100", PositionBytes: 100}, true
+		}
+		return Result{Outcome: Done, PositionBytes: c.PositionBytes}, true
+	}
+	return w
+}
+
+func TestTheNearStandbyFetchesBeforeItIsPromoted(t *testing.T) {
+	w := quorumWorld(t, new(true))
+	w.lose("north-1")
+	w.beats(10, "north-1")
+	fetch := slices.IndexFunc(w.sent, func(c Command) bool {
+		return c.Verb == VerbFetch && c.Cluster == "north-2" && c.Primary == "south-1" && c.PositionBytes == 200
+	})
+	promote := slices.IndexFunc(w.sent, func(c Command) bool { return c.Verb == VerbPromote && c.Epoch == 2 })
+	if st := w.db().Status; fetch < 0 || promote < fetch || st.Quorum != nil || !slices.Equal(st.LosslessEpochs, []int64{2}) {
+		t.Errorf("FETCH is command %d and PROMOTE %d; the quorum is %v, and the lossless epochs are %v", fetch, promote, st.Quorum, st.LosslessEpochs)
+	}
+	if st := w.run().Status; !st.Automatic || st.Loss != nil {
+		t.Errorf("the run is automatic: %t, with the loss %+v", st.Automatic, st.Loss)
+	}
+}
+
+func TestAStandbyThatCannotBeComparedMakesTheRunAskUntilItReturns(t *testing.T) {
+	answers := false
+	w := quorumWorld(t, &answers)
+	w.lose("north-1")
+	remote := Copy{ledger, "south-1"}
+	well := w.s.Observed[remote]
+	failed := well
+	failed.Age, failed.Fault = 0, Fault{Reason: v1alpha1.FaultCannotStart, Lasted: time.Minute, Epoch: 2}
+	w.s.Observed[remote] = failed
+	w.beats(5, "north-1")
+	if st := w.run().Status; st.Reason != ReasonLossGrown || !strings.Contains(st.Message, "--accept-loss") || w.promoted("north-2") {
+		t.Fatalf("the run is %s (%s): %s", st.Phase, st.Reason, st.Message)
+	}
+	w.s.Observed[remote], answers = well, true
+	w.beats(15, "north-1")
+	if st := w.run().Status; !w.promoted("north-2") || !strings.HasPrefix(rpo(&st), "0") {
+		t.Errorf("the run is %s (%s): %s; its RPO is %s", st.Phase, st.Reason, st.Message, rpo(&st))
+	}
+}
+
+func TestAComparisonThatNeverEndsMakesTheRunAsk(t *testing.T) {
+	w := quorumWorld(t, new(false))
+	w.lose("north-1")
+	w.beats(5, "north-1")
+	if st := w.run().Status; !strings.Contains(st.Message, "waiting for south-1 to stop following north-1") {
+		t.Fatalf("the run is %s: %s", st.Phase, st.Message)
+	}
+	w.pass(w.s.Config.Directive, "north-1")
+	w.beats(10, "north-1")
+	if st := w.run().Status; st.Reason != ReasonLossGrown || w.promoted("north-2") {
+		t.Errorf("the run is %s (%s): %s", st.Phase, st.Reason, st.Message)
+	}
+}
+
+// The primary of a quorum needs the pledge of its synchronous standby. While the quorum ends it may
+// need another standby's instead.
+func TestWhoeverThePrimaryOfAQuorumAsksIsTheTargetOrWithholds(t *testing.T) {
+	w := newWorld(t)
+	d, standbys := w.db().DeepCopy(), []string{"north-2", "south-1"}
+	d.Status.Failsafe, d.Status.SyncSet = true, []string{"north-1"}
+	for ending, asked := range map[bool][]string{false: standbys[:1], true: standbys} {
+		for _, target := range standbys {
+			d.Status.Primary, d.Status.Quorum = target, &v1alpha1.Quorum{Standbys: standbys, Ending: ending}
+			stops := append(w.s.copies().withholders(d, "north-1"), target)
+			if slices.ContainsFunc(asked, func(name string) bool { return !slices.Contains(stops, name) }) {
+				t.Errorf("ending %t, target %s: the primary may live on a pledge of any of %v, and only %v stop", ending, target, asked, stops)
+			}
+		}
+	}
+}
