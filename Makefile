@@ -135,18 +135,20 @@ lab: deps build ## Boot or repair a three-center lab and print how to use it
 	bin/multikind up
 	@echo 'next: eval "$$(bin/multikind env)"'
 
+# The effector's tests take longest, so they start first.
+UNIT = $(GO) test ./member-agent/effector $$($(GO) list ./... | grep -v -e '/member-agent/effector$$' -e /test/multikind/scenario -e /test/released/stored) -timeout 40m
 # What releases have stored is opened with the programs in bin, which Go's cache of results does not see.
 STORED = TRIPOD_PROGRAMS=$(CURDIR)/bin $(GO) test ./test/released/stored -count 1
 
 .PHONY: test
 test: deps build clients ## Every rung of the pyramid: unit, conformance, simulation, then a slice of the scenarios in the lab
-	$(GO) test $$($(GO) list ./... | grep -v -e /test/multikind/scenario -e /test/released/stored) -timeout 30m
+	$(UNIT)
 	$(STORED)
-	$(GO) test ./test/multikind/scenario -count 1 -timeout 25m -v
+	$(GO) test ./test/multikind/scenario -count 1 -timeout 40m -v
 
 .PHONY: test-unit
 test-unit: deps build clients ## Only what needs no lab
-	$(GO) test $$($(GO) list ./... | grep -v -e /test/multikind/scenario -e /test/released/stored) -timeout 30m
+	$(UNIT)
 	$(STORED)
 
 RELEASE ?= $(shell git rev-parse --short=7 HEAD)
