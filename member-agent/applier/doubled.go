@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
@@ -22,10 +23,14 @@ func applyOrWrite(ctx context.Context, objects dynamic.ResourceInterface, obj *u
 	doubled := err != nil && strings.Contains(err.Error(), "duplicate entries for key")
 	// An apply removes no field that was written otherwise.
 	onceDoubled := err == nil && obj.GetNamespace() != "" && slices.ContainsFunc(live.GetManagedFields(), writtenByAgent)
-	if !doubled && !onceDoubled {
+	strategy := strategyWithStaleDefaults(obj, err)
+	if !doubled && !onceDoubled && strategy == "" {
 		return live, err
 	}
 	obj = obj.DeepCopy()
+	if strategy != "" {
+		_ = unstructured.SetNestedField(obj.Object, nil, "spec", strategy, "rollingUpdate") // the strategy is a map
+	}
 	switch {
 	case onceDoubled:
 		obj.SetResourceVersion(live.GetResourceVersion())
@@ -48,6 +53,22 @@ func applyOrWrite(ctx context.Context, objects dynamic.ResourceInterface, obj *u
 		return nil, err
 	}
 	return objects.Patch(ctx, obj.GetName(), types.MergePatchType, patch, metav1.PatchOptions{FieldManager: options.FieldManager, DryRun: options.DryRun})
+}
+
+// strategyWithStaleDefaults names the field of a workload that changes from RollingUpdate to OnDelete or
+// Recreate, if that is why an apply has failed. The cluster has filled in rollingUpdate. Nobody owns
+// that, so no apply removes it, and the new type forbids it.
+func strategyWithStaleDefaults(obj *unstructured.Unstructured, err error) string {
+	if !apierrors.IsInvalid(err) {
+		return ""
+	}
+	for _, field := range []string{"strategy", "updateStrategy"} {
+		wanted, found, _ := unstructured.NestedMap(obj.Object, "spec", field)
+		if found && wanted["rollingUpdate"] == nil && strings.Contains(err.Error(), "spec."+field+".rollingUpdate: ") {
+			return field
+		}
+	}
+	return ""
 }
 
 func writtenByAgent(entry metav1.ManagedFieldsEntry) bool {
