@@ -118,8 +118,7 @@ func (m *Memory) becameReplica(address string, lineage []byte, role *agentv1.Rol
 func (m *Memory) copied(source *agentv1.SourceFacts) {
 	m.Lineage = source.GetLineage()
 	m.Formed, m.Torn, m.Standby = true, false, true
-	m.Held, m.WaitsFor, m.Alternates, m.Closed, m.Commits = 0, nil, nil, 0, Commits{}
-	m.Known = Known{}
+	m.forgetRoles()
 }
 
 // rewound remembers that the copy is a replica's again. What it waited for as
@@ -127,6 +126,11 @@ func (m *Memory) copied(source *agentv1.SourceFacts) {
 func (m *Memory) rewound(source *agentv1.SourceFacts) {
 	m.Lineage = source.GetLineage()
 	m.Torn, m.Standby = false, true
+	m.forgetRoles()
+}
+
+// forgetRoles drops what the copy knew as a primary and as a replica, because its log was replaced.
+func (m *Memory) forgetRoles() {
 	m.Held, m.WaitsFor, m.Alternates, m.Closed, m.Commits = 0, nil, nil, 0, Commits{}
 	m.Known = Known{}
 }

@@ -141,7 +141,6 @@ func (c *checker) withoutPause(standby string) {
 			c.violate("I11", "%s is still in the quorum %v after it has failed", standby, quorumEndsWithin)
 		}
 	}
-	c.result.Unpaused = true
 	look()
 }
 

@@ -88,8 +88,8 @@ type Result struct {
 	Rolled bool
 	// Survived: writes had to resume after a single failure. StoodIn: a stand-in joined a sync set.
 	Survived, StoodIn bool
-	// Quorum: one was committed. Unpaused: one of its standbys failed alone, and writes had to go on.
-	Quorum, Unpaused bool
+	// Quorum: one was committed.
+	Quorum bool
 	// Fetched counts the targets that fetched WAL from another standby.
 	Fetched int
 	// Pause is the longest time without an acknowledged write once there was one.

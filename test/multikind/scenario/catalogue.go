@@ -80,7 +80,7 @@ func losses() []Scenario {
 			Proofs: []Proof{always("TestS14TheAgentCrashLoops")}},
 		{ID: "S15", Disaster: "the old primary returns with sessions that were open before", Passes: "all its writes are refused; it becomes a replica",
 			Proofs: []Proof{always("TestS15OldPrimaryReturns")}},
-		{ID: "S16", Disaster: "the fence says yes and has done nothing, or times out; or nothing proves that the primary has stopped", Passes: "no promotion without an independent proof, or the oath of two people",
+		{ID: "S16", Disaster: "the fence says yes and has done nothing, or times out; or nothing proves that the primary has stopped", Passes: "no promotion without an independent proof, or an attestation by two people",
 			Proofs: []Proof{sometimes("TestS16TheFenceTimesOut"), sometimes("TestS16TheFenceSaysYesAndDoesNothing"), sometimes("TestS16TwoPeopleAttest")}},
 	}
 }
