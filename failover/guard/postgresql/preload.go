@@ -13,9 +13,14 @@ import (
 // Prepare puts the module in place that holds commits back, and finds out whether this
 // PostgreSQL loads it. One that does not must never keep the database from starting:
 // it then runs without, and the guard says so.
+//
+// A module that has loaded once is not tried again. The programs do not change while the guard
+// runs, so a later failure would be the volume's, and says nothing about commits.
 func (e *Engine) Prepare(ctx context.Context) {
-	e.module = ""
 	path, err := e.placeModule()
+	if e.module != "" {
+		return
+	}
 	if err == nil {
 		err = e.tryModule(ctx, path)
 	}
