@@ -79,7 +79,7 @@ const besideAgent = `[
 {"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": "--drivers=register=/run/drivers/register.sock"},
 {"op": "add", "path": "/spec/template/spec/containers/0/volumeMounts/-", "value": {"name": "drivers", "mountPath": "/run/drivers"}},
 {"op": "add", "path": "/spec/template/spec/containers/-", "value": {"name": "register-driver", "image": "tripod.dev/register:dev", "imagePullPolicy": "IfNotPresent",
-  "args": %s, "securityContext": {"allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": {"drop": ["ALL"]}},
+  "args": %s, "securityContext": {"runAsUser": 65532, "allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": {"drop": ["ALL"]}},
   "volumeMounts": [{"name": "drivers", "mountPath": "/run/drivers"}]}}]`
 
 // shelfObjects are what the hub is told of it.
