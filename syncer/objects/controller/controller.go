@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -116,14 +117,44 @@ func (t *term) inform(example client.Object) (cache.SharedIndexInformer, error) 
 	if err != nil {
 		return nil, err
 	}
-	informer := cache.NewSharedIndexInformer(feed, example, 0, cache.Indexers{cache.NamespaceIndex: cache.MetaNamespaceIndexFunc})
+	informer := cache.NewSharedIndexInformer(feed, example, 0, cache.Indexers{cache.NamespaceIndex: cache.MetaNamespaceIndexFunc, standbyIndex: standbyNamespace})
 	changed := func(object any) {
 		if name, err := cache.DeletionHandlingObjectToName(object); err == nil {
 			t.queue.Add(name.Namespace)
 		}
 	}
-	_, err = informer.AddEventHandler(cache.ResourceEventHandlerFuncs{AddFunc: changed, UpdateFunc: func(_, now any) { changed(now) }, DeleteFunc: changed})
+	// A pass reads the whole namespace, so a thousand other applications must not cause one with each status.
+	updated := func(before, now any) {
+		was, _ := standbyNamespace(before)
+		if len(was) > 0 || t.hasStandbys(now.(client.Object).GetNamespace()) {
+			changed(now)
+		}
+	}
+	_, err = informer.AddEventHandler(cache.ResourceEventHandlerFuncs{AddFunc: changed, UpdateFunc: updated, DeleteFunc: changed})
 	return informer, err
+}
+
+// standbyIndex has, by namespace, the objects that are or were part of a standby application.
+const standbyIndex = "standby"
+
+func standbyNamespace(object any) ([]string, error) {
+	switch o := object.(type) {
+	case *v1alpha1.Application:
+		if o.Spec.Standby != nil || o.Status.Standby != nil {
+			return []string{o.Namespace}, nil
+		}
+	case *v1alpha1.Dataset:
+		if o.Spec.Driver == v1alpha1.DriverPlace {
+			return []string{o.Namespace}, nil
+		}
+	}
+	return nil, nil
+}
+
+func (t *term) hasStandbys(namespace string) bool {
+	applications, _ := t.applications.GetIndexer().IndexKeys(standbyIndex, namespace) // the index exists
+	datasets, _ := t.datasets.GetIndexer().IndexKeys(standbyIndex, namespace)
+	return len(applications)+len(datasets) > 0
 }
 
 // in are the objects of a namespace. They are shared: read only.
@@ -164,6 +195,7 @@ func (t *term) assign(ctx context.Context, namespace string, running *sync.WaitG
 // tidy removes what an application has no use for since its spec has changed: the Dataset of its
 // place, and its status as a standby application. The objects in the clusters stay as they are.
 func (t *term) tidy(ctx context.Context, namespace string) (err error) {
+	places := slices.DeleteFunc(in[*v1alpha1.Dataset](t.datasets, namespace), func(d *v1alpha1.Dataset) bool { return d.Spec.Driver != v1alpha1.DriverPlace })
 	for _, app := range in[*v1alpha1.Application](t.applications, namespace) {
 		if app.Spec.Standby == nil && app.Status.Standby != nil {
 			next := app.DeepCopy()
@@ -176,8 +208,8 @@ func (t *term) tidy(ctx context.Context, namespace string) (err error) {
 		if app.Generation == 1 || app.PlaceDataset() != "" {
 			continue
 		}
-		for _, d := range in[*v1alpha1.Dataset](t.datasets, namespace) {
-			if d.Spec.Driver == v1alpha1.DriverPlace && len(d.OwnerReferences) == 1 && d.OwnerReferences[0].UID == app.UID {
+		for _, d := range places {
+			if len(d.OwnerReferences) == 1 && d.OwnerReferences[0].UID == app.UID {
 				if failed := t.config.Hub.Delete(ctx, d.DeepCopy()); !apierrors.IsNotFound(failed) {
 					err = errors.Join(err, failed)
 				}
