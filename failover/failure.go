@@ -38,6 +38,11 @@ func (f Fault) gone() bool {
 	return f.Reason == v1alpha1.FaultUnreachable || f.Reason == v1alpha1.FaultPodMissing
 }
 
+// defeatsFence is true when the guard cannot acknowledge a fence: it is gone, or cannot store the epoch.
+func (f Fault) defeatsFence() bool {
+	return f.gone() || f.Reason == v1alpha1.FaultStorageError || f.Reason == v1alpha1.FaultDiskFull
+}
+
 func (f Fault) describe() string { return fmt.Sprintf("%s: %s", f.Reason, f.Message) }
 
 // failures says which databases have failed.

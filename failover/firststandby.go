@@ -40,11 +40,13 @@ func (s copyFacts) quickStandby(det Detection, d *v1alpha1.Dataset) *v1alpha1.Fi
 		if !ok || m.Cluster == st.Primary || m.Cluster == st.PreviousPrimary || det.Classes[m.Cluster] != Healthy || !s.mayBeAwaited(d, m) {
 			continue
 		}
-		behind := target.PositionBytes - o.PositionBytes
-		if compared(d) && slices.Contains(st.Quorum.Standbys, m.Cluster) { // both have stopped receiving since these reports
-			behind = max(0, behind)
+		behind, sameTimeline := target.PositionBytes-o.PositionBytes, o.Timeline == target.Timeline
+		// Both have stopped receiving since these reports. A replica that receives nothing reports the
+		// timeline of its last restartpoint, but the standbys of a quorum have followed the same one.
+		if compared(d) && slices.Contains(st.Quorum.Standbys, m.Cluster) {
+			behind, sameTimeline = max(0, behind), true
 		}
-		if o.Role == v1alpha1.RoleReplica && o.State.Runs() && o.Fault.Reason == "" && o.Timeline == target.Timeline &&
+		if o.Role == v1alpha1.RoleReplica && o.State.Runs() && o.Fault.Reason == "" && sameTimeline &&
 			behind >= 0 && behind <= quickBytes && (o.ReplayMillis == nil || *o.ReplayMillis <= quickReplay.Milliseconds()) {
 			return &v1alpha1.FirstStandby{Cluster: m.Cluster, Epoch: st.Epoch}
 		}

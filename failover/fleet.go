@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -12,6 +13,8 @@ type Config struct {
 	// While a cluster of another center is Silent, a loss is not acted upon:
 	// the two may be one event (invariant I4).
 	Suspect time.Duration
+	// Lease is the longest that any cluster is granted; zero means twice Suspect.
+	Lease time.Duration
 	// Grace is how long a leader watches after an outage of the hub itself before
 	// it calls a cluster lost: the agents are still dialling.
 	Grace time.Duration
@@ -67,12 +70,20 @@ func DefaultConfig(tick, ttl time.Duration) Config {
 	}
 }
 
+// WithShortLease detects silence at the pace of a shorter lease that some clusters are granted. What
+// bounds a loss still assumes the full one.
+func (c Config) WithShortLease(tick, ttl time.Duration) Config {
+	short := DefaultConfig(tick, ttl)
+	c.Lease, c.Suspect, c.VantageAge = c.transit(), short.Suspect, short.VantageAge
+	return c
+}
+
 // leaseBound is how long after its last renewal a primary may still write.
-func (c Config) leaseBound() time.Duration { return 3 * c.Suspect }
+func (c Config) leaseBound() time.Duration { return c.transit() * 3 / 2 }
 
 // transit is how long a heartbeat, or what a copy is sent of the log, may be under way: a
 // session that is silent for as long has ended.
-func (c Config) transit() time.Duration { return 2 * c.Suspect }
+func (c Config) transit() time.Duration { return cmp.Or(c.Lease, 2*c.Suspect) }
 
 // Validate refuses a configuration that could not tell a loss from a pause.
 func (c Config) Validate() error {

@@ -81,6 +81,7 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 		c.SyncSet = []string{rd.Target, rd.PreviousPrimary}
 	}
 	x.ask(stepPromote, c)
+	x.attachFirstStandby(d)
 	result, done := x.answer(stepPromote, d.Name)
 	refused := fmt.Sprintf("%s refused to be promoted for %s at epoch %d: %s", rd.Target, key(d), rd.Epoch, result.Message)
 	switch {

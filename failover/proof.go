@@ -33,14 +33,14 @@ type prover struct{ *Case }
 // stopped looks for the proof that the copy of cluster, whose role ended with the commit
 // at revision, has stopped (docs/safety.md#promotion). name is that of the fence's step.
 func (c prover) stopped(d *v1alpha1.Dataset, cluster string, revision int64, name string) finding {
-	over, _ := c.Fence(cluster, revision)
+	elapsed := c.elapsed(d, cluster, revision)
 	guarded := c.copies().guarded(d, cluster)
 	var kept finding
-	if over && guarded {
+	if elapsed != "" && guarded {
 		if kept = c.withheld(d, cluster, name); kept.text == "" {
 			asks := kept.asks
 			kept = c.affordable(d, cluster, revision, finding{proof: v1alpha1.FenceElapsed,
-				text: "every lease that named the role is surely over and every writer was guarded" + c.pledgesOver(d, cluster)})
+				text: elapsed + " and every writer was guarded" + c.pledgesOver(d, cluster)})
 			if kept.asks = asks; kept.proof != v1alpha1.FenceNone {
 				return kept
 			}
@@ -74,6 +74,19 @@ func (c prover) stopped(d *v1alpha1.Dataset, cluster string, revision int64, nam
 	}
 	found.asks = asks
 	return found
+}
+
+// elapsed says why a guard that enforces has stopped its primary by now, or is empty.
+func (c prover) elapsed(d *v1alpha1.Dataset, cluster string, revision int64) string {
+	// It takes an agent most of a full lease to report a guard that has stopped enforcing.
+	if over, age := c.Fence(cluster, revision); over && (c.det.Classes[cluster] == Lost || age >= c.Config.Lease) {
+		return "every lease that named the role is surely over"
+	}
+	former := Copy{key(d), cluster}
+	if o := c.Observed[former]; o.Fault.defeatsFence() && o.Age <= c.Config.Fresh && c.ProofsOver != nil && c.ProofsOver(former, revision) {
+		return "every proof of the role that its guard was given is surely over"
+	}
+	return ""
 }
 
 // affordable is a proof, or, where a promotion that rests on it would lose more than was

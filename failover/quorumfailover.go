@@ -16,6 +16,7 @@ const (
 	stepCompare = "compare"
 	stepDetach  = "detach"
 	stepFetch   = "fetch"
+	stepAttach  = "attach"
 	// losslessEpochsKept is the schema's limit.
 	losslessEpochsKept = 8
 )
@@ -113,6 +114,21 @@ func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]Result) (waits strin
 	next := &x.now.dataset(d.Name).Status
 	next.SyncSet = append(next.SyncSet, target)
 	return ""
+}
+
+// attachFirstStandby has a compared standby follow the target while that is promoted. It then needs
+// neither a measurement nor a restart, for which the new primary's first commits would wait. Nothing
+// depends on the result: a standby that has not attached follows later, as any replica does.
+func (x promoting) attachFirstStandby(d *v1alpha1.Dataset) {
+	first := d.Status.FirstStandby
+	if first == nil || first.Epoch != d.Status.Epoch || !slices.Contains(d.Status.Quorum.Members(), first.Cluster) || !x.succeeded(stepCompare, d.Name) {
+		return
+	}
+	c := Command{Cluster: first.Cluster, Dataset: key(d), Verb: VerbFetch, Epoch: d.Status.Epoch, Primary: d.Status.Primary, Revision: revision(d),
+		PositionBytes: max(1, x.Observed[Copy{key(d), first.Cluster}].PositionBytes), Run: x.was.Run.Name,
+		Step: fmt.Sprintf("%s.%s.%d", stepAttach, d.Name, d.Status.Epoch), Every: x.Config.Directive, Bound: x.Config.Fresh}
+	c.ID = unique(c.Run+"/"+c.Step, d)
+	x.commands = append(x.commands, c)
 }
 
 // lastError continues a sentence with the reason why a step has not succeeded, or is empty.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/failover/driver/traits"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -95,5 +96,21 @@ func TestWhoeverThePrimaryOfAQuorumAsksIsTheTargetOrWithholds(t *testing.T) {
 				t.Errorf("ending %t, target %s: the primary may live on a pledge of any of %v, and only %v stop", ending, target, asked, stops)
 			}
 		}
+	}
+}
+
+// A detached replica reports the timeline of its last restartpoint, which may be an older one.
+func TestTheOtherStandbyFollowsTheTargetDuringItsPromotion(t *testing.T) {
+	w := quorumWorld(t, new(true))
+	w.s.Traits = map[string]traits.Set{w.db().Spec.Driver: {QuickAttach: true}}
+	remote := w.s.Observed[Copy{ledger, "south-1"}]
+	remote.Timeline--
+	w.s.Observed[Copy{ledger, "south-1"}] = remote
+	w.lose("north-1")
+	w.beats(10, "north-1")
+	attach := slices.IndexFunc(w.sent, func(c Command) bool { return c.Verb == VerbFetch && c.Cluster == "south-1" && c.Primary == "north-2" })
+	promote := slices.IndexFunc(w.sent, func(c Command) bool { return c.Verb == VerbPromote && slices.Contains(c.SyncSet, "south-1") })
+	if attach < 0 || promote < 0 {
+		t.Errorf("the standby's FETCH is command %d, and the PROMOTE that waits for it is command %d", attach, promote)
 	}
 }

@@ -115,6 +115,9 @@ type Snapshot struct {
 	// leases of cluster that were renewed below revision (all, if it is 0) are
 	// surely over; and the age of the last of them.
 	Fence func(cluster string, revision int64) (over bool, age time.Duration)
+	// ProofsOver is true when one copy's guard surely holds no proof of a role that ended at
+	// revision, although its cluster's lease may still run. It may be nil.
+	ProofsOver func(c Copy, revision int64) bool
 	// Results of commands by their ID.
 	Results map[string]Result
 

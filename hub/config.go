@@ -65,7 +65,7 @@ type Config struct {
 	// DrillTimeout is how long a drill may take to copy, promote and read one dataset;
 	// the same on every member. The default, and the least, is 15m.
 	DrillTimeout metav1.Duration `json:"drillTimeout,omitempty,omitzero"`
-	// Profile is LAN (default) or WAN: WAN multiplies every time-out.
+	// Profile is LAN (default), WAN, which multiplies every timeout, or Fast, which shortens leases.
 	Profile string `json:"profile,omitempty"`
 	// Traffic has the settings of each traffic driver, by its name. Only the driver reads them.
 	Traffic map[string]json.RawMessage `json:"traffic,omitempty"`
@@ -194,8 +194,8 @@ func (c Config) Validate() error {
 	if c.HubTokenFile == "" {
 		add("hubTokenFile is empty: name a file with the secret all members share, for instance made by `openssl rand -hex 32`")
 	}
-	if c.Profile != "LAN" && c.Profile != "WAN" {
-		add("profile is %q: use LAN or WAN", c.Profile)
+	if c.Profile != "LAN" && c.Profile != "WAN" && c.Profile != "FAST" {
+		add("profile is %q: use LAN, WAN or Fast", c.Profile)
 	}
 	if !slices.ContainsFunc(c.Members, func(m MemberConfig) bool { return m.Name == c.Name }) {
 		add("name is %q, which members does not list: it says which of the members this one is", c.Name)
@@ -267,8 +267,11 @@ func (c Config) self() MemberConfig {
 
 // leaseTiming returns the lease times of the profile.
 func (c Config) leaseTiming() lease.Config {
-	if c.Profile == "WAN" {
+	switch c.Profile {
+	case "WAN":
 		return lease.WAN()
+	case "FAST":
+		return lease.Fast()
 	}
 	return lease.LAN()
 }

@@ -121,7 +121,7 @@ func TestLoadConfig(t *testing.T) {
 		"a profile in lower case is taken": {adding("profile: wan"), ""},
 		"an unknown profile is refused": {
 			change: func(s string) string { return s + "profile: MOON\n" },
-			want:   "use LAN or WAN",
+			want:   "use LAN, WAN or Fast",
 		},
 	}
 	for name, test := range tests {

@@ -57,12 +57,15 @@ func (m *Member) openServices(context.Context) (err error) {
 		return fmt.Errorf("derive the key of Jobs: %w", err)
 	}
 	engine := failover.DefaultConfig(m.lease.Tick, m.lease.TTL)
+	if short := m.lease.Shortest(); short != m.lease {
+		engine = engine.WithShortLease(short.Tick, short.TTL)
+	}
 	engine.Drill = cmp.Or(m.config.DrillTimeout.Duration, engine.Drill)
 	s.engine, err = failovercontroller.New(failovercontroller.Config{
 		Member: m.config.Name, Rest: api, Statuses: m.apiserver.Statuses(), Feeds: m.apiserver.Feeds(),
 		Incarnation: m.store.Incarnation, Term: m.currentTerm,
-		Applied: m.store.Revision,
-		Leases:  m.senses.leases, Vantages: sight{m.senses.vantages, m.senses.observations}, Observations: reports{m.senses.observations},
+		Applied: m.store.Revision, ProofsOver: m.senses.leaser.ProofsOver,
+		Leases: m.senses.leases, Vantages: sight{m.senses.vantages, m.senses.observations}, Observations: reports{m.senses.observations},
 		Directives: directives(func(ctx context.Context, cluster string, d *agentv1.Directive) (*agentv1.DirectiveResult, error) {
 			return m.sessions.Direct(ctx, cluster, d)
 		}),

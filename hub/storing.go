@@ -50,7 +50,7 @@ func newStore(c Config, who *identity.Identity, leases *fleetstate.Leases, metri
 		Bootstrap:   c.Bootstrap && who.Founds(),
 		TLS:         who.PeerTLS(),
 		Roots:       who.Roots,
-		OnRenewal:   func(r hubstore.RenewalApplied) { leases.Renewed(r.Clusters, r.Revision, r.Steady) },
+		OnRenewal:   func(r hubstore.RenewalApplied) { leases.RenewedShort(r.Clusters, r.Short, r.Revision, r.Steady) },
 		OnRestore:   leases.Restored,
 		Timing:      settings.LAN(),
 		Version:     Version, Understands: level,
@@ -61,8 +61,11 @@ func newStore(c Config, who *identity.Identity, leases *fleetstate.Leases, metri
 	if c.StoreQuota != nil {
 		config.Quota = c.StoreQuota.Value()
 	}
-	if c.Profile == "WAN" {
+	switch c.Profile {
+	case "WAN":
 		config.Timing = settings.WAN()
+	case "FAST":
+		config.Timing = settings.Fast()
 	}
 	for _, m := range c.Members {
 		config.Members = append(config.Members, m.stored())

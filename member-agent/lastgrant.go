@@ -127,7 +127,7 @@ func (l *lastGrant) rest() time.Duration {
 
 func (l *lastGrant) write(ctx context.Context) error {
 	l.mu.Lock()
-	newest := &agentv1.Grant{TtlMillis: l.newest.GetTtlMillis(), Incarnation: l.newest.GetIncarnation(), Term: l.newest.GetTerm(),
+	newest := &agentv1.Grant{TtlMillis: l.newest.GetTtlMillis(), Pace: l.newest.GetPace(), Incarnation: l.newest.GetIncarnation(), Term: l.newest.GetTerm(),
 		Revision: l.newest.GetRevision(), Roles: l.newest.GetRoles()}
 	l.mu.Unlock()
 	maps := l.local.CoreV1().ConfigMaps(l.namespace)

@@ -26,8 +26,15 @@ type effecting interface {
 	Grant(grant *agentv1.Grant, deadline time.Time)
 	Carry(ctx context.Context, directive *agentv1.Directive) *agentv1.DirectiveResult
 	Observations() (all []*agentv1.DatasetObservation, agesMillis []int64)
+	guarding
+}
+
+// guarding is what a heartbeat says of the cluster's guards.
+type guarding interface {
 	// GuardsBehind are those that do not follow the hub's CAs yet, in words.
 	GuardsBehind() []string
+	// DescribeGuards adds what every replica says of its guards.
+	DescribeGuards(beat *agentv1.Heartbeat)
 }
 
 // promising is what the agent needs of member-agent/pledging.
@@ -96,6 +103,7 @@ func (h *hall) became(active bool) {
 func (h *hall) heartbeat() *agentv1.Heartbeat {
 	reason := h.unobservable()
 	beat := &agentv1.Heartbeat{Active: h.active(), Observable: reason == "", UnobservableReason: reason, Pledges: true, Quorums: true}
+	h.effector.DescribeGuards(beat)
 	var behind []string
 	if beat.Active {
 		beat.Datasets, beat.AgesMillis = h.effector.Observations()

@@ -134,6 +134,10 @@ type Config struct {
 	// leases knows all renewals below a revision only once that is applied.
 	Applied func() int64
 
+	// ProofsOver is the leaser's answer for failover.Snapshot.ProofsOver, with the dataset as
+	// NAMESPACE/NAME. Without it a silent guard is fenced by its cluster's lease.
+	ProofsOver func(cluster, dataset string, revision int64) bool
+
 	Leases       Leases
 	Vantages     Vantages
 	Observations Observations

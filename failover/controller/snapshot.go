@@ -19,7 +19,7 @@ import (
 // snapshot gathers everything that one turn is decided from.
 func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	s := &failover.Snapshot{Config: c.cfg.Engine, Now: time.Now(), Uptime: c.uptime(), Previous: c.detection, Brief: c.uptime() < c.careful,
-		Traits: c.cfg.Traits, Fence: c.fence, Results: c.sender.results()}
+		Traits: c.cfg.Traits, Fence: c.fence, ProofsOver: c.proofsOver, Results: c.sender.results()}
 	var clusters []*v1alpha1.Cluster
 	var err error
 	read := func(f func() error) {
@@ -73,6 +73,10 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 func (c *Controller) fence(cluster string, revision int64) (bool, time.Duration) {
 	over, age := c.cfg.Leases.Fence(cluster, revision)
 	return over && c.cfg.Applied() >= revision, age
+}
+
+func (c *Controller) proofsOver(of failover.Copy, revision int64) bool {
+	return c.cfg.ProofsOver != nil && c.cfg.ProofsOver(of.Cluster, of.Dataset.String(), revision)
 }
 
 func pointers[T any](items *[]T) func() []*T {

@@ -39,19 +39,15 @@ func (g caller) attach(ctx context.Context) error {
 	known := map[string][]string{}
 	var running sync.WaitGroup
 	defer running.Wait()
-	every := time.NewTicker(g.cfg.Tick)
-	defer every.Stop()
-	for round := 0; ; round++ {
+	began := g.cfg.Clock()
+	dial := func() {
 		wanted := map[string]bool{}
-		for _, target := range g.cfg.Agents {
-			if addresses := resolve(ctx, target, g.cfg.Tick); len(addresses) > 0 {
-				known[target] = addresses
-			}
-			for _, address := range known[target] {
+		for _, addresses := range known {
+			for _, address := range addresses {
 				wanted[address] = false
 			}
 		}
-		if round > quietTicks && g.quiet() {
+		if g.cfg.Clock() > began.Add(quietTicks*g.cfg.Tick) && g.quiet() {
 			for _, address := range append(g.cfg.Credentials.hubs(), g.cfg.Hubs...) {
 				wanted[address] = true
 			}
@@ -59,11 +55,18 @@ func (g caller) attach(ctx context.Context) error {
 		for _, address := range p.want(wanted) {
 			running.Go(func() { g.keepSession(ctx, p, address, wanted[address]) })
 		}
-		select {
-		case <-every.C:
-		case <-ctx.Done():
+	}
+	for {
+		for _, target := range g.cfg.Agents {
+			if addresses := resolve(ctx, target, g.cfg.Tick); len(addresses) > 0 {
+				known[target] = addresses
+			}
+		}
+		dial()
+		if !g.awaitQuiet(ctx) {
 			return nil
 		}
+		dial() // the hub must not wait for a slow name server
 	}
 }
 
@@ -95,7 +98,7 @@ func (p *peers) over(address string) bool {
 func (g *Guard) quiet() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.cfg.Clock() > g.heard.Add(quietTicks*g.cfg.Tick)
+	return g.cfg.Clock() > g.heard.Add(quietTicks*g.askEvery)
 }
 
 // resolve turns a name into the addresses of every replica; it is empty when
@@ -129,7 +132,7 @@ func (g caller) keepSession(ctx context.Context, p *peers, address string, hub b
 		}
 		g.cfg.Log.Info("session ended", "dataset", g.cfg.Identity.Key(), "member", address, "error", err)
 		select {
-		case <-time.After(g.cfg.Tick/4 + rand.N(g.cfg.Tick/2+1)):
+		case <-time.After(g.pace()/4 + rand.N(g.pace()/2+1)):
 		case <-ctx.Done():
 		}
 	}
@@ -189,9 +192,8 @@ func (s *session) send(m *agentv1.GuardMessage) error {
 
 // ask sends a request and the status each tick, and the status on a change.
 func (s *session) ask(ctx context.Context, ended <-chan error) error {
-	tick := time.NewTicker(s.guard.cfg.Tick)
-	defer tick.Stop()
 	for {
+		asked := time.Now()
 		if err := s.send(&agentv1.GuardMessage{Kind: &agentv1.GuardMessage_Ask{Ask: s.question()}}); err != nil {
 			return err
 		}
@@ -201,7 +203,7 @@ func (s *session) ask(ctx context.Context, ended <-chan error) error {
 				return err
 			}
 			select {
-			case <-tick.C:
+			case <-time.After(time.Until(asked.Add(s.guard.pace()))):
 				if s.hub && !s.guard.quiet() {
 					return errNotNeeded
 				}
@@ -220,7 +222,7 @@ func (s *session) ask(ctx context.Context, ended <-chan error) error {
 // after the time of asking was noted: what is confirmed later belongs to a later
 // question.
 func (s *session) question() *agentv1.ProofRequest {
-	ask := &agentv1.ProofRequest{Seq: s.next()}
+	ask := &agentv1.ProofRequest{Seq: s.next(), FollowsPace: true}
 	ask.HeldEpoch, ask.WaitsFor, ask.Running = s.guard.holds()
 	return ask
 }

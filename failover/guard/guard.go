@@ -62,8 +62,9 @@ type Guard struct {
 	enforcing  bool
 	results    map[string]*agentv1.GuardResult
 	order      []string
-	heard      Instant // when an agent last answered
-	run        uint64  // numbers the starts of the database
+	heard      Instant       // when an agent last answered
+	askEvery   time.Duration // see followPaceLocked
+	run        uint64        // numbers the starts of the database
 	changed    chan struct{}
 	ended      chan struct{}
 	serving    *agentv1.DatabaseSettings // of a primary that accepts writes; see revive
@@ -92,7 +93,7 @@ func New(cfg Config, parts Parts) (*Guard, error) {
 	memory.Driver = cfg.Driver
 	return &Guard{
 		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16), verifyJobs: make(chan job, 4),
-		core: NewCore(memory, cfg.Margin), results: map[string]*agentv1.GuardResult{},
+		core: NewCore(memory, cfg.Margin), askEvery: cfg.Tick, results: map[string]*agentv1.GuardResult{},
 		lastStop: "the guard has just started", changed: make(chan struct{}), ended: make(chan struct{}, 1),
 	}, nil
 }
@@ -208,6 +209,11 @@ func (g worker) stopped(err error) {
 func (g *Guard) learn(asked Instant, proof *agentv1.Proof, hub bool) error {
 	g.mu.Lock()
 	changed, err := g.core.Learn(asked, proof)
+	before := g.askEvery
+	if err == nil {
+		g.followPaceLocked(proof.GetPace())
+	}
+	faster := g.askEvery < before
 	if g.transfer != nil && g.transfer.GetEpoch() < g.core.memory.Epoch {
 		g.interrupt() // the source has lost its role, and may never answer again
 	}
@@ -216,6 +222,9 @@ func (g *Guard) learn(asked Instant, proof *agentv1.Proof, hub bool) error {
 		g.heard = g.cfg.Clock()
 	}
 	g.mu.Unlock()
+	if faster {
+		g.notify()
+	}
 	if changed {
 		g.enforce()
 		err = errors.Join(err, g.save())

@@ -78,7 +78,11 @@ func (g monitor) watchStorage(ctx context.Context) {
 		if err := store.TestWrite(); err != nil {
 			problem = err.Error()
 		}
-		g.set(func() { g.health.writing, g.health.storageError = false, problem })
+		g.report(func(h *health) bool {
+			was := h.storageError
+			h.writing, h.storageError = false, problem
+			return was != problem
+		})
 	})
 }
 
@@ -93,8 +97,21 @@ func (g monitor) watchProcesses(ctx context.Context) {
 		if g.mode() == primary {
 			idle, suspended = sampler.Sample()
 		}
-		g.set(func() { g.health.idle, g.health.suspended = idle, suspended })
+		g.report(func(h *health) bool {
+			was := h.suspended
+			h.idle, h.suspended = idle, suspended
+			return was != suspended
+		})
 	})
+}
+
+// report changes the health, and tells the agents at once if change says that it matters.
+func (g monitor) report(change func(*health) bool) {
+	var matters bool
+	g.set(func() { matters = change(&g.health) })
+	if matters {
+		g.notify()
+	}
 }
 
 func (g *Guard) everyTick(ctx context.Context, do func()) {

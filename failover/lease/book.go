@@ -1,6 +1,9 @@
 package lease
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Renewal is one application of a LeaseRenewal for one cluster.
 type Renewal struct {
@@ -19,6 +22,9 @@ type Book struct {
 	wait     time.Duration
 	floor    time.Duration
 	accounts map[string]*account
+	// full is nil unless leases may be short. It then counts those that were not, and whatever was
+	// renewed before this book began, while config and wait are the short lease's.
+	full *Book
 
 	steady   time.Duration // for how long the hub had been renewing at the newest renewal
 	steadyAt time.Duration // when that was applied
@@ -28,13 +34,22 @@ type Book struct {
 // NewBook starts an account at now: a member that has just started knows
 // nothing of what was renewed before, so it counts every lease from its start.
 func NewBook(c Config, now time.Duration) *Book {
-	return &Book{config: c, wait: c.OverAfter(), floor: now, accounts: map[string]*account{}, pace: pace{since: now}}
+	short := c.Shortest()
+	b := &Book{config: short, wait: short.OverAfter(), floor: now, accounts: map[string]*account{}, pace: pace{since: now}}
+	if short != c {
+		c.Short = Short{}
+		b.full = NewBook(c, now)
+	}
+	return b
 }
 
 // Restored says that the store's state was replaced by a snapshot at now. The
 // renewals inside it were never applied one by one, so all leases count from
 // now again.
 func (b *Book) Restored(now time.Duration) {
+	if b.full != nil {
+		b.full.Restored(now)
+	}
 	b.floor = max(b.floor, now)
 	b.steady, b.steadyAt, b.pace = 0, now, pace{since: now}
 	for _, a := range b.accounts {
@@ -46,6 +61,14 @@ func (b *Book) Restored(now time.Duration) {
 // proposer had seen the hub renew steadily for so long; 0 for one that is
 // replayed from the log, because it says nothing about the time since.
 func (b *Book) Applied(clusters []string, revision int64, steady, now time.Duration) {
+	b.AppliedShort(clusters, nil, revision, steady, now)
+}
+
+// AppliedShort is Applied for a renewal that gave some of its clusters only the short lease.
+func (b *Book) AppliedShort(clusters, short []string, revision int64, steady, now time.Duration) {
+	if b.full != nil {
+		b.full.Applied(slices.DeleteFunc(slices.Clone(clusters), func(name string) bool { return slices.Contains(short, name) }), revision, steady, now)
+	}
 	b.pace.applied(steady, now, b.late(), b.config.Drift)
 	b.steady, b.steadyAt = b.reckoned(steady, now), now
 	for _, name := range clusters {
@@ -122,7 +145,7 @@ func (b *Book) Counted(cluster string, revision int64) time.Duration {
 // OverAt is the instant from which the lease of cluster is surely over, if
 // nothing renews it before.
 func (b *Book) OverAt(cluster string) time.Duration {
-	return b.Counted(cluster, 0) + b.wait
+	return b.OverBeforeAt(cluster, 0)
 }
 
 // SurelyOver is true when the agents of cluster surely hold no lease at now.
@@ -137,7 +160,11 @@ func (b *Book) SurelyOver(cluster string, now time.Duration) bool {
 // it does not move while the cluster goes on being renewed. A fencingRevision
 // of 0 counts all renewals.
 func (b *Book) OverBeforeAt(cluster string, fencingRevision int64) time.Duration {
-	return b.Counted(cluster, fencingRevision) + b.wait
+	over := b.Counted(cluster, fencingRevision) + b.wait
+	if b.full != nil {
+		return max(over, b.full.OverBeforeAt(cluster, fencingRevision))
+	}
+	return over
 }
 
 // OverBefore is true when OverBeforeAt has come.

@@ -23,6 +23,14 @@ type Config struct {
 	RaftHeartbeat time.Duration
 	RaftElection  time.Duration
 	RaftLease     time.Duration
+	// Short is zero, or the times of the clusters whose agents and guards all support them.
+	Short Short
+}
+
+// Short holds the times of a short lease. The full TTL remains for older programs, and for whatever
+// a hub member does not know, so the profile can be changed one member at a time.
+type Short struct {
+	Tick, TTL, GuardMargin time.Duration
 }
 
 // LAN is the default profile: centers within a few milliseconds.
@@ -50,6 +58,23 @@ func WAN() Config {
 	return c
 }
 
+// Fast is LAN with short leases, for dedicated links and machines that never stall.
+func Fast() Config {
+	c := LAN()
+	c.Short = Short{Tick: 250 * time.Millisecond, TTL: 1500 * time.Millisecond, GuardMargin: 150 * time.Millisecond}
+	c.RaftHeartbeat /= 2
+	c.RaftElection /= 2
+	return c
+}
+
+// Shortest is the configuration with the times of the short lease, if it has one.
+func (c Config) Shortest() Config {
+	if c.Short != (Short{}) {
+		c.Tick, c.TTL, c.GuardMargin, c.Short = c.Short.Tick, c.Short.TTL, c.Short.GuardMargin, Short{}
+	}
+	return c
+}
+
 // Validate refuses times under which a lease would be lost to a single late
 // tick or to one election (docs/safety.md#time).
 func (c Config) Validate() error {
@@ -70,6 +95,10 @@ func (c Config) Validate() error {
 		return fmt.Errorf("guard margin is %v with a tick of %v: must not exceed the tick: pledges are asked for two and a half ticks before a lease ends, and a guard asks for them each tick", c.GuardMargin, c.Tick)
 	case math.IsNaN(c.Drift) || c.Drift <= 0 || c.Drift > 0.2:
 		return fmt.Errorf("clock drift is %v: must be above 0 and at most 0.2, for instance 0.02", c.Drift)
+	case c.Short.TTL > c.TTL:
+		return fmt.Errorf("the short lease is %v: must not exceed the TTL, %v", c.Short.TTL, c.TTL)
+	case c.Short != Short{}:
+		return c.Shortest().Validate()
 	}
 	return nil
 }
@@ -91,6 +120,9 @@ func (c Config) KillAt(deadline time.Duration) time.Duration {
 // least w/(1+ρ), so w must be TTL×(1+ρ)/(1-ρ). That is TTL×(1+2ρ)
 // to first order and never less than it: at ρ = 2 % and a TTL of 5 s the first
 // order alone is 4 ms too short when both clocks are at their worst.
-func (c Config) OverAfter() time.Duration {
-	return time.Duration(math.Ceil(float64(c.TTL)*(1+c.Drift)/(1-c.Drift))) + 1
+func (c Config) OverAfter() time.Duration { return c.Outlast(c.TTL) }
+
+// Outlast is how long one process waits until d has surely passed on another one's clock.
+func (c Config) Outlast(d time.Duration) time.Duration {
+	return time.Duration(math.Ceil(float64(d)*(1+c.Drift)/(1-c.Drift))) + 1
 }

@@ -1,6 +1,7 @@
 package pledge
 
 import (
+	"cmp"
 	"time"
 
 	"tripod.dev/tripod/failover/lease"
@@ -90,7 +91,7 @@ func (b *Book) Ask(dataset string, r Request, now time.Duration) Verdict {
 	case r.For > b.config.TTL:
 		return RefusedLong
 	}
-	p.until = max(p.until, now+b.config.OverAfter())
+	p.until = max(p.until, now+b.config.Outlast(cmp.Or(max(0, r.For), b.config.TTL)))
 	return Pledged
 }
 

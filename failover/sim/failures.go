@@ -23,10 +23,13 @@ const (
 	StandbyNeverReplaced
 	// StandInAlwaysOptional: writes continue on one replica when any stand-in fails.
 	StandInAlwaysOptional
+	// OutstandingProofIgnored: a silent guard counts as stopped as soon as its agent knows the new epoch.
+	OutstandingProofIgnored
 	lastOfFailures
 )
 
-var failureBugNames = [...]string{"FaultIgnored", "ThresholdIgnored", "GoneCountsAsGuarded", "SilentGuardTrusted", "StandbyNeverReplaced", "StandInAlwaysOptional"}
+var failureBugNames = [...]string{"FaultIgnored", "ThresholdIgnored", "GoneCountsAsGuarded", "SilentGuardTrusted", "StandbyNeverReplaced", "StandInAlwaysOptional",
+	"OutstandingProofIgnored"}
 
 // resumeWithin is how soon after a single failure writes must be acknowledged again. It covers the
 // longest default threshold, a lease, and the slowest modelled promotion.
@@ -39,6 +42,8 @@ type siteFault struct {
 	// broken: the database cannot run. detached: the guard and the agent do not reach each other.
 	// frozen: the guard stands still, and its database does not.
 	broken, detached, frozen bool
+	// isolated: a detached guard gets no proof by any way.
+	isolated bool
 }
 
 // scheduleFailure breaks one component. In half of the schedules that is all that happens, and
@@ -87,8 +92,8 @@ func (w *world) failOne(primary, standby *site, alone bool) (survivable, harmles
 	case kind == 1:
 		primary.fail(siteFault{reason: v1alpha1.FaultPodMissing, broken: true, detached: true})
 		return primary.guarded, false
-	case kind == 2: // the node is cut off from the agent alone, and the primary goes on writing
-		primary.fail(siteFault{reason: v1alpha1.FaultUnreachable, detached: true})
+	case kind == 2: // the node is cut off from the agent, and the primary goes on writing
+		primary.fail(siteFault{reason: v1alpha1.FaultUnreachable, detached: true, isolated: w.now%2 == 0})
 		return primary.guarded, false
 	case kind == 3:
 		primary.fail(siteFault{reason: v1alpha1.FaultPodMissing, broken: true, detached: true})

@@ -49,6 +49,7 @@ type leading struct {
 	heard     map[string]map[string]time.Duration
 	gapless   map[string]time.Duration
 	waiting   []beat
+	issuers   *lease.Issuers
 	observed  map[failover.Copy]seen
 	trails    [maxLanes]*trail.Book
 	detection failover.Detection
@@ -66,10 +67,12 @@ type seen struct {
 
 // beat is a heartbeat that waits for its renewal.
 type beat struct {
-	lane    *lane
-	cluster int
-	seq     uint64
-	via     int
+	lane      *lane
+	cluster   int
+	seq       uint64
+	via       int
+	issuer    lease.Issuer
+	statement lease.Statement
 }
 
 func (m *member) now() time.Duration { return m.clock.at(m.w.now) }
@@ -104,7 +107,7 @@ func (m *member) start() {
 	m.boot++
 	m.up, m.paused, m.held = true, false, nil
 	m.believes, m.term, m.leading = false, 0, leading{}
-	m.book, m.started = lease.NewBook(m.w.lease, m.now()), m.w.now
+	m.book, m.started = lease.NewBook(m.w.profile, m.now()), m.w.now
 	// What was applied before is on disk; the renewals in it are not replayed.
 	m.every(m.w.lease.Tick, m.report)
 	m.every(200*time.Millisecond, m.renew)
@@ -137,7 +140,7 @@ func (m *member) catchUp() {
 		case e.deleted != "":
 			delete(m.state.runs, e.deleted)
 		default:
-			m.book.Applied(e.renewed, e.revision, e.steady, m.now())
+			m.book.AppliedShort(e.renewed, e.renewed, e.revision, e.steady, m.now())
 		}
 	}
 }
@@ -145,7 +148,7 @@ func (m *member) catchUp() {
 func (m *member) lead(term uint64) {
 	m.catchUp() // the barrier
 	m.believes, m.term = true, term
-	m.leading = leading{since: m.now(), heard: map[string]map[string]time.Duration{}, gapless: map[string]time.Duration{},
+	m.leading = leading{since: m.now(), issuers: lease.NewIssuers(m.w.profile, m.now()), heard: map[string]map[string]time.Duration{}, gapless: map[string]time.Duration{},
 		observed: map[failover.Copy]seen{}, results: map[string]failover.Result{}, inWork: map[string]bool{}, lastSent: map[string]time.Duration{}}
 }
 
@@ -194,6 +197,7 @@ func (m *member) heartbeat(b beat, o failover.Observed) {
 		l.reported[m.id], l.spoke[m.id] = l.now(), true
 		l.note(failover.Copy{Dataset: b.lane.dataset(), Cluster: name}, o)
 		l.trace(b.lane.id, name, o)
+		l.issuers.Heard(b.issuer, b.statement, l.now())
 		l.waiting = append(l.waiting, b)
 	})
 }
@@ -221,50 +225,8 @@ func (m *member) trace(lane int, name string, o failover.Observed) {
 	}
 }
 
-// renew proposes one renewal of everyone heard and answers when it is applied.
-func (m *member) renew() {
-	if !m.believes || len(m.waiting) == 0 {
-		return
-	}
-	beats := m.waiting
-	m.waiting = nil
-	var names []string
-	have := map[int]bool{}
-	for _, b := range beats {
-		if !have[b.cluster] {
-			have[b.cluster] = true
-			names = append(names, places[b.cluster])
-		}
-	}
-	m.w.propose(m, entry{renewed: names, steady: m.book.Steady(m.now())}, func(_ metav1.Object, err error) {
-		if err != nil {
-			return
-		}
-		stamp := lease.Stamp{Incarnation: 1, Term: m.term, Revision: m.rev}
-		for _, b := range beats {
-			d := m.state.units[b.lane.id].dataset
-			g := grant{seq: b.seq, stamp: stamp, epoch: d.Status.Epoch, primary: holdsPrimary(d, places[b.cluster]), pledgers: m.pledgers(d, places[b.cluster])}
-			if d.Status.Phase == v1alpha1.DatasetSteady || d.Status.Phase == v1alpha1.DatasetClosing {
-				g.syncSet = d.Status.LastingSyncSet()
-			}
-			m.w.send(m.id, b.via, func() { m.w.send(b.via, b.cluster, func() { b.lane.sites[b.cluster].granted(g) }) })
-		}
-	})
-}
-
-// holdsPrimary is the role rule of docs/safety.md#promotion, written down once more.
-func holdsPrimary(d *v1alpha1.Dataset, cluster string) bool {
-	st := d.Status
-	return st.Primary == cluster && (st.Phase == v1alpha1.DatasetSteady || st.Phase == v1alpha1.DatasetClosing || st.Phase == v1alpha1.DatasetPromoting)
-}
-
-func (m *member) fence(cluster string, revision int64) (bool, time.Duration) {
-	over := m.book.OverBefore(cluster, revision, m.now()) || m.w.opt.Bug == LeaseNotWaitedFor && revision != 0
-	return over, m.now() - m.book.Counted(cluster, revision)
-}
-
 func (m *member) snapshot() *failover.Snapshot {
-	s := &failover.Snapshot{Config: m.w.engine, Now: epochZero.Add(m.w.now), Uptime: m.now(), Previous: m.detection, Fence: m.fence,
+	s := &failover.Snapshot{Config: m.w.engine, Now: epochZero.Add(m.w.now), Uptime: m.now(), Previous: m.detection, Fence: m.fence, ProofsOver: m.proofsOver,
 		Brief:     m.brief(),
 		Approvals: m.state.approvals,
 		Observed:  map[failover.Copy]failover.Observed{}, Results: m.results}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
 	"tripod.dev/tripod/failover"
@@ -33,6 +34,7 @@ type site struct {
 	clock     clock
 	holder    *lease.Holder
 	role      grant
+	issued    *lease.Issued[int]
 	// collector and promises are nil where agents do not live on pledges.
 	collector *pledge.Collector
 	promises  *pledge.Book
@@ -84,7 +86,7 @@ func (s *site) start() {
 func (s *site) startAgent() {
 	s.agentBoot++
 	s.agentUp, s.undrilled = true, map[string]bool{}
-	s.holder = lease.NewHolder(1)
+	s.holder, s.issued = lease.NewHolder(1), lease.NewIssued[int](s.w.lease)
 	s.role = grant{}
 	s.startPledging()
 	boot := s.agentBoot
@@ -121,11 +123,23 @@ func (s *site) heartbeat() {
 	if s.w.deaf[s.id] {
 		return
 	}
+	who, statement := s.account()
 	for _, m := range s.w.members {
 		s.w.send(s.id, m.id, func() {
-			m.local(func() { m.heartbeat(beat{s.lane, s.id, seq, m.id}, o) })
+			m.local(func() { m.heartbeat(beat{s.lane, s.id, seq, m.id, who, statement}, o) })
 		})
 	}
+}
+
+// account is what the agent's process states of its proofs. Each lane has an agent of its own.
+func (s *site) account() (lease.Issuer, lease.Statement) {
+	dataset := s.lane.dataset().String()
+	outstanding := s.issued.Outstanding(func(_ int, epoch int64) bool { return epoch == s.role.epoch }, s.now())
+	statement := lease.Statement{Revision: s.role.stamp.Revision}
+	if len(outstanding) > 0 && s.w.opt.Bug != OutstandingProofIgnored {
+		statement.Outstanding = map[string]bool{dataset: true}
+	}
+	return lease.Issuer{Cluster: s.name(), Process: strconv.Itoa(s.agentBoot), Dataset: dataset}, statement
 }
 
 func (s *site) granted(g grant) {
@@ -149,10 +163,13 @@ func (s *site) guardTick() {
 	if !s.works() || s.now() >= s.roleEnds() {
 		return
 	}
-	if s.fault.detached && !s.role.primary {
+	if s.fault.detached && (!s.role.primary || s.fault.isolated) {
 		return // at worst, a detached guard has a way to every proof of its role, and to no other
 	}
 	asked, remaining, proof := s.guardNow(), s.roleEnds()-s.now(), s.role
+	if proof.primary {
+		s.issued.Gave(s.lane.id, proof.epoch, s.now(), remaining)
+	}
 	s.w.send(s.id, s.id, func() {
 		s.proof, s.deadline = proof, asked+remaining
 		s.enforce()

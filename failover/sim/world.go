@@ -50,6 +50,8 @@ type Options struct {
 	Failures bool
 	// Quorum: a standby of a quorum fails, and then the primary.
 	Quorum bool
+	// Fast: every cluster has the short lease of the Fast profile.
+	Fast bool
 	// Quiet: no fault, and one switchover.
 	Quiet bool
 	// Flap: links that flap every 20 s for 10 minutes, and nobody who approves.
@@ -134,8 +136,9 @@ type world struct {
 	events queue
 	n      int
 
-	lease  lease.Config
-	engine failover.Config
+	lease   lease.Config
+	profile lease.Config // of the hub; lease is what it grants
+	engine  failover.Config
 
 	power [centers]bool
 	cut   [centers][centers]bool // from, to
@@ -254,6 +257,10 @@ func newWorld(opt Options) *world {
 		third: rand.New(rand.NewPCG(opt.Seed, 0x686f6d65)), fourth: rand.New(rand.NewPCG(opt.Seed, 0x706c616e)), fifth: rand.New(rand.NewPCG(opt.Seed, 0x696e7374)),
 		sixth: rand.New(rand.NewPCG(opt.Seed, 0x6c61726765)), until: end, healed: healAt, lease: lease.LAN(), leader: -1}
 	w.engine = failover.DefaultConfig(w.lease.Tick, w.lease.TTL)
+	if w.profile = w.lease; opt.Fast {
+		w.profile, w.lease = lease.Fast(), lease.Fast().Shortest()
+		w.engine = w.engine.WithShortLease(w.lease.Tick, w.lease.TTL)
+	}
 	w.engine.Directive = 10 * time.Second
 	w.engine.Pledges = opt.Pledges
 	w.engine.Answer = 4 * time.Second // so that some take longer

@@ -27,9 +27,14 @@ func NewLeases(config lease.Config, clock Clock) *Leases {
 // what it said, 0 if it was replayed. It is called in log order, by the goroutine
 // that applies, and does not block.
 func (l *Leases) Renewed(clusters []string, revision int64, steady time.Duration) {
+	l.RenewedShort(clusters, nil, revision, steady)
+}
+
+// RenewedShort is Renewed for a renewal that gave some of its clusters only the short lease.
+func (l *Leases) RenewedShort(clusters, short []string, revision int64, steady time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.book.Applied(clusters, revision, steady, l.clock())
+	l.book.AppliedShort(clusters, short, revision, steady, l.clock())
 }
 
 // Restored notes that a snapshot replaced the store's state: all leases count

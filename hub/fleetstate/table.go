@@ -35,6 +35,9 @@ type gone struct {
 	version uint64
 }
 
+// SameRoles is true unless any role has changed between the two tables.
+func (t RoleTable) SameRoles(other RoleTable) bool { return t.version == other.version }
+
 // Roles are those of a cluster.
 func (t RoleTable) Roles(cluster string) []*agentv1.RoleGrant {
 	if s := t.clusters[cluster]; s != nil {

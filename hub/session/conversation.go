@@ -172,8 +172,8 @@ func (c *conversation) pass(ctx context.Context, heartbeat *agentv1.Heartbeat) {
 }
 
 // passOn brings a heartbeat to the leader and the grant back. While the leader does
-// not answer it tries again: until the deadline that the agent counts by, the same
-// question is still worth an answer, unless a newer one waits.
+// not answer it tries again, until a newer heartbeat waits or is due. An older one is from an
+// agent that has died, perhaps with the leader, and renewing its lease would delay the failover.
 func (s *Server) passOn(ctx context.Context, session *agentSession, heartbeat *agentv1.Heartbeat) {
 	asked := time.Now()
 	for {
@@ -187,11 +187,8 @@ func (s *Server) passOn(ctx context.Context, session *agentSession, heartbeat *a
 			}
 			return
 		}
-		if ctx.Err() != nil || len(session.beats) > 0 || time.Since(asked) > s.config.Lease.TTL {
+		if len(session.beats) > 0 || !s.uplink.pause(ctx) || time.Since(asked) > s.config.Lease.Shortest().Tick {
 			s.metrics.unanswered.WithLabelValues(session.cluster).Inc()
-			return
-		}
-		if !s.uplink.pause(ctx) {
 			return
 		}
 	}

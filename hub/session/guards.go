@@ -46,7 +46,7 @@ func (g guardService) Attach(stream agentv1.Guards_AttachServer) error {
 // proveTo answers the newest question of the guard, one at a time, until the
 // stream ends or the guard has been silent for a TTL.
 func (s *Server) proveTo(id Identity, stream agentv1.Guards_AttachServer) error {
-	asks := make(chan uint64, 1)
+	asks := make(chan *agentv1.ProofRequest, 1)
 	received := make(chan error, 1)
 	s.talkers.Go(func() { received <- receiveAsks(stream, asks) })
 	group, ctx := errgroup.WithContext(stream.Context())
@@ -67,9 +67,9 @@ func (s *Server) proveTo(id Identity, stream agentv1.Guards_AttachServer) error 
 				return ctx.Err()
 			case <-silence.C:
 				return status.Error(codes.DeadlineExceeded, "the guard asks for nothing")
-			case seq := <-asks:
+			case ask := <-asks:
 				silence.Reset(s.config.Lease.TTL)
-				if err := s.prove(ctx, id, seq, stream.Send); err != nil {
+				if err := s.prove(ctx, id, ask, stream.Send); err != nil {
 					return err
 				}
 			}
@@ -78,7 +78,7 @@ func (s *Server) proveTo(id Identity, stream agentv1.Guards_AttachServer) error 
 	return group.Wait()
 }
 
-func receiveAsks(stream agentv1.Guards_AttachServer, asks chan uint64) error {
+func receiveAsks(stream agentv1.Guards_AttachServer, asks chan *agentv1.ProofRequest) error {
 	for {
 		message, err := stream.Recv()
 		if err != nil {
@@ -92,14 +92,14 @@ func receiveAsks(stream agentv1.Guards_AttachServer, asks chan uint64) error {
 		case <-asks:
 		default:
 		}
-		asks <- ask.GetSeq()
+		asks <- ask
 	}
 }
 
 // prove asks the leader and answers. A question that the leader does not answer
 // is left open: the guard asks again, and counts from its own asking.
-func (s *Server) prove(ctx context.Context, id Identity, seq uint64, send func(*agentv1.GuardOrder) error) error {
-	guard := id.Guard
+func (s *Server) prove(ctx context.Context, id Identity, ask *agentv1.ProofRequest, send func(*agentv1.GuardOrder) error) error {
+	guard, seq := id.Guard, ask.GetSeq()
 	if err := s.admitted(id, guard.Cluster); err != nil {
 		return err
 	}
@@ -107,13 +107,13 @@ func (s *Server) prove(ctx context.Context, id Identity, seq uint64, send func(*
 		return nil // as from a hub without a leader
 	}
 	grant, err := s.uplink.hear(ctx, guard.Cluster, &agentv1.Heartbeat{
-		Seq: seq, Replica: guardReplica + guard.Namespace + "/" + guard.Dataset, Guard: true, Observable: true,
+		Seq: seq, Replica: guardReplica + guard.Namespace + "/" + guard.Dataset, Guard: true, Observable: true, ShortLease: ask.GetFollowsPace(),
 	}, 0)
 	if err != nil || grant.GetSeq() == 0 {
 		return ctx.Err()
 	}
 	proof := &agentv1.Proof{
-		Seq: seq, RemainingMillis: grant.GetTtlMillis(), Incarnation: grant.GetIncarnation(), Revision: grant.GetRevision(),
+		Seq: seq, RemainingMillis: grant.GetTtlMillis(), Incarnation: grant.GetIncarnation(), Revision: grant.GetRevision(), Pace: grant.GetPace(),
 	}
 	for _, role := range grant.GetRoles() {
 		if role.GetDataset().GetNamespace() == guard.Namespace && role.GetDataset().GetName() == guard.Dataset {

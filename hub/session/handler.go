@@ -73,7 +73,7 @@ func (s *Server) welcome(session *agentSession, hello *agentv1.Hello) *agentv1.H
 	}
 	return &agentv1.HubMessage{Kind: &agentv1.HubMessage_Welcome{Welcome: &agentv1.Welcome{
 		Member: s.config.Name, Center: s.config.Center, Incarnation: incarnation,
-		TickMillis: s.config.Lease.Tick.Milliseconds(), TtlMillis: s.config.Lease.TTL.Milliseconds(), Differences: true, Bulk: session.bulk,
+		TickMillis: s.config.Lease.Shortest().Tick.Milliseconds(), TtlMillis: s.config.Lease.TTL.Milliseconds(), Differences: true, Bulk: session.bulk,
 	}}}
 }
 

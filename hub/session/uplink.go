@@ -130,7 +130,7 @@ func (u *uplink) pause(ctx context.Context) bool {
 // run tells the leader each tick that this vantage is alive, so that a member
 // that hears nothing is told from one that is not there.
 func (u *uplink) run(ctx context.Context) error {
-	ticker := time.NewTicker(u.config.Lease.Tick)
+	ticker := time.NewTicker(u.config.Lease.Shortest().Tick)
 	defer ticker.Stop()
 	for {
 		// A leader that does not answer is the store's to notice.

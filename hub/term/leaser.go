@@ -69,11 +69,13 @@ type Leaser struct {
 	leading bool
 	next    *round
 	tick    uint64
+	issuers *lease.Issuers // of this term
 }
 
 // round is one renewal: who it renews and, when done is closed, what came of it.
 type round struct {
-	clusters map[string]struct{}
+	// clusters is true for those that get the full lease, because at least one heartbeat needs it.
+	clusters map[string]bool
 	done     chan struct{}
 
 	err   error
@@ -81,14 +83,14 @@ type round struct {
 	roles fleetstate.RoleTable
 }
 
-func newRound() *round { return &round{clusters: map[string]struct{}{}, done: make(chan struct{})} }
+func newRound() *round { return &round{clusters: map[string]bool{}, done: make(chan struct{})} }
 
 var errNotLeading = status.Error(codes.Unavailable, "this member does not lead the hub: ask the leader")
 
 // NewLeaser leads nothing until Run.
 func NewLeaser(config LeaserConfig) *Leaser {
 	if config.Batch == 0 {
-		config.Batch = config.Lease.Tick / 4
+		config.Batch = config.Lease.Shortest().Tick / 4
 	}
 	if config.Logger == nil {
 		config.Logger = slog.Default()
@@ -144,7 +146,8 @@ func (l *Leaser) join(request *hubv1.RelayRequest, admitted []bool) (*round, err
 			continue
 		}
 		joined = l.next
-		joined.clusters[h.GetCluster()] = struct{}{}
+		joined.clusters[h.GetCluster()] = joined.clusters[h.GetCluster()] || !l.short(h)
+		l.noteIssuerLocked(h)
 		reason := ""
 		if !h.GetHeartbeat().GetObservable() {
 			reason = h.GetHeartbeat().GetUnobservableReason()
@@ -169,8 +172,17 @@ func (l *Leaser) grant(r *round, h *hubv1.RelayedHeartbeat) *agentv1.Grant {
 		Seq: h.GetHeartbeat().GetSeq(), TtlMillis: l.config.Lease.TTL.Milliseconds(),
 		Incarnation: l.config.Incarnation(), Term: r.term, Revision: r.roles.Revision,
 	}
+	if short := l.config.Lease.Short; l.short(h) {
+		g.TtlMillis = short.TTL.Milliseconds()
+		g.Pace = &agentv1.Pace{TickMillis: short.Tick.Milliseconds(), MarginMillis: short.GuardMargin.Milliseconds()}
+	}
 	r.roles.Grant(g, h.GetCluster(), h.GetHeartbeat().GetRoles())
 	return g
+}
+
+// short is true for a heartbeat that is answered with the short lease.
+func (l *Leaser) short(h *hubv1.RelayedHeartbeat) bool {
+	return l.config.Lease.Short.TTL > 0 && h.GetHeartbeat().GetShortLease()
 }
 
 // Run answers until ctx ends, which is when the term does. When nobody is heard it
@@ -179,10 +191,8 @@ func (l *Leaser) grant(r *round, h *hubv1.RelayedHeartbeat) *agentv1.Grant {
 func (l *Leaser) Run(ctx context.Context, term uint64) error {
 	l.begin()
 	defer l.end()
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	<-timer.C
-	idle := time.NewTicker(l.config.Lease.Tick)
+	tick := l.config.Lease.Shortest().Tick
+	idle := time.NewTicker(tick)
 	defer idle.Stop()
 	for {
 		select {
@@ -190,21 +200,36 @@ func (l *Leaser) Run(ctx context.Context, term uint64) error {
 			return ctx.Err()
 		case <-idle.C:
 		case <-l.wake:
-			idle.Reset(l.config.Lease.Tick)
+			idle.Reset(tick)
 		}
 		r := l.take()
 		started := l.config.Clock()
-		if err := l.renew(ctx, r); err != nil && ctx.Err() == nil {
+		if err := l.renew(ctx, r, term); err != nil && ctx.Err() == nil {
 			l.config.Logger.Warn("leases were not renewed", "term", term, "error", err)
 		}
 		if len(r.clusters) == 0 {
 			continue // whoever is heard next need not wait
 		}
-		timer.Reset(max(0, l.config.Batch-(l.config.Clock()-started)))
+		l.gather(ctx, started+l.config.Batch, r.roles)
+	}
+}
+
+// gather lets heartbeats collect for the next renewal until a deadline. It ends early when one waits
+// and the roles have changed since the last grant, because a promotion or a fence waits for that.
+func (l *Leaser) gather(ctx context.Context, deadline time.Duration, granted fleetstate.RoleTable) {
+	over := time.After(deadline - l.config.Clock())
+	for {
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
-		case <-timer.C:
+			return
+		case <-over:
+			return
+		case <-time.After(l.config.Batch / 10):
+		}
+		if len(l.wake) > 0 {
+			if roles, err := l.config.Roster.Roles(ctx); err == nil && !roles.SameRoles(granted) {
+				return
+			}
 		}
 	}
 }
@@ -213,7 +238,7 @@ func (l *Leaser) begin() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.config.Vantages.reset()
-	l.leading = true
+	l.leading, l.issuers = true, lease.NewIssuers(l.config.Lease, l.config.Clock())
 }
 
 // end answers everyone who still waits: another member leads now, or none.
@@ -236,7 +261,7 @@ func (l *Leaser) take() *round {
 }
 
 // renew commits one round and reads, after it is applied, what the roles are.
-func (l *Leaser) renew(ctx context.Context, r *round) (err error) {
+func (l *Leaser) renew(ctx context.Context, r *round, term uint64) (err error) {
 	defer func() {
 		if err != nil {
 			r.err = status.Error(codes.Unavailable, err.Error())
@@ -247,8 +272,11 @@ func (l *Leaser) renew(ctx context.Context, r *round) (err error) {
 	defer cancel()
 	renewal := &raftlogv1.LeaseRenewal{Tick: l.tick, Incarnation: l.config.Incarnation(),
 		SteadyMillis: uint64(l.config.Steady().Milliseconds())}
-	for name := range r.clusters {
+	for name, full := range r.clusters {
 		renewal.Clusters = append(renewal.Clusters, name)
+		if !full {
+			renewal.ShortClusters = append(renewal.ShortClusters, name)
+		}
 	}
 	applied, err := l.config.Proposer.ProposeRenewal(ctx, renewal)
 	if err != nil {
@@ -262,5 +290,10 @@ func (l *Leaser) renew(ctx context.Context, r *round) (err error) {
 		return errors.New("the roles were read at an older revision than the renewal's: this is a defect of the store")
 	}
 	r.term, r.roles = applied.Term, roles
+	if applied.Term == term {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.issuers.Renewed(applied.Revision)
+	}
 	return nil
 }

@@ -30,6 +30,7 @@ type store struct {
 	fleetstatetest.Reader
 	mu        sync.Mutex
 	proposals [][]string
+	short     []string // of the last proposal
 	fail      error
 	delay     time.Duration
 	leases    *fleetstate.Leases
@@ -44,7 +45,7 @@ func (s *store) ProposeRenewal(ctx context.Context, r *raftlogv1.LeaseRenewal) (
 	if s.fail != nil {
 		return Applied{}, s.fail
 	}
-	s.proposals = append(s.proposals, r.GetClusters())
+	s.proposals, s.short = append(s.proposals, r.GetClusters()), r.GetShortClusters()
 	if s.leases != nil {
 		s.leases.Renewed(r.GetClusters(), s.Revision(), time.Duration(r.GetSteadyMillis())*time.Millisecond)
 	}

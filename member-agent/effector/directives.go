@@ -91,6 +91,9 @@ func (e *Effector) carry(ctx context.Context, d *agentv1.Directive) (*driver.Obs
 	if err := s.admit(d.GetIncarnation(), d.GetEpoch(), revision); err != nil {
 		return nil, "", err
 	}
+	if e.grants.epoch(s.key) < d.GetEpoch() {
+		e.cfg.Hurry() // the run's next step needs the grant of this epoch
+	}
 	c := e.call(role, d.GetIncarnation())
 	c.Revision = revision
 	if d.GetVerb() == agentv1.Verb_VERB_FENCE {
@@ -109,7 +112,7 @@ func (e *Effector) carry(ctx context.Context, d *agentv1.Directive) (*driver.Obs
 	case agentv1.Verb_VERB_WITHHOLD:
 		err := e.cfg.Pledges.Yield(ctx, d.GetIncarnation(), d.GetDataset(), d.GetEpoch())
 		return nil, "gives no more pledges for an older epoch, and none runs", err
-	case agentv1.Verb_VERB_CLOSE:
+	case agentv1.Verb_VERB_CLOSE, agentv1.Verb_VERB_FETCH:
 		s.preempt()
 	case agentv1.Verb_VERB_DRILL_START:
 		return e.startDrill(ctx, d, role)

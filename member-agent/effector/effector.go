@@ -85,6 +85,7 @@ func (e *Effector) Run(ctx context.Context) error {
 		return nil
 	})
 	group.Go(func() error { e.rounds(ctx); return nil })
+	group.Go(func() error { e.watchSymptoms(ctx); return nil })
 	if secrets, can := e.cfg.Secrets.(GuardSecrets); can {
 		group.Go(func() error { (&sweeper{Effector: e, secrets: secrets}).run(ctx); return nil })
 	}
@@ -187,6 +188,10 @@ func (e *Effector) rounds(ctx context.Context) {
 		changed, active, all := e.grants.changes(), e.cfg.Active(), whole || !alive
 		for _, role := range e.grants.roles() {
 			k := keyOf(role.GetDataset())
+			// A passive replica examines the primaries too, because the active one may die with their node.
+			if s := e.site(k); whole && (active || role.GetRole() == agentv1.Role_ROLE_PRIMARY) {
+				once(&s.examining, &work, func() { examiner{e}.examine(ctx, s, role) })
+			}
 			if old := seen[k]; !active || !all && (old == role || proto.Equal(old, role)) {
 				continue
 			}
@@ -194,9 +199,6 @@ func (e *Effector) rounds(ctx context.Context) {
 			s := e.site(k)
 			if !all || !many.add(role) {
 				once(&s.observing, &work, func() { e.observe(ctx, s, role) })
-			}
-			if whole {
-				once(&s.examining, &work, func() { examiner{e}.examine(ctx, s, role) })
 			}
 			once(&s.reconciling, &work, func() { reconciler{e}.reconcile(ctx, s, role) })
 			if d, can := e.drivers[role.GetDriver()].(driver.Maintainer); can {

@@ -27,7 +27,7 @@ func (e *Effector) proof(k key, ask *agentv1.ProofRequest, now time.Time) *agent
 	if kept <= p.GetRemainingMillis() {
 		return p
 	}
-	return &agentv1.Proof{RemainingMillis: kept, Incarnation: grant.GetIncarnation(), Revision: grant.GetRevision(), Role: role}
+	return &agentv1.Proof{RemainingMillis: kept, Incarnation: grant.GetIncarnation(), Revision: grant.GetRevision(), Role: role, Pace: grant.GetPace()}
 }
 
 // primary returns the role that the newest grant names, if it is the primary's, also

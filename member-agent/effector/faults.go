@@ -6,6 +6,8 @@ import (
 	"net"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"tripod.dev/tripod/failover/driver"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -86,30 +88,47 @@ func (h *faultHistory) record(reason v1alpha1.FaultReason, epoch int64, onset, n
 type examiner struct{ *Effector }
 
 func (e examiner) examine(ctx context.Context, s *site, role *agentv1.RoleGrant) {
+	e.examineSince(ctx, s, role, time.Now())
+}
+
+// examineSince dates a new fault to when the guard's symptoms began, but by two ticks at most.
+func (e examiner) examineSince(ctx context.Context, s *site, role *agentv1.RoleGrant, began time.Time) {
 	if d := e.drivers[role.GetDriver()]; d == nil || d.Identity().Unfenced || d.Identity().Empty {
 		return
 	}
-	onset, overdue := time.Now(), e.cfg.Tick+e.cfg.Tick/2
+	now, overdue := time.Now(), e.overdue()
 	status, age, address := host{e.links, s.key}.lastReport()
 	observation, observedAt := s.lastObserved()
 	found := symptoms{
 		status: status, silent: status != nil && age > overdue, previous: s.faults.reason,
 		established: role.GetRole() == agentv1.Role_ROLE_PRIMARY && len(role.GetSyncSet()) > 0,
-		queriesFail: observation.GetState() == string(driver.StateUnknown) || onset.Sub(observedAt) > overdue,
+		queriesFail: e.cfg.Active() && (observation.GetState() == string(driver.StateUnknown) || now.Sub(observedAt) > overdue),
 	}
 	switch {
 	case status == nil:
 		address = role.GetAddress()
 	case found.silent:
-		onset = onset.Add(-min(age, 2*e.cfg.Tick))
+		began = now.Add(-age)
 	}
+	onset := now.Add(-min(now.Sub(began), 2*e.cfg.Tick))
 	reason, message := diagnose(found, func() bool { return answersConnection(ctx, address, e.cfg.Tick*3/4) })
 	lasted := s.faults.record(reason, role.GetEpoch(), onset, time.Now(), 3*e.cfg.Tick)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.fault = nil; reason != "" {
+	if s.fault, s.faultExamined, s.faultLasted = nil, time.Now(), lasted; reason != "" {
 		s.fault = &agentv1.CopyFault{Reason: string(reason), Message: fmt.Sprintf("%.512s", message), Millis: lasted.Milliseconds(), Epoch: role.GetEpoch()}
+	}
+}
+
+// ageFault brings the duration of a fault up to now, while the guard's symptoms last. An examination
+// takes most of a tick if the database does not answer, and one that is older than that is not used.
+func (s *site) ageFault(now time.Time, tick time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if since := now.Sub(s.faultExamined); s.fault != nil && since > 0 && since < tick {
+		s.fault = proto.CloneOf(s.fault)
+		s.fault.Millis = (s.faultLasted + since).Milliseconds()
 	}
 }
 

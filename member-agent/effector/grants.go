@@ -22,6 +22,7 @@ type grants struct {
 	recalled  bool // latest is of an earlier life of the agent
 	promotion map[key]promotion
 	changed   chan struct{}
+	issued    issued
 }
 
 // promotion is a committed PROMOTE that came before the next grant.
@@ -31,7 +32,7 @@ type promotion struct {
 }
 
 func newGrants() *grants {
-	return &grants{promotion: map[key]promotion{}, changed: make(chan struct{})}
+	return &grants{promotion: map[key]promotion{}, changed: make(chan struct{}), issued: newIssued()}
 }
 
 // take keeps g unless it is older than what is held; it reports whether it did.
@@ -84,6 +85,13 @@ func (s *grants) roles() []*agentv1.RoleGrant {
 	return s.latest.GetRoles()
 }
 
+// epoch is a dataset's in the latest grant, or 0.
+func (s *grants) epoch(k key) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.byKey[k].GetEpoch()
+}
+
 // promote remembers a committed PROMOTE, to stand in for the next grant.
 func (s *grants) promote(k key, role *agentv1.RoleGrant, now time.Time) {
 	s.mu.Lock()
@@ -107,7 +115,7 @@ func (s *grants) proof(k key, now time.Time) *agentv1.Proof {
 	if s.latest == nil || remaining <= 0 {
 		return nil
 	}
-	p := &agentv1.Proof{RemainingMillis: remaining.Milliseconds(), Incarnation: s.latest.GetIncarnation(), Revision: s.latest.GetRevision()}
+	p := &agentv1.Proof{RemainingMillis: remaining.Milliseconds(), Incarnation: s.latest.GetIncarnation(), Revision: s.latest.GetRevision(), Pace: s.latest.GetPace()}
 	role := s.byKey[k]
 	p.Role = role
 	if next, ok := s.promotion[k]; ok && now.Before(next.until) && next.role.GetEpoch() == role.GetEpoch() && role.GetRole() == agentv1.Role_ROLE_REPLICA {

@@ -1,9 +1,11 @@
 package effector
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"strconv"
 	"sync"
@@ -38,9 +40,14 @@ type links struct {
 
 	mu   sync.Mutex
 	open map[key]*link
+	// timedOut are the sessions that ended after their guard had fallen silent, until it is back. A
+	// pod that is deleted closes its session instead.
+	timedOut map[key]*link
 }
 
-func newLinks(e *Effector) *links { return &links{effector: e, open: map[key]*link{}} }
+func newLinks(e *Effector) *links {
+	return &links{effector: e, open: map[key]*link{}, timedOut: map[key]*link{}}
+}
 
 // link is one guard's session.
 type link struct {
@@ -52,6 +59,7 @@ type link struct {
 	heard   time.Time
 	address string
 	ask     *agentv1.ProofRequest // the last one
+	askedAt time.Time             // when it arrived
 	results map[string]chan *agentv1.GuardResult
 }
 
@@ -140,7 +148,7 @@ func (l *links) receive(k key, n *link, stream agentv1.Guards_AttachServer) erro
 		}
 		switch m := m.GetKind().(type) {
 		case *agentv1.GuardMessage_Ask:
-			n.set(func() { n.ask = m.Ask })
+			n.set(func() { n.ask, n.askedAt = m.Ask, time.Now() })
 			l.prove(k, n)
 		case *agentv1.GuardMessage_Status:
 			l.hear(k, n, m.Status)
@@ -153,9 +161,11 @@ func (l *links) receive(k key, n *link, stream agentv1.Guards_AttachServer) erro
 
 // prove answers the guard's last request with what is granted now.
 func (l *links) prove(k key, n *link) {
-	ask := n.asked()
+	n.mu.Lock()
+	ask, received := n.ask, n.askedAt
+	n.mu.Unlock()
 	p := l.effector.proof(k, ask, time.Now())
-	if p == nil || ask.GetSeq() == 0 {
+	if p == nil || ask.GetSeq() == 0 || !l.effector.grants.issue(recipient{k, n}, p, received) {
 		return
 	}
 	p.Seq = ask.GetSeq()
@@ -164,21 +174,33 @@ func (l *links) prove(k key, n *link) {
 
 // push answers every guard again after a change of the grant.
 func (l *links) push() {
-	l.mu.Lock()
-	open := make(map[key]*link, len(l.open))
-	for k, n := range l.open {
-		open[k] = n
-	}
-	l.mu.Unlock()
-	for k, n := range open {
+	for k, n := range l.all() {
 		l.prove(k, n)
 	}
+}
+
+// all returns the sessions that are open now.
+func (l *links) all() map[key]*link {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return maps.Clone(l.open)
+}
+
+// reporting returns the open sessions, and those that have timed out within a minute.
+func (l *links) reporting() map[key]*link {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.timedOut, func(_ key, n *link) bool { _, age := n.report(); return age > time.Minute })
+	all := maps.Clone(l.open)
+	maps.Copy(all, l.timedOut)
+	return all
 }
 
 func (l *links) add(k key, n *link) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open[k] = n
+	delete(l.timedOut, k)
 }
 
 func (l *links) remove(k key, n *link) {
@@ -186,6 +208,9 @@ func (l *links) remove(k key, n *link) {
 	defer l.mu.Unlock()
 	if l.open[k] == n {
 		delete(l.open, k)
+		if _, age := n.report(); age > l.effector.overdue() {
+			l.timedOut[k] = n
+		}
 	}
 }
 
@@ -198,6 +223,7 @@ func (n *link) set(change func()) {
 func (l *links) hear(k key, n *link, s *agentv1.GuardStatus) {
 	if s != nil {
 		n.set(func() { n.status, n.heard = s, time.Now() })
+		l.effector.grants.void(recipient{k, n}, s)
 		l.effector.cfg.Pledges.Saw(&agentv1.DatasetKey{Namespace: k.namespace, Name: k.name}, s.GetEpoch())
 	}
 }
@@ -206,6 +232,13 @@ func (n *link) asked() *agentv1.ProofRequest {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.ask
+}
+
+// report returns the guard's last status and its age.
+func (n *link) report() (*agentv1.GuardStatus, time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.status, time.Since(n.heard)
 }
 
 // asked is the last question of a dataset's guard, nil if it is not attached.
@@ -264,15 +297,16 @@ func (h host) Status() (*agentv1.GuardStatus, string, bool) {
 }
 
 // lastReport returns the guard's last status, its age and the database's address. The status is
-// nil while no guard is connected.
+// nil while no guard is connected, unless its session has timed out.
 func (h host) lastReport() (status *agentv1.GuardStatus, age time.Duration, address string) {
-	n := h.link()
+	h.links.mu.Lock()
+	n := cmp.Or(h.links.open[h.key], h.links.timedOut[h.key])
+	h.links.mu.Unlock()
 	if n == nil {
 		return nil, 0, ""
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.status, time.Since(n.heard), n.address
+	status, age = n.report()
+	return status, age, n.address
 }
 
 // Do sends the newest proof and then the command, in this order, and waits.

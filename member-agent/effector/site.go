@@ -31,22 +31,24 @@ type site struct {
 	faults faultHistory // belongs to examine
 	pod    atomic.Pointer[podState]
 
-	mu          sync.Mutex
-	latest      *agentv1.DatasetObservation // not changed while it says the same
-	at          time.Time
-	worded      time.Time                   // when latest got its Waits
-	told        *agentv1.DatasetObservation // latest with its pledgers and its fault
-	fault       *agentv1.CopyFault
-	epoch       int64 // highest seen
-	incarnation uint64
-	revision    int64              // highest carried out at epoch
-	interrupt   context.CancelFunc // ends the work of whoever has the turn
-	retry       time.Time          // reconcile rests until then
-	pause       time.Duration
-	followed    int64     // the epoch at which it was last seen to have the primary's history
-	certified   time.Time // the guard's certificate was good then
-	behind      string    // why the guard does not follow the hub's CAs yet
-	elsewhere   string    // where nobody accepted while the copy was said to run; see probe.go
+	mu            sync.Mutex
+	latest        *agentv1.DatasetObservation // not changed while it says the same
+	at            time.Time
+	worded        time.Time                   // when latest got its Waits
+	told          *agentv1.DatasetObservation // latest with its pledgers and its fault
+	fault         *agentv1.CopyFault
+	faultExamined time.Time
+	faultLasted   time.Duration // at faultExamined
+	epoch         int64         // highest seen
+	incarnation   uint64
+	revision      int64              // highest carried out at epoch
+	interrupt     context.CancelFunc // ends the work of whoever has the turn
+	retry         time.Time          // reconcile rests until then
+	pause         time.Duration
+	followed      int64     // the epoch at which it was last seen to have the primary's history
+	certified     time.Time // the guard's certificate was good then
+	behind        string    // why the guard does not follow the hub's CAs yet
+	elsewhere     string    // where nobody accepted while the copy was said to run; see probe.go
 }
 
 func (e *Effector) site(k key) *site {

@@ -82,6 +82,13 @@ func (a *asker) granted(g *agentv1.Grant, remaining time.Duration) {
 	a.roles = held
 }
 
+// tick is that of the newest grant's lease.
+func (a *asker) tick() time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.times.Tick
+}
+
 // kept is for how much longer pledges keep a role whose copy surely waits for
 // waits; 0 if they do not. They are good for a proof that answers a question which
 // told these waits, and for no other.

@@ -101,8 +101,6 @@ func (p *Pledges) Pledgers(dataset *agentv1.DatasetKey) (needed, missing []strin
 func (p *Pledges) rounds(ctx context.Context) error {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	tick := time.NewTicker(p.config.Lease.Tick / 2)
-	defer tick.Stop()
 	said := map[string]string{}
 	for round := 0; ; round++ {
 		p.probe(ctx, &asking)
@@ -114,7 +112,7 @@ func (p *Pledges) rounds(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-tick.C:
+		case <-time.After(min(p.config.Lease.Tick, p.asker.tick()) / 2):
 		}
 	}
 }

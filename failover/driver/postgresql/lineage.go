@@ -52,6 +52,9 @@ func (d *Driver) sharedOrigins(ctx context.Context, g *guarded) (map[int64]strin
 	if err != nil {
 		return nil, fmt.Errorf("dataset %s: ask primary %s whose timelines it has: %w", g.Call.Dataset.Key(), g.Call.Primary, err)
 	}
+	if err := primary.check(g.Call); err != nil {
+		return nil, err // the replica has attached before the promotion
+	}
 	theirs := primary.origins()
 	present := slices.Max(append(slices.Collect(maps.Keys(theirs)), 0))
 	var shared, other bool

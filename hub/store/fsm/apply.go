@@ -214,7 +214,7 @@ func (s *Machine) renew(r *raftlogv1.LeaseRenewal, result *Result) {
 	}
 	applied := settings.RenewalApplied{
 		Index: result.Index, Term: result.Term,
-		Revision: s.KV.Rev(), Clusters: r.GetClusters(), Tick: r.GetTick(),
+		Revision: s.KV.Rev(), Clusters: r.GetClusters(), Short: r.GetShortClusters(), Tick: r.GetTick(),
 	}
 	if result.Index > s.Replayed {
 		applied.Steady = time.Duration(r.GetSteadyMillis()) * time.Millisecond

@@ -60,6 +60,12 @@ func LAN() Timing {
 // WAN is LAN with every time-out four times as long.
 func WAN() Timing { return LAN().Scale(4) }
 
+// Fast is LAN with elections that take half as long.
+func Fast() Timing {
+	t := LAN()
+	return Timing{Heartbeat: t.Heartbeat / 2, Election: t.Election / 2, LeaderLease: t.LeaderLease / 2, Commit: t.Commit}
+}
+
 // Scale multiplies every time-out by factor.
 func (t Timing) Scale(factor int) Timing {
 	f := time.Duration(factor)
@@ -286,7 +292,9 @@ type RenewalApplied struct {
 	// Revision of the key-value state when the renewal was applied.
 	Revision int64
 	Clusters []string
-	Tick     uint64
+	// Short are those of Clusters that were granted only the short lease.
+	Short []string
+	Tick  uint64
 	// Steady is LeaseRenewal.steady_millis; 0 for an entry that was in this
 	// member's log when it started, which may be of any age.
 	Steady time.Duration

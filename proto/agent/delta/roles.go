@@ -53,7 +53,7 @@ func (r *Roles) of(g *agentv1.Grant) bool {
 
 func whole(g *agentv1.Grant, roles []*agentv1.RoleGrant) *agentv1.Grant {
 	return &agentv1.Grant{Seq: g.GetSeq(), TtlMillis: g.GetTtlMillis(), Incarnation: g.GetIncarnation(), Term: g.GetTerm(),
-		Revision: g.GetRevision(), Version: g.GetVersion(), Total: uint32(len(roles)), Roles: roles}
+		Revision: g.GetRevision(), Version: g.GetVersion(), Total: uint32(len(roles)), Roles: roles, Pace: g.GetPace()}
 }
 
 type roleKey struct{ namespace, name string }

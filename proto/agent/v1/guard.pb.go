@@ -414,7 +414,9 @@ type ProofRequest struct {
 	// running is true while the copy runs as the primary. A grant that is recalled
 	// from an earlier life of the agent is worth pledges only then: it keeps what
 	// runs, and starts nothing.
-	Running       bool `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
+	Running bool `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`
+	// follows_pace is true when the guard understands Proof.pace.
+	FollowsPace   bool `protobuf:"varint,5,opt,name=follows_pace,json=followsPace,proto3" json:"follows_pace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -477,6 +479,13 @@ func (x *ProofRequest) GetRunning() bool {
 	return false
 }
 
+func (x *ProofRequest) GetFollowsPace() bool {
+	if x != nil {
+		return x.FollowsPace
+	}
+	return false
+}
+
 // Proof answers the request of the same seq, and may answer it again when the
 // grant changes. The guard's deadline is its time of asking seq plus remaining,
 // so a second answer to one request can never be worth more than the first.
@@ -489,6 +498,7 @@ type Proof struct {
 	Revision        int64  `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
 	// role is absent when the grant does not name the dataset.
 	Role          *RoleGrant `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`
+	Pace          *Pace      `protobuf:"bytes,6,opt,name=pace,proto3" json:"pace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -554,6 +564,13 @@ func (x *Proof) GetRevision() int64 {
 func (x *Proof) GetRole() *RoleGrant {
 	if x != nil {
 		return x.Role
+	}
+	return nil
+}
+
+func (x *Proof) GetPace() *Pace {
+	if x != nil {
+		return x.Pace
 	}
 	return nil
 }
@@ -2633,19 +2650,21 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\aaddress\x18\x03 \x01(\tR\aaddress\x124\n" +
 	"\x06status\x18\x04 \x01(\v2\x1c.tripod.agent.v1.GuardStatusR\x06status\"(\n" +
 	"\fGuardWelcome\x12\x18\n" +
-	"\areplica\x18\x01 \x01(\tR\areplica\"v\n" +
+	"\areplica\x18\x01 \x01(\tR\areplica\"\x99\x01\n" +
 	"\fProofRequest\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1d\n" +
 	"\n" +
 	"held_epoch\x18\x02 \x01(\x03R\theldEpoch\x12\x1b\n" +
 	"\twaits_for\x18\x03 \x03(\tR\bwaitsFor\x12\x18\n" +
-	"\arunning\x18\x04 \x01(\bR\arunning\"\xb2\x01\n" +
+	"\arunning\x18\x04 \x01(\bR\arunning\x12!\n" +
+	"\ffollows_pace\x18\x05 \x01(\bR\vfollowsPace\"\xdd\x01\n" +
 	"\x05Proof\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12)\n" +
 	"\x10remaining_millis\x18\x02 \x01(\x03R\x0fremainingMillis\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
-	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\"\xac\t\n" +
+	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12)\n" +
+	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xac\t\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -2895,10 +2914,11 @@ var file_agent_v1_guard_proto_goTypes = []any{
 	nil,                       // 34: tripod.agent.v1.SourceFacts.OriginsEntry
 	nil,                       // 35: tripod.agent.v1.DatabaseSettings.OptionsEntry
 	(*RoleGrant)(nil),         // 36: tripod.agent.v1.RoleGrant
-	(Protection)(0),           // 37: tripod.agent.v1.Protection
-	(*VerifyRequest)(nil),     // 38: tripod.agent.v1.VerifyRequest
-	(Outcome)(0),              // 39: tripod.agent.v1.Outcome
-	(*VerifyResponse)(nil),    // 40: tripod.agent.v1.VerifyResponse
+	(*Pace)(nil),              // 37: tripod.agent.v1.Pace
+	(Protection)(0),           // 38: tripod.agent.v1.Protection
+	(*VerifyRequest)(nil),     // 39: tripod.agent.v1.VerifyRequest
+	(Outcome)(0),              // 40: tripod.agent.v1.Outcome
+	(*VerifyResponse)(nil),    // 41: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_guard_proto_depIdxs = []int32{
 	3,  // 0: tripod.agent.v1.GuardMessage.hello:type_name -> tripod.agent.v1.GuardHello
@@ -2910,49 +2930,50 @@ var file_agent_v1_guard_proto_depIdxs = []int32{
 	13, // 6: tripod.agent.v1.GuardOrder.command:type_name -> tripod.agent.v1.GuardCommand
 	7,  // 7: tripod.agent.v1.GuardHello.status:type_name -> tripod.agent.v1.GuardStatus
 	36, // 8: tripod.agent.v1.Proof.role:type_name -> tripod.agent.v1.RoleGrant
-	0,  // 9: tripod.agent.v1.GuardStatus.mode:type_name -> tripod.agent.v1.DatabaseMode
-	12, // 10: tripod.agent.v1.GuardStatus.known:type_name -> tripod.agent.v1.KnownSyncSet
-	30, // 11: tripod.agent.v1.GuardStatus.origins:type_name -> tripod.agent.v1.GuardStatus.OriginsEntry
-	11, // 12: tripod.agent.v1.GuardStatus.commits:type_name -> tripod.agent.v1.CommitFacts
-	9,  // 13: tripod.agent.v1.GuardStatus.progress:type_name -> tripod.agent.v1.WorkProgress
-	10, // 14: tripod.agent.v1.GuardStatus.settings:type_name -> tripod.agent.v1.SettingFacts
-	8,  // 15: tripod.agent.v1.GuardStatus.health:type_name -> tripod.agent.v1.DatabaseHealth
-	31, // 16: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
-	37, // 17: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
-	14, // 18: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
-	15, // 19: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
-	16, // 20: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
-	17, // 21: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
-	18, // 22: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
-	20, // 23: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
-	21, // 24: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
-	22, // 25: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
-	23, // 26: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
-	19, // 27: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
-	24, // 28: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
-	38, // 29: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
-	27, // 30: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	27, // 31: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	32, // 32: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
-	27, // 33: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
-	25, // 34: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
-	25, // 35: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	25, // 36: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
-	33, // 37: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
-	26, // 38: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
-	34, // 39: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
-	35, // 40: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
-	39, // 41: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
-	7,  // 42: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
-	29, // 43: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
-	40, // 44: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	1,  // 45: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
-	2,  // 46: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
-	46, // [46:47] is the sub-list for method output_type
-	45, // [45:46] is the sub-list for method input_type
-	45, // [45:45] is the sub-list for extension type_name
-	45, // [45:45] is the sub-list for extension extendee
-	0,  // [0:45] is the sub-list for field type_name
+	37, // 9: tripod.agent.v1.Proof.pace:type_name -> tripod.agent.v1.Pace
+	0,  // 10: tripod.agent.v1.GuardStatus.mode:type_name -> tripod.agent.v1.DatabaseMode
+	12, // 11: tripod.agent.v1.GuardStatus.known:type_name -> tripod.agent.v1.KnownSyncSet
+	30, // 12: tripod.agent.v1.GuardStatus.origins:type_name -> tripod.agent.v1.GuardStatus.OriginsEntry
+	11, // 13: tripod.agent.v1.GuardStatus.commits:type_name -> tripod.agent.v1.CommitFacts
+	9,  // 14: tripod.agent.v1.GuardStatus.progress:type_name -> tripod.agent.v1.WorkProgress
+	10, // 15: tripod.agent.v1.GuardStatus.settings:type_name -> tripod.agent.v1.SettingFacts
+	8,  // 16: tripod.agent.v1.GuardStatus.health:type_name -> tripod.agent.v1.DatabaseHealth
+	31, // 17: tripod.agent.v1.SettingFacts.options:type_name -> tripod.agent.v1.SettingFacts.OptionsEntry
+	38, // 18: tripod.agent.v1.KnownSyncSet.protection:type_name -> tripod.agent.v1.Protection
+	14, // 19: tripod.agent.v1.GuardCommand.start_primary:type_name -> tripod.agent.v1.StartPrimary
+	15, // 20: tripod.agent.v1.GuardCommand.start_replica:type_name -> tripod.agent.v1.StartReplica
+	16, // 21: tripod.agent.v1.GuardCommand.promote:type_name -> tripod.agent.v1.PromoteReplica
+	17, // 22: tripod.agent.v1.GuardCommand.fence:type_name -> tripod.agent.v1.FenceDatabase
+	18, // 23: tripod.agent.v1.GuardCommand.stop:type_name -> tripod.agent.v1.StopDatabase
+	20, // 24: tripod.agent.v1.GuardCommand.measure:type_name -> tripod.agent.v1.MeasureDivergence
+	21, // 25: tripod.agent.v1.GuardCommand.rewind:type_name -> tripod.agent.v1.RewindCopy
+	22, // 26: tripod.agent.v1.GuardCommand.copy:type_name -> tripod.agent.v1.FreshCopy
+	23, // 27: tripod.agent.v1.GuardCommand.wait_for:type_name -> tripod.agent.v1.WaitFor
+	19, // 28: tripod.agent.v1.GuardCommand.close:type_name -> tripod.agent.v1.CloseDatabase
+	24, // 29: tripod.agent.v1.GuardCommand.set_options:type_name -> tripod.agent.v1.SetOptions
+	39, // 30: tripod.agent.v1.GuardCommand.verify:type_name -> tripod.agent.v1.VerifyRequest
+	27, // 31: tripod.agent.v1.StartPrimary.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	27, // 32: tripod.agent.v1.StartReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	32, // 33: tripod.agent.v1.StartReplica.origins:type_name -> tripod.agent.v1.StartReplica.OriginsEntry
+	27, // 34: tripod.agent.v1.PromoteReplica.settings:type_name -> tripod.agent.v1.DatabaseSettings
+	25, // 35: tripod.agent.v1.MeasureDivergence.source:type_name -> tripod.agent.v1.SourceFacts
+	25, // 36: tripod.agent.v1.RewindCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	25, // 37: tripod.agent.v1.FreshCopy.source:type_name -> tripod.agent.v1.SourceFacts
+	33, // 38: tripod.agent.v1.SetOptions.options:type_name -> tripod.agent.v1.SetOptions.OptionsEntry
+	26, // 39: tripod.agent.v1.SourceFacts.history:type_name -> tripod.agent.v1.TimelineEnd
+	34, // 40: tripod.agent.v1.SourceFacts.origins:type_name -> tripod.agent.v1.SourceFacts.OriginsEntry
+	35, // 41: tripod.agent.v1.DatabaseSettings.options:type_name -> tripod.agent.v1.DatabaseSettings.OptionsEntry
+	40, // 42: tripod.agent.v1.GuardResult.outcome:type_name -> tripod.agent.v1.Outcome
+	7,  // 43: tripod.agent.v1.GuardResult.status:type_name -> tripod.agent.v1.GuardStatus
+	29, // 44: tripod.agent.v1.GuardResult.divergence:type_name -> tripod.agent.v1.Divergence
+	41, // 45: tripod.agent.v1.GuardResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	1,  // 46: tripod.agent.v1.Guards.Attach:input_type -> tripod.agent.v1.GuardMessage
+	2,  // 47: tripod.agent.v1.Guards.Attach:output_type -> tripod.agent.v1.GuardOrder
+	47, // [47:48] is the sub-list for method output_type
+	46, // [46:47] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_guard_proto_init() }

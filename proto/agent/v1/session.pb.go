@@ -1029,7 +1029,11 @@ type Heartbeat struct {
 	// roles that this replica holds: the grant may say only what has changed since.
 	Roles *RolesHeld `protobuf:"bytes,12,opt,name=roles,proto3" json:"roles,omitempty"`
 	// quorums is true when this replica's program carries out DETACH and FETCH.
-	Quorums       bool `protobuf:"varint,13,opt,name=quorums,proto3" json:"quorums,omitempty"`
+	Quorums bool `protobuf:"varint,13,opt,name=quorums,proto3" json:"quorums,omitempty"`
+	// proofs is absent in older programs.
+	Proofs *ProofAccount `protobuf:"bytes,14,opt,name=proofs,proto3" json:"proofs,omitempty"`
+	// short_lease is true when this replica and its guards follow a Pace.
+	ShortLease    bool `protobuf:"varint,15,opt,name=short_lease,json=shortLease,proto3" json:"short_lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1155,6 +1159,148 @@ func (x *Heartbeat) GetQuorums() bool {
 	return false
 }
 
+func (x *Heartbeat) GetProofs() *ProofAccount {
+	if x != nil {
+		return x.Proofs
+	}
+	return nil
+}
+
+func (x *Heartbeat) GetShortLease() bool {
+	if x != nil {
+		return x.ShortLease
+	}
+	return false
+}
+
+// ProofAccount states which proofs of the primary role that one process has given may still be
+// valid (docs/safety.md#the-fence-of-one-guard).
+type ProofAccount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// process differs after each start of the replica.
+	Process string `protobuf:"bytes,1,opt,name=process,proto3" json:"process,omitempty"`
+	// incarnation and revision are those of its newest grant.
+	Incarnation uint64 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Revision    int64  `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	// outstanding are the datasets whose guard may hold a proof of a role that has ended by that grant.
+	Outstanding   []*DatasetKey `protobuf:"bytes,4,rep,name=outstanding,proto3" json:"outstanding,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProofAccount) Reset() {
+	*x = ProofAccount{}
+	mi := &file_agent_v1_session_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProofAccount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProofAccount) ProtoMessage() {}
+
+func (x *ProofAccount) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProofAccount.ProtoReflect.Descriptor instead.
+func (*ProofAccount) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ProofAccount) GetProcess() string {
+	if x != nil {
+		return x.Process
+	}
+	return ""
+}
+
+func (x *ProofAccount) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *ProofAccount) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *ProofAccount) GetOutstanding() []*DatasetKey {
+	if x != nil {
+		return x.Outstanding
+	}
+	return nil
+}
+
+// Pace comes with a lease that is too short for a guard's default times.
+type Pace struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// tick_millis is the time between two questions.
+	TickMillis int64 `protobuf:"varint,1,opt,name=tick_millis,json=tickMillis,proto3" json:"tick_millis,omitempty"`
+	// margin_millis is how long before its deadline a guard kills.
+	MarginMillis  int64 `protobuf:"varint,2,opt,name=margin_millis,json=marginMillis,proto3" json:"margin_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Pace) Reset() {
+	*x = Pace{}
+	mi := &file_agent_v1_session_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pace) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pace) ProtoMessage() {}
+
+func (x *Pace) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_v1_session_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pace.ProtoReflect.Descriptor instead.
+func (*Pace) Descriptor() ([]byte, []int) {
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Pace) GetTickMillis() int64 {
+	if x != nil {
+		return x.TickMillis
+	}
+	return 0
+}
+
+func (x *Pace) GetMarginMillis() int64 {
+	if x != nil {
+		return x.MarginMillis
+	}
+	return 0
+}
+
 // RolesHeld names what the grants up to one have given.
 type RolesHeld struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1167,7 +1313,7 @@ type RolesHeld struct {
 
 func (x *RolesHeld) Reset() {
 	*x = RolesHeld{}
-	mi := &file_agent_v1_session_proto_msgTypes[8]
+	mi := &file_agent_v1_session_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1179,7 +1325,7 @@ func (x *RolesHeld) String() string {
 func (*RolesHeld) ProtoMessage() {}
 
 func (x *RolesHeld) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[8]
+	mi := &file_agent_v1_session_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1192,7 +1338,7 @@ func (x *RolesHeld) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolesHeld.ProtoReflect.Descriptor instead.
 func (*RolesHeld) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{8}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RolesHeld) GetIncarnation() uint64 {
@@ -1229,7 +1375,7 @@ type AuthorityProgress struct {
 
 func (x *AuthorityProgress) Reset() {
 	*x = AuthorityProgress{}
-	mi := &file_agent_v1_session_proto_msgTypes[9]
+	mi := &file_agent_v1_session_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1241,7 +1387,7 @@ func (x *AuthorityProgress) String() string {
 func (*AuthorityProgress) ProtoMessage() {}
 
 func (x *AuthorityProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[9]
+	mi := &file_agent_v1_session_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1254,7 +1400,7 @@ func (x *AuthorityProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityProgress.ProtoReflect.Descriptor instead.
 func (*AuthorityProgress) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{9}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AuthorityProgress) GetGeneration() uint64 {
@@ -1291,14 +1437,15 @@ type Grant struct {
 	Total uint32        `protobuf:"varint,10,opt,name=total,proto3" json:"total,omitempty"`
 	// behind is set by the member that passes the grant on, when it has not applied the revision
 	// of the grant before. The agent then follows another member's orders.
-	Behind        bool `protobuf:"varint,11,opt,name=behind,proto3" json:"behind,omitempty"`
+	Behind        bool  `protobuf:"varint,11,opt,name=behind,proto3" json:"behind,omitempty"`
+	Pace          *Pace `protobuf:"bytes,12,opt,name=pace,proto3" json:"pace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_agent_v1_session_proto_msgTypes[10]
+	mi := &file_agent_v1_session_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1310,7 +1457,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[10]
+	mi := &file_agent_v1_session_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1323,7 +1470,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{10}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Grant) GetSeq() uint64 {
@@ -1403,6 +1550,13 @@ func (x *Grant) GetBehind() bool {
 	return false
 }
 
+func (x *Grant) GetPace() *Pace {
+	if x != nil {
+		return x.Pace
+	}
+	return nil
+}
+
 type DatasetKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -1413,7 +1567,7 @@ type DatasetKey struct {
 
 func (x *DatasetKey) Reset() {
 	*x = DatasetKey{}
-	mi := &file_agent_v1_session_proto_msgTypes[11]
+	mi := &file_agent_v1_session_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1425,7 +1579,7 @@ func (x *DatasetKey) String() string {
 func (*DatasetKey) ProtoMessage() {}
 
 func (x *DatasetKey) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[11]
+	mi := &file_agent_v1_session_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1438,7 +1592,7 @@ func (x *DatasetKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetKey.ProtoReflect.Descriptor instead.
 func (*DatasetKey) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{11}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DatasetKey) GetNamespace() string {
@@ -1489,7 +1643,7 @@ type RoleGrant struct {
 
 func (x *RoleGrant) Reset() {
 	*x = RoleGrant{}
-	mi := &file_agent_v1_session_proto_msgTypes[12]
+	mi := &file_agent_v1_session_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1501,7 +1655,7 @@ func (x *RoleGrant) String() string {
 func (*RoleGrant) ProtoMessage() {}
 
 func (x *RoleGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[12]
+	mi := &file_agent_v1_session_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1514,7 +1668,7 @@ func (x *RoleGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleGrant.ProtoReflect.Descriptor instead.
 func (*RoleGrant) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{12}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RoleGrant) GetDataset() *DatasetKey {
@@ -1627,7 +1781,7 @@ type Failsafe struct {
 
 func (x *Failsafe) Reset() {
 	*x = Failsafe{}
-	mi := &file_agent_v1_session_proto_msgTypes[13]
+	mi := &file_agent_v1_session_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1639,7 +1793,7 @@ func (x *Failsafe) String() string {
 func (*Failsafe) ProtoMessage() {}
 
 func (x *Failsafe) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[13]
+	mi := &file_agent_v1_session_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1652,7 +1806,7 @@ func (x *Failsafe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failsafe.ProtoReflect.Descriptor instead.
 func (*Failsafe) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{13}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Failsafe) GetPledgers() []string {
@@ -1675,7 +1829,7 @@ type DatasetPeer struct {
 
 func (x *DatasetPeer) Reset() {
 	*x = DatasetPeer{}
-	mi := &file_agent_v1_session_proto_msgTypes[14]
+	mi := &file_agent_v1_session_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1687,7 +1841,7 @@ func (x *DatasetPeer) String() string {
 func (*DatasetPeer) ProtoMessage() {}
 
 func (x *DatasetPeer) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[14]
+	mi := &file_agent_v1_session_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1700,7 +1854,7 @@ func (x *DatasetPeer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetPeer.ProtoReflect.Descriptor instead.
 func (*DatasetPeer) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{14}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DatasetPeer) GetCluster() string {
@@ -1751,7 +1905,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_agent_v1_session_proto_msgTypes[15]
+	mi := &file_agent_v1_session_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1763,7 +1917,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[15]
+	mi := &file_agent_v1_session_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1776,7 +1930,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{15}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Answers) GetEnforced() bool {
@@ -1894,7 +2048,7 @@ type DatasetObservation struct {
 
 func (x *DatasetObservation) Reset() {
 	*x = DatasetObservation{}
-	mi := &file_agent_v1_session_proto_msgTypes[16]
+	mi := &file_agent_v1_session_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1906,7 +2060,7 @@ func (x *DatasetObservation) String() string {
 func (*DatasetObservation) ProtoMessage() {}
 
 func (x *DatasetObservation) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[16]
+	mi := &file_agent_v1_session_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1919,7 +2073,7 @@ func (x *DatasetObservation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatasetObservation.ProtoReflect.Descriptor instead.
 func (*DatasetObservation) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{16}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DatasetObservation) GetDataset() *DatasetKey {
@@ -2196,7 +2350,7 @@ type CopyFault struct {
 
 func (x *CopyFault) Reset() {
 	*x = CopyFault{}
-	mi := &file_agent_v1_session_proto_msgTypes[17]
+	mi := &file_agent_v1_session_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2208,7 +2362,7 @@ func (x *CopyFault) String() string {
 func (*CopyFault) ProtoMessage() {}
 
 func (x *CopyFault) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[17]
+	mi := &file_agent_v1_session_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2221,7 +2375,7 @@ func (x *CopyFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyFault.ProtoReflect.Descriptor instead.
 func (*CopyFault) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{17}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CopyFault) GetReason() string {
@@ -2266,7 +2420,7 @@ type CopyCheck struct {
 
 func (x *CopyCheck) Reset() {
 	*x = CopyCheck{}
-	mi := &file_agent_v1_session_proto_msgTypes[18]
+	mi := &file_agent_v1_session_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2278,7 +2432,7 @@ func (x *CopyCheck) String() string {
 func (*CopyCheck) ProtoMessage() {}
 
 func (x *CopyCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[18]
+	mi := &file_agent_v1_session_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2291,7 +2445,7 @@ func (x *CopyCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyCheck.ProtoReflect.Descriptor instead.
 func (*CopyCheck) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{18}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CopyCheck) GetName() string {
@@ -2350,7 +2504,7 @@ type Directive struct {
 
 func (x *Directive) Reset() {
 	*x = Directive{}
-	mi := &file_agent_v1_session_proto_msgTypes[19]
+	mi := &file_agent_v1_session_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2362,7 +2516,7 @@ func (x *Directive) String() string {
 func (*Directive) ProtoMessage() {}
 
 func (x *Directive) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[19]
+	mi := &file_agent_v1_session_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2375,7 +2529,7 @@ func (x *Directive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Directive.ProtoReflect.Descriptor instead.
 func (*Directive) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{19}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Directive) GetId() string {
@@ -2504,7 +2658,7 @@ type DirectiveResult struct {
 
 func (x *DirectiveResult) Reset() {
 	*x = DirectiveResult{}
-	mi := &file_agent_v1_session_proto_msgTypes[20]
+	mi := &file_agent_v1_session_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2516,7 +2670,7 @@ func (x *DirectiveResult) String() string {
 func (*DirectiveResult) ProtoMessage() {}
 
 func (x *DirectiveResult) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[20]
+	mi := &file_agent_v1_session_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2529,7 +2683,7 @@ func (x *DirectiveResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DirectiveResult.ProtoReflect.Descriptor instead.
 func (*DirectiveResult) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{20}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DirectiveResult) GetId() string {
@@ -2616,7 +2770,7 @@ type DesiredState struct {
 
 func (x *DesiredState) Reset() {
 	*x = DesiredState{}
-	mi := &file_agent_v1_session_proto_msgTypes[21]
+	mi := &file_agent_v1_session_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2628,7 +2782,7 @@ func (x *DesiredState) String() string {
 func (*DesiredState) ProtoMessage() {}
 
 func (x *DesiredState) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[21]
+	mi := &file_agent_v1_session_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2641,7 +2795,7 @@ func (x *DesiredState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredState.ProtoReflect.Descriptor instead.
 func (*DesiredState) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{21}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DesiredState) GetIncarnation() uint64 {
@@ -2707,7 +2861,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_agent_v1_session_proto_msgTypes[22]
+	mi := &file_agent_v1_session_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2719,7 +2873,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[22]
+	mi := &file_agent_v1_session_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2732,7 +2886,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{22}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Follow) GetId() uint64 {
@@ -2767,7 +2921,7 @@ type DesiredChanges struct {
 
 func (x *DesiredChanges) Reset() {
 	*x = DesiredChanges{}
-	mi := &file_agent_v1_session_proto_msgTypes[23]
+	mi := &file_agent_v1_session_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2779,7 +2933,7 @@ func (x *DesiredChanges) String() string {
 func (*DesiredChanges) ProtoMessage() {}
 
 func (x *DesiredChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[23]
+	mi := &file_agent_v1_session_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2792,7 +2946,7 @@ func (x *DesiredChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredChanges.ProtoReflect.Descriptor instead.
 func (*DesiredChanges) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{23}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DesiredChanges) GetFollow() uint64 {
@@ -2843,7 +2997,7 @@ type ObjectOutcomes struct {
 
 func (x *ObjectOutcomes) Reset() {
 	*x = ObjectOutcomes{}
-	mi := &file_agent_v1_session_proto_msgTypes[24]
+	mi := &file_agent_v1_session_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2855,7 +3009,7 @@ func (x *ObjectOutcomes) String() string {
 func (*ObjectOutcomes) ProtoMessage() {}
 
 func (x *ObjectOutcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[24]
+	mi := &file_agent_v1_session_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2868,7 +3022,7 @@ func (x *ObjectOutcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectOutcomes.ProtoReflect.Descriptor instead.
 func (*ObjectOutcomes) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{24}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ObjectOutcomes) GetBegins() bool {
@@ -2905,7 +3059,7 @@ type ObjectOutcome struct {
 
 func (x *ObjectOutcome) Reset() {
 	*x = ObjectOutcome{}
-	mi := &file_agent_v1_session_proto_msgTypes[25]
+	mi := &file_agent_v1_session_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2917,7 +3071,7 @@ func (x *ObjectOutcome) String() string {
 func (*ObjectOutcome) ProtoMessage() {}
 
 func (x *ObjectOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[25]
+	mi := &file_agent_v1_session_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2930,7 +3084,7 @@ func (x *ObjectOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectOutcome.ProtoReflect.Descriptor instead.
 func (*ObjectOutcome) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{25}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ObjectOutcome) GetKey() *ObjectKey {
@@ -2973,7 +3127,7 @@ type DesiredLeft struct {
 
 func (x *DesiredLeft) Reset() {
 	*x = DesiredLeft{}
-	mi := &file_agent_v1_session_proto_msgTypes[26]
+	mi := &file_agent_v1_session_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2985,7 +3139,7 @@ func (x *DesiredLeft) String() string {
 func (*DesiredLeft) ProtoMessage() {}
 
 func (x *DesiredLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[26]
+	mi := &file_agent_v1_session_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2998,7 +3152,7 @@ func (x *DesiredLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredLeft.ProtoReflect.Descriptor instead.
 func (*DesiredLeft) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{26}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DesiredLeft) GetKey() *ObjectKey {
@@ -3034,7 +3188,7 @@ type ObjectKey struct {
 
 func (x *ObjectKey) Reset() {
 	*x = ObjectKey{}
-	mi := &file_agent_v1_session_proto_msgTypes[27]
+	mi := &file_agent_v1_session_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3046,7 +3200,7 @@ func (x *ObjectKey) String() string {
 func (*ObjectKey) ProtoMessage() {}
 
 func (x *ObjectKey) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[27]
+	mi := &file_agent_v1_session_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3059,7 +3213,7 @@ func (x *ObjectKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectKey.ProtoReflect.Descriptor instead.
 func (*ObjectKey) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{27}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ObjectKey) GetApiVersion() string {
@@ -3121,7 +3275,7 @@ type DesiredObject struct {
 
 func (x *DesiredObject) Reset() {
 	*x = DesiredObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[28]
+	mi := &file_agent_v1_session_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3133,7 +3287,7 @@ func (x *DesiredObject) String() string {
 func (*DesiredObject) ProtoMessage() {}
 
 func (x *DesiredObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[28]
+	mi := &file_agent_v1_session_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3146,7 +3300,7 @@ func (x *DesiredObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesiredObject.ProtoReflect.Descriptor instead.
 func (*DesiredObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{28}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DesiredObject) GetKey() *ObjectKey {
@@ -3243,7 +3397,7 @@ type Burial struct {
 
 func (x *Burial) Reset() {
 	*x = Burial{}
-	mi := &file_agent_v1_session_proto_msgTypes[29]
+	mi := &file_agent_v1_session_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3255,7 +3409,7 @@ func (x *Burial) String() string {
 func (*Burial) ProtoMessage() {}
 
 func (x *Burial) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[29]
+	mi := &file_agent_v1_session_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3268,7 +3422,7 @@ func (x *Burial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burial.ProtoReflect.Descriptor instead.
 func (*Burial) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{29}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Burial) GetTombstone() string {
@@ -3317,7 +3471,7 @@ type AppliedStatus struct {
 
 func (x *AppliedStatus) Reset() {
 	*x = AppliedStatus{}
-	mi := &file_agent_v1_session_proto_msgTypes[30]
+	mi := &file_agent_v1_session_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3329,7 +3483,7 @@ func (x *AppliedStatus) String() string {
 func (*AppliedStatus) ProtoMessage() {}
 
 func (x *AppliedStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[30]
+	mi := &file_agent_v1_session_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3342,7 +3496,7 @@ func (x *AppliedStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedStatus.ProtoReflect.Descriptor instead.
 func (*AppliedStatus) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{30}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AppliedStatus) GetObjects() []*AppliedObject {
@@ -3384,7 +3538,7 @@ type LeftObject struct {
 
 func (x *LeftObject) Reset() {
 	*x = LeftObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[31]
+	mi := &file_agent_v1_session_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3396,7 +3550,7 @@ func (x *LeftObject) String() string {
 func (*LeftObject) ProtoMessage() {}
 
 func (x *LeftObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[31]
+	mi := &file_agent_v1_session_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3409,7 +3563,7 @@ func (x *LeftObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftObject.ProtoReflect.Descriptor instead.
 func (*LeftObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{31}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *LeftObject) GetKey() *ObjectKey {
@@ -3486,7 +3640,7 @@ type AppliedObject struct {
 
 func (x *AppliedObject) Reset() {
 	*x = AppliedObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[32]
+	mi := &file_agent_v1_session_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3498,7 +3652,7 @@ func (x *AppliedObject) String() string {
 func (*AppliedObject) ProtoMessage() {}
 
 func (x *AppliedObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[32]
+	mi := &file_agent_v1_session_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3511,7 +3665,7 @@ func (x *AppliedObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedObject.ProtoReflect.Descriptor instead.
 func (*AppliedObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{32}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AppliedObject) GetKey() *ObjectKey {
@@ -3645,7 +3799,7 @@ type ClusterFacts struct {
 
 func (x *ClusterFacts) Reset() {
 	*x = ClusterFacts{}
-	mi := &file_agent_v1_session_proto_msgTypes[33]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3657,7 +3811,7 @@ func (x *ClusterFacts) String() string {
 func (*ClusterFacts) ProtoMessage() {}
 
 func (x *ClusterFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[33]
+	mi := &file_agent_v1_session_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3670,7 +3824,7 @@ func (x *ClusterFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterFacts.ProtoReflect.Descriptor instead.
 func (*ClusterFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{33}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ClusterFacts) GetVersion() string {
@@ -3770,7 +3924,7 @@ type AgentFacts struct {
 
 func (x *AgentFacts) Reset() {
 	*x = AgentFacts{}
-	mi := &file_agent_v1_session_proto_msgTypes[34]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3782,7 +3936,7 @@ func (x *AgentFacts) String() string {
 func (*AgentFacts) ProtoMessage() {}
 
 func (x *AgentFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[34]
+	mi := &file_agent_v1_session_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3795,7 +3949,7 @@ func (x *AgentFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentFacts.ProtoReflect.Descriptor instead.
 func (*AgentFacts) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{34}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AgentFacts) GetAddresses() []string {
@@ -3824,7 +3978,7 @@ type PeerProbe struct {
 
 func (x *PeerProbe) Reset() {
 	*x = PeerProbe{}
-	mi := &file_agent_v1_session_proto_msgTypes[35]
+	mi := &file_agent_v1_session_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3836,7 +3990,7 @@ func (x *PeerProbe) String() string {
 func (*PeerProbe) ProtoMessage() {}
 
 func (x *PeerProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[35]
+	mi := &file_agent_v1_session_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3849,7 +4003,7 @@ func (x *PeerProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerProbe.ProtoReflect.Descriptor instead.
 func (*PeerProbe) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{35}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PeerProbe) GetCluster() string {
@@ -3882,7 +4036,7 @@ type SyncedResource struct {
 
 func (x *SyncedResource) Reset() {
 	*x = SyncedResource{}
-	mi := &file_agent_v1_session_proto_msgTypes[36]
+	mi := &file_agent_v1_session_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3894,7 +4048,7 @@ func (x *SyncedResource) String() string {
 func (*SyncedResource) ProtoMessage() {}
 
 func (x *SyncedResource) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[36]
+	mi := &file_agent_v1_session_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3907,7 +4061,7 @@ func (x *SyncedResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncedResource.ProtoReflect.Descriptor instead.
 func (*SyncedResource) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{36}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SyncedResource) GetGroup() string {
@@ -3977,7 +4131,7 @@ type ViewSubscription struct {
 
 func (x *ViewSubscription) Reset() {
 	*x = ViewSubscription{}
-	mi := &file_agent_v1_session_proto_msgTypes[37]
+	mi := &file_agent_v1_session_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3989,7 +4143,7 @@ func (x *ViewSubscription) String() string {
 func (*ViewSubscription) ProtoMessage() {}
 
 func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[37]
+	mi := &file_agent_v1_session_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4002,7 +4156,7 @@ func (x *ViewSubscription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewSubscription.ProtoReflect.Descriptor instead.
 func (*ViewSubscription) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{37}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ViewSubscription) GetStart() bool {
@@ -4032,7 +4186,7 @@ type ViewDelta struct {
 
 func (x *ViewDelta) Reset() {
 	*x = ViewDelta{}
-	mi := &file_agent_v1_session_proto_msgTypes[38]
+	mi := &file_agent_v1_session_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4044,7 +4198,7 @@ func (x *ViewDelta) String() string {
 func (*ViewDelta) ProtoMessage() {}
 
 func (x *ViewDelta) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[38]
+	mi := &file_agent_v1_session_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4057,7 +4211,7 @@ func (x *ViewDelta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewDelta.ProtoReflect.Descriptor instead.
 func (*ViewDelta) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{38}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ViewDelta) GetResource() *SyncedResource {
@@ -4118,7 +4272,7 @@ type ViewObject struct {
 
 func (x *ViewObject) Reset() {
 	*x = ViewObject{}
-	mi := &file_agent_v1_session_proto_msgTypes[39]
+	mi := &file_agent_v1_session_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4130,7 +4284,7 @@ func (x *ViewObject) String() string {
 func (*ViewObject) ProtoMessage() {}
 
 func (x *ViewObject) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_v1_session_proto_msgTypes[39]
+	mi := &file_agent_v1_session_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4143,7 +4297,7 @@ func (x *ViewObject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewObject.ProtoReflect.Descriptor instead.
 func (*ViewObject) Descriptor() ([]byte, []int) {
-	return file_agent_v1_session_proto_rawDescGZIP(), []int{39}
+	return file_agent_v1_session_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ViewObject) GetObject() []byte {
@@ -4206,7 +4360,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"ttl_millis\x18\x05 \x01(\x03R\tttlMillis\x12 \n" +
 	"\vdifferences\x18\x06 \x01(\bR\vdifferences\x12\x12\n" +
-	"\x04bulk\x18\a \x01(\bR\x04bulk\"\xd8\x03\n" +
+	"\x04bulk\x18\a \x01(\bR\x04bulk\"\xb0\x04\n" +
 	"\tHeartbeat\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
 	"\areplica\x18\x02 \x01(\tR\areplica\x12\x16\n" +
@@ -4224,7 +4378,19 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"agesMillis\x12\x12\n" +
 	"\x04same\x18\v \x03(\rR\x04same\x120\n" +
 	"\x05roles\x18\f \x01(\v2\x1a.tripod.agent.v1.RolesHeldR\x05roles\x12\x18\n" +
-	"\aquorums\x18\r \x01(\bR\aquorums\"[\n" +
+	"\aquorums\x18\r \x01(\bR\aquorums\x125\n" +
+	"\x06proofs\x18\x0e \x01(\v2\x1d.tripod.agent.v1.ProofAccountR\x06proofs\x12\x1f\n" +
+	"\vshort_lease\x18\x0f \x01(\bR\n" +
+	"shortLease\"\xa5\x01\n" +
+	"\fProofAccount\x12\x18\n" +
+	"\aprocess\x18\x01 \x01(\tR\aprocess\x12 \n" +
+	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x03R\brevision\x12=\n" +
+	"\voutstanding\x18\x04 \x03(\v2\x1b.tripod.agent.v1.DatasetKeyR\voutstanding\"L\n" +
+	"\x04Pace\x12\x1f\n" +
+	"\vtick_millis\x18\x01 \x01(\x03R\n" +
+	"tickMillis\x12#\n" +
+	"\rmargin_millis\x18\x02 \x01(\x03R\fmarginMillis\"[\n" +
 	"\tRolesHeld\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x18\n" +
@@ -4233,7 +4399,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12\x18\n" +
-	"\apending\x18\x02 \x03(\tR\apending\"\xcb\x02\n" +
+	"\apending\x18\x02 \x03(\tR\apending\"\xf6\x02\n" +
 	"\x05Grant\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1d\n" +
 	"\n" +
@@ -4247,7 +4413,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x04gone\x18\t \x03(\v2\x1b.tripod.agent.v1.DatasetKeyR\x04gone\x12\x14\n" +
 	"\x05total\x18\n" +
 	" \x01(\rR\x05total\x12\x16\n" +
-	"\x06behind\x18\v \x01(\bR\x06behind\">\n" +
+	"\x06behind\x18\v \x01(\bR\x06behind\x12)\n" +
+	"\x04pace\x18\f \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\">\n" +
 	"\n" +
 	"DatasetKey\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
@@ -4574,7 +4741,7 @@ func file_agent_v1_session_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_v1_session_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
+var file_agent_v1_session_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_agent_v1_session_proto_goTypes = []any{
 	(Role)(0),                  // 0: tripod.agent.v1.Role
 	(Protection)(0),            // 1: tripod.agent.v1.Protection
@@ -4588,120 +4755,125 @@ var file_agent_v1_session_proto_goTypes = []any{
 	(*Hello)(nil),              // 9: tripod.agent.v1.Hello
 	(*Welcome)(nil),            // 10: tripod.agent.v1.Welcome
 	(*Heartbeat)(nil),          // 11: tripod.agent.v1.Heartbeat
-	(*RolesHeld)(nil),          // 12: tripod.agent.v1.RolesHeld
-	(*AuthorityProgress)(nil),  // 13: tripod.agent.v1.AuthorityProgress
-	(*Grant)(nil),              // 14: tripod.agent.v1.Grant
-	(*DatasetKey)(nil),         // 15: tripod.agent.v1.DatasetKey
-	(*RoleGrant)(nil),          // 16: tripod.agent.v1.RoleGrant
-	(*Failsafe)(nil),           // 17: tripod.agent.v1.Failsafe
-	(*DatasetPeer)(nil),        // 18: tripod.agent.v1.DatasetPeer
-	(*Answers)(nil),            // 19: tripod.agent.v1.Answers
-	(*DatasetObservation)(nil), // 20: tripod.agent.v1.DatasetObservation
-	(*CopyFault)(nil),          // 21: tripod.agent.v1.CopyFault
-	(*CopyCheck)(nil),          // 22: tripod.agent.v1.CopyCheck
-	(*Directive)(nil),          // 23: tripod.agent.v1.Directive
-	(*DirectiveResult)(nil),    // 24: tripod.agent.v1.DirectiveResult
-	(*DesiredState)(nil),       // 25: tripod.agent.v1.DesiredState
-	(*Follow)(nil),             // 26: tripod.agent.v1.Follow
-	(*DesiredChanges)(nil),     // 27: tripod.agent.v1.DesiredChanges
-	(*ObjectOutcomes)(nil),     // 28: tripod.agent.v1.ObjectOutcomes
-	(*ObjectOutcome)(nil),      // 29: tripod.agent.v1.ObjectOutcome
-	(*DesiredLeft)(nil),        // 30: tripod.agent.v1.DesiredLeft
-	(*ObjectKey)(nil),          // 31: tripod.agent.v1.ObjectKey
-	(*DesiredObject)(nil),      // 32: tripod.agent.v1.DesiredObject
-	(*Burial)(nil),             // 33: tripod.agent.v1.Burial
-	(*AppliedStatus)(nil),      // 34: tripod.agent.v1.AppliedStatus
-	(*LeftObject)(nil),         // 35: tripod.agent.v1.LeftObject
-	(*AppliedObject)(nil),      // 36: tripod.agent.v1.AppliedObject
-	(*ClusterFacts)(nil),       // 37: tripod.agent.v1.ClusterFacts
-	(*AgentFacts)(nil),         // 38: tripod.agent.v1.AgentFacts
-	(*PeerProbe)(nil),          // 39: tripod.agent.v1.PeerProbe
-	(*SyncedResource)(nil),     // 40: tripod.agent.v1.SyncedResource
-	(*ViewSubscription)(nil),   // 41: tripod.agent.v1.ViewSubscription
-	(*ViewDelta)(nil),          // 42: tripod.agent.v1.ViewDelta
-	(*ViewObject)(nil),         // 43: tripod.agent.v1.ViewObject
-	nil,                        // 44: tripod.agent.v1.RoleGrant.ParametersEntry
-	nil,                        // 45: tripod.agent.v1.DatasetObservation.SendMillisEntry
-	nil,                        // 46: tripod.agent.v1.DatasetObservation.BehindMillisEntry
-	nil,                        // 47: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	(*VerifyRequest)(nil),      // 48: tripod.agent.v1.VerifyRequest
-	(*VerifyResponse)(nil),     // 49: tripod.agent.v1.VerifyResponse
+	(*ProofAccount)(nil),       // 12: tripod.agent.v1.ProofAccount
+	(*Pace)(nil),               // 13: tripod.agent.v1.Pace
+	(*RolesHeld)(nil),          // 14: tripod.agent.v1.RolesHeld
+	(*AuthorityProgress)(nil),  // 15: tripod.agent.v1.AuthorityProgress
+	(*Grant)(nil),              // 16: tripod.agent.v1.Grant
+	(*DatasetKey)(nil),         // 17: tripod.agent.v1.DatasetKey
+	(*RoleGrant)(nil),          // 18: tripod.agent.v1.RoleGrant
+	(*Failsafe)(nil),           // 19: tripod.agent.v1.Failsafe
+	(*DatasetPeer)(nil),        // 20: tripod.agent.v1.DatasetPeer
+	(*Answers)(nil),            // 21: tripod.agent.v1.Answers
+	(*DatasetObservation)(nil), // 22: tripod.agent.v1.DatasetObservation
+	(*CopyFault)(nil),          // 23: tripod.agent.v1.CopyFault
+	(*CopyCheck)(nil),          // 24: tripod.agent.v1.CopyCheck
+	(*Directive)(nil),          // 25: tripod.agent.v1.Directive
+	(*DirectiveResult)(nil),    // 26: tripod.agent.v1.DirectiveResult
+	(*DesiredState)(nil),       // 27: tripod.agent.v1.DesiredState
+	(*Follow)(nil),             // 28: tripod.agent.v1.Follow
+	(*DesiredChanges)(nil),     // 29: tripod.agent.v1.DesiredChanges
+	(*ObjectOutcomes)(nil),     // 30: tripod.agent.v1.ObjectOutcomes
+	(*ObjectOutcome)(nil),      // 31: tripod.agent.v1.ObjectOutcome
+	(*DesiredLeft)(nil),        // 32: tripod.agent.v1.DesiredLeft
+	(*ObjectKey)(nil),          // 33: tripod.agent.v1.ObjectKey
+	(*DesiredObject)(nil),      // 34: tripod.agent.v1.DesiredObject
+	(*Burial)(nil),             // 35: tripod.agent.v1.Burial
+	(*AppliedStatus)(nil),      // 36: tripod.agent.v1.AppliedStatus
+	(*LeftObject)(nil),         // 37: tripod.agent.v1.LeftObject
+	(*AppliedObject)(nil),      // 38: tripod.agent.v1.AppliedObject
+	(*ClusterFacts)(nil),       // 39: tripod.agent.v1.ClusterFacts
+	(*AgentFacts)(nil),         // 40: tripod.agent.v1.AgentFacts
+	(*PeerProbe)(nil),          // 41: tripod.agent.v1.PeerProbe
+	(*SyncedResource)(nil),     // 42: tripod.agent.v1.SyncedResource
+	(*ViewSubscription)(nil),   // 43: tripod.agent.v1.ViewSubscription
+	(*ViewDelta)(nil),          // 44: tripod.agent.v1.ViewDelta
+	(*ViewObject)(nil),         // 45: tripod.agent.v1.ViewObject
+	nil,                        // 46: tripod.agent.v1.RoleGrant.ParametersEntry
+	nil,                        // 47: tripod.agent.v1.DatasetObservation.SendMillisEntry
+	nil,                        // 48: tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	nil,                        // 49: tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	(*VerifyRequest)(nil),      // 50: tripod.agent.v1.VerifyRequest
+	(*VerifyResponse)(nil),     // 51: tripod.agent.v1.VerifyResponse
 }
 var file_agent_v1_session_proto_depIdxs = []int32{
 	9,  // 0: tripod.agent.v1.AgentMessage.hello:type_name -> tripod.agent.v1.Hello
 	11, // 1: tripod.agent.v1.AgentMessage.heartbeat:type_name -> tripod.agent.v1.Heartbeat
-	42, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
-	34, // 3: tripod.agent.v1.AgentMessage.applied:type_name -> tripod.agent.v1.AppliedStatus
-	24, // 4: tripod.agent.v1.AgentMessage.result:type_name -> tripod.agent.v1.DirectiveResult
-	37, // 5: tripod.agent.v1.AgentMessage.facts:type_name -> tripod.agent.v1.ClusterFacts
-	26, // 6: tripod.agent.v1.AgentMessage.follow:type_name -> tripod.agent.v1.Follow
-	28, // 7: tripod.agent.v1.AgentMessage.outcomes:type_name -> tripod.agent.v1.ObjectOutcomes
+	44, // 2: tripod.agent.v1.AgentMessage.view:type_name -> tripod.agent.v1.ViewDelta
+	36, // 3: tripod.agent.v1.AgentMessage.applied:type_name -> tripod.agent.v1.AppliedStatus
+	26, // 4: tripod.agent.v1.AgentMessage.result:type_name -> tripod.agent.v1.DirectiveResult
+	39, // 5: tripod.agent.v1.AgentMessage.facts:type_name -> tripod.agent.v1.ClusterFacts
+	28, // 6: tripod.agent.v1.AgentMessage.follow:type_name -> tripod.agent.v1.Follow
+	30, // 7: tripod.agent.v1.AgentMessage.outcomes:type_name -> tripod.agent.v1.ObjectOutcomes
 	10, // 8: tripod.agent.v1.HubMessage.welcome:type_name -> tripod.agent.v1.Welcome
-	14, // 9: tripod.agent.v1.HubMessage.grant:type_name -> tripod.agent.v1.Grant
-	25, // 10: tripod.agent.v1.HubMessage.desired:type_name -> tripod.agent.v1.DesiredState
-	23, // 11: tripod.agent.v1.HubMessage.directive:type_name -> tripod.agent.v1.Directive
-	41, // 12: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
+	16, // 9: tripod.agent.v1.HubMessage.grant:type_name -> tripod.agent.v1.Grant
+	27, // 10: tripod.agent.v1.HubMessage.desired:type_name -> tripod.agent.v1.DesiredState
+	25, // 11: tripod.agent.v1.HubMessage.directive:type_name -> tripod.agent.v1.Directive
+	43, // 12: tripod.agent.v1.HubMessage.subscription:type_name -> tripod.agent.v1.ViewSubscription
 	7,  // 13: tripod.agent.v1.HubMessage.members:type_name -> tripod.agent.v1.HubMembers
 	6,  // 14: tripod.agent.v1.HubMessage.authorities:type_name -> tripod.agent.v1.HubAuthorities
-	27, // 15: tripod.agent.v1.HubMessage.changes:type_name -> tripod.agent.v1.DesiredChanges
+	29, // 15: tripod.agent.v1.HubMessage.changes:type_name -> tripod.agent.v1.DesiredChanges
 	8,  // 16: tripod.agent.v1.HubMembers.members:type_name -> tripod.agent.v1.HubMember
-	20, // 17: tripod.agent.v1.Heartbeat.datasets:type_name -> tripod.agent.v1.DatasetObservation
-	13, // 18: tripod.agent.v1.Heartbeat.authorities:type_name -> tripod.agent.v1.AuthorityProgress
-	12, // 19: tripod.agent.v1.Heartbeat.roles:type_name -> tripod.agent.v1.RolesHeld
-	16, // 20: tripod.agent.v1.Grant.roles:type_name -> tripod.agent.v1.RoleGrant
-	15, // 21: tripod.agent.v1.Grant.gone:type_name -> tripod.agent.v1.DatasetKey
-	15, // 22: tripod.agent.v1.RoleGrant.dataset:type_name -> tripod.agent.v1.DatasetKey
-	0,  // 23: tripod.agent.v1.RoleGrant.role:type_name -> tripod.agent.v1.Role
-	44, // 24: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
-	1,  // 25: tripod.agent.v1.RoleGrant.protection:type_name -> tripod.agent.v1.Protection
-	18, // 26: tripod.agent.v1.RoleGrant.peers:type_name -> tripod.agent.v1.DatasetPeer
-	17, // 27: tripod.agent.v1.RoleGrant.failsafe:type_name -> tripod.agent.v1.Failsafe
-	15, // 28: tripod.agent.v1.DatasetObservation.dataset:type_name -> tripod.agent.v1.DatasetKey
-	0,  // 29: tripod.agent.v1.DatasetObservation.role:type_name -> tripod.agent.v1.Role
-	19, // 30: tripod.agent.v1.DatasetObservation.answers:type_name -> tripod.agent.v1.Answers
-	22, // 31: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
-	45, // 32: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
-	46, // 33: tripod.agent.v1.DatasetObservation.behind_millis:type_name -> tripod.agent.v1.DatasetObservation.BehindMillisEntry
-	21, // 34: tripod.agent.v1.DatasetObservation.fault:type_name -> tripod.agent.v1.CopyFault
-	15, // 35: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
-	2,  // 36: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
-	16, // 37: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
-	48, // 38: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
-	3,  // 39: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
-	20, // 40: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
-	49, // 41: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
-	32, // 42: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
-	33, // 43: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
-	30, // 44: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
-	31, // 45: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
-	25, // 46: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
-	29, // 47: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
-	31, // 48: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
-	36, // 49: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
-	35, // 50: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
-	31, // 51: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
-	31, // 52: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
-	47, // 53: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
-	31, // 54: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
-	36, // 55: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
-	35, // 56: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
-	31, // 57: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
-	31, // 58: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
-	40, // 59: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
-	38, // 60: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
-	39, // 61: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
-	40, // 62: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
-	43, // 63: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
-	31, // 64: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
-	4,  // 65: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
-	4,  // 66: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
-	5,  // 67: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
-	5,  // 68: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
-	67, // [67:69] is the sub-list for method output_type
-	65, // [65:67] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	22, // 17: tripod.agent.v1.Heartbeat.datasets:type_name -> tripod.agent.v1.DatasetObservation
+	15, // 18: tripod.agent.v1.Heartbeat.authorities:type_name -> tripod.agent.v1.AuthorityProgress
+	14, // 19: tripod.agent.v1.Heartbeat.roles:type_name -> tripod.agent.v1.RolesHeld
+	12, // 20: tripod.agent.v1.Heartbeat.proofs:type_name -> tripod.agent.v1.ProofAccount
+	17, // 21: tripod.agent.v1.ProofAccount.outstanding:type_name -> tripod.agent.v1.DatasetKey
+	18, // 22: tripod.agent.v1.Grant.roles:type_name -> tripod.agent.v1.RoleGrant
+	17, // 23: tripod.agent.v1.Grant.gone:type_name -> tripod.agent.v1.DatasetKey
+	13, // 24: tripod.agent.v1.Grant.pace:type_name -> tripod.agent.v1.Pace
+	17, // 25: tripod.agent.v1.RoleGrant.dataset:type_name -> tripod.agent.v1.DatasetKey
+	0,  // 26: tripod.agent.v1.RoleGrant.role:type_name -> tripod.agent.v1.Role
+	46, // 27: tripod.agent.v1.RoleGrant.parameters:type_name -> tripod.agent.v1.RoleGrant.ParametersEntry
+	1,  // 28: tripod.agent.v1.RoleGrant.protection:type_name -> tripod.agent.v1.Protection
+	20, // 29: tripod.agent.v1.RoleGrant.peers:type_name -> tripod.agent.v1.DatasetPeer
+	19, // 30: tripod.agent.v1.RoleGrant.failsafe:type_name -> tripod.agent.v1.Failsafe
+	17, // 31: tripod.agent.v1.DatasetObservation.dataset:type_name -> tripod.agent.v1.DatasetKey
+	0,  // 32: tripod.agent.v1.DatasetObservation.role:type_name -> tripod.agent.v1.Role
+	21, // 33: tripod.agent.v1.DatasetObservation.answers:type_name -> tripod.agent.v1.Answers
+	24, // 34: tripod.agent.v1.DatasetObservation.checks:type_name -> tripod.agent.v1.CopyCheck
+	47, // 35: tripod.agent.v1.DatasetObservation.send_millis:type_name -> tripod.agent.v1.DatasetObservation.SendMillisEntry
+	48, // 36: tripod.agent.v1.DatasetObservation.behind_millis:type_name -> tripod.agent.v1.DatasetObservation.BehindMillisEntry
+	23, // 37: tripod.agent.v1.DatasetObservation.fault:type_name -> tripod.agent.v1.CopyFault
+	17, // 38: tripod.agent.v1.Directive.dataset:type_name -> tripod.agent.v1.DatasetKey
+	2,  // 39: tripod.agent.v1.Directive.verb:type_name -> tripod.agent.v1.Verb
+	18, // 40: tripod.agent.v1.Directive.role:type_name -> tripod.agent.v1.RoleGrant
+	50, // 41: tripod.agent.v1.Directive.verify:type_name -> tripod.agent.v1.VerifyRequest
+	3,  // 42: tripod.agent.v1.DirectiveResult.outcome:type_name -> tripod.agent.v1.Outcome
+	22, // 43: tripod.agent.v1.DirectiveResult.observation:type_name -> tripod.agent.v1.DatasetObservation
+	51, // 44: tripod.agent.v1.DirectiveResult.verify:type_name -> tripod.agent.v1.VerifyResponse
+	34, // 45: tripod.agent.v1.DesiredState.objects:type_name -> tripod.agent.v1.DesiredObject
+	35, // 46: tripod.agent.v1.DesiredState.burials:type_name -> tripod.agent.v1.Burial
+	32, // 47: tripod.agent.v1.DesiredState.left:type_name -> tripod.agent.v1.DesiredLeft
+	33, // 48: tripod.agent.v1.DesiredChanges.withdrawn:type_name -> tripod.agent.v1.ObjectKey
+	27, // 49: tripod.agent.v1.DesiredChanges.orders:type_name -> tripod.agent.v1.DesiredState
+	31, // 50: tripod.agent.v1.ObjectOutcomes.outcomes:type_name -> tripod.agent.v1.ObjectOutcome
+	33, // 51: tripod.agent.v1.ObjectOutcome.key:type_name -> tripod.agent.v1.ObjectKey
+	38, // 52: tripod.agent.v1.ObjectOutcome.object:type_name -> tripod.agent.v1.AppliedObject
+	37, // 53: tripod.agent.v1.ObjectOutcome.left:type_name -> tripod.agent.v1.LeftObject
+	33, // 54: tripod.agent.v1.DesiredLeft.key:type_name -> tripod.agent.v1.ObjectKey
+	33, // 55: tripod.agent.v1.DesiredObject.key:type_name -> tripod.agent.v1.ObjectKey
+	49, // 56: tripod.agent.v1.DesiredObject.namespace_labels:type_name -> tripod.agent.v1.DesiredObject.NamespaceLabelsEntry
+	33, // 57: tripod.agent.v1.Burial.key:type_name -> tripod.agent.v1.ObjectKey
+	38, // 58: tripod.agent.v1.AppliedStatus.objects:type_name -> tripod.agent.v1.AppliedObject
+	37, // 59: tripod.agent.v1.AppliedStatus.left:type_name -> tripod.agent.v1.LeftObject
+	33, // 60: tripod.agent.v1.LeftObject.key:type_name -> tripod.agent.v1.ObjectKey
+	33, // 61: tripod.agent.v1.AppliedObject.key:type_name -> tripod.agent.v1.ObjectKey
+	42, // 62: tripod.agent.v1.ClusterFacts.resources:type_name -> tripod.agent.v1.SyncedResource
+	40, // 63: tripod.agent.v1.ClusterFacts.agent:type_name -> tripod.agent.v1.AgentFacts
+	41, // 64: tripod.agent.v1.AgentFacts.probes:type_name -> tripod.agent.v1.PeerProbe
+	42, // 65: tripod.agent.v1.ViewDelta.resource:type_name -> tripod.agent.v1.SyncedResource
+	45, // 66: tripod.agent.v1.ViewDelta.upserts:type_name -> tripod.agent.v1.ViewObject
+	33, // 67: tripod.agent.v1.ViewDelta.deletes:type_name -> tripod.agent.v1.ObjectKey
+	4,  // 68: tripod.agent.v1.Sessions.Session:input_type -> tripod.agent.v1.AgentMessage
+	4,  // 69: tripod.agent.v1.Sessions.Bulk:input_type -> tripod.agent.v1.AgentMessage
+	5,  // 70: tripod.agent.v1.Sessions.Session:output_type -> tripod.agent.v1.HubMessage
+	5,  // 71: tripod.agent.v1.Sessions.Bulk:output_type -> tripod.agent.v1.HubMessage
+	70, // [70:72] is the sub-list for method output_type
+	68, // [68:70] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_agent_v1_session_proto_init() }
@@ -4730,14 +4902,14 @@ func file_agent_v1_session_proto_init() {
 		(*HubMessage_Authorities)(nil),
 		(*HubMessage_Changes)(nil),
 	}
-	file_agent_v1_session_proto_msgTypes[16].OneofWrappers = []any{}
+	file_agent_v1_session_proto_msgTypes[18].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_v1_session_proto_rawDesc), len(file_agent_v1_session_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   44,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

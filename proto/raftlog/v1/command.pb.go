@@ -301,7 +301,10 @@ type LeaseRenewal struct {
 	// renewing leases without a pause of a lease's length, terms before its own
 	// included. A new leader judges by it whether its term began after an outage
 	// of the hub itself.
-	SteadyMillis  uint64 `protobuf:"varint,4,opt,name=steady_millis,json=steadyMillis,proto3" json:"steady_millis,omitempty"`
+	SteadyMillis uint64 `protobuf:"varint,4,opt,name=steady_millis,json=steadyMillis,proto3" json:"steady_millis,omitempty"`
+	// Those of the clusters that were granted only the short lease of the Fast
+	// profile. A member that ignores this counts the full lease, which is safe.
+	ShortClusters []string `protobuf:"bytes,5,rep,name=short_clusters,json=shortClusters,proto3" json:"short_clusters,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -362,6 +365,13 @@ func (x *LeaseRenewal) GetSteadyMillis() uint64 {
 		return x.SteadyMillis
 	}
 	return 0
+}
+
+func (x *LeaseRenewal) GetShortClusters() []string {
+	if x != nil {
+		return x.ShortClusters
+	}
+	return nil
 }
 
 // StartIncarnation opens a new incarnation of the hub. It applies only if
@@ -569,12 +579,13 @@ const file_raftlog_v1_command_proto_rawDesc = "" +
 	"\x11start_incarnation\x18\x1f \x01(\v2#.tripod.raftlog.v1.StartIncarnationH\x00R\x10startIncarnation\x12@\n" +
 	"\vraise_level\x18  \x01(\v2\x1d.tripod.raftlog.v1.RaiseLevelH\x00R\n" +
 	"raiseLevelB\x04\n" +
-	"\x02op\"\x85\x01\n" +
+	"\x02op\"\xac\x01\n" +
 	"\fLeaseRenewal\x12\x1a\n" +
 	"\bclusters\x18\x01 \x03(\tR\bclusters\x12\x12\n" +
 	"\x04tick\x18\x02 \x01(\x04R\x04tick\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12#\n" +
-	"\rsteady_millis\x18\x04 \x01(\x04R\fsteadyMillis\"k\n" +
+	"\rsteady_millis\x18\x04 \x01(\x04R\fsteadyMillis\x12%\n" +
+	"\x0eshort_clusters\x18\x05 \x03(\tR\rshortClusters\"k\n" +
 	"\x10StartIncarnation\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1d\n" +
 	"\n" +
