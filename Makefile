@@ -209,14 +209,19 @@ bench-gateway: build ## Measure gateway and tunnel beside bare proxies, TLS and 
 	@bin/bench gateway $(BENCH)
 
 .PHONY: bench-failover
-bench-failover: deps build ## Single failures, failovers and switchovers under traffic, a JSON line a row, then bench-peers; ROUNDS=10; ONLY='standby-.*/0ms' chooses rows and omits the peers
-	@bin/multikind --name bench bench --rounds $(ROUNDS) --only '$(ONLY)'; code=$$?; bin/multikind --name bench down >/dev/null; exit $$code
+bench-failover: deps build patroni ## Single failures beside Patroni, failovers and switchovers, a JSON line a row, then bench-peers; ROUNDS=10; ONLY='standby-.*/0ms' chooses rows; PATRONI=false omits it
+	@bin/multikind --name bench bench --patroni=$(or $(PATRONI),true) --rounds $(ROUNDS) --only '$(ONLY)'; code=$$?; bin/multikind --name bench down >/dev/null; exit $$code
 	@$(if $(ONLY),,$(MAKE) --no-print-directory bench-peers)
 
-PEER_PACKAGES := curl patroni python3-etcd etcd-server pg-auto-failover-cli postgresql-15-auto-failover postgresql-15-repmgr
+.PHONY: patroni
+patroni: ## Install Patroni 3.0, and unpack Patroni 4 from Debian 13, for the benchmarks
+	@$(MAKE) --no-print-directory deps PACKAGES='curl procps patroni python3-etcd etcd-server'
+	@test/debian13/unpack.sh patroni-4 '' patroni >/dev/null
+
+PEER_PACKAGES := pg-auto-failover-cli postgresql-15-auto-failover postgresql-15-repmgr
 
 .PHONY: bench-peers
-bench-peers: deps build ## Six disasters on Tripod, Patroni, pg_auto_failover and repmgr (half an hour); ONLY='cut/' chooses
+bench-peers: deps build patroni ## Six disasters on Tripod, Patroni, pg_auto_failover and repmgr, and pgbench beside plain PostgreSQL (half an hour); ONLY='cut/' chooses
 	@$(MAKE) --no-print-directory deps PACKAGES='$(PEER_PACKAGES)'
 	@bin/multikind --name bench peers --only '$(ONLY)'
 
@@ -257,8 +262,8 @@ bench-size: deps build ## Takeover, copy, drill, switchover and failover beside 
 		-taken-over $(or $(TAKEN),20480) -copied $(or $(COPIED),8192) -clients $(or $(CLIENTS),2000) -log $(or $(LOG),20)
 
 .PHONY: noise
-noise: deps build ## Disturb a healthy fleet: no role may move; DURATION=2h SEED=7
-	@bin/multikind --name noise noise --duration $(DURATION) --seed $(SEED); code=$$?; bin/multikind --name noise down >/dev/null; exit $$code
+noise: deps build ## Disturb a healthy fleet: no role may move; DURATION=2h SEED=7 PROFILE=Fast
+	@bin/multikind --name noise --profile '$(PROFILE)' noise --duration $(DURATION) --seed $(SEED); code=$$?; bin/multikind --name noise down >/dev/null; exit $$code
 
 .PHONY: simulate
 simulate: ## Play schedules of the failover engine's simulation, as many among people, and a quarter with plans and with pledges; SEEDS=100000 FIRST=1

@@ -29,14 +29,14 @@ fetch() {
 	END
 	export APT_CONFIG="$PWD/apt.conf"
 	apt-get -qq update
-	libraries=$(apt-cache depends --important "$@" | awk '/Depends: (z?lib)/ {print $2}' | grep -Ev "$unwanted")
+	libraries=$(apt-cache depends --important "$@" | awk '/Depends: (z?lib)/ {print $2}' | grep -Ev "$unwanted" || true)
 	# shellcheck disable=SC2046,SC2086 # lists of words
-	apt-get -qq download "$@" $(apt-cache depends --important --recurse $libraries | grep -E '^z?lib' | grep -Ev "$unwanted")
+	apt-get -qq download "$@" $([ -z "$libraries" ] || apt-cache depends --important --recurse $libraries | grep -E '^z?lib' | grep -Ev "$unwanted")
 	for package in ./*.deb; do dpkg-deb -x "$package" "$new"; done
 	cd "$new"
 	rm -rf apt usr/lib/postgresql/*/lib/llvmjit* usr/lib/postgresql/*/lib/bitcode
-	loader=$(find usr/lib/*-linux-gnu -maxdepth 1 -name 'ld-linux*')
 	for program in $programs; do
+		loader=$(find usr/lib/*-linux-gnu -maxdepth 1 -name 'ld-linux*')
 		patchelf --set-interpreter "$root/$loader" "$program"
 		patchelf --force-rpath --set-rpath "$root/$(dirname "$loader")" "$program"
 	done

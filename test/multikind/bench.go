@@ -12,7 +12,7 @@ import (
 
 func bench(which *selection) *cobra.Command {
 	rounds := 10
-	folder, only := "_bench", ""
+	folder, only, patroni := "_bench", "", false
 	command := &cobra.Command{
 		Use:   "bench",
 		Short: "Measure single failures, failovers and switchovers under traffic; one JSON object a line",
@@ -20,7 +20,8 @@ func bench(which *selection) *cobra.Command {
 
 The rows failure/COMPONENT/0ms and failure/COMPONENT/real-distances report the longest time without
 an acknowledged write. They create and remove a lab called NAME-failures. COMPONENT is standby-link,
-standby-node, standby-center, primary-crash, primary-disk, primary-hang, primary-node or primary-center.
+standby-node, standby-center, primary-crash, primary-disk, primary-hang, primary-node, primary-center,
+primary-center-fast (with the Fast profile) or maintenance.
 The row failover-and-switchover reports the phases of a failover, and a switchover, in the lab NAME.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -35,14 +36,16 @@ The row failover-and-switchover reports the phases of a failover, and a switchov
 			if err != nil {
 				return err
 			}
-			return scenario.Bench(cmd.Context(), scenario.BenchConfig{
-				Lab: config, Only: chosen,
-				Rounds: rounds, Folder: folder, Out: cmd.OutOrStdout(), Tell: cmd.ErrOrStderr(),
-			})
+			bench := scenario.BenchConfig{Lab: config, Only: chosen, Rounds: rounds, Folder: folder, Out: cmd.OutOrStdout(), Tell: cmd.ErrOrStderr()}
+			if patroni {
+				bench.Peer = peers.Patroni
+			}
+			return scenario.Bench(cmd.Context(), bench)
 		},
 	}
 	command.Flags().IntVar(&rounds, "rounds", rounds, "how often each row is measured; in every second round the hub's leader is in the affected center")
 	command.Flags().StringVar(&only, "only", "", "regular expression that selects rows, such as 'standby-.*/0ms'")
+	command.Flags().BoolVar(&patroni, "patroni", false, "play each single failure on three Patroni nodes too; make patroni installs them")
 	command.Flags().StringVar(&folder, "folder", folder, "where the clients' journals go")
 	return command
 }
@@ -67,6 +70,6 @@ func benchPeers(which *selection) *cobra.Command {
 			return peers.Compare(cmd.Context(), peers.Config{Lab: config, Only: chosen, Out: cmd.OutOrStdout(), Tell: cmd.ErrOrStderr()})
 		},
 	}
-	command.Flags().StringVar(&only, "only", "", "regular expression over DISASTER/SYSTEM, as 'cut/(tripod|patroni)'")
+	command.Flags().StringVar(&only, "only", "", "regular expression over DISASTER/SYSTEM, as 'cut/(tripod|patroni)'; commits/postgresql is pgbench beside plain PostgreSQL")
 	return command
 }

@@ -40,6 +40,7 @@ func (c exitCode) Error() string { return fmt.Sprintf("exit code %d", int(c)) }
 type selection struct {
 	name      string
 	stateRoot string
+	profile   string
 }
 
 // config is that of the lab, with the programs beside this one.
@@ -48,7 +49,7 @@ func (s *selection) config() (lab.Config, error) {
 	if err != nil {
 		return lab.Config{}, fmt.Errorf("find own program: %w", err)
 	}
-	return lab.Config{Name: s.name, StateRoot: s.stateRoot, BinDir: filepath.Dir(program)}, nil
+	return lab.Config{Name: s.name, StateRoot: s.stateRoot, BinDir: filepath.Dir(program), Profile: s.profile}, nil
 }
 
 // realLab is config for what needs pods.
@@ -68,6 +69,7 @@ func root() *cobra.Command {
 	lab := &selection{}
 	command.PersistentFlags().StringVar(&lab.name, "name", "default", "which lab; two can stand side by side")
 	command.PersistentFlags().StringVar(&lab.stateRoot, "state", "/var/lib/tripod-lab", "folder of all labs of this machine")
+	command.PersistentFlags().StringVar(&lab.profile, "profile", "", "the hub's profile: LAN (the default in a new lab), WAN or Fast")
 	command.AddCommand(up(lab), env(lab), status(lab), inject(lab), execute(lab), down(lab), demo(lab), bench(lab), benchPeers(lab), noise(lab), firstProcess(), delayPackets())
 	sayUsage(command)
 	return command

@@ -23,6 +23,7 @@ type hubConfig struct {
 	Members      []hubMember `json:"members"`
 	DNS          hubDNS      `json:"dns"`
 	Drivers      []string    `json:"drivers"`
+	Profile      string      `json:"profile,omitempty"`
 
 	AuthenticationConfigFile string `json:"authenticationConfigFile,omitempty"`
 }
@@ -54,6 +55,7 @@ func (p Plan) PrepareHub(lib string, members []Plan, token []byte) error {
 	config := hubConfig{
 		Name:         p.HubMember(),
 		DataDir:      inside + "/data",
+		Profile:      p.HubProfile,
 		Bootstrap:    members[0].Name == p.Name,
 		HubTokenFile: inside + "/hub-token",
 		DNS:          hubDNS{Listen: p.Address.String() + ":53", Zones: []string{DNSZone}},

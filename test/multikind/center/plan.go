@@ -60,6 +60,8 @@ type Plan struct {
 	// HubStore says that the cluster keeps its objects in a member of the hub's store
 	// instead of etcd.
 	HubStore bool
+	// HubProfile is the profile of the hub member; empty is its default.
+	HubProfile string
 	// Cgroup is the center's path below every cgroup hierarchy.
 	Cgroup cgroup.Group
 }

@@ -62,6 +62,8 @@ type Config struct {
 	// with workers, applications run only on the workers. It cannot be changed in an
 	// existing lab.
 	Workers map[string]int
+	// Profile is the hub's: LAN, WAN or Fast. A member takes it at its next start.
+	Profile string
 }
 
 // Store is what an API server keeps its objects in.

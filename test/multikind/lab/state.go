@@ -31,6 +31,7 @@ type state struct {
 	Store   Store             `json:"store,omitempty"` // empty is etcd
 	Storage bool              `json:"storage,omitempty"`
 	Volume  string            `json:"volume,omitempty"`
+	Profile string            `json:"profile,omitempty"`
 	Cuts    []fault.Direction `json:"cuts,omitempty"`
 	Workers map[string]int    `json:"workers,omitempty"`
 	// IsolatedNodes are the nodes whose packets are all dropped.
@@ -82,6 +83,7 @@ func (l *Lab) layOut() (err error) {
 	}
 	for i := range l.plans {
 		l.plans[i].HubStore = l.state.Store == StoreTripod
+		l.plans[i].HubProfile = l.state.Profile
 	}
 	return center.AddWorkers(l.plans, l.state.Workers)
 }
@@ -115,7 +117,7 @@ func create(config Config) (*Lab, error) {
 	if len(l.state.Workers) > 0 && (l.state.Storage || l.state.Nodes == NodesNone) {
 		return nil, errors.New("a lab with --workers supports neither --storage nor --nodes none")
 	}
-	l.state.BinDir = config.BinDir
+	l.state.BinDir, l.state.Profile = config.BinDir, cmp.Or(config.Profile, l.state.Profile)
 	if err := l.layOut(); err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"tripod.dev/tripod/deploy/ledger"
+	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/traffic"
 )
@@ -41,7 +42,7 @@ func Compare(ctx context.Context, config Config) error {
 				continue
 			}
 			fmt.Fprintln(config.Tell, "playing", name)
-			r, err := play(ctx, config.Lab, system, d)
+			r, err := play(ctx, config.Lab, system, d, fault.NoDistances)
 			if err != nil {
 				errs = append(errs, fmt.Errorf("play %s: %w", name, err))
 				continue
@@ -50,13 +51,17 @@ func Compare(ctx context.Context, config Config) error {
 			errs = append(errs, json.NewEncoder(config.Out).Encode(r))
 		}
 	}
+	if config.Only.MatchString(commits) && ctx.Err() == nil {
+		fmt.Fprintln(config.Tell, "playing", commits)
+		errs = append(errs, compareCommits(ctx, config))
+	}
 	if len(errs) == 0 {
 		return fmt.Errorf("%q chooses no play: name DISASTER/SYSTEM, as power-loss/patroni", config.Only)
 	}
 	return errors.Join(errs...)
 }
 
-func play(ctx context.Context, config lab.Config, system string, d disaster) (r row, err error) {
+func play(ctx context.Context, config lab.Config, system string, d disaster, distances fault.Preset) (r row, err error) {
 	down := func() error {
 		return lab.Down(context.WithoutCancel(ctx), config.StateRoot, config.Name, func(string) {})
 	}
@@ -66,6 +71,9 @@ func play(ctx context.Context, config lab.Config, system string, d disaster) (r 
 	defer func() { err = errors.Join(err, down()) }()
 	i, err := install(ctx, config, system)
 	if err != nil {
+		return r, err
+	}
+	if _, err := i.lab.Inject(ctx, fault.Fault{Kind: fault.Distances, Preset: distances}); err != nil {
 		return r, err
 	}
 	clients := traffic.New(traffic.Config{Copies: i.copies(), User: ledger.ClientUser, Password: password, Database: ledger.Database,

@@ -28,6 +28,9 @@ type row struct {
 	PatientLost int `json:"lostByPatientClients"`
 	Twice       int `json:"doneTwice"`
 	TwoWriters  int `json:"momentsWithTwoWriters"`
+
+	// longest is the longest time without an answer to a patient client.
+	longest time.Duration
 }
 
 // patientAnswers are the acknowledgements to patient clients, oldest first. Other clients
@@ -55,7 +58,11 @@ func resumes(ctx context.Context, journals string) bool {
 // withoutWrites sums the gaps of a second or more between answers. Without such a gap it
 // is the longest one.
 func withoutWrites(answers []traffic.Record, began, ended int64) time.Duration {
-	var sum, longest time.Duration
+	sum, longest := gaps(answers, began, ended)
+	return max(sum, longest)
+}
+
+func gaps(answers []traffic.Record, began, ended int64) (sum, longest time.Duration) {
 	last := began
 	for _, r := range append(slices.Clone(answers), traffic.Record{Monotonic: ended}) {
 		at := min(max(r.Monotonic, began), ended)
@@ -64,7 +71,7 @@ func withoutWrites(answers []traffic.Record, began, ended int64) time.Duration {
 			sum += gap
 		}
 	}
-	return max(sum, longest)
+	return sum, longest
 }
 
 // audit compares the journals with the copy that answered last, or with the standby where
@@ -78,6 +85,7 @@ func (r *row) audit(ctx context.Context, clients traffic.Config, began, ended in
 	if !r.Stopped {
 		survivor = answers[len(answers)-1].Server
 	}
+	_, r.longest = gaps(answers, began, ended)
 	kept, err := validate.ReadCopy(ctx, validate.Endpoint{Name: survivor, Address: survivor}, clients.User, clients.Password, clients.Database)
 	if err != nil {
 		return err

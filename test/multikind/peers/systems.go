@@ -3,8 +3,9 @@ package peers
 import (
 	"context"
 	"embed"
-	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"tripod.dev/tripod/deploy/ledger"
@@ -32,6 +33,8 @@ type installation struct {
 	port string
 	// move hands the primary role to the standby as planned.
 	move func(context.Context) error
+	// damage kills a peer's primary so that it cannot start again.
+	damage func(context.Context) error
 }
 
 func (i installation) primary() center.Plan { return i.lab.Centers()[0] }
@@ -58,22 +61,34 @@ func install(ctx context.Context, config lab.Config, system string) (installatio
 }
 
 func installPeer(ctx context.Context, config lab.Config, system string) (installation, error) {
-	prelude, noPrelude := scripts.ReadFile("scripts/prelude.sh")
-	script, noScript := scripts.ReadFile("scripts/" + system + ".sh")
 	config.Nodes = lab.NodesBare
 	l, err := lab.Up(ctx, config, nil)
-	if err := errors.Join(noPrelude, noScript, err); err != nil {
+	if err != nil {
 		return installation{}, err
 	}
-	p := peer{l, string(prelude) + string(script)}
+	p, err := startPeer(ctx, l, system)
+	return installation{lab: l, port: "5432", move: p.action("move"), damage: p.action("damage")}, err
+}
+
+// startPeer runs a system in a lab's three centers, and returns when it has the ledger's database.
+// The script of SYSTEM-VARIANT continues that of SYSTEM.
+func startPeer(ctx context.Context, l *lab.Lab, system string) (peer, error) {
+	p := peer{lab: l}
+	base, _, _ := strings.Cut(system, "-")
+	for _, name := range slices.Compact([]string{"prelude", base, system}) {
+		script, err := scripts.ReadFile("scripts/" + name + ".sh")
+		if err != nil {
+			return p, err
+		}
+		p.script += string(script)
+	}
 	for n, role := range []string{"primary", "standby", "witness"} {
 		at := l.Centers()[n]
 		if err := l.Start(ctx, at.Name, machine.Process{Name: system, Argv: p.arguments(at, role)}); err != nil {
-			return installation{}, err
+			return p, err
 		}
 	}
-	i := installation{lab: l, port: "5432", move: func(ctx context.Context) error { return p.call(ctx, "move") }}
-	return i, retry(ctx, 2*time.Minute, func(ctx context.Context) error { return p.call(ctx, "ledger") })
+	return p, retry(ctx, 2*time.Minute, p.action("ledger"))
 }
 
 // peer runs the functions of one system's script.
@@ -83,23 +98,32 @@ type peer struct {
 }
 
 func (p peer) arguments(at center.Plan, function string) []string {
-	const asPostgres = `chmod 1777 /tmp && install -d -o postgres /run/postgresql && exec setpriv --reuid postgres --regid postgres --clear-groups bash -c "$0"`
+	const asPostgres = `chmod 1777 /tmp && install -d -o postgres /run/postgresql /tmp/peer && exec setpriv --reuid postgres --regid postgres --clear-groups bash -c "$0"`
 	all := p.lab.Centers()
 	return []string{"/usr/bin/env", "-i", "PATH=/usr/bin:/bin", "USER=postgres", "PASSWORD=" + password, "SELF=" + at.Address.String(),
 		"PRIMARY=" + all[0].Address.String(), "STANDBY=" + all[1].Address.String(), "WITNESS=" + all[2].Address.String(),
 		"sh", "-c", asPostgres, p.script + function}
 }
 
-// call runs a function to its end in the primary's center.
-func (p peer) call(ctx context.Context, function string) error {
+// call runs a function to its end in the primary's center, and returns its output.
+func (p peer) call(ctx context.Context, function string) (string, error) {
 	at := p.lab.Centers()[0]
 	command, err := p.lab.Command(ctx, at.Name, p.arguments(at, function)...)
 	if err != nil {
-		return err
+		return "", err
 	}
 	command.WaitDelay = time.Second
-	if out, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("run %s in %s: %w: %s", function, at.Name, err, out)
+	out, err := command.CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("run %s in %s: %w: %s", function, at.Name, err, out)
 	}
-	return nil
+	return string(out), nil
+}
+
+// action calls a function for its effect.
+func (p peer) action(function string) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := p.call(ctx, function)
+		return err
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/deploy/ledger"
+	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/traffic"
 	"tripod.dev/tripod/test/multikind/validate"
@@ -25,10 +26,19 @@ type BenchConfig struct {
 	Rounds int
 	// Only selects rows by name; nil selects all.
 	Only *regexp.Regexp
+	// Peer plays one round of a single failure on another system; nil compares with the goals alone.
+	Peer func(ctx context.Context, config lab.Config, component string, distances fault.Preset) (PeerRound, error)
 	// Folder takes the clients' journals.
 	Folder string
 	// Out gets one JSON object a line, Tell what happens meanwhile.
 	Out, Tell io.Writer
+}
+
+// PeerRound is what a single failure did to another system.
+type PeerRound struct {
+	System    string
+	Pause     time.Duration
+	Recovered bool
 }
 
 // figure is one line of the benchmark. The peer is what was promised.

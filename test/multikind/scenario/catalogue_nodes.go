@@ -7,5 +7,7 @@ func nodeFailures() []Scenario {
 			Proofs: []Proof{sometimes("TestS80ThePrimarysNodeLosesPower"), sometimes("TestS80ThePrimarysNodeIsPartitioned")}},
 		{ID: "S81", Disaster: "the primary's volume is full, or returns I/O errors", Passes: passes,
 			Proofs: []Proof{sometimes("TestS81ThePrimarysVolumeIsFull"), sometimes("TestS81ThePrimarysVolumeFails")}},
+		{ID: "S92", Disaster: "the primary's files are damaged while commits are under way, and then repaired", Passes: passes,
+			Proofs: []Proof{sometimes("TestS92APrimaryThatCouldNotStartRejoinsWithoutApproval")}},
 	}
 }

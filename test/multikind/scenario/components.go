@@ -7,6 +7,7 @@ import (
 	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/lab"
+	"tripod.dev/tripod/test/multikind/traffic"
 )
 
 // ledgerVolume is the ledger's hostPath directory.
@@ -34,6 +35,10 @@ type failure struct {
 	fault func(center, node string, r roles) fault.Fault
 	// cannotStart replaces the fault: the database is damaged and killed.
 	cannotStart bool
+	// wholeCluster is true if the primary's cluster goes with it.
+	wholeCluster bool
+	// planned replaces the fault: a maintenance of the center starts and ends.
+	planned bool
 }
 
 func ofCenter(kind fault.Kind) func(string, string, roles) fault.Fault {
@@ -55,8 +60,16 @@ func ofReplicationLink(_, _ string, r roles) fault.Fault {
 // inject makes the component fail.
 func (x failure) inject(ctx context.Context, f *Fleet, r roles) (fault.Effect, error) {
 	center := x.affected(r)
-	if x.cannotStart {
+	switch {
+	case x.cannotStart:
 		return f.damageDatabase(ctx, center)
+	case x.planned:
+		began := fault.Effect{Monotonic: time.Duration(traffic.Monotonic())}
+		_, err := f.Tripodctl(ctx, "maintenance", "start", center, "--timeout", "3m")
+		if err == nil {
+			_, err = f.Tripodctl(ctx, "maintenance", "end", center, "--timeout", "4m")
+		}
+		return began, err
 	}
 	node, err := f.Kubectl(ctx, nil, "--context", lab.DirectContext(center), "--namespace", ledger.Namespace,
 		"get", "pod", "ledger-db-0", "--output", "jsonpath={.spec.nodeName}")
@@ -99,7 +112,7 @@ func (x failure) awaitRoles(ctx context.Context, f *Fleet) (roles, error) {
 	if err != nil {
 		return roles{}, err
 	}
-	if last := d.Status.LastFailure; x.ofPrimary && last != nil && last.Epoch == d.Status.Epoch {
+	if last := d.Status.LastFailure; x.ofPrimary && !x.wholeCluster && last != nil && last.Epoch == d.Status.Epoch {
 		if err := f.outlive(ctx, time.Until(last.At.Add(repeatedFailureWindow))); err != nil {
 			return roles{}, err
 		}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"tripod.dev/tripod/test/multikind/fault"
@@ -29,24 +31,31 @@ type failureRow struct {
 	goal      float64
 	failure   failure
 	distances fault.Preset
+	// profile is the hub's, or empty for the default.
+	profile string
 }
 
+// failureRows alternates faults of the primary with others, which fill the time until the engine
+// answers such a fault again.
 func failureRows() (rows []failureRow) {
 	for _, distances := range []struct {
 		name   string
 		preset fault.Preset
 	}{{"0ms", fault.NoDistances}, {"real-distances", fault.RealDistances}} {
 		add := func(name string, goal float64, x failure) {
-			rows = append(rows, failureRow{"failure/" + name + "/" + distances.name, goal, x, distances.preset})
+			rows = append(rows, failureRow{"failure/" + name + "/" + distances.name, goal, x, distances.preset, ""})
 		}
+		center := failure{ofPrimary: true, wholeCluster: true, fault: ofCenter(fault.PowerOff)}
+		add("primary-crash", 5, failure{ofPrimary: true, cannotStart: true})
+		add("primary-center", leaseSeconds+1, center)
+		add("primary-disk", 5, failure{ofPrimary: true, fault: ofNode(fault.FailVolume)})
+		add("maintenance", 1, failure{ofPrimary: true, wholeCluster: true, planned: true})
+		add("primary-hang", 10, failure{ofPrimary: true, fault: hangingDatabase})
 		add("standby-link", 0.5, failure{fault: ofReplicationLink})
 		add("standby-node", 0.5, failure{fault: ofNode(fault.PowerOffNode)})
-		add("standby-center", 0.5, failure{fault: ofCenter(fault.PowerOff)})
-		add("primary-crash", 5, failure{ofPrimary: true, cannotStart: true})
-		add("primary-disk", 5, failure{ofPrimary: true, fault: ofNode(fault.FailVolume)})
-		add("primary-hang", 10, failure{ofPrimary: true, fault: hangingDatabase})
 		add("primary-node", leaseSeconds+1.5, failure{ofPrimary: true, fault: ofNode(fault.PowerOffNode)})
-		add("primary-center", leaseSeconds+1, failure{ofPrimary: true, fault: ofCenter(fault.PowerOff)})
+		add("standby-center", 0.5, failure{fault: ofCenter(fault.PowerOff)})
+		rows = append(rows, failureRow{"failure/primary-center-fast/" + distances.name, 2.5, center, distances.preset, "Fast"})
 	}
 	return rows
 }
@@ -71,6 +80,8 @@ type failureFigure struct {
 	Duplicated  int    `json:"duplicated"`
 	// TwoWriters counts transfers that an old primary accepted after a new one had begun to.
 	TwoWriters int `json:"twoWriters"`
+	// PeerUnrecovered counts the peer's rounds in which writes did not resume within a minute.
+	PeerUnrecovered int `json:"peerUnrecovered,omitempty"`
 }
 
 func (row failureRow) figure(rounds []failureRound) failureFigure {
@@ -94,56 +105,92 @@ func (row failureRow) figure(rounds []failureRound) failureFigure {
 	return result
 }
 
-// benchFailures measures rows in a lab with workers and volumes, which it creates and removes.
-func benchFailures(ctx context.Context, config BenchConfig, rows []failureRow, tell func(string)) (err error) {
-	journals, err := emptyJournals(config.Folder)
-	if err != nil {
-		return err
-	}
-	config.Lab.Name += "-failures"
-	// The audit needs a ledger without the transfers of an earlier, interrupted run.
-	down := func() error { return lab.Down(context.WithoutCancel(ctx), config.Lab.StateRoot, config.Lab.Name, tell) }
-	if err := down(); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, down()) }()
-	f, err := Boot(ctx, withWorkers(config.Lab), tell)
-	if err != nil {
-		return err
-	}
-	if err := f.Deploy(ctx); err != nil {
-		return err
-	}
-	for _, row := range rows {
-		rounds, err := row.measure(ctx, f, journals, config.Rounds)
-		if len(rounds) > 0 {
-			err = errors.Join(err, json.NewEncoder(config.Out).Encode(row.figure(rounds)))
+// benchFailures measures the rows of each profile in a lab of its own.
+func benchFailures(ctx context.Context, config BenchConfig, rows []failureRow, tell func(string)) error {
+	for _, profile := range []string{"", "Fast"} {
+		chosen := slices.DeleteFunc(slices.Clone(rows), func(row failureRow) bool { return row.profile != profile })
+		if config.Lab.Profile = profile; len(chosen) == 0 {
+			continue
+		}
+		results, err := benchInLab(ctx, config, chosen, tell)
+		for i, rounds := range results {
+			if len(rounds) == 0 {
+				continue
+			}
+			result := chosen[i].figure(rounds)
+			if err == nil && config.Peer != nil {
+				err = chosen[i].comparePeer(ctx, config, &result, tell)
+			}
+			err = errors.Join(err, json.NewEncoder(config.Out).Encode(result))
 		}
 		if err != nil {
-			return fmt.Errorf("measure %s: %w", row.name, err)
+			return err
 		}
 	}
 	return nil
 }
 
-// measure runs the row's rounds. It stops at the first violation, because every later
-// audit would count that violation again.
-func (row failureRow) measure(ctx context.Context, f *Fleet, journals string, count int) (rounds []failureRound, err error) {
-	if _, err := f.Inject(ctx, fault.Fault{Kind: fault.Distances, Preset: row.distances}); err != nil {
+// comparePeer plays as many rounds on the peer, and puts its figure in the place of the goal's.
+func (row failureRow) comparePeer(ctx context.Context, config BenchConfig, result *failureFigure, tell func(string)) error {
+	var pauses []float64
+	for range result.Rounds {
+		round, err := config.Peer(ctx, config.Lab, strings.Split(row.name, "/")[1], row.distances)
+		if err != nil {
+			return fmt.Errorf("measure %s on the peer: %w", row.name, err)
+		}
+		tell(fmt.Sprintf("%s: %s had no acknowledged write for %.3f s", row.name, round.System, round.Pause.Seconds()))
+		if pauses = append(pauses, seconds(round.Pause)); !round.Recovered {
+			result.PeerUnrecovered++
+		}
+		result.Peer, result.Theirs = round.System, percentile(pauses, 0.95)
+		result.Ratio = math.Round(result.Ours/result.Theirs*1000) / 1000
+	}
+	return nil
+}
+
+// benchInLab measures rows in a lab with workers and volumes, which it creates and removes.
+func benchInLab(ctx context.Context, config BenchConfig, rows []failureRow, tell func(string)) (results [][]failureRound, err error) {
+	journals, err := emptyJournals(config.Folder)
+	if err != nil {
 		return nil, err
 	}
+	config.Lab.Name += "-failures"
+	// The audit needs a ledger without the transfers of an earlier, interrupted run.
+	down := func() error { return lab.Down(context.WithoutCancel(ctx), config.Lab.StateRoot, config.Lab.Name, tell) }
+	if err := down(); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, down()) }()
+	f, err := Boot(ctx, withWorkers(config.Lab), tell)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.Deploy(ctx); err != nil {
+		return nil, err
+	}
+	return measureInTurn(ctx, f, rows, journals, config.Rounds)
+}
+
+// measureInTurn gives every row one round before any has its next. It stops at the first violation,
+// because every later audit would count that violation again.
+func measureInTurn(ctx context.Context, f *Fleet, rows []failureRow, journals string, count int) ([][]failureRound, error) {
+	results := make([][]failureRound, len(rows))
 	for n := range count {
-		f.tell(fmt.Sprintf("%s: round %d of %d", row.name, n+1, count))
-		round, err := row.failure.measure(ctx, f, journals, n%2 == 1)
-		if err != nil {
-			return rounds, err
-		}
-		rounds = append(rounds, round)
-		if err := round.audit.Err(); err != nil {
-			return rounds, err
+		for i, row := range rows {
+			f.tell(fmt.Sprintf("%s: round %d of %d", row.name, n+1, count))
+			if _, err := f.Inject(ctx, fault.Fault{Kind: fault.Distances, Preset: row.distances}); err != nil {
+				return results, err
+			}
+			round, err := row.failure.measure(ctx, f, journals, n%2 == 1)
+			if err == nil {
+				results[i], err = append(results[i], round), round.audit.Err()
+			}
+			if err != nil {
+				return results, fmt.Errorf("measure %s: %w", row.name, err)
+			}
 		}
 	}
-	return rounds, nil
+	return results, nil
 }
 
 // measure injects the failure under load, repairs the lab and audits the ledger. The hub's
@@ -174,7 +221,9 @@ func (x failure) measure(ctx context.Context, f *Fleet, journals string, withLea
 	if err != nil {
 		return round, err
 	}
-	if err := x.observe(ctx, b, r); err != nil {
+	if x.planned {
+		round.recovered = true
+	} else if err := x.observe(ctx, b, r); err != nil {
 		f.tell("no recovery: " + err.Error())
 	} else {
 		round.recovered = true

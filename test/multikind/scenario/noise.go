@@ -42,7 +42,7 @@ type NoiseResult struct {
 }
 
 // Noise disturbs a healthy fleet with what must never move a role: any one path cut
-// for 20 s, all of them for 2 s, lost packets, agents that are killed, processes that
+// for four leases, all of them for part of one, lost packets, agents that are killed, processes that
 // stand still for less than a lease. It fails when a role moved or the ledger's audit
 // finds a violation.
 func Noise(ctx context.Context, config NoiseConfig) error {
@@ -73,7 +73,7 @@ func Noise(ctx context.Context, config NoiseConfig) error {
 	if err != nil {
 		return err
 	}
-	n := noise{fleet: fleet, random: rand.New(rand.NewPCG(config.Seed, 0))}
+	n := noise{fleet: fleet, random: rand.New(rand.NewPCG(config.Seed, 0)), lease: leaseOf(config.Lab.Profile)}
 	began := time.Now()
 	for time.Since(began) < config.Duration {
 		name, err := n.disturb(ctx)
@@ -121,7 +121,24 @@ func (b *Business) judgeNoise(ctx context.Context, result NoiseResult, before *v
 type noise struct {
 	fleet  *Fleet
 	random *rand.Rand
+	lease  time.Duration
 }
+
+// leaseOf is the shortest lease that a hub with a profile grants (docs/safety.md#time).
+func leaseOf(profile string) time.Duration {
+	switch strings.ToUpper(profile) {
+	case "FAST":
+		return 1500 * time.Millisecond
+	case "WAN":
+		return 15 * time.Second
+	}
+	return leaseSeconds * time.Second
+}
+
+// The disturbances are scaled to the lease. With 5 s they last 20, 2 and 3 s.
+func (n noise) long() time.Duration       { return 4 * n.lease }
+func (n noise) blackout() time.Duration   { return n.lease * 2 / 5 }
+func (n noise) standstill() time.Duration { return n.lease * 3 / 5 }
 
 // disturb does one thing and undoes it.
 func (n noise) disturb(ctx context.Context) (string, error) {
@@ -129,8 +146,11 @@ func (n noise) disturb(ctx context.Context) (string, error) {
 		name string
 		do   func(context.Context) error
 	}{
-		{"path cut for 20 s", n.cutOne}, {"all paths cut for 2 s", n.cutAll}, {"5 % of packets lost for 20 s", n.lose},
-		{"agents killed", n.killAgents}, {"process stands still for 3 s", n.pause},
+		{fmt.Sprintf("path cut for %g s", n.long().Seconds()), n.cutOne},
+		{fmt.Sprintf("all paths cut for %g s", n.blackout().Seconds()), n.cutAll},
+		{fmt.Sprintf("5 %% of packets lost for %g s", n.long().Seconds()), n.lose},
+		{"agents killed", n.killAgents},
+		{fmt.Sprintf("process stands still for %g s", n.standstill().Seconds()), n.pause},
 	}
 	kind := kinds[n.random.IntN(len(kinds))]
 	n.fleet.tell(kind.name)
@@ -147,7 +167,7 @@ func (n noise) cutOne(ctx context.Context) error {
 	i := n.random.IntN(len(centers))
 	j := (i + 1 + n.random.IntN(len(centers)-1)) % len(centers)
 	_, err := n.fleet.Inject(ctx, fault.Fault{Kind: fault.Cut, Center: centers[i].Name, Peer: centers[j].Name})
-	return n.heal(ctx, 20*time.Second, err)
+	return n.heal(ctx, n.long(), err)
 }
 
 func (n noise) cutAll(ctx context.Context) error {
@@ -159,7 +179,7 @@ func (n noise) cutAll(ctx context.Context) error {
 			}
 		}
 	}
-	return n.heal(ctx, 2*time.Second, nil)
+	return n.heal(ctx, n.blackout(), nil)
 }
 
 func (n noise) heal(ctx context.Context, after time.Duration, err error) error {
@@ -199,7 +219,7 @@ func (n noise) lose(ctx context.Context) error {
 			}
 		}
 		if script == lossy {
-			if err := n.fleet.outlive(ctx, 20*time.Second); err != nil {
+			if err := n.fleet.outlive(ctx, n.long()); err != nil {
 				return err
 			}
 		}
@@ -241,7 +261,7 @@ func (n noise) pause(ctx context.Context) error {
 	if _, err := n.fleet.Inject(ctx, victim); err != nil {
 		return err
 	}
-	err := n.fleet.outlive(ctx, 3*time.Second)
+	err := n.fleet.outlive(ctx, n.standstill())
 	victim.Kind = fault.Cont
 	_, undo := n.fleet.Inject(context.WithoutCancel(ctx), victim)
 	return errors.Join(err, undo)

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -49,4 +50,13 @@ func failsOverAfter(t *testing.T, kind fault.Kind) {
 
 	noError(t, x.repair(t.Context(), f, r))
 	audit(t, b)
+}
+
+// A failed start says nothing about the commits before it, so nobody is asked to approve the rewind.
+func TestS92APrimaryThatCouldNotStartRejoinsWithoutApproval(t *testing.T) {
+	round, err := failure{ofPrimary: true, cannotStart: true}.measure(t.Context(), fleetWithWorkers(t), t.TempDir(), false)
+	noError(t, errors.Join(err, round.audit.Err()))
+	if !round.recovered {
+		t.Error("writes did not resume on the standby")
+	}
 }

@@ -1,20 +1,26 @@
 # Patroni with an etcd member in each center. ttl = loop_wait + 2 * retry_timeout = 5 s.
-witness() {
+SETTINGS='ttl: 5, loop_wait: 1, retry_timeout: 2, synchronous_mode: true'
+
+witness() { consensus; }
+
+consensus() {
 	etcd --name "$SELF" --data-dir etcd --listen-peer-urls "http://$SELF:2380" --initial-advertise-peer-urls "http://$SELF:2380" \
 		--listen-client-urls "http://$SELF:2379" --advertise-client-urls "http://$SELF:2379" --heartbeat-interval 50 --election-timeout 500 \
 		--initial-cluster "$PRIMARY=http://$PRIMARY:2380,$STANDBY=http://$STANDBY:2380,$WITNESS=http://$WITNESS:2380"
 }
 
+# member runs a node with a name, and perhaps with tags.
 member() {
 	certificate
 	cat >patroni.yml <<END
 scope: ledger
 name: $1
+tags: {${2:-}}
 restapi: {listen: "$SELF:8008", connect_address: "$SELF:8008"}
 etcd3: {hosts: "$PRIMARY:2379,$STANDBY:2379,$WITNESS:2379"}
 watchdog: {mode: "off"}
 bootstrap:
-  dcs: {ttl: 5, loop_wait: 1, retry_timeout: 2, synchronous_mode: true, postgresql: {use_pg_rewind: true}}
+  dcs: {$SETTINGS, postgresql: {use_pg_rewind: true}}
   initdb: [data-checksums]
 postgresql:
   listen: "$SELF:5432"
@@ -29,12 +35,12 @@ END
 }
 
 primary() {
-	witness &
+	consensus &
 	member first
 }
 
 standby() {
-	witness &
+	consensus &
 	retry pg_isready -h "$PRIMARY"
 	member second
 }
