@@ -37,7 +37,7 @@ type Config struct {
 	Seed uint64
 	// Pause between two transfers of one client.
 	Pause time.Duration
-	// Attempt bounds one transfer, Connect one connection.
+	// Attempt bounds one transfer or login, and Connect one TCP handshake.
 	Attempt, Connect time.Duration
 	// Dir holds the journals; Run names them, so that several runs share a folder.
 	Dir, Run string

@@ -48,9 +48,10 @@ func (s *session) hangUp() {
 	s.conn = nil
 }
 
-// connect resolves the name and opens one session with its own deadline.
+// connect resolves the name and opens one session. A login may take as long as a transfer: on a busy
+// machine, clients that gave it up sooner would keep a new primary occupied with abandoned handshakes.
 func (l *Ledger) connect(ctx context.Context, pooled bool) (connection, string, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.config.Connect+l.resolver.Timeout*time.Duration(len(l.config.Resolvers)))
+	ctx, cancel := context.WithTimeout(ctx, max(l.config.Attempt, l.config.Connect+l.resolver.Timeout*time.Duration(len(l.config.Resolvers))))
 	defer cancel()
 	if len(l.config.Copies) > 0 {
 		return l.connectWritable(ctx)
@@ -76,7 +77,7 @@ func (l *Ledger) connect(ctx context.Context, pooled bool) (connection, string, 
 // target_session_attrs=read-write.
 func (l *Ledger) connectWritable(ctx context.Context) (connection, string, error) {
 	endpoint := l.config.Copies[rand.IntN(len(l.config.Copies))]
-	conn, err := Dial(ctx, endpoint, l.config.User, l.config.Password, l.config.Database, l.config.Connect)
+	conn, err := dial(ctx, endpoint, l.config.User, l.config.Password, l.config.Database, l.config.Connect, pgx.QueryExecModeCacheStatement)
 	if err != nil {
 		return nil, "", err
 	}
@@ -90,9 +91,12 @@ func (l *Ledger) connectWritable(ctx context.Context) (connection, string, error
 // Dial opens a session to one PostgreSQL at HOST:PORT over TLS. Statements are prepared
 // when they are first used.
 func Dial(ctx context.Context, endpoint, user, password, database string, timeout time.Duration) (*pgx.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	return dial(ctx, endpoint, user, password, database, timeout, pgx.QueryExecModeCacheStatement)
 }
 
+// dial bounds the TCP handshake by timeout, and the login by ctx.
 func dial(ctx context.Context, endpoint, user, password, database string, timeout time.Duration, mode pgx.QueryExecMode) (*pgx.Conn, error) {
 	host, port, err := net.SplitHostPort(endpoint)
 	if err != nil {
@@ -106,7 +110,6 @@ func dial(ctx context.Context, endpoint, user, password, database string, timeou
 	if err != nil {
 		return nil, fmt.Errorf("compose the connection to %s: %w", endpoint, err)
 	}
-	settings.ConnectTimeout = timeout
 	settings.DefaultQueryExecMode = mode
 	dialer := &net.Dialer{Timeout: timeout}
 	settings.DialFunc = dialer.DialContext
