@@ -343,7 +343,8 @@ func (c *checker) automatic(a, b v1alpha1.DatasetStatus) {
 	if r.Spec.Requester != "" {
 		return
 	}
-	if c.lane.sites[siteOf(a.Primary)].failed && c.w.now-c.lastRenewal[a.Primary] < c.w.lease.TTL {
+	// A new leader may hear of the fault before it has committed its first renewal.
+	if source := siteOf(a.Primary); c.lane.sites[source].failed && c.w.now-max(c.lastRenewal[a.Primary], c.w.heard[source]) < c.w.lease.TTL {
 		return // its database has failed, not its cluster
 	}
 	over := c.w.lease.OverAfter()

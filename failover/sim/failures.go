@@ -76,7 +76,12 @@ func (w *world) scheduleFailure() {
 	for i := 0; !alone && i <= w.rng.IntN(3); i++ {
 		w.after(at+w.between(0, 25*time.Second), []func(){w.fault, w.fault, w.switchover, w.breakAny}[w.rng.IntN(4)])
 	}
-	w.after(healAt, func() {
+	// The component stays broken until I11 is checked, or a failback's pause would count as an outage.
+	w.healed = max(healAt, w.now+at+resumeWithin+time.Millisecond)
+	if w.copies() {
+		w.until = w.healed + 40*time.Second // a clone, a failback and another clone
+	}
+	w.after(w.healed-w.now, func() {
 		w.heal()
 		for _, s := range w.lanes[0].sites {
 			s.repair()
