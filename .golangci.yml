@@ -164,6 +164,7 @@ linters:
             - tripod.dev/tripod/test/directory
             - tripod.dev/tripod/test/freeport
             - tripod.dev/tripod/test/multikind
+            - tripod.dev/tripod/test/toolbox
           deny:
             - {pkg: tripod.dev/tripod, desc: "the lab is black box: it knows the programs, the API and the manifests"}
   exclusions:

@@ -1,7 +1,9 @@
 # Tripod. `make help` explains every target.
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-GO ?= go
+# The check of the machine must come first, and Go uses all cores by itself.
+.NOTPARALLEL:
+export GO ?= go
 ROUNDS ?= 1
 # One configuration for programs, tests and lint, so that Kubernetes is compiled once.
 export CGO_ENABLED := 0
@@ -14,10 +16,12 @@ GOLANGCI_LINT := bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 # A peer of the benchmarks; SQLite needs a C compiler.
 KINE_VERSION := v0.16.4
 
-# Debian packages that building, tests and the lab need; bin/multikind installs
-# what the lab needs by itself too.
-PACKAGES := containerd runc containernetworking-plugins iproute2 iptables nftables conntrack \
-	postgresql-15 mariadb-server-core mariadb-client tzdata pgbackrest etcd-client protobuf-compiler libprotobuf-dev curl jq gcc libc6-dev xz-utils btrfs-progs unbound-host
+# The lab and the tests take their programs from the toolbox: pinned Debian packages, unpacked into a cache.
+SETS = lab
+AS_ROOT := test/host/as-root.sh
+IN_TOOLBOX = $(AS_ROOT) bin/toolbox run $(SETS)
+MULTIKIND := $(AS_ROOT) bin/multikind
+GO_TEST = $(IN_TOOLBOX) go test
 
 # The next release. Other builds are called by their commit.
 RELEASE_VERSION ?= 0.1.0
@@ -39,33 +43,63 @@ OLDEST_KUBERNETES = $(shell awk '$$1 == "k8s.io/kubernetes" {print $$2}' test/mu
 # Agent and guard run in pods: other systems get tripodctl and the hub.
 ON_LINUX = $(filter linux/%,$(NATIVE))
 
+test test-unit shell scenarios compat every-step overload console-pictures: SETS = tests
+patience mariadb workload test-verify test-postgresql bench-verify bench-size bench-state: SETS = tests
+bench-failover bench-peers patroni: SETS = peers
+test-machines: SETS = emulator
+
 .PHONY: help
 help: ## Explain every target
 	@awk 'BEGIN{FS=":.*## "} /^[a-z-]+:.*## /{printf "  make %-15s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
 
+.PHONY: check
+check: ## Say what this machine lacks for the lab; then ask for sudo, once
+	@test/host/check.sh $(if $(findstring tests,$(SETS)),test,demo)
+	@$(AS_ROOT) --ask $$PPID
+
+.PHONY: toolbox
+toolbox: check ## Unpack the programs that the lab needs into ~/.cache/tripod; SETS=tests adds the databases
+	@$(GO) build -o bin/ ./test/toolbox
+	@bin/toolbox prepare $(SETS)
+	@gcc -E -include stdio.h -x c /dev/null >/dev/null 2>&1 || { bin/toolbox prepare compiler && $(IN_TOOLBOX),compiler $(MODULE); }
+
+.PHONY: shell
+shell: toolbox ## Start a root shell with the toolbox's programs, to run single tests
+	@$(IN_TOOLBOX) bash --norc
+
+.PHONY: pins
+pins: ## Pin the Debian packages that the mirror has now; then set the snapshot's date in test/toolbox/debian/archive.go
+	$(GO) run ./test/toolbox pin test/toolbox/debian/pins
+
+# Only maintainers' targets install packages: releases, generated code, the browser and newer databases.
 .PHONY: deps
-deps: ## Install the Debian packages that are missing
+deps:
 	@missing=""; for p in $(PACKAGES); do dpkg-query -W -f='$${Status}' $$p 2>/dev/null | grep -q 'ok installed' || missing="$$missing $$p"; done; \
-	if [ -n "$$missing" ]; then \
-		echo "installing from Debian:$$missing"; \
-		apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $$missing >/dev/null; \
-	fi
+	[ -n "$$missing" ] || exit 0; \
+	command -v apt-get >/dev/null || { echo "this target needs Debian or Ubuntu, with:$$missing" >&2; exit 1; }; \
+	echo "installing with apt:$$missing"; \
+	$(AS_ROOT) sh -c "apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-remove --no-install-recommends $$missing >/dev/null"
+
+MODULE := failover/guard/postgresql/module/build.sh
 
 .PHONY: module
 module: ## Compile the module that a guard gives its PostgreSQL to load
-	@$(if $(ON_LINUX),failover/guard/postgresql/module/build.sh)
+	@$(if $(ON_LINUX),$(MODULE))
 
+COMMANDS = $(if $(ON_LINUX),./cmd/...,./cmd/tripodctl ./cmd/tripod-hub)
+
+# The first build compiles Kubernetes, so it shows its progress. Less garbage collection makes the compiler faster.
 .PHONY: programs
-programs: module ## Build the four programs into bin/ (the first time compiles Kubernetes: about 6 minutes on 2 cores)
-	$(GO) build -ldflags '-X tripod.dev/tripod/hub.Version=$(VERSION) -X main.version=$(VERSION)' -o bin/ $(if $(ON_LINUX),./cmd/...,./cmd/tripodctl ./cmd/tripod-hub)
+programs: module ## Build the four programs into bin/
+	@[ -x bin/$(if $(LAB_PACKAGES),kubernode,tripod-hub) ] || GOGC=400 $(GO) run ./test/host/progress $(COMMANDS) $(LAB_PACKAGES)
+	$(GO) build -ldflags '-X tripod.dev/tripod/hub.Version=$(VERSION) -X main.version=$(VERSION)' -o bin/ $(COMMANDS)
 
 .PHONY: build
+build: LAB_PACKAGES = ./test/multikind ./test/multikind/kubernode
 build: programs ## Build every program into bin/, the lab's, too
 	$(GO) build -ldflags '$(KUBERNETES_LDFLAGS)' -o bin/kubernode ./test/multikind/kubernode
-	$(GO) build -o bin/ ./test/multikind ./test/storemember
-	$(GO) build -ldflags '-s -w' -o bin/pause ./test/multikind/image/pause
+	$(GO) build -ldflags '-s -w' -o bin/ ./test/multikind ./test/storemember ./test/multikind/image/pause ./test/register
 	$(GO) build -ldflags '-s -w' -o bin/ledger-api ./test/multikind/image/ledgerapi
-	$(GO) build -ldflags '-s -w' -o bin/register ./test/register
 	cd test/multikind/coredns && $(GO) build -ldflags '-s -w' -o ../../../bin/coredns .
 
 .PHONY: velero
@@ -102,54 +136,71 @@ release: ## Write archives, packages, images and charts into _release/VERSION; P
 	@deploy/release/build.sh '$(RELEASE_VERSION)' '$(OUT)' $(PLATFORMS)
 
 .PHONY: test-release
-test-release: deps build clients release ## Check a release's contents, and install, run and remove it in every way; ONLY=Helm chooses
+test-release: toolbox build clients release ## Check a release's contents, and install, run and remove it in every way; ONLY=Helm chooses
 	@$(MAKE) --no-print-directory deps PACKAGES='skopeo procps'
-	$(GO) test ./test/install -count 1 -timeout 40m -v -run '$(ONLY)' $(SHORT) -release '$(abspath $(OUT))' -version $(RELEASE_VERSION) -platforms '$(PLATFORMS)'
+	$(AS_ROOT) $(GO) test ./test/install -count 1 -timeout 40m -v -run '$(ONLY)' $(SHORT) -release '$(abspath $(OUT))' -version $(RELEASE_VERSION) -platforms '$(PLATFORMS)'
 
 .PHONY: test-install
 test-install: ## The slice of test-release that CI plays: this machine's platform, one way to install
 	@$(MAKE) --no-print-directory test-release PLATFORMS=$(NATIVE) RELEASE_VERSION=0.0.0-test COMPRESSION=0 POSTGRESQL=15 SHORT='-short -skip Vendors'
 
 .PHONY: compat
-compat: deps build ## Agent, placement, gateway and switchover in a lab of the oldest supported Kubernetes
+compat: toolbox build ## Agent, placement, gateway and switchover in a lab of the oldest supported Kubernetes
 	mkdir -p bin/oldest
 	find bin -maxdepth 1 -type f ! -name kubernode -exec ln -f -t bin/oldest {} +
 	ln -f bin/kubernode bin/oldest/kubernode-newest
 	cd test/multikind/oldest && $(GO) build -tags providerless -gcflags='all=-l -dwarf=false' \
 		-ldflags '$(call kubernetes_ldflags,$(OLDEST_KUBERNETES))' -o ../../../bin/oldest/kubernode .
 	bin/oldest/kubernode kube-apiserver --version
-	TRIPOD_KUBERNODE=$(CURDIR)/bin/oldest/kubernode $(GO) test -count 1 ./member-agent/applier ./test/install
-	TRIPOD_PROGRAMS=$(CURDIR)/bin/oldest TRIPOD_LAB_NAME=$${TRIPOD_LAB_NAME:-compat} $(GO) test ./test/multikind/scenario -count 1 -timeout 30m -v \
+	TRIPOD_KUBERNODE=$(CURDIR)/bin/oldest/kubernode $(GO_TEST) -count 1 ./member-agent/applier ./test/install
+	TRIPOD_PROGRAMS=$(CURDIR)/bin/oldest TRIPOD_LAB_NAME=$${TRIPOD_LAB_NAME:-compat} $(GO_TEST) ./test/multikind/scenario -count 1 -timeout 30m -v \
 		-run '^Test(Gateway|APlacementLeavesDataAndWhatIsNotItsOwn|S17PlannedSwitchover|S19Drill)$$'
 
 .PHONY: demo
-demo: deps build ## From nothing to a survived disaster; ROUNDS=5 alternates the centers
-	bin/multikind demo --rounds $(ROUNDS)
+demo: toolbox build ## From nothing to a survived disaster; ROUNDS=5 alternates the centers
+	$(MULTIKIND) demo --rounds $(ROUNDS)
 
 .PHONY: demo-down
-demo-down: ## Remove everything that the demo made
-	bin/multikind down
+demo-down: ## Remove the lab and its images, and restore the kernel's settings
+	@[ ! -x bin/multikind ] || $(MULTIKIND) down --purge
 
 .PHONY: lab
-lab: deps build ## Boot or repair a three-center lab and print how to use it
-	bin/multikind up
+lab: toolbox build ## Boot or repair a three-center lab and print how to use it
+	$(MULTIKIND) up
 	@echo 'next: eval "$$(bin/multikind env)"'
 
 # The effector's tests take longest, so they start first.
-UNIT = $(GO) test ./member-agent/effector $$($(GO) list ./... | grep -v -e '/member-agent/effector$$' -e /test/multikind/scenario -e /test/released/stored) -timeout 40m
+UNIT = $(GO_TEST) ./member-agent/effector $$($(GO) list ./... | grep -v -e '/member-agent/effector$$' -e /test/multikind/scenario -e /test/released/stored) -timeout 40m
 # What releases have stored is opened with the programs in bin, which Go's cache of results does not see.
-STORED = TRIPOD_PROGRAMS=$(CURDIR)/bin $(GO) test ./test/released/stored -count 1
+STORED = TRIPOD_PROGRAMS=$(CURDIR)/bin $(GO_TEST) ./test/released/stored -count 1
 
 .PHONY: test
-test: deps build clients ## Every rung of the pyramid: unit, conformance, simulation, then a slice of the scenarios in the lab
+test: toolbox build clients ## Every rung of the pyramid: unit, conformance, simulation, then a slice of the scenarios in the lab
 	$(UNIT)
 	$(STORED)
-	$(GO) test ./test/multikind/scenario -count 1 -timeout 40m -v
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 40m -v
 
 .PHONY: test-unit
-test-unit: deps build clients ## Only what needs no lab
+test-unit: toolbox build clients ## Only what needs no lab
 	$(UNIT)
 	$(STORED)
+
+# make test-quick omits the packages whose tests import one of SERVERS, and the SLOW ones, which start databases or hubs.
+SERVERS := kubeapi|hubprocess|storefleet|multikind/lab
+SLOW := member-agent/effector|failover/(sim|controller|guard/postgresql/module)|cmd/tripodctl/takeover|deploy/hub/dashboards
+SLOW := $(SLOW)|hub/(apiserver|session|store|store/conformance|store/etcdapi)|test/(multikind/traffic|released/goapi|robustness.*)
+
+.PHONY: test-quick
+test-quick: ## Unit tests that need no lab, no root and no other program
+	$(GO) test -short $$($(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | \
+		grep -vE '$(SERVERS)' | cut -d ' ' -f 1 | grep -vE '^tripod.dev/tripod/($(SLOW))$$')
+
+.PHONY: test-machines
+test-machines: toolbox build ## The lab under systemd and cgroup v2 in QEMU, the hub's .deb through a reboot, and the set-up in other roots; ONLY=roots or vm
+	@$(MAKE) --no-print-directory release PLATFORMS=linux/amd64 RELEASE_VERSION=0.0.0-test COMPRESSION=0 POSTGRESQL=15
+	$(GO) test -c -o bin/ ./test/multikind/lab ./test/multikind/cgroup
+	$(if $(filter vm,$(ONLY)),,$(AS_ROOT) test/machines/roots.sh)
+	$(if $(filter roots,$(ONLY)),,$(IN_TOOLBOX) test/machines/vm.sh _release/0.0.0-test/*.deb)
 
 RELEASE ?= $(shell git rev-parse --short=7 HEAD)
 
@@ -158,13 +209,13 @@ release-surface: programs ## Write down in test/released/RELEASE what this commi
 	TRIPOD_PROGRAMS=$(CURDIR)/bin TRIPOD_RELEASE_FOLDER=$(CURDIR)/test/released/$(RELEASE) $(GO) test -count 1 -run '^TestReleased' ./backup/... ./cmd/... ./failover/... ./hub/... ./member-agent/... ./test/released/...
 
 .PHONY: scenarios
-scenarios: deps build clients velero ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md
+scenarios: toolbox build clients velero ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md
 	cd test/multikind/otlpreceiver && $(GO) build -ldflags '-s -w' -o ../../../bin/ .
-	$(GO) test ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
+	$(GO_TEST) ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
 
 .PHONY: every-step
-every-step: ## Backups, restores, volumes and standby applications with each fault at each call; make test plays a sample
-	TRIPOD_EVERY_STEP=1 $(GO) test -count 1 -timeout 30m -run 'EveryStep|WhicheverStep' \
+every-step: toolbox build ## Backups, restores, volumes and standby applications with each fault at each call; make test plays a sample
+	TRIPOD_EVERY_STEP=1 $(GO_TEST) -count 1 -timeout 30m -run 'EveryStep|WhicheverStep' \
 		./backup/controller $(addprefix ./failover/driver/,restore csiaddons hook) ./syncer/objects/controller
 
 .PHONY: performance
@@ -188,19 +239,18 @@ bench-placement: build ## Measure objects through hub and agent beside direct wr
 	@bin/bench placement $(BENCH)
 
 .PHONY: overload
-overload: deps build ## 200 writers, 200 MB over a slow line, a large deletion and a lost member: no lease may be late
-	$(GO) test ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS36' -overload 1
+overload: toolbox build ## 200 writers, 200 MB over a slow line, a large deletion and a lost member: no lease may be late
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS36' -overload 1
 
 .PHONY: bench-idle
-bench-idle: deps build ## Processor time of hub, agent and guard in a lab at rest, a JSON line a row; BENCH="--applications 500"
+bench-idle: toolbox build ## Processor time of hub, agent and guard in a lab at rest, a JSON line a row; BENCH="--applications 500"
 	$(GO) build -o bin/bench ./test/bench
-	@bin/bench idle --duration 30s $(BENCH); code=$$?; bin/multikind --name idle down >/dev/null; exit $$code
+	@$(IN_TOOLBOX) bin/bench idle --duration 30s $(BENCH); code=$$?; $(MULTIKIND) --name idle down >/dev/null; exit $$code
 
 .PHONY: bench-state
-bench-state: deps build velero ## Volumes, backups and standby applications beside the plain tools, a JSON line a row; needs 12 GB of disk; BENCH="--only sent/" chooses
-	@$(MAKE) --no-print-directory deps PACKAGES=rsync
+bench-state: toolbox build velero ## Volumes, backups and standby applications beside the plain tools, a JSON line a row; needs 12 GB of disk; BENCH="--only sent/" chooses
 	$(GO) build -o bin/bench ./test/bench
-	@bin/bench state $(BENCH)
+	@$(IN_TOOLBOX) bin/bench state $(BENCH)
 
 .PHONY: bench-gateway
 bench-gateway: build ## Measure gateway and tunnel beside bare proxies, TLS and remotedialer, a JSON line a row; BENCH="--only '^tunnel/'" chooses
@@ -209,61 +259,57 @@ bench-gateway: build ## Measure gateway and tunnel beside bare proxies, TLS and 
 	@bin/bench gateway $(BENCH)
 
 .PHONY: bench-failover
-bench-failover: deps build patroni ## Single failures beside Patroni, failovers and switchovers, a JSON line a row, then bench-peers; ROUNDS=10; ONLY='standby-.*/0ms' chooses rows; PATRONI=false omits it
-	@bin/multikind --name bench bench --patroni=$(or $(PATRONI),true) --rounds $(ROUNDS) --only '$(ONLY)'; code=$$?; bin/multikind --name bench down >/dev/null; exit $$code
+bench-failover: toolbox build patroni ## Single failures beside Patroni, failovers and switchovers, a JSON line a row, then bench-peers; ROUNDS=10; ONLY='standby-.*/0ms' chooses rows; PATRONI=false omits it
+	@$(MULTIKIND) --name bench bench --patroni=$(or $(PATRONI),true) --rounds $(ROUNDS) --only '$(ONLY)'; code=$$?; $(MULTIKIND) --name bench down >/dev/null; exit $$code
 	@$(if $(ONLY),,$(MAKE) --no-print-directory bench-peers)
 
 .PHONY: patroni
-patroni: ## Install Patroni 3.0, and unpack Patroni 4 from Debian 13, for the benchmarks
-	@$(MAKE) --no-print-directory deps PACKAGES='curl procps patroni python3-etcd etcd-server'
-	@test/debian13/unpack.sh patroni-4 '' patroni >/dev/null
-
-PEER_PACKAGES := pg-auto-failover-cli postgresql-15-auto-failover postgresql-15-repmgr
+patroni: toolbox ## Unpack Patroni 4 from Debian 13 for the benchmarks; the toolbox has 3.0
+	@$(AS_ROOT) test/debian13/unpack.sh patroni-4 '' patroni >/dev/null
 
 .PHONY: bench-peers
-bench-peers: deps build patroni ## Six disasters on Tripod, Patroni, pg_auto_failover and repmgr, and pgbench beside plain PostgreSQL (half an hour); ONLY='cut/' chooses
-	@$(MAKE) --no-print-directory deps PACKAGES='$(PEER_PACKAGES)'
-	@bin/multikind --name bench peers --only '$(ONLY)'
+bench-peers: toolbox build patroni ## Six disasters on Tripod, Patroni, pg_auto_failover and repmgr, and pgbench beside plain PostgreSQL (half an hour); ONLY='cut/' chooses
+	@$(MULTIKIND) --name bench peers --only '$(ONLY)'
 
 .PHONY: patience
-patience: deps module ## A replay, a base copy and a reader stand still for 70 s under a real guard: none is ended
-	$(GO) test ./member-agent/effector -run Patience -count 1 -v -standstill 70s
+patience: toolbox module ## A replay, a base copy and a reader stand still for 70 s under a real guard: none is ended
+	$(GO_TEST) ./member-agent/effector -run Patience -count 1 -v -standstill 70s
 
 .PHONY: mariadb
-mariadb: deps ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, restarts, clones, passwords, events, parameters and an upgrade
+mariadb: toolbox ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, restarts, clones, passwords, events, parameters and an upgrade
 	@$(MAKE) --no-print-directory deps PACKAGES=patchelf
-	newer=$$(test/mariadb/programs.sh) && $(GO) test ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -newer-mariadb $$newer && \
-		$(GO) test ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -mariadb-programs $$newer
+	newer=$$($(AS_ROOT) test/mariadb/programs.sh) && $(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -newer-mariadb $$newer && \
+		$(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -mariadb-programs $$newer
 
 .PHONY: workload
-workload: deps module ## DDL, routines and accounts on real PostgreSQL and MariaDB under every fault, then all contents are compared; SEEDS=2 SEED=1
-	$(GO) test ./member-agent/effector -run TestWorkload -count 1 -v -timeout 0 -workload.seeds $(SEEDS) -workload.seed $(SEED)
+workload: toolbox module ## DDL, routines and accounts on real PostgreSQL and MariaDB under every fault, then all contents are compared; SEEDS=2 SEED=1
+	$(GO_TEST) ./member-agent/effector -run TestWorkload -count 1 -v -timeout 0 -workload.seeds $(SEEDS) -workload.seed $(SEED)
 workload: SEEDS = 2
 workload: SEED = 1
 
 .PHONY: test-verify
-test-verify: deps module ## Replica verification on real databases: DDL, lag, a promotion, damaged pages, missing rows; TRIPOD_OLD_GUARD=BINARY adds an upgrade
-	$(GO) test ./member-agent/effector -run '^TestVerify' -count 1 -timeout 30m -v -verify
+test-verify: toolbox module ## Replica verification on real databases: DDL, lag, a promotion, damaged pages, missing rows; TRIPOD_OLD_GUARD=BINARY adds an upgrade
+	$(GO_TEST) ./member-agent/effector -run '^TestVerify' -count 1 -timeout 30m -v -verify
 
 .PHONY: bench-verify
-bench-verify: deps module ## Find one changed row while clients write, in both database families, a JSON line a row; MB=1024
-	$(GO) test ./member-agent/effector -run '^TestBenchVerify' -count 1 -timeout 0 -v -verify-bench $(or $(MB),1024)
+bench-verify: toolbox module ## Find one changed row while clients write, in both database families, a JSON line a row; MB=1024
+	$(GO_TEST) ./member-agent/effector -run '^TestBenchVerify' -count 1 -timeout 0 -v -verify-bench $(or $(MB),1024)
 
 # The second run hides PostgreSQL 15, so that the guards find 17 on the PATH.
 .PHONY: test-postgresql
-test-postgresql: deps module ## Takeovers, a restore and a major upgrade under real guards; then the guards' tests with PostgreSQL 17
+test-postgresql: toolbox module ## Takeovers, a restore and a major upgrade under real guards; then the guards' tests with PostgreSQL 17
 	@$(MAKE) --no-print-directory deps PACKAGES=patchelf
-	newer=$$(test/postgresql/programs.sh) && $(GO) test ./member-agent/effector -count 1 -timeout 20m -v -run 'Take[no]|TakesOver|Archive|Upgrade' -newer $$newer && \
-		unshare --mount sh -c "mount -t tmpfs none /usr/lib/postgresql && PATH=$$newer:\$$PATH $(GO) test ./member-agent/effector -count 1 -timeout 20m -newer $$newer"
+	newer=$$($(AS_ROOT) test/postgresql/programs.sh) && $(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run 'Take[no]|TakesOver|Archive|Upgrade' -newer $$newer && \
+		$(IN_TOOLBOX) sh -c "mount -t tmpfs none /usr/lib/postgresql && PATH=$$newer:\$$PATH go test ./member-agent/effector -count 1 -timeout 20m -newer $$newer"
 
 .PHONY: bench-size
-bench-size: deps build ## Takeover, copy, drill, switchover and failover beside the ledger's size, a JSON line a row; needs 60 GB of disk; TAKEN=20480 COPIED=8192 (MB) CLIENTS=2000 LOG=20 (MB/s)
-	$(GO) test ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS65' \
+bench-size: toolbox build ## Takeover, copy, drill, switchover and failover beside the ledger's size, a JSON line a row; needs 60 GB of disk; TAKEN=20480 COPIED=8192 (MB) CLIENTS=2000 LOG=20 (MB/s)
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS65' \
 		-taken-over $(or $(TAKEN),20480) -copied $(or $(COPIED),8192) -clients $(or $(CLIENTS),2000) -log $(or $(LOG),20)
 
 .PHONY: noise
-noise: deps build ## Disturb a healthy fleet: no role may move; DURATION=2h SEED=7 PROFILE=Fast
-	@bin/multikind --name noise --profile '$(PROFILE)' noise --duration $(DURATION) --seed $(SEED); code=$$?; bin/multikind --name noise down >/dev/null; exit $$code
+noise: toolbox build ## Disturb a healthy fleet: no role may move; DURATION=2h SEED=7 PROFILE=Fast
+	@$(MULTIKIND) --name noise --profile '$(PROFILE)' noise --duration $(DURATION) --seed $(SEED); code=$$?; $(MULTIKIND) --name noise down >/dev/null; exit $$code
 
 .PHONY: simulate
 simulate: ## Play schedules of the failover engine's simulation, as many among people, and a quarter with plans and with pledges; SEEDS=100000 FIRST=1
@@ -320,9 +366,8 @@ differential: ## A million random (user, rules, request) triples against Kuberne
 	$(GO) test ./hub/apiserver -run TestWhoMayAgreesWithRBAC -triples 1000000 -seed $(SEED) -v -timeout 60m
 
 .PHONY: verify
-verify: deps lint ## What CI runs beside the tests: formatting, vet, lint, generated code up to date
+verify: lint ## What CI runs beside the tests: formatting, vet, lint, generated code up to date
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo 'run gofmt -w on these'; exit 1; }
-	$(GO) vet ./...
 	cd test/multikind/coredns && $(GO) vet ./...
 	$(GO) mod tidy -diff
 	cd test/multikind/coredns && $(GO) mod tidy -diff
@@ -368,12 +413,12 @@ test-console: programs ## The console in Chromium at a hub of one member: sign-i
 	$(GO) test ./test/console -count 1 -timeout 20m -v -browser
 
 .PHONY: console-pictures
-console-pictures: deps build ## Play S62; every page goes into _scenarios/console, and those of docs/console.md into docs/pictures
+console-pictures: toolbox build ## Play S62; every page goes into _scenarios/console, and those of docs/console.md into docs/pictures
 	@$(MAKE) --no-print-directory deps PACKAGES=pngquant
-	$(GO) test ./test/multikind/scenario -count 1 -timeout 30m -v -run '^TestS62' -pictures $(CURDIR)/_scenarios/console
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 30m -v -run '^TestS62' -pictures $(CURDIR)/_scenarios/console
 	for p in docs/pictures/console-*.png; do pngquant --force --strip --nofs --output $$p _scenarios/console/$${p##*/console-}; done
 
 .PHONY: clean
-clean: ## Remove the lab and what was built
-	@[ ! -x bin/multikind ] || bin/multikind down
+clean: demo-down ## Also remove what was built, and the toolbox
+	@[ ! -x bin/toolbox ] || bin/toolbox clean
 	rm -rf bin _demo _release _scenarios

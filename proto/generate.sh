@@ -5,8 +5,7 @@ set -eu
 cd "$(dirname "$0")/.."
 plugins=$PWD/bin/protoc-plugins
 mkdir -p "$plugins"
-command -v protoc >/dev/null || { echo "installing protobuf-compiler"; apt-get install -y -qq protobuf-compiler >/dev/null; }
-[ -e /usr/include/google/protobuf/struct.proto ] || { echo "installing libprotobuf-dev"; apt-get install -y -qq libprotobuf-dev >/dev/null; }
+make --no-print-directory deps PACKAGES='protobuf-compiler libprotobuf-dev'
 [ -x "$plugins/protoc-gen-go" ] || GOBIN=$plugins go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.11
 [ -x "$plugins/protoc-gen-go-grpc" ] || GOBIN=$plugins go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.0
 PATH=$plugins:$PATH protoc -I proto \

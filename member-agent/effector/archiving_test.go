@@ -47,7 +47,7 @@ func TestFailingWALArchivingFailsACheck(t *testing.T) {
 			repository, port, strings.Join(paths, "\n")), 0o644))
 	}
 	pgbackrest := func(command string) {
-		succeeds(t, exec.Command("runuser", "-u", "postgres", "--", "pgbackrest", "--config="+config, "--stanza=ledger", command))
+		succeeds(t, exec.Command("setpriv", "--reuid", "postgres", "--regid", "postgres", "--clear-groups", "pgbackrest", "--config="+config, "--stanza=ledger", command))
 	}
 	switchWAL := func() { f.rootDoes("north-1", "postgres", "SELECT txid_current()", "SELECT pg_switch_wal()") }
 

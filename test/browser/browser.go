@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"tripod.dev/tripod/test/toolbox/rootfs"
 )
 
 // asks begins a line by which a script asks the Go test for something.
@@ -20,15 +22,20 @@ const asks = "ask: "
 // root. The script reads setting as JSON. What it asks for is given to answer, in the test's goroutine.
 func Play(t *testing.T, root, script string, setting any, answer func(request string) string) {
 	t.Helper()
-	if out, err := exec.CommandContext(t.Context(), "make", "-s", "-C", root, "browser").CombinedOutput(); err != nil {
+	// Node.js and Chromium are the host's, not the toolbox's.
+	root, err := filepath.Abs(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out, err := rootfs.OnHost(t.Context(), root, "make", "-s", "browser").CombinedOutput(); err != nil {
 		t.Fatalf("make browser: %v\n%s", err, out)
 	}
 	text, err := json.Marshal(setting)
 	if err != nil {
 		t.Fatal(err)
 	}
-	node := exec.CommandContext(t.Context(), "node", filepath.Join(".build", script+".test.js"))
-	node.Dir, node.Stderr = filepath.Join(root, "hub", "console", "web"), os.Stderr
+	node := rootfs.OnHost(t.Context(), filepath.Join(root, "hub", "console", "web"), "node", filepath.Join(".build", script+".test.js"))
+	node.Stderr = os.Stderr
 	node.Env = append(os.Environ(), "TRIPOD_BROWSER_SETTING="+string(text))
 	answers, err := node.StdinPipe()
 	if err != nil {

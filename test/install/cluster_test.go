@@ -15,6 +15,7 @@ import (
 	"tripod.dev/tripod/test/hubprocess"
 	"tripod.dev/tripod/test/multikind/center"
 	"tripod.dev/tripod/test/multikind/lab"
+	"tripod.dev/tripod/test/toolbox/rootfs"
 )
 
 const (
@@ -41,12 +42,14 @@ func (p *person) bootCluster() *lab.Lab {
 	}
 	enter := must(l.Command(t.Context(), "east-1", "true")).Args
 	p.export("EAST=--kubeconfig="+l.Kubeconfig(), "CONTAINERD_ADDRESS=/proc/"+enter[slices.Index(enter, "--target")+1]+"/root"+center.ContainerdSocket)
+	ctr := must(must(rootfs.FindCache()).Ensure(t.Context(), func(string) {})).Command(t.Context(), "ctr")
+	p.write("ctr", "#!/bin/sh\nexec '"+strings.Join(ctr.Args, "' '")+`' "$@"`)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(p.try(`kubectl $EAST get pods -A; tail -n 15 ` + l.Folder("east-1") + `/logs/pods/*tripod*/*/*.log`))
 		}
 	})
-	p.run(`tar -xf "$RELEASE"/*_offline.tar --strip-components 1; ./install.sh import`)
+	p.run(`tar -xf "$RELEASE"/*_offline.tar --strip-components 1; chmod +x ctr; PATH=$PWD:$PATH ./install.sh import`)
 	return l
 }
 

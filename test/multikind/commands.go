@@ -47,6 +47,21 @@ func up(which *selection) *cobra.Command {
 	return command
 }
 
+func images(which *selection) *cobra.Command {
+	return &cobra.Command{
+		Use:   "images",
+		Short: "Build the lab's images into the cache, and boot nothing",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			config, err := which.config()
+			if err != nil {
+				return err
+			}
+			return lab.BuildImages(cmd.Context(), config, printer(cmd.ErrOrStderr()))
+		},
+	}
+}
+
 func env(which *selection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "env",
@@ -169,14 +184,20 @@ func execute(which *selection) *cobra.Command {
 }
 
 func down(which *selection) *cobra.Command {
-	return &cobra.Command{
+	var purge bool
+	command := &cobra.Command{
 		Use:   "down",
 		Short: "Remove everything the lab made, also after a crash",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return lab.Down(cmd.Context(), which.stateRoot, which.name, printer(cmd.ErrOrStderr()))
+			if err := lab.Down(cmd.Context(), which.stateRoot, which.name, printer(cmd.ErrOrStderr())); err != nil || !purge {
+				return err
+			}
+			return lab.Purge(which.stateRoot)
 		},
 	}
+	command.Flags().BoolVar(&purge, "purge", false, "also remove the image cache, unless another lab exists")
+	return command
 }
 
 func printer(to io.Writer) func(string) {

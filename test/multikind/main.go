@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -16,6 +18,8 @@ import (
 	"tripod.dev/tripod/test/multikind/internal/delay"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/machine"
+	"tripod.dev/tripod/test/toolbox/debian"
+	"tripod.dev/tripod/test/toolbox/rootfs"
 )
 
 func main() {
@@ -65,14 +69,34 @@ func root() *cobra.Command {
 		Short:         "Real multi-center Kubernetes fleets on one machine, and their disasters",
 		SilenceUsage:  true,
 		SilenceErrors: true,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			if os.Geteuid() == 0 || cmd.Parent() != cmd.Root() || slices.Contains([]string{"env", "help"}, cmd.Name()) || cmd.Hidden {
+				return nil
+			}
+			return becomeRoot()
+		},
 	}
 	lab := &selection{}
 	command.PersistentFlags().StringVar(&lab.name, "name", "default", "which lab; two can stand side by side")
 	command.PersistentFlags().StringVar(&lab.stateRoot, "state", "/var/lib/tripod-lab", "folder of all labs of this machine")
 	command.PersistentFlags().StringVar(&lab.profile, "profile", "", "the hub's profile: LAN (the default in a new lab), WAN or Fast")
-	command.AddCommand(up(lab), env(lab), status(lab), inject(lab), execute(lab), down(lab), demo(lab), bench(lab), benchPeers(lab), noise(lab), firstProcess(), delayPackets())
+	command.AddCommand(up(lab), images(lab), env(lab), status(lab), inject(lab), execute(lab), down(lab), demo(lab), bench(lab), benchPeers(lab), noise(lab), firstProcess(), delayPackets())
 	sayUsage(command)
 	return command
+}
+
+// becomeRoot replaces this process with the same command under sudo.
+func becomeRoot() error {
+	sudo, err := exec.LookPath("sudo")
+	if err != nil {
+		return errors.New("a lab has namespaces and cgroups of its own; install sudo, or run this as root")
+	}
+	program, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find own program: %w", err)
+	}
+	preserve := "--preserve-env=" + rootfs.CacheVariable + "," + debian.MirrorVariable
+	return syscall.Exec(sudo, append([]string{"sudo", preserve, program}, os.Args[1:]...), os.Environ())
 }
 
 // sayUsage completes errors about arguments with how the command is called.

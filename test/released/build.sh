@@ -10,6 +10,9 @@ git cat-file -e "$commit^{commit}" || { echo "the history lacks $commit: run git
 source=$(mktemp -d)
 trap 'rm -rf "$source"' EXIT
 git archive "$commit" | tar -x -C "$source"
+# An old release would fetch PostgreSQL's headers with apt.
+mkdir "$source/bin"
+ln -s "$PWD/bin/headers" "$source/bin/headers"
 cd "$source"
 module=failover/guard/postgresql/module/build.sh
 [ ! -x $module ] || $module

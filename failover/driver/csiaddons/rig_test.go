@@ -82,7 +82,11 @@ func background(t *testing.T, run func(context.Context)) (stop func()) {
 }
 
 func pool(t *testing.T) (_ *storage.Pool, address string) {
-	root := must(storage.MountDisk(t.Context(), t.TempDir()))
+	root, err := storage.MountDisk(t.Context(), t.TempDir())
+	if storage.LacksBtrfs(err) {
+		t.Skip(err)
+	}
+	must(root, err)
 	t.Cleanup(func() { must(exec.Command("umount", "--lazy", root).Output()) })
 	p := must(storage.OpenPool(root))
 	server := httptest.NewServer(p.PeerService())

@@ -57,7 +57,7 @@ func TestAStrictResolverFindsServiceRecords(t *testing.T) {
 	} {
 		out, err := exec.CommandContext(t.Context(), "unbound-host", "-C", config, "-t", test.kind, test.name).CombinedOutput()
 		if err != nil || !strings.Contains(string(out), test.want) {
-			t.Errorf("Unbound (`make deps` installs it) says of %s: %s (%v), want %q", test.name, out, err, test.want)
+			t.Errorf("Unbound (`make test` provides it) says of %s: %s (%v), want %q", test.name, out, err, test.want)
 		}
 	}
 }

@@ -126,6 +126,7 @@ func (p Plan) controllerManager() machine.Process {
 		"--allocate-node-cidrs=false",
 		// Claims get a folder of the center's disk below /tmp/hostpath_pv.
 		"--enable-hostpath-provisioner=true",
+		"--flex-volume-plugin-dir=/var/lib/kubelet/volume-plugins",
 		"--profiling=false",
 	)
 }

@@ -10,7 +10,13 @@ tlsCertFile: /var/lib/kubernetes/pki/kubelet-serving.crt
 tlsPrivateKeyFile: /var/lib/kubernetes/pki/kubelet-serving.key
 containerRuntimeEndpoint: unix:///run/containerd/containerd.sock
 cgroupDriver: cgroupfs
+{{- if .NoPodLimits}}
+cgroupsPerQOS: false
+enforceNodeAllocatable: []
+{{- else}}
 cgroupRoot: /{{.Cgroup}}
+{{- end}}
+volumePluginDir: /var/lib/kubelet/volume-plugins
 failCgroupV1: false
 failSwapOn: false
 clusterDNS: ["{{.DNSAddress}}"]

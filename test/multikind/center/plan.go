@@ -52,9 +52,11 @@ type Plan struct {
 	// a center without power is silent, not unreachable.
 	HardwareAddr        string
 	GatewayHardwareAddr string
-	// HostLink is the host's end of the cable, Bridge what it is plugged into.
+	// HostLink is the outer end of the cable, and Bridge what it is plugged into. Both are in the network
+	// namespace of the only process in Switch. The host's own link to the bridge is called Bridge too.
 	HostLink    string
 	Bridge      string
+	Switch      cgroup.Group
 	PodCIDR     netip.Prefix
 	ServiceCIDR netip.Prefix
 	// HubStore says that the cluster keeps its objects in a member of the hub's store
@@ -64,6 +66,8 @@ type Plan struct {
 	HubProfile string
 	// Cgroup is the center's path below every cgroup hierarchy.
 	Cgroup cgroup.Group
+	// NoPodLimits is set on a host whose cgroups cannot enforce requests and limits.
+	NoPodLimits bool
 }
 
 // Plans lays out the centers names of a lab; index (0 to 99) chooses its subnet.
@@ -99,6 +103,7 @@ func Plans(lab string, index int, names []string) ([]Plan, error) {
 			GatewayHardwareAddr: hardwareAddr(gateway),
 			HostLink:            fmt.Sprintf("tripod%dc%d", index, i),
 			Bridge:              Bridge(index),
+			Switch:              SwitchCgroup(lab),
 			PodCIDR:             netip.PrefixFrom(pods, 16),
 			NodePodCIDR:         netip.PrefixFrom(pods, nodePodBits),
 			ServiceCIDR:         netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(150 + i), 0, 0}), 16),
@@ -113,11 +118,14 @@ func hardwareAddr(address netip.Addr) string {
 	return fmt.Sprintf("02:d2:00:00:%02x:%02x", bytes[2], bytes[3])
 }
 
-// Bridge is the name of the host bridge of the lab with the given index.
+// Bridge is the name of the bridge of the lab with the given index.
 func Bridge(index int) string { return fmt.Sprintf("tripod%d", index) }
 
 // LabCgroup is the parent of the cgroups of a lab's centers.
 func LabCgroup(lab string) cgroup.Group { return cgroup.Group("tripod-lab-" + lab) }
+
+// SwitchCgroup holds the process whose network namespace has the lab's bridge. No center can have that name.
+func SwitchCgroup(lab string) cgroup.Group { return LabCgroup(lab) + "/_switch" }
 
 // APIServer is the URL of the cluster's own API server.
 func (p Plan) APIServer() string { return fmt.Sprintf("https://%s:%d", p.CenterAddress, APIServerPort) }

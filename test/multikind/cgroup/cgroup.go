@@ -1,7 +1,6 @@
-// Package cgroup makes, kills and removes the cgroup (version 1) of one center. The
-// same path exists in every hierarchy, because a kubelet wants its root in all of
-// them; the freezer hierarchy also is the lab's record of which processes belong to
-// the center.
+// Package cgroup creates, freezes, kills and removes the cgroup of one node, on cgroup v2 or v1. The
+// group is also the lab's record of the node's processes. On v1 the same path exists in every
+// hierarchy, because a kubelet wants its root in all of them.
 package cgroup
 
 import (
@@ -25,8 +24,6 @@ const (
 	// system is the child that holds a center's own processes; its pods are beside it.
 	system = "system"
 	poll   = 2 * time.Millisecond
-	// labShares is the processor weight of a whole lab; a process outside has 1024.
-	labShares = "65536"
 )
 
 // Group is a center's path below every hierarchy's mount point, such as
@@ -41,32 +38,24 @@ var parents sync.Mutex
 func (g Group) Make() error {
 	parents.Lock()
 	defer parents.Unlock()
-	hierarchies, err := hierarchies()
+	v, err := current()
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(hierarchies, "freezer") {
-		return fmt.Errorf("cgroup: no version 1 freezer below %s; the lab needs cgroup v1 hierarchies mounted there", mountPoint)
-	}
-	for _, hierarchy := range hierarchies {
-		folder := filepath.Join(mountPoint, hierarchy)
-		for _, part := range append(strings.Split(string(g), "/"), system) {
-			parent := folder
-			folder = filepath.Join(folder, part)
-			if err := os.Mkdir(folder, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
-				return fmt.Errorf("make cgroup: %w", err)
+	parts := append(strings.Split(string(g), "/"), system)
+	for _, directory := range v.hierarchies {
+		for depth, part := range parts {
+			directory = filepath.Join(directory, part)
+			err := os.Mkdir(directory, 0o755)
+			if err == nil || errors.Is(err, fs.ErrExist) {
+				err = v.prepare(directory, depth == len(parts)-1)
 			}
-			if hierarchy == "cpu" && folder == filepath.Join(mountPoint, hierarchy, filepath.Dir(string(g))) {
-				// A group weighs as much as one process outside of it; a lab is several machines.
-				if err := set(filepath.Join(folder, "cpu.shares"), []byte(labShares)); err != nil {
-					return fmt.Errorf("weigh cgroup: %w", err)
-				}
+			// A group weighs as much as one process outside of it; a lab is several machines.
+			if err == nil && depth == 0 && exists(directory, v.weightFile) {
+				err = set(directory, v.weightFile, v.labWeight)
 			}
-			if hierarchy == "cpuset" {
-				// A new cpuset has no processors or memory, and refuses processes.
-				if err := inherit(parent, folder, "cpuset.cpus", "cpuset.mems"); err != nil {
-					return err
-				}
+			if err != nil {
+				return fmt.Errorf("create cgroup %s: %w", directory, err)
 			}
 		}
 	}
@@ -75,13 +64,12 @@ func (g Group) Make() error {
 
 // Add moves the host process pid into the group's system part.
 func (g Group) Add(pid int) error {
-	hierarchies, err := hierarchies()
+	v, err := current()
 	if err != nil {
 		return err
 	}
-	for _, hierarchy := range hierarchies {
-		file := filepath.Join(mountPoint, hierarchy, string(g), system, "cgroup.procs")
-		if err := set(file, []byte(strconv.Itoa(pid))); err != nil {
+	for _, hierarchy := range v.hierarchies {
+		if err := set(filepath.Join(g.in(hierarchy), system), "cgroup.procs", strconv.Itoa(pid)); err != nil {
 			return fmt.Errorf("join cgroup: %w", err)
 		}
 	}
@@ -91,27 +79,15 @@ func (g Group) Add(pid int) error {
 // Processes returns the host process numbers of everything in the group, pods
 // included. A group that does not exist has none.
 func (g Group) Processes() ([]int, error) {
+	v, err := current()
+	if err != nil {
+		return nil, err
+	}
 	var pids []int
-	root := filepath.Join(mountPoint, "freezer", string(g))
-	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		if err != nil || !entry.IsDir() {
-			return err
-		}
-		content, err := os.ReadFile(filepath.Join(path, "cgroup.procs"))
-		if err != nil {
-			return ignoreGone(err)
-		}
-		for field := range strings.FieldsSeq(string(content)) {
-			pid, err := strconv.Atoi(field)
-			if err != nil {
-				return fmt.Errorf("parse %s: %w", path, err)
-			}
-			pids = append(pids, pid)
-		}
-		return nil
+	err = eachGroup(g.in(v.freezer), func(directory string) error {
+		own, err := processes(directory)
+		pids = append(pids, own...)
+		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list cgroup: %w", err)
@@ -119,35 +95,66 @@ func (g Group) Processes() ([]int, error) {
 	return pids, nil
 }
 
+// processes returns those of one group, without its children's.
+func processes(directory string) (pids []int, err error) {
+	content, err := os.ReadFile(filepath.Join(directory, "cgroup.procs"))
+	for field := range strings.FieldsSeq(string(content)) {
+		// On v2 a process that is outside of this PID namespace, or is being reaped, is listed as 0.
+		if pid, _ := strconv.Atoi(field); pid > 0 {
+			pids = append(pids, pid)
+		}
+	}
+	return pids, ignoreGone(err)
+}
+
 // Freeze stops every process of the group from running, all at once, and returns
 // when the kernel says that none runs any more or the context ends.
 func (g Group) Freeze(ctx context.Context) error {
-	if err := g.setFreezer("FROZEN"); err != nil {
+	v, err := current()
+	if err != nil {
+		return err
+	}
+	if err := setIfPresent(g.in(v.freezer), v.freezeFile, v.frozen); err != nil {
 		return err
 	}
 	return until(ctx, func() (bool, error) {
-		state, err := os.ReadFile(g.freezer("freezer.state"))
-		return strings.TrimSpace(string(state)) == "FROZEN", ignoreGone(err)
+		state, err := os.ReadFile(filepath.Join(g.in(v.freezer), v.stateFile))
+		return err != nil || slices.Contains(strings.Split(string(state), "\n"), v.frozenState), ignoreGone(err)
 	})
 }
 
 // Thaw lets the processes of a frozen group go on.
-func (g Group) Thaw() error { return ignoreGone(g.setFreezer("THAWED")) }
+func (g Group) Thaw() error {
+	v, err := current()
+	if err != nil {
+		return err
+	}
+	return setIfPresent(g.in(v.freezer), v.freezeFile, v.thawed)
+}
 
-// LimitWrites bounds the writes a second to the block device MAJOR:MINOR, separately for
-// each group at or below g that exists now; 0 lifts the bound. A group that does not
-// exist needs none.
+// LimitWrites bounds the writes a second to the disk MAJOR:MINOR, separately for each group
+// at or below g that has processes now; 0 lifts the bound. A group that does not exist needs none.
 func (g Group) LimitWrites(device string, perSecond int) error {
-	root := filepath.Join(mountPoint, "blkio", string(g))
-	limit := fmt.Appendf(nil, "%s %d", device, perSecond)
-	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.IsDir() {
-			return ignoreGone(err)
+	v, err := current()
+	if err != nil {
+		return err
+	}
+	err = eachGroup(g.in(v.io), func(directory string) error {
+		if perSecond == 0 {
+			return setIfPresent(directory, v.throttleFile, v.throttle(device, 0))
 		}
-		return ignoreGone(os.WriteFile(filepath.Join(path, "blkio.throttle.write_iops_device"), limit, 0o644))
+		// On v2 the limit of an inner group would be shared by all groups below it.
+		if pids, err := processes(directory); err != nil || len(pids) == 0 {
+			return err
+		}
+		err := write(directory, v.throttleFile, v.throttle(device, perSecond))
+		if err != nil && exists(directory, "cgroup.procs") {
+			return fmt.Errorf("%w; this fault needs the cgroup I/O controller, and the lab's state on a block device", err)
+		}
+		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("limit writes: %w", err)
+		return fmt.Errorf("limit writes to the disk %s: %w", device, err)
 	}
 	return nil
 }
@@ -168,19 +175,19 @@ func (g Group) Kill(ctx context.Context) error {
 		if len(pids) == 0 {
 			return true, nil
 		}
-		return false, g.setFreezer("THAWED")
+		return false, g.Thaw() // on v1 a frozen process does not die
 	})
 }
 
 // Remove deletes the group from all hierarchies, deepest first, and its parents
 // when they have become empty. No process may be left in it.
 func (g Group) Remove(ctx context.Context) error {
-	hierarchies, err := hierarchies()
+	v, err := current()
 	if err != nil {
 		return err
 	}
-	for _, hierarchy := range hierarchies {
-		root := filepath.Join(mountPoint, hierarchy, string(g))
+	for _, hierarchy := range v.hierarchies {
+		root := g.in(hierarchy)
 		// A process that just died leaves its group a moment after its number is gone.
 		if err := until(ctx, func() (bool, error) { return removeTree(root) }); err != nil {
 			return fmt.Errorf("remove cgroup %s: %w", root, err)
@@ -194,20 +201,20 @@ func (g Group) Remove(ctx context.Context) error {
 }
 
 // Children returns the groups directly below g, in any hierarchy: what a crashed
-// lab may have left behind.
+// lab may have left behind. The empty Group is the root.
 func (g Group) Children() ([]Group, error) {
-	hierarchies, err := hierarchies()
+	v, err := current()
 	if err != nil {
 		return nil, err
 	}
 	var children []Group
-	for _, hierarchy := range hierarchies {
-		entries, err := os.ReadDir(filepath.Join(mountPoint, hierarchy, string(g)))
+	for _, hierarchy := range v.hierarchies {
+		entries, err := os.ReadDir(g.in(hierarchy))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("list cgroups: %w", err)
 		}
 		for _, entry := range entries {
-			child := g + "/" + Group(entry.Name())
+			child := Group(filepath.Join(string(g), entry.Name()))
 			if entry.IsDir() && !slices.Contains(children, child) {
 				children = append(children, child)
 			}
@@ -216,62 +223,38 @@ func (g Group) Children() ([]Group, error) {
 	return children, nil
 }
 
-func (g Group) freezer(file string) string {
-	return filepath.Join(mountPoint, "freezer", string(g), file)
+func (g Group) in(hierarchy string) string { return filepath.Join(hierarchy, string(g)) }
+
+// eachGroup visits root and the groups below it, parents first.
+func eachGroup(root string, visit func(directory string) error) error {
+	return filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() {
+			return ignoreGone(err)
+		}
+		return visit(path)
+	})
 }
 
-func (g Group) setFreezer(state string) error {
-	return ignoreGone(os.WriteFile(g.freezer("freezer.state"), []byte(state), 0o644))
-}
-
-// hierarchies returns the hierarchies mounted on this machine, a version 2 one beside
-// them included: runc makes a pod's group there too.
-func hierarchies() ([]string, error) {
-	entries, err := os.ReadDir(mountPoint)
+func write(directory, name, value string) error {
+	file, err := os.OpenFile(filepath.Join(directory, name), os.O_WRONLY, 0)
 	if err != nil {
-		return nil, fmt.Errorf("list cgroup hierarchies: %w", err)
+		return err
 	}
-	var found []string
-	for _, entry := range entries {
-		if _, err := os.Stat(filepath.Join(mountPoint, entry.Name(), "cgroup.procs")); err == nil && entry.IsDir() {
-			found = append(found, entry.Name())
-		}
-	}
-	return found, nil
+	_, err = file.WriteString(value)
+	return errors.Join(err, file.Close())
 }
 
-func inherit(parent, child string, files ...string) error {
-	for _, file := range files {
-		var value []byte
-		err := online(func() (err error) {
-			value, err = os.ReadFile(filepath.Join(parent, file))
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("read cgroup: %w", err)
-		}
-		if err := set(filepath.Join(child, file), value); err != nil {
-			return fmt.Errorf("set cgroup: %w", err)
-		}
-	}
-	return nil
+func setIfPresent(directory, name, value string) error {
+	return ignoreGone(write(directory, name, value))
 }
 
-// set writes a cgroup's file.
-func set(file string, value []byte) error {
-	return online(func() error { return os.WriteFile(file, value, 0o644) })
-}
-
-// online does something with a file of a cgroup. A folder that another goroutine has
-// just made is there a moment before its files are, and those a moment before they can
-// be used.
-func online(do func() error) error {
+// set writes a file that must exist. A directory that another process has just created is there
+// a moment before its files are, and those a moment before they can be used.
+func set(directory, name, value string) error {
 	ticker := time.NewTicker(poll)
 	defer ticker.Stop()
 	for deadline := time.Now().Add(time.Second); ; <-ticker.C {
-		err := do()
-		early := errors.Is(err, unix.ENODEV) || errors.Is(err, fs.ErrNotExist)
-		if !early || time.Now().After(deadline) {
+		if err := write(directory, name, value); err == nil || ignoreGone(err) != nil || time.Now().After(deadline) {
 			return err
 		}
 	}
@@ -280,11 +263,9 @@ func online(do func() error) error {
 // removeTree removes root and all below it. It reports whether nothing is left.
 func removeTree(root string) (bool, error) {
 	var folders []string
-	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() {
-			folders = append(folders, path)
-		}
-		return ignoreGone(err)
+	err := eachGroup(root, func(directory string) error {
+		folders = append(folders, directory)
+		return nil
 	})
 	if err != nil {
 		return false, err

@@ -5,23 +5,41 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
 
-// needsRoot skips where the machine has no hierarchies to write to.
-func needsRoot(t *testing.T) {
+func needsRoot(t *testing.T) version {
 	t.Helper()
-	if _, err := os.Stat(filepath.Join(mountPoint, "freezer", "cgroup.procs")); err != nil || os.Geteuid() != 0 {
-		t.Skip("needs root and a version 1 freezer hierarchy")
+	if os.Geteuid() != 0 {
+		t.Skip("needs root")
+	}
+	v, err := current()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return v
+}
+
+// A v1 host can mount a v2 hierarchy too, although it has no controllers.
+func TestTheSameOnVersion2(t *testing.T) {
+	if needsRoot(t); Unified() {
+		t.Skip("the other tests run on cgroup v2 already")
+	}
+	again := exec.Command("sh", "-c", `mount -t cgroup2 none /sys/fs/cgroup && exec "$0"`, os.Args[0])
+	again.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
+	if out, err := again.CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, out)
 	}
 }
 
 func TestKillTakesAFrozenGroupWithItsChildren(t *testing.T) {
-	needsRoot(t)
+	v := needsRoot(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	lab := Group("tripod-lab-test-" + strconv.Itoa(os.Getpid()))
@@ -38,7 +56,7 @@ func TestKillTakesAFrozenGroupWithItsChildren(t *testing.T) {
 		}
 	})
 	// The shell's child is in a group below, as a pod's processes are.
-	pod := filepath.Join(mountPoint, "freezer", string(group), "pod")
+	pod := filepath.Join(group.in(v.freezer), "pod")
 	if err := os.Mkdir(pod, 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -82,8 +100,8 @@ func TestKillTakesAFrozenGroupWithItsChildren(t *testing.T) {
 	if err := group.Remove(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if left, err := filepath.Glob(filepath.Join(mountPoint, "*", string(lab))); err != nil || len(left) > 0 {
-		t.Errorf("left behind: %v (%v)", left, err)
+	if left, err := Group("").Children(); err != nil || slices.Contains(left, lab) {
+		t.Errorf("%s is left behind (%v)", lab, err)
 	}
 }
 

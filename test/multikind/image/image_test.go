@@ -12,29 +12,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestDependencies(t *testing.T) {
-	for name, tc := range map[string]struct {
-		out  string
-		want []string
-	}{
-		"both kinds of dependency count": {
-			"postgresql-15\n  PreDepends: init-system-helpers\n  Depends: libc6\n  Depends: libpq5\n",
-			[]string{"init-system-helpers", "libc6", "libpq5"}},
-		"of alternatives the first is taken": {
-			"a\n |Depends: libssl3\n |Depends: libssl1.1\n  Depends: libssl1.0\n  Depends: zlib1g\n",
-			[]string{"libssl3", "zlib1g"}},
-		"virtual packages and their providers are skipped": {
-			"tzdata\n |Depends: debconf\n  Depends: <debconf-2.0>\n    cdebconf\n    debconf\n",
-			[]string{"debconf"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(tc.want, dependencies(tc.out)); diff != "" {
-				t.Errorf("(-want +got):\n%s", diff)
-			}
-		})
-	}
-}
-
 // program writes an ELF header with one program header of the given type, followed by
 // content: enough of a program to be put into an image.
 func program(t *testing.T, path string, kind elf.ProgType, content string) {

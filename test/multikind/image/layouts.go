@@ -2,18 +2,18 @@ package image
 
 import (
 	"context"
-	"crypto/sha256"
 	_ "embed"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
+
+	"tripod.dev/tripod/test/toolbox/debian"
+	"tripod.dev/tripod/test/toolbox/rootfs"
 )
 
 // These images add a layer to PostgreSQLReference, and have the VOLUME, user, directories and locale
@@ -34,9 +34,8 @@ var (
 
 // layout is what an image adds to PostgreSQLReference.
 type layout struct {
-	reference string
-	// packages are extracted without their dependencies, which the base image has.
-	packages    []string
+	reference   string
+	packages    debian.Set
 	directories map[string]os.FileMode
 	links       map[string]string
 	// files are executable or not by their first line.
@@ -45,11 +44,11 @@ type layout struct {
 }
 
 // Official makes OfficialReference from the archive that PostgreSQL returned.
-func Official(ctx context.Context, cache string, base Archive) (Archive, error) {
+func (b Builder) Official(ctx context.Context, base Archive) (Archive, error) {
 	const data = "/var/lib/postgresql/data"
 	return layout{
 		reference:   OfficialReference,
-		packages:    []string{"gosu", "libbz2-1.0", "locales", "pgbackrest"},
+		packages:    debian.OfficialLayer,
 		directories: map[string]os.FileMode{data: 0o777 | os.ModeSticky, "/var/lib/postgresql": 0o777 | os.ModeSticky},
 		files:       map[string]string{"/usr/local/bin/docker-entrypoint.sh": officialEntrypoint},
 		config: v1.Config{
@@ -57,15 +56,15 @@ func Official(ctx context.Context, cache string, base Archive) (Archive, error) 
 			Entrypoint: []string{"docker-entrypoint.sh"}, Cmd: []string{"postgres"},
 			Volumes: map[string]struct{}{data: {}}, StopSignal: "SIGINT",
 		},
-	}.build(ctx, cache, base)
+	}.build(ctx, b, base)
 }
 
 // Bitnami makes BitnamiReference from the archive that PostgreSQL returned.
-func Bitnami(ctx context.Context, cache string, base Archive) (Archive, error) {
+func (b Builder) Bitnami(ctx context.Context, base Archive) (Archive, error) {
 	const home, entrypoint = "/opt/bitnami/postgresql", "/opt/bitnami/scripts/postgresql/entrypoint.sh"
 	return layout{
 		reference:   BitnamiReference,
-		packages:    []string{"libnss-wrapper", "locales"},
+		packages:    debian.BitnamiLayer,
 		directories: map[string]os.FileMode{"/bitnami/postgresql": 0o775, home + "/conf": 0o775, home + "/tmp": 0o775},
 		links:       map[string]string{home + "/bin": postgresqlPrograms},
 		files:       map[string]string{entrypoint: bitnamiEntrypoint, "/etc/passwd": "root:x:0:0:root:/root:/bin/bash\n", "/etc/group": "root:x:0:\n"},
@@ -73,51 +72,36 @@ func Bitnami(ctx context.Context, cache string, base Archive) (Archive, error) {
 			User: "1001", Env: []string{"PATH=" + home + "/bin:/usr/sbin:/usr/bin", "LANG=en_US.UTF-8", "HOME=/"},
 			Entrypoint: []string{entrypoint}, Volumes: map[string]struct{}{"/bitnami/postgresql": {}, "/docker-entrypoint-initdb.d": {}},
 		},
-	}.build(ctx, cache, base)
+	}.build(ctx, b, base)
 }
 
-func (l layout) build(ctx context.Context, cache string, base Archive) (Archive, error) {
-	// The base image's key changes with the C library, and so with the locales.
-	sum := sha256.Sum256(fmt.Append(nil, "layout 1", base.Key, l))
-	return cached(cache, l.reference, hex.EncodeToString(sum[:]), func() (v1.Image, error) {
-		content, err := l.layerContent(ctx, cache)
-		if err != nil {
-			return nil, err
-		}
-		added, err := layer(content)
-		if err != nil {
-			return nil, err
-		}
-		image, err := tarball.ImageFromPath(base.Path, nil)
-		if err == nil {
-			image, err = mutate.AppendLayers(image, added)
-		}
-		if err != nil {
-			return nil, err
-		}
-		return mutate.Config(image, l.config)
+func (l layout) build(ctx context.Context, b Builder, base Archive) (Archive, error) {
+	return b.build(ctx, packageImage{
+		// The base image's key changes with the C library, and so with the locales.
+		reference: l.reference, set: l.packages, inputs: fmt.Sprint(base.Key, l),
+		adapt: func(root string) error { return l.apply(ctx, b.Toolbox, root) },
+		finish: func(added v1.Layer) (v1.Image, error) {
+			image, err := tarball.ImageFromPath(base.Path, nil)
+			if err == nil {
+				image, err = mutate.AppendLayers(image, added)
+			}
+			if err != nil {
+				return nil, err
+			}
+			return mutate.Config(image, l.config)
+		},
 	})
 }
 
-func (l layout) layerContent(ctx context.Context, cache string) ([]byte, error) {
-	work, err := os.MkdirTemp(cache, "packages-")
-	if err != nil {
-		return nil, fmt.Errorf("create a working directory: %w", err)
-	}
-	defer os.RemoveAll(work)
-	root := filepath.Join(work, "root")
-	if err := unpack(ctx, work, root, l.packages); err != nil {
-		return nil, err
-	}
+func (l layout) apply(ctx context.Context, toolbox rootfs.Root, root string) error {
 	sources := filepath.Join(root, "usr/share/i18n")
 	errs := []error{os.MkdirAll(filepath.Join(root, "usr/lib/locale"), 0o755)}
-	localedef := exec.CommandContext(ctx, "localedef", "-i", "en_US", "-f", "UTF-8", filepath.Join(root, "usr/lib/locale/en_US.utf8"))
+	localedef := toolbox.Command(ctx, "localedef", "-i", "en_US", "-f", "UTF-8", filepath.Join(root, "usr/lib/locale/en_US.utf8"))
 	localedef.Env = append(os.Environ(), "I18NPATH="+sources)
 	if out, err := localedef.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("compile the locale en_US: %w: %s", err, out)
+		return fmt.Errorf("compile the locale en_US: %w: %s", err, out)
 	}
-	// The base image's library cache stays in force.
-	errs = append(errs, os.RemoveAll(sources), os.RemoveAll(filepath.Join(root, "etc/ld.so.cache")))
+	errs = append(errs, os.RemoveAll(sources))
 	for path, mode := range l.directories {
 		errs = append(errs, os.MkdirAll(filepath.Join(root, path), 0o755), os.Chmod(filepath.Join(root, path), mode))
 	}
@@ -132,7 +116,7 @@ func (l layout) layerContent(ctx context.Context, cache string) ([]byte, error) 
 		errs = append(errs, os.MkdirAll(filepath.Dir(filepath.Join(root, path)), 0o755), os.WriteFile(filepath.Join(root, path), []byte(content), mode))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("lay out %s: %w", l.reference, err)
+		return fmt.Errorf("lay out %s: %w", l.reference, err)
 	}
-	return pack(root)
+	return nil
 }

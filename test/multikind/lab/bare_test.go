@@ -16,13 +16,18 @@ import (
 	"tripod.dev/tripod/test/multikind/fault"
 )
 
-// bareLab boots machines without Kubernetes, which takes about a second, and removes them
-// when the test ends.
-func bareLab(t *testing.T, config Config) *Lab {
+func needsRoot(t *testing.T) {
 	t.Helper()
 	if testing.Short() || os.Geteuid() != 0 {
 		t.Skip("a lab needs root, and is not booted with -short")
 	}
+}
+
+// bareLab boots machines without Kubernetes, which takes about a second, and removes them
+// when the test ends.
+func bareLab(t *testing.T, config Config) *Lab {
+	t.Helper()
+	needsRoot(t)
 	config.Name, config.BinDir, config.Nodes = fmt.Sprintf("test-%d", os.Getpid()), "../../../bin", NodesBare
 	t.Cleanup(func() {
 		if err := Down(context.WithoutCancel(t.Context()), "", config.Name, nil); err != nil {

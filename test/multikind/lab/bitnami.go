@@ -3,8 +3,6 @@ package lab
 import (
 	"context"
 	"path/filepath"
-
-	"tripod.dev/tripod/test/multikind/image"
 )
 
 // LoadBitnami gives every center the image with Bitnami's layout, which a lab does not have by default.
@@ -15,11 +13,11 @@ func (l *Lab) LoadBitnami(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
-	base, err := image.PostgreSQL(ctx, cache, func() {})
+	base, err := l.imageBuilder().PostgreSQL(ctx)
 	if err != nil {
 		return err
 	}
-	archive, err := image.Bitnami(ctx, cache, base)
+	archive, err := l.imageBuilder().Bitnami(ctx, base)
 	if err != nil {
 		return err
 	}

@@ -13,12 +13,15 @@ import (
 )
 
 // Down removes the lab name below stateRoot and everything it made: processes, mounts,
-// namespaces, cgroups, links, packet rules and files. It works after any crash, may be
-// repeated, and leaves only the image cache that labs share. Packages stay installed.
+// namespaces, cgroups, links, packet rules and files. The last lab also restores the host's
+// settings. It works after any crash, may be repeated, and leaves only the image cache that labs share.
 func Down(ctx context.Context, stateRoot, name string, progress func(string)) error {
 	config, err := Config{Name: name, StateRoot: stateRoot}.withDefaults()
 	if err != nil {
 		return err
+	}
+	if os.Geteuid() != 0 {
+		return errors.New("removing a lab needs root; run it with sudo")
 	}
 	report := serially(progress)
 	unlock, err := lock(ctx, config.StateRoot, config.Name, report)
@@ -54,6 +57,9 @@ func Down(ctx context.Context, stateRoot, name string, progress func(string)) er
 			return err
 		}
 	}
+	if err := restoreHost(ctx, report); err != nil {
+		return err
+	}
 	if err := os.RemoveAll(l.path()); err != nil {
 		return fmt.Errorf("remove files: %w", err)
 	}
@@ -62,5 +68,17 @@ func Down(ctx context.Context, stateRoot, name string, progress func(string)) er
 		return fmt.Errorf("remove lock: %w", err)
 	}
 	report("lab " + l.name + " is gone")
+	return nil
+}
+
+// Purge removes the image cache and the state root, unless a lab is left there.
+func Purge(stateRoot string) error {
+	if labs, err := filepath.Glob(filepath.Join(stateRoot, "*", stateFile)); err != nil || len(labs) > 0 {
+		return err
+	}
+	if err := os.RemoveAll(filepath.Join(stateRoot, cacheName)); err != nil {
+		return fmt.Errorf("remove the image cache: %w", err)
+	}
+	_ = os.Remove(stateRoot) // only if it is empty
 	return nil
 }

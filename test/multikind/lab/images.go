@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -32,42 +31,65 @@ var programImages = map[string]string{
 // `multikind up` runs what was just built. Databases keep running what they run.
 var renewed = []string{"coredns", "ledger-api", "tripod-agent"}
 
+// BuildImages fills the image cache below config's state root, as Up would.
+func BuildImages(ctx context.Context, config Config, progress func(string)) error {
+	config, err := config.withDefaults()
+	if err != nil {
+		return err
+	}
+	l := &Lab{root: config.StateRoot, state: state{BinDir: config.BinDir}, report: serially(progress)}
+	if err := l.ensureToolbox(ctx); err != nil {
+		return err
+	}
+	return l.withImages(ctx, func([]image.Archive) error { return nil })
+}
+
 // make fills archives and closes done; after an error done stays open and the context
 // of the waiting centers ends.
 func (i *imagery) make(ctx context.Context) error {
-	cache := filepath.Join(i.lab.root, cacheName)
-	unlock, err := lock(ctx, cache, "images", i.lab.report)
+	return i.lab.withImages(ctx, func(archives []image.Archive) error {
+		i.archives = archives
+		if err := i.hold(); err != nil {
+			return err
+		}
+		close(i.done)
+		return nil
+	})
+}
+
+// withImages builds the images that the cache lacks, and calls use while the cache is locked.
+func (l *Lab) withImages(ctx context.Context, use func([]image.Archive) error) error {
+	builder := l.imageBuilder()
+	unlock, err := lock(ctx, builder.Cache, "images", l.report)
 	if err != nil {
 		return err
 	}
 	defer unlock()
+	var archives []image.Archive
 	for program, reference := range programImages {
-		path := filepath.Join(i.lab.state.BinDir, program)
+		path := filepath.Join(l.state.BinDir, program)
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 			continue // buildPrograms has refused the ones that must exist
 		}
-		archive, err := image.Static(cache, reference, path)
+		archive, err := image.Static(builder.Cache, reference, path)
 		if err != nil {
 			return err
 		}
-		i.archives = append(i.archives, archive)
+		archives = append(archives, archive)
 	}
-	archive, err := image.PostgreSQL(ctx, cache, func() {
-		i.lab.report("making the image " + image.PostgreSQLReference + " from Debian's packages")
-	})
+	postgresql, err := builder.PostgreSQL(ctx)
 	if err != nil {
 		return err
 	}
-	official, err := image.Official(ctx, cache, archive)
+	official, err := builder.Official(ctx, postgresql)
 	if err != nil {
 		return err
 	}
-	i.archives = append(i.archives, archive, official)
-	if err := i.hold(); err != nil {
-		return err
-	}
-	close(i.done)
-	return nil
+	return use(append(archives, postgresql, official))
+}
+
+func (l *Lab) imageBuilder() image.Builder {
+	return image.Builder{Cache: filepath.Join(l.root, cacheName), Toolbox: l.state.Toolbox, Report: l.report}
 }
 
 // hold links the archives into the lab's own folder while the cache is locked: a lab with other
@@ -94,7 +116,7 @@ func (i *imagery) load(ctx context.Context, b *box) ([]string, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if err := awaitContainerd(ctx, b); err != nil {
+	if err := i.lab.awaitContainerd(ctx, b); err != nil {
 		return nil, err
 	}
 	var replaced []string
@@ -109,7 +131,7 @@ func (i *imagery) load(ctx context.Context, b *box) ([]string, error) {
 			repository, _, _ := strings.Cut(archive.Reference, ":")
 			naming = []string{"--digests", "--base-name", repository}
 		}
-		if out, err := ctr(ctx, b, slices.Concat([]string{"images", "import"}, naming, []string{archive.Path})...); err != nil {
+		if out, err := i.lab.ctr(ctx, b, slices.Concat([]string{"images", "import"}, naming, []string{archive.Path})...); err != nil {
 			return nil, fmt.Errorf("import %s: %w: %s", archive.Reference, err, out)
 		}
 		if err := replaceFile(record, []byte(archive.Key), 0o644); err != nil {
@@ -122,9 +144,9 @@ func (i *imagery) load(ctx context.Context, b *box) ([]string, error) {
 	return replaced, nil
 }
 
-func awaitContainerd(ctx context.Context, b *box) error {
+func (l *Lab) awaitContainerd(ctx context.Context, b *box) error {
 	return await(ctx, b, center.Containerd, "containerd to answer", func(ctx context.Context) error {
-		out, err := ctr(ctx, b, "version")
+		out, err := l.ctr(ctx, b, "version")
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, strings.TrimSpace(string(out)))
 		}
@@ -132,9 +154,9 @@ func awaitContainerd(ctx context.Context, b *box) error {
 	})
 }
 
-func ctr(ctx context.Context, b *box, arguments ...string) ([]byte, error) {
+func (l *Lab) ctr(ctx context.Context, b *box, arguments ...string) ([]byte, error) {
 	arguments = append([]string{"--address", b.root(center.ContainerdSocket), "--namespace", "k8s.io"}, arguments...)
-	command := exec.CommandContext(ctx, "ctr", arguments...)
+	command := l.state.Toolbox.Command(ctx, "ctr", arguments...)
 	// A lab whose multikind is killed must not keep an import waiting.
 	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return command.CombinedOutput()

@@ -89,7 +89,7 @@ func (l *Lab) injectCut(ctx context.Context, f fault.Fault) (fault.Effect, error
 	case f.Kind == fault.IsolateNode && !slices.Contains(isolated, f.Node):
 		isolated = append(isolated, f.Node)
 	}
-	if err := network.Cut(ctx, l.machines(), cuts, isolated); err != nil {
+	if err := network.Cut(ctx, l.state.Toolbox, l.machines(), cuts, isolated); err != nil {
 		return fault.Effect{}, err
 	}
 	at := now()
@@ -160,11 +160,10 @@ const slowDiskWrites = 20
 // limitDisks bounds the writes a second of everything that runs on the nodes now. A
 // container that starts later is not bounded. Zero is no bound.
 func (l *Lab) limitDisks(nodes []center.Plan, writes int) error {
-	var stat unix.Stat_t
-	if err := unix.Stat(l.path(), &stat); err != nil {
-		return fmt.Errorf("find disk: %w", err)
+	device, err := diskOf(l.path())
+	if err != nil {
+		return fmt.Errorf("find the disk of %s: %w", l.path(), err)
 	}
-	device := fmt.Sprintf("%d:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev))
 	for _, node := range nodes {
 		if err := node.Cgroup.LimitWrites(device, writes); err != nil {
 			return err

@@ -3,6 +3,8 @@ package lab
 import (
 	"fmt"
 	"maps"
+	"os"
+	"strconv"
 
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -54,7 +56,14 @@ func (l *Lab) writeKubeconfig(hub *api.Config) error {
 	if err != nil {
 		return fmt.Errorf("encode kubeconfig: %w", err)
 	}
-	return replaceFile(l.Kubeconfig(), content, 0o600)
+	if err := replaceFile(l.Kubeconfig(), content, 0o600); err != nil {
+		return err
+	}
+	// Whoever ran sudo uses kubectl and tripodctl without it.
+	if invoker, err := strconv.Atoi(os.Getenv("SUDO_UID")); err == nil {
+		return os.Chown(l.Kubeconfig(), invoker, -1)
+	}
+	return nil
 }
 
 // mergeKubeconfigs makes one kubeconfig of the centers' own and the hub

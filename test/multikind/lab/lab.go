@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/test/multikind/center"
+	"tripod.dev/tripod/test/multikind/machine"
 )
 
 // Variable is one shell variable.
@@ -54,6 +55,11 @@ func (l *Lab) Command(ctx context.Context, center string, arguments ...string) (
 	if pid == 0 {
 		return nil, fmt.Errorf("run %s: %s has no power", arguments[0], center)
 	}
-	enter := []string{"--target", strconv.Itoa(pid), "--mount", "--uts", "--ipc", "--net", "--pid", "--"}
-	return exec.CommandContext(ctx, "nsenter", append(enter, arguments...)...), nil
+	return l.commandOn(ctx, pid, arguments...), nil
+}
+
+// commandOn prepares a command for the namespaces of a machine's first process.
+func (l *Lab) commandOn(ctx context.Context, pid int, arguments ...string) *exec.Cmd {
+	enter := []string{"--target", strconv.Itoa(pid), "--mount", "--uts", "--ipc", "--net", "--pid", "--", "/usr/bin/env", machine.SearchPath}
+	return l.state.Toolbox.Command(ctx, "nsenter", append(enter, arguments...)...)
 }

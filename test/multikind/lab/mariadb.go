@@ -3,8 +3,6 @@ package lab
 import (
 	"context"
 	"path/filepath"
-
-	"tripod.dev/tripod/test/multikind/image"
 )
 
 // LoadMariaDB gives every center the image of MariaDB, which a lab does not have by itself.
@@ -15,7 +13,7 @@ func (l *Lab) LoadMariaDB(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
-	archive, err := image.MariaDB(ctx, cache)
+	archive, err := l.imageBuilder().MariaDB(ctx)
 	if err != nil {
 		return err
 	}

@@ -114,6 +114,7 @@ func (l *Lab) powerOn(ctx context.Context, plan center.Plan) (*box, error) {
 		Log:      l.path(plan.Name, "logs"),
 		Tmp:      l.path(plan.Name, "tmp"),
 		Programs: l.state.BinDir,
+		Toolbox:  l.state.Toolbox,
 	}
 	for _, folder := range []string{layout.Lib, layout.Log, layout.Tmp} {
 		if err := os.MkdirAll(folder, 0o755); err != nil {
@@ -200,7 +201,7 @@ func (l *Lab) setPacketRules(ctx context.Context, b *box) error {
 	if err != nil {
 		return err
 	}
-	command := exec.CommandContext(ctx, "nsenter", "--target", strconv.Itoa(b.pid), "--net", "nft", "-f", "-")
+	command := l.commandOn(ctx, b.pid, "nft", "-f", "-")
 	command.Stdin = strings.NewReader(rules)
 	if out, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("load packet rules of %s: %w: %s", b.plan.Name, err, out)

@@ -15,8 +15,11 @@ import (
 )
 
 // readyLimit bounds each wait for a part to become ready. A busy two-core machine
-// needs seconds.
-const readyLimit = 4 * time.Minute
+// needs seconds. TRIPOD_LAB_TIMEOUT, such as 30m, raises the bound for an emulated one.
+var readyLimit = func() time.Duration {
+	longer, _ := time.ParseDuration(os.Getenv("TRIPOD_LAB_TIMEOUT"))
+	return max(4*time.Minute, longer)
+}()
 
 // containerPrograms are processes that faults may name and that run in pods, by the
 // name of their program.

@@ -5,43 +5,25 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"tripod.dev/tripod/test/toolbox/rootfs"
 )
 
-// packages maps a program or folder that a lab needs to the Debian package it comes
-// from.
-var packages = map[string]string{
-	"/usr/bin/containerd":     "containerd",
-	"/usr/bin/ctr":            "containerd",
-	"/usr/sbin/runc":          "runc",
-	"/usr/lib/cni/ptp":        "containernetworking-plugins",
-	"/usr/lib/cni/host-local": "containernetworking-plugins",
-	"/usr/sbin/iptables":      "iptables",
-	"/usr/sbin/nft":           "nftables",
-	"/usr/sbin/conntrack":     "conntrack",
-	"/usr/sbin/ip":            "iproute2",
-	"/usr/bin/nsenter":        "util-linux",
-	"/usr/bin/etcdctl":        "etcd-client",
-	"/usr/sbin/mkfs.ext4":     "e2fsprogs",
-	"/usr/sbin/ldconfig":      "libc-bin",
-}
-
-// equip raises limits, installs and builds what is missing on this machine, one lab at a time.
+// equip unpacks and builds what is missing, one lab at a time.
 func (l *Lab) equip(ctx context.Context) error {
 	unlock, err := lock(ctx, filepath.Join(l.root, cacheName), "equipment", l.report)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	if err := l.raiseLimits(); err != nil {
+	if err := l.ensureToolbox(ctx); err != nil {
 		return err
 	}
-	if err := l.installPackages(ctx); err != nil {
+	if err := l.save(); err != nil {
 		return err
 	}
 	if err := l.buildPrograms(ctx); err != nil {
@@ -50,47 +32,12 @@ func (l *Lab) equip(ctx context.Context) error {
 	return l.fetchSnapshotKinds(ctx)
 }
 
-// installPackages installs the packages that are missing.
-func (l *Lab) installPackages(ctx context.Context) error {
-	needed, missing := maps.Clone(packages), map[string]bool{}
-	if l.state.Storage {
-		maps.Copy(needed, storagePackages)
+func (l *Lab) ensureToolbox(ctx context.Context) error {
+	cache, err := rootfs.FindCache()
+	if err == nil {
+		l.state.Toolbox, err = cache.Ensure(ctx, l.report)
 	}
-	for path, name := range needed {
-		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-			missing[name] = true
-		} else if err != nil {
-			return fmt.Errorf("look for package %s: %w", name, err)
-		}
-	}
-	lists, err := filepath.Glob("/var/lib/apt/lists/*Packages*")
-	if err != nil {
-		return fmt.Errorf("look for package lists: %w", err)
-	}
-	if len(lists) == 0 || len(missing) > 0 {
-		l.report("updating the package lists")
-		if err := apt(ctx, "update"); err != nil {
-			return err
-		}
-	}
-	if len(missing) == 0 {
-		return nil
-	}
-	arguments := []string{"install", "--yes", "--no-install-recommends"}
-	for name := range missing {
-		arguments = append(arguments, name)
-	}
-	l.report("installing the packages " + strings.Join(arguments[3:], ", "))
-	return apt(ctx, arguments...)
-}
-
-func apt(ctx context.Context, arguments ...string) error {
-	command := exec.CommandContext(ctx, "apt-get", append([]string{"-qq", "-o", "DPkg::Lock::Timeout=120"}, arguments...)...)
-	command.Env = append(os.Environ(), "DEBIAN_FRONTEND=noninteractive")
-	if out, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("run apt-get %s: %w: %s", arguments[0], err, out)
-	}
-	return nil
+	return err
 }
 
 // program is one that a lab builds when BinDir has it not.

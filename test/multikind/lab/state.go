@@ -17,7 +17,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"tripod.dev/tripod/test/multikind/center"
+	"tripod.dev/tripod/test/multikind/cgroup"
 	"tripod.dev/tripod/test/multikind/fault"
+	"tripod.dev/tripod/test/toolbox/rootfs"
 )
 
 // state is what a lab remembers on disk. It is written before anything it names is
@@ -37,6 +39,7 @@ type state struct {
 	// IsolatedNodes are the nodes whose packets are all dropped.
 	IsolatedNodes []string     `json:"isolatedNodes,omitempty"`
 	Delays        []fault.Link `json:"delays,omitempty"`
+	Toolbox       rootfs.Root  `json:"toolbox,omitempty"`
 }
 
 const stateFile = "lab.json"
@@ -84,6 +87,7 @@ func (l *Lab) layOut() (err error) {
 	for i := range l.plans {
 		l.plans[i].HubStore = l.state.Store == StoreTripod
 		l.plans[i].HubProfile = l.state.Profile
+		l.plans[i].NoPodLimits = !cgroup.CanLimitPods()
 	}
 	return center.AddWorkers(l.plans, l.state.Workers)
 }

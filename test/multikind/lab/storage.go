@@ -21,9 +21,6 @@ const (
 	snapshotKinds = "snapshot-kinds.yaml"
 )
 
-// storagePackages are as packages, for a lab with storage.
-var storagePackages = map[string]string{"/usr/bin/btrfs": "btrfs-progs"}
-
 func storagePrograms() []program {
 	wanted := func(s state) bool { return s.Storage }
 	sidecar := func(name, module string) program {

@@ -28,7 +28,7 @@ func Up(ctx context.Context, config Config, progress func(string)) (*Lab, error)
 		return nil, err
 	}
 	if os.Geteuid() != 0 {
-		return nil, errors.New("multikind: a lab makes namespaces and cgroups; run it as root")
+		return nil, errors.New("multikind: a lab makes namespaces and cgroups; run it with sudo")
 	}
 	report := serially(progress)
 	unlock, err := lock(ctx, config.StateRoot, config.Name, report)
@@ -54,7 +54,10 @@ func (l *Lab) up(ctx context.Context) error {
 	if err := l.equip(ctx); err != nil {
 		return err
 	}
-	if err := network.Build(l.machines()); err != nil {
+	if err := l.prepareHost(ctx); err != nil {
+		return err
+	}
+	if err := network.Build(ctx, l.machines()); err != nil {
 		return err
 	}
 	if _, err := l.inject(ctx, fault.Fault{Kind: fault.Heal}); err != nil {

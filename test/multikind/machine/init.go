@@ -2,12 +2,15 @@ package machine
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"net/rpc"
 	"os"
 	"os/signal"
+	"path"
 
 	"golang.org/x/sys/unix"
 )
@@ -69,12 +72,17 @@ func waitGate(gate io.ReadCloser) (Layout, error) {
 // mountAll gives the machine its own view of the file system. /var/lib comes last
 // because the lab's own folders usually lie below it.
 func mountAll(layout Layout) error {
+	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
+		return fmt.Errorf("make the mounts private: %w", err)
+	}
+	if err := layout.Toolbox.Mount(); err != nil {
+		return err
+	}
 	steps := []struct {
 		source, target, kind string
 		flags                uintptr
 		data                 string
 	}{
-		{"", "/", "", unix.MS_REC | unix.MS_PRIVATE, ""},
 		// The kubelet's mount propagation needs shared mounts; the peers are this namespace's alone.
 		{"", "/", "", unix.MS_REC | unix.MS_SHARED, ""},
 		{"proc", "/proc", "proc", 0, ""},
@@ -106,6 +114,29 @@ func prepareKernel(layout Layout) error {
 	for _, folder := range []string{"/run/netns", "/run/lock"} {
 		if err := os.MkdirAll(folder, 0o755); err != nil {
 			return fmt.Errorf("make %s: %w", folder, err)
+		}
+	}
+	return shieldHostSettings()
+}
+
+// hostSettings are the sysctls that a kubelet sets for the whole kernel.
+var hostSettings = []string{
+	"vm/overcommit_memory", "vm/panic_on_oom", "kernel/panic", "kernel/panic_on_oops", "kernel/keys/root_maxkeys", "kernel/keys/root_maxbytes",
+}
+
+// shieldHostSettings covers each of them with a copy, so that the kubelet changes only that.
+func shieldHostSettings() error {
+	for _, name := range hostSettings {
+		setting, substitute := "/proc/sys/"+name, "/run/tripod/"+path.Base(name)
+		value, err := os.ReadFile(setting)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err := errors.Join(err, os.WriteFile(substitute, value, 0o644)); err != nil {
+			return fmt.Errorf("copy %s: %w", setting, err)
+		}
+		if err := unix.Mount(substitute, setting, "", unix.MS_BIND, ""); err != nil {
+			return fmt.Errorf("cover %s: %w", setting, err)
 		}
 	}
 	return nil

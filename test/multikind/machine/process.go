@@ -45,7 +45,7 @@ func (t *processes) Start(p Process, reply *Status) error {
 	defer null.Close()
 	child, err := fork(p, &os.ProcAttr{
 		Dir:   "/",
-		Env:   append([]string{"PATH=" + BinDir + ":/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root"}, p.Env...),
+		Env:   append([]string{SearchPath, "HOME=/root"}, p.Env...),
 		Files: []*os.File{null, log, log},
 		Sys:   &syscall.SysProcAttr{Setsid: true},
 	})

@@ -5,7 +5,7 @@
 // cut does.
 //
 // Inside a machine the usual paths are the center's own: /var/lib, /var/log and
-// /tmp are folders of its disk, /run is empty at every boot.
+// /tmp are folders of its disk, /run is empty at every boot. /usr and /etc are the toolbox's.
 package machine
 
 import (
@@ -14,6 +14,8 @@ import (
 	"net"
 	"net/rpc"
 	"time"
+
+	"tripod.dev/tripod/test/toolbox/rootfs"
 )
 
 // Layout says which host folders a machine sees, and by which name. All paths are
@@ -27,10 +29,15 @@ type Layout struct {
 	Tmp string `json:"tmp"`
 	// Programs becomes BinDir.
 	Programs string `json:"programs"`
+	// Toolbox provides /usr and /etc.
+	Toolbox rootfs.Root `json:"toolbox"`
 }
 
 // BinDir is where a machine sees the lab's programs.
 const BinDir = "/run/tripod/bin"
+
+// SearchPath is the PATH variable of a machine's processes.
+const SearchPath = "PATH=" + BinDir + ":/usr/sbin:/usr/bin"
 
 // Process is a program to start in a machine. Its output is appended to
 // /var/log/NAME.log.

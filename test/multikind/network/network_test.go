@@ -22,9 +22,9 @@ func TestCutRules(t *testing.T) {
 		"a healthy network drops nothing": {nil, nil},
 		"one direction between centers is dropped while forwarding": {
 			fault.Cuts{{From: "a-1", To: "c-1"}: true}, []string{`iifname { "tripod7c0" } oifname { "tripod7c2" } drop`}},
-		"to and from the outside is the host's own input and output": {
+		"the outside is the host's cable": {
 			fault.Cuts{{From: "b-1", To: fault.Outside}: true, {From: fault.Outside, To: "b-1"}: true},
-			[]string{`iifname { "tripod7c1" } drop`, `oifname { "tripod7c1" } drop`}},
+			[]string{`iifname { "tripod7c1" } oifname { "outside" } drop`, `iifname { "outside" } oifname { "tripod7c1" } drop`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			rules, err := cutRules(plans, tc.cuts, nil)

@@ -37,6 +37,9 @@ func pair(t *testing.T) (a, b *side) {
 
 func (s *side) serve() (address string) {
 	root, err := MountDisk(s.t.Context(), s.t.TempDir())
+	if LacksBtrfs(err) {
+		s.t.Skip(err)
+	}
 	s.check(err)
 	s.t.Cleanup(func() { s.check(run(context.WithoutCancel(s.t.Context()), "umount", root)) })
 	pool, err := OpenPool(root)

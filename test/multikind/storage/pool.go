@@ -145,3 +145,8 @@ func (p *Pool) mirrors(id string) bool {
 	s, _ := p.setOfLocked(id)
 	return s != nil
 }
+
+// LacksBtrfs reports whether MountDisk failed because the kernel has no btrfs, as on RHEL.
+func LacksBtrfs(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "unknown filesystem type")
+}

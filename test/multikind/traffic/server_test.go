@@ -25,7 +25,7 @@ func startDatabase(t *testing.T) string {
 	t.Helper()
 	owner, err := user.Lookup("postgres")
 	if err != nil {
-		t.Fatalf("%v: `make deps` installs PostgreSQL", err)
+		t.Fatalf("%v: `make test` provides PostgreSQL", err)
 	}
 	uid, _ := strconv.Atoi(owner.Uid)
 	gid, _ := strconv.Atoi(owner.Gid)

@@ -1,12 +1,13 @@
 #!/bin/sh
 # Compiles source/ for each major version of PostgreSQL into built/,
 # from where the guard's binary takes it. What cannot be built here is named, and the
-# guard does without it. Needed are gcc and, for the headers, Debian's packages: they are
-# unpacked below bin/, because installed they would bring a whole clang.
+# guard does without it. It needs gcc. The headers are unpacked from Debian's pinned
+# packages below bin/, on any distribution.
 # "build.sh arm64" compiles for another kind of machine, with Debian's gcc for it.
 set -eu
 cd "$(dirname "$0")"
-headers=$(cd ../../../.. && pwd)/bin/headers
+source=$(cd ../../../.. && pwd)
+headers=$source/bin/headers
 case $(uname -m) in x86_64) machine=amd64 ;; aarch64) machine=arm64 ;; *) machine=$(uname -m) ;; esac
 compiler=gcc installed=/usr/include
 if [ "${1:-$machine}" != "$machine" ]; then
@@ -14,32 +15,10 @@ if [ "${1:-$machine}" != "$machine" ]; then
 	case $1 in amd64) compiler=x86_64-linux-gnu-gcc ;; arm64) compiler=aarch64-linux-gnu-gcc ;; *) compiler=$1-linux-gnu-gcc ;; esac
 fi
 
-# release prints the release of Debian that has a major version; none has 16.
-release() { case $1 in 15) echo bookworm ;; 17) echo trixie ;; 18) echo forky ;; esac; }
-
-# fetch MAJOR unpacks its headers, with package lists of their own.
+# fetch MAJOR unpacks its headers. The toolbox program is built for this machine, also during a cross build.
 fetch() {
-	mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Identifier: Packages' 'Origin: Debian' 'Component: main' | head -n 1)
-	[ -n "$mirror" ] || return 1
-	new=$headers/$1.new
-	rm -rf "$new"
-	mkdir -p "$new/lists/partial" "$new/cache/archives/partial"
-	echo "deb [arch=$machine signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $(release "$1") main" >"$new/sources.list"
-	cat >"$new/apt.conf" <<-END
-		Dir::Etc::SourceList "$new/sources.list";
-		Dir::Etc::SourceParts "/dev/null";
-		Dir::State::Lists "$new/lists";
-		Dir::Cache "$new/cache";
-		APT::Architecture "$machine";
-		APT::Sandbox::User "root";
-		Acquire::Languages "none";
-		Acquire::IndexTargets::deb::DEP-11::DefaultEnabled "false";
-	END
-	export APT_CONFIG="$new/apt.conf"
-	(cd "$new" && apt-get -qq update && apt-get -qq download "postgresql-server-dev-$1" && dpkg-deb -x ./*.deb .) >&2 || return 1
-	unset APT_CONFIG
-	rm -rf "$new/lists" "$new/cache" "$headers/$1"
-	mv "$new" "$headers/$1"
+	rm -rf "$headers/$1.new" "${headers:?}/$1"
+	(cd "$source" && GOOS='' GOARCH='' ${GO:-go} run ./test/toolbox unpack "headers-$1" "$machine" "$headers/$1.new") && mv "$headers/$1.new" "$headers/$1"
 }
 
 # include MAJOR prints the folder of its headers.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"tripod.dev/tripod/test/multikind/cgroup"
 )
 
 // Run delays the queued packets of its network namespace. It returns only with an error.
@@ -43,11 +45,13 @@ func Run() error {
 }
 
 // useRealTimePriority lets the calling thread preempt the lab's other processes, because a real
-// link does not slow down when a server is busy. Only the root CPU cgroup has a real-time
+// link does not slow down when a server is busy. On cgroup v1 only the root CPU group has a real-time
 // budget. The thread stays in the node's other cgroups, so a power cut still kills it.
 func useRealTimePriority() error {
-	if err := os.WriteFile("/sys/fs/cgroup/cpu/tasks", []byte("0"), 0o644); err != nil {
-		return err
+	if !cgroup.Unified() {
+		if err := os.WriteFile("/sys/fs/cgroup/cpu/tasks", []byte("0"), 0o644); err != nil {
+			return err
+		}
 	}
 	return unix.SchedSetAttr(0, &unix.SchedAttr{Policy: unix.SCHED_FIFO, Priority: 1, Flags: unix.SCHED_FLAG_RESET_ON_FORK}, 0)
 }

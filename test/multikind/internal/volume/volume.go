@@ -9,11 +9,12 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"tripod.dev/tripod/test/toolbox/rootfs"
 )
 
 const (
@@ -44,6 +45,8 @@ type Volume struct {
 	Directory string
 	// PID is the host process ID of the node's init process.
 	PID int
+	// Toolbox has mke2fs and nsenter.
+	Toolbox rootfs.Root
 }
 
 // State reads the volume's condition from the kernel.
@@ -118,7 +121,7 @@ func (v Volume) Repair(ctx context.Context, processes []int) error {
 		return nil
 	}
 	// ext4 reuses freed blocks only after a journal commit.
-	return run(ctx, "sync", "--file-system", v.onNode(mountPoint))
+	return v.run(ctx, "sync", "--file-system", v.onNode(mountPoint))
 }
 
 // mountScript mounts the device $1 at $2 and its data directory at $3. It mounts on top of
@@ -138,8 +141,8 @@ func (v Volume) mount(ctx context.Context) error {
 		return err
 	}
 	defer device.Close()
-	return run(ctx, "nsenter", "--target", strconv.Itoa(v.PID), "--mount", "--pid", "--",
-		"sh", "-ec", mountScript, "sh", device.Name(), mountPoint, v.Directory)
+	return v.run(ctx, "nsenter", "--target", strconv.Itoa(v.PID), "--mount", "--pid", "--",
+		"/usr/bin/env", "PATH=/usr/sbin:/usr/bin", "sh", "-ec", mountScript, "sh", device.Name(), mountPoint, v.Directory)
 }
 
 func (v Volume) format(ctx context.Context) error {
@@ -150,7 +153,7 @@ func (v Volume) format(ctx context.Context) error {
 	if err := errors.Join(os.WriteFile(fresh, nil, 0o600), os.Truncate(fresh, size)); err != nil {
 		return fmt.Errorf("create volume image: %w", err)
 	}
-	if err := run(ctx, "mkfs.ext4", "-q", "-m", "0", "-E", "lazy_itable_init=1,lazy_journal_init=1", fresh); err != nil {
+	if err := v.run(ctx, "mke2fs", "-t", "ext4", "-q", "-m", "0", "-E", "lazy_itable_init=1,lazy_journal_init=1", fresh); err != nil {
 		return err
 	}
 	return os.Rename(fresh, v.Image)
@@ -213,8 +216,10 @@ func mountNamespace(pid int) string {
 	return name
 }
 
-func run(ctx context.Context, program string, arguments ...string) error {
-	if out, err := exec.CommandContext(ctx, program, arguments...).CombinedOutput(); err != nil {
+func (v Volume) run(ctx context.Context, program string, arguments ...string) error {
+	command := v.Toolbox.Command(ctx, program, arguments...)
+	command.Env = append(os.Environ(), "MKE2FS_CONFIG="+v.Toolbox.Path("etc/mke2fs.conf"))
+	if out, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("run %s: %w: %s", program, err, out)
 	}
 	return nil

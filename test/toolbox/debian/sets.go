@@ -1,0 +1,101 @@
+// Package debian downloads pinned Debian packages and unpacks them into a directory. It needs
+// neither apt nor root, installs nothing, and runs no maintainer script.
+package debian
+
+import (
+	"slices"
+	"strings"
+)
+
+// Set names packages that are unpacked together.
+type Set string
+
+// The sets of the toolbox, which share one directory.
+const (
+	// Lab is the operating system of a lab's nodes.
+	Lab Set = "lab"
+	// Compiler compiles the guard's PostgreSQL module on a host without gcc.
+	Compiler Set = "compiler"
+	// Tests has the databases and other programs that tests start.
+	Tests Set = "tests"
+	// Peers has the systems that the benchmarks compare Tripod with.
+	Peers Set = "peers"
+	// Emulator has QEMU.
+	Emulator Set = "emulator"
+)
+
+// The sets of container images.
+const (
+	PostgreSQLImage Set = "postgresql-image"
+	MariaDBImage    Set = "mariadb-image"
+	// OfficialLayer and BitnamiLayer are added to PostgreSQLImage, which has their dependencies.
+	OfficialLayer Set = "official-layer"
+	BitnamiLayer  Set = "bitnami-layer"
+)
+
+const (
+	debian12 = "bookworm"
+	debian13 = "trixie"
+	debian14 = "forky"
+)
+
+// recipe is what `make pins` resolves into a set's packages.
+type recipe struct {
+	release  string
+	packages string
+	// alone omits the dependencies.
+	alone bool
+	// architecture is empty for all.
+	architecture string
+}
+
+func (r recipe) existsFor(architecture string) bool {
+	return r.architecture == "" || r.architecture == architecture
+}
+
+const shell = "base-files bash coreutils dash grep libc-bin sed tzdata "
+
+var recipes = map[Set]recipe{
+	Lab: {release: debian12, packages: shell + "btrfs-progs conntrack containerd containernetworking-plugins curl diffutils " +
+		"e2fsprogs etcd-client findutils gzip hostname iproute2 iptables jq mawk mount netbase nftables procps runc tar util-linux"},
+	Compiler: {release: debian12, packages: "gcc libc6-dev"},
+	Tests: {release: debian12, packages: "bsdutils gcc git libc6-dev make mariadb-client mariadb-server-core openssl " +
+		"pgbackrest postgresql-15 rsync unbound-host xz-utils"},
+	Peers: {release: debian12, packages: "etcd-server openssl patroni pg-auto-failover-cli postgresql-15 " +
+		"postgresql-15-auto-failover postgresql-15-repmgr python3-etcd"},
+
+	// initdb, archive commands and people need a shell. The pooler runs from the same image, and
+	// generates its own certificate.
+	PostgreSQLImage: {release: debian12, packages: shell + "findutils gzip openssl pgbouncer postgresql-15"},
+	// mariadb-install-db is a shell script.
+	MariaDBImage:  {release: debian12, packages: shell + "hostname mariadb-client mariadb-server-core"},
+	OfficialLayer: {release: debian12, packages: "gosu libbz2-1.0 locales pgbackrest", alone: true},
+	BitnamiLayer:  {release: debian12, packages: "libnss-wrapper locales", alone: true},
+
+	// make test-machines boots a guest, and enters a root of another distribution.
+	Emulator: {release: debian12, architecture: "amd64", packages: "fdisk qemu-system-x86"},
+	"guest": {release: debian12, architecture: "amd64", packages: shell + "diffutils dpkg findutils gzip iproute2 iptables kmod " +
+		"linux-image-cloud-amd64 mawk mount procps systemd tar util-linux"},
+	"debian-13": {release: debian13, architecture: "amd64", packages: shell + "apt diffutils dpkg findutils gzip libpam-runtime make mawk mount sudo util-linux"},
+
+	// The guard's module is compiled against these. No Debian release has PostgreSQL 16.
+	"headers-15": {release: debian12, packages: "postgresql-server-dev-15", alone: true},
+	"headers-17": {release: debian13, packages: "postgresql-server-dev-17", alone: true},
+	"headers-18": {release: debian14, packages: "postgresql-server-dev-18", alone: true},
+}
+
+// skippedDependencies are needed only by maintainer scripts, Perl tools or PostgreSQL's JIT compiler.
+var skippedDependencies = strings.Fields(`adduser base-passwd debconf debianutils dpkg git-man init-system-helpers initramfs-tools linux-base
+	libconfig-inifiles-perl liberror-perl libllvm14 locales lsb-base passwd perl perl-base postgresql-client-common
+	postgresql-common sensible-utils ssl-cert sysvinit-utils ucf`)
+
+// skippedPaths are prefixes of paths that are not unpacked.
+var skippedPaths = []string{
+	"usr/share/doc/", "usr/share/man/", "usr/share/locale/", "usr/share/lintian/", "usr/share/info/",
+	"usr/share/postgresql/15/man/", "usr/lib/postgresql/15/lib/bitcode/", "usr/lib/postgresql/15/lib/llvmjit",
+	"usr/share/bug/", "usr/share/menu/",
+}
+
+func skipped(path string) bool {
+	return slices.ContainsFunc(skippedPaths, func(prefix string) bool { return strings.HasPrefix(path+"/", prefix) })
+}
