@@ -64,11 +64,11 @@ var recipes = map[Set]recipe{
 	Peers: {release: debian12, packages: "etcd-server openssl patroni pg-auto-failover-cli postgresql-15 " +
 		"postgresql-15-auto-failover postgresql-15-repmgr python3-etcd"},
 
-	// initdb, archive commands and people need a shell. The pooler runs from the same image, and
-	// generates its own certificate.
-	PostgreSQLImage: {release: debian12, packages: shell + "findutils gzip openssl pgbouncer postgresql-15"},
+	// initdb, archive commands and people need a shell, and kubectl cp needs tar. The pooler runs from the
+	// same image, and generates its own certificate.
+	PostgreSQLImage: {release: debian12, packages: shell + "findutils gzip openssl pgbouncer postgresql-15 tar"},
 	// mariadb-install-db is a shell script.
-	MariaDBImage:  {release: debian12, packages: shell + "hostname mariadb-client mariadb-server-core"},
+	MariaDBImage:  {release: debian12, packages: shell + "hostname mariadb-client mariadb-server-core tar"},
 	OfficialLayer: {release: debian12, packages: "gosu libbz2-1.0 locales pgbackrest", alone: true},
 	BitnamiLayer:  {release: debian12, packages: "libnss-wrapper locales", alone: true},
 
