@@ -188,7 +188,7 @@ test-unit: toolbox build clients ## Only what needs no lab
 # make test-quick omits the packages whose tests import one of SERVERS, and the SLOW ones, which start databases or hubs.
 SERVERS := kubeapi|hubprocess|storefleet|multikind/lab
 SLOW := member-agent/effector|failover/(sim|controller|guard/postgresql/module)|cmd/tripodctl/takeover|deploy/hub/dashboards
-SLOW := $(SLOW)|hub/(apiserver|session|store|store/conformance|store/etcdapi)|test/(multikind/traffic|released/goapi|robustness.*)
+SLOW := $(SLOW)|hub/(apiserver|session|store|store/(clientcases|conformance|dbfile|etcdapi))|test/(multikind/traffic|released/goapi|robustness.*)
 
 .PHONY: test-quick
 test-quick: ## Unit tests that need no lab, no root and no other program
