@@ -16,6 +16,11 @@ import (
 // enterCommand is the second half of run, in the new mount namespace.
 const enterCommand = "enter"
 
+// exitCode is the failure of the program that run started, which has printed its own message.
+type exitCode int
+
+func (c exitCode) Error() string { return fmt.Sprintf("exit status %d", int(c)) }
+
 func run(ctx context.Context, cache rootfs.Cache, sets []debian.Set, argv []string) error {
 	if os.Geteuid() != 0 {
 		return errors.New("a mount namespace needs root; use sudo")
@@ -38,7 +43,11 @@ func run(ctx context.Context, cache rootfs.Cache, sets []debian.Set, argv []stri
 	}
 	command.Stdin, command.Stdout, command.Stderr = os.Stdin, os.Stdout, os.Stderr
 	command.Cancel = func() error { return command.Process.Signal(os.Interrupt) }
-	return command.Run()
+	err = command.Run()
+	if exited, ok := errors.AsType[*exec.ExitError](err); ok {
+		return exitCode(max(exited.ExitCode(), 1))
+	}
+	return err
 }
 
 func enter(root rootfs.Root, argv []string) error {

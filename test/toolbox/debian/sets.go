@@ -60,7 +60,7 @@ var recipes = map[Set]recipe{
 		"e2fsprogs etcd-client findutils gzip hostname iproute2 iptables jq mawk mount netbase nftables procps runc tar util-linux"},
 	Compiler: {release: debian12, packages: "gcc libc6-dev"},
 	Tests: {release: debian12, packages: "bsdutils gcc git libc6-dev make mariadb-client mariadb-server-core openssl " +
-		"pgbackrest postgresql-15 rsync unbound-host xz-utils"},
+		"patchelf pgbackrest postgresql-15 rsync unbound-host xz-utils"},
 	Peers: {release: debian12, packages: "etcd-server openssl patroni pg-auto-failover-cli postgresql-15 " +
 		"postgresql-15-auto-failover postgresql-15-repmgr python3-etcd"},
 
@@ -78,6 +78,11 @@ var recipes = map[Set]recipe{
 		"linux-image-cloud-amd64 mawk mount procps systemd tar util-linux"},
 	"debian-13": {release: debian13, architecture: "amd64", packages: shell + "apt diffutils dpkg findutils gzip libpam-runtime make mawk mount sudo util-linux"},
 
+	// test/debian13/unpack.sh makes these run beside the toolbox's older versions.
+	"postgresql-17": {release: debian13, packages: "postgresql-17"},
+	"mariadb-11.8":  {release: debian13, packages: "mariadb-client mariadb-server-core"},
+	"patroni-4":     {release: debian13, packages: "patroni", alone: true},
+
 	// The guard's module is compiled against these. No Debian release has PostgreSQL 16.
 	"headers-15": {release: debian12, packages: "postgresql-server-dev-15", alone: true},
 	"headers-17": {release: debian13, packages: "postgresql-server-dev-17", alone: true},
@@ -86,8 +91,8 @@ var recipes = map[Set]recipe{
 
 // skippedDependencies are needed only by maintainer scripts, Perl tools or PostgreSQL's JIT compiler.
 var skippedDependencies = strings.Fields(`adduser base-passwd debconf debianutils dpkg git-man init-system-helpers initramfs-tools linux-base
-	libconfig-inifiles-perl liberror-perl libllvm14 locales lsb-base passwd perl perl-base postgresql-client-common
-	postgresql-common sensible-utils ssl-cert sysvinit-utils ucf`)
+	libconfig-inifiles-perl liberror-perl libllvm14 libllvm19 locales lsb-base passwd perl perl-base postgresql-client-common
+	postgresql-common postgresql-common-dev sensible-utils ssl-cert sysvinit-utils ucf`)
 
 // skippedPaths are prefixes of paths that are not unpacked.
 var skippedPaths = []string{
