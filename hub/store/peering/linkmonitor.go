@@ -9,10 +9,10 @@ import (
 
 const (
 	// pingsPerTimeout is how many pings are sent per heartbeat timeout.
-	pingsPerTimeout = 4
+	pingsPerTimeout = 2
 	// recoveryPings is how many consecutive direct pings must succeed before a working relay is
 	// given up, so that a flapping link does not keep closing connections.
-	recoveryPings = 12
+	recoveryPings = 6
 	// oldMemberInterval is how often a member without the relay protocol is checked for an upgrade.
 	oldMemberInterval = 10 * time.Second
 )
