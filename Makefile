@@ -5,9 +5,10 @@ SHELL := /bin/bash
 .NOTPARALLEL:
 export GO ?= go
 ROUNDS ?= 1
-# One configuration for programs, tests and lint, so that Kubernetes is compiled once.
+# One configuration for programs, tests and lint, so that Kubernetes is compiled once. Debugging
+# information would take a fifth of that time; stack traces and profiles do not need it.
 export CGO_ENABLED := 0
-export GOFLAGS := -trimpath -buildvcs=false
+export GOFLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false
 
 CONTROLLER_GEN := $(GO) run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.21.0
 GOLANGCI_LINT_VERSION := v2.15.0
@@ -59,7 +60,7 @@ check: ## Say what this machine lacks for the lab; then ask for sudo, once
 
 .PHONY: toolbox
 toolbox: check ## Unpack the programs that the lab needs into ~/.cache/tripod; SETS=tests adds the databases
-	@$(GO) build -o bin/ ./test/toolbox
+	@$(GO) build -ldflags -w -o bin/ ./test/toolbox
 	@bin/toolbox prepare $(SETS)
 	@gcc -E -include stdio.h -x c /dev/null >/dev/null 2>&1 || { bin/toolbox prepare compiler && $(IN_TOOLBOX),compiler $(MODULE); }
 
@@ -71,7 +72,7 @@ shell: toolbox ## Start a root shell with the toolbox's programs, to run single 
 pins: ## Pin the Debian packages that the mirror has now; then set the snapshot's date in test/toolbox/debian/archive.go
 	$(GO) run ./test/toolbox pin test/toolbox/debian/pins
 
-# Only maintainers' targets install packages: releases, generated code, the browser and newer databases.
+# Only maintainers' targets install packages: releases, generated code and the browser.
 .PHONY: deps
 deps:
 	@missing=""; for p in $(PACKAGES); do dpkg-query -W -f='$${Status}' $$p 2>/dev/null | grep -q 'ok installed' || missing="$$missing $$p"; done; \
@@ -92,7 +93,7 @@ COMMANDS = $(if $(ON_LINUX),./cmd/...,./cmd/tripodctl ./cmd/tripod-hub)
 .PHONY: programs
 programs: module ## Build the four programs into bin/
 	@[ -x bin/$(if $(LAB_PACKAGES),kubernode,tripod-hub) ] || GOGC=400 $(GO) run ./test/host/progress $(COMMANDS) $(LAB_PACKAGES)
-	$(GO) build -ldflags '-X tripod.dev/tripod/hub.Version=$(VERSION) -X main.version=$(VERSION)' -o bin/ $(COMMANDS)
+	$(GO) build -ldflags '-w -X tripod.dev/tripod/hub.Version=$(VERSION) -X main.version=$(VERSION)' -o bin/ $(COMMANDS)
 
 .PHONY: build
 build: LAB_PACKAGES = ./test/multikind ./test/multikind/kubernode
@@ -265,7 +266,7 @@ bench-failover: toolbox build patroni ## Single failures beside Patroni, failove
 
 .PHONY: patroni
 patroni: toolbox ## Unpack Patroni 4 from Debian 13 for the benchmarks; the toolbox has 3.0
-	@$(AS_ROOT) test/debian13/unpack.sh patroni-4 '' patroni >/dev/null
+	@$(IN_TOOLBOX) test/debian13/unpack.sh patroni-4 >/dev/null
 
 .PHONY: bench-peers
 bench-peers: toolbox build patroni ## Six disasters on Tripod, Patroni, pg_auto_failover and repmgr, and pgbench beside plain PostgreSQL (half an hour); ONLY='cut/' chooses
@@ -277,8 +278,7 @@ patience: toolbox module ## A replay, a base copy and a reader stand still for 7
 
 .PHONY: mariadb
 mariadb: toolbox ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, restarts, clones, passwords, events, parameters and an upgrade
-	@$(MAKE) --no-print-directory deps PACKAGES=patchelf
-	newer=$$($(AS_ROOT) test/mariadb/programs.sh) && $(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -newer-mariadb $$newer && \
+	newer=$$($(IN_TOOLBOX) test/mariadb/programs.sh) && $(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -newer-mariadb $$newer && \
 		$(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -mariadb-programs $$newer
 
 .PHONY: workload
@@ -298,8 +298,7 @@ bench-verify: toolbox module ## Find one changed row while clients write, in bot
 # The second run hides PostgreSQL 15, so that the guards find 17 on the PATH.
 .PHONY: test-postgresql
 test-postgresql: toolbox module ## Takeovers, a restore and a major upgrade under real guards; then the guards' tests with PostgreSQL 17
-	@$(MAKE) --no-print-directory deps PACKAGES=patchelf
-	newer=$$($(AS_ROOT) test/postgresql/programs.sh) && $(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run 'Take[no]|TakesOver|Archive|Upgrade' -newer $$newer && \
+	newer=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run 'Take[no]|TakesOver|Archive|Upgrade' -newer $$newer && \
 		$(IN_TOOLBOX) sh -c "mount -t tmpfs none /usr/lib/postgresql && PATH=$$newer:\$$PATH go test ./member-agent/effector -count 1 -timeout 20m -newer $$newer"
 
 .PHONY: bench-size

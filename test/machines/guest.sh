@@ -40,7 +40,8 @@ test_lab() {
 	step "every fault, on nodes without Kubernetes"
 	bin/cgroup.test
 	(cd test/multikind/lab && /tripod/bin/lab.test -test.timeout 30m -test.run "$LAB_TESTS")
-	mv state/cache/*.tar /var/lib/tripod-lab/cache
+	mkdir -p /var/lib/tripod-lab/cache
+	mv state/cache/{*.tar,containerd} /var/lib/tripod-lab/cache
 	if [ "$ACCEL" = kvm ]; then
 		step "the demo"
 		bin/multikind demo

@@ -23,16 +23,15 @@ install_system() {
 	ln -s ../guest.service "$root/etc/systemd/system/multi-user.target.wants"
 }
 
-# The guest has no network and is slow, so it gets the toolbox's packages, and images that were built here.
+# The guest has no network and is slow, so it gets the toolbox, and images that were built here.
 install_tripod() {
 	install -D -t "$root/tripod/bin" bin/{multikind,kubernode,pause,coredns,ledger-api,lab.test,cgroup.test}
 	[ "$accel" = tcg ] || install -t "$root/tripod/bin" bin/{register,tripod*}
 	"$root/tripod/bin/multikind" --state "$root/tripod/state" images
 	install -D -t "$root/tripod" test/machines/guest.sh
-	install -d "$root/tripod/test/multikind/lab" "$root/root/.cache/tripod/packages"
+	install -d "$root/tripod/test/multikind/lab" "$root/root/.cache/tripod"
 	cp "$1" "$root/tripod/tripod.deb"
-	awk '$5 ~ /(^|,)lab(,|$)/ {print $4}' test/toolbox/debian/pins/amd64.tsv |
-		(cd "$TRIPOD_CACHE/packages" && xargs cp -t "$root/root/.cache/tripod/packages")
+	cp -a "$TRIPOD_CACHE"/toolbox-* "$root/root/.cache/tripod"
 }
 
 # The root file system is a partition, as on most machines.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -27,10 +28,38 @@ type Config struct {
 	Duration time.Duration
 }
 
-// row is the busiest process of a program, by the lab's name for it.
-type row struct{ name, program string }
+// row is a figure of the CPU shares by program, and the same figure of the peer.
+type row struct {
+	name         string
+	ours, theirs func(shares map[string][]float64) float64
+	goal         float64
+}
 
-var rows = []row{{"idle/hub", center.Hub}, {"idle/agent", "agent"}, {"idle/guard", "guard"}}
+var rows = []row{
+	{"idle/hub", busiest(center.Hub), oneControlPlane, 0},
+	{"idle/agent", busiest("agent"), oneControlPlane, 0},
+	{"idle/guard", busiest("guard"), oneControlPlane, 0},
+	{"idle/all-processes", total(center.Hub, "agent", "guard"), total(center.APIServer, center.Etcd), 33.3},
+}
+
+func busiest(program string) func(map[string][]float64) float64 {
+	return func(shares map[string][]float64) float64 { return slices.Max(shares[program]) }
+}
+
+func oneControlPlane(shares map[string][]float64) float64 {
+	return median(shares[center.APIServer]) + median(shares[center.Etcd])
+}
+
+func total(programs ...string) func(map[string][]float64) float64 {
+	return func(shares map[string][]float64) (sum float64) {
+		for _, program := range programs {
+			for _, share := range shares[program] {
+				sum += share
+			}
+		}
+		return sum
+	}
+}
 
 const peer = "kube-apiserver v1.36.3 with etcd 3.6.8"
 
@@ -53,21 +82,22 @@ func Run(ctx context.Context, c Config) error {
 	if err := place(ctx, fleet, c.Applications); err != nil {
 		return err
 	}
-	rounds := map[string][]float64{}
+	ours, theirs := map[string][]float64{}, map[string][]float64{}
 	for range c.Rounds {
 		shares, err := c.round(ctx, fleet.Lab)
 		if err != nil {
 			return err
 		}
-		for _, r := range wanted {
-			fmt.Fprintf(c.Progress, "%s, each process: %.2f %% of a core\n", r.name, shares[r.program])
-			rounds[r.name] = append(rounds[r.name], slices.Max(shares[r.program]))
+		for _, program := range slices.Sorted(maps.Keys(shares)) {
+			fmt.Fprintf(c.Progress, "%s, each process: %.2f %% of a core\n", program, shares[program])
 		}
-		rounds[peer] = append(rounds[peer], median(shares[center.APIServer])+median(shares[center.Etcd]))
+		for _, r := range wanted {
+			ours[r.name], theirs[r.name] = append(ours[r.name], r.ours(shares)), append(theirs[r.name], r.theirs(shares))
+		}
 	}
 	for _, r := range wanted {
-		err = errors.Join(err, report.Row{Bench: r.name, Ours: median(rounds[r.name]), Peer: peer, Theirs: median(rounds[peer]),
-			Unit: "% of a core", Better: report.Lower}.Print(c.Out))
+		err = errors.Join(err, report.Row{Bench: r.name, Ours: median(ours[r.name]), Peer: peer, Theirs: median(theirs[r.name]),
+			Unit: "% of a core", Better: report.Lower, Goal: r.goal}.Print(c.Out))
 	}
 	return err
 }

@@ -29,12 +29,18 @@ type Row struct {
 	// Ratio is ours divided by theirs, whichever way is better.
 	Ratio  float64 `json:"ratio"`
 	Better Better  `json:"better"`
+	// Goal is the worst value of Ours that an issue accepts, or zero. Print computes Met from it.
+	Goal float64 `json:"goal,omitempty"`
+	Met  *bool   `json:"met,omitempty"`
 }
 
 // Print writes the row with three significant digits.
 func (r Row) Print(out io.Writer) error {
 	if r.Theirs != 0 {
 		r.Ratio = round(r.Ours / r.Theirs)
+	}
+	if r.Goal != 0 {
+		r.Met = new(r.Ours == r.Goal || (r.Ours < r.Goal) == (r.Better == Lower))
 	}
 	r.Ours, r.Theirs = round(r.Ours), round(r.Theirs)
 	line, err := json.Marshal(r)

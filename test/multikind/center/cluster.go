@@ -2,6 +2,7 @@ package center
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 
 	"tripod.dev/tripod/test/multikind/machine"
@@ -72,6 +73,10 @@ func (p Plan) etcd() machine.Process {
 		"--initial-advertise-peer-urls="+peer,
 		"--initial-cluster="+p.Name+"="+peer,
 		"--log-level=warn",
+		// A single member has nobody to send heartbeats to, and the WAL makes the backend's commits safe to delay.
+		"--heartbeat-interval=500",
+		"--election-timeout=2500",
+		"--backend-batch-interval=1s",
 	)
 }
 
@@ -143,8 +148,14 @@ func (p Plan) scheduler() machine.Process {
 	)
 }
 
+// kubernode gives a Kubernetes component a quarter of the host's cores and more memory than usual. With twenty of
+// them on one host, spinning threads and garbage collection would otherwise take a large part of their CPU time.
 func kubernode(name, program string, arguments ...string) machine.Process {
-	return machine.Process{Name: name, Argv: append([]string{machine.BinDir + "/kubernode", program}, arguments...)}
+	return machine.Process{
+		Name: name,
+		Argv: append([]string{machine.BinDir + "/kubernode", program}, arguments...),
+		Env:  []string{fmt.Sprintf("GOMAXPROCS=%d", max(1, runtime.NumCPU()/4)), "GOGC=150"},
+	}
 }
 
 // HealthURLs are addresses that answer 200, without a certificate, when the process

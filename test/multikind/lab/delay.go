@@ -76,7 +76,7 @@ func (l *Lab) applyDelays(ctx context.Context, b *box) error {
 	} else if list, err := b.client.List(ctx); err != nil || list[DelayCommand].Name == "" {
 		return err // the node has had no delays since it booted
 	}
-	command := l.commandOn(ctx, b.pid, "iptables-restore", "--noflush")
+	command := machine.Command(ctx, l.state.Toolbox, b.pid, "iptables-restore", "--noflush")
 	command.Stdin = strings.NewReader(delay.Rules(sources))
 	if out, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("load delay rules of %s: %w: %s", b.plan.Name, err, out)

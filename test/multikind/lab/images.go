@@ -7,9 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
-	"syscall"
 
 	"tripod.dev/tripod/test/multikind/center"
 	"tripod.dev/tripod/test/multikind/image"
@@ -44,6 +41,15 @@ func BuildImages(ctx context.Context, config Config, progress func(string)) erro
 	return l.withImages(ctx, func([]image.Archive) error { return nil })
 }
 
+// imagery makes the lab's images while the centers boot.
+type imagery struct {
+	lab      *Lab
+	done     chan struct{}
+	archives []image.Archive
+}
+
+func newImagery(l *Lab) *imagery { return &imagery{lab: l, done: make(chan struct{})} }
+
 // make fills archives and closes done; after an error done stays open and the context
 // of the waiting centers ends.
 func (i *imagery) make(ctx context.Context) error {
@@ -52,12 +58,17 @@ func (i *imagery) make(ctx context.Context) error {
 		if err := i.hold(); err != nil {
 			return err
 		}
+		for _, node := range i.lab.machines() {
+			if err := i.lab.nodeStore(node.Name).initialize(ctx, i.lab.templateStore()); err != nil {
+				return err
+			}
+		}
 		close(i.done)
 		return nil
 	})
 }
 
-// withImages builds the images that the cache lacks, and calls use while the cache is locked.
+// withImages builds and unpacks the images that the cache lacks, and calls use while the cache is locked.
 func (l *Lab) withImages(ctx context.Context, use func([]image.Archive) error) error {
 	builder := l.imageBuilder()
 	unlock, err := lock(ctx, builder.Cache, "images", l.report)
@@ -85,7 +96,11 @@ func (l *Lab) withImages(ctx context.Context, use func([]image.Archive) error) e
 	if err != nil {
 		return err
 	}
-	return use(append(archives, postgresql, official))
+	archives = append(archives, postgresql, official)
+	if err := l.templateStore().update(ctx, archives); err != nil {
+		return err
+	}
+	return use(archives)
 }
 
 func (l *Lab) imageBuilder() image.Builder {
@@ -108,7 +123,7 @@ func (i *imagery) hold() error {
 	return nil
 }
 
-// load imports into the center what changed since its last import. It returns the
+// load starts the node's containerd, and imports what changed since its last import. It returns the
 // references that had another content before.
 func (i *imagery) load(ctx context.Context, b *box) ([]string, error) {
 	select {
@@ -116,48 +131,22 @@ func (i *imagery) load(ctx context.Context, b *box) ([]string, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if err := i.lab.awaitContainerd(ctx, b); err != nil {
+	if err := i.lab.ensure(ctx, b, b.plan.Runtime()); err != nil {
+		return nil, err
+	}
+	store, socket := i.lab.nodeStore(b.plan.Name), b.root(center.ContainerdSocket)
+	err := await(ctx, b, center.Containerd, "containerd to answer", func(ctx context.Context) error { return store.ctr(ctx, socket, "version") })
+	if err != nil {
 		return nil, err
 	}
 	var replaced []string
-	for _, archive := range i.archives {
-		record := i.lab.path(b.plan.Name, "lib", "kubernetes", "images", filepath.Base(archive.Reference))
-		key, err := os.ReadFile(record)
-		if err == nil && string(key) == archive.Key {
-			continue
-		}
-		naming := []string{"--digests=false"}
-		if archive.Reference == image.OfficialReference { // as if pulled from a registry, it is also known by its digest
-			repository, _, _ := strings.Cut(archive.Reference, ":")
-			naming = []string{"--digests", "--base-name", repository}
-		}
-		if out, err := i.lab.ctr(ctx, b, slices.Concat([]string{"images", "import"}, naming, []string{archive.Path})...); err != nil {
-			return nil, fmt.Errorf("import %s: %w: %s", archive.Reference, err, out)
-		}
-		if err := replaceFile(record, []byte(archive.Key), 0o644); err != nil {
-			return nil, err
-		}
-		if key != nil {
+	for _, archive := range store.outdated(i.archives) {
+		if store.key(archive) != "" {
 			replaced = append(replaced, archive.Reference)
+		}
+		if err := store.add(ctx, socket, archive); err != nil {
+			return nil, err
 		}
 	}
 	return replaced, nil
-}
-
-func (l *Lab) awaitContainerd(ctx context.Context, b *box) error {
-	return await(ctx, b, center.Containerd, "containerd to answer", func(ctx context.Context) error {
-		out, err := l.ctr(ctx, b, "version")
-		if err != nil {
-			return fmt.Errorf("%w: %s", err, strings.TrimSpace(string(out)))
-		}
-		return nil
-	})
-}
-
-func (l *Lab) ctr(ctx context.Context, b *box, arguments ...string) ([]byte, error) {
-	arguments = append([]string{"--address", b.root(center.ContainerdSocket), "--namespace", "k8s.io"}, arguments...)
-	command := l.state.Toolbox.Command(ctx, "ctr", arguments...)
-	// A lab whose multikind is killed must not keep an import waiting.
-	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	return command.CombinedOutput()
 }

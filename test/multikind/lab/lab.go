@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 
 	"tripod.dev/tripod/test/multikind/center"
@@ -55,11 +54,5 @@ func (l *Lab) Command(ctx context.Context, center string, arguments ...string) (
 	if pid == 0 {
 		return nil, fmt.Errorf("run %s: %s has no power", arguments[0], center)
 	}
-	return l.commandOn(ctx, pid, arguments...), nil
-}
-
-// commandOn prepares a command for the namespaces of a machine's first process.
-func (l *Lab) commandOn(ctx context.Context, pid int, arguments ...string) *exec.Cmd {
-	enter := []string{"--target", strconv.Itoa(pid), "--mount", "--uts", "--ipc", "--net", "--pid", "--", "/usr/bin/env", machine.SearchPath}
-	return l.state.Toolbox.Command(ctx, "nsenter", append(enter, arguments...)...)
+	return machine.Command(ctx, l.state.Toolbox, pid, arguments...), nil
 }

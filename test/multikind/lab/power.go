@@ -201,7 +201,7 @@ func (l *Lab) setPacketRules(ctx context.Context, b *box) error {
 	if err != nil {
 		return err
 	}
-	command := l.commandOn(ctx, b.pid, "nft", "-f", "-")
+	command := machine.Command(ctx, l.state.Toolbox, b.pid, "nft", "-f", "-")
 	command.Stdin = strings.NewReader(rules)
 	if out, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("load packet rules of %s: %w: %s", b.plan.Name, err, out)

@@ -84,10 +84,11 @@ func (l *Lab) layOut() (err error) {
 	if err != nil {
 		return err
 	}
+	noPodLimits := !cgroup.CanLimitPods()
 	for i := range l.plans {
 		l.plans[i].HubStore = l.state.Store == StoreTripod
 		l.plans[i].HubProfile = l.state.Profile
-		l.plans[i].NoPodLimits = !cgroup.CanLimitPods()
+		l.plans[i].NoPodLimits = noPodLimits
 	}
 	return center.AddWorkers(l.plans, l.state.Workers)
 }

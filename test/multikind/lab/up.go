@@ -14,7 +14,6 @@ import (
 
 	"tripod.dev/tripod/test/multikind/center"
 	"tripod.dev/tripod/test/multikind/fault"
-	"tripod.dev/tripod/test/multikind/image"
 	"tripod.dev/tripod/test/multikind/network"
 )
 
@@ -148,11 +147,6 @@ func (l *Lab) bringUp(ctx context.Context, plan center.Plan, images *imagery) er
 			return err
 		}
 	}
-	if l.state.Nodes == NodesReal {
-		if err := l.ensure(ctx, b, plan.Runtime()); err != nil {
-			return err
-		}
-	}
 	if err := l.ensure(ctx, b, plan.ControlPlane()...); err != nil {
 		return err
 	}
@@ -256,12 +250,3 @@ func serially(report func(string)) func(string) {
 		report(fmt.Sprintf("%6.1fs  %s", time.Since(start).Seconds(), line))
 	}
 }
-
-// imagery makes the lab's images while the centers boot.
-type imagery struct {
-	lab      *Lab
-	done     chan struct{}
-	archives []image.Archive
-}
-
-func newImagery(l *Lab) *imagery { return &imagery{lab: l, done: make(chan struct{})} }

@@ -67,9 +67,6 @@ func (l *Lab) bringUpWorker(ctx context.Context, worker center.Plan, images *ima
 	if err := worker.PrepareWorker(l.path(worker.Name, "lib"), l.path(first.Name, "lib")); err != nil {
 		return err
 	}
-	if err := l.ensure(ctx, b, worker.Runtime()); err != nil {
-		return err
-	}
 	if err := l.bringUpNode(ctx, b, cluster, images); err != nil {
 		return err
 	}

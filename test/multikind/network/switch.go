@@ -20,7 +20,7 @@ const uplink = "outside"
 
 var errNoSwitch = errors.New("the lab's network is down; run multikind up")
 
-// Build starts the lab's switch, with the host as the gateway. It may be repeated.
+// Build starts the lab's switch in its cgroup, which must exist, with the host as the gateway. It may be repeated.
 func Build(ctx context.Context, plans []center.Plan) error {
 	first := plans[0]
 	pid, err := switchProcess(first.Switch)
@@ -77,9 +77,6 @@ func openSwitch(group cgroup.Group) (host, error) {
 // startSwitch starts a process that only keeps a network namespace alive. It waits for a line, so
 // that it ends if the caller dies before the process is in the cgroup.
 func startSwitch(group cgroup.Group) (int, error) {
-	if err := group.Make(); err != nil {
-		return 0, err
-	}
 	holder := exec.Command("/bin/sh", "-c", "read -r line && exec sleep infinity")
 	holder.Dir, holder.SysProcAttr = "/", &syscall.SysProcAttr{Setsid: true, Cloneflags: syscall.CLONE_NEWNET}
 	gate, err := holder.StdinPipe()

@@ -12,6 +12,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/validate"
@@ -44,6 +45,9 @@ type DemoResult struct {
 // rtoObjective is what the demo promises with the default profile.
 const rtoObjective = 8.0
 
+// demoHoldSeconds is how long a center that has returned is no failover target. The default is ten minutes.
+const demoHoldSeconds = 2
+
 // Demo boots a fleet, deploys the ledger, loses the primary's center with the
 // hub's leader in it, then the standby's center, then the primary's database, and audits.
 // It fails when anything promised is not so.
@@ -62,7 +66,7 @@ func Demo(ctx context.Context, config DemoConfig) error {
 		return err
 	}
 	chapter("A ledger: an unchanged Deployment and a PostgreSQL, placed by policy")
-	if err := fleet.Deploy(ctx); err != nil {
+	if err := fleet.deploy(ctx, ledger.Params{HoldSeconds: demoHoldSeconds}); err != nil {
 		return err
 	}
 	fleet.show(ctx, config.Out, "apps")

@@ -33,12 +33,13 @@ type Business struct {
 
 // Deploy applies the ledger's manifests to the hub and waits until everything
 // runs and the data is protected.
-func (f *Fleet) Deploy(ctx context.Context) error {
-	var clusters []ledger.Cluster
+func (f *Fleet) Deploy(ctx context.Context) error { return f.deploy(ctx, ledger.Params{}) }
+
+func (f *Fleet) deploy(ctx context.Context, params ledger.Params) error {
 	for _, c := range f.Lab.Centers() {
-		clusters = append(clusters, ledger.Cluster{Name: c.Name, Region: c.Region, Address: c.Address.String()})
+		params.Clusters = append(params.Clusters, ledger.Cluster{Name: c.Name, Region: c.Region, Address: c.Address.String()})
 	}
-	manifests, err := ledger.Render(ledger.Params{Clusters: clusters})
+	manifests, err := ledger.Render(params)
 	if err != nil {
 		return fmt.Errorf("render the ledger's manifests: %w", err)
 	}

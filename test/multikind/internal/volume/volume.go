@@ -9,11 +9,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"tripod.dev/tripod/test/multikind/machine"
 	"tripod.dev/tripod/test/toolbox/rootfs"
 )
 
@@ -141,8 +141,11 @@ func (v Volume) mount(ctx context.Context) error {
 		return err
 	}
 	defer device.Close()
-	return v.run(ctx, "nsenter", "--target", strconv.Itoa(v.PID), "--mount", "--pid", "--",
-		"/usr/bin/env", "PATH=/usr/sbin:/usr/bin", "sh", "-ec", mountScript, "sh", device.Name(), mountPoint, v.Directory)
+	out, err := machine.Command(ctx, v.Toolbox, v.PID, "sh", "-ec", mountScript, "sh", device.Name(), mountPoint, v.Directory).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("mount the volume at %s: %w: %s", v.Directory, err, out)
+	}
+	return nil
 }
 
 func (v Volume) format(ctx context.Context) error {
