@@ -154,12 +154,46 @@ func TestS89ThePrimarysPodCannotBeScheduled(t *testing.T) {
 	f := fleet(t)
 	b := business(t, f)
 	from, to := b.primaryFails(t, v1alpha1.FaultPodMissing, v1alpha1.FenceElapsed, func(primary string) (fault.Effect, error) {
-		// A cordon would start a switchover, which a taint does not.
-		f.direct(t, primary, "taint", "node", primary, "broken:NoSchedule")
-		effect := f.heal(t) // for its time
-		f.direct(t, primary, "delete", "pod", "ledger-db-0")
+		return f.keepPodPending(t, primary), nil
+	})
+	f.direct(t, from, "taint", "node", from, "broken-")
+	b.rejoins(t, from, to)
+}
+
+// keepPodPending deletes the database's pod, and taints its node. A cordon would start a switchover.
+func (f *Fleet) keepPodPending(t *testing.T, center string) fault.Effect {
+	f.direct(t, center, "taint", "node", center, "broken:NoSchedule")
+	effect := f.heal(t) // for its time
+	f.direct(t, center, "delete", "pod", "ledger-db-0")
+	return effect
+}
+
+func TestS89AManualFailoverNeedsNoPodAndNoAttestation(t *testing.T) {
+	f := fleet(t)
+	b := business(t, f)
+	setPolicy := func(mode v1alpha1.FailoverMode) {
+		must(t)(f.Kubectl(context.WithoutCancel(t.Context()), nil, "--context", "hub", "-n", ledger.Namespace, "patch", "application", "ledger",
+			"--type", "merge", "-p", fmt.Sprintf(`{"spec":{"failover":{"withinRegion":%q}}}`, mode)))
+	}
+	setPolicy(v1alpha1.FailoverManual)
+	defer setPolicy(v1alpha1.FailoverAutomatic)
+	from, to, before := f.pair(t)
+	approver := f.people(t, "ann")[0]
+	_, err := b.surviveFailure(t.Context(), from, func() (fault.Effect, error) {
+		effect := f.keepPodPending(t, from)
+		noError(t, f.Throughout(t.Context(), disturbance, "the role waits for a person", unmoved(f, before)))
+		run := f.order(t, "failover", application)
+		f.comesTo(t, run, v1alpha1.RunAwaitingApproval, "withinRegion")
+		must(t)(f.Tripodctl(t.Context(), "approve", run, "--kubeconfig", approver))
+		f.comesTo(t, run, v1alpha1.RunCompleted)
 		return effect, nil
 	})
+	noError(t, err)
+	d, err := f.Dataset(t.Context())
+	noError(t, err)
+	if d.Status.Primary != to || d.Status.FenceProof != v1alpha1.FenceElapsed {
+		t.Errorf("%s is the primary, fenced by %s; want %s and %s", d.Status.Primary, d.Status.FenceProof, to, v1alpha1.FenceElapsed)
+	}
 	f.direct(t, from, "taint", "node", from, "broken-")
 	b.rejoins(t, from, to)
 }
@@ -183,6 +217,35 @@ func TestS89AFaultFollowsTheRole(t *testing.T) {
 
 // disturbance lasts longer than every default threshold that it could be mistaken for.
 const disturbance = 3 * leaseTTL
+
+// slowReplay gives PostgreSQL's startup process a fortieth of a core for $0 seconds. It fails if that process ends
+// earlier. The short pause is a read that times out, because starting sleep takes longer than the pause.
+const slowReplay = `until pid=$(pgrep -f '^postgres: .*startup'); do :; done
+SECONDS=0; while ((SECONDS < $0)); do kill -STOP $pid; sleep 0.4; kill -CONT $pid; read -rt 0.01 <> <(:) || true; done`
+
+func TestS90ALongRecoveryIsNoFailure(t *testing.T) {
+	f := fleet(t)
+	primary, standby, before := f.pair(t)
+	b := business(t, f)
+	sql := func(statement string) {
+		must(t)(f.execInDatabase(t.Context(), primary, "psql", "-qAt", "-h", "/var/lib/tripod-db/run", "-U", "postgres", "-c", "CHECKPOINT", "-c", statement))
+	}
+	sql("CREATE TABLE replayed (n int PRIMARY KEY); INSERT INTO replayed SELECT generate_series(1, 1000000)")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	slow, err := f.Lab.Command(ctx, primary, "bash", "-ec", slowReplay, fmt.Sprint(int(disturbance.Seconds())))
+	noError(t, err)
+	noError(t, slow.Start())
+	f.inject(t, fault.Fault{Kind: fault.Kill, Process: "postgres", Center: primary})
+	if err := slow.Wait(); err != nil {
+		t.Errorf("the recovery did not last for %s: %v", disturbance, err)
+	}
+	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))
+	noError(t, f.Throughout(t.Context(), leaseTTL, "the primary keeps its role", unmoved(f, before)))
+	sql("DROP TABLE replayed")
+	noError(t, f.awaitStandInGone(t.Context(), primary, standby))
+	audit(t, b)
+}
 
 func TestS90WhatIsNoFailure(t *testing.T) {
 	f := fleet(t)

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"errors"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -54,7 +55,8 @@ func failsOverAfter(t *testing.T, kind fault.Kind) {
 
 // A failed start says nothing about the commits before it, so nobody is asked to approve the rewind.
 func TestS92APrimaryThatCouldNotStartRejoinsWithoutApproval(t *testing.T) {
-	round, err := failure{ofPrimary: true, cannotStart: true}.measure(t.Context(), fleetWithWorkers(t), t.TempDir(), false)
+	f := fleetWithWorkers(t)
+	round, err := failure{ofPrimary: true, cannotStart: true}.measure(t.Context(), f, filepath.Join(f.Lab.Folder(""), "journals"), false)
 	noError(t, errors.Join(err, round.audit.Err()))
 	if !round.recovered {
 		t.Error("writes did not resume on the standby")
