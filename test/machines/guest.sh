@@ -88,7 +88,7 @@ test_late_address() {
 	add_address
 	await kubectl get namespace kept
 	dpkg -P tripod
-	[ "$(systemctl is-active tripod-hub)" = inactive ]
+	[ "$(systemctl show -P ActiveState tripod-hub)" = inactive ]
 }
 
 if [ ! -e /etc/tripod/hub.yaml ]; then
