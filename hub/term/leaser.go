@@ -202,6 +202,9 @@ func (l *Leaser) Run(ctx context.Context, term uint64) error {
 		case <-l.wake:
 			idle.Reset(tick)
 		}
+		if ctx.Err() != nil { // select chooses at random when a heartbeat waits too
+			return ctx.Err()
+		}
 		r := l.take()
 		started := l.config.Clock()
 		if err := l.renew(ctx, r, term); err != nil && ctx.Err() == nil {
