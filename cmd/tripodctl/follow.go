@@ -30,6 +30,8 @@ type follower struct {
 	output     string
 	// until, if set, ends the wait before the run has ended.
 	until func(*hubv1.Run) bool
+	// afterOrder, if set, names the Approval of a retry. Until the run shows it, its failure is the previous attempt's.
+	afterOrder string
 }
 
 func (f *follower) flags(c *cobra.Command) {
@@ -92,7 +94,7 @@ func (f *follower) wait(cmd *cobra.Command, api hubAPI, run *hubv1.Run, wanted h
 		if f.until != nil && f.until(now) {
 			return true
 		}
-		return wanted == hubv1.Run_COMPLETED && now.GetState() == hubv1.Run_WAITING_FOR_PERSON && (f.untilAsked || api.stopped(ctx, now))
+		return wanted == hubv1.Run_COMPLETED && now.GetState() == hubv1.Run_WAITING_FOR_PERSON && f.orderApplied(now) && (f.untilAsked || api.stopped(ctx, now))
 	})
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil { // what was seen last may be old
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeWithin)
@@ -110,6 +112,14 @@ func (f *follower) wait(cmd *cobra.Command, api hubAPI, run *hubv1.Run, wanted h
 		return run, fmt.Errorf("run %s %w; after that `tripodctl run %[1]s -w` follows it", name, errAsks)
 	}
 	return run, errNotReady
+}
+
+func (f *follower) orderApplied(run *hubv1.Run) bool {
+	if f.afterOrder == "" {
+		return true
+	}
+	object, err := objectOf[v1alpha1.RecoveryRun](run)
+	return err != nil || slices.ContainsFunc(object.Status.Orders, func(o v1alpha1.RunOrder) bool { return o.Approval == f.afterOrder })
 }
 
 // stopped is true for a run that waits for a person because something has failed, and does nothing else.

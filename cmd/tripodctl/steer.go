@@ -58,7 +58,7 @@ func newRetryCommand(door *connection) *cobra.Command {
 	again := &order{}
 	var comment string
 	c := &cobra.Command{
-		Use: "retry NAME", Short: "Try again what a run could not do", Args: cobra.ExactArgs(1),
+		Use: "retry NAME", Short: "Try again what a run could not do, and wait for the result", Args: cobra.ExactArgs(1),
 		Long: `Try again what a run could not do.
 
 The run of a plan tries the applications again that have failed, then those that
@@ -75,10 +75,15 @@ aborted is ordered again, as a new run.`,
 			case run.GetPhase() == string(v1alpha1.RunPaused) && (run.GetApplication() != "" || run.GetReason() == v1alpha1.ReasonHookFailed):
 				retry = steering{step: v1alpha1.StepResume, call: hubAPI.ResumeRun}
 			}
-			if run, err = retry.say(cmd.Context(), api, again.progress(cmd), &hubv1.SteerRunRequest{Name: run.GetName(), Uid: run.GetUid(), Comment: comment}); err != nil {
+			defer again.begin(cmd)()
+			word, err := retry.say(cmd.Context(), api, again.progress(cmd), &hubv1.SteerRunRequest{Name: run.GetName(), Uid: run.GetUid(), Comment: comment})
+			if err != nil {
 				return err
 			}
-			return again.print(cmd, run)
+			if retry.step == v1alpha1.StepRetry {
+				again.afterOrder = word.GetApproval()
+			}
+			return again.follow(cmd, api, word.GetRun(), hubv1.Run_COMPLETED)
 		}),
 	}
 	c.Flags().StringVar(&comment, "comment", "", "why, for the evidence")
@@ -111,11 +116,11 @@ ended at --timeout.`,
 		RunE: door.withAPI(func(cmd *cobra.Command, api hubAPI, args []string) error {
 			defer waits.begin(cmd)()
 			abort := steering{step: v1alpha1.StepAbort, call: hubAPI.AbortRun}
-			run, err := abort.say(cmd.Context(), api, waits.progress(cmd), &hubv1.SteerRunRequest{Name: runName(args[0]), Comment: comment})
+			word, err := abort.say(cmd.Context(), api, waits.progress(cmd), &hubv1.SteerRunRequest{Name: runName(args[0]), Comment: comment})
 			if err != nil {
 				return err
 			}
-			return waits.follow(cmd, api, run, hubv1.Run_ABORTED)
+			return waits.follow(cmd, api, word.GetRun(), hubv1.Run_ABORTED)
 		}),
 	}
 	c.Flags().StringVar(&comment, "comment", "", "why, for the evidence")
@@ -123,10 +128,10 @@ ended at --timeout.`,
 	return c
 }
 
-// say records the word, and returns its run.
-func (s steering) say(ctx context.Context, api hubAPI, w io.Writer, asked *hubv1.SteerRunRequest) (*hubv1.Run, error) {
+// say records the word.
+func (s steering) say(ctx context.Context, api hubAPI, w io.Writer, asked *hubv1.SteerRunRequest) (*hubv1.Word, error) {
 	word, err := s.call(api, ctx, asked)
-	return word.GetRun(), api.recorded(w, s.step, word, err)
+	return word, api.recorded(w, s.step, word, err)
 }
 
 // recorded tells what has become of a word.

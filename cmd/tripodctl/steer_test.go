@@ -1,8 +1,10 @@
 package main
 
 import (
+	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"k8s.io/apimachinery/pkg/watch"
 
@@ -14,12 +16,47 @@ func TestAWordIsForTheRunThatWasRead(t *testing.T) {
 		"run pause first": v1alpha1.RunFencing, "run resume first": v1alpha1.RunPaused, "run retry first": v1alpha1.RunPaused, "run abort first": v1alpha1.RunPaused} {
 		h := newLedgerHub(t, phase)
 		h.watched = func(_ *watch.Event, run *v1alpha1.RecoveryRun) { run.Status.Phase = v1alpha1.RunAborted }
-		if _, _, err := h.enter(t, strings.Fields(line)...); err != nil {
+		if _, _, err := h.enter(t, strings.Fields(line)...); err != nil && line != "run retry first" {
 			t.Fatalf("%s: %v", line, err)
 		}
 		if uid := h.created[0].(*v1alpha1.Approval).Spec.RunUID; uid != h.first.UID {
 			t.Errorf("%s is for %q, want %q", line, uid, h.first.UID)
 		}
+	}
+}
+
+func TestRetryReportsTheResultOfTheNewAttempt(t *testing.T) {
+	failed := v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunPaused, ResumePhase: v1alpha1.RunWaves, Reason: v1alpha1.ReasonSomeFailed,
+		Applications: []v1alpha1.RunApplication{{State: v1alpha1.ApplicationFailed}}}
+	for name, tc := range map[string]struct {
+		result  v1alpha1.RecoveryRunStatus
+		applied bool
+		want    error
+		waits   bool
+	}{
+		"it succeeds":                   {result: v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunCompleted}, applied: true},
+		"it fails again":                {result: failed, applied: true, want: errNotReady},
+		"the engine has not applied it": {result: failed, want: errNotReady, waits: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newLedgerHub(t, v1alpha1.RunWaves)
+			h.first.Spec.Application, h.first.Spec.Plan, h.first.Status = v1alpha1.ApplicationReference{}, "city", failed
+			if err := h.Update(t.Context(), h.first); err != nil {
+				t.Fatal(err)
+			}
+			h.watched = func(_ *watch.Event, run *v1alpha1.RecoveryRun) {
+				if run.Status = tc.result; tc.applied {
+					run.Status.Orders = []v1alpha1.RunOrder{{Approval: h.created[0].GetName()}}
+				}
+			}
+			began := time.Now()
+			if _, _, err := h.enter(t, "run", "retry", "first", "--timeout", "3s"); !errors.Is(err, tc.want) {
+				t.Errorf("got %v, want %v", err, tc.want)
+			}
+			if tc.waits && time.Since(began) < 3*time.Second {
+				t.Error("the previous attempt's failure ended the wait")
+			}
+		})
 	}
 }
 
