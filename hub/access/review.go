@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -26,7 +27,10 @@ func (r *Rules) Review(ctx context.Context) (accessreview.Review, error) {
 		return accessreview.Review{}, err
 	}
 	v := &review{rules: r, enforced: r.cfg.Server.EnforcedRBAC(), bound: r.boundSubjects(), hosts: &hostOwners{}, found: sets.New[accessreview.Finding]()}
-	for _, resource := range []string{"clusters", "placements", "datasets", "applications", "globalservices", "recoveryplans"} {
+	for _, resource := range slices.Sorted(maps.Keys(kinds)) {
+		if resource == "recoveryruns" || resource == "approvals" {
+			continue // they are judged once, for the person who creates them
+		}
 		objects, err := r.cfg.Client.Resource(tripod(resource)).List(ctx, metav1.ListOptions{})
 		for i := 0; err == nil && i < len(objects.Items); i++ {
 			err = v.object(ctx, resource, &objects.Items[i])

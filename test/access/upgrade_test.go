@@ -43,6 +43,7 @@ func (f *fleet) upgradeStopsNobody(t *testing.T) {
 	tom.creates(t, manifest("Deployment old/app", workload(hostPath)), manifest("Placement old/app", placing("Deployment", "app")))
 	must(t, operator.patch(ctx, "Placement old/app", "spec: {whenLost: Move}"))
 	tom.awaits(t, "Placement old/app", applied)
+	f.root.creates(t, manifest("BackupPolicy old/nightly", backingUp))
 	name, _ := account.nameIn(ctx, "north-1")
 	contains(t, name, pipeline)
 	contains(t, fmt.Sprint(tom.rest.Delete().AbsPath("/apis/apps/v1/namespaces/old/deployments/app").Param("dryRun", "All").Do(ctx).Warnings()), "will be refused after")
@@ -52,6 +53,7 @@ func (f *fleet) upgradeStopsNobody(t *testing.T) {
 	contains(t, review,
 		`Placement old/app user tom use on clusters.tripod.dev "north-1" in namespace old`,
 		`Placement old/app user system:serviceaccount:old:pipeline use on clusters.tripod.dev "south-1" in namespace old`,
+		`BackupPolicy old/nightly user tom use on clusters.tripod.dev "north-1" in namespace old`,
 		"Deployment app violates PodSecurity", "in cluster south-1, namespace old belongs to the cluster's own people",
 		"user oscar create,delete,patch,update on placements.tripod.dev in the whole hub", "as tripod:serviceaccount:old:pipeline", "only warn")
 	grants := f.root.tripodctl(t, 2, "access review -n old -o yaml")
