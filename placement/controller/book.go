@@ -69,7 +69,7 @@ func (n *namespace) open(ctx context.Context, b *book) error {
 	if !b.ends() && !controllerutil.ContainsFinalizer(b.p, v1alpha1.FinalizerPlaced) {
 		p := b.p.DeepCopy()
 		controllerutil.AddFinalizer(p, v1alpha1.FinalizerPlaced)
-		if err := n.client.Update(ctx, p); err != nil {
+		if err := n.patchFinalizers(ctx, b.p, p); err != nil {
 			return fmt.Errorf("hold placement %s until its objects are buried: %w", b.key(), err)
 		}
 		b.p = p
@@ -92,6 +92,12 @@ func (n *namespace) open(ctx context.Context, b *book) error {
 	return nil
 }
 
+// patchFinalizers fails with a conflict as an update would, but leaves the spec as its author wrote it.
+// An update would drop explicit zero values, which GitOps tools then report as drift.
+func (n *namespace) patchFinalizers(ctx context.Context, before, after *v1alpha1.Placement) error {
+	return n.client.Patch(ctx, after, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
+}
+
 // confirmPlacement asks the store whether the book has the placement as it is.
 func (n *namespace) confirmPlacement(ctx context.Context, b *book) error {
 	live := &v1alpha1.Placement{}
@@ -110,7 +116,7 @@ func (n *namespace) release(ctx context.Context, b *book) error {
 	if !controllerutil.RemoveFinalizer(p, v1alpha1.FinalizerPlaced) {
 		return nil
 	}
-	if err := n.client.Update(ctx, p.DeepCopy()); client.IgnoreNotFound(err) != nil {
+	if err := n.patchFinalizers(ctx, b.p, p.DeepCopy()); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("let placement %s go: %w", b.key(), err)
 	}
 	b.p = p

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
@@ -156,6 +157,27 @@ func TestNothingIsBuriedForLossOrIgnorance(t *testing.T) {
 		h.shares("ledger", "n1=4")
 		h.tombstones()
 	})
+}
+
+func TestTheFinalizerLeavesTheSpecAsWritten(t *testing.T) {
+	h := newHub(t)
+	h.start()
+	h.cluster("n1", "north")
+	h.create(api(2))
+	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(ledger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	written := &unstructured.Unstructured{Object: fields}
+	written.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("Placement"))
+	if err := unstructured.SetNestedField(fields, int64(0), "spec", "replicas", "survive"); err != nil {
+		t.Fatal(err)
+	}
+	h.create(written)
+	h.shares("ledger", "n1=2")
+	if p := h.placement("ledger"); p.Generation != 1 || len(p.Finalizers) != 1 {
+		t.Errorf("the placement has the generation %d and the finalizers %v, want 1 and one finalizer", p.Generation, p.Finalizers)
+	}
 }
 
 func TestTwoPlacementsOfOneTemplate(t *testing.T) {
