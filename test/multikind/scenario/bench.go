@@ -92,15 +92,15 @@ func Bench(ctx context.Context, config BenchConfig) error {
 
 // benchFailoverAndSwitchover measures the phases of a failover, and a switchover, in the default lab.
 func benchFailoverAndSwitchover(ctx context.Context, config BenchConfig, tell func(string)) error {
-	journals, err := emptyJournals(config.Folder)
-	if err != nil {
-		return err
-	}
 	fleet, err := Boot(ctx, config.Lab, tell)
 	if err != nil {
 		return err
 	}
 	if err := fleet.Deploy(ctx); err != nil {
+		return err
+	}
+	journals, err := fleet.journalsIn(ctx, config.Folder)
+	if err != nil {
 		return err
 	}
 	business, err := fleet.OpenBusiness(ctx, journals, fmt.Sprintf("bench%d", time.Now().Unix()))

@@ -55,10 +55,6 @@ func Demo(ctx context.Context, config DemoConfig) error {
 	start := time.Now()
 	tell := func(line string) { fmt.Fprintf(config.Out, "%6.1fs  %s\n", time.Since(start).Seconds(), line) }
 	chapter := func(title string) { fmt.Fprintf(config.Out, "\n== %s\n", title) }
-	journals, err := emptyJournals(config.Folder)
-	if err != nil {
-		return err
-	}
 
 	chapter("Three centers, a Kubernetes cluster in each, a hub across them")
 	fleet, err := Boot(ctx, config.Lab, tell)
@@ -71,6 +67,10 @@ func Demo(ctx context.Context, config DemoConfig) error {
 	}
 	fleet.show(ctx, config.Out, "apps")
 	chapter("Clients make transfers")
+	journals, err := fleet.journalsIn(ctx, config.Folder)
+	if err != nil {
+		return err
+	}
 	business, err := fleet.OpenBusiness(ctx, journals, fmt.Sprintf("demo%d", start.Unix()))
 	if err != nil {
 		return err

@@ -150,10 +150,6 @@ func (row failureRow) comparePeer(ctx context.Context, config BenchConfig, resul
 
 // benchInLab measures rows in a lab with workers and volumes, which it creates and removes.
 func benchInLab(ctx context.Context, config BenchConfig, rows []failureRow, tell func(string)) (results [][]failureRound, err error) {
-	journals, err := emptyJournals(config.Folder)
-	if err != nil {
-		return nil, err
-	}
 	config.Lab.Name += "-failures"
 	// The audit needs a ledger without the transfers of an earlier, interrupted run.
 	down := func() error { return lab.Down(context.WithoutCancel(ctx), config.Lab.StateRoot, config.Lab.Name, tell) }
@@ -166,6 +162,10 @@ func benchInLab(ctx context.Context, config BenchConfig, rows []failureRow, tell
 		return nil, err
 	}
 	if err := f.Deploy(ctx); err != nil {
+		return nil, err
+	}
+	journals, err := f.journalsIn(ctx, config.Folder)
+	if err != nil {
 		return nil, err
 	}
 	return measureInTurn(ctx, f, rows, journals, config.Rounds)

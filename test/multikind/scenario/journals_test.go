@@ -6,21 +6,17 @@ import (
 	"testing"
 )
 
-// What an earlier run has left would be audited against a ledger that never saw it.
-func TestJournalsOfEarlierRunsAreNotAudited(t *testing.T) {
-	folder := t.TempDir()
-	stale := filepath.Join(folder, "journals", "bench1-c00.journal")
-	if err := os.MkdirAll(filepath.Dir(stale), 0o755); err != nil {
-		t.Fatal(err)
+func TestJournalsAreKeptAsLongAsTheirLedger(t *testing.T) {
+	journals := filepath.Join(t.TempDir(), "journals")
+	earlier := filepath.Join(journals, "demo1-c00.jsonl")
+	noError(t, claimJournals(journals, "first"))
+	noError(t, os.WriteFile(earlier, []byte("{}\n"), 0o600))
+	noError(t, claimJournals(journals, "first"))
+	if _, err := os.Stat(earlier); err != nil {
+		t.Errorf("a second run on the same ledger has lost the first one's journal: %v", err)
 	}
-	if err := os.WriteFile(stale, []byte("{}\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	journals, err := emptyJournals(folder)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if left, err := os.ReadDir(journals); err == nil && len(left) > 0 {
-		t.Errorf("%s holds %v", journals, left)
+	noError(t, claimJournals(journals, "second"))
+	if _, err := os.Stat(earlier); err == nil {
+		t.Error("the journal of another ledger would be audited")
 	}
 }

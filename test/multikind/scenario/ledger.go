@@ -54,15 +54,27 @@ func (f *Fleet) deploy(ctx context.Context, params ledger.Params) error {
 	return f.AwaitApplication(ctx, 3*time.Minute)
 }
 
-// emptyJournals is the folder of the clients' journals in folder. What an earlier run
-// has left there is removed: its lab, and the ledger that it is about, may be gone, and
-// an audit would miss each of its transfers.
-func emptyJournals(folder string) (string, error) {
-	journals := filepath.Join(folder, "journals")
-	if err := os.RemoveAll(journals); err != nil {
-		return "", fmt.Errorf("clear the journals: %w", err)
+// journalsIn returns the directory of the clients' journals below folder, for the deployed ledger.
+func (f *Fleet) journalsIn(ctx context.Context, folder string) (string, error) {
+	d, err := f.Dataset(ctx)
+	if err != nil {
+		return "", err
 	}
-	return journals, nil
+	journals := filepath.Join(folder, "journals")
+	return journals, claimJournals(journals, string(d.UID))
+}
+
+// claimJournals keeps the journals of earlier runs on the same ledger, whose transfers the audit will
+// find in it. It removes those of another ledger, whose transfers the audit would count as lost.
+func claimJournals(journals, ledgerUID string) error {
+	marker := filepath.Join(journals, "ledger-uid")
+	if owner, err := os.ReadFile(marker); err == nil && string(owner) == ledgerUID {
+		return nil
+	}
+	if err := errors.Join(os.RemoveAll(journals), os.MkdirAll(journals, 0o755), os.WriteFile(marker, []byte(ledgerUID), 0o644)); err != nil {
+		return fmt.Errorf("clear the journals: %w", err)
+	}
+	return nil
 }
 
 // OpenBusiness makes the ledger's tables and returns the business, without

@@ -51,15 +51,15 @@ func Noise(ctx context.Context, config NoiseConfig) error {
 	if config.Seed == 0 {
 		config.Seed = uint64(start.UnixNano())
 	}
-	journals, err := emptyJournals(config.Folder)
-	if err != nil {
-		return err
-	}
 	fleet, err := Boot(ctx, config.Lab, tell)
 	if err != nil {
 		return err
 	}
 	if err := fleet.Deploy(ctx); err != nil {
+		return err
+	}
+	journals, err := fleet.journalsIn(ctx, config.Folder)
+	if err != nil {
 		return err
 	}
 	business, err := fleet.OpenBusiness(ctx, journals, fmt.Sprintf("noise%d", start.Unix()))
