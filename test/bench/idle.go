@@ -10,7 +10,7 @@ import (
 )
 
 func benchIdle() *cobra.Command {
-	applications := 100
+	applications := 334
 	command := benchmark(&cobra.Command{
 		Use: "idle", Short: "Hub, agent and guard at rest, beside kube-apiserver with etcd",
 		Long:    "Boots the lab \"idle\" and leaves it running, for a profiler; `multikind --name idle down` removes it.",
