@@ -16,8 +16,12 @@ func TestAWordIsForTheRunThatWasRead(t *testing.T) {
 		"run pause first": v1alpha1.RunFencing, "run resume first": v1alpha1.RunPaused, "run retry first": v1alpha1.RunPaused, "run abort first": v1alpha1.RunPaused} {
 		h := newLedgerHub(t, phase)
 		h.watched = func(_ *watch.Event, run *v1alpha1.RecoveryRun) { run.Status.Phase = v1alpha1.RunAborted }
-		if _, _, err := h.enter(t, strings.Fields(line)...); err != nil && line != "run retry first" {
-			t.Fatalf("%s: %v", line, err)
+		var want error
+		if line == "run retry first" { // it waits for the run, which is aborted
+			want = errNotReady
+		}
+		if _, _, err := h.enter(t, strings.Fields(line)...); !errors.Is(err, want) {
+			t.Fatalf("%s: got %v, want %v", line, err, want)
 		}
 		if uid := h.created[0].(*v1alpha1.Approval).Spec.RunUID; uid != h.first.UID {
 			t.Errorf("%s is for %q, want %q", line, uid, h.first.UID)
