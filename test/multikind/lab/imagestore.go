@@ -12,12 +12,14 @@ import (
 	"syscall"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/wait"
+
 	"tripod.dev/tripod/test/multikind/image"
 	"tripod.dev/tripod/test/toolbox/rootfs"
 )
 
 // imageStore is the root directory of a containerd: a node's, or the template in the cache from which
-// new nodes start. Unpacking the images once instead of once per node saves a third of a boot.
+// new nodes start. The images are thus unpacked once, and not once per node.
 type imageStore struct {
 	directory string
 	toolbox   rootfs.Root
@@ -120,7 +122,11 @@ func (s imageStore) serve(ctx context.Context, use func(ctx context.Context, soc
 	}
 	ended := make(chan struct{})
 	go func() { _ = daemon.Wait(); stop(); close(ended) }()
-	if err = awaitFile(ctx, socket); err == nil {
+	err = wait.PollUntilContextCancel(ctx, 20*time.Millisecond, true, func(context.Context) (bool, error) {
+		_, err := os.Stat(socket)
+		return err == nil, nil
+	})
+	if err == nil {
 		err = use(ctx, socket)
 	}
 	stop()
@@ -128,19 +134,6 @@ func (s imageStore) serve(ctx context.Context, use func(ctx context.Context, soc
 		return fmt.Errorf("unpack the images into %s: %w; containerd's log: %s", s.directory, err, &log)
 	}
 	return nil
-}
-
-func awaitFile(ctx context.Context, path string) error {
-	for ticks := time.Tick(20 * time.Millisecond); ; {
-		if _, err := os.Stat(path); err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-ticks:
-		}
-	}
 }
 
 // initialize creates a missing store from hard links to the template's files.
