@@ -6,7 +6,7 @@ SHELL := /bin/bash
 export GO ?= go
 ROUNDS ?= 1
 # One configuration for programs, tests and lint, so that Kubernetes is compiled once. Debugging
-# information would take a fifth of that time; stack traces and profiles do not need it.
+# information makes that slower; stack traces and profiles do not need it.
 export CGO_ENABLED := 0
 export GOFLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false
 

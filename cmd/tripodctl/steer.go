@@ -128,7 +128,7 @@ ended at --timeout.`,
 	return c
 }
 
-// say records the word.
+// say sends the request to the hub, and returns the Approval that records it.
 func (s steering) say(ctx context.Context, api hubAPI, w io.Writer, asked *hubv1.SteerRunRequest) (*hubv1.Word, error) {
 	word, err := s.call(api, ctx, asked)
 	return word, api.recorded(w, s.step, word, err)

@@ -29,7 +29,7 @@ func (r *Rules) Review(ctx context.Context) (accessreview.Review, error) {
 	v := &review{rules: r, enforced: r.cfg.Server.EnforcedRBAC(), bound: r.boundSubjects(), hosts: &hostOwners{}, found: sets.New[accessreview.Finding]()}
 	for _, resource := range slices.Sorted(maps.Keys(kinds)) {
 		if resource == "recoveryruns" || resource == "approvals" {
-			continue // they are judged once, for the person who creates them
+			continue // they are authorized once, for the user who creates them
 		}
 		objects, err := r.cfg.Client.Resource(tripod(resource)).List(ctx, metav1.ListOptions{})
 		for i := 0; err == nil && i < len(objects.Items); i++ {

@@ -97,7 +97,7 @@ func operations() []Scenario {
 			Proofs: []Proof{sometimes("TestS20ASecondFailoverBeforeTheFirstHasSettled"), sometimes("TestS20TheTargetIsLostBeforeItHasTakenOver")}},
 		{ID: "S21", Disaster: "the leader of the hub dies at each step boundary", Passes: "one run, one epoch, evidence verified; from the silence on (S17 plays it for switchovers, `failover/sim` at every write); while too few centers can confirm the loss nothing moves, and the application says so",
 			Proofs: []Proof{sometimes("TestS21TheLeaderDiesDuringAFailover")}},
-		{ID: "S22", Disaster: "1,000 applications in dependency order", Passes: "order kept; the one that fails holds what depends on it and nothing else, and the rest follows when it is mended; nothing lost (`make bench-engine` plays a center's loss in one process)",
+		{ID: "S22", Disaster: "1,000 applications in dependency order", Passes: "order kept; the one that fails blocks only its dependents, which follow when it is fixed; nothing lost (`make bench-engine` runs a center's loss in one process)",
 			Proofs: []Proof{sometimes("TestS22AThousandApplicationsInOrder")}},
 		{ID: "S23", Disaster: "the target lacks capacity, storage class, image or CRD", Passes: "the preflight names each beforehand; nothing is evicted",
 			Proofs: []Proof{sometimes("TestS23TheTargetLacksSomething")}},
