@@ -38,6 +38,8 @@ type placing struct {
 	key    []byte // of seals
 	wanted *unstructured.Unstructured
 	result *agentv1.AppliedObject
+	// outdated is Tripod's object as it was before an update. It keeps running if the update fails.
+	outdated *unstructured.Unstructured
 }
 
 // place makes one object as wanted, if it is Tripod's or nobody's. It returns whether
@@ -58,6 +60,9 @@ func (a *Applier) place(ctx context.Context, id identity, o order, fleet string)
 	switch result.Applied = err == nil; {
 	case err != nil:
 		result.Healthy, result.Stuck, result.Message = false, true, err.Error()
+		if p.outdated != nil {
+			result.State = stateOf(p.outdated)
+		}
 	case live == nil: // it has run
 		now.applied = &applied{order: o}
 	default:
@@ -144,6 +149,7 @@ func (p *placing) writeUnread(ctx context.Context) *unstructured.Unstructured {
 
 // update changes an object that is Tripod's, unless it is newer or is as wanted.
 func (p *placing) update(ctx context.Context, live *unstructured.Unstructured, facts *ownership.Facts) (*unstructured.Unstructured, error) {
+	p.outdated = live
 	at := believedStamp(live, p.key)
 	if p.order.before(at) {
 		return nil, fmt.Errorf("a newer revision %d is applied already; the hub's revision %d waits until it has caught up", at.newest(), p.order.newest())

@@ -3,6 +3,7 @@ package applier
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 
@@ -17,19 +18,22 @@ import (
 
 // applyOrWrite applies an object. Kubernetes takes lists with a doubled key, such as an env name or a
 // port, from every verb but server-side apply; and the earlier entry can matter, as in PATH=$(PATH):x.
-// So such an object is made and patched as it is, under the same conditions.
+// So such an object is made and patched as it is, under the same conditions. So is an object
+// in which a default of the cluster conflicts with a new value.
 func applyOrWrite(ctx context.Context, objects dynamic.ResourceInterface, obj *unstructured.Unstructured, options metav1.ApplyOptions) (*unstructured.Unstructured, error) {
 	live, err := objects.Apply(ctx, obj.GetName(), obj, options)
 	doubled := err != nil && strings.Contains(err.Error(), "duplicate entries for key")
 	// An apply removes no field that was written otherwise.
 	onceDoubled := err == nil && obj.GetNamespace() != "" && slices.ContainsFunc(live.GetManagedFields(), writtenByAgent)
-	strategy := strategyWithStaleDefaults(obj, err)
-	if !doubled && !onceDoubled && strategy == "" {
+	rejected := rejectedFields(err)
+	if !doubled && !onceDoubled && (len(rejected) == 0 || obj.GetResourceVersion() == onlyCreate) {
 		return live, err
 	}
 	obj = obj.DeepCopy()
-	if strategy != "" {
-		_ = unstructured.SetNestedField(obj.Object, nil, "spec", strategy, "rollingUpdate") // the strategy is a map
+	for _, path := range rejected {
+		if _, declared, err := unstructured.NestedFieldNoCopy(obj.Object, path...); !declared && err == nil && !strings.Contains(strings.Join(path, ""), "[") {
+			_ = unstructured.SetNestedField(obj.Object, nil, path...) // Every parent is a map or absent.
+		}
 	}
 	switch {
 	case onceDoubled:
@@ -55,20 +59,21 @@ func applyOrWrite(ctx context.Context, objects dynamic.ResourceInterface, obj *u
 	return objects.Patch(ctx, obj.GetName(), types.MergePatchType, patch, metav1.PatchOptions{FieldManager: options.FieldManager, DryRun: options.DryRun})
 }
 
-// strategyWithStaleDefaults names the field of a workload that changes from RollingUpdate to OnDelete or
-// Recreate, if that is why an apply has failed. The cluster has filled in rollingUpdate. Nobody owns
-// that, so no apply removes it, and the new type forbids it.
-func strategyWithStaleDefaults(obj *unstructured.Unstructured, err error) string {
-	if !apierrors.IsInvalid(err) {
-		return ""
+// rejectedFields returns the paths of the fields that validation has rejected. Nobody owns a
+// field that the cluster has defaulted, such as a Deployment's rollingUpdate, so no apply removes
+// it when a new value forbids it. A merge patch does: it sets such a field to null, and replaces
+// lists together with the defaults in their items.
+func rejectedFields(err error) (paths [][]string) {
+	var status apierrors.APIStatus
+	if !apierrors.IsInvalid(err) || !errors.As(err, &status) || status.Status().Details == nil {
+		return nil
 	}
-	for _, field := range []string{"strategy", "updateStrategy"} {
-		wanted, found, _ := unstructured.NestedMap(obj.Object, "spec", field)
-		if found && wanted["rollingUpdate"] == nil && strings.Contains(err.Error(), "spec."+field+".rollingUpdate: ") {
-			return field
+	for _, cause := range status.Status().Details.Causes {
+		if (cause.Type == metav1.CauseTypeForbidden || cause.Type == metav1.CauseTypeFieldValueInvalid) && strings.Contains(cause.Field, ".") {
+			paths = append(paths, strings.Split(cause.Field, "."))
 		}
 	}
-	return ""
+	return paths
 }
 
 func writtenByAgent(entry metav1.ManagedFieldsEntry) bool {
