@@ -93,7 +93,6 @@ linters:
             - tripod.dev/tripod/failover/driver/traits$
             - tripod.dev/tripod/failover/lease$
             - github.com/evanphx/json-patch/v5
-            - github.com/robfig/cron/v3
             - k8s.io/apimachinery
             - tripod.dev/tripod/hub/api/
             - tripod.dev/tripod/member-agent/ownership$

@@ -1,14 +1,11 @@
 package backup
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/robfig/cron/v3"
-
+	"tripod.dev/tripod/hub/api/crontab"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -25,7 +22,7 @@ const (
 func Validate(spec *v1alpha1.BackupPolicySpec) error {
 	kept := 0
 	for i, s := range spec.Schedules {
-		times, err := parse(s.Cron)
+		times, err := crontab.Parse(s.Cron)
 		if err != nil {
 			return fmt.Errorf("spec.schedules[%d].cron %q: %w: write the five fields of a crontab line, such as \"0 */4 * * *\", or @hourly, @daily, @weekly or @monthly", i, s.Cron, err)
 		}
@@ -42,17 +39,6 @@ func Validate(spec *v1alpha1.BackupPolicySpec) error {
 		return fmt.Errorf("spec.schedules keep more than %d backups in all stores together: keep the frequent ones for fewer hours, and add a rarer schedule for the long term", MostKept)
 	}
 	return nil
-}
-
-func parse(text string) (cron.Schedule, error) {
-	text = strings.ToLower(strings.TrimSpace(text))
-	switch {
-	case strings.Contains(text, "="):
-		return nil, errors.New("schedules are in UTC")
-	case strings.HasPrefix(text, "@every"):
-		return nil, errors.New("@every has no fixed times")
-	}
-	return cron.ParseStandard(text)
 }
 
 // due is for how long a backup is kept that a store should get now; 0 if it should get none.
@@ -94,7 +80,7 @@ func (t turn) owed(store string) (keep time.Duration, failed time.Time) {
 
 // passed is true when a schedule has a time after since, up to now.
 func passed(s v1alpha1.BackupSchedule, since, now time.Time) bool {
-	times, err := parse(s.Cron)
+	times, err := crontab.Parse(s.Cron)
 	if err != nil {
 		return false
 	}

@@ -112,11 +112,11 @@ func (s planner) policyOf(run *v1alpha1.RecoveryRun) v1alpha1.ApprovalPolicy {
 	return run.ApprovalPolicy(s.planOf(run))
 }
 
-// keepPolicy journals, once, the names under which the run was ordered and the rule for its
+// keepPolicy journals, once, who requested the run and why, its plan, and the rule for its
 // approvals: that of its parent, or of its plan as the plan is now.
 func (x *step) keepPolicy() {
 	run := x.was.Run
-	if x.status().Approvals != nil || run.Spec.Plan == "" && run.Spec.Requester == "" {
+	if x.status().Approvals != nil || run.Spec.Plan+run.Spec.Requester+run.Spec.Reason == "" {
 		return
 	}
 	policy := x.planning().policyOf(run)
@@ -136,4 +136,14 @@ func (x *step) keepPolicy() {
 		text += "; service accounts that count: " + strings.Join(policy.ServiceAccounts, ", ")
 	}
 	x.note(NoteObservation, run.Name, text, 0)
+	if run.Spec.ChangeNumber != "" {
+		x.note(NoteObservation, run.Name, "change number: "+run.Spec.ChangeNumber, 0)
+	}
+	if run.Spec.Reason != "" {
+		x.note(NoteObservation, run.Name, "reason: "+run.Spec.Reason, 0)
+	}
+	if run.Spec.Override == v1alpha1.OverrideBreakGlass {
+		x.note(NoteDecision, run.Spec.Requester, "break-glass: mandatory plans do not apply to this run", 0)
+	}
+	x.keepPlan()
 }

@@ -19,8 +19,23 @@ func Assess(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v
 	st := &app.Status
 	st.ObservedGeneration = app.Generation
 	st.Active = active(datasets, services, st.Active)
-	assessCondition(s, app, v1alpha1.ConditionAvailable, datasets, "every dataset has a primary that serves")
-	assessCondition(s, app, v1alpha1.ConditionProtected, datasets, "every dataset is protected as declared")
+	assessReachable(s, app)
+	health := &healthCheck{Snapshot: s, det: det, app: app}
+	health.checkServing(services)
+	available, reason, message := combined(s, app, v1alpha1.ConditionAvailable, datasets, "every dataset has a primary that serves")
+	if p := health.outage(); p != nil && available {
+		available, reason, message = false, p.Reason, p.Message
+	}
+	setCondition(s, app, v1alpha1.ConditionAvailable, available, reason, message)
+	exposed := ""
+	if len(app.DatasetNames()) == 0 {
+		exposed = s.inspect().singleCenter(app, services)
+	}
+	protected, reason, message := combined(s, app, v1alpha1.ConditionProtected, datasets, "every dataset is protected as declared")
+	if exposed != "" {
+		protected, reason, message = false, "SingleCenter", exposed
+	}
+	setCondition(s, app, v1alpha1.ConditionProtected, protected, reason, message)
 	st.Preflight = preflightChecks(s, det, app, datasets, services)
 	deciding, advisory := s.inspect().copyChecks(app, datasets)
 	lacking, noted := standbyChecks(app)
@@ -28,6 +43,9 @@ func Assess(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v
 	ready, reason, message := readiness(st.Preflight, run, blocked, len(datasets))
 	if reason == "FenceCoverage" && s.traits(datasets[0]).NeverGuarded {
 		reason, message = restoreReadiness(st.Preflight, datasets[0])
+	}
+	if ready && exposed != "" {
+		ready, reason, message = false, "NoTargetReady", exposed
 	}
 	st.Preflight = slices.Concat(st.Preflight, advisory, noted, s.backups().checks(app))
 	assessHubOutage(s, det, app, datasets)
@@ -38,18 +56,21 @@ func Assess(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v
 		if why := s.inspect().unanswered(det, app, datasets); why != nil {
 			ready, reason, message = false, why.reason, why.message
 		}
-	} else if !strings.Contains(message, "tripodctl ") {
+	} else if reason != "RunInProgress" {
 		message += ". See tripodctl preflight " + key(app).String()
 	}
 	setCondition(s, app, v1alpha1.ConditionReady, ready, reason, message)
 	if last := s.rank().lastRun(app); last != nil {
-		lr := v1alpha1.LastRun{Name: last.Name, Phase: string(last.Status.Phase)}
+		st.LastRun = &v1alpha1.LastRun{Name: last.Name, Phase: string(last.Status.Phase), RTOSeconds: last.Status.Measured.RTO()}
 		if m := last.Status.Measured; m != nil {
-			lr.RTOSeconds, lr.RPO = m.RTOSeconds, m.RPO
+			st.LastRun.RPO = m.RPO
 		}
-		st.LastRun = &lr
+	} else if st.LastRun != nil && s.run(st.LastRun.Name) != nil { // it has been refused since
+		st.LastRun = nil
 	}
 	st.LastDrill = s.rank().lastDrill(app)
+	assessDrillSchedule(s, app)
+	health.conclude(datasets, run)
 }
 
 func active(datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService, old []string) []string {
@@ -69,28 +90,28 @@ func active(datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService, ol
 	return slices.Compact(out)
 }
 
-// assessCondition is true when it is true on every dataset.
-func assessCondition(s *Snapshot, app *v1alpha1.Application, kind string, datasets []*v1alpha1.Dataset, good string) {
-	reason := "AsDeclared"
+// combined is true when a condition is true on every dataset.
+func combined(s *Snapshot, app *v1alpha1.Application, kind string, datasets []*v1alpha1.Dataset, good string) (is bool, reason, message string) {
+	reason = "AsDeclared"
+	if len(datasets) == 0 {
+		good = "the application has no dataset"
+	}
 	for _, d := range datasets {
 		c := meta.FindStatusCondition(d.Status.Conditions, kind)
 		if c == nil {
-			setCondition(s, app, kind, false, "NotReported", "dataset "+d.Name+" has not been assessed yet")
-			return
+			return false, "NotReported", "dataset " + d.Name + " has not been assessed yet"
 		}
 		if c.Status != metav1.ConditionTrue {
-			setCondition(s, app, kind, false, c.Reason, "dataset "+d.Name+": "+c.Message)
-			return
+			return false, c.Reason, "dataset " + d.Name + ": " + c.Message
 		}
 		if c.Reason == v1alpha1.ReasonStandIn {
 			reason, good = c.Reason, "dataset "+d.Name+": "+c.Message
 		}
 	}
 	if missing := missingDatasets(s, app); missing != "" {
-		setCondition(s, app, kind, false, "DatasetMissing", missing)
-		return
+		return false, "DatasetMissing", missing
 	}
-	setCondition(s, app, kind, true, reason, good)
+	return true, reason, good
 }
 
 func missingDatasets(s *Snapshot, app *v1alpha1.Application) string {

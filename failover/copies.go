@@ -41,12 +41,15 @@ func (s copyFacts) observed(ms v1alpha1.DatasetMemberStatus, o Observed) v1alpha
 	ms.State, ms.Epoch, ms.Guarded, ms.Copy = o.State, o.Epoch, o.Guarded, s.copyState(ms.Copy, o)
 	ms.Acknowledges, ms.Message, ms.Timeline = slices.Clone(o.Acknowledges), o.Message, o.Timeline
 	at := metav1.NewMicroTime(s.Now.Add(-o.Age).Truncate(time.Microsecond))
-	changed := differ(&ms, &old)
+	changed := differ(&ms, &old) || lagJumped(old.LagSeconds, o.behind())
 	if !changed && at.Sub(old.ObservedAt.Time) < s.reportEvery() {
 		return old
 	}
+	if o.Role != v1alpha1.RolePrimary {
+		ms.LagHistory = withLag(old.LagHistory, s.Now, o.behind())
+	}
 	if !changed && old.Position == o.Position && equal(old.LagBytes, o.LagBytes) {
-		return old
+		return ms // an idle replica adds one sample to its history in each interval
 	}
 	ms.Position, ms.LagBytes, ms.LagSeconds, ms.ObservedAt = o.Position, o.LagBytes, o.behind(), at
 	return ms

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -156,6 +157,7 @@ func (x rehearsal) drilling() {
 		case !done:
 		case result.Outcome == Done:
 			text := fmt.Sprintf("%s; in %v", result.Message, result.Elapsed.Round(time.Millisecond))
+			rd.PromotionMillis = cmp.Or(result.Promotion, result.Elapsed).Milliseconds()
 			x.finish(stepDrill, rd.Target, rd.Name, text)
 			x.note(NoteResult, rd.Target, text, 0)
 		default:
@@ -211,6 +213,7 @@ func (x rehearsal) cleaning() {
 		x.abort(reason, message+"; nothing of the drill is left")
 		return
 	}
+	x.estimateRTO()
 	x.complete()
 	x.hooking.tellFailedHooks()
 }
@@ -228,6 +231,9 @@ func (s ranking) lastDrill(app *v1alpha1.Application) *v1alpha1.LastDrill {
 	}
 	st := last.Status
 	out := &v1alpha1.LastDrill{Name: last.Name, Phase: string(st.Phase), Reason: st.Reason, Result: st.Message, FinishedAt: st.Timeline.FinishedAt}
+	if st.Measured != nil {
+		out.EstimatedRTOSeconds = st.Measured.EstimatedRTOSeconds
+	}
 	var results []string
 	for _, rd := range st.Datasets {
 		out.Cluster = rd.Target

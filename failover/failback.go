@@ -80,6 +80,9 @@ func homecoming(s *Snapshot, det Detection, app *v1alpha1.Application) *v1alpha1
 	if app.Spec.Failover.Failback != v1alpha1.FailbackAutomatic || len(away) == 0 || !det.Automatic() || s.response().discouraged(app) {
 		return nil
 	}
+	if s.planning().mandatoryPlan(app) != nil {
+		return nil // a person requests the failback, with the plan
+	}
 	for _, d := range datasets {
 		if d.Status.Phase != v1alpha1.DatasetSteady || det.Classes[d.Status.Primary] != Healthy {
 			return nil

@@ -163,14 +163,4 @@ func (j *journal) recordFailure(d *v1alpha1.Dataset) {
 	j.note(NoteObservation, key(d).String(), fmt.Sprintf("the primary in %s has been failing for %v: %s", d.Status.Primary, f.Lasted, f.describe()), 0)
 	d.Status.LastFailure = &v1alpha1.PrimaryFailure{Cluster: d.Status.Primary, Reason: f.Reason, Epoch: d.Status.Epoch + 1,
 		At: metav1.NewTime(j.of.Now.Truncate(time.Second))}
-	for i := range j.status().Datasets {
-		rd := &j.status().Datasets[i]
-		rd.FailedMillis = max(rd.FailedMillis, f.Lasted.Milliseconds())
-	}
-}
-
-// sinceDown is how long ago the old primary of a run last worked: the age of its last lease, and
-// the time for which it had been failing by then.
-func (s *Snapshot) sinceDown(rd *v1alpha1.RunDataset) time.Duration {
-	return s.sinceHeard(rd.PreviousPrimary, rd.FencingRevision) + time.Duration(rd.FailedMillis)*time.Millisecond
 }

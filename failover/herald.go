@@ -29,10 +29,13 @@ func (x herald) announce() {
 		st.Message = x.was.Run.BareMessage()
 	}
 	st.Answers, st.WaitingRuns = x.answers(), x.waitingRuns()
+	if st.Phase == v1alpha1.RunAborted && (st.Reason == v1alpha1.ReasonSameOrder || st.Reason == ReasonOtherRun) {
+		st.ConflictingRun = x.conflictingRun()
+	}
 	x.notices()
 	x.conditions()
-	if st.Message != "" && (x.in(v1alpha1.RunPaused) || x.in(v1alpha1.RunPreflight) || run.WaitsForPerson()) {
-		st.Message += run.Signpost()
+	if st.Summary = ""; st.Message != "" && (x.in(v1alpha1.RunPaused) || x.in(v1alpha1.RunPreflight) || run.WaitsForPerson()) {
+		st.Summary, st.Message = st.Message, st.Message+run.Signpost()
 	}
 }
 
@@ -140,4 +143,18 @@ func (x herald) notify(kind v1alpha1.NoticeType, step, text string) {
 		n.Sequence += st.Notices[len(st.Notices)-1].Sequence
 	}
 	st.Notices = append(st.Notices[max(0, len(st.Notices)+1-mostNotices):], n)
+}
+
+// conflictingRun names the run that the aborted one repeats, else its first rival, or is empty.
+func (c *Case) conflictingRun() string {
+	run := c.was.Run
+	rivals := slices.DeleteFunc(slices.Clone(c.Runs), func(r *v1alpha1.RecoveryRun) bool {
+		return r == run || Finished(r.Status.Phase) || !run.Spec.Rivals(&r.Spec)
+	})
+	if len(rivals) == 0 {
+		return ""
+	}
+	return slices.MinFunc(rivals, func(a, b *v1alpha1.RecoveryRun) int {
+		return cmp.Or(first(run.Spec.Repeats(&a.Spec), run.Spec.Repeats(&b.Spec)), first(c.rank().changed(a), c.rank().changed(b)), earlier(a, b))
+	}).Name
 }

@@ -33,7 +33,7 @@ func (x hookRunner) abandon(s *v1alpha1.RunStep, why string) {
 	x.note(NoteDecision, s.HookName(), "abandoned: "+why, 0)
 }
 
-// hookOf is the hook of a step in the plan as it is now, or nil.
+// hookOf is the hook of a step in the plan that the run follows, or nil.
 func (c *Case) hookOf(s *v1alpha1.RunStep) *v1alpha1.PlanHook {
 	hooks := c.plannedHooks()
 	for i := range hooks {

@@ -32,17 +32,12 @@ func TestAnAnswerDuringAPauseOutlivesItsLeader(t *testing.T) {
 }
 
 func TestNoHookStaysRunning(t *testing.T) {
-	for says, end := range map[string]func(*day){
-		"taken out of the plan": func(d *day) { d.s.Plans[0].Spec.Hooks = nil },
-		"the run ended":         func(d *day) { d.word("one", v1alpha1.StepAbort, v1alpha1.DecisionReject) },
-	} {
-		d := newDay(t)
-		waitingStates()["Failover BeforeRun hangs"](d)
-		d.play(time.Second)
-		end(d)
-		d.play(2 * time.Second)
-		d.wantStep("one", "hangs", v1alpha1.StepAbandoned, says)
-	}
+	d := newDay(t)
+	waitingStates()["Failover BeforeRun hangs"](d)
+	d.play(time.Second)
+	d.word("one", v1alpha1.StepAbort, v1alpha1.DecisionReject)
+	d.play(2 * time.Second)
+	d.wantStep("one", "hangs", v1alpha1.StepAbandoned, "the run ended")
 }
 
 func TestAHookSaysWhetherItBelongsToDrills(t *testing.T) {

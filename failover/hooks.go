@@ -118,7 +118,10 @@ func (c *Case) dueAt(passed []v1alpha1.HookPoint) *v1alpha1.PlanHook {
 	}
 	for _, point := range passed {
 		for i := range plan.Spec.Hooks {
-			if h := &plan.Spec.Hooks[i]; h.At == point && h.BelongsTo(c.was.Run.Spec.Action) && concerns(h, c.was.App) && !c.hookPassed(h, hookStep+h.Name) {
+			// A hook that has begun stays due even if the application's labels change.
+			h := &plan.Spec.Hooks[i]
+			if h.At == point && h.BelongsTo(c.was.Run.Spec.Action) && !c.hookPassed(h, hookStep+h.Name) &&
+				(concerns(h, c.was.App) || journalled(&c.was.Run.Status, hookStep+h.Name, "") != nil) {
 				return h
 			}
 		}
@@ -152,7 +155,7 @@ func (x hookRunner) do(h *v1alpha1.PlanHook, name string) {
 		return
 	}
 	id := callID(x.was.Run, committed)
-	call := HookCall{ID: id, Key: cmp.Or(committed.Key, id), Hook: *h, Run: x.was.Run,
+	call := HookCall{ID: id, Key: cmp.Or(committed.Key, id), Hook: x.planning().withHeaders(x.was.Run, h), Run: x.was.Run,
 		Application: x.was.Run.Spec.Application, Attempt: committed.Attempt, Bound: time.Duration(max(1, h.TimeoutSeconds)) * time.Second}
 	if plan := x.planning().planOf(x.was.Run); plan != nil {
 		call.Judged = plan.Judged()
@@ -242,16 +245,18 @@ func (x hookRunner) hookFailed(h *v1alpha1.PlanHook, why string) {
 	case closed:
 		x.returnTo(ReasonHookFailed, text)
 	default:
-		x.pause(ReasonHookFailed, text+x.resumeHint()+x.pastHookHint(before))
+		x.pause(ReasonHookFailed, text+x.resumeHint()+x.pastHookHint(h, before))
 	}
 }
 
 // pastHookHint says how a person gets past a hook that cannot succeed.
-func (c *Case) pastHookHint(unchanged bool) string {
-	spec := c.was.Run.Spec
-	hint := fmt.Sprintf("; a hook that is taken out of plan %s before that is passed over", spec.Plan)
-	switch {
-	case !unchanged || spec.Action != v1alpha1.ActionFailover:
+func (c *Case) pastHookHint(h *v1alpha1.PlanHook, unchanged bool) string {
+	spec, hint := c.was.Run.Spec, ""
+	if h.Ask == nil && h.Plan == nil {
+		hint = fmt.Sprintf("; if the hook is fixed or removed in plan %s before that, the run follows the change", spec.Plan)
+	}
+	switch plan := c.planning().planOf(c.was.Run); {
+	case !unchanged || spec.Action != v1alpha1.ActionFailover || plan != nil && plan.Spec.Enforcement == v1alpha1.PlanMandatory:
 		return hint
 	case spec.ForPlan():
 		return hint + "; or move applications without the plan: tripodctl failover NAMESPACE/APPLICATION"

@@ -14,6 +14,7 @@ type index struct {
 	applications map[types.NamespacedName]*v1alpha1.Application
 	datasets     map[types.NamespacedName]*v1alpha1.Dataset
 	services     map[types.NamespacedName]*v1alpha1.GlobalService
+	placements   map[types.NamespacedName]*v1alpha1.Placement
 	// owner is the application of each dataset.
 	owner map[types.NamespacedName]*v1alpha1.Application
 	runs  map[string]*v1alpha1.RecoveryRun
@@ -44,6 +45,7 @@ func newIndex(s *Snapshot) *index {
 		applications: make(map[types.NamespacedName]*v1alpha1.Application, len(s.Applications)),
 		datasets:     make(map[types.NamespacedName]*v1alpha1.Dataset, len(s.Datasets)),
 		services:     make(map[types.NamespacedName]*v1alpha1.GlobalService, len(s.Services)),
+		placements:   make(map[types.NamespacedName]*v1alpha1.Placement, len(s.Placements)),
 		owner:        make(map[types.NamespacedName]*v1alpha1.Application, len(s.Datasets)),
 		runs:         make(map[string]*v1alpha1.RecoveryRun, len(s.Runs)),
 		runsOf:       make(map[types.NamespacedName][]*v1alpha1.RecoveryRun, len(s.Applications)),
@@ -68,6 +70,9 @@ func newIndex(s *Snapshot) *index {
 	}
 	for _, g := range s.Services {
 		ix.services[key(g)] = g
+	}
+	for _, p := range s.Placements {
+		ix.placements[key(p)] = p
 	}
 	ix.fileRuns(s)
 	ix.fileBackups(s)
@@ -163,6 +168,10 @@ func (s *Snapshot) application(name types.NamespacedName) *v1alpha1.Application 
 
 func (s *Snapshot) dataset(name types.NamespacedName) *v1alpha1.Dataset {
 	return s.indexed().datasets[name]
+}
+
+func (s *Snapshot) placement(namespace, name string) *v1alpha1.Placement {
+	return s.indexed().placements[types.NamespacedName{Namespace: namespace, Name: name}]
 }
 
 func (s *Snapshot) run(name string) *v1alpha1.RecoveryRun { return s.indexed().runs[name] }

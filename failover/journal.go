@@ -191,8 +191,8 @@ func (j *journal) decided() {
 		}
 	}
 	for _, d := range j.of.was.Datasets {
-		if f, faulty := j.of.failures().fault(d, d.Status.Primary); faulty && !j.of.planned() && d.Status.Primary == st.Datasets[0].PreviousPrimary {
-			since = max(since, f.Lasted)
+		if d.Status.Primary == st.Datasets[0].PreviousPrimary {
+			since = max(since, j.of.unavailableFor(d))
 		}
 	}
 	st.Timeline.DetectedAt = j.mark()
@@ -221,6 +221,7 @@ func (j *journal) takeRole(d *v1alpha1.Dataset, target string) {
 		j.commitBackup(d, target)
 	}
 	j.recordFailure(d)
+	j.recordOutage(d)
 	advance(d, target)
 	d.Status.Phase = v1alpha1.DatasetFencing
 	d.Status.Run, d.Status.RunUID = j.of.was.Run.Name, j.of.was.Run.UID

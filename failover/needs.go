@@ -65,8 +65,8 @@ func (s inspector) needs(app *v1alpha1.Application, services []*v1alpha1.GlobalS
 // placementsOf an application that exist.
 func (s inspector) placementsOf(app *v1alpha1.Application) []*v1alpha1.Placement {
 	var all []*v1alpha1.Placement
-	for _, p := range s.Placements {
-		if p.Namespace == app.Namespace && slices.Contains(app.Spec.Placements, p.Name) {
+	for _, name := range app.Spec.Placements {
+		if p := s.placement(app.Namespace, name); p != nil && !slices.Contains(all, p) {
 			all = append(all, p)
 		}
 	}

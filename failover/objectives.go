@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -38,9 +37,9 @@ func judgeObjectives(s *Snapshot, app *v1alpha1.Application, datasets []*v1alpha
 		return metav1.ConditionTrue, "Met", "every dataset has a copy within the objective"
 	}
 	m := run.Status.Measured
-	took := cmp.Or(m.PauseSeconds, m.RTOSeconds)
+	took := m.RTO()
 	switch {
-	case rpo != nil && lostMoreThan(&run.Status, int64(*rpo)):
+	case rpo != nil && run.Status.LostMoreThan(int64(*rpo)):
 		return metav1.ConditionFalse, "RPOMissed", fmt.Sprintf("the objective is %d s, and the loss of the last move was %s: tripodctl report %s", *rpo, m.RPO, run.Name)
 	case rto > 0 && parseSeconds(took) > time.Duration(rto)*time.Second:
 		return metav1.ConditionFalse, "RTOMissed", fmt.Sprintf("the objective is %d s, and the last move took %s s: tripodctl report %s", rto, took, run.Name)
@@ -60,12 +59,6 @@ func hasCopyWithin(s *Snapshot, d *v1alpha1.Dataset, seconds int64) bool {
 		o, fresh := s.copies().fresh(d, m.Cluster)
 		lag := o.behind()
 		return m.Cluster != d.Status.Primary && (synchronous(d, m.Cluster) || seconds > 0 && fresh && lag != nil && *lag <= seconds)
-	})
-}
-
-func lostMoreThan(st *v1alpha1.RecoveryRunStatus, seconds int64) bool {
-	return st.Loss != nil && st.Loss.Possible && slices.ContainsFunc(st.Datasets, func(d v1alpha1.RunDataset) bool {
-		return seconds == 0 || *cmp.Or(d.LossSeconds, &st.Loss.Seconds) > seconds
 	})
 }
 

@@ -21,6 +21,9 @@ func (x paused) advance() {
 	for _, a := range x.steering.orders(v1alpha1.StepResume) { // a word ends one pause
 		x.follow(a)
 	}
+	if x.was.Run.Status.Reason == ReasonHookFailed {
+		x.adoptFixedHooks(x.was.Run)
+	}
 	x.resume(why)
 }
 

@@ -100,16 +100,6 @@ func (s planner) movedBy(run *v1alpha1.RecoveryRun, datasets []*v1alpha1.Dataset
 	}
 }
 
-// planOf is the plan that a run names, or nil.
-func (s planner) planOf(run *v1alpha1.RecoveryRun) *v1alpha1.RecoveryPlan {
-	for _, p := range s.Plans {
-		if p.Name == run.Spec.Plan {
-			return p
-		}
-	}
-	return nil
-}
-
 func settled(s v1alpha1.RunApplicationState) bool {
 	return s == v1alpha1.ApplicationCompleted || s == v1alpha1.ApplicationFailed
 }

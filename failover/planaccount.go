@@ -58,6 +58,9 @@ func (x tally) summary() string {
 		}
 	}
 	text := fmt.Sprintf("%d of %d applications were %s", int(p.Completed)-len(stay)-len(idle), p.Applications, done)
+	if len(idle) == int(p.Applications) {
+		return "nothing was left to move of " + some(idle)
+	}
 	if len(stay) > 0 {
 		text += "; the lost side is heard again, and keeps " + some(stay)
 	}

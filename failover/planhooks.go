@@ -105,6 +105,7 @@ func (x planGates) pastHook() {
 		}
 		if at := st.Timeline.PausedAt; at == nil || !a.CreationTimestamp.Time.Before(at.Truncate(time.Second)) {
 			x.follow(a)
+			x.adoptFixedHooks(x.was.Run)
 			x.resume("ordered by " + a.Spec.Approver)
 		}
 	}

@@ -14,10 +14,13 @@ import (
 // ReasonPlanNames ends an order whose plan names something that does not exist.
 const ReasonPlanNames = "PlanNames"
 
-// misordered refuses a new order whose plan is missing or misspelt. A failover goes on past a
-// misspelt name: a team that deletes its application must not cost the others their recovery.
+// misordered refuses a new order whose plan is missing or misspelt, or that bypasses a mandatory one.
+// A failover goes on past a misspelt name: a team that deletes its application must not cost the others their recovery.
 func (c *Case) misordered() *obstacle {
 	run := c.was.Run
+	if app := c.was.App; app != nil && untouched(run) && c.bypassesPlan(app) != nil {
+		return c.bypassesPlan(app)
+	}
 	if run.Spec.Plan == "" || run.Spec.Requester == "" || c.ofWaves() || !untouched(run) || c.rank().changed(run) {
 		return nil
 	}
@@ -38,7 +41,7 @@ func (x *step) tellMisspelt() {
 	if x.ofWaves() {
 		return
 	}
-	if faults := x.inspect().misspelt(x.planning().planOf(x.was.Run)); len(faults) > 0 {
+	if faults := x.inspect().misspelt(x.planning().currentPlan(x.was.Run)); len(faults) > 0 {
 		x.status().Message = strings.TrimPrefix(x.status().Message+"; "+some(faults), "; ")
 	}
 }

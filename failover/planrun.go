@@ -63,6 +63,11 @@ func (x *planStep) preflight() {
 		x.abort(ReasonNothingToDo, x.nothing())
 		return
 	}
+	// A failover moves what it may: the run of each other application refuses itself.
+	if o := x.bypassesPlan(apps...); o != nil && x.planned() {
+		x.heed(o)
+		return
+	}
 	st, seq := x.status(), book.order(x.graph(), apps)
 	st.Applications = seq.applications
 	for _, remark := range slices.Concat(seq.remarks, x.inspect().misspelt(x.planning().planOf(run))) {
@@ -97,16 +102,16 @@ func (x *planStep) preflight() {
 func (x *planStep) nothing() string {
 	spec := x.was.Run.Spec
 	if spec.Action == v1alpha1.ActionFailback {
-		return fmt.Sprintf("every application of %s that has its primary in %s is at home: nothing was changed", orAll(spec.Plan), placeName(spec.From))
+		return fmt.Sprintf("every application%s that has its primary in %s is at home: nothing was changed", ofPlan(spec.Plan), placeName(spec.From))
 	}
-	return fmt.Sprintf("no application of %s has a primary in %s: nothing was changed", orAll(spec.Plan), placeName(spec.From))
+	return fmt.Sprintf("no application%s has a primary in %s: nothing was changed", ofPlan(spec.Plan), placeName(spec.From))
 }
 
-func orAll(plan string) string {
+func ofPlan(plan string) string {
 	if plan == "" {
-		return "all"
+		return ""
 	}
-	return "plan " + plan
+	return " of plan " + plan
 }
 
 func names(all []v1alpha1.RunApplication, of func(*v1alpha1.RunApplication) bool) string {

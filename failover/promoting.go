@@ -135,6 +135,12 @@ func (x promoting) promoted() {
 		st.Timeline.PromotedAt = x.mark()
 		st.Measured.PromoteSeconds = seconds(since - total(st.Measured.DetectSeconds, st.Measured.FenceSeconds))
 	}
+	// Where no name leads to the application there is no route to wait for.
+	const direct = "nothing leads here by a name"
+	unrouted := len(x.was.Services) == 0 && !x.planned()
+	if unrouted {
+		x.restored(direct)
+	}
 	hook := x.dueHook(v1alpha1.RunRouting)
 	if hook == nil || !x.planned() { // a switchover takes no writes yet, and its hooks may still send it back
 		x.settleAll()
@@ -147,9 +153,8 @@ func (x promoting) promoted() {
 	}
 	x.enter(v1alpha1.RunRouting)
 	x.route()
-	// Where no name leads to the application there is no route to wait for.
-	if len(x.was.Services) == 0 && !x.planned() && x.dueHook(v1alpha1.RunVerifying) == nil {
-		x.routed("nothing leads here by a name", since)
+	if unrouted && x.dueHook(v1alpha1.RunVerifying) == nil {
+		x.verify(direct)
 	}
 }
 

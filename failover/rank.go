@@ -99,11 +99,14 @@ func (c claim) verified() bool {
 	return !slices.ContainsFunc(c.was.Run.Status.Datasets, func(rd v1alpha1.RunDataset) bool { return !c.succeeded(stepVerify, rd.Name) })
 }
 
-// lastRun is the newest move of an application that was not refused for another one.
+// notAttempted are the reasons of runs that were refused, or had nothing to move.
+var notAttempted = []string{ReasonOtherRun, v1alpha1.ReasonSameOrder, v1alpha1.ReasonPlanRequired, ReasonNothingToDo}
+
+// lastRun is the newest move of an application that was attempted.
 func (s ranking) lastRun(app *v1alpha1.Application) *v1alpha1.RecoveryRun {
 	var last *v1alpha1.RecoveryRun
 	for _, r := range s.indexed().runsOf[key(app)] {
-		if r.Spec.Action == v1alpha1.ActionDrill || r.Status.Reason == ReasonOtherRun || r.Status.Reason == v1alpha1.ReasonSameOrder {
+		if r.Spec.Action == v1alpha1.ActionDrill || r.Status.Phase == v1alpha1.RunAborted && slices.Contains(notAttempted, r.Status.Reason) {
 			continue
 		}
 		if last == nil || last.CreationTimestamp.Before(&r.CreationTimestamp) || last.CreationTimestamp.Equal(&r.CreationTimestamp) && last.Name < r.Name {

@@ -73,7 +73,7 @@ func reported(now, was *v1alpha1.DatasetStatus) bool {
 		ms, old := &same.Members[i], &was.Members[i]
 		ms.State, ms.Epoch, ms.Timeline, ms.Message, ms.ObservedAt = old.State, old.Epoch, old.Timeline, old.Message, old.ObservedAt
 		ms.Position, ms.LagBytes, ms.LagSeconds, ms.Acknowledges = old.Position, old.LagBytes, old.LagSeconds, old.Acknowledges
-		ms.Waits, ms.Fault = old.Waits, old.Fault
+		ms.Waits, ms.Fault, ms.LagHistory = old.Waits, old.Fault, old.LagHistory
 	}
 	return !differ(same, was)
 }

@@ -41,6 +41,9 @@ func (s responder) rolloutTarget(det Detection, app *v1alpha1.Application, from 
 	byHand := func(why string) (string, string) {
 		return "", fmt.Sprintf("%s. To move the primary by hand: tripodctl switchover %s", why, key(app))
 	}
+	if plan := s.planning().mandatoryPlan(app); plan != nil {
+		return "", fmt.Sprintf("plan %s is mandatory. To move the primary: tripodctl switchover %s --plan %[1]s", plan.Name, key(app))
+	}
 	moving := s.planning().leaves(s.datasetsOf(app), v1alpha1.Place{Center: s.centerOf(from), Cluster: from}, v1alpha1.Place{})
 	for _, d := range moving {
 		r := rolloutOf(d)

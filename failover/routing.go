@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
@@ -27,12 +26,12 @@ func (x routing) advance() {
 	if !x.leads() || !x.closed.opens() {
 		return
 	}
+	x.restored("routes are committed")
 	if h := x.dueHook(v1alpha1.RunVerifying); h != nil {
 		x.hooking.do(h, hookStep+h.Name)
 		return
 	}
-	rd := x.status().Datasets[0]
-	x.routed("routes are committed", x.sinceDown(&rd))
+	x.verify("routes are committed")
 }
 
 // settled is true when the end of every role change is committed.
@@ -59,8 +58,22 @@ func (x *step) route() {
 	}
 }
 
-// routed begins the verification, and is when the service was restored.
-func (x *step) routed(how string, since time.Duration) {
+// restored records, once, that clients can write again. Hooks that follow do not add to the RTO.
+func (x *step) restored(how string) {
+	st := x.status()
+	if st.Timeline.RoutedAt != nil {
+		return
+	}
+	since := x.sinceDown(&st.Datasets[0])
+	st.Timeline.RoutedAt = x.mark()
+	st.Measured.RouteSeconds = seconds(since - total(st.Measured.DetectSeconds, st.Measured.FenceSeconds, st.Measured.PromoteSeconds))
+	st.Measured.RTOSeconds = seconds(since)
+	st.Measured.RPO = rpo(st)
+	x.milestone(MarkRouted, NoteResult, x.was.Run.Name, how+"; RPO "+st.Measured.RPO, since)
+}
+
+// verify ends the routing and begins the verification.
+func (x *step) verify(how string) {
 	st := x.status()
 	for i := range st.Datasets {
 		st.Datasets[i].Routed = true
@@ -68,11 +81,6 @@ func (x *step) routed(how string, since time.Duration) {
 	}
 	x.finish(stepRoute, st.Datasets[0].Target, "", how)
 	x.enter(v1alpha1.RunVerifying)
-	st.Timeline.RoutedAt = x.mark()
-	st.Measured.RouteSeconds = seconds(since - total(st.Measured.DetectSeconds, st.Measured.FenceSeconds, st.Measured.PromoteSeconds))
-	st.Measured.RTOSeconds = seconds(since)
-	st.Measured.RPO = rpo(st)
-	x.milestone(MarkRouted, NoteResult, x.was.Run.Name, how+"; RPO "+st.Measured.RPO, since)
 }
 
 // openTargets has the targets of a switchover wait for the source no longer.

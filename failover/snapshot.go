@@ -107,6 +107,8 @@ type Snapshot struct {
 	StorageClasses map[string]v1alpha1.StorageClasses
 
 	Observed map[Copy]Observed
+	// Probes has the results of the applications' probes, as far as this leader has any.
+	Probes map[types.NamespacedName]ProbeResult
 	// HookFaults is why hooks could not run, as far as it was tried; Approvers is nil if
 	// it is not known.
 	HookFaults map[HookRef]string
@@ -203,6 +205,8 @@ type Result struct {
 	PositionBytes int64
 	Timeline      int64
 	Elapsed       time.Duration
+	// Promotion is the part of a drill's Elapsed that promoted the copy, or 0 if it is not known.
+	Promotion time.Duration
 	// Proof is what a driver that tries no write has seen of a primary; empty after a write.
 	Proof string
 	// At is when it came, on the leader's monotonic clock.

@@ -60,18 +60,8 @@ func (c prover) lost(d *v1alpha1.Dataset, cluster string, revision int64) v1alph
 // acknowledged write.
 func rpo(st *v1alpha1.RecoveryRunStatus) string {
 	l := st.Loss
-	if l == nil || !l.Possible {
-		return "0" + leftOpen(st)
-	}
-	worst := int64(0)
-	for _, rd := range st.Datasets {
-		if rd.LossSeconds == nil {
-			worst = l.Seconds
-			break
-		}
-		worst = max(worst, *rd.LossSeconds)
-	}
-	if worst == 0 && st.Timeline.ApprovedAt == nil { // a standby of the quorum came back before anybody accepted the loss
+	worst, possible := st.PossibleLoss()
+	if !possible {
 		return "0" + leftOpen(st)
 	}
 	if worst >= unknownLoss {

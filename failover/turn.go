@@ -46,6 +46,7 @@ func Turn(s *Snapshot) Effects {
 func (t *turn) care() {
 	t.advanceMaintenance()
 	t.assessPlans()
+	t.startScheduledDrills()
 	for _, run := range t.Runs {
 		if echoes(run) && len(t.occasion().revived(run)) > 0 {
 			x := newStep(t.caseOf(State{}, run))
@@ -155,6 +156,10 @@ func (t *turn) assessPlans() {
 // collect takes over what a step has changed.
 func (t *turn) collect(x *step) {
 	if !Finished(x.was.Run.Status.Phase) {
+		if !untouched(x.now.Run) {
+			x.keepPolicy()
+			x.recordPlanEdits()
+		}
 		x.hooking.tidy()
 		herald{x}.announce()
 	}

@@ -75,6 +75,7 @@ func (x *planStep) retry() {
 			continue
 		}
 		x.follow(a)
+		x.adoptFixedHooks(x.children()...)
 		if st.Reason == ReasonSomeFailed {
 			x.enter(v1alpha1.RunWaves)
 		}
@@ -94,6 +95,16 @@ func (x *planStep) retry() {
 		}
 		x.round.show()
 	}
+}
+
+// children returns the current runs of the applications.
+func (x *planStep) children() (runs []*v1alpha1.RecoveryRun) {
+	for i := range x.was.Run.Status.Applications {
+		if run := x.run(childName(x.was.Run.Name, &x.was.Run.Status.Applications[i])); run != nil {
+			runs = append(runs, run)
+		}
+	}
+	return runs
 }
 
 // asksMore is true where an approval of an application as it was does not cover it

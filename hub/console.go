@@ -13,6 +13,7 @@ func (m *Member) openConsole(context.Context) (err error) {
 	m.console, err = console.New(console.Config{
 		Settings: m.config.Console, AuthenticationConfigFile: m.config.AuthenticationConfigFile,
 		Addresses: m.memberHosts, Pulse: m.pulse, Members: m.memberStatus, Audit: m.audit.Search,
+		Certificates: m.memberCertificates, Log: m.logTail.String,
 	})
 	return err
 }
@@ -39,10 +40,19 @@ func (m *Member) pulse() console.Pulse {
 
 // memberStatus is what `tripodctl hub status` shows, for a request that the API server has allowed.
 func (m *Member) memberStatus(ctx context.Context) (*hubv1.StatusResponse, error) {
+	return m.authorizedAdmin().Status(ctx, &hubv1.StatusRequest{})
+}
+
+// memberCertificates is what `tripodctl hub certificates` shows, for a request that the API server has allowed.
+func (m *Member) memberCertificates(ctx context.Context) (*hubv1.CertificatesResponse, error) {
+	return m.authorizedAdmin().Certificates(ctx, &hubv1.CertificatesRequest{})
+}
+
+func (m *Member) authorizedAdmin() *rpc.Admin {
 	return rpc.NewAdmin(rpc.Config{
 		Self: m.config.Name, Port: RPCPort, PeerTLS: m.peerTLS, Store: m.standing(), Restored: &restored{member: m},
-		Authorizer: allowedAlready{}, Version: Version, Logger: m.logger,
-	}).Status(ctx, &hubv1.StatusRequest{})
+		Authorizer: allowedAlready{}, Version: Version, Logger: m.logger, Certificates: m.certificates,
+	})
 }
 
 type allowedAlready struct{}

@@ -20,6 +20,7 @@ import (
 	"tripod.dev/tripod/hub/gateway"
 	"tripod.dev/tripod/hub/identity"
 	"tripod.dev/tripod/hub/internal/directory"
+	"tripod.dev/tripod/hub/internal/logtail"
 	"tripod.dev/tripod/hub/reach"
 	"tripod.dev/tripod/hub/session"
 	hubstore "tripod.dev/tripod/hub/store"
@@ -60,6 +61,7 @@ type Member struct {
 	audit        *audit.Log
 	monitoring   monitoring
 	routes       *gateway.Routes
+	logTail      logtail.Buffer
 	terminals    *terminal.Terminals
 	entrance     *entrance.Entrance
 	console      *console.Console
@@ -87,6 +89,7 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		config: config, logger: logger, clock: fleetstate.Monotonic(), lease: config.leaseTiming(),
 		metrics: metrics,
 	}
+	m.logger = slog.New(slog.NewMultiHandler(logger.Handler(), slog.NewTextHandler(&m.logTail, nil)))
 	if err := m.lease.Validate(); err != nil {
 		return nil, err
 	}

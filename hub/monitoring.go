@@ -25,12 +25,13 @@ func (m *Member) openMonitoring(ctx context.Context) (err error) {
 }
 
 func (m *Member) committedFleet(ctx context.Context) (fleet monitor.Fleet, err error) {
-	var errs [5]error
+	var errs [6]error
 	fleet.Clusters, _, errs[0] = m.senses.committed.Clusters(ctx)
 	fleet.Datasets, _, errs[1] = m.senses.committed.Datasets(ctx)
 	fleet.Services, errs[2] = m.senses.committed.GlobalServices(ctx)
 	fleet.Applications, errs[3] = m.services.engine.Applications(ctx)
 	fleet.Runs, errs[4] = m.services.engine.Runs(ctx)
+	fleet.Placements, errs[5] = m.services.engine.Placements(ctx)
 	return fleet, errors.Join(errs[:]...)
 }
 

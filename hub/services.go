@@ -73,7 +73,7 @@ func (m *Member) openServices(context.Context) (err error) {
 		Restorer:   m.restoreBeside,
 		Raft:       raftMembers{m.store},
 		Traits:     m.config.driverTraits(),
-		StepDialer: net.Dialer{Control: reach.Control(m.limits.Step)}, JobKey: jobKey,
+		StepDialer: net.Dialer{Control: reach.Control(m.limits.Step)}, JobKey: jobKey, AuthorizeProbe: m.authorizeProbe(),
 		HubPledges: func() bool { return m.store.Level() >= hubstore.LevelPledges },
 		HubQuorums: func() bool { return m.store.Level() >= hubstore.LevelQuorum },
 		Signer:     m.identity.EvidenceKey(),

@@ -69,16 +69,18 @@ func (c Config) validateTraffic() error {
 	return builtin.Kinds().Check(settings)
 }
 
+// authorizeProbe is nil if the configuration allows no probes.
+func (m *Member) authorizeProbe() func(cluster string, target netip.AddrPort) error {
+	allowed, err := m.config.probeable()
+	if err != nil || len(allowed) == 0 { // Validate has reported the error
+		return nil
+	}
+	return func(cluster string, target netip.AddrPort) error { return m.limits.Probe(allowed, cluster, target) }
+}
+
 // openTraffic makes the traffic drivers and the watch that gives them routes.
 func (m *Member) openTraffic() error {
-	allowed, err := m.config.probeable()
-	if err != nil {
-		return err
-	}
-	var probes probe.Config
-	if len(allowed) > 0 {
-		probes.Refusal = func(cluster string, target netip.AddrPort) error { return m.limits.Probe(allowed, cluster, target) }
-	}
+	probes := probe.Config{Refusal: m.authorizeProbe()}
 	services, err := switchboard.ServicesAt(m.apiserver.Loopback())
 	if err != nil {
 		return err

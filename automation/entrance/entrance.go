@@ -1,4 +1,4 @@
-// Package entrance serves Fleet and Recovery in a hub member, over gRPC and over HTTP. It hands each
+// Package entrance serves Fleet, Recovery and Audit in a hub member, over gRPC and over HTTP. It hands each
 // request of the services to the member's API server with the credentials that the caller has shown.
 package entrance
 
@@ -67,7 +67,7 @@ func New(ctx context.Context, cfg Config) (e *Entrance, err error) {
 		return nil, err
 	}
 	e.services.Enter, e.services.Caller = e.enter, func(ctx context.Context) string { return callerOf(ctx).name }
-	for _, name := range []string{hubv1.Fleet_ServiceDesc.ServiceName, hubv1.Recovery_ServiceDesc.ServiceName} {
+	for _, name := range []string{hubv1.Fleet_ServiceDesc.ServiceName, hubv1.Recovery_ServiceDesc.ServiceName, hubv1.Audit_ServiceDesc.ServiceName} {
 		e.health.SetServingStatus(name, healthv1.HealthCheckResponse_NOT_SERVING)
 	}
 	e.health.Shutdown()

@@ -2,7 +2,6 @@ package entrance
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,11 +44,13 @@ func (e *Entrance) Front(api http.Handler) http.Handler {
 
 func newGateway(ctx context.Context, conn grpc.ClientConnInterface) (http.Handler, error) {
 	// Unlike the library's default, this refuses a misspelt field.
-	strict := &gateway.JSONPb{MarshalOptions: protojson.MarshalOptions{EmitDefaultValues: true}}
-	mux := gateway.NewServeMux(gateway.WithMarshalerOption(gateway.MIMEWildcard, strict), gateway.WithDisablePathLengthFallback(), gateway.SetQueryParameterParser(strictQuery{}))
+	strict := requestJSON{&gateway.JSONPb{MarshalOptions: protojson.MarshalOptions{EmitDefaultValues: true}}}
+	mux := gateway.NewServeMux(gateway.WithMarshalerOption(gateway.MIMEWildcard, strict), gateway.WithDisablePathLengthFallback(),
+		gateway.SetQueryParameterParser(strictQuery{}), gateway.WithErrorHandler(withErrorInfo))
 	err := errors.Join(
 		hubhttp.RegisterFleetHandlerClient(ctx, mux, hubv1.NewFleetClient(conn)),
 		hubhttp.RegisterRecoveryHandlerClient(ctx, mux, hubv1.NewRecoveryClient(conn)),
+		hubhttp.RegisterAuditHandlerClient(ctx, mux, hubv1.NewAuditClient(conn)),
 		mux.HandlePath(http.MethodGet, prefix+"openapi.json", func(w http.ResponseWriter, _ *http.Request, _ map[string]string) {
 			w.Header().Set("Content-Type", "application/json")
 			_, _ = w.Write(hubhttp.OpenAPI) // the client is gone if this fails
@@ -94,10 +95,16 @@ func (strictQuery) Parse(request proto.Message, values url.Values, bound *utilit
 		for name := range strings.SplitSeq(parameter, ".") {
 			var found protoreflect.FieldDescriptor
 			if message != nil {
-				found = cmp.Or(message.Fields().ByTextName(name), message.Fields().ByJSONName(name))
+				found = fieldNamed(message, name)
 			}
 			if found == nil {
 				return fmt.Errorf("there is no parameter %q: %sopenapi.json lists them", parameter, prefix)
+			}
+			for i := 0; found.Enum() != nil && i < len(values[parameter]); i++ {
+				var err error
+				if values[parameter][i], err = enumValue(found, values[parameter][i]); err != nil {
+					return err
+				}
 			}
 			message = found.Message()
 		}

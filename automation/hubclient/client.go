@@ -38,6 +38,7 @@ const MembersExtension = "tripod.dev/members"
 type Client struct {
 	hubv1.FleetClient
 	hubv1.RecoveryClient
+	hubv1.AuditClient
 	conn grpc.ClientConnInterface
 }
 
@@ -119,7 +120,7 @@ func Connect(config *rest.Config, members []string) (*grpc.ClientConn, error) {
 
 // New is the Client of a connection.
 func New(conn grpc.ClientConnInterface) *Client {
-	return &Client{hubv1.NewFleetClient(conn), hubv1.NewRecoveryClient(conn), conn}
+	return &Client{hubv1.NewFleetClient(conn), hubv1.NewRecoveryClient(conn), hubv1.NewAuditClient(conn), conn}
 }
 
 // Close ends the connection.

@@ -6,6 +6,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -79,5 +80,13 @@ func showApplication(a *v1alpha1.Application, view hubv1.View) *hubv1.Applicatio
 	return &hubv1.Application{Name: ApplicationName(a.Namespace, a.Name), Labels: a.Labels, ActiveClusters: a.Status.Active,
 		Available: is(v1alpha1.ConditionAvailable), Protected: is(v1alpha1.ConditionProtected), Ready: is(v1alpha1.ConditionReady),
 		FailoverWithinRegion: string(a.Spec.Failover.WithinRegion), FailoverAcrossRegions: string(a.Spec.Failover.AcrossRegions),
-		Conditions: each(a.Status.Conditions, view, showCondition), Object: whole(a, view)}
+		Conditions: each(a.Status.Conditions, view, showCondition), Object: whole(a, view), Health: showHealth(a.CurrentHealth())}
+}
+
+func showHealth(h v1alpha1.ApplicationHealth) *hubv1.Health {
+	shown := &hubv1.Health{State: string(h.State), Recovery: string(h.Recovery), ChangeTime: showTime((*metav1.MicroTime)(&h.Since))}
+	for _, p := range h.Problems {
+		shown.Problems = append(shown.Problems, &hubv1.Health_Problem{State: string(p.State), Reason: p.Reason, Kind: p.Kind, Name: p.Name, Message: p.Message})
+	}
+	return shown
 }

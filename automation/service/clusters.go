@@ -15,6 +15,17 @@ import (
 )
 
 func (f *fleet) ListClusters(ctx context.Context, asked *hubv1.ListClustersRequest) (*hubv1.ListClustersResponse, error) {
+	if place := (v1alpha1.Place{Region: asked.GetRegion(), Center: asked.GetCenter()}); place.Name() != "" && asked.GetPageToken() == "" {
+		var all v1alpha1.ClusterList
+		if err := f.Objects.List(ctx, &all); err != nil {
+			return nil, err
+		}
+		for field, named := range map[string]v1alpha1.Place{"region": {Region: place.Region}, "center": {Center: place.Center}} {
+			if named.Name() != "" && len(within(all.Items, named)) == 0 {
+				return nil, noClusterIn(field, named)
+			}
+		}
+	}
 	return page(asked.GetPageSize(), func(limit int64) (*hubv1.ListClustersResponse, error) {
 		var list v1alpha1.ClusterList
 		err := f.list(ctx, asked, limit, &list)

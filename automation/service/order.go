@@ -55,6 +55,7 @@ func (o *order) repeat(ctx context.Context) error {
 	}
 	*o.spec = run.Spec
 	o.spec.Requester, o.spec.Impersonator, o.spec.Parent, o.spec.ParentUID = "", "", "", ""
+	justify(o.spec, o.asked)
 	return nil
 }
 

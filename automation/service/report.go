@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"tripod.dev/tripod/automation/report"
+	"tripod.dev/tripod/failover/evidence"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
@@ -33,6 +34,9 @@ func (r *recovery) GetReport(ctx context.Context, asked *hubv1.GetReportRequest)
 	shown := &hubv1.Report{Name: named(runs, run.Name) + "/report", Run: showRun(run, hubv1.View_BASIC), Verified: e.Verified, Problem: e.Problem, Head: e.Head, Signature: e.Signature}
 	if m := e.Measured; m != nil {
 		shown.Rto, shown.Rpo = durationpb.New(time.Duration(m.RTO*float64(time.Second))), m.RPO
+		if loss, bounded := evidence.LossBound(m.RPO); bounded {
+			shown.RpoBound = durationpb.New(loss)
+		}
 	}
 	for size := 0; next < len(e.Chain) && size < recordBytes; next++ {
 		line, err := json.Marshal(e.Chain[next])

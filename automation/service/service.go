@@ -76,6 +76,7 @@ type recovery struct {
 func (c Config) Register(server grpc.ServiceRegistrar) {
 	server.RegisterService(c.guarded(hubv1.Fleet_ServiceDesc), &fleet{Config: c})
 	server.RegisterService(c.guarded(hubv1.Recovery_ServiceDesc), &recovery{Config: c})
+	server.RegisterService(c.guarded(hubv1.Audit_ServiceDesc), &audit{Config: c})
 }
 
 // guarded puts admission, limits and the causes of errors around every method, so that they hold

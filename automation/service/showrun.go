@@ -3,7 +3,9 @@ package service
 import (
 	"cmp"
 	"strings"
+	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -15,11 +17,34 @@ func showAction(a v1alpha1.Action) hubv1.Run_Action {
 	return hubv1.Run_Action(hubv1.Run_Action_value[strings.ToUpper(string(a))])
 }
 
+func actionOf(run *v1alpha1.RecoveryRun) hubv1.Run_Action {
+	if run.Spec.Backup != "" {
+		return hubv1.Run_RESTORE
+	}
+	return showAction(run.Spec.Action)
+}
+
 func showTime(t *metav1.MicroTime) *timestamppb.Timestamp {
 	if t.IsZero() {
 		return nil
 	}
 	return timestamppb.New(t.Time)
+}
+
+// showSeconds converts a duration of v1alpha1.Measured. It is nil for one that was not measured.
+func showSeconds(text string) *durationpb.Duration {
+	d, err := time.ParseDuration(text + "s")
+	if err != nil {
+		return nil
+	}
+	return durationpb.New(d)
+}
+
+func estimatedRTO(run *v1alpha1.RecoveryRun) *durationpb.Duration {
+	if run.Status.Measured == nil {
+		return nil
+	}
+	return showSeconds(run.Status.Measured.EstimatedRTOSeconds)
 }
 
 func stateOf(run *v1alpha1.RecoveryRun) hubv1.Run_State {
@@ -36,13 +61,14 @@ func stateOf(run *v1alpha1.RecoveryRun) hubv1.Run_State {
 
 func showRun(run *v1alpha1.RecoveryRun, view hubv1.View) *hubv1.Run {
 	spec, st := &run.Spec, &run.Status
-	shown := &hubv1.Run{Name: named(runs, run.Name), Uid: string(run.UID), Action: showAction(spec.Action), Requester: spec.Requester,
+	shown := &hubv1.Run{Name: named(runs, run.Name), Uid: string(run.UID), Action: actionOf(run), Requester: spec.Requester,
 		Application: ApplicationName(spec.Application.Namespace, spec.Application.Name), Plan: named(plans, spec.Plan),
 		Source: spec.From.Name(), Target: run.Destination().Name(), State: stateOf(run), Phase: string(st.Phase), Reason: st.Reason, Message: run.BareMessage(),
 		CreateTime: timestamppb.New(run.CreationTimestamp.Time), EndTime: showTime(st.Timeline.FinishedAt), Object: whole(run, view),
-		Maintenance: showMaintenance(run)}
+		Maintenance: showMaintenance(run), RequestReason: spec.Reason, ChangeNumber: spec.ChangeNumber, BreakGlass: spec.Override == v1alpha1.OverrideBreakGlass,
+		Rto: showSeconds(st.Measured.RTO()), EstimatedRto: estimatedRTO(run), ConflictingRun: named(runs, st.ConflictingRun)}
 	if spec.Backup != "" {
-		shown.Action, shown.Source = hubv1.Run_RESTORE, spec.Backup
+		shown.Source = spec.Backup
 	}
 	for _, s := range st.Steps {
 		shown.Steps = append(shown.Steps, &hubv1.Run_Step{Name: s.Name, Cluster: s.Cluster, Dataset: s.Dataset, State: string(s.State), Attempt: s.Attempt,

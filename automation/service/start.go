@@ -48,7 +48,11 @@ func (r *recovery) StartRun(ctx context.Context, asked *hubv1.StartRunRequest) (
 	case err != nil:
 		return nil, ofWrite(fmt.Errorf("order the %s: %w", strings.ToLower(string(run.Spec.Action)), err))
 	}
-	return showRun(run, hubv1.View_BASIC), o.needless
+	shown := showRun(run, hubv1.View_BASIC)
+	if asked.GetValidateOnly() { // no such run exists
+		shown.Name, shown.Uid, shown.State, shown.CreateTime, shown.Ways = "", "", hubv1.Run_STATE_UNSPECIFIED, nil, nil
+	}
+	return shown, o.needless
 }
 
 // started returns the run that the same request has made before.
@@ -90,10 +94,21 @@ func draft(asked *hubv1.StartRunRequest) (run *v1alpha1.RecoveryRun, err error) 
 	if err := cmp.Or(err, contradiction(asked, spec)); err != nil {
 		return nil, err
 	}
+	justify(&spec, asked)
 	run = &v1alpha1.RecoveryRun{Spec: spec}
 	run.Annotations = map[string]string{annotationRequest: digest(spec.Action, spec.Plan, spec.From.Center, spec.From.Region, asked.GetTo()+spec.From.Cluster, spec.InsteadOf+spec.Backup, spec.PauseLimit())}
 	run.Name, err = keyedName(prefix, asked.GetRequestId())
 	return run, err
+}
+
+// justify takes the reason and the change number from a request, where it has them. Break-glass is
+// never inherited from a repeated run.
+func justify(spec *v1alpha1.RecoveryRunSpec, asked *hubv1.StartRunRequest) {
+	spec.Reason = cmp.Or(strings.TrimSpace(asked.GetReason()), spec.Reason)
+	spec.ChangeNumber = cmp.Or(strings.TrimSpace(asked.GetChangeNumber()), spec.ChangeNumber)
+	if spec.Override = ""; asked.GetBreakGlass() {
+		spec.Override = v1alpha1.OverrideBreakGlass
+	}
 }
 
 // nameOfPlace can begin the name of an object, whatever a center or a region is called.
@@ -107,6 +122,8 @@ func nameOfPlace(p v1alpha1.Place) string {
 func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) error {
 	limit, place := asked.GetPauseLimit().AsDuration(), spec.From.Name() != ""
 	switch {
+	case asked.GetBreakGlass() && strings.TrimSpace(asked.GetReason()) == "":
+		return invalid("reason", "a break-glass request needs a reason")
 	case asked.GetRepeat() != "" && spec != (v1alpha1.RecoveryRunSpec{}):
 		return invalid("repeat", "repeat gives an earlier order again: leave the other fields out")
 	case asked.GetRepeat() != "":

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,11 +21,12 @@ func newAppsCommand(door *connection) *cobra.Command {
 		Short: "List the applications, where they are active and whether they could move",
 		Long: `List the applications, where they are active and whether they could move.
 
-An application is Ready when the next loss would be answered by itself. For each
-application that is not, a line below the table, on standard error, says why and
-names the command that changes it. Such lines also say what a database waits for.
+HEALTH is the hub's assessment of an application with its placements, datasets, names,
+backups, probe and checks. An application is Ready when the next loss would be handled
+automatically. Lines below the table, on standard error, name each problem and the next command.
 
-Exit code 2 means that an application is not Available, not Protected or not Ready.`,
+Exit code 2 means that an application is Unavailable or Degraded, or that it is not
+Available, not Protected or not Ready.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			apps, err := door.applications(cmd.Context(), namespace)
@@ -61,14 +63,15 @@ func printApps(table, notes io.Writer, apps []v1alpha1.Application) error {
 			a.Namespace, a.Name, strings.Join(a.Status.Active, ","),
 			condition(a.Status.Conditions, v1alpha1.ConditionAvailable),
 			condition(a.Status.Conditions, v1alpha1.ConditionProtected),
-			condition(a.Status.Conditions, v1alpha1.ConditionReady), last,
+			condition(a.Status.Conditions, v1alpha1.ConditionReady), last, string(a.CurrentHealth().State),
 		})
 	}
-	if err := printTable(table, []string{"NAMESPACE", "NAME", "ACTIVE", "AVAILABLE", "PROTECTED", "READY", "LAST-RUN"}, rows); err != nil {
+	if err := printTable(table, []string{"NAMESPACE", "NAME", "ACTIVE", "AVAILABLE", "PROTECTED", "READY", "LAST-RUN", "HEALTH"}, rows); err != nil {
 		return err
 	}
 	for i := range apps {
 		noteWaits(notes, &apps[i])
+		noteProblems(notes, &apps[i])
 		noteNotReady(notes, &apps[i])
 		noteHubOutage(notes, &apps[i])
 	}
@@ -78,6 +81,9 @@ func printApps(table, notes io.Writer, apps []v1alpha1.Application) error {
 // allWell is errNotReady unless every application serves, and would survive the next loss by itself.
 func allWell(apps []v1alpha1.Application) error {
 	for _, a := range apps {
+		if state := a.CurrentHealth().State; state == v1alpha1.HealthUnavailable || state == v1alpha1.HealthDegraded {
+			return errNotReady
+		}
 		for _, kind := range []string{v1alpha1.ConditionAvailable, v1alpha1.ConditionProtected, v1alpha1.ConditionReady} {
 			if !meta.IsStatusConditionTrue(a.Status.Conditions, kind) {
 				return errNotReady
@@ -90,5 +96,15 @@ func allWell(apps []v1alpha1.Application) error {
 func noteNotReady(notes io.Writer, a *v1alpha1.Application) {
 	if ready := meta.FindStatusCondition(a.Status.Conditions, v1alpha1.ConditionReady); ready != nil && ready.Status != metav1.ConditionTrue {
 		fmt.Fprintf(notes, "%s/%s is not Ready: %s\n", a.Namespace, a.Name, ready.Message)
+	}
+}
+
+// noteProblems prints the problems that the notes on the conditions do not repeat.
+func noteProblems(notes io.Writer, a *v1alpha1.Application) {
+	noted := []string{v1alpha1.ConditionAvailable, v1alpha1.ConditionProtected, v1alpha1.ConditionReady, v1alpha1.ConditionObjectivesMet}
+	for _, p := range a.CurrentHealth().Problems {
+		if !slices.ContainsFunc(a.Status.Conditions, func(c metav1.Condition) bool { return c.Message == p.Message && slices.Contains(noted, c.Type) }) {
+			fmt.Fprintf(notes, "%s/%s is %s: %s\n", a.Namespace, a.Name, p.State, oneLine(p.Message))
+		}
 	}
 }

@@ -32,7 +32,7 @@ const (
 	answerWithin = 15 * time.Second
 )
 
-// hubAPI is Fleet and Recovery. Its errors are plain sentences that keep their code and cause.
+// hubAPI is Fleet, Recovery and Audit. Its errors are plain sentences that keep their code and cause.
 type hubAPI struct {
 	*hubclient.Client
 	// remote is false where the services run in this process.

@@ -102,7 +102,7 @@ nothing was moved, 3 a run waits for a person, 4 what became of a run is not kno
 		newRunCommand(&door),
 		newApproveCommand(&door),
 		newAttestCommand(&door),
-		newReportCommand(&door),
+		newReportCommand(&door), newComplianceCommand(&door), newSupportBundleCommand(&door),
 		newEvidenceCommand(&door), newAuditCommand(&door), newTerminalCommand(&door),
 		newKubeconfigCommand(&door), newUserCertificateCommand(&door), newAccessCommand(&door),
 	)

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
@@ -44,7 +46,7 @@ Exit codes: 0 it may be switched off; 2 the maintenance was refused or has been 
 		Args: cobra.ExactArgs(1),
 		RunE: door.withAPI(func(cmd *cobra.Command, api hubAPI, args []string) error {
 			inCenter, err := api.ListClusters(cmd.Context(), &hubv1.ListClustersRequest{Center: args[0], PageSize: 1000})
-			if err != nil {
+			if err != nil && status.Code(err) != codes.InvalidArgument { // there is no such center
 				return fmt.Errorf("list clusters: %w", err)
 			}
 			if onlyCluster || len(inCenter.GetClusters()) == 0 {
@@ -60,6 +62,7 @@ Exit codes: 0 it may be switched off; 2 the maintenance was refused or has been 
 	c.Flags().BoolVar(&o.detach, "detach", false, "do not wait")
 	c.Flags().BoolVar(&o.asked.ValidateOnly, "dry-run", false, "check the name, your permissions and that no other maintenance is under way, and start nothing")
 	o.pauseLimitFlag(c)
+	o.reasonFlags(c)
 	o.follower.flags(c)
 	return c
 }

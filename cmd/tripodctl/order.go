@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -28,8 +27,8 @@ exit code 2.`
 // settles between two orders of the same instant.
 const takenUpWithin = 2 * time.Second
 
-// firstRunOf finds the first run's name in the message of a run that ended with SameOrder.
-var firstRunOf = regexp.MustCompile(`under way as run ([^\s:]+)`)
+// reasonNothingToDo ends a run that finds nothing to move. An empty center is what its evacuation is for.
+const reasonNothingToDo = "NothingToDo"
 
 // order is a run that the hub has not been asked for yet, as a command's flags say it.
 type order struct {
@@ -52,8 +51,15 @@ func (o *order) flags(c *cobra.Command, what string) {
 
 func (o *order) waitFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.key, "key", "", "a text of your own, such as a ticket: the same order with the same key follows the first run, also after its end")
+	o.reasonFlags(c)
 	o.follower.flags(c)
 	c.Long += "\n\n" + exitCodesHelp
+}
+
+func (o *order) reasonFlags(c *cobra.Command) {
+	c.Flags().StringVar(&o.asked.Reason, "reason", "", "why you request this run, for the evidence")
+	c.Flags().StringVar(&o.asked.ChangeNumber, "change", "", "the number of the change or incident ticket, for the evidence")
+	c.Flags().BoolVar(&o.asked.BreakGlass, "break-glass", false, "move applications without their mandatory plan; requires --reason and the role tripod:break-glass")
 }
 
 func (o *order) pauseLimitFlag(c *cobra.Command) {
@@ -136,8 +142,12 @@ func (o *order) carryOut(cmd *cobra.Command, api hubAPI, run *hubv1.Run) (err er
 			run, err = o.wait(cmd, api, run, hubv1.Run_COMPLETED)
 		}
 	}
-	if first := firstRunOf.FindStringSubmatch(run.GetMessage()); run.GetReason() == v1alpha1.ReasonSameOrder && first != nil {
-		return o.repeated(cmd, api, first[1])
+	if run.GetReason() == v1alpha1.ReasonSameOrder && run.GetConflictingRun() != "" {
+		return o.repeated(cmd, api, run.GetConflictingRun())
+	}
+	if run.GetReason() == reasonNothingToDo && o.asked.GetPlan()+o.asked.GetApplication() == "" && o.asked.GetAction() != hubv1.Run_DRILL && o.asked.GetRepeat() == "" {
+		fmt.Fprintf(o.progress(cmd), "%s has no primary to move\n", run.GetSource())
+		return o.print(cmd, run)
 	}
 	if run.GetState() == hubv1.Run_ABORTED && (o.detach || run.GetReason() == v1alpha1.ReasonOtherRun) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "tripodctl: run %s is aborted: %s\n", name, oneLine(run.GetMessage()))

@@ -15,7 +15,7 @@ import (
 // refuses has admission or the engine answer each order as it answers spec beside the first run.
 func (h *ledgerHub) refuses(by string, spec v1alpha1.RecoveryRunSpec) (message string) {
 	reason, message := spec.RefusedFor(h.first)
-	h.verdict = v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunAborted, Reason: reason, Message: message}
+	h.verdict = v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunAborted, Reason: reason, Message: message, ConflictingRun: h.first.Name}
 	if by == "admission" {
 		h.refusal = &apierrors.StatusError{ErrStatus: metav1.Status{Reason: metav1.StatusReasonConflict, Message: message,
 			Details: &metav1.StatusDetails{Causes: []metav1.StatusCause{{Type: metav1.CauseType(reason), Message: h.first.Name}}}}}

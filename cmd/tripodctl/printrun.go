@@ -18,6 +18,7 @@ func printRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	} else {
 		fmt.Fprintf(w, "%s: %s of %s from %s to %s\n", run.Name, run.Spec.Deed(), subject(run), cmp.Or(run.Spec.Backup, run.Spec.From.Name(), "anywhere"), cmp.Or(run.Destination().Name(), "the best target"))
 	}
+	printRequest(w, &run.Spec)
 	fmt.Fprintf(w, "phase     %s %s\n", cmp.Or(s.Phase, "Pending"), s.Reason)
 	if s.Message != "" {
 		fmt.Fprintf(w, "message   %s\n", oneLine(run.BareMessage()))
@@ -32,13 +33,7 @@ func printRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	if err := printApplications(w, s); err != nil {
 		return err
 	}
-	if m := s.Measured; m != nil {
-		fmt.Fprintf(w, "measured  detect %ss, fence %ss, promote %ss, route %ss, RTO %ss, RPO %s\n",
-			m.DetectSeconds, m.FenceSeconds, m.PromoteSeconds, m.RouteSeconds, m.RTOSeconds, m.RPO)
-		if m.PauseSeconds != "" {
-			fmt.Fprintf(w, "pause     writes were closed for at most %ss\n", m.PauseSeconds)
-		}
-	}
+	printMeasured(w, s.Measured)
 	for _, d := range s.Datasets {
 		fmt.Fprintf(w, "dataset   %s: epoch %d to %d, fence %s, promoted %t, routed %t\n",
 			d.Name, d.PreviousEpoch, d.Epoch, d.FenceProof, d.Promoted, d.Routed)
@@ -57,6 +52,37 @@ func printRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	}
 	defer printAnswers(w, s.Steps)
 	return printTable(w, []string{"STEP", "CLUSTER", "DATASET", "STATE", "TOOK", "MESSAGE"}, rows)
+}
+
+func printRequest(w io.Writer, spec *v1alpha1.RecoveryRunSpec) {
+	for _, line := range [][2]string{{"change", spec.ChangeNumber}, {"reason", spec.Reason}, {"override", string(spec.Override)}} {
+		if line[1] != "" {
+			fmt.Fprintf(w, "%-9s %s\n", line[0], oneLine(line[1]))
+		}
+	}
+}
+
+// printMeasured prints the durations that are known so far.
+func printMeasured(w io.Writer, m *v1alpha1.Measured) {
+	if m == nil {
+		return
+	}
+	var parts []string
+	for _, part := range [][2]string{{"detect", m.DetectSeconds}, {"fence", m.FenceSeconds}, {"promote", m.PromoteSeconds}, {"route", m.RouteSeconds},
+		{"RTO", m.RTO()}, {"estimated RTO", m.EstimatedRTOSeconds}} {
+		if part[1] != "" {
+			parts = append(parts, part[0]+" "+part[1]+"s")
+		}
+	}
+	if m.RPO != "" {
+		parts = append(parts, "RPO "+m.RPO)
+	}
+	if len(parts) > 0 {
+		fmt.Fprintf(w, "measured  %s\n", strings.Join(parts, ", "))
+	}
+	if m.PauseSeconds != "" {
+		fmt.Fprintf(w, "pause     writes were closed for at most %ss\n", m.PauseSeconds)
+	}
 }
 
 // subject is what a run moves.

@@ -32,12 +32,8 @@ func newRunsCommand(door *connection) *cobra.Command {
 			}
 			var rows [][]string
 			for _, r := range runs {
-				rto := ""
-				if r.Status.Measured != nil {
-					rto = r.Status.Measured.RTOSeconds
-				}
 				rows = append(rows, []string{
-					r.Name, r.Spec.Deed(), subject(&r), r.Spec.Leaves().Name(), r.Destination().Name(), string(r.Status.Phase), r.Status.Reason, rto, age(r.CreationTimestamp.Time),
+					r.Name, r.Spec.Deed(), subject(&r), r.Spec.Leaves().Name(), r.Destination().Name(), string(r.Status.Phase), r.Status.Reason, r.Status.Measured.RTO(), age(r.CreationTimestamp.Time),
 				})
 			}
 			return printTable(cmd.OutOrStdout(), []string{"NAME", "ACTION", "APPLICATION", "FROM", "TO", "PHASE", "REASON", "RTO", "AGE"}, rows)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
@@ -55,7 +56,7 @@ func newSteerCommand(door *connection, s steering) *cobra.Command {
 // that was aborted once more.
 func newRetryCommand(door *connection) *cobra.Command {
 	retry := steering{step: v1alpha1.StepRetry, call: hubAPI.RetryRun}
-	again := &order{}
+	again := &order{asked: &hubv1.StartRunRequest{}}
 	var comment string
 	c := &cobra.Command{
 		Use: "retry NAME", Short: "Try again what a run could not do, and wait for the result", Args: cobra.ExactArgs(1),
@@ -70,12 +71,13 @@ aborted is ordered again, as a new run.`,
 			case err != nil:
 				return err
 			case run.GetState() == hubv1.Run_ABORTED:
-				again.asked = &hubv1.StartRunRequest{Repeat: run.GetName()}
+				again.asked.Repeat = run.GetName()
 				return again.run(cmd, api, nil)
 			case run.GetPhase() == string(v1alpha1.RunPaused) && (run.GetApplication() != "" || run.GetReason() == v1alpha1.ReasonHookFailed):
 				retry = steering{step: v1alpha1.StepResume, call: hubAPI.ResumeRun}
 			}
 			defer again.begin(cmd)()
+			comment = strings.Join(strings.Fields(again.asked.GetChangeNumber()+" "+again.asked.GetReason()+" "+comment), " ")
 			word, err := retry.say(cmd.Context(), api, again.progress(cmd), &hubv1.SteerRunRequest{Name: run.GetName(), Uid: run.GetUid(), Comment: comment})
 			if err != nil {
 				return err

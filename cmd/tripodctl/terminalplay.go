@@ -23,7 +23,8 @@ const longestPause = 2 * time.Second
 
 const formatsOfRecordings = `-o screen shows colours and moves the cursor, and drops every sequence that could make
 your own terminal answer or act. -o text drops all sequences, and so shows what they
-have hidden. -o cast is the recording itself, asciicast v2.`
+have hidden. -o cast is the recording itself, asciicast v2. Lines of piped input
+begin with "< ".`
 
 func newTerminalWatchCommand(door *connection) *cobra.Command {
 	var output string
@@ -103,7 +104,7 @@ func (p player) play(ctx context.Context, recording io.Reader) error {
 		_, err := io.Copy(p.out, recording)
 		return err
 	}
-	screen := &sieve{draws: p.format == "screen"}
+	screen, input := &sieve{draws: p.format == "screen"}, &sieve{}
 	if screen.draws {
 		defer fmt.Fprint(p.out, "\x1b[0m")
 	}
@@ -131,6 +132,8 @@ func (p player) play(ctx context.Context, recording io.Reader) error {
 		switch before = at; {
 		case code == "o":
 			_, err = io.WriteString(p.out, screen.sift(text))
+		case code == "i":
+			_, err = io.WriteString(p.out, quoteInput(input.sift(text)))
 		case code == "m" && !strings.Contains(text, `"status":"Success"`):
 			fmt.Fprintf(p.notes, "[%s]\n", (&sieve{}).sift(text))
 		}
@@ -138,6 +141,15 @@ func (p player) play(ctx context.Context, recording io.Reader) error {
 			return err
 		}
 	}
+}
+
+// quoteInput marks each line of piped input, so that it is not mistaken for output.
+func quoteInput(text string) string {
+	var quoted strings.Builder
+	for line := range strings.Lines(text) {
+		quoted.WriteString("< " + strings.TrimSuffix(line, "\n") + "\n")
+	}
+	return quoted.String()
 }
 
 // sieve takes out of a person's output what would act on the watcher's terminal. Of a sequence that it

@@ -15,3 +15,12 @@ func (c *Controller) Applications(ctx context.Context) ([]*v1alpha1.Application,
 	var applications v1alpha1.ApplicationList
 	return cachedList(ctx, c.objects, &applications, pointers(&applications.Items))
 }
+
+// Placements returns the committed placements, which the caller must not change. It may be called beside Run.
+func (c *Controller) Placements(ctx context.Context) ([]*v1alpha1.Placement, error) {
+	if !c.cache.WaitForCacheSync(ctx) {
+		return nil, errors.New("the placements have not been read yet")
+	}
+	var placements v1alpha1.PlacementList
+	return cachedList(ctx, c.objects, &placements, pointers(&placements.Items))
+}

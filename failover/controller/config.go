@@ -13,6 +13,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"net/netip"
 	"time"
 
 	"k8s.io/client-go/rest"
@@ -151,6 +152,8 @@ type Config struct {
 	// StepDialer and JobKey are Dialer and SealKey of hook.Config.
 	StepDialer net.Dialer
 	JobKey     []byte
+	// AuthorizeProbe returns an error for an address that an application's probe may not use. If it is nil, nothing is probed.
+	AuthorizeProbe func(cluster string, address netip.AddrPort) error
 	// HubPledges says whether every member of the hub knows, now and from now on,
 	// that pledges may keep a primary alive: an older one that came to lead would
 	// take the end of a lease for a proof.

@@ -24,6 +24,7 @@ import (
 
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/failover/hook"
+	"tripod.dev/tripod/failover/internal/clientprobe"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -48,6 +49,7 @@ type Controller struct {
 	events    chan struct{}                // a place for each event that is written
 	hooks     *hook.Runner
 	prober    *prober
+	clients   clientprobe.Prober
 	metrics   *metrics
 
 	started   time.Time
@@ -113,6 +115,7 @@ func newController(cfg Config, cl client.Client, cached client.Reader) *Controll
 	c.readiness = &readiness{metrics: c.metrics, announce: c.tellOf, known: map[types.NamespacedName]told{}, plans: map[string]string{}}
 	c.hooks = newHooks(cl, cached, cfg)
 	c.prober = &prober{hooks: c.hooks, client: cl}
+	c.clients.Authorize = cfg.AuthorizeProbe
 	c.recorder = recorder{member: cfg.Member, signer: cfg.Signer}
 	c.recorder.reset()
 	c.archive = &archive{client: cl, statuses: cfg.Statuses, clock: c.uptime, log: c.log, stuck: c.metrics.unarchived, wrote: func(r *v1alpha1.RecoveryRun) { c.objects.remember(r, false) }}
@@ -164,7 +167,7 @@ func (c *Controller) Warm(ctx context.Context) error {
 func (c *Controller) watch(ctx context.Context, obj client.Object) error {
 	for {
 		informer, err := c.cache.GetInformer(ctx, obj, cache.BlockUntilSynced(false))
-		// Only the preflight reads placements, which change far more often than the rest: they wait for the tick.
+		// Only the assessment reads placements, which change far more often than the rest: they wait for the tick.
 		if _, placement := obj.(*v1alpha1.Placement); err == nil && !placement {
 			_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{
 				AddFunc:    func(any) { c.Wake() },
@@ -203,6 +206,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	if err := c.prepare(ctx); err != nil {
 		return err
 	}
+	c.sender.running.Go(func() { c.clients.Run(ctx) })
 	for {
 		if rest := min(c.rested, c.ends) - c.uptime(); rest > 0 {
 			select {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,7 +30,8 @@ func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 	}
 	c.metrics.phases.WithLabelValues(string(phase)).Inc()
 	kind := corev1.EventTypeNormal
-	if phase == v1alpha1.RunPaused || phase == v1alpha1.RunAborted || phase == v1alpha1.RunAwaitingApproval || run.Status.Reason == failover.ReasonHookFailed {
+	if phase == v1alpha1.RunPaused || phase == v1alpha1.RunAborted || phase == v1alpha1.RunAwaitingApproval || run.Status.Reason == failover.ReasonHookFailed ||
+		run.Spec.Override != "" && run.Spec.Parent == "" {
 		kind = corev1.EventTypeWarning
 	}
 	if run.Spec.Parent != "" && kind == corev1.EventTypeNormal && !failover.Finished(phase) {
@@ -45,7 +47,7 @@ func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 		return
 	}
 	c.record(ctx, about, kind, "Recovery"+string(phase),
-		fmt.Sprintf("run %s: %s -> %s is %s %s %s", run.Name, cmp.Or(run.Spec.Backup, run.Spec.From.Name(), "anywhere"), orPlace(run.Spec.To), phase, run.Status.Reason, run.Status.Message))
+		strings.TrimSpace(fmt.Sprintf("run %s: %s is %s %s %s", run.Name, describeMove(run), phase, run.Status.Reason, run.Status.Message)))
 }
 
 // tellOf records an event about an application or a plan.
@@ -85,7 +87,17 @@ func (c *Controller) record(ctx context.Context, about corev1.ObjectReference, k
 	})
 }
 
-// orPlace is the most exact name of a place.
-func orPlace(p v1alpha1.Place) string {
-	return cmp.Or(p.Cluster, p.Center, p.Region, "the best target")
+// describeMove names a run's action, with its source and its target as far as they are known.
+func describeMove(run *v1alpha1.RecoveryRun) string {
+	text := strings.ToLower(run.Spec.Deed())
+	if run.Spec.Override == v1alpha1.OverrideBreakGlass {
+		text = "break-glass " + text
+	}
+	if from := cmp.Or(run.Spec.Backup, run.Spec.From.Name()); from != "" {
+		text += " from " + from
+	}
+	if to := run.Destination().Name(); to != "" {
+		text += " to " + to
+	}
+	return text
 }

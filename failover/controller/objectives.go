@@ -38,3 +38,22 @@ func (r *readiness) tellMissed(ctx context.Context, name types.NamespacedName, w
 		r.announce(ctx, "Application", name, corev1.EventTypeWarning, c.Reason, c.Message)
 	}
 }
+
+// announceHealth records an Event when an application becomes unavailable, recovers, or misses a drill.
+func (r *readiness) announceHealth(ctx context.Context, name types.NamespacedName, was, is *v1alpha1.Application) {
+	if was == nil {
+		return
+	}
+	before, now := was.CurrentHealth(), is.CurrentHealth()
+	switch {
+	case now.State == v1alpha1.HealthUnavailable && before.State != now.State:
+		r.announce(ctx, "Application", name, corev1.EventTypeWarning, "Unavailable", now.Problems[0].Message)
+	case before.State == v1alpha1.HealthUnavailable && before.State != now.State:
+		r.announce(ctx, "Application", name, corev1.EventTypeNormal, "Available", "the application is no longer unavailable, and is now "+string(now.State))
+	}
+	const drills = v1alpha1.ConditionDrillOnSchedule
+	if meta.IsStatusConditionFalse(is.Status.Conditions, drills) && !meta.IsStatusConditionFalse(was.Status.Conditions, drills) {
+		c := meta.FindStatusCondition(is.Status.Conditions, drills)
+		r.announce(ctx, "Application", name, corev1.EventTypeWarning, c.Reason, c.Message)
+	}
+}

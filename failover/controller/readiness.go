@@ -62,6 +62,7 @@ func (r *readiness) tell(ctx context.Context, apps, changed []*v1alpha1.Applicat
 		name := types.NamespacedName{Namespace: next.Namespace, Name: next.Name}
 		r.changed(ctx, "Application", name, readyOf(present[name]), readyOf(next))
 		r.tellMissed(ctx, name, present[name], next)
+		r.announceHealth(ctx, name, present[name], next)
 	}
 }
 

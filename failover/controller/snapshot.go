@@ -58,6 +58,9 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	byName(s.Plans)
 	byName(s.Policies)
 	c.prober.show(s)
+	if !s.Brief {
+		s.Probes = c.clients.Sync(s.Applications, s.Services)
+	}
 	s.Kubernetes, s.StorageClasses = map[string]*v1alpha1.KubernetesStatus{}, map[string]v1alpha1.StorageClasses{}
 	for _, cl := range clusters {
 		s.Kubernetes[cl.Name], s.StorageClasses[cl.Name] = cl.Status.Kubernetes, cl.Spec.StorageClasses

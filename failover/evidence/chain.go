@@ -27,8 +27,8 @@ type Record struct {
 	Mark     string `json:"mark,omitempty"`
 	// At is wall time, for people.
 	At time.Time `json:"at"`
-	// SinceHeardMicros is the age of the lost side's last renewal, on the
-	// monotonic clock of the hub member By.
+	// SinceHeardMicros is, in a record with a mark, the time since writes were last possible.
+	// In others it is the age of the lost side's last renewal at the hub member By.
 	SinceHeardMicros int64  `json:"sinceHeardMicros,omitempty"`
 	By               string `json:"by"`
 	// Hash is of the canonical JSON of the record with an empty Hash.

@@ -8,8 +8,8 @@ import (
 	"tripod.dev/tripod/failover"
 )
 
-// Measured is what a chain says of its run. All durations count on monotonic
-// clocks from the last renewal of the lost side.
+// Measured is what a chain says of its run. The RTO counts from the last moment at which
+// writes were possible, and is the sum of the four other durations.
 type Measured struct {
 	Detect, Fence, Promote, Route, RTO time.Duration
 	RPO                                string
@@ -20,7 +20,9 @@ type Measured struct {
 func Measure(chain []Record) (Measured, error) {
 	var m Measured
 	at := map[failover.Mark]time.Duration{}
+	var pause time.Duration
 	for _, r := range chain {
+		pause = max(pause, releasedPause(r))
 		if r.Mark != "" {
 			// Of several datasets the last one to pass a mark counts.
 			at[failover.Mark(r.Mark)] = max(at[failover.Mark(r.Mark)], time.Duration(r.SinceHeardMicros)*time.Microsecond)
@@ -41,6 +43,30 @@ func Measure(chain []Record) (Measured, error) {
 	m.Fence = at[failover.MarkFenced] - m.Detect
 	m.Promote = at[failover.MarkPromoted] - at[failover.MarkFenced]
 	m.RTO = at[failover.MarkRouted]
+	if pause > m.RTO+time.Millisecond { // the pause is rounded
+		m.RTO = pause
+	}
 	m.Route = m.RTO - at[failover.MarkPromoted]
 	return m, nil
+}
+
+// releasedPause reads a switchover's write pause from a record of formats 1 and 2, whose marks
+// counted from a later moment and so gave a shorter RTO. The text is part of those formats.
+func releasedPause(r Record) time.Duration {
+	var seconds float64
+	if r.Kind != string(failover.NoteResult) || r.Subject != r.Run {
+		return 0
+	}
+	if _, err := fmt.Sscanf(r.Text, "open for writing; the pause was at most %f s", &seconds); err != nil {
+		return 0
+	}
+	return time.Duration(seconds * float64(time.Second))
+}
+
+// LossBound reads the RPO of a record with the mark Routed, whose text is part of the format.
+// bounded is false for every RPO but an unqualified 0 and "at most N s".
+func LossBound(rpo string) (loss time.Duration, bounded bool) {
+	var seconds int64
+	_, err := fmt.Sscanf(rpo, "at most %d s", &seconds)
+	return time.Duration(seconds) * time.Second, err == nil || rpo == "0"
 }

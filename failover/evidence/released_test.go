@@ -78,3 +78,13 @@ func TestReleasedEvidence(t *testing.T) {
 		}
 	})
 }
+
+func TestTheRTOOfAReleasedSwitchoverIsItsPause(t *testing.T) {
+	const run = "pay.ledger.2"
+	for subject, want := range map[string]time.Duration{run: 7250 * time.Millisecond, "a-hook": 6150 * time.Millisecond} {
+		m, err := Measure(Append(chain(), run, Record{Kind: "Result", Subject: subject, Text: "open for writing; the pause was at most 7.250 s"}))
+		if err != nil || m.RTO != want || m.Detect+m.Fence+m.Promote+m.Route != want {
+			t.Errorf("with a record about %s: %+v, %v; want the RTO %v", subject, m, err, want)
+		}
+	}
+}

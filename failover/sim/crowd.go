@@ -258,7 +258,10 @@ func (c *crowd) edit() {
 	_, _ = w.commit(entry{write: plan})
 }
 
-// binds is true for a hook that was in the plan before a run was made.
+// binds is true for a hook that was in the plan before a run, or the parent whose copy it follows, was made.
 func (c *crowd) binds(h *v1alpha1.PlanHook, r *v1alpha1.RecoveryRun) bool {
+	if parent := c.w.truth.runs[r.Spec.Parent]; parent != nil && born(parent) < born(r) {
+		r = parent
+	}
 	return c.added[h.Name] < born(r)
 }

@@ -3,10 +3,12 @@ package access
 import (
 	"context"
 	"fmt"
+	"reflect"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"tripod.dev/tripod/hub/api/crontab"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -18,6 +20,9 @@ func judgeApplication(ctx context.Context, j *judgement, before, after *v1alpha1
 			j.strict = true
 			j.needClusters(ctx, app.Namespace, app.Spec.Standby.ClusterNames())
 		}
+	}
+	if after != nil && after.Spec.Drills != nil && (before == nil || !reflect.DeepEqual(before.Spec.Drills, after.Spec.Drills)) {
+		validateDrillSchedule(ctx, j, after)
 	}
 	if after == nil || after.Spec.Standby == nil {
 		return nil
@@ -47,4 +52,15 @@ func verbsToCopy(resource schema.GroupResource) []string {
 		verbs = append(verbs, "bind", "escalate")
 	}
 	return verbs
+}
+
+// validateDrillSchedule requires the permission to request the drills that the hub will start.
+func validateDrillSchedule(ctx context.Context, j *judgement, app *v1alpha1.Application) {
+	j.strict = true
+	if _, err := crontab.ParseHourly(app.Spec.Drills.Schedule); err != nil {
+		j.refuse(fmt.Sprintf(`spec.drills.schedule %q: %v: write the five fields of a crontab line, such as "0 3 1 * *", or @daily, @weekly or @monthly`, app.Spec.Drills.Schedule, err))
+	}
+	if !j.may(ctx, onTripod("create", "recoveryruns", "", "")) {
+		j.need(ctx, onTripod(v1alpha1.VerbMove, "applications", app.Namespace, app.Name), "scheduling drills")
+	}
 }

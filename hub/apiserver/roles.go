@@ -22,6 +22,8 @@ const (
 	RoleApprover    = "tripod:approver"
 	RoleAuditor     = "tripod:auditor"
 	RoleTeam        = "tripod:team"
+	RolePlanOwner   = "tripod:plan-owner"
+	RoleBreakGlass  = "tripod:break-glass"
 	RoleAllClusters = "tripod:use-all-clusters"
 )
 
@@ -70,6 +72,8 @@ func clusterRoles() []rbacv1.ClusterRole {
 			ownRule([]string{"terminalsessions", "terminalsessions/log"}, reading...),
 			ownRule([]string{"terminalsessions/approve", "terminalsessions/end"}, "create"),
 		)...),
+		role(RolePlanOwner, nil, append(viewerRules(), ownRule([]string{"recoveryplans"}, append([]string{v1alpha1.VerbMandate}, writing...)...))...),
+		role(RoleBreakGlass, nil, ownRule([]string{"recoveryruns"}, v1alpha1.VerbBreakGlass)),
 		role(RoleTeam, nil, teamRules()...),
 		role(RoleAllClusters, nil, ownRule([]string{"clusters"}, v1alpha1.VerbUse)),
 	}
@@ -86,6 +90,7 @@ var (
 func viewerRules() []rbacv1.PolicyRule {
 	return []rbacv1.PolicyRule{
 		ownRule(append([]string{"clusters", "tombstones", "placementslices", "recoveryplans", "recoveryruns", "approvals", "terminalpolicies", "members", "*/status"}, teamsKinds...), reading...),
+		rule("", []string{"events"}, reading...),
 	}
 }
 

@@ -54,6 +54,7 @@ func TestHub(t *testing.T) {
 		{"there is one maintenance at a time, and every operator may end it", testMaintenances},
 		{"a run can be applied twice", testOrderUnderItsOwnName},
 		{"a word counts for one run of a name", testWordsAreBound},
+		{"a mandatory plan can be bypassed only with break-glass", testMandatoryPlans},
 		{"a plan is refused with what to mend", testPlans},
 		{"rights in clusters are given by who may, and no more than they hold", testRights},
 		{"who ordered a run may withdraw it and approve nothing", testWithdrawal},

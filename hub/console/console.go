@@ -1,5 +1,5 @@
 // Package console serves the browser's console from a hub member: its files, the sign-in with
-// OpenID Connect, and the two reads that the Kubernetes API lacks. It holds no credential of
+// OpenID Connect, and the few reads that the Kubernetes API lacks. It holds no credential of
 // the hub: the page sends each request with the person's own login.
 package console
 
@@ -29,9 +29,11 @@ type Config struct {
 	Addresses func() []string
 	// Pulse must answer from memory: every open page asks several times a second.
 	Pulse func() Pulse
-	// Members and Audit are called for requests that RBAC has allowed.
-	Members func(context.Context) (*hubv1.StatusResponse, error)
-	Audit   func(context.Context, audit.Query) (audit.Found, error)
+	// Members, Certificates, Log and Audit are called for requests that RBAC has allowed.
+	Certificates func(context.Context) (*hubv1.CertificatesResponse, error)
+	Log          func() string
+	Members      func(context.Context) (*hubv1.StatusResponse, error)
+	Audit        func(context.Context, audit.Query) (audit.Found, error)
 }
 
 // Pulse tells a page whether to stay with this member.
@@ -66,6 +68,7 @@ func New(config Config) (*Console, error) {
 		"GET " + consoledoor.Root + "issuers":    signIn.serveIssuers,
 		"POST " + consoledoor.Root + "authorize": signIn.serveAuthorize,
 		"POST " + consoledoor.Root + "token":     signIn.serveToken,
+		"POST " + consoledoor.Root + "logout":    signIn.serveLogout,
 		"POST " + consoledoor.Root + "revoke":    signIn.serveRevoke,
 	} {
 		c.open.HandleFunc(pattern, handler)

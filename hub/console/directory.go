@@ -62,6 +62,26 @@ type discovery struct {
 	Token     string   `json:"token_endpoint"`
 	Revoke    string   `json:"revocation_endpoint"` // RFC 8414
 	Scopes    []string `json:"scopes_supported"`
+	// EndSession is from OpenID Connect RP-Initiated Logout 1.0.
+	EndSession string `json:"end_session_endpoint"`
+	// CloudInstance is set only by Entra ID.
+	CloudInstance string `json:"cloud_instance_name"`
+}
+
+// defaultScopes are those that the provider offers. Keycloak refuses the whole sign-in to a user
+// who may not have offline_access, and issues a refresh token without that scope.
+func (found discovery) defaultScopes() []string {
+	keycloak := strings.HasSuffix(found.Token, "/protocol/openid-connect/token")
+	return slices.DeleteFunc([]string{"email", "profile", "groups", "offline_access"}, func(scope string) bool {
+		return !slices.Contains(found.Scopes, scope) || keycloak && scope == "offline_access"
+	})
+}
+
+// flow is an authorization code flow at one provider.
+type flow struct {
+	*oauth2.Config
+	provider discovery
+	client   *http.Client
 }
 
 // transport trusts what the API server trusts of this directory, and follows no redirection.
@@ -104,16 +124,16 @@ func (d directory) discover(ctx context.Context) (found discovery, err error) {
 }
 
 // flow is the authorization code flow that ends at the page returnTo.
-func (d directory) flow(ctx context.Context, returnTo string) (*oauth2.Config, error) {
+func (d directory) flow(ctx context.Context, returnTo string) (*flow, error) {
 	found, err := d.discover(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("ask the directory %s: %w", d.issuer.URL, err)
 	}
 	scopes := d.client.Scopes
 	if scopes == nil {
-		scopes = slices.DeleteFunc([]string{"email", "profile", "groups", "offline_access"}, func(s string) bool { return !slices.Contains(found.Scopes, s) })
+		scopes = found.defaultScopes()
 	}
-	flow := &oauth2.Config{
+	config := &oauth2.Config{
 		ClientID: d.client.ID, RedirectURL: returnTo, Scopes: append([]string{"openid"}, scopes...),
 		Endpoint: oauth2.Endpoint{AuthURL: found.Authorize, TokenURL: found.Token, AuthStyle: oauth2.AuthStyleInParams},
 	}
@@ -122,7 +142,7 @@ func (d directory) flow(ctx context.Context, returnTo string) (*oauth2.Config, e
 		if err != nil {
 			return nil, fmt.Errorf("read the console's secret for %s: %w", d.issuer.URL, err)
 		}
-		flow.ClientSecret, flow.Endpoint.AuthStyle = strings.TrimSpace(string(secret)), oauth2.AuthStyleInHeader
+		config.ClientSecret, config.Endpoint.AuthStyle = strings.TrimSpace(string(secret)), oauth2.AuthStyleInHeader
 	}
-	return flow, nil
+	return &flow{config, found, d.transport()}, nil
 }

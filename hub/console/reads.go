@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -8,26 +9,32 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
 
+	"tripod.dev/tripod/hub/api/endpoint"
 	"tripod.dev/tripod/hub/audit"
 )
 
 const (
 	// membersPath is judged as a list of the resource members, which every viewer may read.
 	membersPath = "/apis/tripod.dev/v1alpha1/members"
+	// certificatesPath is authorized as a get of the resource members, like the gRPC call.
+	certificatesPath = membersPath + "/certificates"
 	// auditPath is judged as a route, which the role tripod:auditor may get.
 	auditPath = "/audit/events"
 )
 
-// Reads serves the hub's members and this member's audit log, and leaves the rest to next.
-// Its place is behind the API server's authorization and audit.
+// Reads serves the hub's members, their certificates, and this member's logs. It leaves the rest
+// to next. Its place is behind the API server's authorization and audit.
 func (c *Console) Reads(next http.Handler) http.Handler {
+	reads := map[string]func(*http.Request) (any, error){
+		membersPath:            func(r *http.Request) (any, error) { return readMessage(r, c.config.Members) },
+		certificatesPath:       func(r *http.Request) (any, error) { return readMessage(r, c.config.Certificates) },
+		auditPath:              c.events,
+		endpoint.MemberLogPath: func(*http.Request) (any, error) { return c.config.Log(), nil },
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		read := c.members
-		if r.URL.Path == auditPath {
-			read = c.events
-		}
-		if r.Method != http.MethodGet || r.URL.Path != membersPath && r.URL.Path != auditPath {
+		if read := reads[r.URL.Path]; r.Method != http.MethodGet || read == nil {
 			next.ServeHTTP(w, r)
 		} else if found, err := read(r); err != nil {
 			fail(w, err)
@@ -37,15 +44,15 @@ func (c *Console) Reads(next http.Handler) http.Handler {
 	})
 }
 
-func (c *Console) members(r *http.Request) (any, error) {
+func readMessage[M proto.Message](r *http.Request, read func(context.Context) (M, error)) (any, error) {
 	if r.URL.RawQuery != "" { // a selector or a watch would be judged as another request than this one
-		return nil, refusal{http.StatusBadRequest, fmt.Errorf("%s takes no parameters", membersPath)}
+		return nil, refusal{http.StatusBadRequest, fmt.Errorf("%s takes no parameters", r.URL.Path)}
 	}
-	status, err := c.config.Members(r.Context())
+	message, err := read(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	text, err := protojson.MarshalOptions{EmitDefaultValues: true}.Marshal(status)
+	text, err := protojson.MarshalOptions{EmitDefaultValues: true}.Marshal(message)
 	return json.RawMessage(text), err
 }
 

@@ -25,7 +25,7 @@ type Client struct {
 	// SecretFile holds the client's secret, for a directory that wants one.
 	SecretFile string `json:"secretFile,omitempty"`
 	// Scopes beside openid; default those of email, profile, groups and offline_access that
-	// the directory offers.
+	// the directory offers, but not offline_access with Keycloak.
 	Scopes []string `json:"scopes,omitempty"`
 }
 

@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -46,6 +45,8 @@ type step struct {
 	Verifier     string `json:"verifier"`
 	Code         string `json:"code"`
 	RefreshToken string `json:"refreshToken"`
+	// IDToken names the session to end at a sign-out.
+	IDToken string `json:"idToken"`
 	// Reauthenticate makes the directory ask for credentials even if the browser has a session there.
 	Reauthenticate bool `json:"reauthenticate"`
 }
@@ -81,7 +82,7 @@ func (s *signIn) serveIssuers(w http.ResponseWriter, _ *http.Request) {
 
 // serveAuthorize answers with the directory's page for the person.
 func (s *signIn) serveAuthorize(w http.ResponseWriter, r *http.Request) {
-	asked, _, flow, err := s.begin(w, r)
+	asked, flow, err := s.begin(w, r)
 	if err != nil {
 		fail(w, err)
 		return
@@ -95,18 +96,12 @@ func (s *signIn) serveAuthorize(w http.ResponseWriter, r *http.Request) {
 
 // serveToken trades a code or a refresh token for an ID token.
 func (s *signIn) serveToken(w http.ResponseWriter, r *http.Request) {
-	asked, d, flow, err := s.begin(w, r)
+	asked, flow, err := s.begin(w, r)
 	if err != nil {
 		fail(w, err)
 		return
 	}
-	ctx := context.WithValue(r.Context(), oauth2.HTTPClient, d.transport())
-	var token *oauth2.Token
-	if asked.RefreshToken != "" {
-		token, err = flow.TokenSource(ctx, &oauth2.Token{RefreshToken: asked.RefreshToken}).Token()
-	} else {
-		token, err = flow.Exchange(ctx, asked.Code, oauth2.VerifierOption(asked.Verifier))
-	}
+	token, err := flow.redeem(r.Context(), asked)
 	var refused *oauth2.RetrieveError
 	switch {
 	case errors.As(err, &refused) && refused.ErrorCode != "":
@@ -122,29 +117,29 @@ func (s *signIn) serveToken(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *signIn) begin(w http.ResponseWriter, r *http.Request) (asked step, d directory, flow *oauth2.Config, err error) {
+func (s *signIn) begin(w http.ResponseWriter, r *http.Request) (asked step, _ *flow, err error) {
 	// A browser sends this type to another origin only after a preflight, which only members' pages pass.
 	if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != "application/json" {
-		return asked, d, nil, refusal{http.StatusUnsupportedMediaType, errors.New("send Content-Type: application/json")}
+		return asked, nil, refusal{http.StatusUnsupportedMediaType, errors.New("send Content-Type: application/json")}
 	}
 	connection := http.NewResponseController(w)
 	_ = connection.SetReadDeadline(time.Now().Add(signInWithin)) // every connection of the API server can
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, signInBytes)).Decode(&asked); err != nil {
-		return asked, d, nil, refusal{http.StatusBadRequest, fmt.Errorf("send JSON of at most %d bytes, within %v: %w", signInBytes, signInWithin, err)}
+		return asked, nil, refusal{http.StatusBadRequest, fmt.Errorf("send JSON of at most %d bytes, within %v: %w", signInBytes, signInWithin, err)}
 	}
 	_ = connection.SetReadDeadline(time.Time{})
 	if !s.limit.Allow() {
-		return asked, d, nil, refusal{http.StatusTooManyRequests, errors.New("too many people sign in at this member: try again in a second")}
+		return asked, nil, refusal{http.StatusTooManyRequests, errors.New("too many people sign in at this member: try again in a second")}
 	}
 	all, err := readDirectories(s.file, s.clients)
 	if err != nil {
-		return asked, d, nil, err
+		return asked, nil, err
 	}
 	i := slices.IndexFunc(all, func(d directory) bool { return d.issuer.URL == asked.Issuer })
 	if i < 0 {
-		return asked, d, nil, refusal{http.StatusBadRequest, fmt.Errorf("%q is no issuer of the hub's AuthenticationConfiguration", asked.Issuer)}
+		return asked, nil, refusal{http.StatusBadRequest, fmt.Errorf("%q is no issuer of the hub's AuthenticationConfiguration", asked.Issuer)}
 	}
 	// The directory compares this address with those that the client has registered.
-	flow, err = all[i].flow(r.Context(), "https://"+r.Host+consoledoor.Root)
-	return asked, all[i], flow, err
+	flow, err := all[i].flow(r.Context(), "https://"+r.Host+consoledoor.Root)
+	return asked, flow, err
 }

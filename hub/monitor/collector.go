@@ -1,5 +1,5 @@
-// Package monitor tells the status of the hub's clusters, applications, datasets, services and
-// runs as metrics. It reads them when it is scraped and keeps nothing, so an object's series go
+// Package monitor tells the status of the hub's clusters, applications, datasets, services,
+// placements and runs as metrics. It reads them when it is scraped and keeps nothing, so an object's series go
 // with the object. Only the leader tells them.
 package monitor
 
@@ -23,6 +23,7 @@ type Fleet struct {
 	Applications []*v1alpha1.Application
 	Datasets     []*v1alpha1.Dataset
 	Services     []*v1alpha1.GlobalService
+	Placements   []*v1alpha1.Placement
 	Runs         []*v1alpha1.RecoveryRun
 }
 
@@ -82,6 +83,9 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, service := range fleet.Services {
 		s.service(service)
+	}
+	for _, placement := range fleet.Placements {
+		s.placement(placement)
 	}
 	s.runs(fleet.Runs)
 }

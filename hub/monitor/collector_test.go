@@ -28,7 +28,13 @@ Applications:
   status:
     active: [north-1, north-1]
     lastRun: {rtoSeconds: "6.250"}
-    lastDrill: {phase: Completed, finishedAt: "1970-01-01T00:01:00.000000Z"}
+    lastDrill: {phase: Completed, finishedAt: "1970-01-01T00:01:00.000000Z", estimatedRTOSeconds: "5.500"}
+    drills: {schedule: "@daily", nextTime: "1970-01-02T00:00:00Z"}
+    health: {state: Unavailable, problems: [{reason: NoReadyPod}, {reason: NotProtected}]}
+- metadata: {namespace: pay, name: new}
+Placements:
+- metadata: {namespace: pay, name: api}
+  status: {conditions: [{type: Available, status: "False"}], clusters: [{cluster: north-1}, {cluster: south-1, readyPods: 2}]}
 Datasets:
 - metadata: {namespace: pay, name: db}
   status:
@@ -43,14 +49,19 @@ Services:
 Runs:
 - {metadata: {name: old}, spec: {action: Drill}, status: {phase: Completed}}
 - {metadata: {name: older}, spec: {action: Drill}, status: {phase: Completed}}
+- {metadata: {name: urgent, creationTimestamp: "1970-01-01T00:00:30Z"}, spec: {action: Failover, override: BreakGlass, requester: ann}, status: {phase: Completed}}
 - metadata: {name: asks, creationTimestamp: "1970-01-01T00:02:00Z"}
   spec: {action: Failover}
   status: {phase: AwaitingApproval, conditions: [{type: WaitsForPerson, status: "True"}]}
 `
 
 const series = `tripod_application_active ledger north-1 pay 1
+tripod_application_estimated_rto_seconds ledger pay 5.5
+tripod_application_health ledger pay NoReadyPod Unavailable 1
+tripod_application_health new pay  Unknown 1
 tripod_application_last_drill_timestamp_seconds ledger pay Completed 60
 tripod_application_last_rto_seconds ledger pay 6.25
+tripod_application_next_drill_timestamp_seconds ledger pay 86400
 tripod_application_rto_objective_seconds ledger pay 8
 tripod_cluster_condition n1 north-1 Leased north 0
 tripod_cluster_condition n1 north-1 Ready north 1
@@ -64,10 +75,15 @@ tripod_dataset_lag_bytes north-1 db pay 512
 tripod_dataset_lag_seconds north-1 db pay 0
 tripod_dataset_replica_difference south-1 db id=7 pay db.t 1
 tripod_dataset_verification_timestamp_seconds south-1 db pay Different 180
+tripod_placement_condition Available pay api 0
+tripod_placement_ready_pods north-1 pay api 0
+tripod_placement_ready_pods south-1 pay api 2
+tripod_run_break_glass_timestamp_seconds ann urgent 30
 tripod_run_start_timestamp_seconds Failover AwaitingApproval asks 120
 tripod_run_waits_for_person asks 1
 tripod_runs Drill Completed 2
 tripod_runs Failover AwaitingApproval 1
+tripod_runs Failover Completed 1
 tripod_service_condition Answering pay web 0
 `
 

@@ -28,6 +28,9 @@ var (
 	clusterRequested = gauge("tripod_cluster_requested_ratio", "Share of a cluster's cpu or memory that its pods request.", "cluster", "resource")
 
 	applicationCondition = gauge("tripod_application_condition", ofCondition, "namespace", "application", "condition")
+	applicationHealth    = gauge("tripod_application_health", "1 for the application's health state, with the reason of its worst problem.", "namespace", "application", "state", "reason")
+	estimatedRTO         = gauge("tripod_application_estimated_rto_seconds", "The RTO that the application's last drill predicts.", "namespace", "application")
+	nextDrill            = gauge("tripod_application_next_drill_timestamp_seconds", "When the application's next scheduled drill is due.", "namespace", "application")
 	applicationActive    = gauge("tripod_application_active", "1 for each cluster where the application is active.", "namespace", "application", "cluster")
 	rtoObjective         = gauge("tripod_application_rto_objective_seconds", "The RTO that the application declares.", "namespace", "application")
 	lastRTO              = gauge("tripod_application_last_rto_seconds", "The RTO that was measured in the application's last move.", "namespace", "application")
@@ -48,9 +51,13 @@ var (
 
 	serviceCondition = gauge("tripod_service_condition", ofCondition, "namespace", "service", "condition")
 
-	runsByPhase = gauge("tripod_runs", "Recovery runs that the hub keeps, by action and phase.", "action", "phase")
-	runStarted  = gauge("tripod_run_start_timestamp_seconds", "When a run was made that has not ended.", "run", "action", "phase")
-	runWaits    = gauge("tripod_run_waits_for_person", "1 while a run that has not ended waits for a person, else 0.", "run")
+	placementCondition = gauge("tripod_placement_condition", ofCondition, "namespace", "placement", "condition")
+	placementPods      = gauge("tripod_placement_ready_pods", "Ready pods of a placement, as each cluster last reported them.", "namespace", "placement", "cluster")
+
+	runBreakGlass = gauge("tripod_run_break_glass_timestamp_seconds", "When a run was requested that may bypass mandatory plans.", "run", "requester")
+	runsByPhase   = gauge("tripod_runs", "Recovery runs that the hub keeps, by action and phase.", "action", "phase")
+	runStarted    = gauge("tripod_run_start_timestamp_seconds", "When a run was made that has not ended.", "run", "action", "phase")
+	runWaits      = gauge("tripod_run_waits_for_person", "1 while a run that has not ended waits for a person, else 0.", "run")
 )
 
 func (s scrape) cluster(c *v1alpha1.Cluster) {
@@ -73,6 +80,14 @@ func (s scrape) cluster(c *v1alpha1.Cluster) {
 func (s scrape) application(app *v1alpha1.Application) {
 	st := &app.Status
 	s.conditions(applicationCondition, st.Conditions, app.Namespace, app.Name)
+	health, reason := app.CurrentHealth(), ""
+	if len(health.Problems) > 0 {
+		reason = health.Problems[0].Reason
+	}
+	s.tell(applicationHealth, 1, app.Namespace, app.Name, string(health.State), reason)
+	if st.Drills != nil {
+		s.tell(nextDrill, float64(st.Drills.NextTime.Unix()), app.Namespace, app.Name)
+	}
 	for _, cluster := range slices.Compact(slices.Sorted(slices.Values(st.Active))) {
 		s.tell(applicationActive, 1, app.Namespace, app.Name, cluster)
 	}
@@ -86,6 +101,16 @@ func (s scrape) application(app *v1alpha1.Application) {
 	}
 	if drill := st.LastDrill; drill != nil && drill.FinishedAt != nil {
 		s.tell(lastDrill, float64(drill.FinishedAt.Unix()), app.Namespace, app.Name, drill.Phase)
+		if rto, err := strconv.ParseFloat(drill.EstimatedRTOSeconds, 64); err == nil {
+			s.tell(estimatedRTO, rto, app.Namespace, app.Name)
+		}
+	}
+}
+
+func (s scrape) placement(p *v1alpha1.Placement) {
+	s.conditions(placementCondition, p.Status.Conditions, p.Namespace, p.Name)
+	for _, c := range p.Status.Clusters {
+		s.tell(placementPods, float64(c.ReadyPods), p.Namespace, p.Name, c.Cluster)
 	}
 }
 
@@ -140,6 +165,9 @@ func (s scrape) runs(runs []*v1alpha1.RecoveryRun) {
 	for _, run := range runs {
 		action, phase := string(run.Spec.Action), cmp.Or(string(run.Status.Phase), "Pending")
 		counts[[2]string{action, phase}]++
+		if run.Spec.Override == v1alpha1.OverrideBreakGlass && run.Spec.Parent == "" {
+			s.tell(runBreakGlass, float64(run.CreationTimestamp.Unix()), run.Name, run.Spec.Requester)
+		}
 		if run.Status.Phase != v1alpha1.RunCompleted && run.Status.Phase != v1alpha1.RunAborted {
 			s.tell(runStarted, float64(run.CreationTimestamp.Unix()), run.Name, action, phase)
 			s.tell(runWaits, truth(meta.IsStatusConditionTrue(run.Status.Conditions, v1alpha1.ConditionWaitsForPerson)), run.Name)

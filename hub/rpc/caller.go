@@ -57,7 +57,7 @@ func (k known) Context() context.Context { return k.ctx }
 
 func admit(ctx context.Context, method string, authenticate authenticator.Request) (context.Context, error) {
 	switch service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/"); service {
-	case hubv1.Fleet_ServiceDesc.ServiceName, hubv1.Recovery_ServiceDesc.ServiceName: // automation/entrance authenticates
+	case hubv1.Fleet_ServiceDesc.ServiceName, hubv1.Recovery_ServiceDesc.ServiceName, hubv1.Audit_ServiceDesc.ServiceName: // automation/entrance authenticates
 		return ctx, nil
 	case healthv1.Health_ServiceDesc.ServiceName:
 		if method == healthv1.Health_Check_FullMethodName { // for load balancers, which have no credentials

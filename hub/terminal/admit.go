@@ -135,6 +135,7 @@ func (t *Terminals) approved(ctx context.Context, spec v1alpha1.TerminalSessionS
 		return nil, unavailable("rule %s needs an approval, and the hub cannot be asked for one: %v", spec.Rule, err)
 	}
 	var pending *v1alpha1.TerminalSession
+	var related []string // kubectl cp runs two commands, and hides the refusal of the first
 	waiting := 0
 	for _, object := range open {
 		if object.Status.Phase == v1alpha1.TerminalRunning || lapsed(&object, time.Now()) {
@@ -142,6 +143,9 @@ func (t *Terminals) approved(ctx context.Context, spec v1alpha1.TerminalSessionS
 		}
 		switch waiting++; {
 		case !sameRequest(object.Spec, spec):
+			if o := object.Spec; object.Status.Phase == v1alpha1.TerminalPending && o.Cluster == spec.Cluster && o.Namespace == spec.Namespace && o.Pod == spec.Pod {
+				related = append(related, object.Name)
+			}
 		case object.Status.Phase == v1alpha1.TerminalApproved:
 			object.Spec = spec
 			return &object, nil
@@ -161,6 +165,9 @@ func (t *Terminals) approved(ctx context.Context, spec v1alpha1.TerminalSessionS
 	}
 	audit.AddAuditAnnotation(ctx, v1alpha1.AnnotationTerminalSession, pending.Name)
 	waits := forbidden("terminal session %[1]s waits for a second person: `tripodctl terminal approve %[1]s`; then run the same command again", pending.Name)
+	if len(related) > 0 {
+		waits.ErrStatus.Message += ". Your other sessions for this pod wait too: " + strings.Join(related, ", ")
+	}
 	waits.ErrStatus.Details = &metav1.StatusDetails{Causes: []metav1.StatusCause{{Type: v1alpha1.CauseTerminalApproval, Message: pending.Name}}}
 	return nil, waits
 }

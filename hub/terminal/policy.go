@@ -1,6 +1,7 @@
 package terminal
 
 import (
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -66,6 +67,8 @@ func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) s
 		return "does not have the way " + string(spec.Way)
 	case spec.Way == v1alpha1.WayDebug && !wildcard.Admits(rule.Images, spec.Image):
 		return "allows only the images " + strings.Join(rule.Images, ", ")
+	case piped(spec) && rule.PipedInput == v1alpha1.PipedInputDenied:
+		return "allows input only from a terminal: leave out -i, or add -t"
 	case len(rule.Programs) == 0:
 		return ""
 	}
@@ -131,6 +134,9 @@ func setTerms(spec *v1alpha1.TerminalSessionSpec, policy string, rule v1alpha1.T
 	if spec.MaxDuration.Duration = defaultDuration; rule.MaxDuration != nil {
 		spec.MaxDuration = *rule.MaxDuration
 	}
+	if spec.PipedInput = ""; piped(spec) {
+		spec.PipedInput = cmp.Or(rule.PipedInput, v1alpha1.PipedInputRecorded)
+	}
 	if rule.RunAs != nil && spec.Way != v1alpha1.WayTunnel {
 		spec.As = rule.RunAs.User
 	}
@@ -138,3 +144,6 @@ func setTerms(spec *v1alpha1.TerminalSessionSpec, policy string, rule v1alpha1.T
 		spec.Approval.ValidFor = &metav1.Duration{Duration: defaultValidity}
 	}
 }
+
+// piped is true for input that no terminal echoes, and that the output therefore does not show.
+func piped(spec *v1alpha1.TerminalSessionSpec) bool { return spec.Input && !spec.TTY }

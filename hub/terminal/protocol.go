@@ -67,6 +67,18 @@ func errorText(version, message string) []byte {
 	return text
 }
 
+// describeExit reads the data of the status channel.
+func describeExit(data []byte) string {
+	var status metav1.Status
+	if json.Unmarshal(data, &status) != nil { // older versions send only errors, as text
+		status.Message = string(data)
+	}
+	if status.Status == metav1.StatusSuccess {
+		return "the program has ended with exit code 0"
+	}
+	return strings.ToValidUTF8(fmt.Sprintf("the program has failed: %.200s", status.Message), "")
+}
+
 // webSocket is RFC 6455. The first byte of a message names its channel.
 type webSocket struct {
 	version string
@@ -79,6 +91,7 @@ type webSocket struct {
 const (
 	wsFinal   = 0x80
 	wsControl = 0x08
+	wsOpcode  = 0x0f
 	wsBinary  = 0x02
 	wsMasked  = 0x80
 )
@@ -140,14 +153,19 @@ func (w *webSocket) fromCluster(frame []byte) (channel, []byte) {
 	return channelOutput, data
 }
 
-func (*webSocket) fromPerson(frame []byte) ([]byte, error) {
-	if frame[0] != wsFinal|wsBinary {
-		return nil, nil
+// fromPerson counts every continuation frame as input, whatever its message began with, because
+// some servers take such a frame for a message of its own.
+func (*webSocket) fromPerson(frame []byte) (channel, []byte, error) {
+	if frame[0]&wsControl != 0 {
+		return channelInput, nil, nil
 	}
-	if data := wsPayload(frame, 128); len(data) > 0 && channel(data[0]) == channelSize {
-		return data[1:], nil
+	switch data := wsPayload(frame, mostFrameBytes); {
+	case len(data) == 0 || frame[0]&wsOpcode == 0:
+		return channelInput, data, nil
+	case channel(data[0]) == channelInput, channel(data[0]) == channelSize:
+		return channel(data[0]), data[1:], nil
 	}
-	return nil, nil
+	return channelInput, nil, nil // such as the signal that closes a stream
 }
 
 // message is nil inside a message of the cluster's, where no other can stand.
@@ -215,29 +233,29 @@ func (s *spdyStreams) fromCluster(frame []byte) (channel, []byte) {
 	return channelOutput, frame[spdyHeaderBytes:]
 }
 
-func (s *spdyStreams) fromPerson(frame []byte) ([]byte, error) {
+func (s *spdyStreams) fromPerson(frame []byte) (channel, []byte, error) {
 	if frame[0]&spdyControl == 0 {
 		if s.channelOf(frame) == channelSize {
-			return frame[spdyHeaderBytes:], nil
+			return channelSize, frame[spdyHeaderBytes:], nil
 		}
-		return nil, nil
+		return channelInput, frame[spdyHeaderBytes:], nil
 	}
 	// All headers share one compression, so each is read.
 	if kind := spdy.ControlFrameType(binary.BigEndian.Uint16(frame[2:])); kind != spdy.TypeSynStream && kind != spdy.TypeSynReply && kind != spdy.TypeHeaders {
-		return nil, nil
+		return channelInput, nil, nil
 	}
 	s.headers.Reset()
 	s.headers.Write(frame)
 	read, err := s.framer.ReadFrame()
 	if err != nil {
-		return nil, fmt.Errorf("a SPDY frame cannot be read: %w", err)
+		return channelInput, nil, fmt.Errorf("a SPDY frame cannot be read: %w", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if opened, ok := read.(*spdy.SynStreamFrame); ok && len(s.channels) < mostStreams {
 		s.channels[uint32(opened.StreamId)] = spdyChannels[opened.Headers.Get(corev1.StreamType)]
 	}
-	return nil, nil
+	return channelInput, nil, nil
 }
 
 // data is a frame of the stream of a channel; nil if there is no such stream.

@@ -15,10 +15,11 @@ import (
 	"tripod.dev/tripod/hub/cryptfile"
 )
 
-// Codes of asciicast v2. codeBytes is ours, and players pass over it: it follows output that is
+// Codes of asciicast v2. codeBytes is ours, and players pass over it: it follows output or input that is
 // not UTF-8, with the exact bytes in base64.
 const (
 	codeOutput = "o"
+	codeInput  = "i"
 	codeResize = "r"
 	codeMarker = "m"
 	codeBytes  = "b"
@@ -69,10 +70,17 @@ func (r *recording) add(c channel, data []byte) error {
 	default:
 		data = append(r.torn[c], data...)
 		whole := wholeCharacters(data)
-		r.outputLocked(data[:whole])
+		r.dataLocked(c, data[:whole])
 		r.torn[c] = append([]byte(nil), data[whole:]...)
 	}
 	return r.failure
+}
+
+// mark adds a marker, as far as the recording can still be written.
+func (r *recording) mark(text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.eventLocked(codeMarker, text)
 }
 
 // wholeCharacters is the length of data without a character that is cut off at its end.
@@ -85,9 +93,13 @@ func wholeCharacters(data []byte) int {
 	return len(data)
 }
 
-func (r *recording) outputLocked(data []byte) {
+func (r *recording) dataLocked(c channel, data []byte) {
+	code := codeOutput
+	if c == channelInput {
+		code = codeInput
+	}
 	if len(data) > 0 {
-		r.eventLocked(codeOutput, string(data))
+		r.eventLocked(code, string(data))
 	}
 	if !utf8.Valid(data) {
 		r.eventLocked(codeBytes, data)
@@ -140,8 +152,8 @@ func (r *recording) close(reason string) {
 	if r.closed {
 		return
 	}
-	for _, rest := range r.torn {
-		r.outputLocked(rest)
+	for c, rest := range r.torn {
+		r.dataLocked(channel(c), rest)
 	}
 	r.eventLocked(codeMarker, "end: "+reason)
 	_, _ = r.file.Sync(), r.file.Close() // the digest shows what has not reached the disk

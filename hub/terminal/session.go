@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,6 +54,10 @@ type session struct {
 	unrecorded string
 	// answer is the status of the cluster's answer; 0 until there is one.
 	answer int
+	// exit describes how the program ended, once the cluster has reported it.
+	exit string
+	// pipedBytes counts the input of a session without a terminal.
+	pipedBytes atomic.Int64
 }
 
 // begin makes the session known to the hub, the disk and the audit log before the cluster hears of it.
@@ -172,8 +177,18 @@ func (s *session) answered(ctx context.Context, response *http.Response) (err er
 	return nil
 }
 
-// record is called before the person is shown anything. An error ends the session.
+// record is called before data is passed on. An error ends the session.
 func (s *session) record(c channel, data []byte) error {
+	switch c {
+	case channelInput:
+		if s.pipedBytes.Add(int64(len(data))); s.object.Spec.PipedInput != v1alpha1.PipedInputRecorded {
+			return nil // what is typed at a terminal may be a password
+		}
+	case channelStatus:
+		s.mu.Lock()
+		s.exit = describeExit(data)
+		s.mu.Unlock()
+	}
 	if s.recording == nil {
 		return nil
 	}
@@ -253,7 +268,7 @@ func (s *session) stillWanted(ctx context.Context, seen *time.Time) error {
 // finish closes the recording, and enters its digest in the audit log and in the object.
 func (s *session) finish(ctx context.Context, reason string) {
 	s.mu.Lock()
-	answer := s.answer
+	answer, exit := s.answer, s.exit
 	s.mu.Unlock()
 	// Only a refusal proves that nothing has run. A Tunnel's may be the pod's own answer.
 	refused := answer/100 == 4 && s.object.Spec.Way != v1alpha1.WayTunnel
@@ -262,7 +277,13 @@ func (s *session) finish(ctx context.Context, reason string) {
 			reason = fmt.Sprintf("the cluster has answered %d %s", answer, http.StatusText(answer))
 		}
 	}
+	if reason == reasonClosed && exit != "" {
+		reason = exit
+	}
 	if s.recording != nil {
+		if s.object.Spec.PipedInput != "" {
+			s.recording.mark(fmt.Sprintf("input: %d bytes, %s", s.pipedBytes.Load(), strings.ToLower(string(s.object.Spec.PipedInput))))
+		}
 		s.recording.close(reason)
 	}
 	if err := s.vouch(stageEnd, reason); err != nil {

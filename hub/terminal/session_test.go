@@ -55,6 +55,29 @@ func TestWhatIsShownIsRecordedAndWhatIsTypedIsNot(t *testing.T) {
 	})
 }
 
+func TestPipedInputIsRecordedOrCounted(t *testing.T) {
+	t.Parallel()
+	for rule, recorded := range map[string]bool{"": true, "pipedInput: Counted": false} {
+		t.Run(rule, func(t *testing.T) {
+			inBoth(t, rule, func(r *rig, protocol string) {
+				ann := r.open(protocol, shell)
+				ann.types("drop table 余额;\nexit")
+				ann.ends("")
+				cast := r.wants(r.ask("bob", http.MethodGet, about(r.session(v1alpha1.TerminalEnded), "log"), ""), http.StatusOK, `"m","input: 24 bytes`)
+				if strings.Contains(cast, `"i","drop table 余额;`) != recorded || !strings.Contains(cast, "exit code 0") {
+					r.t.Errorf("the recording is\n%s", cast)
+				}
+			})
+		})
+	}
+}
+
+func TestARuleCanDenyPipedInput(t *testing.T) {
+	r := newRig(t, "pipedInput: Denied")
+	r.open("SPDY", shell).ends("allows input only from a terminal")
+	r.open("SPDY", shell+"&tty=true").sees("ran")
+}
+
 func TestErrorsAreRecordedToo(t *testing.T) {
 	inBoth(t, "", func(r *rig, protocol string) {
 		r.open(protocol, "exec?command=ls&stderr=true").ends("")

@@ -27,15 +27,15 @@ type protocol interface {
 	frameSize(text []byte) int
 	// fromCluster returns all data of a frame. What it does not know counts as output.
 	fromCluster(frame []byte) (channel, []byte)
-	// fromPerson returns the new size of the window, if the frame has one. It never returns input.
-	fromPerson(frame []byte) (size []byte, err error)
+	// fromPerson returns all data of a frame. What is not a window size counts as input.
+	fromPerson(frame []byte) (channel, []byte, error)
 	// output is a frame that shows text; farewell are the frames that end the connection with an error.
 	output(text string) []byte
 	farewell(message string) []byte
 }
 
 // tap is the connection to a cluster, as the proxy uses it: one goroutine reads and one writes.
-// Frames pass unchanged, and none reaches the person before it is recorded.
+// Frames pass unchanged, and none reaches the other side before it is recorded.
 type tap struct {
 	cluster  io.ReadWriteCloser
 	protocol protocol
@@ -108,9 +108,9 @@ func (t *tap) Write(p []byte) (int, error) {
 	}
 	t.typed.Write(p)
 	err := t.eachFrame(&t.typed, func(frame []byte) error {
-		size, err := t.protocol.fromPerson(frame)
-		if err == nil && len(size) > 0 {
-			err = t.session.record(channelSize, size)
+		c, data, err := t.protocol.fromPerson(frame)
+		if err == nil && len(data) > 0 {
+			err = t.session.record(c, data)
 		}
 		if err == nil {
 			_, _ = t.cluster.Write(frame) // Read finds a connection that has ended

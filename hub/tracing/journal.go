@@ -76,7 +76,7 @@ func runSpan(run *v1alpha1.RecoveryRun) *tracev1.Span {
 		SpanId: spanID(run.UID, "run"), Name: string(run.Spec.Action), Kind: tracev1.Span_SPAN_KIND_INTERNAL,
 		StartTimeUnixNano: min(nanoseconds(run.CreationTimestamp.Time), nanoseconds(st.Timeline.FinishedAt.Time)), EndTimeUnixNano: nanoseconds(st.Timeline.FinishedAt.Time),
 		Attributes: attributes("tripod.run", run.Name, "tripod.plan", run.Spec.Plan, "tripod.application", application, "tripod.phase", string(st.Phase),
-			"tripod.reason", st.Reason, "tripod.rto_seconds", measured.RTOSeconds, "tripod.rpo", measured.RPO),
+			"tripod.reason", st.Reason, "tripod.rto_seconds", measured.RTO(), "tripod.rpo", measured.RPO),
 	}
 	if run.Spec.ParentUID != "" {
 		span.ParentSpanId = spanID(run.Spec.ParentUID, "run")

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/member-agent/drill"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -41,6 +42,9 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	switch {
 	case err == nil:
 		r.Proof = e.proofInsteadOfWrite(d)
+		if m, measured := drill.ParseMeasurement(message); measured {
+			r.Message, r.PromotionMillis = m.String(), m.Promotion().Milliseconds()
+		}
 	case errors.Is(err, driver.ErrOlder), errors.Is(err, driver.ErrRefused):
 		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_REFUSED, err.Error()
 	default:

@@ -63,7 +63,13 @@ func (n *namespace) withStatus(b *book, id delta.ID) *unstructured.Unstructured 
 	if template == nil || template.Object["spec"] == nil || actsInTheHub(id.Group) {
 		return nil
 	}
-	status := mirror.Status(template, n.copiesOf(b, id), b.p.Spec.Replicas.Strategy == v1alpha1.StrategyDivide)
+	divided := b.p.Spec.Replicas.Strategy == v1alpha1.StrategyDivide
+	status := mirror.Status(template, n.copiesOf(b, id), divided)
+	if status == nil {
+		if copies, why := n.unappliedCopies(b, id); why != "" {
+			status = mirror.NotApplied(template, copies, divided, why+": see placement "+b.p.Name)
+		}
+	}
 	if status == nil || equality.Semantic.DeepEqual(template.Object["status"], any(status)) && !lacksAddress(template) {
 		return nil
 	}
@@ -114,4 +120,23 @@ func (n *namespace) copiesOf(b *book, id delta.ID) (copies []mirror.Copy) {
 		}
 	}
 	return copies
+}
+
+// unappliedCopies returns the copies in reachable clusters as they are, and the reason why the
+// template's status cannot follow them. The reason is empty while an update is merely under way.
+func (n *namespace) unappliedCopies(b *book, id delta.ID) (copies []mirror.Copy, why string) {
+	for _, share := range b.p.Status.Decisions {
+		if n.cluster(share.Cluster).Lease == placement.LeaseOver {
+			continue
+		}
+		o := n.reports.of(share.Cluster, id).GetObject()
+		copies = append(copies, mirror.Copy{State: o.GetState()})
+		if t := b.tallies[share.Cluster]; why == "" && (o != nil && !o.GetApplied() || t != nil && t.refused[id] != "") {
+			why = "the template is not applied in cluster " + share.Cluster
+		}
+	}
+	if len(copies) == 0 && len(b.p.Status.Decisions) > 0 {
+		why = "every cluster of the template is lost"
+	}
+	return copies, why
 }

@@ -62,6 +62,7 @@ func (n *namespace) writeStatus(ctx context.Context, b *book, p *v1alpha1.Placem
 	}
 	p.Status.Clusters, p.Status.ClusterNames = clusters, strings.Join(names, ",")
 	n.summarize(p, int32(len(b.placed.entries)))
+	n.describeAvailability(b, p)
 	if !equality.Semantic.DeepEqual(&b.p.Status, &p.Status) {
 		if err := n.config.WriteStatus(ctx, p); err != nil {
 			return fmt.Errorf("commit the status of placement %s: %w", b.key(), err)
@@ -94,10 +95,12 @@ func (c *Controller) clusterStatus(p *v1alpha1.Placement, cluster string, t *tal
 	if !t.heard && len(t.refused) == 0 {
 		return old
 	}
-	now := v1alpha1.PlacementClusterStatus{Cluster: cluster, Applied: t.sum.applied, Healthy: t.sum.healthy, Adopted: t.sum.adopted, Failures: t.failures()}
+	now := v1alpha1.PlacementClusterStatus{Cluster: cluster, Applied: t.sum.applied, Healthy: t.sum.healthy, Adopted: t.sum.adopted, Failures: t.failures(),
+		ReadyPods: t.sum.readyPods, Stuck: t.sum.stuck + int32(len(t.refused))}
 	now.Failures = now.Failures[:min(len(now.Failures), maxFailures)]
 	now.UpdatedAt = old.UpdatedAt
-	if now.Applied != old.Applied || now.Healthy != old.Healthy || now.Adopted != old.Adopted || !slices.Equal(now.Failures, old.Failures) || old.UpdatedAt.IsZero() {
+	if now.Applied != old.Applied || now.Healthy != old.Healthy || now.Adopted != old.Adopted || now.ReadyPods != old.ReadyPods ||
+		!slices.Equal(now.Failures, old.Failures) || old.UpdatedAt.IsZero() {
 		now.UpdatedAt = metav1.NewTime(c.config.Now()).Rfc3339Copy()
 	}
 	return now

@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement/mirror"
 	"tripod.dev/tripod/proto/agent/delta"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -29,13 +30,19 @@ type tally struct {
 
 // counts are those of one object, or their sum. An unversioned object is reported by an agent
 // that is told whole states, and is applied only at the revision of the whole placement.
-type counts struct{ applied, healthy, adopted, unversioned int32 }
+type counts struct {
+	applied, healthy, adopted, unversioned, stuck int32
+	// podsKnown is 1 for a workload whose status was reported.
+	podsKnown, desiredPods, readyPods int32
+}
 
 func (c *counts) add(other counts, times int32) {
 	c.applied += times * other.applied
 	c.healthy += times * other.healthy
 	c.adopted += times * other.adopted
 	c.unversioned += times * other.unversioned
+	c.stuck += times * other.stuck
+	c.readyPods += times * other.readyPods
 }
 
 func one(yes bool) int32 {
@@ -80,7 +87,11 @@ func (n *namespace) recount(b *book, s *v1alpha1.PlacementStatus, cluster string
 	}
 	b.unmirrored.Insert(id)
 	applied := o.GetApplied() && answers(o, b.key(), s, s.RevisionOf(entry, cluster), b.contents[id])
-	now := counts{one(applied), one(applied && o.GetHealthy()), one(o.GetAdopted()), one(o.GetVersion() == 0)}
+	now := counts{applied: one(applied), healthy: one(applied && o.GetHealthy()), adopted: one(o.GetAdopted()), unversioned: one(o.GetVersion() == 0), stuck: one(o.GetStuck())}
+	if mirror.IsWorkload(id.Group, id.Kind) {
+		desired, ready, known := mirror.Pods(id.Kind, o.GetState())
+		now.podsKnown, now.desiredPods, now.readyPods = one(known), int32(desired), int32(ready)
+	}
 	t.sum.add(now, 1)
 	if t.counted[id] = now; !o.GetApplied() || !o.GetHealthy() || o.GetNotice() != "" {
 		t.troubled[id] = o

@@ -56,6 +56,7 @@ func (f *fleet) apiFollowsTable(t *testing.T, people map[string]*actor, given ma
 		"ListObjects":      {deed{"view", "secrets", "list"}, `"query": {"kind": "Secret", "namespace": "NS"}`, "objects?query.kind=secrets&query.namespace=NS"},
 		"WatchObjects":     {deed{"view", "configmaps", "watch"}, `"query": {"kind": "cm", "namespace": "NS"}`, "objects:watch?query.kind=cm&query.namespace=NS"},
 		"ListApplications": {deed{"hub", "applications", "list"}, `"parent": "namespaces/NS"`, "namespaces/NS/applications"},
+		"ListCompliance":   {deed{"hub", "applications", "list"}, `"namespace": "NS"`, "compliance?namespace=NS"},
 		"GetApplication":   {deed{"hub", "applications", "get"}, app, "namespaces/NS/applications/app"},
 		"Preflight":        {deed{"hub", "applications", "get"}, app, "namespaces/NS/applications/app:preflight"},
 		"ListPlans":        {deed{"hub", "recoveryplans", "list"}, "", "plans"},

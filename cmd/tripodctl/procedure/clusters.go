@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/scheme"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -49,7 +50,10 @@ func Exec(ctx context.Context, hub *rest.Config, cluster string, pod client.Obje
 		return nil, err
 	}
 	var out, complaint bytes.Buffer
-	if err := stream.StreamWithContext(ctx, remotecommand.StreamOptions{Stdout: &out, Stderr: &complaint}); err != nil {
+	switch err := stream.StreamWithContext(ctx, remotecommand.StreamOptions{Stdout: &out, Stderr: &complaint}); {
+	case apierrors.IsForbidden(err):
+		return nil, fmt.Errorf("this command runs %s in pod %s of %s, so you need pods/exec there, and a rule of any TerminalPolicy must allow it (docs/terminal.md): %w", command[0], pod, cluster, err)
+	case err != nil:
 		return nil, fmt.Errorf("in pod %s of %s: %w: %s", pod, cluster, err, bytes.TrimSpace(complaint.Bytes()))
 	}
 	return out.Bytes(), nil

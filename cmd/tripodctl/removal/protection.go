@@ -259,6 +259,10 @@ func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
 				db.hub.dropEndpoints(s, &g, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster != db.primary })
 			}
 		}
+		if len(app.Spec.Datasets) == 1 && takeover.CreatedByProtect(&app) {
+			s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, &app) }, "delete Application %s, which protect has created", app.Name)
+			continue
+		}
 		s.Add(func(ctx context.Context) error {
 			return procedure.Edit(ctx, db.hub.api, &app, func() error {
 				app.Spec.Datasets = slices.DeleteFunc(app.Spec.Datasets, func(d string) bool { return d == name })

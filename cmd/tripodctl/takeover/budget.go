@@ -62,5 +62,5 @@ func BudgetObjects(ctx context.Context, hub client.Reader, set client.ObjectKey)
 	budget, placement := &policyv1.PodDisruptionBudget{}, &v1alpha1.Placement{}
 	err := errors.Join(client.IgnoreNotFound(hub.Get(ctx, set, budget)),
 		client.IgnoreNotFound(hub.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: set.Name + budgetSuffix}, placement)))
-	return slices.DeleteFunc([]client.Object{budget, placement}, func(o client.Object) bool { return !createdByProtect(o) }), err
+	return slices.DeleteFunc([]client.Object{budget, placement}, func(o client.Object) bool { return !CreatedByProtect(o) }), err
 }

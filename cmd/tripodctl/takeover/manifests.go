@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"net"
+	"slices"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -31,7 +34,8 @@ func (r Request) named(name string) metav1.ObjectMeta {
 // manifests are the hub's objects. The StatefulSet comes last: a hub that has it has all.
 func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1.DatasetMember, needs []client.Object, budget ...client.Object) []client.Object {
 	name := r.Set.Name
-	app := &v1alpha1.Application{ObjectMeta: r.named(name), Spec: v1alpha1.ApplicationSpec{Placements: []string{name}, Datasets: []string{name}}}
+	app := &v1alpha1.Application{ObjectMeta: r.named(name), Spec: v1alpha1.ApplicationSpec{Placements: []string{name}, Datasets: []string{name},
+		Objectives: r.objectives(members)}}
 	objects := []client.Object{
 		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.Set.Namespace}},
 		&corev1.Secret{ObjectMeta: r.named(r.credentials()),
@@ -66,10 +70,24 @@ func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1
 	return append(objects, set)
 }
 
+// objectives are those that the copies can meet.
+func (r Request) objectives(members []v1alpha1.DatasetMember) v1alpha1.Objectives {
+	wholeSeconds := func(d time.Duration) int32 { return int32(min(max(0, math.Ceil(d.Seconds())), math.MaxInt32)) }
+	rpo := wholeSeconds(r.RPO)
+	synchronous := func(m v1alpha1.DatasetMember) bool {
+		return m.Cluster != r.Cluster && m.Link != v1alpha1.LinkAsynchronous
+	}
+	if r.Protection != v1alpha1.Asynchronous && slices.ContainsFunc(members, synchronous) {
+		rpo = 0
+	}
+	return v1alpha1.Objectives{RTOSeconds: wholeSeconds(r.RTO), RPOSeconds: &rpo}
+}
+
 // annotationCreatedBy marks the hub's objects that a rollback may delete.
 const annotationCreatedBy = "tripod.dev/created-by"
 
-func createdByProtect(o metav1.Object) bool {
+// CreatedByProtect is true for an object of the hub that a takeover has created.
+func CreatedByProtect(o metav1.Object) bool {
 	return o.GetAnnotations()[annotationCreatedBy] == "protect"
 }
 

@@ -206,7 +206,7 @@ func (t *Takeover) deleteHubObjects(ctx context.Context) error {
 	var placements []*v1alpha1.Placement
 	for _, p := range []*v1alpha1.Placement{needs, main} {
 		err := procedure.Edit(ctx, t.hub, p, func() error {
-			if createdByProtect(p) || slices.EqualFunc(p.Spec.Resources, t.placed(), sameResource) {
+			if CreatedByProtect(p) || slices.EqualFunc(p.Spec.Resources, t.placed(), sameResource) {
 				p.Spec.WhenRemoved = v1alpha1.WhenRemovedKeepData // the agents then delete the standbys' pods
 				placements = append(placements, p)
 			}
@@ -237,7 +237,7 @@ func (t *Takeover) deleteIfCreated(ctx context.Context, r v1alpha1.ResourceSelec
 		return client.IgnoreNotFound(err)
 	}
 	unmarked := t.guarded != nil && t.guarded.Annotations[annotationOriginal] == "" && (r.Name == t.credentials() || r.Name == t.service())
-	if !createdByProtect(o) && o.GetAnnotations()[annotationFormer] == "" && !unmarked {
+	if !CreatedByProtect(o) && o.GetAnnotations()[annotationFormer] == "" && !unmarked {
 		return nil
 	}
 	return client.IgnoreNotFound(t.hub.Delete(ctx, o))

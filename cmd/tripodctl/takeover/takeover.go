@@ -38,6 +38,8 @@ type Request struct {
 	Image string
 	// RestartTimeout is how long the guarded pod may take to start the database; 0 leaves it to the step's limit.
 	RestartTimeout time.Duration
+	// RTO and RPO are the Application's objectives. RPO applies only if no copy is synchronous.
+	RTO, RPO time.Duration
 	// Rollback abandons an unfinished takeover.
 	Rollback bool
 	// Terminal is asked if To is empty; nil asks nobody.

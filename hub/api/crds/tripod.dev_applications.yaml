@@ -35,6 +35,9 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="ObjectivesMet")].status
       name: Objectives-Met
       type: string
+    - jsonPath: .status.health.state
+      name: Health
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -86,6 +89,31 @@ spec:
                   type: object
                 maxItems: 64
                 type: array
+              drills:
+                description: Drills schedules drills.
+                properties:
+                  cluster:
+                    description: Cluster has the replica to drill. The default is
+                      the first replica that is streaming.
+                    maxLength: 63
+                    type: string
+                  graceSeconds:
+                    default: 86400
+                    description: GraceSeconds is how long after its scheduled time
+                      a drill must have succeeded.
+                    format: int32
+                    minimum: 1
+                    type: integer
+                  schedule:
+                    description: |-
+                      Schedule has the five fields of a crontab line, or is @hourly, @daily, @weekly or @monthly.
+                      Times are in UTC, and at least one hour apart.
+                    maxLength: 128
+                    minLength: 1
+                    type: string
+                required:
+                - schedule
+                type: object
               failover:
                 default:
                   acrossRegions: Approval
@@ -192,12 +220,56 @@ spec:
                     type: integer
                 type: object
               placements:
-                description: Placements names the Placements whose needs the preflight
-                  checks in every target.
+                description: |-
+                  Placements names the Placements that run the application. They count for its health, and
+                  the preflight checks their needs in every target.
                 items:
                   type: string
                 maxItems: 64
                 type: array
+              probe:
+                description: Probe tests whether clients can reach the application.
+                properties:
+                  caBundle:
+                    description: CABundle holds the PEM certificates that HTTPS trusts
+                      instead of the system's.
+                    maxLength: 65536
+                    type: string
+                  path:
+                    description: Path is the path and query of the request. The default
+                      is /.
+                    maxLength: 1024
+                    pattern: ^/[!-~]*$
+                    type: string
+                  port:
+                    description: Port replaces the port of the service's endpoints.
+                    format: int32
+                    maximum: 65535
+                    minimum: 1
+                    type: integer
+                  protocol:
+                    default: TCP
+                    description: Protocol TCP only opens a connection. HTTP and HTTPS
+                      send a GET and expect a status from 200 to 399.
+                    enum:
+                    - TCP
+                    - HTTP
+                    - HTTPS
+                    type: string
+                  service:
+                    description: Service is a GlobalService of spec.services. The
+                      leader probes each address that it resolves to.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                required:
+                - service
+                type: object
+                x-kubernetes-validations:
+                - message: 'path is for HTTP and HTTPS: remove it, or set protocol'
+                  rule: self.protocol != 'TCP' || !has(self.path)
+                - message: 'caBundle is for HTTPS: remove it, or set protocol'
+                  rule: self.protocol == 'HTTPS' || !has(self.caBundle)
               services:
                 description: Services names the GlobalServices that follow the application.
                 items:
@@ -370,8 +442,8 @@ spec:
                   type: string
                 type: array
               conditions:
-                description: Conditions are Available, Protected, Ready, UpToDate
-                  and ObjectivesMet.
+                description: Conditions are Available, Protected, Ready, UpToDate,
+                  ObjectivesMet, Reachable and DrillOnSchedule.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -430,11 +502,85 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              drills:
+                description: Drills is set for an application with spec.drills.
+                properties:
+                  dueSince:
+                    description: DueSince is the earliest scheduled time after which
+                      no drill has succeeded.
+                    format: date-time
+                    type: string
+                  nextTime:
+                    description: NextTime is when the next drill is to start.
+                    format: date-time
+                    type: string
+                  schedule:
+                    description: Schedule is the schedule from which NextTime was
+                      computed.
+                    type: string
+                required:
+                - nextTime
+                - schedule
+                type: object
+              health:
+                description: Health is the hub's overall assessment.
+                properties:
+                  problems:
+                    description: Problems are the ten worst problems, the worst first.
+                    items:
+                      description: HealthProblem is one reason why an application
+                        is not healthy.
+                      properties:
+                        kind:
+                          description: Kind is the kind of the object that has the
+                            problem.
+                          type: string
+                        message:
+                          description: Message describes the problem to people.
+                          type: string
+                        name:
+                          description: Name is the name of that object.
+                          type: string
+                        reason:
+                          description: Reason is a stable identifier in CamelCase.
+                          type: string
+                        state:
+                          description: State is the state that this problem alone
+                            would cause.
+                          type: string
+                      required:
+                      - kind
+                      - name
+                      - reason
+                      - state
+                      type: object
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  recovery:
+                    description: Recovery is Automatic, Approval, Manual or Blocked.
+                    type: string
+                  since:
+                    description: Since is when State last changed.
+                    format: date-time
+                    type: string
+                  state:
+                    description: |-
+                      State is the worst state of Problems, or Healthy. The others are Unavailable, Degraded,
+                      Unknown, Progressing and Noncompliant.
+                    type: string
+                required:
+                - since
+                - state
+                type: object
               lastDrill:
                 description: LastDrill sums up the latest drill.
                 properties:
                   cluster:
                     description: Cluster has the standby that was drilled.
+                    type: string
+                  estimatedRTOSeconds:
+                    description: EstimatedRTOSeconds is the RTO that the drill predicts
+                      for the loss of the primary's center.
                     type: string
                   finishedAt:
                     description: FinishedAt is when the drill ended.

@@ -417,6 +417,30 @@ spec:
                         lacks; absent when unknown.
                       format: int64
                       type: integer
+                    lagHistory:
+                      description: LagHistory samples LagSeconds over the last day.
+                      properties:
+                        intervalSeconds:
+                          description: IntervalSeconds is the length of each interval.
+                          format: int32
+                          type: integer
+                        maxSeconds:
+                          description: MaxSeconds has one value for each interval,
+                            oldest first. The value is -1 if the lag was unknown.
+                          items:
+                            format: int64
+                            type: integer
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        start:
+                          description: Start is when the first interval began.
+                          format: date-time
+                          type: string
+                      required:
+                      - intervalSeconds
+                      - maxSeconds
+                      - start
+                      type: object
                     lagSeconds:
                       description: LagSeconds is how far the copy is behind the primary;
                         absent when unknown.

@@ -502,6 +502,16 @@ spec:
                         for.
                       format: int32
                       type: integer
+                    readyPods:
+                      description: ReadyPods counts the ready pods of the workloads,
+                        including those that an autoscaler has added.
+                      format: int32
+                      type: integer
+                    stuck:
+                      description: Stuck counts the objects that are not applied or
+                        not healthy for a cause that waiting will not remove.
+                      format: int32
+                      type: integer
                     updatedAt:
                       description: UpdatedAt is when these figures last changed.
                       format: date-time
@@ -513,8 +523,8 @@ spec:
                   type: object
                 type: array
               conditions:
-                description: Conditions are Scheduled, Applied and Healthy, and while
-                  they hold Conflict, NamesTaken, Notice and LeftBehind.
+                description: Conditions are Scheduled, Applied, Healthy and Available,
+                  and while they hold Conflict, NamesTaken, Notice and LeftBehind.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

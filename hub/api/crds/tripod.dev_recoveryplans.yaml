@@ -166,6 +166,14 @@ spec:
                     give them 60 or more'
                   rule: '!has(self.required) || self.required < 2 || !has(self.expireSeconds)
                     || self.expireSeconds >= 60'
+              enforcement:
+                description: |-
+                  Enforcement Mandatory refuses every requested move of the plan's applications that does not
+                  use the plan. The default is Optional.
+                enum:
+                - Optional
+                - Mandatory
+                type: string
               hooks:
                 description: Hooks of one point run one after the other.
                 items:

@@ -100,6 +100,11 @@ spec:
                   To, so that a hub member that does not know this field finds nothing to move.
                 maxLength: 63
                 type: string
+              changeNumber:
+                description: ChangeNumber identifies the change or incident ticket.
+                  The evidence records it.
+                maxLength: 128
+                type: string
               from:
                 description: From is the place that is left; empty in the drill or
                   failback of a whole plan.
@@ -131,6 +136,13 @@ spec:
                   step, which then ends.
                 maxLength: 253
                 type: string
+              override:
+                description: |-
+                  Override BreakGlass moves applications without their mandatory plan. It requires a reason
+                  and the verb break-glass on recoveryruns.
+                enum:
+                - BreakGlass
+                type: string
               parent:
                 description: Parent is the run that ordered this one. Only the hub
                   sets it.
@@ -152,6 +164,11 @@ spec:
                 description: Plan is the RecoveryPlan whose waves, hooks and approvals
                   the run uses.
                 maxLength: 253
+                type: string
+              reason:
+                description: Reason says why the run was requested. The evidence records
+                  it.
+                maxLength: 1024
                 type: string
               requester:
                 description: Requester is the authenticated user, or empty for the
@@ -210,6 +227,9 @@ spec:
                 && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster)
                 && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster)
                 && has(self.to.cluster) && self.to.cluster == self.from.cluster)'
+            - message: a break-glass request needs a reason
+              rule: '!has(self.override) || has(self.reason) && size(self.reason.trim())
+                > 0'
             - message: 'a run''s spec never changes: start another run'
               rule: self == oldSelf
           status:
@@ -424,6 +444,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              conflictingRun:
+                description: ConflictingRun is the run because of which this one ended
+                  with the reason SameOrder or OtherRun.
+                type: string
               datasets:
                 description: Datasets are the role changes of the run.
                 items:
@@ -435,8 +459,8 @@ spec:
                       type: integer
                     failedMillis:
                       description: |-
-                        FailedMillis is how long the old primary had been failing in a healthy cluster when the
-                        run took its role. The RTO includes it.
+                        FailedMillis is how long the dataset had been unavailable at the last lease renewal of the
+                        old primary's cluster. The RTO includes it.
                       format: int64
                       type: integer
                     fenceProof:
@@ -470,6 +494,11 @@ spec:
                     promoted:
                       description: Promoted is true when the target has proven a write.
                       type: boolean
+                    promotionMillis:
+                      description: PromotionMillis is how long the promotion of the
+                        copy took in a drill.
+                      format: int64
+                      type: integer
                     returnRevision:
                       description: |-
                         ReturnRevision is the store revision at which a switchover that returns
@@ -649,8 +678,13 @@ spec:
                 description: Measured says how long each phase took.
                 properties:
                   detectSeconds:
-                    description: DetectSeconds is from the lost side's last renewal
-                      to the decision.
+                    description: DetectSeconds is from the start of the outage to
+                      the decision.
+                    type: string
+                  estimatedRTOSeconds:
+                    description: |-
+                      EstimatedRTOSeconds is set by a drill: the time to detect the loss of the primary's center
+                      and fence it, plus the promotion time that the drill measured. It excludes approvals and hooks.
                     type: string
                   fenceSeconds:
                     description: FenceSeconds is from the decision to the proof of
@@ -671,8 +705,8 @@ spec:
                     description: RPO bounds the acknowledged writes that were lost.
                     type: string
                   rtoSeconds:
-                    description: RTOSeconds is from the last renewal of the lost side
-                      to the proven write.
+                    description: RTOSeconds is from the last moment at which writes
+                      were possible until they were possible again.
                     type: string
                 type: object
               message:
@@ -751,6 +785,38 @@ spec:
                 description: Phase is where the run stands; Completed and Aborted
                   are final.
                 type: string
+              plan:
+                description: Plan is the plan as it was when the run started. A run
+                  that a plan's run has created uses its parent's.
+                properties:
+                  generation:
+                    description: Generation is the generation of the plan that was
+                      copied.
+                    format: int64
+                    type: integer
+                  observedGeneration:
+                    description: ObservedGeneration is the plan's generation at that
+                      time.
+                    format: int64
+                    type: integer
+                  observedUID:
+                    description: ObservedUID is the UID of the plan when the evidence
+                      last recorded its state. It is empty after a deletion.
+                    type: string
+                  spec:
+                    description: |-
+                      Spec is the part of the plan that applies to the run. It omits the headers of HTTP hooks,
+                      because more users may read a run than its plan.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  validated:
+                    description: Validated is true if the plan was written under the
+                      hub's access rules.
+                    type: boolean
+                required:
+                - generation
+                - spec
+                type: object
               progress:
                 description: Progress counts the applications of a plan's run.
                 properties:
@@ -852,6 +918,10 @@ spec:
                   - state
                   type: object
                 type: array
+              summary:
+                description: Summary is Message without the commands at its end. It
+                  is absent if Message ends with none.
+                type: string
               timeline:
                 description: Timeline says when each phase was reached.
                 properties:

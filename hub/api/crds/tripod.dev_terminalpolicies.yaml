@@ -131,6 +131,15 @@ spec:
                       maxItems: 256
                       type: array
                       x-kubernetes-list-type: set
+                    pipedInput:
+                      description: |-
+                        PipedInput applies to input without a terminal, as in kubectl exec -i and kubectl cp. It is
+                        Recorded, which is the default, Counted, which records only its size, or Denied.
+                      enum:
+                      - Recorded
+                      - Counted
+                      - Denied
+                      type: string
                     pods:
                       description: Pods limit the rule by name; * stands for any text.
                         All if absent.

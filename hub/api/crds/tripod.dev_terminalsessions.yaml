@@ -121,6 +121,14 @@ spec:
               path:
                 description: Path is the method and the URL of a Tunnel.
                 type: string
+              pipedInput:
+                description: PipedInput is the rule's, in a session that has input
+                  and no terminal.
+                enum:
+                - Recorded
+                - Counted
+                - Denied
+                type: string
               pod:
                 description: Pod is absent for a Tunnel to something else.
                 type: string

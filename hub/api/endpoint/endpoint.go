@@ -64,3 +64,6 @@ func (p Proxy) Dialer(members []string) func(ctx context.Context, network, addre
 		return nil, fmt.Errorf("no hub member answers: %w", errors.Join(failed...))
 	}
 }
+
+// MemberLogPath serves the end of a member's own log as a JSON string. RBAC authorizes it as a non-resource URL.
+const MemberLogPath = "/support/log"

@@ -14,6 +14,7 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 // +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`
 // +kubebuilder:printcolumn:name="Last-RTO",type=string,JSONPath=`.status.lastRun.rtoSeconds`
 // +kubebuilder:printcolumn:name="Objectives-Met",type=string,JSONPath=`.status.conditions[?(@.type=="ObjectivesMet")].status`
+// +kubebuilder:printcolumn:name="Health",type=string,JSONPath=`.status.health.state`
 type Application struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -33,7 +34,8 @@ type ApplicationList struct {
 
 // ApplicationSpec names what moves together and how.
 type ApplicationSpec struct {
-	// Placements names the Placements whose needs the preflight checks in every target.
+	// Placements names the Placements that run the application. They count for its health, and
+	// the preflight checks their needs in every target.
 	// +kubebuilder:validation:MaxItems=64
 	Placements []string `json:"placements,omitempty"`
 	// Datasets names the Datasets whose primaries move together.
@@ -51,6 +53,10 @@ type ApplicationSpec struct {
 	Objectives Objectives `json:"objectives,omitempty"`
 	// +kubebuilder:default={withinRegion: Automatic, acrossRegions: Approval}
 	Failover FailoverPolicy `json:"failover,omitempty"`
+	// Probe tests whether clients can reach the application.
+	Probe *ApplicationProbe `json:"probe,omitempty"`
+	// Drills schedules drills.
+	Drills *DrillSchedule `json:"drills,omitempty"`
 }
 
 // ApplicationReference names another application.
@@ -145,7 +151,9 @@ type ApplicationStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// Active are the clusters with its primaries or, without datasets, those that its names lead to.
 	Active []string `json:"active,omitempty"`
-	// Conditions are Available, Protected, Ready, UpToDate and ObjectivesMet.
+	// Health is the hub's overall assessment.
+	Health *ApplicationHealth `json:"health,omitempty"`
+	// Conditions are Available, Protected, Ready, UpToDate, ObjectivesMet, Reachable and DrillOnSchedule.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -155,6 +163,8 @@ type ApplicationStatus struct {
 	Preflight []PreflightCheck `json:"preflight,omitempty"`
 	LastRun   *LastRun         `json:"lastRun,omitempty"`
 	LastDrill *LastDrill       `json:"lastDrill,omitempty"`
+	// Drills is set for an application with spec.drills.
+	Drills *DrillScheduleStatus `json:"drills,omitempty"`
 }
 
 // LastDrill sums up the latest drill.
@@ -169,6 +179,8 @@ type LastDrill struct {
 	Cluster string `json:"cluster,omitempty"`
 	// Result is what each copy answered, or why there is none.
 	Result string `json:"result,omitempty"`
+	// EstimatedRTOSeconds is the RTO that the drill predicts for the loss of the primary's center.
+	EstimatedRTOSeconds string `json:"estimatedRTOSeconds,omitempty"`
 	// FinishedAt is when the drill ended.
 	FinishedAt *metav1.MicroTime `json:"finishedAt,omitempty"`
 }

@@ -19,8 +19,8 @@ const (
 	// LeftBehind: objects that are no longer placed stayed in clusters.
 	ConditionLeftBehind = "LeftBehind"
 
-	// Dataset and Application.
-	ConditionAvailable = "Available" // a primary serves
+	// Dataset and Application. A Placement is Available while each of its workloads has a ready pod.
+	ConditionAvailable = "Available" // clients can use it
 	ConditionProtected = "Protected" // the sync set or the replicas are as declared
 	// ConditionWritesWait, of a Dataset: no write is acknowledged before the sync set has it.
 	ConditionWritesWait = "WritesWait"

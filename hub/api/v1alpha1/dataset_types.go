@@ -354,4 +354,17 @@ type DatasetMemberStatus struct {
 	// failback, until it has been heard without a gap for the hold time, which
 	// clears the mark.
 	HeldSince *metav1.MicroTime `json:"heldSince,omitempty"`
+	// LagHistory samples LagSeconds over the last day.
+	LagHistory *LagHistory `json:"lagHistory,omitempty"`
+}
+
+// LagHistory holds the highest reported replication lag of consecutive intervals.
+type LagHistory struct {
+	// Start is when the first interval began.
+	Start metav1.Time `json:"start"`
+	// IntervalSeconds is the length of each interval.
+	IntervalSeconds int32 `json:"intervalSeconds"`
+	// MaxSeconds has one value for each interval, oldest first. The value is -1 if the lag was unknown.
+	// +listType=atomic
+	MaxSeconds []int64 `json:"maxSeconds"`
 }

@@ -1,5 +1,10 @@
 package v1alpha1
 
+import (
+	"cmp"
+	"slices"
+)
+
 // AcceptedBy is true when the loss is not more than what an approval accepts, which is
 // nil where it accepts none. One that nothing bounds is accepted in that word only.
 func (l *LossEstimate) AcceptedBy(accepted *AcceptedLoss) bool {
@@ -7,4 +12,32 @@ func (l *LossEstimate) AcceptedBy(accepted *AcceptedLoss) bool {
 		return true
 	}
 	return accepted != nil && accepted.Seconds >= l.Seconds && (l.Extent != LossUnknown || accepted.Extent == LossUnknown)
+}
+
+// PossibleLoss returns the time span in which the writes that a run may have lost were
+// acknowledged. That is UnknownLossSeconds if nothing bounds it.
+func (s *RecoveryRunStatus) PossibleLoss() (seconds int64, possible bool) {
+	if s.Loss == nil || !s.Loss.Possible {
+		return 0, false
+	}
+	for _, d := range s.Datasets {
+		seconds = max(seconds, *cmp.Or(d.LossSeconds, &s.Loss.Seconds))
+	}
+	// A standby of the quorum may have come back before anybody accepted the loss.
+	return seconds, seconds > 0 || s.Timeline.ApprovedAt != nil
+}
+
+// LossBound is a run's RPO. bounded is false if nothing bounds the loss, or if the old primary of
+// a failover may have acknowledged writes without waiting for its standby.
+func (s *RecoveryRunStatus) LossBound() (seconds int64, bounded bool) {
+	if seconds, possible := s.PossibleLoss(); possible {
+		return seconds, seconds < UnknownLossSeconds
+	}
+	return 0, s.Timeline.ClosingAt != nil || !slices.ContainsFunc(s.Datasets, func(d RunDataset) bool { return d.Unenforced != "" })
+}
+
+// LostMoreThan is true if a run has missed an RPO. Any possible loss misses an RPO of 0.
+func (s *RecoveryRunStatus) LostMoreThan(rpoSeconds int64) bool {
+	lost, possible := s.PossibleLoss()
+	return possible && (rpoSeconds == 0 || lost > rpoSeconds)
 }

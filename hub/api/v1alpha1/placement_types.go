@@ -267,7 +267,7 @@ type PlacementStatus struct {
 	Clusters []PlacementClusterStatus `json:"clusters,omitempty"`
 	// Needs is what the templates ask of a cluster.
 	Needs *PlacementNeeds `json:"needs,omitempty"`
-	// Conditions are Scheduled, Applied and Healthy, and while they hold Conflict, NamesTaken, Notice and LeftBehind.
+	// Conditions are Scheduled, Applied, Healthy and Available, and while they hold Conflict, NamesTaken, Notice and LeftBehind.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -348,6 +348,10 @@ type PlacementClusterStatus struct {
 	Applied int32 `json:"applied"`
 	// Healthy counts the objects that do what they are for.
 	Healthy int32 `json:"healthy"`
+	// Stuck counts the objects that are not applied or not healthy for a cause that waiting will not remove.
+	Stuck int32 `json:"stuck,omitempty"`
+	// ReadyPods counts the ready pods of the workloads, including those that an autoscaler has added.
+	ReadyPods int32 `json:"readyPods,omitempty"`
 	// Failures name the first objects that are not applied or not healthy.
 	Failures []string `json:"failures,omitempty"`
 	// Adopted counts the applied objects that were in the cluster before.

@@ -41,6 +41,9 @@ type RecoveryPlanSpec struct {
 	// Use says whether the engine uses the plan by itself when a center is lost.
 	// +kubebuilder:default=Ordered
 	Use PlanUse `json:"use,omitempty"`
+	// Enforcement Mandatory refuses every requested move of the plan's applications that does not
+	// use the plan. The default is Optional.
+	Enforcement PlanEnforcement `json:"enforcement,omitempty"`
 	// Waves order the applications beside spec.dependsOn of each, which may not
 	// contradict them. What no wave selects comes last.
 	// +kubebuilder:validation:MaxItems=64
@@ -205,6 +208,7 @@ func (p Place) Name() string { return cmp.Or(p.Cluster, p.Center, p.Region) }
 // +kubebuilder:validation:XValidation:rule="!has(self.insteadOf) || self.action == 'Failover' && has(self.application) && size(self.application.name) > 0",message="insteadOf is for the Failover of one application: name it, and order another action without"
 // +kubebuilder:validation:XValidation:rule="!has(self.backup) || self.action in ['Failover', 'Drill'] && has(self.application) && !has(self.insteadOf) && has(self.to.cluster) && has(self.from.cluster) && self.from.cluster == self.to.cluster && !has(self.from.center) && !has(self.from.region)",message="backup is for the Failover or Drill of one application, with the cluster that restores in both from and to: tripodctl restore writes it so"
 // +kubebuilder:validation:XValidation:rule="self.action != 'Maintenance' || !has(self.application) && !has(self.from.region) && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster) && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster) && has(self.to.cluster) && self.to.cluster == self.from.cluster)",message="a Maintenance names one center or one cluster, in both from and to, and no application: tripodctl maintenance start writes it so"
+// +kubebuilder:validation:XValidation:rule="!has(self.override) || has(self.reason) && size(self.reason.trim()) > 0",message="a break-glass request needs a reason"
 // +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a run's spec never changes: start another run"
 type RecoveryRunSpec struct {
 	// Plan is the RecoveryPlan whose waves, hooks and approvals the run uses.
@@ -251,6 +255,15 @@ type RecoveryRunSpec struct {
 	// step, which then ends.
 	// +kubebuilder:validation:MaxLength=253
 	InsteadOf string `json:"insteadOf,omitempty"`
+	// Reason says why the run was requested. The evidence records it.
+	// +kubebuilder:validation:MaxLength=1024
+	Reason string `json:"reason,omitempty"`
+	// ChangeNumber identifies the change or incident ticket. The evidence records it.
+	// +kubebuilder:validation:MaxLength=128
+	ChangeNumber string `json:"changeNumber,omitempty"`
+	// Override BreakGlass moves applications without their mandatory plan. It requires a reason
+	// and the verb break-glass on recoveryruns.
+	Override RunOverride `json:"override,omitempty"`
 }
 
 // ForPlan is true for a run that makes a run for each application.

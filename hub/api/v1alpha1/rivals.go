@@ -86,6 +86,7 @@ func (s *RecoveryRunSpec) Rivals(first *RecoveryRunSpec) bool {
 func (s *RecoveryRunSpec) Repeats(first *RecoveryRunSpec) bool {
 	again := *s
 	again.Requester, again.Impersonator = first.Requester, first.Impersonator
+	again.Reason, again.ChangeNumber = first.Reason, first.ChangeNumber
 	if s.PauseLimit() == first.PauseLimit() {
 		again.PauseLimitSeconds = first.PauseLimitSeconds
 	}

@@ -1,6 +1,8 @@
 package v1alpha1
 
 import (
+	"strconv"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -39,6 +41,12 @@ type RecoveryRunStatus struct {
 	Reason string `json:"reason,omitempty"`
 	// Message says what the run waits for and what a person can do.
 	Message string `json:"message,omitempty"`
+	// Summary is Message without the commands at its end. It is absent if Message ends with none.
+	Summary string `json:"summary,omitempty"`
+	// ConflictingRun is the run because of which this one ended with the reason SameOrder or OtherRun.
+	ConflictingRun string `json:"conflictingRun,omitempty"`
+	// Plan is the plan as it was when the run started. A run that a plan's run has created uses its parent's.
+	Plan *RunPlan `json:"plan,omitempty"`
 	// ResumePhase is where a paused run goes on.
 	ResumePhase RunPhase `json:"resumePhase,omitempty"`
 	// Automatic is true when no person was asked.
@@ -129,8 +137,8 @@ type RunDataset struct {
 	// FencingRevision is the store revision of the Fencing commit: renewals
 	// applied at or after it cannot have named the role.
 	FencingRevision int64 `json:"fencingRevision,omitempty"`
-	// FailedMillis is how long the old primary had been failing in a healthy cluster when the
-	// run took its role. The RTO includes it.
+	// FailedMillis is how long the dataset had been unavailable at the last lease renewal of the
+	// old primary's cluster. The RTO includes it.
 	FailedMillis int64 `json:"failedMillis,omitempty"`
 	// FenceProof is how the old primary was proven stopped.
 	FenceProof FenceProof `json:"fenceProof,omitempty"`
@@ -141,6 +149,8 @@ type RunDataset struct {
 	// Unenforced says what the old primary left open about the writes that it had
 	// acknowledged; empty if each of them had waited for the sync set.
 	Unenforced string `json:"unenforced,omitempty"`
+	// PromotionMillis is how long the promotion of the copy took in a drill.
+	PromotionMillis int64 `json:"promotionMillis,omitempty"`
 	// Promoted is true when the target has proven a write.
 	Promoted bool `json:"promoted,omitempty"`
 	// ReturnRevision is the store revision at which a switchover that returns
@@ -266,7 +276,7 @@ type RunTimeline struct {
 
 // Measured holds durations in seconds with milliseconds, as decimal text.
 type Measured struct {
-	// DetectSeconds is from the lost side's last renewal to the decision.
+	// DetectSeconds is from the start of the outage to the decision.
 	DetectSeconds string `json:"detectSeconds,omitempty"`
 	// FenceSeconds is from the decision to the proof of the stop, approvals included.
 	FenceSeconds string `json:"fenceSeconds,omitempty"`
@@ -274,13 +284,29 @@ type Measured struct {
 	PromoteSeconds string `json:"promoteSeconds,omitempty"`
 	// RouteSeconds is how long the names took to follow.
 	RouteSeconds string `json:"routeSeconds,omitempty"`
-	// RTOSeconds is from the last renewal of the lost side to the proven write.
+	// RTOSeconds is from the last moment at which writes were possible until they were possible again.
 	RTOSeconds string `json:"rtoSeconds,omitempty"`
 	// RPO bounds the acknowledged writes that were lost.
 	RPO string `json:"rpo,omitempty"`
 	// PauseSeconds is the write pause of a switchover: from ClosingAt to
 	// OpenedAt, and so never less than what clients saw.
 	PauseSeconds string `json:"pauseSeconds,omitempty"`
+	// EstimatedRTOSeconds is set by a drill: the time to detect the loss of the primary's center
+	// and fence it, plus the promotion time that the drill measured. It excludes approvals and hooks.
+	EstimatedRTOSeconds string `json:"estimatedRTOSeconds,omitempty"`
+}
+
+// RTO returns the one RTO of a run, or "" if the run has restored no service. m may be nil.
+// Releases up to 7db1377 stored an RTOSeconds that was shorter than a switchover's write pause.
+func (m *Measured) RTO() string {
+	if m == nil || m.RTOSeconds == "" {
+		return ""
+	}
+	rto, _ := strconv.ParseFloat(m.RTOSeconds, 64)
+	if pause, err := strconv.ParseFloat(m.PauseSeconds, 64); err == nil && pause > rto {
+		return m.PauseSeconds
+	}
+	return m.RTOSeconds
 }
 
 // EvidenceHead is the end of the hash-chained record of the run.

@@ -151,7 +151,21 @@ type TerminalRule struct {
 	// Unrecorded says whether a session begins and goes on when the hub cannot record it;
 	// Denied if absent.
 	Unrecorded Permission `json:"unrecorded,omitempty"`
+	// PipedInput applies to input without a terminal, as in kubectl exec -i and kubectl cp. It is
+	// Recorded, which is the default, Counted, which records only its size, or Denied.
+	PipedInput PipedInput `json:"pipedInput,omitempty"`
 }
+
+// PipedInput says what the hub does with input that comes without a terminal.
+// +kubebuilder:validation:Enum=Recorded;Counted;Denied
+type PipedInput string
+
+// Treatments of piped input.
+const (
+	PipedInputRecorded PipedInput = "Recorded"
+	PipedInputCounted  PipedInput = "Counted"
+	PipedInputDenied   PipedInput = "Denied"
+)
 
 // TerminalProgram is one command line that Exec may start.
 type TerminalProgram struct {
@@ -253,6 +267,8 @@ type TerminalSessionSpec struct {
 	Input bool `json:"input,omitempty"`
 	// TTY is true if the program has a terminal.
 	TTY bool `json:"tty,omitempty"`
+	// PipedInput is the rule's, in a session that has input and no terminal.
+	PipedInput PipedInput `json:"pipedInput,omitempty"`
 	// Policy has the rule.
 	Policy string `json:"policy"`
 	// Rule fits the request.

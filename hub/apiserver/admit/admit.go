@@ -70,6 +70,7 @@ func Install(o *genericoptions.AdmissionOptions, c Config) {
 		add("TripodDataset", newDatasetCheck(c.Drivers, c.CheckDataset)),
 		add("TripodService", newServiceCheck(c.Services)),
 		add("TripodPlan", newPlanCheck()),
+		add("TripodMandate", newMandateCheck()),
 		add(admissionRun, newRunCheck(c.Runs)),
 		add("TripodOrder", newOrderCheck(c.Runs)),
 		add(admissionWord, newWordCheck()),

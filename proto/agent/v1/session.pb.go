@@ -2651,9 +2651,11 @@ type DirectiveResult struct {
 	// what the driver has seen instead.
 	Proof string `protobuf:"bytes,8,opt,name=proof,proto3" json:"proof,omitempty"`
 	// verify is the response to a VERIFY that is done.
-	Verify        *VerifyResponse `protobuf:"bytes,9,opt,name=verify,proto3" json:"verify,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Verify *VerifyResponse `protobuf:"bytes,9,opt,name=verify,proto3" json:"verify,omitempty"`
+	// promotion_millis is the part of a DRILL_START that promoted the copy; 0 if it is not known.
+	PromotionMillis int64 `protobuf:"varint,10,opt,name=promotion_millis,json=promotionMillis,proto3" json:"promotion_millis,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *DirectiveResult) Reset() {
@@ -2747,6 +2749,13 @@ func (x *DirectiveResult) GetVerify() *VerifyResponse {
 		return x.Verify
 	}
 	return nil
+}
+
+func (x *DirectiveResult) GetPromotionMillis() int64 {
+	if x != nil {
+		return x.PromotionMillis
+	}
+	return 0
 }
 
 // DesiredState carries rendered objects and tombstones, never an instruction by
@@ -4536,7 +4545,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\brevision\x18\f \x01(\x03R\brevision\x12%\n" +
 	"\x0eposition_bytes\x18\r \x01(\x03R\rpositionBytes\x126\n" +
 	"\x06verify\x18\x0e \x01(\v2\x1e.tripod.agent.v1.VerifyRequestR\x06verify\x12\x17\n" +
-	"\acopy_id\x18\x0f \x01(\tR\x06copyId\"\xe4\x02\n" +
+	"\acopy_id\x18\x0f \x01(\tR\x06copyId\"\x8f\x03\n" +
 	"\x0fDirectiveResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.tripod.agent.v1.OutcomeR\aoutcome\x12\x18\n" +
@@ -4546,7 +4555,9 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x0eelapsed_millis\x18\x06 \x01(\x03R\relapsedMillis\x12E\n" +
 	"\vobservation\x18\a \x01(\v2#.tripod.agent.v1.DatasetObservationR\vobservation\x12\x14\n" +
 	"\x05proof\x18\b \x01(\tR\x05proof\x127\n" +
-	"\x06verify\x18\t \x01(\v2\x1f.tripod.agent.v1.VerifyResponseR\x06verify\"\x9d\x02\n" +
+	"\x06verify\x18\t \x01(\v2\x1f.tripod.agent.v1.VerifyResponseR\x06verify\x12)\n" +
+	"\x10promotion_millis\x18\n" +
+	" \x01(\x03R\x0fpromotionMillis\"\x9d\x02\n" +
 	"\fDesiredState\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x128\n" +

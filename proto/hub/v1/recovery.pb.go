@@ -84,7 +84,7 @@ func (x Run_Action) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Run_Action.Descriptor instead.
 func (Run_Action) EnumDescriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 0}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{12, 0}
 }
 
 type Run_State int32
@@ -142,7 +142,7 @@ func (x Run_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Run_State.Descriptor instead.
 func (Run_State) EnumDescriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 1}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{12, 1}
 }
 
 type Application struct {
@@ -151,7 +151,7 @@ type Application struct {
 	Name           string            `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Labels         map[string]string `protobuf:"bytes,2,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	ActiveClusters []string          `protobuf:"bytes,3,rep,name=active_clusters,json=activeClusters,proto3" json:"active_clusters,omitempty"`
-	// A primary serves.
+	// Clients can use the application.
 	Available bool `protobuf:"varint,4,opt,name=available,proto3" json:"available,omitempty"`
 	// The copies are as declared.
 	Protected bool `protobuf:"varint,5,opt,name=protected,proto3" json:"protected,omitempty"`
@@ -164,6 +164,7 @@ type Application struct {
 	// Only GetApplication returns them.
 	Datasets      []*Dataset       `protobuf:"bytes,10,rep,name=datasets,proto3" json:"datasets,omitempty"`
 	Object        *structpb.Struct `protobuf:"bytes,11,opt,name=object,proto3" json:"object,omitempty"`
+	Health        *Health          `protobuf:"bytes,12,opt,name=health,proto3" json:"health,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -275,6 +276,85 @@ func (x *Application) GetObject() *structpb.Struct {
 	return nil
 }
 
+func (x *Application) GetHealth() *Health {
+	if x != nil {
+		return x.Health
+	}
+	return nil
+}
+
+// Health is the hub's assessment of an application, as in the Application's status.health.
+type Health struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Healthy, Noncompliant, Progressing, Unknown, Degraded or Unavailable.
+	State      string                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	ChangeTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=change_time,json=changeTime,proto3" json:"change_time,omitempty"`
+	// Automatic, Approval, Manual or Blocked.
+	Recovery string `protobuf:"bytes,3,opt,name=recovery,proto3" json:"recovery,omitempty"`
+	// The ten worst problems, the worst first.
+	Problems      []*Health_Problem `protobuf:"bytes,4,rep,name=problems,proto3" json:"problems,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Health) Reset() {
+	*x = Health{}
+	mi := &file_hub_v1_recovery_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Health) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Health) ProtoMessage() {}
+
+func (x *Health) ProtoReflect() protoreflect.Message {
+	mi := &file_hub_v1_recovery_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Health.ProtoReflect.Descriptor instead.
+func (*Health) Descriptor() ([]byte, []int) {
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Health) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *Health) GetChangeTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ChangeTime
+	}
+	return nil
+}
+
+func (x *Health) GetRecovery() string {
+	if x != nil {
+		return x.Recovery
+	}
+	return ""
+}
+
+func (x *Health) GetProblems() []*Health_Problem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
 type Dataset struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -293,7 +373,7 @@ type Dataset struct {
 
 func (x *Dataset) Reset() {
 	*x = Dataset{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[1]
+	mi := &file_hub_v1_recovery_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -305,7 +385,7 @@ func (x *Dataset) String() string {
 func (*Dataset) ProtoMessage() {}
 
 func (x *Dataset) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[1]
+	mi := &file_hub_v1_recovery_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -318,7 +398,7 @@ func (x *Dataset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dataset.ProtoReflect.Descriptor instead.
 func (*Dataset) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{1}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Dataset) GetName() string {
@@ -379,7 +459,7 @@ type ListApplicationsRequest struct {
 
 func (x *ListApplicationsRequest) Reset() {
 	*x = ListApplicationsRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[2]
+	mi := &file_hub_v1_recovery_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -391,7 +471,7 @@ func (x *ListApplicationsRequest) String() string {
 func (*ListApplicationsRequest) ProtoMessage() {}
 
 func (x *ListApplicationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[2]
+	mi := &file_hub_v1_recovery_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -404,7 +484,7 @@ func (x *ListApplicationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApplicationsRequest.ProtoReflect.Descriptor instead.
 func (*ListApplicationsRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{2}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListApplicationsRequest) GetPageSize() int32 {
@@ -453,7 +533,7 @@ type ListApplicationsResponse struct {
 
 func (x *ListApplicationsResponse) Reset() {
 	*x = ListApplicationsResponse{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[3]
+	mi := &file_hub_v1_recovery_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -465,7 +545,7 @@ func (x *ListApplicationsResponse) String() string {
 func (*ListApplicationsResponse) ProtoMessage() {}
 
 func (x *ListApplicationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[3]
+	mi := &file_hub_v1_recovery_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -478,7 +558,7 @@ func (x *ListApplicationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApplicationsResponse.ProtoReflect.Descriptor instead.
 func (*ListApplicationsResponse) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{3}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ListApplicationsResponse) GetApplications() []*Application {
@@ -505,7 +585,7 @@ type GetApplicationRequest struct {
 
 func (x *GetApplicationRequest) Reset() {
 	*x = GetApplicationRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[4]
+	mi := &file_hub_v1_recovery_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -517,7 +597,7 @@ func (x *GetApplicationRequest) String() string {
 func (*GetApplicationRequest) ProtoMessage() {}
 
 func (x *GetApplicationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[4]
+	mi := &file_hub_v1_recovery_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -530,7 +610,7 @@ func (x *GetApplicationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetApplicationRequest.ProtoReflect.Descriptor instead.
 func (*GetApplicationRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{4}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *GetApplicationRequest) GetName() string {
@@ -554,18 +634,20 @@ type Plan struct {
 	// Ordered or Automatic.
 	Use string `protobuf:"bytes,2,opt,name=use,proto3" json:"use,omitempty"`
 	// A run of the plan would succeed now.
-	Ready         bool             `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
-	Waves         []string         `protobuf:"bytes,4,rep,name=waves,proto3" json:"waves,omitempty"`
-	Hooks         []string         `protobuf:"bytes,5,rep,name=hooks,proto3" json:"hooks,omitempty"`
-	Conditions    []*Condition     `protobuf:"bytes,6,rep,name=conditions,proto3" json:"conditions,omitempty"`
-	Object        *structpb.Struct `protobuf:"bytes,7,opt,name=object,proto3" json:"object,omitempty"`
+	Ready      bool             `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
+	Waves      []string         `protobuf:"bytes,4,rep,name=waves,proto3" json:"waves,omitempty"`
+	Hooks      []string         `protobuf:"bytes,5,rep,name=hooks,proto3" json:"hooks,omitempty"`
+	Conditions []*Condition     `protobuf:"bytes,6,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	Object     *structpb.Struct `protobuf:"bytes,7,opt,name=object,proto3" json:"object,omitempty"`
+	// Every requested move of the plan's applications must use the plan.
+	Mandatory     bool `protobuf:"varint,8,opt,name=mandatory,proto3" json:"mandatory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[5]
+	mi := &file_hub_v1_recovery_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -577,7 +659,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[5]
+	mi := &file_hub_v1_recovery_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -590,7 +672,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{5}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Plan) GetName() string {
@@ -642,6 +724,13 @@ func (x *Plan) GetObject() *structpb.Struct {
 	return nil
 }
 
+func (x *Plan) GetMandatory() bool {
+	if x != nil {
+		return x.Mandatory
+	}
+	return false
+}
+
 type ListPlansRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 100 if absent, 1000 at most. A page may have fewer.
@@ -656,7 +745,7 @@ type ListPlansRequest struct {
 
 func (x *ListPlansRequest) Reset() {
 	*x = ListPlansRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[6]
+	mi := &file_hub_v1_recovery_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -668,7 +757,7 @@ func (x *ListPlansRequest) String() string {
 func (*ListPlansRequest) ProtoMessage() {}
 
 func (x *ListPlansRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[6]
+	mi := &file_hub_v1_recovery_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -681,7 +770,7 @@ func (x *ListPlansRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPlansRequest.ProtoReflect.Descriptor instead.
 func (*ListPlansRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{6}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListPlansRequest) GetPageSize() int32 {
@@ -723,7 +812,7 @@ type ListPlansResponse struct {
 
 func (x *ListPlansResponse) Reset() {
 	*x = ListPlansResponse{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[7]
+	mi := &file_hub_v1_recovery_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -735,7 +824,7 @@ func (x *ListPlansResponse) String() string {
 func (*ListPlansResponse) ProtoMessage() {}
 
 func (x *ListPlansResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[7]
+	mi := &file_hub_v1_recovery_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -748,7 +837,7 @@ func (x *ListPlansResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPlansResponse.ProtoReflect.Descriptor instead.
 func (*ListPlansResponse) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{7}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListPlansResponse) GetPlans() []*Plan {
@@ -775,7 +864,7 @@ type GetPlanRequest struct {
 
 func (x *GetPlanRequest) Reset() {
 	*x = GetPlanRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[8]
+	mi := &file_hub_v1_recovery_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -787,7 +876,7 @@ func (x *GetPlanRequest) String() string {
 func (*GetPlanRequest) ProtoMessage() {}
 
 func (x *GetPlanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[8]
+	mi := &file_hub_v1_recovery_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -800,7 +889,7 @@ func (x *GetPlanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPlanRequest.ProtoReflect.Descriptor instead.
 func (*GetPlanRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{8}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetPlanRequest) GetName() string {
@@ -827,7 +916,7 @@ type PreflightRequest struct {
 
 func (x *PreflightRequest) Reset() {
 	*x = PreflightRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[9]
+	mi := &file_hub_v1_recovery_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -839,7 +928,7 @@ func (x *PreflightRequest) String() string {
 func (*PreflightRequest) ProtoMessage() {}
 
 func (x *PreflightRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[9]
+	mi := &file_hub_v1_recovery_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -852,7 +941,7 @@ func (x *PreflightRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreflightRequest.ProtoReflect.Descriptor instead.
 func (*PreflightRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{9}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PreflightRequest) GetName() string {
@@ -876,7 +965,7 @@ type PreflightResponse struct {
 
 func (x *PreflightResponse) Reset() {
 	*x = PreflightResponse{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[10]
+	mi := &file_hub_v1_recovery_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -888,7 +977,7 @@ func (x *PreflightResponse) String() string {
 func (*PreflightResponse) ProtoMessage() {}
 
 func (x *PreflightResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[10]
+	mi := &file_hub_v1_recovery_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -901,7 +990,7 @@ func (x *PreflightResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreflightResponse.ProtoReflect.Descriptor instead.
 func (*PreflightResponse) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{10}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PreflightResponse) GetPassed() bool {
@@ -958,14 +1047,24 @@ type Run struct {
 	EndTime     *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	Object      *structpb.Struct       `protobuf:"bytes,20,opt,name=object,proto3" json:"object,omitempty"`
 	// Present in a MAINTENANCE that has begun.
-	Maintenance   *Run_Maintenance `protobuf:"bytes,21,opt,name=maintenance,proto3" json:"maintenance,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Maintenance *Run_Maintenance `protobuf:"bytes,21,opt,name=maintenance,proto3" json:"maintenance,omitempty"`
+	// Why the run was requested, and under which ticket.
+	RequestReason string `protobuf:"bytes,22,opt,name=request_reason,json=requestReason,proto3" json:"request_reason,omitempty"`
+	ChangeNumber  string `protobuf:"bytes,23,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
+	BreakGlass    bool   `protobuf:"varint,24,opt,name=break_glass,json=breakGlass,proto3" json:"break_glass,omitempty"`
+	// The time without writes; absent until writes are possible again.
+	Rto *durationpb.Duration `protobuf:"bytes,25,opt,name=rto,proto3" json:"rto,omitempty"`
+	// The RTO that a completed DRILL predicts.
+	EstimatedRto *durationpb.Duration `protobuf:"bytes,26,opt,name=estimated_rto,json=estimatedRto,proto3" json:"estimated_rto,omitempty"`
+	// runs/NAME: the run because of which this one ended with the reason SameOrder or OtherRun.
+	ConflictingRun string `protobuf:"bytes,27,opt,name=conflicting_run,json=conflictingRun,proto3" json:"conflicting_run,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[11]
+	mi := &file_hub_v1_recovery_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -977,7 +1076,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[11]
+	mi := &file_hub_v1_recovery_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -990,7 +1089,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Run) GetName() string {
@@ -1140,6 +1239,48 @@ func (x *Run) GetMaintenance() *Run_Maintenance {
 	return nil
 }
 
+func (x *Run) GetRequestReason() string {
+	if x != nil {
+		return x.RequestReason
+	}
+	return ""
+}
+
+func (x *Run) GetChangeNumber() string {
+	if x != nil {
+		return x.ChangeNumber
+	}
+	return ""
+}
+
+func (x *Run) GetBreakGlass() bool {
+	if x != nil {
+		return x.BreakGlass
+	}
+	return false
+}
+
+func (x *Run) GetRto() *durationpb.Duration {
+	if x != nil {
+		return x.Rto
+	}
+	return nil
+}
+
+func (x *Run) GetEstimatedRto() *durationpb.Duration {
+	if x != nil {
+		return x.EstimatedRto
+	}
+	return nil
+}
+
+func (x *Run) GetConflictingRun() string {
+	if x != nil {
+		return x.ConflictingRun
+	}
+	return ""
+}
+
 // Loss is the time in which writes that may be lost were acknowledged.
 type Loss struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -1152,7 +1293,7 @@ type Loss struct {
 
 func (x *Loss) Reset() {
 	*x = Loss{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[12]
+	mi := &file_hub_v1_recovery_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1164,7 +1305,7 @@ func (x *Loss) String() string {
 func (*Loss) ProtoMessage() {}
 
 func (x *Loss) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[12]
+	mi := &file_hub_v1_recovery_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1177,7 +1318,7 @@ func (x *Loss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loss.ProtoReflect.Descriptor instead.
 func (*Loss) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{12}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Loss) GetSeconds() int64 {
@@ -1216,19 +1357,25 @@ type StartRunRequest struct {
 	InsteadOf string `protobuf:"bytes,9,opt,name=instead_of,json=insteadOf,proto3" json:"instead_of,omitempty"`
 	// runs/NAME: an aborted run whose order is given again, in place of the fields 2 to 9.
 	Repeat string `protobuf:"bytes,10,opt,name=repeat,proto3" json:"repeat,omitempty"`
-	// Checks the order and the caller's rights, and starts nothing.
+	// Checks the request and the caller's permissions, and starts nothing. The returned run has no name, UID or state.
 	ValidateOnly bool `protobuf:"varint,11,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// The good backup with which a RESTORE begins.
 	Backup string `protobuf:"bytes,12,opt,name=backup,proto3" json:"backup,omitempty"`
 	// The cluster of a MAINTENANCE that is not for a whole center.
-	FromCluster   string `protobuf:"bytes,13,opt,name=from_cluster,json=fromCluster,proto3" json:"from_cluster,omitempty"`
+	FromCluster string `protobuf:"bytes,13,opt,name=from_cluster,json=fromCluster,proto3" json:"from_cluster,omitempty"`
+	// Why the run is requested, for the evidence. Up to 1024 characters.
+	Reason string `protobuf:"bytes,14,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The change or incident ticket, for the evidence. Up to 128 characters.
+	ChangeNumber string `protobuf:"bytes,15,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
+	// Moves applications without their mandatory plan. It requires a reason and the verb break-glass.
+	BreakGlass    bool `protobuf:"varint,16,opt,name=break_glass,json=breakGlass,proto3" json:"break_glass,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StartRunRequest) Reset() {
 	*x = StartRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[13]
+	mi := &file_hub_v1_recovery_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1240,7 +1387,7 @@ func (x *StartRunRequest) String() string {
 func (*StartRunRequest) ProtoMessage() {}
 
 func (x *StartRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[13]
+	mi := &file_hub_v1_recovery_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1253,7 +1400,7 @@ func (x *StartRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRunRequest.ProtoReflect.Descriptor instead.
 func (*StartRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{13}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *StartRunRequest) GetRequestId() string {
@@ -1347,6 +1494,27 @@ func (x *StartRunRequest) GetFromCluster() string {
 	return ""
 }
 
+func (x *StartRunRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *StartRunRequest) GetChangeNumber() string {
+	if x != nil {
+		return x.ChangeNumber
+	}
+	return ""
+}
+
+func (x *StartRunRequest) GetBreakGlass() bool {
+	if x != nil {
+		return x.BreakGlass
+	}
+	return false
+}
+
 type ListRunsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 100 if absent, 1000 at most. A page may have fewer.
@@ -1363,7 +1531,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[14]
+	mi := &file_hub_v1_recovery_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1375,7 +1543,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[14]
+	mi := &file_hub_v1_recovery_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1388,7 +1556,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{14}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListRunsRequest) GetPageSize() int32 {
@@ -1437,7 +1605,7 @@ type ListRunsResponse struct {
 
 func (x *ListRunsResponse) Reset() {
 	*x = ListRunsResponse{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[15]
+	mi := &file_hub_v1_recovery_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1449,7 +1617,7 @@ func (x *ListRunsResponse) String() string {
 func (*ListRunsResponse) ProtoMessage() {}
 
 func (x *ListRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[15]
+	mi := &file_hub_v1_recovery_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1462,7 +1630,7 @@ func (x *ListRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsResponse.ProtoReflect.Descriptor instead.
 func (*ListRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{15}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListRunsResponse) GetRuns() []*Run {
@@ -1489,7 +1657,7 @@ type GetRunRequest struct {
 
 func (x *GetRunRequest) Reset() {
 	*x = GetRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[16]
+	mi := &file_hub_v1_recovery_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1501,7 +1669,7 @@ func (x *GetRunRequest) String() string {
 func (*GetRunRequest) ProtoMessage() {}
 
 func (x *GetRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[16]
+	mi := &file_hub_v1_recovery_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1514,7 +1682,7 @@ func (x *GetRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRunRequest.ProtoReflect.Descriptor instead.
 func (*GetRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{16}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GetRunRequest) GetName() string {
@@ -1543,7 +1711,7 @@ type WatchRunRequest struct {
 
 func (x *WatchRunRequest) Reset() {
 	*x = WatchRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[17]
+	mi := &file_hub_v1_recovery_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1555,7 +1723,7 @@ func (x *WatchRunRequest) String() string {
 func (*WatchRunRequest) ProtoMessage() {}
 
 func (x *WatchRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[17]
+	mi := &file_hub_v1_recovery_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1568,7 +1736,7 @@ func (x *WatchRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRunRequest.ProtoReflect.Descriptor instead.
 func (*WatchRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{17}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WatchRunRequest) GetName() string {
@@ -1603,7 +1771,7 @@ type WatchRunResponse struct {
 
 func (x *WatchRunResponse) Reset() {
 	*x = WatchRunResponse{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[18]
+	mi := &file_hub_v1_recovery_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1615,7 +1783,7 @@ func (x *WatchRunResponse) String() string {
 func (*WatchRunResponse) ProtoMessage() {}
 
 func (x *WatchRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[18]
+	mi := &file_hub_v1_recovery_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1628,7 +1796,7 @@ func (x *WatchRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRunResponse.ProtoReflect.Descriptor instead.
 func (*WatchRunResponse) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{18}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WatchRunResponse) GetRun() *Run {
@@ -1656,7 +1824,7 @@ type WaitRunRequest struct {
 
 func (x *WaitRunRequest) Reset() {
 	*x = WaitRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[19]
+	mi := &file_hub_v1_recovery_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1836,7 @@ func (x *WaitRunRequest) String() string {
 func (*WaitRunRequest) ProtoMessage() {}
 
 func (x *WaitRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[19]
+	mi := &file_hub_v1_recovery_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +1849,7 @@ func (x *WaitRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitRunRequest.ProtoReflect.Descriptor instead.
 func (*WaitRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{19}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WaitRunRequest) GetName() string {
@@ -1718,7 +1886,7 @@ type AnswerRunRequest struct {
 
 func (x *AnswerRunRequest) Reset() {
 	*x = AnswerRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[20]
+	mi := &file_hub_v1_recovery_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1730,7 +1898,7 @@ func (x *AnswerRunRequest) String() string {
 func (*AnswerRunRequest) ProtoMessage() {}
 
 func (x *AnswerRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[20]
+	mi := &file_hub_v1_recovery_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1743,7 +1911,7 @@ func (x *AnswerRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerRunRequest.ProtoReflect.Descriptor instead.
 func (*AnswerRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{20}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AnswerRunRequest) GetName() string {
@@ -1810,7 +1978,7 @@ type SteerRunRequest struct {
 
 func (x *SteerRunRequest) Reset() {
 	*x = SteerRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[21]
+	mi := &file_hub_v1_recovery_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1822,7 +1990,7 @@ func (x *SteerRunRequest) String() string {
 func (*SteerRunRequest) ProtoMessage() {}
 
 func (x *SteerRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[21]
+	mi := &file_hub_v1_recovery_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1835,7 +2003,7 @@ func (x *SteerRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SteerRunRequest.ProtoReflect.Descriptor instead.
 func (*SteerRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{21}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SteerRunRequest) GetName() string {
@@ -1880,7 +2048,7 @@ type Word struct {
 
 func (x *Word) Reset() {
 	*x = Word{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[22]
+	mi := &file_hub_v1_recovery_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1892,7 +2060,7 @@ func (x *Word) String() string {
 func (*Word) ProtoMessage() {}
 
 func (x *Word) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[22]
+	mi := &file_hub_v1_recovery_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1905,7 +2073,7 @@ func (x *Word) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Word.ProtoReflect.Descriptor instead.
 func (*Word) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{22}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Word) GetApproval() string {
@@ -1941,7 +2109,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[23]
+	mi := &file_hub_v1_recovery_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1953,7 +2121,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[23]
+	mi := &file_hub_v1_recovery_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1966,7 +2134,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{23}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GetReportRequest) GetName() string {
@@ -1998,13 +2166,15 @@ type Report struct {
 	// The chain: a record of JSON each, as it was hashed.
 	Records       []string `protobuf:"bytes,9,rep,name=records,proto3" json:"records,omitempty"`
 	NextPageToken string   `protobuf:"bytes,10,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// rpo as a duration; absent if nothing bounds the loss.
+	RpoBound      *durationpb.Duration `protobuf:"bytes,11,opt,name=rpo_bound,json=rpoBound,proto3" json:"rpo_bound,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[24]
+	mi := &file_hub_v1_recovery_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2016,7 +2186,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[24]
+	mi := &file_hub_v1_recovery_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2029,7 +2199,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{24}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Report) GetName() string {
@@ -2102,6 +2272,90 @@ func (x *Report) GetNextPageToken() string {
 	return ""
 }
 
+func (x *Report) GetRpoBound() *durationpb.Duration {
+	if x != nil {
+		return x.RpoBound
+	}
+	return nil
+}
+
+type Health_Problem struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	State  string                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	Reason string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The kind and the name of the object that has the problem.
+	Kind          string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	Name          string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	Message       string `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Health_Problem) Reset() {
+	*x = Health_Problem{}
+	mi := &file_hub_v1_recovery_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Health_Problem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Health_Problem) ProtoMessage() {}
+
+func (x *Health_Problem) ProtoReflect() protoreflect.Message {
+	mi := &file_hub_v1_recovery_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Health_Problem.ProtoReflect.Descriptor instead.
+func (*Health_Problem) Descriptor() ([]byte, []int) {
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{1, 0}
+}
+
+func (x *Health_Problem) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *Health_Problem) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Health_Problem) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Health_Problem) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Health_Problem) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
 type PreflightResponse_Check struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Check  string                 `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`
@@ -2115,7 +2369,7 @@ type PreflightResponse_Check struct {
 
 func (x *PreflightResponse_Check) Reset() {
 	*x = PreflightResponse_Check{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[26]
+	mi := &file_hub_v1_recovery_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2127,7 +2381,7 @@ func (x *PreflightResponse_Check) String() string {
 func (*PreflightResponse_Check) ProtoMessage() {}
 
 func (x *PreflightResponse_Check) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[26]
+	mi := &file_hub_v1_recovery_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2140,7 +2394,7 @@ func (x *PreflightResponse_Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreflightResponse_Check.ProtoReflect.Descriptor instead.
 func (*PreflightResponse_Check) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{10, 0}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 0}
 }
 
 func (x *PreflightResponse_Check) GetCheck() string {
@@ -2187,7 +2441,7 @@ type PreflightResponse_Estimate struct {
 
 func (x *PreflightResponse_Estimate) Reset() {
 	*x = PreflightResponse_Estimate{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[27]
+	mi := &file_hub_v1_recovery_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2199,7 +2453,7 @@ func (x *PreflightResponse_Estimate) String() string {
 func (*PreflightResponse_Estimate) ProtoMessage() {}
 
 func (x *PreflightResponse_Estimate) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[27]
+	mi := &file_hub_v1_recovery_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2212,7 +2466,7 @@ func (x *PreflightResponse_Estimate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreflightResponse_Estimate.ProtoReflect.Descriptor instead.
 func (*PreflightResponse_Estimate) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{10, 1}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 1}
 }
 
 func (x *PreflightResponse_Estimate) GetPart() string {
@@ -2271,7 +2525,7 @@ type Run_Step struct {
 
 func (x *Run_Step) Reset() {
 	*x = Run_Step{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[28]
+	mi := &file_hub_v1_recovery_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2283,7 +2537,7 @@ func (x *Run_Step) String() string {
 func (*Run_Step) ProtoMessage() {}
 
 func (x *Run_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[28]
+	mi := &file_hub_v1_recovery_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2296,7 +2550,7 @@ func (x *Run_Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run_Step.ProtoReflect.Descriptor instead.
 func (*Run_Step) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 0}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{12, 0}
 }
 
 func (x *Run_Step) GetName() string {
@@ -2386,7 +2640,7 @@ type Run_Question struct {
 
 func (x *Run_Question) Reset() {
 	*x = Run_Question{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[29]
+	mi := &file_hub_v1_recovery_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2398,7 +2652,7 @@ func (x *Run_Question) String() string {
 func (*Run_Question) ProtoMessage() {}
 
 func (x *Run_Question) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[29]
+	mi := &file_hub_v1_recovery_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2411,7 +2665,7 @@ func (x *Run_Question) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run_Question.ProtoReflect.Descriptor instead.
 func (*Run_Question) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 1}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{12, 1}
 }
 
 func (x *Run_Question) GetStep() string {
@@ -2469,7 +2723,7 @@ type Run_Way struct {
 
 func (x *Run_Way) Reset() {
 	*x = Run_Way{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[30]
+	mi := &file_hub_v1_recovery_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2481,7 +2735,7 @@ func (x *Run_Way) String() string {
 func (*Run_Way) ProtoMessage() {}
 
 func (x *Run_Way) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[30]
+	mi := &file_hub_v1_recovery_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2494,7 +2748,7 @@ func (x *Run_Way) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run_Way.ProtoReflect.Descriptor instead.
 func (*Run_Way) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 2}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{12, 2}
 }
 
 func (x *Run_Way) GetStep() string {
@@ -2533,7 +2787,7 @@ type Run_Part struct {
 
 func (x *Run_Part) Reset() {
 	*x = Run_Part{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[31]
+	mi := &file_hub_v1_recovery_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2545,7 +2799,7 @@ func (x *Run_Part) String() string {
 func (*Run_Part) ProtoMessage() {}
 
 func (x *Run_Part) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[31]
+	mi := &file_hub_v1_recovery_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2558,7 +2812,7 @@ func (x *Run_Part) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run_Part.ProtoReflect.Descriptor instead.
 func (*Run_Part) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 3}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{12, 3}
 }
 
 func (x *Run_Part) GetApplication() string {
@@ -2610,7 +2864,7 @@ type Run_Maintenance struct {
 
 func (x *Run_Maintenance) Reset() {
 	*x = Run_Maintenance{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[32]
+	mi := &file_hub_v1_recovery_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2622,7 +2876,7 @@ func (x *Run_Maintenance) String() string {
 func (*Run_Maintenance) ProtoMessage() {}
 
 func (x *Run_Maintenance) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[32]
+	mi := &file_hub_v1_recovery_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2635,7 +2889,7 @@ func (x *Run_Maintenance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run_Maintenance.ProtoReflect.Descriptor instead.
 func (*Run_Maintenance) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 4}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{12, 4}
 }
 
 func (x *Run_Maintenance) GetSafeToPowerOff() bool {
@@ -2672,7 +2926,7 @@ type Run_Maintenance_Finding struct {
 
 func (x *Run_Maintenance_Finding) Reset() {
 	*x = Run_Maintenance_Finding{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[33]
+	mi := &file_hub_v1_recovery_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2684,7 +2938,7 @@ func (x *Run_Maintenance_Finding) String() string {
 func (*Run_Maintenance_Finding) ProtoMessage() {}
 
 func (x *Run_Maintenance_Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[33]
+	mi := &file_hub_v1_recovery_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2697,7 +2951,7 @@ func (x *Run_Maintenance_Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run_Maintenance_Finding.ProtoReflect.Descriptor instead.
 func (*Run_Maintenance_Finding) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{11, 4, 0}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{12, 4, 0}
 }
 
 func (x *Run_Maintenance_Finding) GetObject() string {
@@ -2725,7 +2979,7 @@ var File_hub_v1_recovery_proto protoreflect.FileDescriptor
 
 const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\n" +
-	"\x15hub/v1/recovery.proto\x12\rtripod.hub.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x12hub/v1/fleet.proto\"\xa4\x04\n" +
+	"\x15hub/v1/recovery.proto\x12\rtripod.hub.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x12hub/v1/fleet.proto\"\xd3\x04\n" +
 	"\vApplication\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12>\n" +
 	"\x06labels\x18\x02 \x03(\v2&.tripod.hub.v1.Application.LabelsEntryR\x06labels\x12'\n" +
@@ -2740,10 +2994,23 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"conditions\x122\n" +
 	"\bdatasets\x18\n" +
 	" \x03(\v2\x16.tripod.hub.v1.DatasetR\bdatasets\x12/\n" +
-	"\x06object\x18\v \x01(\v2\x17.google.protobuf.StructR\x06object\x1a9\n" +
+	"\x06object\x18\v \x01(\v2\x17.google.protobuf.StructR\x06object\x12-\n" +
+	"\x06health\x18\f \x01(\v2\x15.tripod.hub.v1.HealthR\x06health\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa4\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xad\x02\n" +
+	"\x06Health\x12\x14\n" +
+	"\x05state\x18\x01 \x01(\tR\x05state\x12;\n" +
+	"\vchange_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"changeTime\x12\x1a\n" +
+	"\brecovery\x18\x03 \x01(\tR\brecovery\x129\n" +
+	"\bproblems\x18\x04 \x03(\v2\x1d.tripod.hub.v1.Health.ProblemR\bproblems\x1ay\n" +
+	"\aProblem\x12\x14\n" +
+	"\x05state\x18\x01 \x01(\tR\x05state\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04kind\x18\x03 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n" +
+	"\amessage\x18\x05 \x01(\tR\amessage\"\xa4\x01\n" +
 	"\aDataset\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -2765,7 +3032,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"T\n" +
 	"\x15GetApplicationRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12'\n" +
-	"\x04view\x18\x02 \x01(\x0e2\x13.tripod.hub.v1.ViewR\x04view\"\xd9\x01\n" +
+	"\x04view\x18\x02 \x01(\x0e2\x13.tripod.hub.v1.ViewR\x04view\"\xf7\x01\n" +
 	"\x04Plan\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03use\x18\x02 \x01(\tR\x03use\x12\x14\n" +
@@ -2775,7 +3042,8 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18\x06 \x03(\v2\x18.tripod.hub.v1.ConditionR\n" +
 	"conditions\x12/\n" +
-	"\x06object\x18\a \x01(\v2\x17.google.protobuf.StructR\x06object\"\x9e\x01\n" +
+	"\x06object\x18\a \x01(\v2\x17.google.protobuf.StructR\x06object\x12\x1c\n" +
+	"\tmandatory\x18\b \x01(\bR\tmandatory\"\x9e\x01\n" +
 	"\x10ListPlansRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -2805,7 +3073,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x06action\x18\x02 \x01(\x0e2\x19.tripod.hub.v1.Run.ActionR\x06action\x12\x1b\n" +
 	"\trun_count\x18\x03 \x01(\x05R\brunCount\x121\n" +
 	"\x06median\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x06median\x123\n" +
-	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\xdd\x0f\n" +
+	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\xe0\x11\n" +
 	"\x03Run\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\tR\x03uid\x121\n" +
@@ -2829,7 +3097,14 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"createTime\x125\n" +
 	"\bend_time\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12/\n" +
 	"\x06object\x18\x14 \x01(\v2\x17.google.protobuf.StructR\x06object\x12@\n" +
-	"\vmaintenance\x18\x15 \x01(\v2\x1e.tripod.hub.v1.Run.MaintenanceR\vmaintenance\x1a\xc5\x02\n" +
+	"\vmaintenance\x18\x15 \x01(\v2\x1e.tripod.hub.v1.Run.MaintenanceR\vmaintenance\x12%\n" +
+	"\x0erequest_reason\x18\x16 \x01(\tR\rrequestReason\x12#\n" +
+	"\rchange_number\x18\x17 \x01(\tR\fchangeNumber\x12\x1f\n" +
+	"\vbreak_glass\x18\x18 \x01(\bR\n" +
+	"breakGlass\x12+\n" +
+	"\x03rto\x18\x19 \x01(\v2\x19.google.protobuf.DurationR\x03rto\x12>\n" +
+	"\restimated_rto\x18\x1a \x01(\v2\x19.google.protobuf.DurationR\festimatedRto\x12'\n" +
+	"\x0fconflicting_run\x18\x1b \x01(\tR\x0econflictingRun\x1a\xc5\x02\n" +
 	"\x04Step\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x18\n" +
@@ -2885,7 +3160,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\aABORTED\x10\x04\":\n" +
 	"\x04Loss\x12\x18\n" +
 	"\aseconds\x18\x01 \x01(\x03R\aseconds\x12\x18\n" +
-	"\aunknown\x18\x02 \x01(\bR\aunknown\"\xbe\x03\n" +
+	"\aunknown\x18\x02 \x01(\bR\aunknown\"\x9c\x04\n" +
 	"\x0fStartRunRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x121\n" +
@@ -2905,7 +3180,11 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	" \x01(\tR\x06repeat\x12#\n" +
 	"\rvalidate_only\x18\v \x01(\bR\fvalidateOnly\x12\x16\n" +
 	"\x06backup\x18\f \x01(\tR\x06backup\x12!\n" +
-	"\ffrom_cluster\x18\r \x01(\tR\vfromCluster\"\xbb\x01\n" +
+	"\ffrom_cluster\x18\r \x01(\tR\vfromCluster\x12\x16\n" +
+	"\x06reason\x18\x0e \x01(\tR\x06reason\x12#\n" +
+	"\rchange_number\x18\x0f \x01(\tR\fchangeNumber\x12\x1f\n" +
+	"\vbreak_glass\x18\x10 \x01(\bR\n" +
+	"breakGlass\"\xbb\x01\n" +
 	"\x0fListRunsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -2953,7 +3232,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x10GetReportRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x02 \x01(\tR\tpageToken\"\xab\x02\n" +
+	"page_token\x18\x02 \x01(\tR\tpageToken\"\xe3\x02\n" +
 	"\x06Report\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12$\n" +
 	"\x03run\x18\x02 \x01(\v2\x12.tripod.hub.v1.RunR\x03run\x12\x1a\n" +
@@ -2965,7 +3244,8 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\tsignature\x18\b \x01(\tR\tsignature\x12\x18\n" +
 	"\arecords\x18\t \x03(\tR\arecords\x12&\n" +
 	"\x0fnext_page_token\x18\n" +
-	" \x01(\tR\rnextPageToken2\xc9\t\n" +
+	" \x01(\tR\rnextPageToken\x126\n" +
+	"\trpo_bound\x18\v \x01(\v2\x19.google.protobuf.DurationR\brpoBound2\xc9\t\n" +
 	"\bRecovery\x12c\n" +
 	"\x10ListApplications\x12&.tripod.hub.v1.ListApplicationsRequest\x1a'.tripod.hub.v1.ListApplicationsResponse\x12R\n" +
 	"\x0eGetApplication\x12$.tripod.hub.v1.GetApplicationRequest\x1a\x1a.tripod.hub.v1.Application\x12N\n" +
@@ -2999,136 +3279,144 @@ func file_hub_v1_recovery_proto_rawDescGZIP() []byte {
 }
 
 var file_hub_v1_recovery_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hub_v1_recovery_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_hub_v1_recovery_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_hub_v1_recovery_proto_goTypes = []any{
 	(Run_Action)(0),                    // 0: tripod.hub.v1.Run.Action
 	(Run_State)(0),                     // 1: tripod.hub.v1.Run.State
 	(*Application)(nil),                // 2: tripod.hub.v1.Application
-	(*Dataset)(nil),                    // 3: tripod.hub.v1.Dataset
-	(*ListApplicationsRequest)(nil),    // 4: tripod.hub.v1.ListApplicationsRequest
-	(*ListApplicationsResponse)(nil),   // 5: tripod.hub.v1.ListApplicationsResponse
-	(*GetApplicationRequest)(nil),      // 6: tripod.hub.v1.GetApplicationRequest
-	(*Plan)(nil),                       // 7: tripod.hub.v1.Plan
-	(*ListPlansRequest)(nil),           // 8: tripod.hub.v1.ListPlansRequest
-	(*ListPlansResponse)(nil),          // 9: tripod.hub.v1.ListPlansResponse
-	(*GetPlanRequest)(nil),             // 10: tripod.hub.v1.GetPlanRequest
-	(*PreflightRequest)(nil),           // 11: tripod.hub.v1.PreflightRequest
-	(*PreflightResponse)(nil),          // 12: tripod.hub.v1.PreflightResponse
-	(*Run)(nil),                        // 13: tripod.hub.v1.Run
-	(*Loss)(nil),                       // 14: tripod.hub.v1.Loss
-	(*StartRunRequest)(nil),            // 15: tripod.hub.v1.StartRunRequest
-	(*ListRunsRequest)(nil),            // 16: tripod.hub.v1.ListRunsRequest
-	(*ListRunsResponse)(nil),           // 17: tripod.hub.v1.ListRunsResponse
-	(*GetRunRequest)(nil),              // 18: tripod.hub.v1.GetRunRequest
-	(*WatchRunRequest)(nil),            // 19: tripod.hub.v1.WatchRunRequest
-	(*WatchRunResponse)(nil),           // 20: tripod.hub.v1.WatchRunResponse
-	(*WaitRunRequest)(nil),             // 21: tripod.hub.v1.WaitRunRequest
-	(*AnswerRunRequest)(nil),           // 22: tripod.hub.v1.AnswerRunRequest
-	(*SteerRunRequest)(nil),            // 23: tripod.hub.v1.SteerRunRequest
-	(*Word)(nil),                       // 24: tripod.hub.v1.Word
-	(*GetReportRequest)(nil),           // 25: tripod.hub.v1.GetReportRequest
-	(*Report)(nil),                     // 26: tripod.hub.v1.Report
-	nil,                                // 27: tripod.hub.v1.Application.LabelsEntry
-	(*PreflightResponse_Check)(nil),    // 28: tripod.hub.v1.PreflightResponse.Check
-	(*PreflightResponse_Estimate)(nil), // 29: tripod.hub.v1.PreflightResponse.Estimate
-	(*Run_Step)(nil),                   // 30: tripod.hub.v1.Run.Step
-	(*Run_Question)(nil),               // 31: tripod.hub.v1.Run.Question
-	(*Run_Way)(nil),                    // 32: tripod.hub.v1.Run.Way
-	(*Run_Part)(nil),                   // 33: tripod.hub.v1.Run.Part
-	(*Run_Maintenance)(nil),            // 34: tripod.hub.v1.Run.Maintenance
-	(*Run_Maintenance_Finding)(nil),    // 35: tripod.hub.v1.Run.Maintenance.Finding
-	(*Condition)(nil),                  // 36: tripod.hub.v1.Condition
-	(*structpb.Struct)(nil),            // 37: google.protobuf.Struct
-	(View)(0),                          // 38: tripod.hub.v1.View
-	(*timestamppb.Timestamp)(nil),      // 39: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 40: google.protobuf.Duration
+	(*Health)(nil),                     // 3: tripod.hub.v1.Health
+	(*Dataset)(nil),                    // 4: tripod.hub.v1.Dataset
+	(*ListApplicationsRequest)(nil),    // 5: tripod.hub.v1.ListApplicationsRequest
+	(*ListApplicationsResponse)(nil),   // 6: tripod.hub.v1.ListApplicationsResponse
+	(*GetApplicationRequest)(nil),      // 7: tripod.hub.v1.GetApplicationRequest
+	(*Plan)(nil),                       // 8: tripod.hub.v1.Plan
+	(*ListPlansRequest)(nil),           // 9: tripod.hub.v1.ListPlansRequest
+	(*ListPlansResponse)(nil),          // 10: tripod.hub.v1.ListPlansResponse
+	(*GetPlanRequest)(nil),             // 11: tripod.hub.v1.GetPlanRequest
+	(*PreflightRequest)(nil),           // 12: tripod.hub.v1.PreflightRequest
+	(*PreflightResponse)(nil),          // 13: tripod.hub.v1.PreflightResponse
+	(*Run)(nil),                        // 14: tripod.hub.v1.Run
+	(*Loss)(nil),                       // 15: tripod.hub.v1.Loss
+	(*StartRunRequest)(nil),            // 16: tripod.hub.v1.StartRunRequest
+	(*ListRunsRequest)(nil),            // 17: tripod.hub.v1.ListRunsRequest
+	(*ListRunsResponse)(nil),           // 18: tripod.hub.v1.ListRunsResponse
+	(*GetRunRequest)(nil),              // 19: tripod.hub.v1.GetRunRequest
+	(*WatchRunRequest)(nil),            // 20: tripod.hub.v1.WatchRunRequest
+	(*WatchRunResponse)(nil),           // 21: tripod.hub.v1.WatchRunResponse
+	(*WaitRunRequest)(nil),             // 22: tripod.hub.v1.WaitRunRequest
+	(*AnswerRunRequest)(nil),           // 23: tripod.hub.v1.AnswerRunRequest
+	(*SteerRunRequest)(nil),            // 24: tripod.hub.v1.SteerRunRequest
+	(*Word)(nil),                       // 25: tripod.hub.v1.Word
+	(*GetReportRequest)(nil),           // 26: tripod.hub.v1.GetReportRequest
+	(*Report)(nil),                     // 27: tripod.hub.v1.Report
+	nil,                                // 28: tripod.hub.v1.Application.LabelsEntry
+	(*Health_Problem)(nil),             // 29: tripod.hub.v1.Health.Problem
+	(*PreflightResponse_Check)(nil),    // 30: tripod.hub.v1.PreflightResponse.Check
+	(*PreflightResponse_Estimate)(nil), // 31: tripod.hub.v1.PreflightResponse.Estimate
+	(*Run_Step)(nil),                   // 32: tripod.hub.v1.Run.Step
+	(*Run_Question)(nil),               // 33: tripod.hub.v1.Run.Question
+	(*Run_Way)(nil),                    // 34: tripod.hub.v1.Run.Way
+	(*Run_Part)(nil),                   // 35: tripod.hub.v1.Run.Part
+	(*Run_Maintenance)(nil),            // 36: tripod.hub.v1.Run.Maintenance
+	(*Run_Maintenance_Finding)(nil),    // 37: tripod.hub.v1.Run.Maintenance.Finding
+	(*Condition)(nil),                  // 38: tripod.hub.v1.Condition
+	(*structpb.Struct)(nil),            // 39: google.protobuf.Struct
+	(*timestamppb.Timestamp)(nil),      // 40: google.protobuf.Timestamp
+	(View)(0),                          // 41: tripod.hub.v1.View
+	(*durationpb.Duration)(nil),        // 42: google.protobuf.Duration
 }
 var file_hub_v1_recovery_proto_depIdxs = []int32{
-	27, // 0: tripod.hub.v1.Application.labels:type_name -> tripod.hub.v1.Application.LabelsEntry
-	36, // 1: tripod.hub.v1.Application.conditions:type_name -> tripod.hub.v1.Condition
-	3,  // 2: tripod.hub.v1.Application.datasets:type_name -> tripod.hub.v1.Dataset
-	37, // 3: tripod.hub.v1.Application.object:type_name -> google.protobuf.Struct
-	38, // 4: tripod.hub.v1.ListApplicationsRequest.view:type_name -> tripod.hub.v1.View
-	2,  // 5: tripod.hub.v1.ListApplicationsResponse.applications:type_name -> tripod.hub.v1.Application
-	38, // 6: tripod.hub.v1.GetApplicationRequest.view:type_name -> tripod.hub.v1.View
-	36, // 7: tripod.hub.v1.Plan.conditions:type_name -> tripod.hub.v1.Condition
-	37, // 8: tripod.hub.v1.Plan.object:type_name -> google.protobuf.Struct
-	38, // 9: tripod.hub.v1.ListPlansRequest.view:type_name -> tripod.hub.v1.View
-	7,  // 10: tripod.hub.v1.ListPlansResponse.plans:type_name -> tripod.hub.v1.Plan
-	38, // 11: tripod.hub.v1.GetPlanRequest.view:type_name -> tripod.hub.v1.View
-	36, // 12: tripod.hub.v1.PreflightResponse.ready:type_name -> tripod.hub.v1.Condition
-	28, // 13: tripod.hub.v1.PreflightResponse.checks:type_name -> tripod.hub.v1.PreflightResponse.Check
-	29, // 14: tripod.hub.v1.PreflightResponse.estimates:type_name -> tripod.hub.v1.PreflightResponse.Estimate
-	0,  // 15: tripod.hub.v1.Run.action:type_name -> tripod.hub.v1.Run.Action
-	1,  // 16: tripod.hub.v1.Run.state:type_name -> tripod.hub.v1.Run.State
-	30, // 17: tripod.hub.v1.Run.steps:type_name -> tripod.hub.v1.Run.Step
-	31, // 18: tripod.hub.v1.Run.questions:type_name -> tripod.hub.v1.Run.Question
-	32, // 19: tripod.hub.v1.Run.ways:type_name -> tripod.hub.v1.Run.Way
-	33, // 20: tripod.hub.v1.Run.parts:type_name -> tripod.hub.v1.Run.Part
-	39, // 21: tripod.hub.v1.Run.create_time:type_name -> google.protobuf.Timestamp
-	39, // 22: tripod.hub.v1.Run.end_time:type_name -> google.protobuf.Timestamp
-	37, // 23: tripod.hub.v1.Run.object:type_name -> google.protobuf.Struct
-	34, // 24: tripod.hub.v1.Run.maintenance:type_name -> tripod.hub.v1.Run.Maintenance
-	0,  // 25: tripod.hub.v1.StartRunRequest.action:type_name -> tripod.hub.v1.Run.Action
-	40, // 26: tripod.hub.v1.StartRunRequest.pause_limit:type_name -> google.protobuf.Duration
-	38, // 27: tripod.hub.v1.ListRunsRequest.view:type_name -> tripod.hub.v1.View
-	13, // 28: tripod.hub.v1.ListRunsResponse.runs:type_name -> tripod.hub.v1.Run
-	38, // 29: tripod.hub.v1.GetRunRequest.view:type_name -> tripod.hub.v1.View
-	38, // 30: tripod.hub.v1.WatchRunRequest.view:type_name -> tripod.hub.v1.View
-	13, // 31: tripod.hub.v1.WatchRunResponse.run:type_name -> tripod.hub.v1.Run
-	30, // 32: tripod.hub.v1.WatchRunResponse.changed_steps:type_name -> tripod.hub.v1.Run.Step
-	40, // 33: tripod.hub.v1.WaitRunRequest.timeout:type_name -> google.protobuf.Duration
-	14, // 34: tripod.hub.v1.AnswerRunRequest.accept_loss:type_name -> tripod.hub.v1.Loss
-	13, // 35: tripod.hub.v1.Word.run:type_name -> tripod.hub.v1.Run
-	13, // 36: tripod.hub.v1.Report.run:type_name -> tripod.hub.v1.Run
-	40, // 37: tripod.hub.v1.Report.rto:type_name -> google.protobuf.Duration
-	0,  // 38: tripod.hub.v1.PreflightResponse.Estimate.action:type_name -> tripod.hub.v1.Run.Action
-	40, // 39: tripod.hub.v1.PreflightResponse.Estimate.median:type_name -> google.protobuf.Duration
-	40, // 40: tripod.hub.v1.PreflightResponse.Estimate.longest:type_name -> google.protobuf.Duration
-	39, // 41: tripod.hub.v1.Run.Step.start_time:type_name -> google.protobuf.Timestamp
-	39, // 42: tripod.hub.v1.Run.Step.end_time:type_name -> google.protobuf.Timestamp
-	14, // 43: tripod.hub.v1.Run.Question.loss:type_name -> tripod.hub.v1.Loss
-	35, // 44: tripod.hub.v1.Run.Maintenance.blockers:type_name -> tripod.hub.v1.Run.Maintenance.Finding
-	35, // 45: tripod.hub.v1.Run.Maintenance.warnings:type_name -> tripod.hub.v1.Run.Maintenance.Finding
-	4,  // 46: tripod.hub.v1.Recovery.ListApplications:input_type -> tripod.hub.v1.ListApplicationsRequest
-	6,  // 47: tripod.hub.v1.Recovery.GetApplication:input_type -> tripod.hub.v1.GetApplicationRequest
-	8,  // 48: tripod.hub.v1.Recovery.ListPlans:input_type -> tripod.hub.v1.ListPlansRequest
-	10, // 49: tripod.hub.v1.Recovery.GetPlan:input_type -> tripod.hub.v1.GetPlanRequest
-	11, // 50: tripod.hub.v1.Recovery.Preflight:input_type -> tripod.hub.v1.PreflightRequest
-	15, // 51: tripod.hub.v1.Recovery.StartRun:input_type -> tripod.hub.v1.StartRunRequest
-	16, // 52: tripod.hub.v1.Recovery.ListRuns:input_type -> tripod.hub.v1.ListRunsRequest
-	18, // 53: tripod.hub.v1.Recovery.GetRun:input_type -> tripod.hub.v1.GetRunRequest
-	19, // 54: tripod.hub.v1.Recovery.WatchRun:input_type -> tripod.hub.v1.WatchRunRequest
-	21, // 55: tripod.hub.v1.Recovery.WaitRun:input_type -> tripod.hub.v1.WaitRunRequest
-	22, // 56: tripod.hub.v1.Recovery.ApproveRun:input_type -> tripod.hub.v1.AnswerRunRequest
-	22, // 57: tripod.hub.v1.Recovery.RejectRun:input_type -> tripod.hub.v1.AnswerRunRequest
-	23, // 58: tripod.hub.v1.Recovery.PauseRun:input_type -> tripod.hub.v1.SteerRunRequest
-	23, // 59: tripod.hub.v1.Recovery.ResumeRun:input_type -> tripod.hub.v1.SteerRunRequest
-	23, // 60: tripod.hub.v1.Recovery.RetryRun:input_type -> tripod.hub.v1.SteerRunRequest
-	23, // 61: tripod.hub.v1.Recovery.AbortRun:input_type -> tripod.hub.v1.SteerRunRequest
-	25, // 62: tripod.hub.v1.Recovery.GetReport:input_type -> tripod.hub.v1.GetReportRequest
-	5,  // 63: tripod.hub.v1.Recovery.ListApplications:output_type -> tripod.hub.v1.ListApplicationsResponse
-	2,  // 64: tripod.hub.v1.Recovery.GetApplication:output_type -> tripod.hub.v1.Application
-	9,  // 65: tripod.hub.v1.Recovery.ListPlans:output_type -> tripod.hub.v1.ListPlansResponse
-	7,  // 66: tripod.hub.v1.Recovery.GetPlan:output_type -> tripod.hub.v1.Plan
-	12, // 67: tripod.hub.v1.Recovery.Preflight:output_type -> tripod.hub.v1.PreflightResponse
-	13, // 68: tripod.hub.v1.Recovery.StartRun:output_type -> tripod.hub.v1.Run
-	17, // 69: tripod.hub.v1.Recovery.ListRuns:output_type -> tripod.hub.v1.ListRunsResponse
-	13, // 70: tripod.hub.v1.Recovery.GetRun:output_type -> tripod.hub.v1.Run
-	20, // 71: tripod.hub.v1.Recovery.WatchRun:output_type -> tripod.hub.v1.WatchRunResponse
-	13, // 72: tripod.hub.v1.Recovery.WaitRun:output_type -> tripod.hub.v1.Run
-	24, // 73: tripod.hub.v1.Recovery.ApproveRun:output_type -> tripod.hub.v1.Word
-	24, // 74: tripod.hub.v1.Recovery.RejectRun:output_type -> tripod.hub.v1.Word
-	24, // 75: tripod.hub.v1.Recovery.PauseRun:output_type -> tripod.hub.v1.Word
-	24, // 76: tripod.hub.v1.Recovery.ResumeRun:output_type -> tripod.hub.v1.Word
-	24, // 77: tripod.hub.v1.Recovery.RetryRun:output_type -> tripod.hub.v1.Word
-	24, // 78: tripod.hub.v1.Recovery.AbortRun:output_type -> tripod.hub.v1.Word
-	26, // 79: tripod.hub.v1.Recovery.GetReport:output_type -> tripod.hub.v1.Report
-	63, // [63:80] is the sub-list for method output_type
-	46, // [46:63] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	28, // 0: tripod.hub.v1.Application.labels:type_name -> tripod.hub.v1.Application.LabelsEntry
+	38, // 1: tripod.hub.v1.Application.conditions:type_name -> tripod.hub.v1.Condition
+	4,  // 2: tripod.hub.v1.Application.datasets:type_name -> tripod.hub.v1.Dataset
+	39, // 3: tripod.hub.v1.Application.object:type_name -> google.protobuf.Struct
+	3,  // 4: tripod.hub.v1.Application.health:type_name -> tripod.hub.v1.Health
+	40, // 5: tripod.hub.v1.Health.change_time:type_name -> google.protobuf.Timestamp
+	29, // 6: tripod.hub.v1.Health.problems:type_name -> tripod.hub.v1.Health.Problem
+	41, // 7: tripod.hub.v1.ListApplicationsRequest.view:type_name -> tripod.hub.v1.View
+	2,  // 8: tripod.hub.v1.ListApplicationsResponse.applications:type_name -> tripod.hub.v1.Application
+	41, // 9: tripod.hub.v1.GetApplicationRequest.view:type_name -> tripod.hub.v1.View
+	38, // 10: tripod.hub.v1.Plan.conditions:type_name -> tripod.hub.v1.Condition
+	39, // 11: tripod.hub.v1.Plan.object:type_name -> google.protobuf.Struct
+	41, // 12: tripod.hub.v1.ListPlansRequest.view:type_name -> tripod.hub.v1.View
+	8,  // 13: tripod.hub.v1.ListPlansResponse.plans:type_name -> tripod.hub.v1.Plan
+	41, // 14: tripod.hub.v1.GetPlanRequest.view:type_name -> tripod.hub.v1.View
+	38, // 15: tripod.hub.v1.PreflightResponse.ready:type_name -> tripod.hub.v1.Condition
+	30, // 16: tripod.hub.v1.PreflightResponse.checks:type_name -> tripod.hub.v1.PreflightResponse.Check
+	31, // 17: tripod.hub.v1.PreflightResponse.estimates:type_name -> tripod.hub.v1.PreflightResponse.Estimate
+	0,  // 18: tripod.hub.v1.Run.action:type_name -> tripod.hub.v1.Run.Action
+	1,  // 19: tripod.hub.v1.Run.state:type_name -> tripod.hub.v1.Run.State
+	32, // 20: tripod.hub.v1.Run.steps:type_name -> tripod.hub.v1.Run.Step
+	33, // 21: tripod.hub.v1.Run.questions:type_name -> tripod.hub.v1.Run.Question
+	34, // 22: tripod.hub.v1.Run.ways:type_name -> tripod.hub.v1.Run.Way
+	35, // 23: tripod.hub.v1.Run.parts:type_name -> tripod.hub.v1.Run.Part
+	40, // 24: tripod.hub.v1.Run.create_time:type_name -> google.protobuf.Timestamp
+	40, // 25: tripod.hub.v1.Run.end_time:type_name -> google.protobuf.Timestamp
+	39, // 26: tripod.hub.v1.Run.object:type_name -> google.protobuf.Struct
+	36, // 27: tripod.hub.v1.Run.maintenance:type_name -> tripod.hub.v1.Run.Maintenance
+	42, // 28: tripod.hub.v1.Run.rto:type_name -> google.protobuf.Duration
+	42, // 29: tripod.hub.v1.Run.estimated_rto:type_name -> google.protobuf.Duration
+	0,  // 30: tripod.hub.v1.StartRunRequest.action:type_name -> tripod.hub.v1.Run.Action
+	42, // 31: tripod.hub.v1.StartRunRequest.pause_limit:type_name -> google.protobuf.Duration
+	41, // 32: tripod.hub.v1.ListRunsRequest.view:type_name -> tripod.hub.v1.View
+	14, // 33: tripod.hub.v1.ListRunsResponse.runs:type_name -> tripod.hub.v1.Run
+	41, // 34: tripod.hub.v1.GetRunRequest.view:type_name -> tripod.hub.v1.View
+	41, // 35: tripod.hub.v1.WatchRunRequest.view:type_name -> tripod.hub.v1.View
+	14, // 36: tripod.hub.v1.WatchRunResponse.run:type_name -> tripod.hub.v1.Run
+	32, // 37: tripod.hub.v1.WatchRunResponse.changed_steps:type_name -> tripod.hub.v1.Run.Step
+	42, // 38: tripod.hub.v1.WaitRunRequest.timeout:type_name -> google.protobuf.Duration
+	15, // 39: tripod.hub.v1.AnswerRunRequest.accept_loss:type_name -> tripod.hub.v1.Loss
+	14, // 40: tripod.hub.v1.Word.run:type_name -> tripod.hub.v1.Run
+	14, // 41: tripod.hub.v1.Report.run:type_name -> tripod.hub.v1.Run
+	42, // 42: tripod.hub.v1.Report.rto:type_name -> google.protobuf.Duration
+	42, // 43: tripod.hub.v1.Report.rpo_bound:type_name -> google.protobuf.Duration
+	0,  // 44: tripod.hub.v1.PreflightResponse.Estimate.action:type_name -> tripod.hub.v1.Run.Action
+	42, // 45: tripod.hub.v1.PreflightResponse.Estimate.median:type_name -> google.protobuf.Duration
+	42, // 46: tripod.hub.v1.PreflightResponse.Estimate.longest:type_name -> google.protobuf.Duration
+	40, // 47: tripod.hub.v1.Run.Step.start_time:type_name -> google.protobuf.Timestamp
+	40, // 48: tripod.hub.v1.Run.Step.end_time:type_name -> google.protobuf.Timestamp
+	15, // 49: tripod.hub.v1.Run.Question.loss:type_name -> tripod.hub.v1.Loss
+	37, // 50: tripod.hub.v1.Run.Maintenance.blockers:type_name -> tripod.hub.v1.Run.Maintenance.Finding
+	37, // 51: tripod.hub.v1.Run.Maintenance.warnings:type_name -> tripod.hub.v1.Run.Maintenance.Finding
+	5,  // 52: tripod.hub.v1.Recovery.ListApplications:input_type -> tripod.hub.v1.ListApplicationsRequest
+	7,  // 53: tripod.hub.v1.Recovery.GetApplication:input_type -> tripod.hub.v1.GetApplicationRequest
+	9,  // 54: tripod.hub.v1.Recovery.ListPlans:input_type -> tripod.hub.v1.ListPlansRequest
+	11, // 55: tripod.hub.v1.Recovery.GetPlan:input_type -> tripod.hub.v1.GetPlanRequest
+	12, // 56: tripod.hub.v1.Recovery.Preflight:input_type -> tripod.hub.v1.PreflightRequest
+	16, // 57: tripod.hub.v1.Recovery.StartRun:input_type -> tripod.hub.v1.StartRunRequest
+	17, // 58: tripod.hub.v1.Recovery.ListRuns:input_type -> tripod.hub.v1.ListRunsRequest
+	19, // 59: tripod.hub.v1.Recovery.GetRun:input_type -> tripod.hub.v1.GetRunRequest
+	20, // 60: tripod.hub.v1.Recovery.WatchRun:input_type -> tripod.hub.v1.WatchRunRequest
+	22, // 61: tripod.hub.v1.Recovery.WaitRun:input_type -> tripod.hub.v1.WaitRunRequest
+	23, // 62: tripod.hub.v1.Recovery.ApproveRun:input_type -> tripod.hub.v1.AnswerRunRequest
+	23, // 63: tripod.hub.v1.Recovery.RejectRun:input_type -> tripod.hub.v1.AnswerRunRequest
+	24, // 64: tripod.hub.v1.Recovery.PauseRun:input_type -> tripod.hub.v1.SteerRunRequest
+	24, // 65: tripod.hub.v1.Recovery.ResumeRun:input_type -> tripod.hub.v1.SteerRunRequest
+	24, // 66: tripod.hub.v1.Recovery.RetryRun:input_type -> tripod.hub.v1.SteerRunRequest
+	24, // 67: tripod.hub.v1.Recovery.AbortRun:input_type -> tripod.hub.v1.SteerRunRequest
+	26, // 68: tripod.hub.v1.Recovery.GetReport:input_type -> tripod.hub.v1.GetReportRequest
+	6,  // 69: tripod.hub.v1.Recovery.ListApplications:output_type -> tripod.hub.v1.ListApplicationsResponse
+	2,  // 70: tripod.hub.v1.Recovery.GetApplication:output_type -> tripod.hub.v1.Application
+	10, // 71: tripod.hub.v1.Recovery.ListPlans:output_type -> tripod.hub.v1.ListPlansResponse
+	8,  // 72: tripod.hub.v1.Recovery.GetPlan:output_type -> tripod.hub.v1.Plan
+	13, // 73: tripod.hub.v1.Recovery.Preflight:output_type -> tripod.hub.v1.PreflightResponse
+	14, // 74: tripod.hub.v1.Recovery.StartRun:output_type -> tripod.hub.v1.Run
+	18, // 75: tripod.hub.v1.Recovery.ListRuns:output_type -> tripod.hub.v1.ListRunsResponse
+	14, // 76: tripod.hub.v1.Recovery.GetRun:output_type -> tripod.hub.v1.Run
+	21, // 77: tripod.hub.v1.Recovery.WatchRun:output_type -> tripod.hub.v1.WatchRunResponse
+	14, // 78: tripod.hub.v1.Recovery.WaitRun:output_type -> tripod.hub.v1.Run
+	25, // 79: tripod.hub.v1.Recovery.ApproveRun:output_type -> tripod.hub.v1.Word
+	25, // 80: tripod.hub.v1.Recovery.RejectRun:output_type -> tripod.hub.v1.Word
+	25, // 81: tripod.hub.v1.Recovery.PauseRun:output_type -> tripod.hub.v1.Word
+	25, // 82: tripod.hub.v1.Recovery.ResumeRun:output_type -> tripod.hub.v1.Word
+	25, // 83: tripod.hub.v1.Recovery.RetryRun:output_type -> tripod.hub.v1.Word
+	25, // 84: tripod.hub.v1.Recovery.AbortRun:output_type -> tripod.hub.v1.Word
+	27, // 85: tripod.hub.v1.Recovery.GetReport:output_type -> tripod.hub.v1.Report
+	69, // [69:86] is the sub-list for method output_type
+	52, // [52:69] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_hub_v1_recovery_proto_init() }
@@ -3143,7 +3431,7 @@ func file_hub_v1_recovery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hub_v1_recovery_proto_rawDesc), len(file_hub_v1_recovery_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   34,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -7,6 +7,7 @@ import { Shell } from "./shell";
 import "./style/base.css";
 import "./style/parts.css";
 import "./style/map.css";
+import "./style/chart.css";
 import "./style/print.css";
 
 language.value = (localStorage.getItem("language") ?? navigator.language).startsWith("zh") ? "zh-CN" : "en";

@@ -8,6 +8,8 @@ import { ApplicationPage } from "./pages/application";
 import { Applications } from "./pages/applications";
 import { Audit } from "./pages/audit";
 import { ClusterPage, Clusters } from "./pages/clusters";
+import { Hub } from "./pages/hub";
+import { Inventory } from "./pages/inventory";
 import { FleetMap } from "./pages/map";
 import { ObjectPage } from "./pages/object";
 import { Objects } from "./pages/objects";
@@ -39,6 +41,10 @@ function pageOf([section = "", first, second]: string[]) {
       return second ? <PlacementPage name={`${first}/${second}`} /> : <Placements />;
     case "objects":
       return first && second ? <ObjectPage cluster={first} name={second} /> : <Objects />;
+    case "inventory":
+      return <Inventory part={first} />;
+    case "hub":
+      return <Hub />;
     case "audit":
       return second ? <SessionPage name={second} /> : <Audit part={first} />;
     default:
@@ -91,7 +97,9 @@ function Sections({ current }: { current: string }) {
     plans: t("Plans", "预案"),
     clusters: t("Clusters", "集群"),
     placements: t("Placements", "分发"),
+    inventory: t("Inventory", "资源"),
     objects: t("Objects", "对象"),
+    hub: "Hub",
     audit: t("Audit", "审计"),
   };
   return (

@@ -1,11 +1,25 @@
-// The two large libraries, in a file of their own that the map does not wait for.
+// The large libraries, in a file of their own that the map does not wait for.
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
-import { stringify } from "yaml";
+import { diffLines } from "diff";
+import { parse, stringify } from "yaml";
 
 export type { Terminal };
 
 export const yamlOf = (object: unknown): string => stringify(object, { lineWidth: 0, indentSeq: false, version: "1.1", directives: false });
+
+export const parseYAML = (text: string): unknown => parse(text, { version: "1.1" });
+
+export type DiffLine = { sign: "+" | "-" | " "; text: string };
+
+/** Compares the YAML of two objects line by line. */
+export const diffOf = (before: unknown, after: unknown): DiffLine[] =>
+  diffLines(yamlOf(before), yamlOf(after)).flatMap(({ added, removed, value }) =>
+    value
+      .replace(/\n$/, "")
+      .split("\n")
+      .map((text): DiffLine => ({ sign: added ? "+" : removed ? "-" : " ", text })),
+  );
 
 /** xterm.js makes its style sheets while it opens, and has no option for the nonce that the page's policy asks of them. */
 function withNonce(open: () => void) {

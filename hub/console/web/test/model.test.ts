@@ -1,8 +1,10 @@
-import type { Application, Cluster, RecoveryPlan, RecoveryRun } from "api-types";
+import type { Application, Cluster, Placement, RecoveryPlan, RecoveryRun, TerminalSession } from "api-types";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { duration, language } from "../src/language";
-import { levelReached, lossSeconds } from "../src/model/levels";
+import { csvOf } from "../src/model/csv";
+import { levelReached } from "../src/model/levels";
+import { rpoOf, rtoOf } from "../src/model/measured";
 import { survey, type Facts } from "../src/model/survey";
 import { timelineOf } from "../src/model/timeline";
 import { columnsOf, wavesOf } from "../src/model/waves";
@@ -13,32 +15,29 @@ const status = (...all: string[]) => ({
 });
 const cluster = (name: string, ...conditions: string[]) =>
   ({ metadata: { name }, spec: { region: "r", center: name }, status: status(...conditions) }) as Cluster;
-const app = (name: string, ...conditions: string[]) =>
-  ({ metadata: { namespace: "pay", name }, spec: {}, status: status(...conditions) }) as Application;
+/** Health as "Degraded:CheckFailed". */
+function app(name: string, health = "Healthy") {
+  const [state, reason] = health.split(":");
+  return { metadata: { namespace: "pay", name }, spec: {}, status: { health: { state, problems: reason && [{ state, reason }] } } } as Application;
+}
 const run = (action: string, ...conditions: string[]) =>
   ({ metadata: { name: "r" }, spec: { action, application: { namespace: "pay", name: "a" } }, status: status(...conditions) }) as RecoveryRun;
 
 const well: Facts = {
   ...{
     clusters: [cluster("north-1", "Ready=True")],
-    applications: [app("a", "Available=True")],
+    applications: [app("a")],
     datasets: new Map(),
     runs: [],
-    backupPolicies: [],
+    placements: [],
+    sessions: [],
     members: undefined,
   },
   ...{ led: true, silentSince: undefined, loading: false, failing: false, allowed: true, now: 0 },
 };
 const lost = cluster("north-1", "Ready=Unknown", "Leased=False:Expired");
 
-function farCopy(lag: "Passed" | "Failed"): Application {
-  const archive = app("a", "Available=True", "Ready=False:NoTargetReady");
-  archive.status!.preflight = [
-    { check: "SyncSet", target: "south-1", result: "Warning" },
-    { check: "ReplicationLag", target: "south-1", result: lag },
-  ];
-  return archive;
-}
+const broken = { metadata: { namespace: "portal", name: "front" }, status: status("Scheduled=True", "Available=False:NoReadyPod") } as Placement;
 
 const verdicts: [string, Partial<Facts>, string, RegExp][] = [
   ["a fleet that is well", {}, "good", /All is well/],
@@ -49,7 +48,7 @@ const verdicts: [string, Partial<Facts>, string, RegExp][] = [
   ["a hub without a leader", { led: false }, "bad", /no leader/],
   [
     "a lost center comes before what follows from it",
-    { clusters: [lost], applications: [app("a", "Available=False")] },
+    { clusters: [lost], applications: [app("a", "Unavailable:PrimaryLost")] },
     "bad",
     /Center north-1 is lost/,
   ],
@@ -65,15 +64,21 @@ const verdicts: [string, Partial<Facts>, string, RegExp][] = [
     "bad",
     /Center north-1 is lost/,
   ],
-  ["an approval that the policy asks for is no fault", { applications: [app("a", "Available=True", "Ready=False:ApprovalNeeded")] }, "good", /well/],
-  ["nor is a copy that is declared asynchronous", { applications: [farCopy("Passed")] }, "good", /well/],
-  ["unless it does not follow", { applications: [farCopy("Failed")] }, "warn", /Could not recover/],
-  ["a replica that differs is one", { applications: [app("a", "Available=True", "ReplicasEqual=False")] }, "warn", /replica differs/],
-  ["a missing target is one", { applications: [app("a", "Available=True", "Ready=False:NoTargetReady")] }, "warn", /Could not recover/],
-  ["the pause of a planned move is no outage", { applications: [app("a", "Available=False")], runs: [run("Switchover")] }, "busy", /Planned move/],
-  ["that of a failover is", { applications: [app("a", "Available=False")], runs: [run("Failover")] }, "bad", /Not serving/],
+  ["a failed check", { applications: [app("a", "Degraded:CheckFailed")] }, "warn", /A check fails/],
+  ["no ready pod", { applications: [app("a", "Unavailable:NoReadyPod")] }, "bad", /No ready pod/],
+  ["a reason of a newer hub is named by its state", { applications: [app("a", "Unavailable:Novel")] }, "bad", /Not serving/],
+  ["an application that the hub cannot assess is not well", { applications: [app("a", "Unknown:NotProbed")] }, "unknown", /probe does not run/],
+  ["a placement of no application", { placements: [broken] }, "bad", /Placement portal\/front/],
+  [
+    "a terminal session that waits",
+    { sessions: [{ metadata: { name: "t" }, spec: { user: "u" }, status: { phase: "Pending" } } as TerminalSession] },
+    "ask",
+    /terminal session waits/,
+  ],
+  ["a planned move", { applications: [app("a", "Progressing:Moving")], runs: [run("Switchover")] }, "busy", /Planned move/],
+  ["a failover", { applications: [app("a", "Unavailable:Fencing")], runs: [run("Failover")] }, "bad", /Not serving/],
   ["a question", { runs: [run("Switchover", "WaitsForPerson=True")] }, "ask", /Waits for a person/],
-  ["many alike are one finding", { applications: [..."abcd"].map((name) => app(name, "Available=False")) }, "bad", /^4 applications/],
+  ["many alike are one finding", { applications: [..."abcd"].map((name) => app(name, "Unavailable:PrimaryLost")) }, "bad", /^4 applications/],
 ];
 for (const [name, change, tone, label] of verdicts) {
   test(`verdict: ${name}`, () => {
@@ -84,14 +89,24 @@ for (const [name, change, tone, label] of verdicts) {
 }
 
 test("only a sure bound of the loss counts", () => {
-  const texts = [
-    "0",
-    "at most 12 s (300 bytes when last observed); 12 s accepted by approval",
-    "0 of what had waited for the sync set; …",
-    "unknown, accepted by approval",
-    "",
+  const statuses = [
+    { datasets: [{}] },
+    { loss: { possible: true, seconds: 300 }, datasets: [{ lossSeconds: 12 }] },
+    { datasets: [{ unenforced: "a client has lowered synchronous_commit" }] },
+    { loss: { possible: true, seconds: 315_360_000 }, datasets: [{}] },
   ];
-  assert.deepEqual(texts.map(lossSeconds), [0, 12, undefined, undefined, undefined]);
+  assert.deepEqual(
+    statuses.map((status) => rpoOf({ status } as RecoveryRun)),
+    [0, 12, undefined, undefined],
+  );
+});
+
+test("the switchover of an earlier release shows its write pause as its RTO", () => {
+  assert.equal(rtoOf({ status: { measured: { rtoSeconds: "4.780", pauseSeconds: "5.620" } } } as RecoveryRun), 5.62);
+});
+
+test("a cell stays text in a spreadsheet", () => {
+  assert.equal(csvOf([["=1+1", " @a", "x;-2", 'a,"b"', "a\r\n=b", "5"]]), `\uFEFF'=1+1,' @a,x;'-2,"a,""b""",a =b,5\r\n`);
 });
 
 test("a level takes both of its bounds", () => {
@@ -139,7 +154,7 @@ test("the proof of the stop stands before a promotion of the same instant, and a
 });
 
 test("an application that was just made raises no alarm", () => {
-  assert.equal(survey({ ...well, applications: [app("a", "Available=False:NotReported")] }).verdict.tone, "busy");
+  assert.equal(survey({ ...well, applications: [app("a", "Progressing:Forming")] }).verdict.tone, "busy");
 });
 
 test("durations in both languages", () => {

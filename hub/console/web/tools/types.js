@@ -6,6 +6,9 @@ import { parse } from "yaml";
 const crds = "../../api/crds/";
 const swagger = "../../../proto/hub/v1/hubhttp/hub.swagger.json";
 
+/** Fields of the type google.protobuf.Duration that may be absent. OpenAPI describes them as plain strings. */
+const durations = new Set(["rto", "rpoBound", "estimatedRto", "rtoObjective", "rpoObjective", "longestRto", "backupAge"]);
+
 /** present says whether every answer has a property. */
 function typeOf(schema, present) {
   if (schema.$ref) return schema.$ref.split("/").pop();
@@ -20,7 +23,7 @@ function typeOf(schema, present) {
 }
 
 const lines = [
-  `export type Metadata = { name: string; namespace?: string; uid: string; resourceVersion: string; creationTimestamp: string;
+  `export type Metadata = { name: string; namespace?: string; uid: string; resourceVersion: string; creationTimestamp: string; generation?: number;
     labels?: Record<string, string>; annotations?: Record<string, string>; managedFields?: unknown };`,
 ];
 for (const file of readdirSync(crds).filter((name) => name.endsWith(".yaml"))) {
@@ -31,7 +34,9 @@ for (const file of readdirSync(crds).filter((name) => name.endsWith(".yaml"))) {
 }
 for (const [name, schema] of Object.entries(JSON.parse(readFileSync(swagger, "utf8")).definitions)) {
   // The hub writes every field of /v1 but absent messages.
-  lines.push(`export type ${name} = ${typeOf(schema, (of, field) => !of.properties[field].$ref && of.properties[field].format !== "date-time")};`);
+  lines.push(
+    `export type ${name} = ${typeOf(schema, (of, field) => !of.properties[field].$ref && of.properties[field].format !== "date-time" && !durations.has(field))};`,
+  );
 }
 mkdirSync(".build", { recursive: true });
 writeFileSync(".build/api-types.ts", lines.join("\n") + "\n");

@@ -25,3 +25,4 @@ http:
   - {selector: tripod.hub.v1.Recovery.RetryRun, post: "/v1/{name=runs/*}:retry", body: "*"}
   - {selector: tripod.hub.v1.Recovery.AbortRun, post: "/v1/{name=runs/*}:abort", body: "*"}
   - {selector: tripod.hub.v1.Recovery.GetReport, get: "/v1/{name=runs/*/report}"}
+  - {selector: tripod.hub.v1.Audit.ListCompliance, get: "/v1/compliance"}

@@ -1,7 +1,7 @@
 import { signal } from "@preact/signals";
 import type { Metadata } from "api-types";
 import { door, pause } from "./doors";
-import { forbidden, Refusal, request, socket, tripod } from "./request";
+import { forbidden, Refusal, request, socket } from "./request";
 
 type Item = { metadata: Metadata };
 type Event<T> = { type: "ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK" | "ERROR"; object: T };
@@ -16,7 +16,7 @@ const quietFor = 120_000;
 export const keyOf = ({ metadata }: Item): string => (metadata.namespace ? `${metadata.namespace}/${metadata.name}` : metadata.name);
 
 /**
- * All objects of one of Tripod's kinds that the person may read, kept current from the first use on.
+ * All objects of one kind that the person may read, kept current from the first use on.
  * Watches are WebSockets, because a browser opens only six plain connections to `tripodctl console`.
  * Versions are the same at every member, so a watch goes on at the next one without a new list.
  */
@@ -28,9 +28,9 @@ export class Collection<T extends Item> {
   #started = false;
   #showing = false;
 
-  /** ofNamespace is the path for a team, which may not read the whole hub. */
+  /** Each path ends with ? or &. ofNamespace is the path for a team, which may not read the whole hub. */
   constructor(
-    readonly resource: string,
+    readonly path: string,
     readonly ofNamespace?: (namespace: string) => string,
   ) {}
 
@@ -53,7 +53,7 @@ export class Collection<T extends Item> {
   }
 
   async #start() {
-    const whole = `${tripod}/${this.resource}?`;
+    const whole = this.path;
     const ofNamespace = this.ofNamespace;
     const own = ofNamespace && (await request(`${whole}limit=1`).then(() => false, forbidden)) ? await ownNamespaces() : [];
     for (const path of ofNamespace && own.length > 0 ? own.map(ofNamespace) : [whole]) void this.#follow(path);
@@ -147,7 +147,7 @@ function put<T extends Item>(part: Map<string, T>, item: T) {
   part.set(keyOf(item), item);
 }
 
-const ownNamespaces = () =>
+export const ownNamespaces = () =>
   request<{ namespaces?: string[] | null }>("/access/own").then(
     (own) => own.namespaces ?? [],
     () => [],

@@ -1,39 +1,54 @@
 // What the page knows of the fleet.
 import { computed, effect, signal } from "@preact/signals";
-import type { Application, Approval, BackupPolicy, Cluster, Dataset, GlobalService, Placement, RecoveryPlan, RecoveryRun } from "api-types";
+import type {
+  Application,
+  Approval,
+  BackupPolicy,
+  Cluster,
+  Dataset,
+  GlobalService,
+  Placement,
+  RecoveryPlan,
+  RecoveryRun,
+  TerminalSession,
+} from "api-types";
 import { survey, type Members } from "../model/survey";
 import { Collection } from "./collection";
 import { door, led, silentSince, term } from "./doors";
 import { person } from "./login";
+import { may } from "./permissions";
 import { forbidden, request, tripod } from "./request";
 
 const namespaced = <T extends Application | Dataset | Placement | GlobalService | BackupPolicy>(resource: string) =>
-  new Collection<T>(resource, (namespace) => `${tripod}/namespaces/${namespace}/${resource}?`);
+  new Collection<T>(`${tripod}/${resource}?`, (namespace) => `${tripod}/namespaces/${namespace}/${resource}?`);
 
-export const clusters = new Collection<Cluster>("clusters");
-export const plans = new Collection<RecoveryPlan>("recoveryplans");
-export const approvals = new Collection<Approval>("approvals");
+export const clusters = new Collection<Cluster>(`${tripod}/clusters?`);
+export const plans = new Collection<RecoveryPlan>(`${tripod}/recoveryplans?`);
+export const approvals = new Collection<Approval>(`${tripod}/approvals?`);
 export const applications = namespaced<Application>("applications");
 export const datasets = namespaced<Dataset>("datasets");
 export const backupPolicies = namespaced<BackupPolicy>("backuppolicies");
 export const placements = namespaced<Placement>("placements");
 export const services = namespaced<GlobalService>("globalservices");
 export const runs = new Collection<RecoveryRun>(
-  "recoveryruns",
+  `${tripod}/recoveryruns?`,
   (name) => `${tripod}/recoveryruns?fieldSelector=spec.application.namespace%3D${name}&`,
 );
+
+const openSessions = new Collection<TerminalSession>(`${tripod}/terminalsessions?labelSelector=terminal.tripod.dev%2Fopen&`);
 
 /** Undefined for a person who may not list the hub's members. */
 export const members = signal<Members | undefined>(undefined);
 
 export const fleet = computed(() => {
-  const needed = [clusters, applications, datasets, runs];
+  const needed = [clusters, applications, datasets, placements, runs];
   return survey({
     clusters: clusters.all,
     applications: applications.all,
     datasets: datasets.items ?? new Map(),
     runs: runs.all,
-    backupPolicies: backupPolicies.all,
+    placements: placements.all,
+    sessions: may({ verb: "list", resource: "terminalsessions" }) ? openSessions.all : [],
     members: members.value,
     led: led.value,
     silentSince: silentSince.value,

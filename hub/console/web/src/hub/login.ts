@@ -49,7 +49,13 @@ export async function signInWith(login: Login): Promise<void> {
   } catch (error) {
     if (!(error instanceof Refusal) || error.status !== 401) throw error;
     sessionStorage.removeItem("login");
-    throw new Error(t("The hub does not accept this login. It may have expired.", "Hub 不接受此登录凭据，可能已过期。"));
+    if (lifeOf(login.token) <= 0) throw new Error(t("This login has expired. Sign in again.", "登录已过期，请重新登录。"));
+    throw new Error(
+      t(
+        "The hub refuses this token. Its issuer, audience or claims may not match the hub's AuthenticationConfiguration. The member's log has the cause.",
+        "Hub 拒绝了此令牌：其签发者、受众或声明可能与 Hub 的 AuthenticationConfiguration 不符。原因见该成员的日志。",
+      ),
+    );
   }
 }
 
@@ -77,19 +83,27 @@ async function finishSignIn(): Promise<Login | undefined> {
   return { issuer: begun.issuer, ...tokens };
 }
 
-/** Revokes the refresh token, and makes the next sign-in in this browser ask for credentials. */
+/** Revokes the refresh token, ends the session at the provider, and makes the next sign-in in this browser ask for credentials. */
 export async function signOut(): Promise<void> {
   localStorage.setItem("signedOut", "true");
   sessionStorage.removeItem("login");
-  const revoke = async () => {
+  let logoutPage = "";
+  const endSession = async () => {
     await renewing; // A renewal in flight replaces the refresh token.
     clearTimeout(renewal);
-    const { issuer, refreshToken } = kept.login;
-    if (refreshToken) await request("/console/revoke", { body: { issuer, refreshToken } });
+    const { issuer, refreshToken, token: idToken } = kept.login;
+    if (!issuer) return;
+    await Promise.allSettled([
+      refreshToken && request("/console/revoke", { body: { issuer, refreshToken } }),
+      request<{ address: string }>("/console/logout", { body: { issuer, idToken } }).then(({ address }) => (logoutPage = address)),
+    ]);
   };
-  // An unreachable directory must not keep the person signed in.
-  await Promise.race([revoke().catch(() => undefined), pause(revokeTimeout)]);
-  forgetLogin();
+  // An unreachable provider must not keep the person signed in.
+  await Promise.race([endSession(), pause(revokeTimeout)]);
+  if (!logoutPage) return forgetLogin();
+  sessionStorage.removeItem("login");
+  addEventListener("pageshow", forgetLogin); // The Back button must not restore the page with its token.
+  location.replace(logoutPage);
 }
 
 function forgetLogin(): void {
@@ -131,7 +145,7 @@ function renew(): Promise<void> {
         ...(await request<Login>("/console/token", { body: { issuer: login.issuer, refreshToken: login.refreshToken }, once: true })),
       });
     } catch (error) {
-      if (error instanceof Refusal && error.status === 403) return keep({ token: login.token });
+      if (error instanceof Refusal && error.status === 403) return keep({ token: login.token, ...(login.issuer && { issuer: login.issuer }) });
       await pause(renewAgainAfter);
       renewal = setTimeout(renew);
     }

@@ -41,7 +41,8 @@ export type Options = {
 export async function send(path: string, options: Options): Promise<Response> {
   const [token, headers] = [bearer.peek(), new Headers()];
   if (token) headers.set("Authorization", `Bearer ${token}`);
-  if (options.body) headers.set("Content-Type", options.method === "PATCH" ? "application/merge-patch+json" : "application/json");
+  const patchType = Array.isArray(options.body) ? "application/json-patch+json" : "application/merge-patch+json";
+  if (options.body) headers.set("Content-Type", options.method === "PATCH" ? patchType : "application/json");
   const response = await fetch((options.prefix ?? door.peek().prefix) + path, {
     method: options.method ?? (options.body ? "POST" : "GET"),
     body: options.body ? JSON.stringify(options.body) : null,

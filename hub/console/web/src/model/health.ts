@@ -1,7 +1,7 @@
 // How one thing is, in a tone and a few words. Each tone has a shape of its own beside its colour.
-import type { Application, Cluster, Dataset, RecoveryRun } from "api-types";
+import type { Application, Cluster, Dataset, Placement, RecoveryRun } from "api-types";
 import { duration, t } from "../language";
-import { checkName, phaseName, reasonText } from "./words";
+import { checkName, healthName, phaseName, problemName, reasonText } from "./words";
 
 /** From the worst to the best. */
 export const tones = ["bad", "ask", "warn", "busy", "held", "unknown", "good"] as const;
@@ -47,60 +47,53 @@ export function clusterHealth(cluster: Cluster, down: readonly string[], now: nu
 export const isOpen = (run: RecoveryRun): boolean => run.status?.phase !== "Completed" && run.status?.phase !== "Aborted";
 export const waitsForPerson = (run: RecoveryRun): boolean => isOpen(run) && condition(run, "WaitsForPerson")?.status === "True";
 
-/** A run's message ends with commands for a shell, which are buttons here. */
-export const withoutCommands = (message: string | undefined): string | undefined => message?.split(/\. (?:Next: `|Approve with: )/)[0];
-
 export function runHealth(run: RecoveryRun): Health {
   const phase = run.status?.phase;
-  const message = withoutCommands(run.status?.message);
+  const message = run.status?.summary ?? run.status?.message;
   if (waitsForPerson(run)) return { tone: "ask", label: t("Waits for a person", "等待人工处理"), message };
   if (phase === "Drained" && failed(run, "SafeToPowerOff")) return { tone: "warn", label: t("Not safe to switch off", "暂不可断电"), message };
   if (phase === "Drained") return { tone: "held", label: phaseName(phase), message };
   return { tone: phase === "Completed" ? "good" : phase === "Aborted" || phase === "Paused" ? "warn" : "busy", label: phaseName(phase), message };
 }
 
-/** move is the application's run under way. An approval that its own policy asks for is no fault. */
-export function applicationHealth(app: Application, move: RecoveryRun | undefined): Health {
-  const [down, exposed, unready, missed] = [
-    failed(app, "Available") ?? failed(app, "Running"),
-    failed(app, "Protected"),
-    failed(app, "Ready"),
-    failed(app, "ObjectivesMet"),
-  ];
-  if (down?.reason === "Forming" || down?.reason === "NotReported")
-    return { tone: "busy", label: t("Being set up", "初始化中"), message: down.message };
-  const planned = move !== undefined && move.spec.action !== "Failover";
-  if (down && !(planned && runHealth(move).tone === "busy")) {
-    const writesWait = down.reason === "WritesAwaitStandby";
-    return { tone: "bad", label: writesWait ? t("Writes wait", "写入阻塞") : t("Not serving", "服务中断"), message: down.message };
-  }
-  if (move) return waitsForPerson(move) ? runHealth(move) : { ...runHealth(move), label: t("Moving", "切换中") };
-  if (!condition(app, "Available")) return { tone: "unknown", label: t("Not assessed", "尚未评估") };
-  const differs = failed(app, "ReplicasEqual");
-  if (differs) return { tone: "warn", label: t("A replica differs", "副本数据不一致"), message: differs.message };
-  if (exposed) return { tone: "warn", label: t("Less protected", "保护降级"), message: exposed.message };
-  if (unready && readiness(app).tone !== "ask")
-    return { tone: "warn", label: t("Could not recover now", "暂不能自动恢复"), message: unready.message };
-  if (missed) return { tone: "warn", label: t("Misses its objective", "未达目标"), message: missed.message };
-  return { tone: "good", label: t("Serving", "运行正常") };
+export type HealthProblem = NonNullable<NonNullable<NonNullable<Application["status"]>["health"]>["problems"]>[number];
+
+const stateTones: Record<string, Tone> = { Unavailable: "bad", Degraded: "warn", Noncompliant: "warn", Progressing: "busy", Healthy: "good" };
+
+export function problemHealth({ state, reason, message }: HealthProblem): Health {
+  const needsPerson = reason === "RunWaits" || reason === "ReplicaDiverged";
+  const label = problemName(reason) === reason ? healthName(state) : problemName(reason);
+  return { tone: needsPerson ? "ask" : (stateTones[state] ?? "unknown"), label, message };
+}
+
+/** Displays the hub's assessment. The console derives none of its own. */
+export function applicationHealth({ status }: Application): Health {
+  const { state = "Unknown", problems } = status?.health ?? {};
+  return problems?.[0] ? problemHealth(problems[0]) : { tone: stateTones[state] ?? "unknown", label: healthName(state) };
+}
+
+export function placementHealth(placement: Placement): Health {
+  const [unscheduled, down, unapplied, unhealthy] = ["Scheduled", "Available", "Applied", "Healthy"].map((type) => failed(placement, type));
+  if (!condition(placement, "Scheduled")) return { tone: "unknown", label: t("Not decided yet", "尚未调度") };
+  if (unscheduled) return { tone: "bad", label: t("Finds no place", "无法调度"), message: unscheduled.message };
+  if (down) return { tone: "bad", label: healthName("Unavailable"), message: down.message };
+  const tone = placement.status?.clusters?.some((cluster) => cluster.stuck) ? "warn" : "busy";
+  if (unapplied) return { tone, label: t("Not applied everywhere", "未全部下发"), message: unapplied.message };
+  if (unhealthy) return { tone, label: t("Not healthy", "不健康"), message: unhealthy.message };
+  return condition(placement, "Healthy")?.status === "True"
+    ? { tone: "good", label: t("Healthy", "健康") }
+    : { tone: "unknown", label: healthName("Unknown") };
 }
 
 export type Check = { check: string; target?: string; result: string; message?: string };
-export type Assessed = Conditioned & { status?: { preflight?: Check[] } };
-
-/** True when a target lacks nothing but that it is declared asynchronous, which the check SyncSet calls a warning. */
-function onlyAsynchronous({ status }: Assessed): boolean {
-  const wrong = status?.preflight?.filter((check) => check.result !== "Passed") ?? [];
-  const declared = (check: (typeof wrong)[number]) => check.check === "SyncSet" && check.result === "Warning";
-  return wrong.some((one) => declared(one) && wrong.every((other) => other.target !== one.target || declared(other)));
-}
+export type Assessed = Conditioned & { status?: { preflight?: Check[]; health?: { recovery?: string } } };
 
 /** Whether the next loss would be answered, by the condition Ready of an application or a plan. */
 export function readiness(of: Assessed): Health {
   const ready = condition(of, "Ready");
   if (!ready) return { tone: "unknown", label: t("Not assessed", "尚未评估") };
   if (ready.status === "True") return { tone: "good", label: t("Ready", "就绪"), message: ready.message };
-  const reason = ready.reason === "NoTargetReady" && onlyAsynchronous(of) ? "ApprovalNeeded" : ready.reason;
+  const reason = of.status?.health?.recovery === "Approval" ? "ApprovalNeeded" : ready.reason;
   const label = reasonText(reason) === reason ? checkName(reason) : reasonText(reason); // a plan's reason is the check that fails
   return { tone: reason === "Manual" || reason === "ApprovalNeeded" ? "ask" : "warn", label, message: ready.message };
 }

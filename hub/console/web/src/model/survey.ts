@@ -1,22 +1,33 @@
 // The fleet at one moment, and the verdict on it. "All is well" is said only of what is known to be current.
-import type { Application, BackupPolicy, Cluster, Dataset, RecoveryRun } from "api-types";
+import type { Application, Cluster, Dataset, Placement, RecoveryRun, TerminalSession } from "api-types";
 import { clock, many, some, t } from "../language";
 import {
   applicationHealth,
   clusterHealth,
-  condition,
   isDrained,
   isLost,
   isOpen,
+  placementHealth,
   runHealth,
   waitsForPerson,
   worstFirst,
   type Health,
-  type Tone,
 } from "./health";
 import { runTitle } from "./words";
 
-export type Member = { name: string; region: string; center: string; reachable: boolean; leader: boolean; error: string; problems: string[] };
+export type Member = {
+  name: string;
+  region: string;
+  center: string;
+  reachable: boolean;
+  leader: boolean;
+  voter: boolean;
+  address: string;
+  version: string;
+  dbSizeBytes: string;
+  error: string;
+  problems: string[];
+};
 export type Members = { member: string; sealed: boolean; members: Member[] };
 
 export type Facts = {
@@ -24,7 +35,9 @@ export type Facts = {
   applications: Application[];
   datasets: ReadonlyMap<string, Dataset>;
   runs: RecoveryRun[];
-  backupPolicies: BackupPolicy[];
+  placements: Placement[];
+  /** The open terminal sessions, if the user may list them. */
+  sessions: TerminalSession[];
   members: Members | undefined;
   led: boolean;
   silentSince: number | undefined;
@@ -71,7 +84,9 @@ export function survey(facts: Facts): Survey {
   const findings = [
     ...ofHub(facts),
     ...ofPlaces(centers),
-    ...ofApplications(applications, facts.backupPolicies),
+    ...ofApplications(applications),
+    ...ofPlacements(facts),
+    ...ofSessions(facts.sessions),
     ...ofRuns(facts.runs),
     ...ofMembers(centers),
   ].sort(worstFirst);
@@ -105,7 +120,7 @@ function applicationsOf({ applications, datasets, runs }: Facts): ApplicationRow
   const rows = applications.map((app) => {
     const key = `${app.metadata.namespace}/${app.metadata.name}`;
     const own = datasetNames(app).flatMap((name) => datasets.get(`${app.metadata.namespace}/${name}`) ?? []);
-    return { key, app, datasets: own, move: moves.get(key), ...applicationHealth(app, moves.get(key)) };
+    return { key, app, datasets: own, move: moves.get(key), ...applicationHealth(app) };
   });
   return rows.sort((a, b) => worstFirst(a, b) || byName(a.key, b.key));
 }
@@ -122,8 +137,8 @@ function doubtOf({ silentSince, loading, failing, allowed }: Facts): Health | un
 }
 
 function verdictOf(findings: Finding[], things: number): Health {
-  const worst = findings[0];
-  if (worst && worst.tone !== "held" && worst.tone !== "unknown") return { tone: worst.tone, label: worst.label };
+  const worst = findings.find(({ tone, page }) => tone !== "held" && (tone !== "unknown" || page?.[0] === "applications"));
+  if (worst) return { tone: worst.tone, label: worst.label };
   return things > 0
     ? { tone: "good", label: t("All is well", "一切正常") }
     : { tone: "unknown", label: t("No cluster has joined yet", "尚无集群加入") };
@@ -178,19 +193,9 @@ function ofPlaces(centers: Center[]): Finding[] {
   return lost.length > 0 ? [{ tone: "bad", label, page: ["clusters"] }, ...rest] : rest;
 }
 
-function ofApplications(rows: ApplicationRow[], policies: BackupPolicy[]): Finding[] {
-  const unsaved = policies
-    .filter((policy) => condition(policy, "Fresh")?.status === "False")
-    .map(({ metadata, spec }) => ({
-      tone: "warn" as Tone,
-      key: `${metadata.namespace}/${spec.application}`,
-      label: t("No fresh backup", "备份已过期"),
-    }));
-  const diverged = rows.flatMap(({ key, datasets }) =>
-    datasets.some((d) => condition(d, "Diverged")) ? { tone: "ask" as Tone, key, label: t("A copy has diverged", "副本数据分叉") } : [],
-  );
-  return together<Health & { key: string }>(
-    [...rows.filter((row) => !row.move || row.tone === "bad"), ...diverged, ...unsaved], // a move is a finding of its own
+function ofApplications(rows: ApplicationRow[]): Finding[] {
+  return together(
+    rows.filter((row) => !row.move || row.tone === "bad"), // a move is a finding of its own
     ({ tone, label, message, key }) => ({
       tone,
       message,
@@ -203,6 +208,34 @@ function ofApplications(rows: ApplicationRow[], policies: BackupPolicy[]): Findi
       page: ["applications"],
     }),
   );
+}
+
+/** A placement of an application counts in that application's health. */
+function ofPlacements({ placements, applications }: Facts): Finding[] {
+  const covered = new Set(applications.flatMap(({ metadata, spec }) => (spec.placements ?? []).map((name) => `${metadata.namespace}/${name}`)));
+  const rows = placements.map((placement) => ({ key: `${placement.metadata.namespace}/${placement.metadata.name}`, ...placementHealth(placement) }));
+  return together(
+    rows.filter(({ key }) => !covered.has(key)),
+    ({ tone, label, message, key }) => ({
+      tone,
+      message,
+      label: t(`Placement ${key}: ${label}`, `分发策略 ${key}：${label}`),
+      page: ["placements", ...key.split("/")],
+    }),
+    (same, label) => ({
+      ...summary(same, (row) => row.key),
+      label: t(`${many(same.length, "placement")}: ${label}`, `${same.length} 个分发策略：${label}`),
+      page: ["placements"],
+    }),
+  );
+}
+
+function ofSessions(sessions: TerminalSession[]): Finding[] {
+  const waiting = sessions.filter(({ status }) => status?.phase === "Pending");
+  if (waiting.length === 0) return [];
+  const label = t(`${many(waiting.length, "terminal session waits", "terminal sessions wait")} for approval`, `${waiting.length} 个终端会话等待审批`);
+  const page = ["audit", "terminals", ...(waiting.length === 1 ? [waiting[0]!.metadata.name] : [])];
+  return [{ tone: "ask", label, message: some(waiting.map(({ spec }) => spec.user)), page }];
 }
 
 function ofRuns(runs: RecoveryRun[]): Finding[] {

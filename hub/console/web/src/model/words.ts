@@ -127,6 +127,42 @@ export const reasonText = dictionary({
   NotActing: ["A loss is not acted upon", "故障尚未处置"],
 });
 
+export const healthName = dictionary({
+  Healthy: ["Serving", "运行正常"],
+  Noncompliant: ["Noncompliant", "不合规"],
+  Progressing: ["In progress", "变更中"],
+  Unknown: ["Not assessed", "尚未评估"],
+  Degraded: ["Degraded", "已降级"],
+  Unavailable: ["Not serving", "服务中断"],
+});
+
+/** A problem whose reason is missing here is named by its state. */
+export const problemName = dictionary({
+  WritesAwaitStandby: ["Writes wait", "写入阻塞"],
+  NoReadyPod: ["No ready pod", "没有就绪的 Pod"],
+  ProbeFailed: ["The probe fails", "探测失败"],
+  ProbePartlyFailed: ["The probe fails at some addresses", "部分地址探测失败"],
+  NotProbed: ["The probe does not run", "探测未运行"],
+  Forming: ["Being set up", "初始化中"],
+  Moving: ["Moving", "切换中"],
+  RollingOut: ["Rolling out", "发布中"],
+  RunWaits: ["Waits for a person", "等待人工处理"],
+  ClusterLost: ["A cluster is lost", "有集群失联"],
+  NotApplied: ["Not applied everywhere", "未全部下发"],
+  NotHealthy: ["Workloads are unhealthy", "工作负载不健康"],
+  EndpointDown: ["An endpoint is down", "有端点不可用"],
+  ReplicaDiffers: ["A replica differs", "副本数据不一致"],
+  ReplicaDiverged: ["A copy has diverged", "副本数据分叉"],
+  NotProtected: ["Less protected", "保护降级"],
+  CheckFailed: ["A check fails", "检查未通过"],
+  BackupTooOld: ["No fresh backup", "备份已过期"],
+  RecoveryBlocked: ["Could not recover now", "暂不能自动恢复"],
+  RTOMissed: ["Misses its RTO", "RTO 未达标"],
+  RPOMissed: ["Misses its RPO", "RPO 未达标"],
+  RPOAtRisk: ["RPO at risk", "RPO 存在风险"],
+  DrillOverdue: ["A drill is overdue", "演练已逾期"],
+});
+
 export const modeText = dictionary({
   Automatic: ["by itself", "自动执行"],
   Approval: ["after an approval", "审批后执行"],
@@ -177,6 +213,8 @@ export const conditionName = dictionary({
   Protected: ["Protected as declared", "保护符合声明"],
   UpToDate: ["Up to date", "已是最新"],
   ObjectivesMet: ["Objectives met", "达到目标"],
+  Reachable: ["Passes its probe", "探测通过"],
+  DrillOnSchedule: ["Drills on schedule", "按期演练"],
   StandbyReady: ["Standby ready", "备用端就绪"],
   Running: ["Running", "运行中"],
 });

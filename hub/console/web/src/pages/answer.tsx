@@ -3,9 +3,9 @@ import type { RecoveryRun, RunQuestion } from "api-types";
 import { useState } from "preact/hooks";
 import { second } from "../hub/fleet";
 import { person } from "../hub/login";
+import { mayApprove } from "../hub/permissions";
 import { request } from "../hub/request";
 import { duration, some, t } from "../language";
-import { withoutCommands } from "../model/health";
 import { runTitle, stepName } from "../model/words";
 import { Dialog, Field } from "../parts/form";
 import { Facts } from "../parts/layout";
@@ -31,6 +31,7 @@ export function Question({ run, question }: { run: RecoveryRun; question: RunQue
   const [answering, setAnswering] = useState<{ yes: boolean; question: RunQuestion }>();
   const { requiredCount, agreed, groups, step } = question;
   const [me, requester] = [person.value?.username ?? "", run.spec.requester];
+  const approver = mayApprove(run.metadata.name);
   const who = groups.length > 0 ? t(`approvers in ${some(groups)}`, `${some(groups)} 组的审批人`) : t("any approver", "任一审批人");
   const since = step === "approve" ? run.status?.timeline?.awaitingSince : undefined;
   const remarks = run.status?.answers?.find((answers) => answers.step === step)?.remarks;
@@ -43,9 +44,11 @@ export function Question({ run, question }: { run: RecoveryRun; question: RunQue
             ? t("Is the old primary's cluster without power?", "原主库所在集群是否已断电？")
             : t("May this run go on?", "是否批准继续执行？")}
         </h2>
-        <Said text={withoutCommands(question.text)} />
+        <Said text={question.text} />
         <Facts
           of={[
+            [t("Change", "变更单号"), run.spec.changeNumber],
+            [t("Reason", "原因"), run.spec.reason],
             [t("May lose", "可能丢失"), question.loss && <strong>{lossOf(question)}</strong>],
             [t("Waits for", "等待"), who + (requester ? t(`, but not ${requester}`, `（发起人 ${requester} 除外）`) : "")],
             [t("Agreed", "已同意"), `${agreed.length} / ${requiredCount} ${some(agreed, 9)}`],
@@ -54,12 +57,14 @@ export function Question({ run, question }: { run: RecoveryRun; question: RunQue
           ]}
         />
         <div class="actions">
-          {me !== requester && !agreed.includes(me) && (
+          {approver && me !== requester && !agreed.includes(me) && (
             <button class="primary" onClick={() => setAnswering({ yes: true, question })}>
               {step === attest ? t("Confirm", "确认") : t("Approve", "批准")}
             </button>
           )}
-          {step !== attest && <button onClick={() => setAnswering({ yes: false, question })}>{t("Reject", "驳回")}</button>}
+          {step !== attest && (approver || me === requester) && (
+            <button onClick={() => setAnswering({ yes: false, question })}>{t("Reject", "驳回")}</button>
+          )}
           {me === requester && <span>{t("You have ordered this run, so another person must agree.", "您是发起人，须由他人批准。")}</span>}
         </div>
       </div>
@@ -78,7 +83,7 @@ function AnswerDialog({ run, question, yes, close }: { run: RecoveryRun; questio
   const confirm = yes ? t("Approve the run", "批准任务") : t("Reject the run", "驳回任务");
   return (
     <Dialog title={`${runTitle(run)} · ${wayOf(run)}`} confirm={confirm} danger={!yes || oath || Boolean(question.loss)} act={act} close={close}>
-      <Said text={withoutCommands(question.text)} />
+      <Said text={question.text} />
       {yes && question.loss && (
         <label class="consent">
           <input type="checkbox" required />

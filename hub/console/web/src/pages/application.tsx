@@ -1,26 +1,29 @@
 import type { Application, Dataset, RecoveryRun } from "api-types";
 import { useState } from "preact/hooks";
 import { applications, backupPolicies, fleet, runs, services } from "../hub/fleet";
+import { may, mayApprove, mayEdit, mayMove } from "../hub/permissions";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
-import { condition, copiesOf, holdsNoCopies, movesByRestore, runHealth, type Check } from "../model/health";
-import { lossSeconds } from "../model/levels";
-import { applicationOf, newestFirst, type ApplicationRow } from "../model/survey";
+import { condition, copiesOf, holdsNoCopies, movesByRestore, problemHealth, runHealth, type Check } from "../model/health";
+import { rpoOf, rtoOf } from "../model/measured";
+import { applicationOf, groupBy, newestFirst, type ApplicationRow } from "../model/survey";
 import { modeText, phaseName, protectionText, runTitle } from "../model/words";
 import { Readiness } from "../parts/checks";
 import { Dialog } from "../parts/form";
 import { Card, Facts, Figure, Links, Missing, Page, Table } from "../parts/layout";
-import { outageOf, runColumns } from "../parts/runtable";
+import { runColumns } from "../parts/runtable";
 import { Notice, Said, State } from "../parts/state";
 import { to } from "../route";
 import { Backups } from "./backups";
 import { HoldDialog } from "./clusters";
+import { ObjectivesDialog } from "./edit";
+import { History } from "./history";
 import { CopyChip } from "./map";
 import { OrderDialog, type Action } from "./order";
-import { isVerifiable, Verification } from "./verification";
+import { discardSubject, isVerifiable, Verification } from "./verification";
 
 export function ApplicationPage({ name }: { name: string }) {
-  const [dialog, setDialog] = useState<Action | "Hold">();
+  const [dialog, setDialog] = useState<Action | "Hold" | "Edit">();
   const row = fleet.value.applications.find((one) => one.key === name);
   if (!row) return <Missing name={name} among={applications} />;
   const history = runs.all.filter((run) => applicationOf(run) === name).sort(newestFirst);
@@ -28,38 +31,46 @@ export function ApplicationPage({ name }: { name: string }) {
   const away = row.datasets.some((d) => d.status?.primary && d.status.primary !== d.spec.members[0]?.cluster);
   const close = () => setDialog(undefined);
   const hasCopies = !row.datasets.some(movesByRestore);
-  const actions = row.datasets.length > 0 && (
+  const moves = row.datasets.length > 0 && mayMove(row.app.metadata);
+  const actions = (
     <>
-      {hasCopies && <button onClick={() => setDialog("Drill")}>{t("Drill", "演练")}</button>}
-      <button onClick={() => setDialog("Hold")}>{t("Hold", "锁定")}</button>
-      {hasCopies && away && <button onClick={() => setDialog("Failback")}>{t("Bring home", "回切")}</button>}
-      <button onClick={() => setDialog("Failover")}>{t("Fail over", "故障切换")}</button>
-      {hasCopies && (
+      {mayEdit("applications", row.app.metadata) && <button onClick={() => setDialog("Edit")}>{t("Edit objectives", "编辑目标")}</button>}
+      {moves && hasCopies && <button onClick={() => setDialog("Drill")}>{t("Drill", "演练")}</button>}
+      {places.length > 0 && may({ verb: "patch", resource: "clusters" }) && <button onClick={() => setDialog("Hold")}>{t("Hold", "锁定")}</button>}
+      {moves && hasCopies && away && <button onClick={() => setDialog("Failback")}>{t("Bring home", "回切")}</button>}
+      {moves && <button onClick={() => setDialog("Failover")}>{t("Fail over", "故障切换")}</button>}
+      {moves && hasCopies && (
         <button class="primary" onClick={() => setDialog("Switchover")}>
           {t("Move", "计划切换")}
         </button>
       )}
     </>
   );
+  const problems = row.app.status?.health?.problems?.filter((problem) => problem.kind !== "RecoveryRun") ?? [];
   return (
     <Page title={name} up={[t("Applications", "应用"), "#/applications"]} state={row} actions={actions}>
-      {dialog === "Hold" ? <HoldDialog among={places} close={close} /> : dialog && <OrderDialog action={dialog} row={row} close={close} />}
+      {dialog === "Hold" && <HoldDialog among={places} close={close} />}
+      {dialog === "Edit" && <ObjectivesDialog app={row.app} close={close} />}
+      {dialog && dialog !== "Hold" && dialog !== "Edit" && <OrderDialog action={dialog} row={row} close={close} />}
       {row.move && (
         <Notice tone={runHealth(row.move).tone}>
           <a href={to(["runs", row.move.metadata.name])}>{`${runTitle(row.move)} · ${runHealth(row.move).label}`}</a>
         </Notice>
       )}
-      {!row.move && row.message && (
-        <Notice tone={row.tone}>
-          <strong>{row.label}</strong>
-          <Said text={row.message} />
+      {[...groupBy(problems.map(problemHealth), (problem) => problem.label)].map(([label, same]) => (
+        <Notice tone={same[0]!.tone}>
+          <strong>{label}</strong>
+          {same.map((problem) => (
+            <Said text={problem.message} />
+          ))}
         </Notice>
-      )}
+      ))}
       <Measures row={row} history={history} />
       <div class="halves">
         <Protection row={row} />
         <Readiness title={t("Could it move now?", "现在能否切换？")} of={row.app} />
       </div>
+      {row.datasets.length > 0 && <History row={row} runs={history} />}
       {row.datasets.filter(isVerifiable).map((dataset) => (
         <Verification key={dataset.metadata.uid} dataset={dataset} />
       ))}
@@ -77,9 +88,11 @@ export function ApplicationPage({ name }: { name: string }) {
 
 /** What was measured, beside what was promised. */
 function Measures({ row: { app }, history }: { row: ApplicationRow; history: RecoveryRun[] }) {
-  const last = history.find((run) => outageOf(run) !== undefined);
-  const [rto, rpo] = [last && outageOf(last), last && lossSeconds(last.status?.measured?.rpo ?? "")];
+  const last = history.find((run) => rtoOf(run) !== undefined);
+  const [rto, rpo] = [last && rtoOf(last), last && rpoOf(last)];
   const drill = app.status?.lastDrill;
+  const estimate = drill?.estimatedRTOSeconds && duration(Number(drill.estimatedRTOSeconds));
+  const next = app.status?.drills && moment(app.status.drills.nextTime).slice(0, 16);
   const none = t("Not measured", "尚未测量");
   const drilled = drill && { tone: drill.phase === "Completed" ? ("good" as const) : ("warn" as const), label: phaseName(drill.phase) };
   return (
@@ -96,6 +109,8 @@ function Measures({ row: { app }, history }: { row: ApplicationRow; history: Rec
         value={drill?.finishedAt ? <a href={to(["runs", drill.name])}>{moment(drill.finishedAt).slice(0, 16)}</a> : drill ? "–" : t("Never", "从未")}
       >
         {drilled && <State of={drilled} />}
+        {estimate && <div>{t(`Estimated RTO: ${estimate}`, `预计 RTO：${estimate}`)}</div>}
+        {next && <div>{t(`Next: ${next}`, `下次：${next}`)}</div>}
       </Figure>
     </div>
   );
@@ -112,8 +127,8 @@ export function Promised({ measured, promised }: { measured: number | undefined;
     <State
       of={
         measured <= promised
-          ? { tone: "good", label: t(`Within the promised ${goal}`, `达到目标 ${goal}`) }
-          : { tone: "warn", label: t(`Over the promised ${goal}`, `超出目标 ${goal}`) }
+          ? { tone: "good", label: t(`Within the promised ${goal}`, `达标（目标 ${goal}）`) }
+          : { tone: "warn", label: t(`Over the promised ${goal}`, `未达标（目标 ${goal}）`) }
       }
     />
   );
@@ -127,9 +142,7 @@ function Protection({ row: { app, datasets } }: { row: ApplicationRow }) {
   const names = (app.spec.services ?? []).flatMap((name) => services.items?.get(own(name)) ?? []);
   return (
     <Card title={t("What protects it", "保护方式")}>
-      {datasets.length === 0 && (
-        <p>{t("It has no data of its own. Its names lead to the clusters that are well.", "该应用没有自己的数据，其域名始终指向健康的集群。")}</p>
-      )}
+      {datasets.length === 0 && <p>{t("It has no dataset, so Tripod protects none of its data.", "该应用没有数据集，Tripod 不保护其任何数据。")}</p>}
       {datasets.map((dataset) => (
         <Copies key={dataset.metadata.uid} dataset={dataset} />
       ))}
@@ -139,6 +152,7 @@ function Protection({ row: { app, datasets } }: { row: ApplicationRow }) {
           [t("Failover to another region", "异地故障切换"), failoverText(failover?.acrossRegions)],
           [t("The way home", "回切"), datasets.length > 0 && modeText(failover?.failback ?? "Manual")],
           [t("Clients find it at", "访问域名"), names.map((s) => `${s.spec.host} → ${s.status?.active?.join(", ") ?? "–"}`).join("; ")],
+          [t("Probe", "探测"), app.spec.probe && <Said text={condition(app, "Reachable")?.message} />],
           [t("Moves after", "依赖"), dependsOn && <Links page="applications" names={dependsOn.map((d) => `${d.namespace}/${d.name}`)} />],
           [t("Placements", "分发策略"), placements && <Links page="placements" names={placements.map(own)} />],
         ]}
@@ -173,7 +187,8 @@ function Copies({ dataset }: { dataset: Dataset }) {
   const [discarding, setDiscarding] = useState<string>();
   const copies = copiesOf(dataset);
   const diverged = condition(dataset, "Diverged");
-  const subject = diverged?.message.split("tripodctl approve ")[1];
+  const cluster = dataset.status?.members?.find((member) => member.state === "Diverged")?.cluster;
+  const subject = cluster && mayApprove() && discardSubject(dataset, cluster);
   const discard = () =>
     request(`${tripod}/approvals`, {
       body: {

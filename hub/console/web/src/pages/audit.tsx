@@ -11,18 +11,20 @@ import { FilteredTable, Link, Page, Table, Tabs, type Column } from "../parts/la
 import { wayOf } from "../parts/runtable";
 import { Notice, State, Waiting } from "../parts/state";
 import { queryOf, route, withQuery } from "../route";
+import { Compliance } from "./compliance";
 import { Sessions } from "./sessions";
 
 export function Audit({ part = "" }: { part: string | undefined }) {
   const tabs: [string, string][] = [
     ["", t("Orders and approvals", "指令与审批")],
+    ["compliance", t("Compliance", "合规报表")],
     ["requests", t("All requests", "请求日志")],
     ["terminals", t("Terminal sessions", "终端会话")],
   ];
   return (
     <Page title={t("Audit", "审计")}>
       <Tabs name={t("Audit", "审计")} tabs={tabs.map(([name, label]) => [label, `#/audit/${name}`, name === part])} />
-      {part === "requests" ? <Requests /> : part === "terminals" ? <Sessions /> : <Words />}
+      {part === "compliance" ? <Compliance /> : part === "requests" ? <Requests /> : part === "terminals" ? <Sessions /> : <Words />}
     </Page>
   );
 }
@@ -34,7 +36,7 @@ const orderOf = (run: RecoveryRun): Word => ({
   who: run.spec.impersonator ? `${run.spec.impersonator} → ${run.spec.requester}` : (run.spec.requester ?? ""),
   what: t(`Ordered: ${runTitle(run)}`, `下达：${runTitle(run)}`),
   run: run.metadata.name,
-  comment: wayOf(run),
+  comment: [run.spec.override && t("Break-glass", "紧急越权"), run.spec.changeNumber, run.spec.reason, wayOf(run)].filter(Boolean).join(" · "),
 });
 
 function answerOf({ metadata, spec }: Approval): Word {

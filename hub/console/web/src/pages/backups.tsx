@@ -3,6 +3,7 @@ import type { BackupPolicy } from "api-types";
 import { useState } from "preact/hooks";
 import { second } from "../hub/fleet";
 import { useAction } from "../hub/hooks";
+import { mayEdit, mayMove } from "../hub/permissions";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
 import { condition, movesByRestore, type Health } from "../model/health";
@@ -12,7 +13,7 @@ import { Card, Facts, Table, type Column } from "../parts/layout";
 import { Notice, Problem, Said, State } from "../parts/state";
 import { Ordering } from "./order";
 
-type Backup = NonNullable<NonNullable<BackupPolicy["status"]>["backups"]>[number];
+export type Backup = NonNullable<NonNullable<BackupPolicy["status"]>["backups"]>[number];
 
 function backupHealth({ phase }: Backup): Health {
   const states: Record<string, Health> = {
@@ -25,11 +26,19 @@ function backupHealth({ phase }: Backup): Health {
   return states[phase] ?? { tone: "unknown", label: phase };
 }
 
+export const backupColumns = (): Column<Backup>[] => [
+  [t("Backup", "备份"), (backup) => backup.name],
+  [t("State", "状态"), (backup) => [<State of={backupHealth(backup)} />, backup.message && <Said text={backup.message} />]],
+  [t("Taken", "备份时间"), (backup) => <time>{moment(backup.startedAt)}</time>],
+  [t("Store", "存储"), (backup) => <span class="name">{backup.store}</span>],
+  [t("Kept until", "保留至"), (backup) => <time>{moment(backup.expiresAt)}</time>],
+];
+
 export function Backups({ policy, row }: { policy: BackupPolicy; row: ApplicationRow }) {
   const [restoring, setRestoring] = useState<Backup>();
   const asking = useAction();
   const { lastGood, stores = [], backups = [] } = policy.status ?? {};
-  const restorable = row.datasets.some(movesByRestore);
+  const restorable = row.datasets.some(movesByRestore) && mayMove(row.app.metadata);
   const backUp = () =>
     request(`${tripod}/namespaces/${policy.metadata.namespace}/backuppolicies/${policy.metadata.name}`, {
       method: "PATCH",
@@ -39,13 +48,7 @@ export function Backups({ policy, row }: { policy: BackupPolicy; row: Applicatio
     tone: condition(policy, "Fresh")?.status === "True" ? "good" : "warn",
     label: lastGood ? duration(Math.max(0, Math.round((second.value - Date.parse(lastGood)) / 1000))) : t("There is none", "暂无"),
   };
-  const columns: Column<Backup>[] = [
-    [t("Backup", "备份"), (backup) => backup.name],
-    [t("State", "状态"), (backup) => [<State of={backupHealth(backup)} />, backup.message && <Said text={backup.message} />]],
-    [t("Taken", "备份时间"), (backup) => <time>{moment(backup.startedAt)}</time>],
-    [t("Store", "存储"), (backup) => <span class="name">{backup.store}</span>],
-    [t("Kept until", "保留至"), (backup) => <time>{moment(backup.expiresAt)}</time>],
-  ];
+  const columns = backupColumns();
   if (restorable) {
     columns.push([
       t("Order", "操作"),
@@ -53,7 +56,10 @@ export function Backups({ policy, row }: { policy: BackupPolicy; row: Applicatio
     ]);
   }
   return (
-    <Card title={t("Backups", "备份")} aside={<button onClick={() => asking.run(backUp)}>{t("Back up now", "立即备份")}</button>}>
+    <Card
+      title={t("Backups", "备份")}
+      aside={mayEdit("backuppolicies", policy.metadata) && <button onClick={() => asking.run(backUp)}>{t("Back up now", "立即备份")}</button>}
+    >
       <Problem error={asking.error} />
       <Facts
         of={[
@@ -82,7 +88,7 @@ function RestoreDialog({ row, backup, close }: { row: ApplicationRow; backup: Ba
   const order = { application: `namespaces/${row.key.replace("/", "/applications/")}`, backup: backup.name, to: target };
   const at = moment(backup.startedAt);
   return (
-    <Ordering title={t(`Restore of ${row.key}`, `${row.key} 备份恢复`)} action="Restore" order={order} close={close}>
+    <Ordering title={t(`Restore of ${row.key}`, `${row.key} 备份恢复`)} action="Restore" order={order} app={row.app} close={close}>
       <Choice name={t("Target", "目标集群")} value={target} choose={setTarget} options={clusters.map((one) => [one, one])} />
       <p>
         {t(`The application is stopped, and comes back in ${target} as it was at ${at}.`, `应用将先停止，再在 ${target} 恢复到 ${at} 时的状态。`)}

@@ -1,9 +1,11 @@
 import type { Cluster } from "api-types";
 import { useState } from "preact/hooks";
-import { clusters, fleet, second } from "../hub/fleet";
+import { keyOf } from "../hub/collection";
+import { clusters, datasets, fleet, placements, second } from "../hub/fleet";
+import { mayEdit } from "../hub/permissions";
 import { request, tripod } from "../hub/request";
 import { duration, moment, t } from "../language";
-import { condition, isHeld, isLost, worstFirst } from "../model/health";
+import { condition, copiesOf, isHeld, isLost, worstFirst } from "../model/health";
 import type { ClusterRow } from "../model/survey";
 import { Choice, Dialog, Field } from "../parts/form";
 import { Card, Conditions, Facts, FilteredTable, Link, Missing, Page, Table, type Column } from "../parts/layout";
@@ -50,7 +52,7 @@ export function ClusterPage({ name }: { name: string }) {
       <a class="button" href={to(["objects"], { cluster: name })}>
         {t("Objects", "查看对象")}
       </a>
-      <button onClick={() => setHolding(true)}>{held ? t("End the hold", "解除锁定") : t("Hold", "锁定")}</button>
+      {mayEdit("clusters", { name }) && <button onClick={() => setHolding(true)}>{held ? t("End the hold", "解除锁定") : t("Hold", "锁定")}</button>}
       <MaintenanceButton cluster={row.cluster} />
     </>
   );
@@ -102,7 +104,48 @@ export function ClusterPage({ name }: { name: string }) {
           keyOf={(one) => one.key}
         />
       </Card>
+      <Contents cluster={name} />
     </Page>
+  );
+}
+
+/** What maintenance of a cluster would affect. */
+function Contents({ cluster }: { cluster: string }) {
+  const replicas = datasets.all.flatMap((dataset) =>
+    copiesOf(dataset).flatMap((copy) => (copy.cluster === cluster ? { ...copy, key: keyOf(dataset) } : [])),
+  );
+  const shares = placements.all.flatMap((placement) =>
+    (placement.status?.clusters ?? []).flatMap((share) => (share.cluster === cluster ? { ...share, placement } : [])),
+  );
+  const current = !isLost(clusters.items!.get(cluster)!);
+  return (
+    <div class="halves">
+      <Card title={t("Replicas here", "本集群的副本")}>
+        <Table
+          rows={replicas}
+          pageSize={10}
+          columns={[
+            [t("Dataset", "数据集"), (copy) => copy.key],
+            [t("Role", "角色"), (copy) => copy.role],
+            [t("State", "状态"), (copy) => <State of={copy} />],
+          ]}
+        />
+      </Card>
+      <Card title={t("Placements here", "本集群的分发")}>
+        <Table
+          rows={shares}
+          pageSize={10}
+          columns={[
+            [t("Placement", "分发策略"), ({ placement }) => <Link page="placements" name={keyOf(placement)} />],
+            [
+              t("Healthy objects", "健康对象"),
+              ({ healthy, placement }) => (current ? `${healthy} / ${placement.status?.templates ?? healthy}` : "–"),
+            ],
+            [t("Ready pods", "就绪 Pod"), ({ readyPods = 0 }) => (current ? readyPods : "–")],
+          ]}
+        />
+      </Card>
+    </div>
   );
 }
 

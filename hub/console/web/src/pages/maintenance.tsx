@@ -2,6 +2,7 @@
 import type { Cluster, RecoveryRun } from "api-types";
 import { useState } from "preact/hooks";
 import { fleet, plans, runs } from "../hub/fleet";
+import { isOperator } from "../hub/permissions";
 import { some, t } from "../language";
 import { isOpen, underMaintenance } from "../model/health";
 import { placeName } from "../model/words";
@@ -23,7 +24,7 @@ export function MaintenanceButton({ cluster }: { cluster: Cluster }) {
           {t("Show the maintenance", "查看维护")}
         </a>
       ) : (
-        <button onClick={() => setStarting(true)}>{t("Start maintenance", "开始维护")}</button>
+        isOperator() && <button onClick={() => setStarting(true)}>{t("Start maintenance", "开始维护")}</button>
       )}
       {starting && <StartDialog cluster={cluster} close={() => setStarting(false)} />}
     </>

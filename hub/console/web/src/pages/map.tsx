@@ -57,11 +57,7 @@ function Verdict() {
   const question = findings.find((finding) => finding.tone === "ask" && finding.label !== verdict.label);
   const count = <T,>(name: string, all: T[], well: (one: T) => boolean) => ({ name, all: all.length, well: all.filter(well).length });
   const counts = [
-    count(
-      t("applications serve", "应用运行中"),
-      applications,
-      ({ app }) => condition(app, "Available")?.status === "True" && condition(app, "Running")?.status !== "False",
-    ),
+    count(t("applications serve", "应用运行中"), applications, ({ app }) => condition(app, "Available")?.status === "True"),
     count(t("protected as declared", "保护符合声明"), applications, ({ app }) => condition(app, "Protected")?.status === "True"),
     count(t("clusters ready", "集群就绪"), [...clusters.values()], ({ cluster }) => condition(cluster, "Ready")?.status === "True"),
     count(t("hub members answer", "Hub 成员在线"), members.value?.members ?? [], (member) => member.reachable),

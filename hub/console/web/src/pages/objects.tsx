@@ -6,7 +6,7 @@ import type { Health } from "../model/health";
 import { instant, QueryField, QueryForm } from "../parts/form";
 import { Page, Pager, Table, Tabs, type Column } from "../parts/layout";
 import { Notice, State, Waiting } from "../parts/state";
-import { queryOf, route, to, withQuery } from "../route";
+import { queryOf, route, to, withQuery, type Query } from "../route";
 
 /** As hub/api/search. */
 type Hit = {
@@ -28,6 +28,8 @@ type Difference = { added?: number; removed?: number; changed?: number; items?: 
 
 const pageSize = 50;
 const askEvery = 5000;
+/** These kinds come first in their facet, although others have more objects. */
+const usualKinds = ["Pod", "Deployment", "StatefulSet", "Service", "Node"];
 
 /** The parameters that are behind a click, with their names and an example. */
 const furtherFilters = (): [parameter: string, name: string, hint?: string][] => [
@@ -82,7 +84,10 @@ export function Objects() {
       {changes ? (
         <Changes path={`/fleet/difference${queryOf({ ...asked, from: asOf, sort: undefined, groupBy: undefined })}`} since={asOf} />
       ) : (
-        <Hits path={`/fleet/search${queryOf({ ...asked, asOf, groupBy: query.get("groupBy") ?? "kind,cluster,namespace" })}`} asOf={asOf} />
+        <Hits
+          asked={{ ...asked, asOf, groupBy: query.get("groupBy") ?? "kind,cluster,namespace" }}
+          unfiltered={filters.every((name) => name === "offset" || !query.has(name))}
+        />
       )}
     </Page>
   );
@@ -92,8 +97,13 @@ const ObjectLink = ({ hit: { cluster, apiVersion, kind, resource, namespace, nam
   <a href={to(["objects", cluster, name], { apiVersion, kind, resource, namespace, asOf })}>{name}</a>
 );
 
-function Hits({ path, asOf }: { path: string; asOf: string | undefined }) {
-  const { value, error } = useRead<Result>(path, asOf ? route.value.query.get("asked") : Math.floor(second.value / askEvery));
+/** Without a filter the list shows pods, while the facets count all objects. */
+function Hits({ asked, unfiltered }: { asked: Query; unfiltered: boolean }) {
+  const { asOf } = asked;
+  const version = asOf ? route.value.query.get("asked") : Math.floor(second.value / askEvery);
+  const { value, error } = useRead<Result>(`/fleet/search${queryOf(unfiltered ? { ...asked, kind: "Pod" } : asked)}`, version);
+  const overview = `/fleet/search${queryOf({ asOf, groupBy: "kind,cluster,namespace", limit: "1" })}`;
+  const everything = useRead<Result>(unfiltered || (value && !value.total) ? overview : undefined, version).value;
   if (!value) return <Waiting error={error} />;
   const total = value.total ?? 0;
   const running = (hit: Hit) => hit.now?.filter((place) => !place.ageSeconds).map((place) => `${place.cluster} ${place.status ?? ""}`.trim()) ?? [];
@@ -110,15 +120,26 @@ function Hits({ path, asOf }: { path: string; asOf: string | undefined }) {
   return (
     <>
       <Old of={value.clusters} />
+      {everything && !everything.total && (
+        <Notice tone="held">
+          <strong>{t("You may not read any object", "您无权读取任何对象")}</strong>
+          <span class="said">
+            {t(
+              "Each cluster's own RBAC decides what you see here, and a role in the hub is not enough. Ask for the permission to list objects in the clusters.",
+              "此处可见的内容由各集群自身的 RBAC 决定，仅有 Hub 中的角色是不够的。请申请在集群中列出对象的权限。",
+            )}
+          </span>
+        </Notice>
+      )}
       <div class="results">
         <div class="card">
-          {value.groups?.map((group) => (
+          {(unfiltered ? everything : value)?.groups?.map((group) => (
             <Facet group={group} />
           ))}
         </div>
         <div class="card">
-          <h2 aria-live="polite">{t(many(total, "object"), `${total} 个对象`)}</h2>
-          <Table rows={value.items ?? []} columns={columns} empty={t("Nothing matches.", "没有匹配项。")} />
+          <h2 aria-live="polite">{unfiltered ? t(many(total, "pod"), `${total} 个 Pod`) : t(many(total, "object"), `${total} 个对象`)}</h2>
+          <Table rows={value.items ?? []} columns={columns} empty={t("Nothing that you may read matches.", "您有权读取的对象中没有匹配项。")} />
           <Pages total={total} />
         </div>
       </div>
@@ -128,12 +149,14 @@ function Hits({ path, asOf }: { path: string; asOf: string | undefined }) {
 
 function Facet({ group: { by, values = [] } }: { group: Group }) {
   const names: Record<string, string> = { kind: t("Kinds", "类型"), cluster: t("Clusters", "集群"), namespace: t("Namespaces", "命名空间") };
+  const usual = ({ value }: { value: string }) => Number(by === "kind" && usualKinds.includes(value));
+  const shown = values.toSorted((a, b) => usual(b) - usual(a)).slice(0, 8);
   const only = (value: string) => (by.startsWith("label:") ? { labelSelector: `${by.slice("label:".length)}=${value}` } : { [by]: value });
   return (
     <div>
       <h2>{names[by] ?? furtherFilters().find(([parameter]) => parameter === by)?.[1] ?? by}</h2>
       <ul class="facet">
-        {values.slice(0, 8).map(
+        {shown.map(
           ({ value, count }) =>
             value && (
               <li key={value}>

@@ -1,19 +1,20 @@
 // An order is given in two steps: what it would do and cost, and then the order itself.
-import type { Dataset, RecoveryPlan, RecoveryRun, v1PreflightResponse, v1Run, v1StartRunRequest } from "api-types";
+import type { Application, Dataset, RecoveryPlan, RecoveryRun, v1PreflightResponse, v1Run, v1StartRunRequest } from "api-types";
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { fleet, runs } from "../hub/fleet";
+import { fleet, plans, runs } from "../hub/fleet";
 import { useLoad } from "../hub/hooks";
+import { may } from "../hub/permissions";
 import { request } from "../hub/request";
 import { duration, many, some, t } from "../language";
 import { copiesOf, holdsNoData, movesByRestore, type Copy } from "../model/health";
+import { outageOf } from "../model/measured";
 import { applicationOf, newestFirst, type ApplicationRow } from "../model/survey";
 import { selects } from "../model/waves";
 import { actionName } from "../model/words";
 import { Checks } from "../parts/checks";
-import { Choice, Dialog } from "../parts/form";
+import { Choice, Dialog, Field } from "../parts/form";
 import { Facts } from "../parts/layout";
-import { outageOf } from "../parts/runtable";
 import { Problem, State } from "../parts/state";
 import { to } from "../route";
 
@@ -25,15 +26,20 @@ export function Ordering(props: {
   title: string;
   action?: Action | "Restore" | "Maintenance";
   order: Order;
+  /** The one application that moves. Its mandatory plan is used unless the user breaks the glass. */
+  app?: Application;
   close: () => void;
   children: ComponentChildren;
 }) {
-  const body = { ...props.order, action: props.action?.toUpperCase() };
+  const [breakGlass, setBreakGlass] = useState(false);
+  const mandatory = plans.all.filter(({ spec }) => spec.enforcement === "Mandatory" && (!props.app || selects(spec.applications, props.app)));
+  const plan = props.app && !breakGlass ? mandatory[0]?.metadata.name : undefined;
+  const body = { ...(plan && { plan: `plans/${plan}` }), ...props.order, action: props.action?.toUpperCase(), breakGlass };
   const subject = JSON.stringify(body);
   const requestId = useMemo(() => crypto.randomUUID(), [subject]);
-  const check = useLoad(subject, (signal) => request("/v1/runs:start", { body: { ...body, validateOnly: true }, signal }));
-  const act = async () => {
-    const run = await request<v1Run>("/v1/runs:start", { body: { ...body, requestId } });
+  const check = useLoad(subject, (signal) => request("/v1/runs:start", { body: { ...body, reason: "dry run", validateOnly: true }, signal }));
+  const act = async ({ reason, changeNumber }: Record<string, string>) => {
+    const run = await request<v1Run>("/v1/runs:start", { body: { ...body, reason, changeNumber, requestId } });
     location.hash = to(run.name.split("/"));
   };
   return (
@@ -46,6 +52,19 @@ export function Ordering(props: {
       close={props.close}
     >
       {props.children}
+      {plan && <Facts of={[[t("Mandatory plan", "强制预案"), plan]]} />}
+      <Field name={t("Change number", "变更单号")}>
+        <input name="changeNumber" maxLength={128} autocomplete="off" />
+      </Field>
+      <Field name={t("Reason, for the evidence", "原因（记入证据）")}>
+        <input name="reason" maxLength={1024} required={breakGlass} autocomplete="off" />
+      </Field>
+      {mandatory.length > 0 && props.action !== "Drill" && may({ verb: "break-glass", resource: "recoveryruns" }) && (
+        <label class="consent">
+          <input type="checkbox" checked={breakGlass} onChange={(event) => setBreakGlass(event.currentTarget.checked)} />
+          {t("Break glass: bypass mandatory plans. This is audited, and raises an alert.", "紧急越权：绕过强制预案。此操作会被审计并触发告警。")}
+        </label>
+      )}
       <Problem error={check.error} />
     </Dialog>
   );
@@ -70,7 +89,13 @@ export function OrderDialog({ action, row, insteadOf, close }: { action: Action;
   const limit = action === "Failover" ? "" : t("; after 10 s it returns by itself", "；超过 10 秒将自动回退");
   const arriving = copies.filter((copy) => copy.cluster === target);
   return (
-    <Ordering title={t(`${actionName(action)} of ${row.key}`, `${row.key} ${actionName(action)}`)} action={action} order={order} close={close}>
+    <Ordering
+      title={t(`${actionName(action)} of ${row.key}`, `${row.key} ${actionName(action)}`)}
+      action={action}
+      order={order}
+      app={row.app}
+      close={close}
+    >
       {action !== "Failback" && (
         <Choice name={t("Target", "目标集群")} value={target} choose={setTarget} options={standbys.map((one) => [one, one])} />
       )}

@@ -4,7 +4,7 @@ import { fleet, placements } from "../hub/fleet";
 import { useRead } from "../hub/hooks";
 import { tripod } from "../hub/request";
 import { many, some, t } from "../language";
-import { condition, isLost, worstFirst, type Health } from "../model/health";
+import { isLost, placementHealth, worstFirst, type Health } from "../model/health";
 import { groupBy } from "../model/survey";
 import { Graph } from "../parts/graph";
 import { Card, Conditions, FilteredTable, Link, Missing, Page, Table, type Column } from "../parts/layout";
@@ -23,13 +23,10 @@ const mostClusters = 8;
 
 const lost = (cluster: string) => fleet.value.clusters.has(cluster) && isLost(fleet.value.clusters.get(cluster)!.cluster);
 
-function placementHealth(placement: Placement): Health {
-  const is = (type: string) => condition(placement, type)?.status;
-  if (!is("Scheduled")) return { tone: "unknown", label: t("Not decided yet", "尚未调度") };
-  if (is("Scheduled") !== "True") return { tone: "bad", label: t("Finds no place", "无法调度") };
-  if (placement.status?.decisions?.some(({ cluster }) => lost(cluster))) return { tone: "warn", label: t("A cluster is lost", "有集群失联") };
-  if (is("Applied") !== "True") return { tone: "warn", label: t("Not applied everywhere", "未全部下发") };
-  return is("Healthy") === "True" ? { tone: "good", label: t("Healthy", "健康") } : { tone: "warn", label: t("Not healthy", "不健康") };
+function stateOf(placement: Placement): Health {
+  const health = placementHealth(placement);
+  const partly = health.tone !== "bad" && placement.status?.decisions?.some(({ cluster }) => lost(cluster));
+  return partly ? { tone: "warn", label: t("A cluster is lost", "有集群失联") } : health;
 }
 
 function copyHealth({ cluster, sent, applied, healthy, missing: message }: Placed): Health {
@@ -40,7 +37,7 @@ function copyHealth({ cluster, sent, applied, healthy, missing: message }: Place
 }
 
 export function Placements() {
-  const rows = placements.all.map((placement) => ({ key: keyOf(placement), placement, ...placementHealth(placement) })).sort(worstFirst);
+  const rows = placements.all.map((placement) => ({ key: keyOf(placement), placement, ...stateOf(placement) })).sort(worstFirst);
   const columns: Column<(typeof rows)[number]>[] = [
     [t("Placement", "分发策略"), (row) => <Link page="placements" name={row.key} />],
     [t("State", "状态"), (row) => <State of={row} />],
@@ -70,7 +67,7 @@ export function PlacementPage({ name }: { name: string }) {
   if (!placement) return <Missing name={name} among={placements} />;
   const copies = (value?.objects ?? []).map((copy) => ({ ...copy, ...copyHealth(copy) })).sort(worstFirst);
   return (
-    <Page title={name} up={[t("Placements", "分发"), "#/placements"]} state={placementHealth(placement)}>
+    <Page title={name} up={[t("Placements", "分发"), "#/placements"]} state={stateOf(placement)}>
       <Card title={t("From the templates to every copy", "从模板到每个副本")}>
         {value ? (
           <Picture placement={placement} templates={value.placed ?? []} decisions={value.decisions ?? []} copies={copies} />

@@ -2,6 +2,7 @@ import type { RecoveryPlan, v1PreflightResponse } from "api-types";
 import { useState } from "preact/hooks";
 import { fleet, plans, runs } from "../hub/fleet";
 import { useRead } from "../hub/hooks";
+import { may, mayEdit, mayMove } from "../hub/permissions";
 import { some, t } from "../language";
 import { isOpen, readiness } from "../model/health";
 import { newestFirst } from "../model/survey";
@@ -13,6 +14,7 @@ import { runColumns } from "../parts/runtable";
 import { Said, State } from "../parts/state";
 import { Waves } from "../parts/waves";
 import { to } from "../route";
+import { PlanEditDialog } from "./edit";
 import { estimateText, PlanOrderDialog, type Action } from "./order";
 
 type Hook = NonNullable<RecoveryPlan["spec"]["hooks"]>[number];
@@ -42,7 +44,7 @@ export function Plans() {
 }
 
 export function PlanPage({ name }: { name: string }) {
-  const [action, setAction] = useState<Action>();
+  const [action, setAction] = useState<Action | "Edit">();
   const plan = plans.items?.get(name);
   const history = runs.all.filter((run) => run.spec.plan === name && !run.spec.application).sort(newestFirst);
   const forecast = useRead<v1PreflightResponse>(plan && `/v1/plans/${name}:preflight`, history.filter(isOpen).length).value;
@@ -60,14 +62,21 @@ export function PlanPage({ name }: { name: string }) {
     ["Failover", t("Fail over", "故障切换")],
     ["Switchover", t("Move", "计划切换")],
   ];
-  const actions = buttons.map(([one, label]) => (
+  const mandatory = plan.spec.enforcement === "Mandatory";
+  const editable = mayEdit("recoveryplans", plan.metadata) && (!mandatory || may({ verb: "mandate", resource: "recoveryplans", name }));
+  const offered: [Action | "Edit", string][] = [
+    ...(editable ? [["Edit", t("Edit", "编辑")] as ["Edit", string]] : []),
+    ...(mayMove() ? buttons : []),
+  ];
+  const actions = offered.map(([one, label]) => (
     <button class={one === "Switchover" ? "primary" : ""} onClick={() => setAction(one)}>
       {label}
     </button>
   ));
   return (
     <Page title={name} up={[t("Plans", "预案"), "#/plans"]} state={readiness(plan)} actions={actions}>
-      {action && <PlanOrderDialog action={action} plan={plan} forecast={forecast} close={() => setAction(undefined)} />}
+      {action === "Edit" && <PlanEditDialog plan={plan} close={() => setAction(undefined)} />}
+      {action && action !== "Edit" && <PlanOrderDialog action={action} plan={plan} forecast={forecast} close={() => setAction(undefined)} />}
       <Card title={t("Waves and dependencies", "批次与依赖")}>
         <Waves waves={waves} />
       </Card>
@@ -76,6 +85,10 @@ export function PlanPage({ name }: { name: string }) {
         <Facts
           of={[
             [t("Used", "启用方式"), useOf(plan)],
+            [
+              t("Mandatory", "强制执行"),
+              mandatory && t("every requested move of its applications must use it", "其应用的每次人工切换都必须使用此预案"),
+            ],
             [t("People who must agree", "须同意人数"), `${required} ${groups.length > 0 ? `(${some(groups)})` : ""}`],
           ]}
         />

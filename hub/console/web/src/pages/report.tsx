@@ -6,11 +6,12 @@ import { person } from "../hub/login";
 import { request } from "../hub/request";
 import { duration, exactClock, moment, t, zone } from "../language";
 import { isOpen, outcome, runHealth } from "../model/health";
-import { levelReached, lossSeconds, type Level, type Standard } from "../model/levels";
+import { levelReached, type Level, type Standard } from "../model/levels";
+import { secondsOf } from "../model/measured";
 import { applicationOf } from "../model/survey";
 import { proofText, runTitle } from "../model/words";
 import { Card, Facts, Figure, Link, Missing, Page, Table } from "../parts/layout";
-import { requesterOf, wayOf } from "../parts/runtable";
+import { justification, requesterOf, wayOf } from "../parts/runtable";
 import { Notice, Said, State, Waiting } from "../parts/state";
 import { Timeline } from "../parts/timeline";
 import { to } from "../route";
@@ -68,6 +69,7 @@ function Sheets({ run, report }: { run: RecoveryRun; report: v1Report }) {
             [t("Plan", "预案"), run.spec.plan],
             [t("Way", "方向"), wayOf(run)],
             [t("Ordered by", "发起人"), requesterOf(run)],
+            ...justification(run),
             [t("Began", "开始时间"), `${moment(began)} ${zone(began)}`],
             [t("Ended", "结束时间"), run.status?.timeline?.finishedAt && moment(run.status.timeline.finishedAt)],
             [t("The old primary has stopped", "原主库停止依据"), proofText(run.status?.datasets?.[0]?.fenceProof)],
@@ -120,6 +122,24 @@ function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
   const standards = useRead<{ standards: Standard[] }>("/console/levels").value?.standards ?? [];
   const objectives = applications.items?.get(applicationOf(run))?.spec.objectives;
   const title = t("Measured", "实测结果");
+  const estimate = secondsOf(report.run?.estimatedRto);
+  if (report.verified && estimate !== undefined) {
+    return (
+      <Card title={title}>
+        <div class="figures">
+          <Figure name={t("Estimated RTO", "预计 RTO")} value={duration(estimate)}>
+            <Promised measured={estimate} promised={objectives?.rtoSeconds} />
+          </Figure>
+        </div>
+        <p class="quiet">
+          {t(
+            "The estimate is the time until a lost primary's lease expires, plus the promotion that this drill measured. Approvals and hooks would add to it.",
+            "估算值为主库所在中心失联后的租约时长，加上本次演练实测的提升耗时；不含审批和自定义步骤的时间。",
+          )}
+        </p>
+      </Card>
+    );
+  }
   if (!report.verified || !report.rto) {
     const why = report.verified
       ? t(
@@ -129,7 +149,7 @@ function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
       : t("Nothing is computed from evidence that does not hold.", "证据未通过验证，不计算任何指标。");
     return <Card title={title}>{why}</Card>;
   }
-  const [rto, rpo] = [parseFloat(report.rto), lossSeconds(report.rpo)];
+  const [rto, rpo] = [parseFloat(report.rto), secondsOf(report.rpoBound)];
   const rows = standards.map((standard) => ({ standard, level: rpo === undefined ? undefined : levelReached(standard, rto, rpo) }));
   const bounds = ({ rtoSeconds, rpoSeconds }: Level) =>
     Object.entries({ RTO: rtoSeconds, RPO: rpoSeconds })

@@ -2,14 +2,16 @@ import type { RecoveryRun, v1Run } from "api-types";
 import { useState } from "preact/hooks";
 import { fleet, runs } from "../hub/fleet";
 import { useRead } from "../hub/hooks";
+import { person } from "../hub/login";
+import { isOperator, mayApprove, mayMove } from "../hub/permissions";
 import { duration, moment, t } from "../language";
 import { isOpen, outcome, runHealth, worstFirst } from "../model/health";
-import { lossSeconds } from "../model/levels";
+import { outageOf, rpoOf, secondsOf } from "../model/measured";
 import { applicationOf, newestFirst } from "../model/survey";
 import { columnsOf } from "../model/waves";
 import { runTitle, stepName } from "../model/words";
 import { Card, Facts, Figure, FilteredTable, Link, Links, Missing, Page } from "../parts/layout";
-import { outageOf, requesterOf, runColumns, wayOf } from "../parts/runtable";
+import { justification, requesterOf, runColumns, wayOf } from "../parts/runtable";
 import { Notice, Problem, Said } from "../parts/state";
 import { Timeline } from "../parts/timeline";
 import { Waves } from "../parts/waves";
@@ -23,7 +25,8 @@ export function Runs() {
   const rows = runs.all.sort(
     (a, b) => Number(isOpen(b)) - Number(isOpen(a)) || (isOpen(a) && worstFirst(runHealth(a), runHealth(b))) || newestFirst(a, b),
   );
-  const words = (run: RecoveryRun) => `${run.metadata.name} ${runTitle(run)} ${runHealth(run).label} ${wayOf(run)} ${requesterOf(run)}`;
+  const words = (run: RecoveryRun) =>
+    `${run.metadata.name} ${runTitle(run)} ${runHealth(run).label} ${wayOf(run)} ${requesterOf(run)} ${run.spec.changeNumber ?? ""}`;
   const empty = t("Nothing has been moved or drilled yet.", "还没有切换或演练任务。");
   return (
     <Page title={t("Runs", "任务")}>
@@ -38,6 +41,7 @@ export function RunPage({ name }: { name: string }) {
   const shown = useRead<v1Run>(run && `/v1/runs/${name}`, run?.metadata.resourceVersion);
   if (!run) return <Missing name={name} among={runs} />;
   const health = runHealth(run);
+  const estimate = secondsOf(run.status?.measured?.estimatedRTOSeconds);
   const questions = isOpen(run) ? (shown.value?.questions ?? []) : [];
   return (
     <Page title={runTitle(run)} up={[t("Runs", "任务"), "#/runs"]} state={health} actions={<Steering run={run} shown={shown.value} />}>
@@ -67,7 +71,8 @@ export function RunPage({ name }: { name: string }) {
           {moment(run.metadata.creationTimestamp)}
         </Figure>
         {outageOf(run) !== undefined && <Figure name={t("Time without writes", "写入中断")} value={duration(outageOf(run)!)} />}
-        {run.status?.measured?.rpo && <Figure name={t("Writes lost", "数据损失")} value={lossText(lossSeconds(run.status.measured.rpo))} />}
+        {run.status?.measured?.rpo && <Figure name={t("Writes lost", "数据损失")} value={lossText(rpoOf(run))} />}
+        {estimate !== undefined && <Figure name={t("Estimated RTO", "预计 RTO")} value={duration(estimate)} />}
         {run.status?.progress && (
           <Figure name={t("Applications done", "已完成应用")} value={`${run.status.progress.completed} / ${run.status.progress.applications}`} />
         )}
@@ -81,6 +86,7 @@ export function RunPage({ name }: { name: string }) {
         <Facts
           of={[
             [t("Run", "任务名称"), name],
+            ...justification(run),
             [t("Application", "应用"), run.spec.application && <Link page="applications" name={applicationOf(run)} />],
             [t("Plan", "预案"), run.spec.plan && <Link page="plans" name={run.spec.plan} />],
             [t("Part of", "上级任务"), run.spec.parent && <Link page="runs" name={run.spec.parent} />],
@@ -95,20 +101,23 @@ function Steering({ run, shown }: { run: RecoveryRun; shown: v1Run | undefined }
   const [word, setWord] = useState<string>();
   const [name, close] = [run.metadata.name, () => setWord(undefined)];
   const asked = (step: string) => shown?.questions.some((question) => question.step === step);
-  const words = (shown?.ways ?? []).map((way) => way.step).filter((step) => ["resume", "retry", "pause", "abort"].includes(step) && !asked(step));
+  const [steers, moves] = [run.spec.requester === person.value?.username || mayApprove(name), mayMove(run.spec.application)];
+  const words = ((steers && shown?.ways) || [])
+    .map((way) => way.step)
+    .filter((step) => ["resume", "retry", "pause", "abort"].includes(step) && !asked(step));
   const row = run.status?.reason === "TargetLost" && isOpen(run) ? fleet.value.applications.find(({ key }) => key === applicationOf(run)) : undefined;
   return (
     <>
       {words.map((step) => (
         <button onClick={() => setWord(step)}>{stepName(step)}</button>
       ))}
-      {shown?.ways.some((way) => way.step === "end") && (
+      {shown?.ways.some((way) => way.step === "end") && isOperator() && (
         <button class="primary" onClick={() => setWord("end")}>
           {t("End the maintenance", "结束维护")}
         </button>
       )}
-      {row && <button onClick={() => setWord("instead")}>{t("Take another target", "改用其他目标")}</button>}
-      {run.status?.phase === "Aborted" && <button onClick={() => setWord("again")}>{t("Order again", "重新下达")}</button>}
+      {row && moves && <button onClick={() => setWord("instead")}>{t("Take another target", "改用其他目标")}</button>}
+      {run.status?.phase === "Aborted" && moves && <button onClick={() => setWord("again")}>{t("Order again", "重新下达")}</button>}
       {!isOpen(run) && (
         <a class="button primary" href={to(["runs", name, "report"])}>
           {t("Report", "查看报告")}

@@ -3,6 +3,7 @@ import type { TerminalSession } from "api-types";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Collection } from "../hub/collection";
 import { door, pause } from "../hub/doors";
+import { may } from "../hub/permissions";
 import { lines, request, tripod } from "../hub/request";
 import { moment, t } from "../language";
 import type { Health } from "../model/health";
@@ -13,7 +14,7 @@ import { Problem, Said, State } from "../parts/state";
 import { to } from "../route";
 import type { Terminal as Screen } from "../tools";
 
-const sessions = new Collection<TerminalSession>("terminalsessions");
+const sessions = new Collection<TerminalSession>(`${tripod}/terminalsessions?`);
 
 /** A replay leaves out what a longer pause has beyond this, in seconds. */
 const longestPause = 2;
@@ -35,7 +36,7 @@ const programOf = ({ spec }: TerminalSession) =>
 
 /** All that an approver agrees to. */
 function Asked({ session }: { session: TerminalSession }) {
-  const { way, input, container, image, debugger: given, maxDuration } = session.spec;
+  const { way, input, pipedInput, container, image, debugger: given, maxDuration } = session.spec;
   return (
     <Facts
       of={[
@@ -43,6 +44,10 @@ function Asked({ session }: { session: TerminalSession }) {
         [t("Where", "位置"), [placeOf(session), container].filter(Boolean).join(" / ")],
         [t("Program", "程序"), <code>{programOf(session)}</code>],
         [t("Way", "方式"), `${way} · ${input ? t("can type", "可输入") : t("cannot type", "不可输入")}`],
+        [
+          t("Piped input", "管道输入"),
+          pipedInput && (pipedInput === "Recorded" ? t("recorded", "已记录") : t("only its size is recorded", "仅记录大小")),
+        ],
         [t("Image", "镜像"), image],
         [t("Added container", "新增容器"), given && <code>{given}</code>],
         [t("Longest time", "最长时间"), maxDuration],
@@ -71,10 +76,11 @@ export function SessionPage({ name }: { name: string }) {
   if (!session) return <Missing name={name} among={sessions} />;
   const { phase = "Pending", ...status } = session.status ?? {};
   const labels = { approve: t("Approve", "批准"), end: phase === "Running" ? t("End the session", "终止会话") : t("Reject", "驳回") };
+  const mayOnSession = (subresource: string) => may({ verb: "create", resource: "terminalsessions", subresource, name });
   const actions = (
     <>
-      {phase !== "Ended" && <button onClick={() => setWord("end")}>{labels.end}</button>}
-      {phase === "Pending" && (
+      {phase !== "Ended" && mayOnSession("end") && <button onClick={() => setWord("end")}>{labels.end}</button>}
+      {phase === "Pending" && mayOnSession("approve") && (
         <button class="primary" onClick={() => setWord("approve")}>
           {labels.approve}
         </button>
@@ -145,6 +151,14 @@ function Recording({ name, live }: { name: string; live: boolean }) {
   );
 }
 
+/** Marks each line of piped input, and removes the control characters that could hide it. */
+const quotedInput = (text: string): string =>
+  text
+    .replace(/\n$/, "")
+    .split("\n")
+    .map((line) => `< ${line.replace(/\p{Cc}/gu, " ")}\r\n`)
+    .join("");
+
 /** Reads asciicast v2. */
 async function play(screen: Screen, path: string, timed: boolean, left: AbortSignal) {
   left.addEventListener("abort", () => screen.dispose());
@@ -162,6 +176,7 @@ async function play(screen: Screen, path: string, timed: boolean, left: AbortSig
       if (left.aborted) return;
       shownUpTo = at;
       if (code === "o") screen.write(data);
+      if (code === "i") screen.write(quotedInput(data));
       if (code === "r") resize(...(data.split("x").map(Number) as [number, number]));
     }
     await new Promise<void>((shown) => screen.write("", shown));

@@ -2,6 +2,7 @@
 import type { Dataset } from "api-types";
 import { useState } from "preact/hooks";
 import { useAction } from "../hub/hooks";
+import { mayApprove, mayEdit } from "../hub/permissions";
 import { request, tripod } from "../hub/request";
 import { moment, t } from "../language";
 import type { Health } from "../model/health";
@@ -13,6 +14,10 @@ type Status = NonNullable<NonNullable<Dataset["status"]>["verification"]>;
 type Replica = NonNullable<Status["replicas"]>[number];
 
 export const isVerifiable = ({ spec }: Dataset): boolean => ["postgresql", "mariadb"].includes(spec.driver) && spec.members.length > 1;
+
+/** As Discard.Subject in hub/api/v1alpha1: what an Approval names to have a replica cloned again. */
+export const discardSubject = ({ metadata, status }: Dataset, cluster: string): string =>
+  `discard.${metadata.namespace}.${metadata.name}.${cluster}.${status?.epoch}`;
 
 function resultHealth({ result, recloneApprovedAt }: Replica): Health {
   if (recloneApprovedAt) return { tone: "busy", label: t("Different, being re-cloned", "不一致，正在重新克隆") };
@@ -51,19 +56,21 @@ export function Verification({ dataset }: { dataset: Dataset }) {
       body: { metadata: { annotations: { "tripod.dev/verify": (running ? "cancel/" : "") + new Date().toISOString() } } },
     });
   const reclone = () => {
-    const run = `discard.${namespace}.${name}.${recloning}.${dataset.status?.epoch}`;
+    const run = discardSubject(dataset, recloning!);
     const body = { apiVersion: "tripod.dev/v1alpha1", kind: "Approval", metadata: { generateName: `${run}-` }, spec: { run, decision: "Approve" } };
     return request(`${tripod}/approvals`, { body });
   };
   const recloneButton = (r: Replica) =>
-    r.result === "Different" && !r.recloneApprovedAt && <button onClick={() => setRecloning(r.cluster)}>{t("Re-clone", "重新克隆")}</button>;
+    r.result === "Different" &&
+    !r.recloneApprovedAt &&
+    mayApprove() && <button onClick={() => setRecloning(r.cluster)}>{t("Re-clone", "重新克隆")}</button>;
   const columns: Column<Replica>[] = [
     [t("Replica", "副本"), (r) => <span class="name">{r.cluster}</span>],
     [t("Result", "结果"), (r) => <State of={resultHealth(r)} />],
     [t("Checked", "校验时间"), (r) => <time>{moment(r.checkedAt)}</time>],
     [t("Findings", "详情"), (r) => [<Findings of={r} />, recloneButton(r)]],
   ];
-  const action = (
+  const action = mayEdit("datasets", dataset.metadata) && (
     <button disabled={asking.busy} onClick={() => asking.run(annotate)}>
       {running ? t("Cancel verification", "取消校验") : t("Verify now", "立即校验")}
     </button>

@@ -1,20 +1,19 @@
 import type { RecoveryRun } from "api-types";
+import type { ComponentChildren } from "preact";
 import { duration, moment, t } from "../language";
 import { runHealth } from "../model/health";
+import { outageOf } from "../model/measured";
 import { placeName, runTitle, targetOf } from "../model/words";
 import { to } from "../route";
 import type { Column } from "./layout";
 import { State } from "./state";
 
-/** How long writes were not possible: the pause of a planned move, and else the RTO. */
-export function outageOf(run: RecoveryRun): number | undefined {
-  const text = run.status?.measured?.pauseSeconds ?? run.status?.measured?.rtoSeconds;
-  return text ? Number(text) : undefined;
-}
-
+/** The arrow shows whether a single place is the source or the target. */
 export function wayOf(run: RecoveryRun): string {
   const [from, target] = [run.spec.backup ?? placeName(run.spec.from), targetOf(run)];
-  return run.spec.action === "Drill" ? target || from : from && target ? `${from} → ${target}` : from || target;
+  if (run.spec.action === "Maintenance") return from;
+  if (run.spec.action === "Drill") return target ? t(`on ${target}`, `在 ${target}`) : from && t(`standbys of ${from}`, `${from} 的备库`);
+  return from || target ? `${from || "…"} → ${target || t("best replicas", "最佳副本")}` : "";
 }
 
 export const requesterOf = (run: RecoveryRun): string => run.spec.requester ?? t("the hub itself", "Hub 自动发起");
@@ -25,5 +24,13 @@ export const runColumns = (): Column<RecoveryRun>[] => [
   [t("Way", "方向"), wayOf],
   [t("Began", "开始时间"), (run) => <time>{moment(run.metadata.creationTimestamp)}</time>],
   [t("Ordered by", "发起人"), requesterOf],
+  [t("Change", "变更单号"), (run) => run.spec.changeNumber ?? "–"],
   [t("Without writes", "写入中断"), (run) => (outageOf(run) === undefined ? "–" : duration(outageOf(run)!))],
+];
+
+/** The facts that say why a run was requested. */
+export const justification = ({ spec }: RecoveryRun): [name: string, value: ComponentChildren][] => [
+  [t("Change", "变更单号"), spec.changeNumber],
+  [t("Reason", "原因"), spec.reason],
+  [t("Break-glass", "紧急越权"), spec.override && <State of={{ tone: "warn", label: t("Mandatory plans were bypassed", "已绕过强制预案") }} />],
 ];

@@ -18,7 +18,7 @@ export function Waves({ waves }: { waves: Drawn[] }) {
       {waves.map(({ name, parallelism, columns }, i) => (
         <div class="wave">
           <h3>
-            <span class="number">{i + 1}</span> {name ?? t("All others", "其余应用")}{" "}
+            <span class="number">{i + 1}</span> {name === undefined || name === "rest" ? t("All others", "其余应用") : name}{" "}
             <span class="quiet">{parallelism ? t(`${parallelism} at a time`, `每次 ${parallelism} 个`) : ""}</span>
           </h3>
           <div class="layers">

@@ -1,0 +1,157 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
+)
+
+type audit struct {
+	hubv1.UnimplementedAuditServer
+	Config
+}
+
+// history holds what was measured of each application from start until end.
+type history struct {
+	start, end time.Time
+	// moves and drills are in the order in which they ended.
+	moves, drills map[v1alpha1.ApplicationReference][]*v1alpha1.RecoveryRun
+	lastBackup    map[v1alpha1.ApplicationReference]time.Time
+}
+
+func (a *audit) ListCompliance(ctx context.Context, asked *hubv1.ListComplianceRequest) (*hubv1.ListComplianceResponse, error) {
+	h := &history{end: time.Now()}
+	if asked.GetStartTime() != nil {
+		h.start = asked.GetStartTime().AsTime()
+	}
+	if at := asked.GetEndTime(); at != nil && at.AsTime().Before(h.end) {
+		h.end = at.AsTime()
+	}
+	if !h.start.Before(h.end) {
+		return nil, invalid("start_time", "the time range starts at %s, which is not before its end at %s", h.start.UTC().Format(time.RFC3339), h.end.UTC().Format(time.RFC3339))
+	}
+	if err := h.read(ctx, a.Objects, asked.GetNamespace()); err != nil {
+		return nil, err
+	}
+	return page(asked.GetPageSize(), func(limit int64) (*hubv1.ListComplianceResponse, error) {
+		var list v1alpha1.ApplicationList
+		err := a.list(ctx, asked, limit, &list, client.InNamespace(asked.GetNamespace()))
+		return &hubv1.ListComplianceResponse{Applications: each(list.Items, hubv1.View_BASIC, h.compliance), NextPageToken: list.Continue}, err
+	})
+}
+
+func (h *history) read(ctx context.Context, hub client.Reader, namespace string) error {
+	var policies v1alpha1.BackupPolicyList
+	if err := hub.List(ctx, &policies, client.InNamespace(namespace)); err != nil {
+		return fmt.Errorf("list backup policies: %w", err)
+	}
+	h.addBackups(policies.Items)
+	var options []client.ListOption
+	if namespace != "" {
+		options = append(options, client.MatchingFields{v1alpha1.FieldRunNamespace: namespace})
+	}
+	var runs v1alpha1.RecoveryRunList
+	if err := hub.List(ctx, &runs, options...); err != nil {
+		return fmt.Errorf("list runs: %w", err)
+	}
+	h.addRuns(runs.Items)
+	return nil
+}
+
+func (h *history) addBackups(policies []v1alpha1.BackupPolicy) {
+	h.lastBackup = map[v1alpha1.ApplicationReference]time.Time{}
+	for _, p := range policies {
+		app := v1alpha1.ApplicationReference{Namespace: p.Namespace, Name: p.Spec.Application}
+		for _, b := range p.Status.Backups {
+			if at := b.StartedAt.Time; b.Phase == v1alpha1.BackupGood && at.Before(h.end) && at.After(h.lastBackup[app]) {
+				h.lastBackup[app] = at
+			}
+		}
+	}
+}
+
+// endOf is when a move restored the service, or else when the run ended. It is zero before that.
+func endOf(run *v1alpha1.RecoveryRun) time.Time {
+	switch timeline := run.Status.Timeline; {
+	case timeline.RoutedAt != nil:
+		return timeline.RoutedAt.Time
+	case timeline.FinishedAt != nil:
+		return timeline.FinishedAt.Time
+	}
+	return time.Time{}
+}
+
+func (h *history) addRuns(runs []v1alpha1.RecoveryRun) {
+	h.moves, h.drills = map[v1alpha1.ApplicationReference][]*v1alpha1.RecoveryRun{}, map[v1alpha1.ApplicationReference][]*v1alpha1.RecoveryRun{}
+	slices.SortFunc(runs, func(a, b v1alpha1.RecoveryRun) int { return endOf(&a).Compare(endOf(&b)) })
+	for i := range runs {
+		run := &runs[i]
+		switch app, at := run.Spec.Application, endOf(run); {
+		case at.IsZero() || at.Before(h.start) || !at.Before(h.end):
+		case run.Spec.Action == v1alpha1.ActionDrill && run.Spec.Backup == "":
+			h.drills[app] = append(h.drills[app], run)
+		case run.Status.Measured.RTO() != "":
+			h.moves[app] = append(h.moves[app], run)
+		}
+	}
+}
+
+func (h *history) compliance(app *v1alpha1.Application, _ hubv1.View) *hubv1.Compliance {
+	key, objectives := v1alpha1.ApplicationReference{Namespace: app.Namespace, Name: app.Name}, app.Spec.Objectives
+	row := &hubv1.Compliance{Application: ApplicationName(app.Namespace, app.Name), Health: string(app.CurrentHealth().State),
+		DrillOverdue: meta.IsStatusConditionFalse(app.Status.Conditions, v1alpha1.ConditionDrillOnSchedule)}
+	if app.Spec.Drills != nil {
+		row.DrillSchedule = app.Spec.Drills.Schedule
+	}
+	if objectives.RTOSeconds > 0 {
+		row.RtoObjective = &durationpb.Duration{Seconds: int64(objectives.RTOSeconds)}
+	}
+	if objectives.RPOSeconds != nil {
+		row.RpoObjective = &durationpb.Duration{Seconds: int64(*objectives.RPOSeconds)}
+	}
+	if at, found := h.lastBackup[key]; found {
+		row.BackupAge = durationpb.New(h.end.Sub(at).Truncate(time.Second))
+	}
+	for _, run := range h.drills[key] {
+		row.LastDrill = &hubv1.Compliance_Drill{Run: named(runs, run.Name), EndTime: showTime(run.Status.Timeline.FinishedAt),
+			Succeeded: run.Status.Phase == v1alpha1.RunCompleted, EstimatedRto: estimatedRTO(run)}
+	}
+	for _, run := range h.moves[key] {
+		addMove(row, run)
+	}
+	switch {
+	case objectives == v1alpha1.Objectives{}:
+		row.Result = "NoObjectives"
+	case row.MoveCount == 0:
+		row.Result = "NotMeasured"
+	case row.MissedCount > 0:
+		row.Result = "Missed"
+	default:
+		row.Result = "Met"
+	}
+	return row
+}
+
+func addMove(row *hubv1.Compliance, run *v1alpha1.RecoveryRun) {
+	move := &hubv1.Compliance_Move{Run: named(runs, run.Name), Action: actionOf(run), EndTime: showTime(run.Status.Timeline.RoutedAt),
+		Rto: showSeconds(run.Status.Measured.RTO()), ChangeNumber: run.Spec.ChangeNumber}
+	if lost, bounded := run.Status.LossBound(); bounded {
+		move.Rpo = &durationpb.Duration{Seconds: lost}
+	}
+	row.LastMove, row.MoveCount = move, row.MoveCount+1
+	if row.LongestRto == nil || move.Rto.AsDuration() > row.LongestRto.AsDuration() {
+		row.LongestRto = move.Rto
+	}
+	if row.RtoObjective != nil && move.Rto.AsDuration() > row.RtoObjective.AsDuration() ||
+		row.RpoObjective != nil && run.Status.LostMoreThan(row.RpoObjective.Seconds) {
+		row.MissedCount++
+	}
+}

@@ -1,0 +1,73 @@
+package clientprobe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"strings"
+
+	"tripod.dev/tripod/failover/hook"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// target is one address with the probe to send to it.
+type target struct {
+	probe   v1alpha1.ApplicationProbe
+	host    string
+	address netip.AddrPort
+}
+
+// try probes once, and describes the failure if there is one. The description does not vary
+// between equal failures, because each change of it is a write of the application's status.
+func (t target) try(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	err := t.connect(ctx)
+	var network *net.OpError
+	switch {
+	case err == nil:
+		return ""
+	case ctx.Err() != nil:
+		return fmt.Sprintf("no response within %v", timeout)
+	case errors.As(err, &network):
+		return network.Err.Error() // without the local port
+	}
+	return fmt.Sprintf("%.200s", err)
+}
+
+func (t target) connect(ctx context.Context) error {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", t.address.String())
+	}
+	if t.probe.Protocol != v1alpha1.ProtocolHTTP && t.probe.Protocol != v1alpha1.ProtocolHTTPS {
+		conn, err := dial(ctx, "", "")
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	}
+	trust, err := hook.Trust(t.probe.CABundle)
+	if err != nil {
+		return err
+	}
+	server := net.JoinHostPort(t.host, strconv.Itoa(int(t.address.Port())))
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.ToLower(string(t.probe.Protocol))+"://"+server+t.probe.Path, nil)
+	if err != nil {
+		return err
+	}
+	request.Header.Set("User-Agent", "tripod-probe")
+	// A transport follows no redirect, so the probe reaches only the authorized address.
+	response, err := (&http.Transport{DialContext: dial, TLSClientConfig: trust, DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10}).RoundTrip(request)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }() // The body is not read.
+	if response.StatusCode < http.StatusOK || response.StatusCode >= http.StatusBadRequest {
+		return fmt.Errorf("HTTP status %d", response.StatusCode)
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package failover
+
+import (
+	"testing"
+	"time"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// wantRTO checks the run's RTO, and that its parts, its evidence and the application agree with it.
+func (d *day) wantRTO(run string, least, most time.Duration) {
+	d.t.Helper()
+	d.wantRun(run, v1alpha1.RunCompleted, "", "")
+	m := d.s.run(run).Status.Measured
+	rto := parseSeconds(m.RTOSeconds)
+	if rto < least || rto > most {
+		d.t.Errorf("the RTO is %v, want %v to %v", rto, least, most)
+	}
+	if sum := total(m.DetectSeconds, m.FenceSeconds, m.PromoteSeconds, m.RouteSeconds); (sum - rto).Abs() > 2*time.Millisecond {
+		d.t.Errorf("the parts add up to %v: %+v", sum, m)
+	}
+	if shown := d.app().Status.LastRun.RTOSeconds; shown != m.RTOSeconds || m.PauseSeconds != "" && m.PauseSeconds != m.RTOSeconds {
+		d.t.Errorf("the application shows %s s, and the run has %+v", shown, m)
+	}
+	for _, n := range d.notes {
+		if n.Mark == MarkRouted && seconds(n.SinceHeard) != m.RTOSeconds {
+			d.t.Errorf("the evidence has %v, and the run %s s", n.SinceHeard, m.RTOSeconds)
+		}
+	}
+}
+
+func TestTheRTOOfASwitchoverIsItsWritePause(t *testing.T) {
+	d := newDay(t)
+	d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "hangs", At: "AfterClose", TimeoutSeconds: 60})
+	d.move("one", v1alpha1.ActionSwitchover, "north-2", "city")
+	d.play(3 * time.Second)
+	d.s.Results[d.calls[0].ID] = Result{Outcome: Done}
+	d.play(5 * time.Second)
+	d.wantRTO("one", 2500*time.Millisecond, 5*time.Second)
+}
+
+func TestTheRTOIncludesTheOutageBeforeTheRequest(t *testing.T) {
+	d := newDay(t)
+	d.app().Spec.Failover.WithinRegion = v1alpha1.FailoverManual
+	primary := Copy{ledger, "north-1"}
+	stopped := d.s.Observed[primary]
+	stopped.State = v1alpha1.StateStopped
+	for range 900 { // the cluster is well, and only the database is down
+		d.s.Observed[primary] = stopped
+		d.turn()
+		d.pass(100 * time.Millisecond)
+	}
+	d.s.Observed[primary] = stopped
+	d.move("one", v1alpha1.ActionFailover, "north-2", "")
+	d.word("one", "", v1alpha1.DecisionApprove)
+	d.play(5 * time.Second)
+	d.wantRTO("one", 89*time.Second, 95*time.Second)
+}
+
+func TestAHookAfterTheRoutesDoesNotAddToTheRTO(t *testing.T) {
+	d := newDay(t)
+	d.runbook(v1alpha1.PlanAutomatic, v1alpha1.PlanHook{Name: "hangs", At: "AfterRoute", TimeoutSeconds: 60})
+	d.blackout("north-1")
+	d.play(30 * time.Second)
+	d.s.Results[d.calls[0].ID] = Result{Outcome: Done}
+	d.play(2 * time.Second)
+	d.wantRTO(d.run().Name, 5*time.Second, 8*time.Second)
+}
+
+func TestADrillEstimatesTheRTOAndMeasuresNone(t *testing.T) {
+	d := newDay(t)
+	d.answer = func(Command) (Result, bool) {
+		return Result{Outcome: Done, Elapsed: time.Minute, Promotion: 1500 * time.Millisecond}, true
+	}
+	d.move("one", v1alpha1.ActionDrill, "north-2", "")
+	d.play(3 * time.Second)
+	want := seconds(d.s.Config.transit() + 1500*time.Millisecond)
+	if m := d.s.run("one").Status.Measured; m == nil || m.RTO() != "" || m.EstimatedRTOSeconds != want || d.app().Status.LastDrill.EstimatedRTOSeconds != want {
+		d.failf("the drill has measured %+v, want an estimate of %s s", m, want)
+	}
+}

@@ -1,0 +1,42 @@
+// Package crontab parses the schedules of backups and drills.
+package crontab
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/robfig/cron/v3"
+)
+
+// Schedule computes the next time after a given one. That time is zero if there is none.
+type Schedule = cron.Schedule
+
+// Parse reads a crontab line or a descriptor such as @daily. Callers pass times in UTC to the result.
+func Parse(text string) (Schedule, error) {
+	text = strings.ToLower(strings.TrimSpace(text))
+	switch {
+	case strings.Contains(text, "="):
+		return nil, errors.New("schedules are in UTC")
+	case strings.HasPrefix(text, "@every"):
+		return nil, errors.New("@every has no fixed times")
+	}
+	return cron.ParseStandard(text)
+}
+
+// ParseHourly is Parse for a schedule that must occur, and at most once an hour.
+func ParseHourly(text string) (Schedule, error) {
+	schedule, err := Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	// Any start would do; this one has a leap day ahead.
+	first := schedule.Next(time.Date(2023, time.December, 31, 23, 59, 59, 0, time.UTC))
+	if first.IsZero() {
+		return nil, errors.New("it names a day that never comes")
+	}
+	if second := schedule.Next(first); !second.IsZero() && second.Sub(first) < time.Hour {
+		return nil, errors.New("it occurs more than once an hour")
+	}
+	return schedule, nil
+}

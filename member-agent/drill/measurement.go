@@ -1,0 +1,30 @@
+package drill
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+)
+
+// Measurement is the JSON document with which a guard ends a successful drill.
+type Measurement struct {
+	CopySeconds    float64 `json:"copySeconds"`
+	PromoteSeconds float64 `json:"promoteSeconds"`
+	Tables         int     `json:"tables"`
+	Rows           int64   `json:"rows"`
+}
+
+// ParseMeasurement returns false for the result of a driver that runs its own drills.
+func ParseMeasurement(result string) (m Measurement, ok bool) {
+	err := json.Unmarshal([]byte(result), &m)
+	return m, err == nil && m.PromoteSeconds > 0
+}
+
+// Promotion is the time from the start of the copy until it accepted a write.
+func (m Measurement) Promotion() time.Duration {
+	return time.Duration(m.PromoteSeconds * float64(time.Second))
+}
+
+func (m Measurement) String() string {
+	return fmt.Sprintf("copied in %.1f s, promoted and written to in %.1f s; read %d rows from %d tables", m.CopySeconds, m.PromoteSeconds, m.Rows, m.Tables)
+}

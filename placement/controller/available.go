@@ -1,0 +1,66 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement"
+	"tripod.dev/tripod/placement/mirror"
+	"tripod.dev/tripod/proto/agent/delta"
+)
+
+// describeAvailability sets the condition Available: each workload that wants pods has a ready one
+// in a cluster that is not lost.
+func (n *namespace) describeAvailability(b *book, p *v1alpha1.Placement) {
+	var lost []string
+	suspects := sets.New[delta.ID]()
+	for _, share := range p.Status.Decisions {
+		suspects = suspects.Union(sets.KeySet(b.tallies[share.Cluster].troubled))
+		if n.cluster(share.Cluster).Lease == placement.LeaseOver {
+			lost = append(lost, share.Cluster)
+		}
+	}
+	if len(lost) > 0 { // the last report of a lost cluster shows no trouble
+		suspects = sets.KeySet(b.placed.entries)
+	}
+	var down []string
+	for id := range suspects {
+		if mirror.IsWorkload(id.Group, id.Kind) && n.lacksPods(b, p, id, lost) {
+			down = append(down, id.Kind+" "+id.Name)
+		}
+	}
+	switch slices.Sort(down); {
+	case len(p.Status.Decisions) == 0:
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NothingPlaced", "nothing is placed")
+	case len(lost) == len(p.Status.Decisions):
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "ClustersLost", "all of its clusters are lost: "+strings.Join(lost, ", "))
+	case len(down) > 0:
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NoReadyPod",
+			fmt.Sprintf("no reachable cluster has a ready pod of %s", strings.Join(down[:min(len(down), maxFailures)], ", ")))
+	default:
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionTrue, "Available", "no workload is known to lack a ready pod")
+	}
+}
+
+// lacksPods is true if a workload wants pods and surely has no ready one. A cluster that has
+// reported no status may have one.
+func (n *namespace) lacksPods(b *book, p *v1alpha1.Placement, id delta.ID, lost []string) bool {
+	wanted := false
+	for _, share := range p.Status.Decisions {
+		switch c := b.tallies[share.Cluster].counted[id]; {
+		case slices.Contains(lost, share.Cluster):
+			// A new leader has no report from a lost cluster, so the share says whether it had pods.
+			wanted = wanted || c.desiredPods > 0 || share.Replicas != nil && *share.Replicas > 0 || share.Templates[id.Kind+"/"+id.Name] > 0
+		case c.readyPods > 0, c.podsKnown == 0:
+			return false
+		default:
+			wanted = wanted || c.desiredPods > 0
+		}
+	}
+	return wanted
+}
