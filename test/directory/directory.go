@@ -18,6 +18,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 
 	"tripod.dev/tripod/test/authority"
@@ -69,14 +70,17 @@ func NewAt(tb testing.TB, address string) *Directory {
 // ServeHTTP answers what verifiers and clients ask.
 func (d *Directory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
-	switch r.URL.Path {
+	switch strings.TrimPrefix(r.URL.Path, keycloakPrefix) {
 	case "/.well-known/openid-configuration":
-		_, _ = fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":"%[1]s/keys","authorization_endpoint":"%[1]s/authorize","token_endpoint":"%[1]s/token","scopes_supported":["openid","offline_access"],`+
-			`"id_token_signing_alg_values_supported":["ES256"],"response_types_supported":["code","id_token"],"subject_types_supported":["public"]}`, d.URL)
+		d.logins.mu.Lock()
+		defer d.logins.mu.Unlock()
+		_ = json.NewEncoder(w).Encode(d.logins.client.Product.discovery(d.URL))
 	case "/authorize":
 		d.authorize(w, r)
 	case "/token":
 		d.trade(w, r)
+	case "/logout":
+		d.logout(w, r)
 	case "/keys":
 		point, err := d.key.PublicKey.Bytes() // 4, x, y
 		if err != nil {

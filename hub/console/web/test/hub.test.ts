@@ -28,19 +28,15 @@ async function signingIn(guest: Person) {
   tell("the login was renewed");
 }
 
-/** One person's click reaches the other's page, as text; a viewer's click is refused by the hub. */
+/** One person's click reaches the other's page, as text. A viewer is offered no action. */
 async function holding(admin: Person, viewer: Person) {
-  await viewer.button("Hold").click();
-  await viewer.button("Hold the cluster").click();
-  await viewer.sees(/"oidc:viewer" cannot patch/);
-  await viewer.inspect("refused");
-  await viewer.page.keyboard.press("Escape");
   await admin.go("clusters/cluster-1");
   await admin.byKeyboard(admin.button("Hold"));
   await admin.page.getByLabel("Reason").fill(markup);
   await admin.byKeyboard(admin.button("Hold the cluster"));
   await viewer.sees(markup);
   assert.equal(await viewer.page.locator("main :is(img, b, script)").count(), 0);
+  assert.equal(await viewer.button(/hold/i).count(), 0);
   assert.equal(await admin.page.evaluate(() => document.activeElement?.textContent), "End the hold");
   await ask("end the logins");
   await viewer.heading("Sign in").waitFor();
@@ -53,7 +49,9 @@ async function aTeam(guest: Person) {
   assert.equal(await guest.page.locator("tbody tr").count(), 1);
   await guest.go("");
   await guest.inspect("team");
+  const logout = guest.page.waitForResponse((response) => new URL(response.url()).pathname === "/logout");
   await guest.button("Sign out").click();
+  assert.equal((await logout).status(), 303, "the provider has ended its session");
   await guest.signIn("nobody");
   await guest.heading(/^You may not read applications/).waitFor();
 }
