@@ -3,6 +3,47 @@
 groups:
 - name: tripod
   rules:
+  - alert: TripodApplicationUnavailable
+    expr: max by (namespace, application) (tripod_application_health{state="Unavailable"}) == 1
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: Clients cannot use {{ $labels.namespace }}/{{ $labels.application }}.
+      runbook: tripodctl apps
+  - alert: TripodApplicationDegraded
+    expr: max by (namespace, application) (tripod_application_health{state=~"Degraded|Unknown"}) == 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A part of {{ $labels.namespace }}/{{ $labels.application }} has failed or cannot be assessed, or its recovery would fail.
+      runbook: tripodctl apps
+  - alert: TripodPlacementUnavailable
+    expr: min by (namespace, placement) (tripod_placement_condition{condition="Available"}) == 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: A workload of placement {{ $labels.namespace }}/{{ $labels.placement }} has no ready pod in any cluster.
+      runbook: tripodctl explain placement {{ $labels.namespace }}/{{ $labels.placement }}
+  - alert: TripodPlacementDegraded
+    expr: min by (namespace, placement) (tripod_placement_condition{condition=~"Scheduled|Applied|Healthy"}) == 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: Placement {{ $labels.namespace }}/{{ $labels.placement }} is not scheduled, applied and healthy in all of its clusters.
+      runbook: tripodctl explain placement {{ $labels.namespace }}/{{ $labels.placement }}
+  - alert: TripodScheduledDrillOverdue
+    expr: min by (namespace, application) (tripod_application_condition{condition="DrillOnSchedule"}) == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: No drill of {{ $labels.namespace }}/{{ $labels.application }} has succeeded within the grace period of its schedule.
+      runbook: tripodctl drill {{ $labels.namespace }}/{{ $labels.application }}
+  - alert: TripodBreakGlassUsed
+    expr: time() - max by (run, requester) (tripod_run_break_glass_timestamp_seconds) < 3600
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.requester }} has requested run {{ $labels.run }} with break-glass, which bypasses mandatory plans."
+      runbook: tripodctl report {{ $labels.run }}
   - alert: TripodRecoveryNotReady
     expr: max by (namespace, application) (tripod_application_ready) == 0
     for: 5m

@@ -343,3 +343,52 @@ tests:
   - eval_time: 11m
     expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodHubLinkRelayed", alertstate="firing"})
     exp_samples: [{labels: '{instance="hub-a"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_application_health{namespace="pay",application="ledger",state="Unavailable",reason="NoReadyPod"}', values: '_x10 1+0x5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodApplicationUnavailable"}', exp_samples: []}
+  - eval_time: 11m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodApplicationUnavailable", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_application_health{namespace="pay",application="ledger",state="Degraded",reason="CheckFailed"}', values: '_x10 1+0x10'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodApplicationDegraded"}', exp_samples: []}
+  - eval_time: 20m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodApplicationDegraded", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_placement_condition{namespace="pay",placement="api",condition="Available"}', values: '1+0x9 0+0x5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodPlacementUnavailable"}', exp_samples: []}
+  - eval_time: 15m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodPlacementUnavailable", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",placement="api"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_placement_condition{namespace="pay",placement="api",condition="Applied"}', values: '1+0x9 0+0x15'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodPlacementDegraded"}', exp_samples: []}
+  - eval_time: 25m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodPlacementDegraded", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",placement="api"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_application_condition{namespace="pay",application="ledger",condition="DrillOnSchedule"}', values: '1+0x9 0+0x5'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodScheduledDrillOverdue"}', exp_samples: []}
+  - eval_time: 15m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodScheduledDrillOverdue", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",application="ledger"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_run_break_glass_timestamp_seconds{run="urgent",requester="ann"}', values: '_x10 600+0x70'}
+  promql_expr_test:
+  - {eval_time: 9m, expr: 'ALERTS{alertname="TripodBreakGlassUsed"}', exp_samples: []}
+  - eval_time: 10m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodBreakGlassUsed", alertstate="firing"})
+    exp_samples: [{labels: '{run="urgent",requester="ann"}', value: 1}]
+  - {eval_time: 71m, expr: 'ALERTS{alertname="TripodBreakGlassUsed"}', exp_samples: []}

@@ -101,6 +101,8 @@ var recoveries = board{"Recoveries", []number{
 	{"Runs that wait for a person", "sum(max by (run) (tripod_run_waits_for_person)) or 0 * count(tripod_failover_cluster_class)", 0, 0},
 }, []panel{
 	{title: "Runs under way", query: "time() - max by (run, action, phase) (tripod_run_start_timestamp_seconds)", unit: seconds, column: "for"},
+	{title: "Health of applications", query: "max by (namespace, application, state, reason) (tripod_application_health)"},
+	{title: "Conditions of placements", query: "min by (namespace, placement, condition) (tripod_placement_condition)", unit: yesNo, column: "true"},
 	{title: "Where applications are active", query: "max by (namespace, application, cluster) (tripod_application_active)"},
 	{title: "RTO of the last move", query: "max by (namespace, application) (tripod_application_last_rto_seconds)", unit: seconds, column: "measured"},
 	{title: "RTO of the last move, as a share of the objective", query: "max by (namespace, application) (tripod_application_last_rto_seconds / tripod_application_rto_objective_seconds)", unit: share, column: "share"},
