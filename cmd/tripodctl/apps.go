@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -70,10 +69,12 @@ func printApps(table, notes io.Writer, apps []v1alpha1.Application) error {
 		return err
 	}
 	for i := range apps {
-		noteWaits(notes, &apps[i])
-		noteProblems(notes, &apps[i])
-		noteNotReady(notes, &apps[i])
-		noteHubOutage(notes, &apps[i])
+		var lines strings.Builder
+		noteWaits(&lines, &apps[i])
+		noteNotReady(&lines, &apps[i])
+		noteProblems(&lines, &apps[i])
+		noteHubOutage(&lines, &apps[i])
+		fmt.Fprint(notes, lines.String())
 	}
 	return allWell(apps)
 }
@@ -99,11 +100,10 @@ func noteNotReady(notes io.Writer, a *v1alpha1.Application) {
 	}
 }
 
-// noteProblems prints the problems that the notes on the conditions do not repeat.
-func noteProblems(notes io.Writer, a *v1alpha1.Application) {
-	noted := []string{v1alpha1.ConditionAvailable, v1alpha1.ConditionProtected, v1alpha1.ConditionReady, v1alpha1.ConditionObjectivesMet}
+// noteProblems adds the problems that the notes do not have yet.
+func noteProblems(notes *strings.Builder, a *v1alpha1.Application) {
 	for _, p := range a.CurrentHealth().Problems {
-		if !slices.ContainsFunc(a.Status.Conditions, func(c metav1.Condition) bool { return c.Message == p.Message && slices.Contains(noted, c.Type) }) {
+		if !strings.Contains(notes.String(), p.Message) {
 			fmt.Fprintf(notes, "%s/%s is %s: %s\n", a.Namespace, a.Name, p.State, oneLine(p.Message))
 		}
 	}

@@ -33,6 +33,7 @@ func (h *hub) withRoles(t *testing.T, name string, roles ...string) client.Clien
 func testMandatoryPlans(t *testing.T, h *hub) {
 	ctx, admin := t.Context(), h.typed(t, h.admin())
 	firefighter, owner, operator := h.withRoles(t, "fay", RoleOperator, RoleBreakGlass), h.withRoles(t, "oscar", RolePlanOwner), h.withRoles(t, "otto", RoleOperator)
+	team := h.withRoles(t, "tess", RoleTeam)
 	patch := func(c client.Client, object client.Object, text string) error {
 		return c.Patch(ctx, object, client.RawPatch(types.MergePatchType, []byte(text)))
 	}
@@ -49,11 +50,11 @@ func testMandatoryPlans(t *testing.T, h *hub) {
 		"makes it optional": patch(operator, plan, `{"spec":{"enforcement":"Optional"}}`),
 		"gives it an owner": patch(operator, plan, `{"metadata":{"ownerReferences":[{"apiVersion":"v1","kind":"Namespace","name":"gone","uid":"gone"}]}}`),
 		"deletes it":        operator.Delete(ctx, plan),
-		"relabels":          patch(operator, app, `{"metadata":{"labels":null}}`),
-		"drops the dataset": patch(operator, app, `{"spec":{"datasets":["other"]}}`),
-		"deletes the app":   operator.Delete(ctx, app),
+		"relabels":          patch(team, app, `{"metadata":{"labels":null}}`),
+		"drops the dataset": patch(team, app, `{"spec":{"datasets":["other"]}}`),
+		"deletes the app":   team.Delete(ctx, app),
 	} {
-		forbiddenFor(t, "an operator "+what, err, RolePlanOwner)
+		forbiddenFor(t, "a user who does not own the plan "+what, err, RolePlanOwner)
 	}
 
 	succeeds(t, patch(admin, plan, `{"spec":{"use":"Automatic"}}`))

@@ -45,8 +45,10 @@ func (c *Console) Reads(next http.Handler) http.Handler {
 }
 
 func readMessage[M proto.Message](r *http.Request, read func(context.Context) (M, error)) (any, error) {
-	if r.URL.RawQuery != "" { // a selector or a watch would be judged as another request than this one
-		return nil, refusal{http.StatusBadRequest, fmt.Errorf("%s takes no parameters", r.URL.Path)}
+	// A selector or a watch would be authorized as a different request. client-go adds the timeout.
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if query.Del("timeout"); err != nil || len(query) > 0 {
+		return nil, refusal{http.StatusBadRequest, fmt.Errorf("%s takes no parameters except timeout", r.URL.Path)}
 	}
 	message, err := read(r.Context())
 	if err != nil {

@@ -139,7 +139,7 @@ func openArchive(t *testing.T, f *Fleet) *Business {
 		t.Fatal(err)
 	}
 	b.Start(t.Context())
-	measured(t, b)
+	measured(t, b, archive)
 	return b
 }
 

@@ -6,5 +6,8 @@ func monitoring() []Scenario {
 			Proofs: []Proof{sometimes("TestS68EndpointsAreDrainedAndFallSilent")}},
 		{ID: "S69", Disaster: "Prometheus and a receiver of traces watch a drill, the loss of a center, and a run whose leader changes", Passes: "every query of the dashboards has data; the alerts of the loss fire, and none before; a request and each run are one trace",
 			Proofs: []Proof{sometimes("TestS69OthersToolsWatchADisaster")}},
+		{ID: "S93", Disaster: "a release has no ready pod, a probe fails, a scheduled drill is due, and a center loses power",
+			Passes: "the health names each fault; the drill estimates an RTO; the compliance table has the run's RTO; the support bundle has logs of the other centers and no password",
+			Proofs: []Proof{sometimes("TestS93StatusAndReportsTellTheTruth")}},
 	}
 }

@@ -151,18 +151,20 @@ func business(t *testing.T, f *Fleet) *Business {
 		t.Fatalf("open the ledger: %v", err)
 	}
 	b.Start(t.Context())
-	measured(t, b)
+	measured(t, b, "pay")
 	return b
 }
 
-// measured ends the traffic with the test, and records what the clients saw.
-func measured(t *testing.T, b *Business) {
+// measured ends the traffic with the test, records what the clients saw, and compares it with
+// what the hub has reported of the application ledger in a namespace.
+func measured(t *testing.T, b *Business, namespace string) {
 	t.Helper()
-	played := shared.played
+	played, compare := shared.played, observeHub(t, b, namespace)
 	t.Cleanup(func() {
 		if err := b.Stop(); err != nil {
 			t.Errorf("stop the traffic: %v", err)
 		}
+		compare()
 		played.measure(b.longest, b.audited)
 	})
 }

@@ -84,7 +84,7 @@ func mariadbBusiness(t *testing.T, f *Fleet, cancels bool) *Business {
 	b := &Business{fleet: f, ledger: traffic.New(config)}
 	noError(t, f.await(t.Context(), time.Minute, "the ledger is open", func(ctx context.Context) (string, error) { return "", b.ledger.Open(ctx) }))
 	b.Start(t.Context())
-	measured(t, b)
+	measured(t, b, "pay")
 	return b
 }
 

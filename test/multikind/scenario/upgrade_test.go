@@ -54,7 +54,7 @@ func (u *upgrade) play() {
 	u.clients, err = u.OpenBusiness(t.Context(), t.TempDir(), "upgrade")
 	noError(t, err)
 	u.clients.Start(t.Context())
-	measured(t, u.clients)
+	measured(t, u.clients, "pay")
 	u.works("the release runs")
 	u.operatedBy(u.next)
 	level := u.level()

@@ -1,5 +1,6 @@
 // Scenario S62: test/multikind/scenario/console_test.go has set the lab up.
 import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import { ask, attempt, Person, play, setting, tell } from "./browser";
 
 const { local = "", atMember = "", archive = "", pictures } = setting;
@@ -37,6 +38,8 @@ await play(async () => {
   await attempt(() => objects(operator, lostAt));
   await attempt(() => terminal(operator, approver));
   await ask("declare a dependency");
+  await attempt(() => editing(operator));
+  await attempt(() => compliance(operator));
   await tour(operator);
 
   assert.deepEqual([...operator.hosts], [new URL(local).host]);
@@ -52,6 +55,9 @@ async function drill(person: Person) {
   await person.go("plans/city");
   await person.sees("Waves and dependencies");
   await person.byKeyboard(person.button("Drill"));
+  await person.page.locator("dialog button.primary:enabled").waitFor();
+  await person.page.getByLabel("Change number").fill("=CHG-17");
+  await person.page.getByLabel("Reason, for the evidence").fill("quarterly drill");
   await person.page.locator("dialog button.primary:enabled").waitFor();
   await person.byKeyboard(person.button("Give the order"));
   await person.heading("Drill of city").waitFor();
@@ -85,6 +91,34 @@ async function report(person: Person) {
   assert(pages >= 1 && pages <= 4, `the report has ${pages} pages`);
 }
 
+async function editing(person: Person) {
+  await person.go("applications/pay/ledger");
+  await person.button("Edit objectives").click();
+  await person.page.getByLabel(/^Drill schedule/).fill("* * * * *");
+  await person.sees("more than once an hour");
+  await person.page.getByLabel(/^Drill schedule/).fill("@monthly");
+  await person.sees(/^\+ +schedule: .@monthly/);
+  await person.inspect("edit-objectives");
+  await person.page.keyboard.press("Escape");
+  await person.go("plans/city");
+  await person.button("Edit").click();
+  const spec = person.page.getByLabel("Spec, in YAML");
+  await spec.fill((await spec.inputValue()).replace("parallelism: 4", "parallelism: 2"));
+  await person.sees(/^- +parallelism: 4/);
+  await person.inspect("edit-plan");
+  await person.button("Save").click();
+  await person.page.getByRole("dialog").waitFor({ state: "detached" });
+}
+
+async function compliance(person: Person) {
+  await person.go("audit/compliance");
+  await person.link(archive).waitFor();
+  await person.inspect("compliance");
+  const [download] = await Promise.all([person.page.waitForEvent("download"), person.button("Export CSV").click()]);
+  assert.match(await readFile(await download.path(), "utf8"), new RegExp(`^\uFEFF"?application"?,.*\r\n"?${archive}"?,`, "s"));
+  await person.page.pdf({ format: "A4", ...(pictures && { path: `${pictures}/compliance.pdf` }) });
+}
+
 async function tour(person: Person) {
   const pages = [
     ["applications", "applications", archive],
@@ -96,6 +130,11 @@ async function tour(person: Person) {
     ["cluster", "clusters/north-1", "Not since"],
     ["placements", "placements", "pay/ledger-db"],
     ["placement", "placements/pay/ledger", "Deployment/ledger-api"],
+    ["datasets", "inventory", "pay/ledger-db"],
+    ["names", "inventory/names", "Resolves to"],
+    ["backups", "inventory/backups", "No backup has been taken"],
+    ["hub-events", "inventory/events", "Unavailable"],
+    ["hub", "hub", "Unreachable"],
     ["audit", "audit", "north-1 has no power"],
     ["requests", "audit/requests?user=approver", "approvals"],
   ] as const;
