@@ -7,6 +7,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/crontab"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/backoff"
 )
 
 const (
@@ -89,5 +90,5 @@ func passed(s v1alpha1.BackupSchedule, since, now time.Time) bool {
 }
 
 func retryAfter(failures int32) time.Duration {
-	return min(firstRetry<<min(max(failures-1, 0), 10), lastRetry)
+	return backoff.Exponential{Initial: firstRetry, Max: lastRetry}.After(int(failures))
 }

@@ -22,6 +22,7 @@ func (m *Member) openEntrance(ctx context.Context) (err error) {
 		},
 		Led:        func() bool { return m.store.Leadership().Leader != "" },
 		Registerer: m.metrics,
+		APIs:       componentAPIs(),
 	})
 	return err
 }

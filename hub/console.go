@@ -50,7 +50,7 @@ func (m *Member) memberCertificates(ctx context.Context) (*hubv1.CertificatesRes
 
 func (m *Member) authorizedAdmin() *rpc.Admin {
 	return rpc.NewAdmin(rpc.Config{
-		Self: m.config.Name, Port: RPCPort, PeerTLS: m.peerTLS, Store: m.standing(), Restored: &restored{member: m},
+		Self: m.config.Name, Port: RPCPort, PeerTLS: m.peerTLS, Store: m.standing(), Restored: m.newRestoreReview(),
 		Authorizer: allowedAlready{}, Version: Version, Logger: m.logger, Certificates: m.certificates,
 	})
 }

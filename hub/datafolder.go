@@ -11,23 +11,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openDataFolder makes the data folder and locks it, before anything in it is
-// read or written: a second process would give the first one's files new keys.
-// The kernel gives the lock back when the process ends.
-func (m *Member) openDataFolder(context.Context) error {
-	if err := os.MkdirAll(m.config.DataDir, 0o755); err != nil {
-		return fmt.Errorf("%w: dataDir must be a folder that this user can write", err)
+func (m *Member) openDataFolder(context.Context) (err error) {
+	m.lock, err = lockDataDirectory(m.config.DataDir)
+	return err
+}
+
+// lockDataDirectory creates and locks the directory before anything in it is read or written,
+// because a second process would give the first one's files new keys. Closing the file or ending
+// the process releases the lock.
+func lockDataDirectory(path string) (*os.File, error) {
+	if err := os.MkdirAll(path, 0o755); err != nil {
+		return nil, fmt.Errorf("%w: dataDir must be a folder that this user can write", err)
 	}
-	lock, err := os.OpenFile(filepath.Join(m.config.DataDir, "LOCK"), os.O_CREATE|os.O_RDWR, 0o600)
+	lock, err := os.OpenFile(filepath.Join(path, "LOCK"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return fmt.Errorf("lock %s: %w: dataDir must be a folder that this user can write", m.config.DataDir, err)
+		return nil, fmt.Errorf("lock %s: %w: dataDir must be a folder that this user can write", path, err)
 	}
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		_ = lock.Close() // nothing was written
-		return fmt.Errorf("%s is in use by another process: stop that tripod-hub, or choose another dataDir", m.config.DataDir)
+		return nil, fmt.Errorf("%s is in use by another process: stop that tripod-hub, or choose another dataDir", path)
 	}
-	m.lock = lock
-	return nil
+	return lock, nil
 }
 
 // remedy adds to an error of the network what a person can do about it.

@@ -18,12 +18,12 @@ var ownFiles = []string{"store", "store.before-incarnation-*", "pki", viewFolder
 
 // Erase names the data and keys of a member that does not run, and deletes them if confirmed.
 // It refuses while the member's data hold a Dataset or a Cluster.
-func Erase(ctx context.Context, config Config, confirmed bool, out io.Writer) error {
-	m := &Member{config: config}
-	if err := m.openDataFolder(ctx); err != nil {
+func Erase(_ context.Context, config Config, confirmed bool, out io.Writer) error {
+	lock, err := lockDataDirectory(config.DataDir)
+	if err != nil {
 		return err
 	}
-	defer func() { _ = m.lock.Close() }() // nothing is written to it
+	defer func() { _ = lock.Close() }() // nothing is written to it
 	for _, resource := range []string{"datasets", "clusters"} {
 		names, err := dbfile.LiveKeys(filepath.Join(config.DataDir, "store", "db"), "/registry/tripod.dev/"+resource+"/")
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -52,5 +52,5 @@ func Erase(ctx context.Context, config Config, confirmed bool, out io.Writer) er
 		fmt.Fprintln(out, "Nothing was changed: add --yes. No backup can be read without a copy of the folder pki.")
 		return nil
 	}
-	return os.Remove(m.lock.Name())
+	return os.Remove(lock.Name())
 }

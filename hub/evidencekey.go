@@ -9,10 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
-	failovercontroller "tripod.dev/tripod/failover/controller"
 	"tripod.dev/tripod/failover/evidence"
 )
 
@@ -24,10 +22,7 @@ func (m *Member) publishEvidenceKey(ctx context.Context) error {
 		return fmt.Errorf("encode the evidence key: %w", err)
 	}
 	text := string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}))
-	c, err := client.New(m.apiserver.Loopback(), client.Options{Scheme: failovercontroller.Scheme()})
-	if err != nil {
-		return fmt.Errorf("make a client of the hub's API: %w", err)
-	}
+	c := m.client
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: evidence.Namespace}}
 	if err := c.Create(ctx, namespace); err != nil && !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("make the namespace %s: %w", evidence.Namespace, err)

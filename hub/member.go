@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/component-base/metrics/legacyregistry"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/automation/entrance"
 	"tripod.dev/tripod/failover/lease"
@@ -19,8 +20,10 @@ import (
 	"tripod.dev/tripod/hub/fleetstate"
 	"tripod.dev/tripod/hub/gateway"
 	"tripod.dev/tripod/hub/identity"
+	"tripod.dev/tripod/hub/internal/carotation"
 	"tripod.dev/tripod/hub/internal/directory"
 	"tripod.dev/tripod/hub/internal/logtail"
+	"tripod.dev/tripod/hub/internal/restore"
 	"tripod.dev/tripod/hub/reach"
 	"tripod.dev/tripod/hub/session"
 	hubstore "tripod.dev/tripod/hub/store"
@@ -28,6 +31,7 @@ import (
 	"tripod.dev/tripod/hub/store/member"
 	"tripod.dev/tripod/hub/term"
 	"tripod.dev/tripod/hub/terminal"
+	"tripod.dev/tripod/internal/clustercache"
 )
 
 // Version of this build; the linker sets it for a release.
@@ -55,8 +59,8 @@ type Member struct {
 	etcd         *etcdapi.Server
 	autopilot    *member.Autopilot
 	defragmenter *member.Defragmenter
-	seal         *seal
-	progress     *progress
+	seal         *restore.Seal
+	caRotation   *carotation.Rotation
 	senses       senses
 	audit        *audit.Log
 	monitoring   monitoring
@@ -66,7 +70,9 @@ type Member struct {
 	entrance     *entrance.Entrance
 	console      *console.Console
 	apiserver    *apiserver.Server
+	client       client.Client
 	sessions     *session.Server
+	clusters     *clustercache.Cache
 	services     services
 	directory    *directory.Publisher
 	limits       reach.Limits
@@ -89,6 +95,7 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		config: config, logger: logger, clock: fleetstate.Monotonic(), lease: config.leaseTiming(),
 		metrics: metrics,
 	}
+	m.clusters = clustercache.New(m.dialCluster)
 	m.logger = slog.New(slog.NewMultiHandler(logger.Handler(), slog.NewTextHandler(&m.logTail, nil)))
 	if err := m.lease.Validate(); err != nil {
 		return nil, err
@@ -106,6 +113,7 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		{"store", m.openStore},
 		// 3. What we perceive: committed state, vantages, observations, the view.
 		{"senses", m.openSenses},
+		{"CA rotation", m.openCARotation},
 		// 4. What is remembered of every request.
 		{"audit log", m.openAudit},
 		{"monitoring", m.openMonitoring},
@@ -136,10 +144,10 @@ func (m *Member) Run(ctx context.Context) error {
 		{"store", m.store.Run},
 		{"etcd API", m.etcd.Run},
 		{"identity", m.identity.Run},
-		{"authorities", m.followAuthorities},
+		{"authorities", m.caRotation.Follow},
 		{"autopilot", m.autopilot.Run},
 		{"defragmenter", m.defragmenter.Run},
-		{"seal", m.seal.run},
+		{"seal", m.seal.Run},
 		{"traces", m.monitoring.tracer.Run},
 		{"view", m.senses.view.Run},
 		{"gateway", m.routes.Run},
@@ -153,6 +161,7 @@ func (m *Member) Run(ctx context.Context) error {
 	parts = append(parts, part{"leader work", m.runner.Run}, part{"audit heads", m.whenServed(m.publishAudit)}, part{"announcement", m.whenServed(m.announce)})
 	defer func() { _ = m.lock.Close() }() // nothing is written to it
 	defer m.routes.Close()
+	defer m.clusters.Close()
 	m.logger.Info("hub member starts", "member", m.config.Name, "version", Version)
 	if err := runParts(ctx, parts, m.logger); err != nil {
 		return remedy(err, m.config.self())

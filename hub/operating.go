@@ -2,7 +2,6 @@ package hub
 
 import (
 	"context"
-	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"io"
@@ -124,51 +123,4 @@ func (a archive) Linearize(ctx context.Context) error { return a.store.Linearize
 // Copy implements rpc.Archive.
 func (a archive) Copy() (int64, func(io.Writer) (int64, error), func() error) {
 	return a.store.Maintenance().Copy()
-}
-
-// restored is what the admin service knows of incarnations.
-type restored struct{ member *Member }
-
-// Sealed implements rpc.Restored.
-func (r *restored) Sealed() bool { return r.member.store.Incarnations().Sealed() }
-
-// Operators implements rpc.Restored.
-func (r *restored) Operators() []string { return r.member.store.Incarnations().Operators() }
-
-// Register implements rpc.Restored.
-func (r *restored) Register(ctx context.Context, operator string, key ed25519.PublicKey) error {
-	return r.member.store.Incarnations().Register(ctx, operator, key)
-}
-
-// Difference implements rpc.Restored.
-func (r *restored) Difference(ctx context.Context) (*hubv1.RestoreDifferenceResponse, error) {
-	found, err := r.difference(ctx)
-	if err != nil {
-		return nil, status.Error(codes.Unavailable, err.Error())
-	}
-	answer := &hubv1.RestoreDifferenceResponse{
-		Sealed: r.Sealed(), Incarnation: r.member.store.Incarnation(), Silent: found.silent,
-	}
-	for _, d := range found.list {
-		answer.Differences = append(answer.Differences, &hubv1.Difference{
-			Cluster: d.Cluster, Subject: d.Subject, Name: d.Name, Hub: d.Hub, InCluster: d.InCluster, Consequence: d.Consequence, Blocks: d.Blocks,
-		})
-	}
-	for _, s := range r.member.store.Incarnations().Begun().GetSignatures() {
-		answer.SignedBy = append(answer.SignedBy, s.GetOperator())
-	}
-	return answer, nil
-}
-
-// Approve implements rpc.Restored. The roles that the clusters have gone on to
-// are taken over while the hub is still sealed.
-func (r *restored) Approve(ctx context.Context, incarnation uint64, by string) error {
-	found, err := r.difference(ctx)
-	if err != nil {
-		return err
-	}
-	if err := r.adopt(ctx, found.adoptions); err != nil {
-		return err
-	}
-	return r.member.store.Incarnations().Approve(ctx, incarnation, by)
 }

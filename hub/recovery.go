@@ -32,8 +32,8 @@ type Founding struct {
 }
 
 // Draft returns the statement that two operators must sign, and changes nothing.
-func (f Founding) Draft(ctx context.Context) (text []byte, err error) {
-	err = f.alone(ctx, func(s hubstore.Founding) error {
+func (f Founding) Draft(_ context.Context) (text []byte, err error) {
+	err = f.alone(func(s hubstore.Founding) error {
 		text, err = s.Draft()
 		return err
 	})
@@ -41,25 +41,26 @@ func (f Founding) Draft(ctx context.Context) (text []byte, err error) {
 }
 
 // Carry carries the statement out. The member's old data stays beside the new.
-func (f Founding) Carry(ctx context.Context, text []byte, signatures []statement.Signature) error {
-	return f.alone(ctx, func(s hubstore.Founding) error { return s.Carry(text, signatures) })
+func (f Founding) Carry(_ context.Context, text []byte, signatures []statement.Signature) error {
+	return f.alone(func(s hubstore.Founding) error { return s.Carry(text, signatures) })
 }
 
 // BackUp writes the state of a member that does not run to a file.
-func BackUp(ctx context.Context, config Config, file string) error {
-	m := &Member{config: config.withDefaults()}
-	if err := m.openDataFolder(ctx); err != nil {
+func BackUp(_ context.Context, config Config, file string) error {
+	config = config.withDefaults()
+	lock, err := lockDataDirectory(config.DataDir)
+	if err != nil {
 		return err
 	}
-	defer func() { _ = m.lock.Close() }() // nothing is written to it
-	if err := datadir.BackUp(filepath.Join(m.config.DataDir, "store"), file); err != nil {
+	defer func() { _ = lock.Close() }() // nothing is written to it
+	if err := datadir.BackUp(filepath.Join(config.DataDir, "store"), file); err != nil {
 		return err
 	}
 	return backup.Seal(file, backup.Origin{Member: config.Name, Version: Version})
 }
 
 // alone does something to the store of a member that does not run.
-func (f Founding) alone(ctx context.Context, do func(hubstore.Founding) error) error {
+func (f Founding) alone(do func(hubstore.Founding) error) error {
 	f.Config = f.Config.withDefaults()
 	if err := f.Config.Validate(); err != nil {
 		return err
@@ -71,11 +72,11 @@ func (f Founding) alone(ctx context.Context, do func(hubstore.Founding) error) e
 	if err := f.checkKeys(); err != nil {
 		return err
 	}
-	m := &Member{config: f.Config}
-	if err := m.openDataFolder(ctx); err != nil {
+	lock, err := lockDataDirectory(f.Config.DataDir)
+	if err != nil {
 		return err
 	}
-	defer func() { _ = m.lock.Close() }() // nothing is written to it
+	defer func() { _ = lock.Close() }() // nothing is written to it
 	return do(hubstore.Founding{
 		Config: hubstore.Config{
 			Name: f.Config.Name, DataDir: filepath.Join(f.Config.DataDir, "store"),

@@ -8,6 +8,7 @@ import (
 	"tripod.dev/tripod/failover/controller"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/fleetstate"
+	"tripod.dev/tripod/hub/internal/restore"
 	hubstore "tripod.dev/tripod/hub/store"
 	"tripod.dev/tripod/hub/store/member"
 	"tripod.dev/tripod/hub/term"
@@ -53,8 +54,7 @@ func (m *Member) openStore(context.Context) (err error) {
 		Policy: member.Policy{RemoveDeadAfter: m.config.RemoveDeadMembersAfter.Duration}, Logger: m.logger,
 	})
 	m.defragmenter = member.NewDefragmenter(member.DefragmenterConfig{Store: m.store, Logger: m.logger})
-	m.seal = newSeal(m.store)
-	m.progress = newProgress(m.clock)
+	m.seal = restore.NewSeal(m.store)
 	return nil
 }
 

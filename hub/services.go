@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 
+	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/failover"
@@ -15,6 +16,7 @@ import (
 	"tripod.dev/tripod/failover/traffic/switchboard"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/identity"
+	"tripod.dev/tripod/hub/internal/verification"
 	"tripod.dev/tripod/hub/reach"
 	hubstore "tripod.dev/tripod/hub/store"
 	"tripod.dev/tripod/hub/term"
@@ -69,7 +71,10 @@ func (m *Member) openServices(context.Context) (err error) {
 		Directives: directives(func(ctx context.Context, cluster string, d *agentv1.Directive) (*agentv1.DirectiveResult, error) {
 			return m.sessions.Direct(ctx, cluster, d)
 		}),
-		Clusters:   clients(func(ctx context.Context, cluster string) (net.Conn, error) { return m.sessions.Dial(ctx, cluster) }),
+		Clusters: func(cluster string) (kubernetes.Interface, func(), error) {
+			clientset, err := m.clusters.Clientset(cluster)
+			return clientset, func() {}, err
+		},
 		Restorer:   m.restoreBeside,
 		Raft:       raftMembers{m.store},
 		Traits:     m.config.driverTraits(),
@@ -102,12 +107,7 @@ func (f directives) Direct(ctx context.Context, cluster string, d *agentv1.Direc
 // openLeaderWork lists what exactly one member does, in the order in which each
 // term starts it.
 func (m *Member) openLeaderWork(context.Context) error {
-	api := m.apiserver.Loopback()
-	signer, err := identity.NewSigner(m.identity, api)
-	if err != nil {
-		return err
-	}
-	writer, err := newStatusWriter(m)
+	signer, err := identity.NewSigner(m.identity, m.apiserver.Loopback())
 	if err != nil {
 		return err
 	}
@@ -115,43 +115,35 @@ func (m *Member) openLeaderWork(context.Context) error {
 	if err != nil {
 		return err
 	}
-	standby, err := m.newStandby()
-	if err != nil {
-		return err
-	}
-	backups, err := m.newBackups()
+	features, err := m.componentRunnables()
 	if err != nil {
 		return err
 	}
 	status := term.NewClusterStatus(term.ClusterStatusConfig{
 		Fleet: m.senses.committed, Leases: m.senses.leases, Vantages: m.senses.vantages,
-		Facts: m.sessions, Writer: writer, Members: m.memberNames, Logger: m.logger,
+		Facts: m.sessions, Writer: statusWriter{m.client}, Members: m.memberNames, Logger: m.logger,
 	}, m.lease.Tick)
-	inTerm := func(run func(context.Context) error) func(context.Context, uint64) error {
-		served := m.whenServed(run)
-		return func(ctx context.Context, _ uint64) error { return served(ctx) }
-	}
-	runnables := []term.Runnable{
+	verifications := verification.Config{Hub: m.client, Feed: m.apiserver.Feeds().Of, Direct: m.sessions.Direct,
+		Incarnation: m.store.Incarnation, Term: m.currentTerm, Log: m.logger}
+	runnables := append([]term.Runnable{
 		// Leases first, and without waiting for the API: a late renewal costs a
 		// cluster its roles.
 		{Name: "leases", Run: m.senses.leaser.Run},
-		{Name: "failover", Run: inTerm(m.services.engine.Run)},
+		m.inTerm("failover", m.services.engine.Run),
 		{Name: "cluster-status", Run: func(ctx context.Context, term uint64) error {
 			return m.whenServed(func(ctx context.Context) error { return status.Run(ctx, term) })(ctx)
 		}},
-		{Name: "traffic", Run: inTerm(m.services.traffic.Lead)},
-		{Name: "signer", Run: inTerm(signer.Run)},
-		{Name: "placement", Run: inTerm(m.services.placements.Run)},
-		{Name: "standby", Run: inTerm(standby.Run)},
-		{Name: "notices", Run: inTerm(notices.Run)},
-		{Name: "backups", Run: inTerm(backups.Run)},
-		{Name: "verification", Run: inTerm(m.verifyReplicas)},
-		{Name: "fleet-metrics", Run: inTerm(m.monitoring.fleet.Lead)},
-		{Name: "traces", Run: inTerm(m.traceRuns)},
-		{Name: "evidence-key", Run: inTerm(m.publishEvidenceKey)},
-	}
+		m.inTerm("traffic", m.services.traffic.Lead),
+		m.inTerm("signer", signer.Run),
+		m.inTerm("placement", m.services.placements.Run),
+		m.inTerm("notices", notices.Run),
+		m.inTerm("verification", verifications.Run),
+		m.inTerm("fleet-metrics", m.monitoring.fleet.Lead),
+		m.inTerm("traces", m.traceRuns),
+		m.inTerm("evidence-key", m.publishEvidenceKey),
+	}, features...)
 	for _, upstream := range m.apiserver.LeaderControllers() {
-		runnables = append(runnables, term.Runnable{Name: upstream.Name, Run: inTerm(upstream.Run)})
+		runnables = append(runnables, m.inTerm(upstream.Name, upstream.Run))
 	}
 	m.runner = term.NewRunner(term.RunnerConfig{
 		Subscribe: m.leaderships, Barrier: m.store.Barrier, Runnables: m.behindSeal(runnables), Logger: m.logger,
@@ -159,11 +151,17 @@ func (m *Member) openLeaderWork(context.Context) error {
 	return nil
 }
 
+// inTerm is leader work that starts when the API server serves.
+func (m *Member) inTerm(name string, run func(context.Context) error) term.Runnable {
+	served := m.whenServed(run)
+	return term.Runnable{Name: name, Run: func(ctx context.Context, _ uint64) error { return served(ctx) }}
+}
+
 // behindSeal makes each runnable wait for the seal: a restored hub changes nothing before it is approved.
 func (m *Member) behindSeal(runnables []term.Runnable) []term.Runnable {
 	for i, r := range runnables {
 		runnables[i].Run = func(ctx context.Context, term uint64) error {
-			if err := m.seal.wait(ctx); err != nil {
+			if err := m.seal.Wait(ctx); err != nil {
 				return err
 			}
 			return r.Run(ctx, term)
@@ -186,14 +184,6 @@ func (m *Member) whenServed(run func(context.Context) error) func(context.Contex
 
 // statusWriter writes Cluster.status through the member's own API server.
 type statusWriter struct{ client client.Client }
-
-func newStatusWriter(m *Member) (statusWriter, error) {
-	c, err := client.New(m.apiserver.Loopback(), client.Options{Scheme: failovercontroller.Scheme()})
-	if err != nil {
-		return statusWriter{}, fmt.Errorf("make the writer of cluster status: %w", err)
-	}
-	return statusWriter{c}, nil
-}
 
 func (w statusWriter) UpdateStatus(ctx context.Context, cluster *v1alpha1.Cluster) error {
 	return w.client.Status().Update(ctx, cluster)

@@ -21,6 +21,7 @@ import (
 	"tripod.dev/tripod/hub/session"
 	"tripod.dev/tripod/hub/store/member"
 	"tripod.dev/tripod/hub/view"
+	"tripod.dev/tripod/internal/kinds"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
@@ -34,7 +35,7 @@ func (m *Member) openAPIServer(ctx context.Context) (err error) {
 		return err
 	}
 	m.routes, err = gateway.New(gateway.Config{
-		Dialer:       dialer(func(ctx context.Context, cluster string) (net.Conn, error) { return m.sessions.Dial(ctx, cluster) }),
+		Dialer:       dialer(m.dialCluster),
 		Clusters:     &m.senses,
 		Applications: &whereabouts{committed: m.senses.committed, linearize: m.store.Linearize, clock: m.clock},
 		Fleet:        http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fleet.ServeHTTP(w, r) }),
@@ -68,11 +69,14 @@ func (m *Member) openAPIServer(ctx context.Context) (err error) {
 		Encryption: m.box,
 		Audit:      m.auditing(),
 		Hooks: apiserver.Hooks{RequestInfo: m.routes.RequestInfo, LongRunning: m.routes.LongRunning, Passes: m.routes.Passes, Front: m.front, Handler: func(next http.Handler) http.Handler {
-			return m.monitoring.tracer.Requests(m.noteOldCertificates(m.seal.guard(m.routes.Handler(m.serveRules(next)))))
+			return m.monitoring.tracer.Requests(m.caRotation.NoteOldCertificates(m.seal.Guard(m.routes.Handler(m.serveRules(next)))))
 		}, Rules: func() apiserver.Rules { return m.rules }, Services: m.serviceRefusals},
 		Logger: m.logger,
 	})
 	if err != nil {
+		return err
+	}
+	if m.client, err = kinds.NewClient(m.apiserver.Loopback()); err != nil {
 		return err
 	}
 	fleet, err = view.NewHandler(view.HandlerConfig{
@@ -88,6 +92,11 @@ func again(ctx context.Context) gateway.Judge {
 		return judge
 	}
 	return nil
+}
+
+// dialCluster may be passed around before the sessions are opened.
+func (m *Member) dialCluster(ctx context.Context, cluster string) (net.Conn, error) {
+	return m.sessions.Dial(ctx, cluster)
 }
 
 // dialer is a function that opens streams to clusters.
@@ -110,7 +119,7 @@ func (m *Member) openSessions(ctx context.Context) error {
 		Name: self.Name, Center: self.Center, Listener: listener,
 		TLS:         m.identity.ServerTLS(),
 		Roots:       m.identity.Roots,
-		Authorities: m.hubAuthorities,
+		Authorities: m.caRotation.ForAgents,
 		PeerTLS:     m.peerTLS,
 		DialMember:  m.store.DialMember,
 		Members:     m.sessionMembers,
@@ -123,7 +132,7 @@ func (m *Member) openSessions(ctx context.Context) error {
 		Believe:    m.apiserver.Believe,
 		Heard: func(cluster string, heartbeat *agentv1.Heartbeat) {
 			m.senses.observations.Hear(cluster, heartbeat)
-			m.progress.note(cluster, heartbeat)
+			m.caRotation.Agents.Record(cluster, heartbeat)
 		},
 		Leaser:  m.senses.leaser,
 		View:    m.senses.view,
@@ -136,7 +145,7 @@ func (m *Member) openSessions(ctx context.Context) error {
 		},
 		Register: []func(grpc.ServiceRegistrar){admin.Register, m.entrance.Register},
 		// People show a token instead.
-		WithoutCertificate: true, ServerOptions: rpc.Authenticated(m.apiserver.Authenticator()),
+		WithoutCertificate: true, ServerOptions: rpc.AuthenticatedExcept(m.apiserver.Authenticator(), m.entrance.Services()),
 		Logger: m.logger, Registerer: m.metrics,
 	}
 	m.sessions, err = session.New(config)
@@ -179,7 +188,8 @@ func (m *Member) newAdmin() (*rpc.Admin, error) {
 	standing := m.standing()
 	return rpc.NewAdmin(rpc.Config{
 		Self: m.config.Name, Port: RPCPort, PeerTLS: m.peerTLS, DialMember: m.store.DialMember,
-		Store: standing, Changes: standing, Upkeep: standing, Encryption: &rotation{member: m}, Authority: &authorityRotation{member: m}, Archive: archive{m.store}, Restored: &restored{member: m},
+		Store: standing, Changes: standing, Upkeep: standing, Archive: archive{m.store},
+		Encryption: m.newKeyRotation(), Authority: m.caRotation, Restored: m.newRestoreReview(),
 		Authorizer: rpc.RBAC{Reviews: reviews.SubjectAccessReviews()}, Version: Version, Logger: m.logger,
 		Certificates: m.certificates,
 	}), nil
@@ -225,4 +235,11 @@ func (m *Member) certificates() []*hubv1.Certificate {
 		list = append(list, entry)
 	}
 	return list
+}
+
+// dialStore is how the member's API server reaches the member's store.
+func (m *Member) dialStore(ctx context.Context, network, address string) (net.Conn, error) {
+	config := m.identity.PeerTLS(identity.KindMember)
+	config.NextProtos = []string{"h2"}
+	return (&tls.Dialer{Config: config}).DialContext(ctx, network, address)
 }

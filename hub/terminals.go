@@ -11,16 +11,15 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	failovercontroller "tripod.dev/tripod/failover/controller"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/apiserver/filters"
 	"tripod.dev/tripod/hub/fleetstate"
 	"tripod.dev/tripod/hub/gateway"
 	"tripod.dev/tripod/hub/terminal"
+	"tripod.dev/tripod/internal/kinds"
 )
 
 // terminalFolder, in the data folder, keeps the recordings.
@@ -49,9 +48,7 @@ func (c TerminalConfig) validate() error {
 }
 
 func (m *Member) openTerminals(context.Context) error {
-	kinds := meta.NewDefaultRESTMapper(nil)
-	kinds.Add(v1alpha1.GroupVersion.WithKind("TerminalSession"), meta.RESTScopeRoot)
-	api, err := client.New(m.apiserver.Loopback(), client.Options{Scheme: failovercontroller.Scheme(), Mapper: kinds})
+	api, err := client.New(m.apiserver.Loopback(), client.Options{Scheme: kinds.Scheme(), Mapper: kinds.NewRESTMapper()})
 	if err != nil {
 		return fmt.Errorf("make the client of terminal sessions: %w", err)
 	}

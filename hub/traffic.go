@@ -107,7 +107,7 @@ func (m *Member) serviceRefusals(before, after *v1alpha1.GlobalService) []string
 
 // trafficMember is what the traffic drivers may know of this member.
 func (m *Member) trafficMember() traffic.Member {
-	given := traffic.Member{Stored: storedRoutes{m.store, m.senses.committed}, Registerer: m.metrics, Log: m.logger}
+	given := traffic.Member{Stored: storedRoutes{m.store, m.senses.committed}, ClusterConfig: m.clusters.RESTConfig, Registerer: m.metrics, Log: m.logger}
 	for _, member := range m.config.Members {
 		given.Configured = append(given.Configured, traffic.Peer{Name: member.Name, Address: member.Address})
 	}

@@ -6,11 +6,15 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 )
 
 // health serves /healthz, which is well while the process is, /readyz, which
@@ -57,7 +61,7 @@ func (h *health) run(ctx context.Context) error {
 		}
 		_, _ = fmt.Fprintln(w, "ok")
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(h.gauges, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(prometheus.Gatherers{h.gauges, prometheus.GathererFunc(queueMetrics)}, promhttp.HandlerOpts{}))
 	listener, err := net.Listen("tcp", h.listen)
 	if err != nil {
 		return fmt.Errorf("serve health: %w", err)
@@ -69,6 +73,12 @@ func (h *health) run(ctx context.Context) error {
 		return fmt.Errorf("serve health: %w", err)
 	}
 	return ctx.Err()
+}
+
+// queueMetrics leaves out the rest of controller-runtime's registry, which has Go's metrics a second time.
+func queueMetrics() ([]*dto.MetricFamily, error) {
+	families, err := ctrlmetrics.Registry.Gather()
+	return slices.DeleteFunc(families, func(f *dto.MetricFamily) bool { return !strings.HasPrefix(f.GetName(), "workqueue_") }), err
 }
 
 func newLeaseMargins() prometheus.Histogram {

@@ -23,6 +23,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/automation/service"
+	"tripod.dev/tripod/internal/component"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
@@ -36,6 +37,8 @@ type Config struct {
 	// Led is true while this member knows a leader.
 	Led        func() bool
 	Registerer prometheus.Registerer
+	// APIs are served beside the built-in services.
+	APIs []component.API
 }
 
 // Entrance is safe for concurrent use. It answers UNAVAILABLE until Run is called.
@@ -67,14 +70,26 @@ func New(ctx context.Context, cfg Config) (e *Entrance, err error) {
 		return nil, err
 	}
 	e.services.Enter, e.services.Caller = e.enter, func(ctx context.Context) string { return callerOf(ctx).name }
-	for _, name := range []string{hubv1.Fleet_ServiceDesc.ServiceName, hubv1.Recovery_ServiceDesc.ServiceName, hubv1.Audit_ServiceDesc.ServiceName} {
+	for _, api := range cfg.APIs {
+		e.services.Extensions = append(e.services.Extensions, service.Extension{Service: api.Service, Server: api.NewServer(e.services.Objects)})
+	}
+	for _, name := range e.Services() {
 		e.health.SetServingStatus(name, healthv1.HealthCheckResponse_NOT_SERVING)
 	}
 	e.health.Shutdown()
-	if e.gateway, err = newGateway(ctx, e.services.Local()); err != nil {
+	if e.gateway, err = newGateway(ctx, e.services.Local(), cfg.APIs); err != nil {
 		return nil, err
 	}
 	return e, cfg.Registerer.Register(e.calls)
+}
+
+// Services returns the names of the gRPC services whose callers the Entrance authenticates itself.
+func (e *Entrance) Services() []string {
+	names := []string{hubv1.Fleet_ServiceDesc.ServiceName, hubv1.Recovery_ServiceDesc.ServiceName, hubv1.Audit_ServiceDesc.ServiceName}
+	for _, api := range e.cfg.APIs {
+		names = append(names, api.Service.ServiceName)
+	}
+	return names
 }
 
 // Register adds the services, health and reflection to a *grpc.Server.

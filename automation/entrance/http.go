@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"tripod.dev/tripod/automation/service"
+	"tripod.dev/tripod/internal/component"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 	"tripod.dev/tripod/proto/hub/v1/hubhttp"
 )
@@ -42,7 +43,7 @@ func (e *Entrance) Front(api http.Handler) http.Handler {
 	})
 }
 
-func newGateway(ctx context.Context, conn grpc.ClientConnInterface) (http.Handler, error) {
+func newGateway(ctx context.Context, conn grpc.ClientConnInterface, apis []component.API) (http.Handler, error) {
 	// Unlike the library's default, this refuses a misspelt field.
 	strict := requestJSON{&gateway.JSONPb{MarshalOptions: protojson.MarshalOptions{EmitDefaultValues: true}}}
 	mux := gateway.NewServeMux(gateway.WithMarshalerOption(gateway.MIMEWildcard, strict), gateway.WithDisablePathLengthFallback(),
@@ -55,6 +56,9 @@ func newGateway(ctx context.Context, conn grpc.ClientConnInterface) (http.Handle
 			w.Header().Set("Content-Type", "application/json")
 			_, _ = w.Write(hubhttp.OpenAPI) // the client is gone if this fails
 		}))
+	for _, api := range apis {
+		err = errors.Join(err, api.RegisterRoutes(ctx, mux, conn))
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := readBody(w, r); err != nil {
 			gateway.HTTPError(r.Context(), mux, strict, w, r, service.Failure(codes.InvalidArgument, "", "%w", err))

@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"tripod.dev/tripod/internal/backoff"
 )
 
 // patience is the deadline of a call that has none.
@@ -45,7 +47,7 @@ func keyed(request proto.Message) proto.Message {
 
 // again is true, after a pause, for an error that another member or a later moment may not have.
 func again(ctx context.Context, err error, failures int) bool {
-	pause := 30 * time.Millisecond << min(failures, 5)
+	pause := backoff.Exponential{Initial: 30 * time.Millisecond, Max: 960 * time.Millisecond}.After(failures + 1)
 	switch c := status.Code(err); {
 	case c == codes.ResourceExhausted && Cause(err) != nil:
 		pause = time.Second

@@ -18,7 +18,7 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
@@ -40,24 +40,23 @@ type Config struct {
 	Enter func(ctx context.Context, method string, watch bool) (_ context.Context, leave func(error), _ error)
 	// Caller is the name of the person whom Enter has admitted.
 	Caller func(context.Context) string
+	// Extensions are further services, which get the same limits and errors.
+	Extensions []Extension
+}
+
+// Extension is a gRPC service with its implementation.
+type Extension struct {
+	Service *grpc.ServiceDesc
+	Server  any
 }
 
 // Connect makes the clients of a Config. It sends no request.
 func Connect(config *rest.Config) (Config, error) {
 	config = rest.CopyConfig(config)
 	config.QPS, config.Timeout, config.WarningHandler, config.ContentType = -1, 0, rest.NoWarnings{}, runtime.ContentTypeJSON
-	scheme, kinds := runtime.NewScheme(), meta.NewDefaultRESTMapper(nil)
-	kinds.Add(corev1.SchemeGroupVersion.WithKind("ConfigMap"), meta.RESTScopeNamespace)
-	for _, kind := range []string{"Application", "Dataset", "BackupPolicy"} {
-		kinds.Add(v1alpha1.GroupVersion.WithKind(kind), meta.RESTScopeNamespace)
-	}
-	for _, kind := range []string{"Cluster", "RecoveryPlan", "RecoveryRun", "Approval"} {
-		kinds.Add(v1alpha1.GroupVersion.WithKind(kind), meta.RESTScopeRoot)
-	}
-	if err := errors.Join(v1alpha1.AddToScheme(scheme), corev1.AddToScheme(scheme)); err != nil {
-		return Config{}, err
-	}
-	objects, err1 := client.NewWithWatch(config, client.Options{Scheme: scheme, Mapper: kinds})
+	mapper := kinds.NewRESTMapper()
+	mapper.Add(corev1.SchemeGroupVersion.WithKind("ConfigMap"), meta.RESTScopeNamespace)
+	objects, err1 := client.NewWithWatch(config, client.Options{Scheme: kinds.Scheme(), Mapper: mapper})
 	routes, err2 := rest.UnversionedRESTClientFor(dynamic.ConfigFor(config))
 	return Config{Objects: objects, Routes: routes}, errors.Join(err1, err2)
 }
@@ -77,6 +76,9 @@ func (c Config) Register(server grpc.ServiceRegistrar) {
 	server.RegisterService(c.guarded(hubv1.Fleet_ServiceDesc), &fleet{Config: c})
 	server.RegisterService(c.guarded(hubv1.Recovery_ServiceDesc), &recovery{Config: c})
 	server.RegisterService(c.guarded(hubv1.Audit_ServiceDesc), &audit{Config: c})
+	for _, e := range c.Extensions {
+		server.RegisterService(c.guarded(*e.Service), e.Server)
+	}
 }
 
 // guarded puts admission, limits and the causes of errors around every method, so that they hold

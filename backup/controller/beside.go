@@ -11,14 +11,15 @@ import (
 
 	"tripod.dev/tripod/backup"
 	"tripod.dev/tripod/backup/velero"
+	"tripod.dev/tripod/internal/kinds"
 )
 
 // RestoreBeside has a cluster restore a backup next to its application. It returns when that has
 // ended, or with a pending report when ctx has.
 func (c Config) RestoreBeside(ctx context.Context, cluster string, b velero.Beside) (last backup.Report) {
-	clusters := newClusters(c.Dial)
+	clusters := newClusters(c)
 	defer clusters.close()
-	hub, err := connect(c.RESTConfig)
+	hub, err := kinds.NewClient(c.RESTConfig)
 	var namespace corev1.Namespace
 	if err == nil {
 		err = hub.Get(ctx, client.ObjectKey{Name: b.Namespace}, &namespace)

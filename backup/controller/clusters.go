@@ -2,8 +2,6 @@ package controller
 
 import (
 	"context"
-	"net"
-	"net/http"
 	"sync"
 	"time"
 
@@ -12,6 +10,7 @@ import (
 
 	"tripod.dev/tripod/backup"
 	"tripod.dev/tripod/backup/velero"
+	"tripod.dev/tripod/internal/clustercache"
 )
 
 const (
@@ -23,13 +22,13 @@ const (
 
 // clusters keeps a client of each cluster, and what the cluster last said of its stores.
 type clusters struct {
-	dial   func(ctx context.Context, cluster string) (net.Conn, error)
+	config func(cluster string) *rest.Config
+	close  func()
 	asking singleflight.Group
 
-	mu         sync.Mutex
-	clients    map[string]velero.Cluster
-	transports []*http.Transport
-	surveys    map[string]survey
+	mu      sync.Mutex
+	clients map[string]velero.Cluster
+	surveys map[string]survey
 }
 
 type survey struct {
@@ -37,8 +36,13 @@ type survey struct {
 	asked, answered time.Time
 }
 
-func newClusters(dial func(ctx context.Context, cluster string) (net.Conn, error)) *clusters {
-	return &clusters{dial: dial, clients: map[string]velero.Cluster{}, surveys: map[string]survey{}}
+func newClusters(cfg Config) *clusters {
+	c := &clusters{config: cfg.ClusterConfig, close: func() {}, clients: map[string]velero.Cluster{}, surveys: map[string]survey{}}
+	if c.config == nil {
+		own := clustercache.New(cfg.Dial)
+		c.config, c.close = own.RESTConfig, own.Close
+	}
+	return c
 }
 
 func (c *clusters) of(name string) (velero.Cluster, error) {
@@ -47,20 +51,11 @@ func (c *clusters) of(name string) (velero.Cluster, error) {
 	if cluster, made := c.clients[name]; made {
 		return cluster, nil
 	}
-	transport := &http.Transport{IdleConnTimeout: time.Minute, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return c.dial(ctx, name) }}
-	cluster, err := velero.Connect(&rest.Config{Host: "http://" + name, Transport: transport})
+	cluster, err := velero.Connect(c.config(name))
 	if err == nil {
-		c.clients[name], c.transports = cluster, append(c.transports, transport)
+		c.clients[name] = cluster
 	}
 	return cluster, err
-}
-
-func (c *clusters) close() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, t := range c.transports {
-		t.CloseIdleConnections()
-	}
 }
 
 // locations are the stores of those clusters that answer.

@@ -4,6 +4,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -13,15 +14,15 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	toolscache "k8s.io/client-go/tools/cache"
-	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/backoff"
+	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/workloop"
 )
 
 const (
@@ -38,7 +39,9 @@ type Config struct {
 	RESTConfig *rest.Config
 	// Feed lists and watches a kind.
 	Feed func(client.Object) (toolscache.ListerWatcher, error)
-	// Dial leads to a cluster's API server through its agent, which asks with its own rights.
+	// ClusterConfig reaches a cluster's API server with its agent's permissions.
+	ClusterConfig func(cluster string) *rest.Config
+	// Dial opens a stream to a cluster's API server. It is used if ClusterConfig is nil.
 	Dial func(ctx context.Context, cluster string) (net.Conn, error)
 	Log  *slog.Logger
 }
@@ -60,7 +63,7 @@ type term struct {
 	Config
 	hub      client.Client
 	clusters *clusters
-	queue    workqueue.TypedDelayingInterface[types.NamespacedName]
+	queue    *workloop.Queue[toolscache.ObjectName]
 	// sweeps wakes the removal of checks that have ended.
 	sweeps chan struct{}
 	// retentionFaults has the result of the last retention round by policy UID; nil before the first.
@@ -69,7 +72,7 @@ type term struct {
 
 // Run works until ctx ends, and returns when all of its goroutines have.
 func (c *Controller) Run(ctx context.Context) error {
-	hub, err := connect(c.cfg.RESTConfig)
+	hub, err := kinds.NewClient(c.cfg.RESTConfig)
 	if err != nil {
 		return err
 	}
@@ -81,12 +84,12 @@ func (c *Controller) lead(ctx context.Context, hub client.Client) error {
 	if err != nil {
 		return fmt.Errorf("watch the backup policies: %w", err)
 	}
-	t := &term{Config: c.cfg, hub: hub, clusters: newClusters(c.cfg.Dial), sweeps: make(chan struct{}, 1),
-		queue: workqueue.NewTypedDelayingQueue[types.NamespacedName]()}
+	t := &term{Config: c.cfg, hub: hub, clusters: newClusters(c.cfg), sweeps: make(chan struct{}, 1),
+		queue: workloop.New[toolscache.ObjectName]("backups", backoff.Exponential{Initial: idleEvery, Max: idleEvery})}
 	defer t.clusters.close()
 	policies, informer := toolscache.NewInformerWithOptions(toolscache.InformerOptions{
 		ListerWatcher: feed, ObjectType: &v1alpha1.BackupPolicy{},
-		Handler: toolscache.ResourceEventHandlerFuncs{AddFunc: t.enqueue, UpdateFunc: func(_, now any) { t.enqueue(now) }, DeleteFunc: t.enqueue},
+		Handler: workloop.Enqueue(t.queue),
 	})
 	c.metrics.show(policies)
 	defer c.metrics.show(nil)
@@ -94,49 +97,21 @@ func (c *Controller) lead(ctx context.Context, hub client.Client) error {
 	work.Go(func() { informer.RunWithContext(ctx) })
 	work.Go(func() { t.sweepAlways(ctx, policies) })
 	work.Go(func() { t.enforceRetentionAlways(ctx) })
-	for range workers {
-		work.Go(func() { t.work(ctx) })
-	}
-	<-ctx.Done()
-	t.queue.ShutDown()
-	work.Wait()
-	return ctx.Err()
+	defer work.Wait()
+	return cmp.Or(t.queue.Run(ctx, workers, t.reconcile), ctx.Err())
 }
 
-func connect(config *rest.Config) (client.Client, error) {
-	scheme, kinds := runtime.NewScheme(), runtime.NewSchemeBuilder(v1alpha1.AddToScheme, corev1.AddToScheme)
-	if err := kinds.AddToScheme(scheme); err != nil {
-		return nil, fmt.Errorf("register the kinds of backups: %w", err)
+// reconcile queues a policy again itself, because clusters are polled and not watched.
+func (t *term) reconcile(ctx context.Context, name toolscache.ObjectName) error {
+	bounded, cancel := context.WithTimeout(ctx, passWithin)
+	defer cancel()
+	again, err := t.pass(bounded, name.AsNamespacedName())
+	if err != nil && ctx.Err() == nil {
+		t.Log.Warn("a backup policy could not be looked at", "policy", name.String(), "error", err)
+		return err
 	}
-	hub, err := client.New(config, client.Options{Scheme: scheme})
-	if err != nil {
-		return nil, fmt.Errorf("make the client of backups: %w", err)
+	if again > 0 {
+		t.queue.AddAfter(name, again)
 	}
-	return hub, nil
-}
-
-func (t *term) enqueue(policy any) {
-	if name, err := toolscache.DeletionHandlingObjectToName(policy); err == nil {
-		t.queue.Add(name.AsNamespacedName())
-	}
-}
-
-func (t *term) work(ctx context.Context) {
-	for {
-		name, ended := t.queue.Get()
-		if ended {
-			return
-		}
-		bounded, cancel := context.WithTimeout(ctx, passWithin)
-		again, err := t.pass(bounded, name)
-		cancel()
-		if err != nil && ctx.Err() == nil {
-			t.Log.Warn("a backup policy could not be looked at", "policy", name.String(), "error", err)
-			again = idleEvery
-		}
-		if again > 0 {
-			t.queue.AddAfter(name, again)
-		}
-		t.queue.Done(name)
-	}
+	return nil
 }

@@ -60,7 +60,7 @@ func newRetentionRig(t *testing.T) *retentionRig {
 			}
 			return c.Patch(ctx, o, patch, options...)
 		}}).Build()
-	r.term = &term{Config: Config{Log: slog.New(slog.DiscardHandler)}, hub: hub, clusters: newClusters(nil)}
+	r.term = &term{Config: Config{Log: slog.New(slog.DiscardHandler)}, hub: hub, clusters: newClusters(Config{})}
 	r.clusters.clients["north"] = r.cluster
 	return r
 }

@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -22,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/endpoint"
-	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
 )
 
 // connection finds the hub and opens clients to whichever member answers.
@@ -122,13 +120,7 @@ func (c *connection) client() (client.WithWatch, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{v1alpha1.AddToScheme, corev1.AddToScheme} {
-		if err := add(s); err != nil {
-			return nil, fmt.Errorf("register the kinds: %w", err)
-		}
-	}
-	return client.NewWithWatch(config, client.Options{Scheme: s})
+	return kinds.NewClient(config)
 }
 
 // getJSON reads a route of the hub that is no resource, for as long as the hub lets a request take.

@@ -82,7 +82,7 @@ nothing was moved, 3 a run waits for a person, 4 what became of a run is not kno
 		newAgentManifestCommand(&door),
 		newConsoleCommand(&door),
 		newClustersCommand(&door),
-		newAppsCommand(&door),
+		newAppsCommand(&door), newListCommand(&door),
 		newSearchCommand(&door), newDigestsCommand(&door),
 		newPlacementForCommand(&door),
 		newExplainCommand(&door),

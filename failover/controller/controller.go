@@ -14,9 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/watch"
-	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -26,6 +24,7 @@ import (
 	"tripod.dev/tripod/failover/hook"
 	"tripod.dev/tripod/failover/internal/clientprobe"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
 )
 
 // Namespace of the hub that holds the evidence.
@@ -68,13 +67,8 @@ type Controller struct {
 	afterOutage *bool
 }
 
-// Scheme holds every kind that the engine reads or writes.
-func Scheme() *runtime.Scheme {
-	s := runtime.NewScheme()
-	utilruntime.Must(clientgoscheme.AddToScheme(s))
-	utilruntime.Must(v1alpha1.AddToScheme(s))
-	return s
-}
+// Scheme returns a new scheme with every kind that the engine reads or writes.
+func Scheme() *runtime.Scheme { return kinds.NewScheme() }
 
 // New makes a controller on the member's own API server, which need not serve
 // yet. It starts nothing: see Warm and Run.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover"
+	"tripod.dev/tripod/internal/backoff"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -81,10 +82,7 @@ const slowest = 5 * time.Second
 // pace is how long to wait before a command that has failed so many times in a row is
 // sent again.
 func pace(every time.Duration, failed int) time.Duration {
-	for ; failed > 1 && every < slowest; failed-- {
-		every = min(2*every, slowest)
-	}
-	return every
+	return backoff.Exponential{Initial: every, Max: slowest}.After(failed)
 }
 
 // begin is true when work on an ID is to begin: it is not in work and not answered.

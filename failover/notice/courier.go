@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/backoff"
 )
 
 // courier serves one address.
@@ -58,7 +59,7 @@ func (c *courier) round(ctx context.Context, to *address) (err error) {
 	for _, run := range waiting {
 		last := c.failed[run.UID]
 		if time.Now().After(last.until) && time.Since(begun) < answerWithin {
-			last.err, last.pause = c.deliver(ctx, to, run), min(max(2*last.pause, time.Second), longestPause)
+			last.err, last.pause = c.deliver(ctx, to, run), backoff.Exponential{Initial: time.Second, Max: longestPause}.Next(last.pause)
 			last.until = time.Now().Add(last.pause)
 		}
 		if pending += len(c.receipts.due(run)); last.err != nil {

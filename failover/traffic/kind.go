@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/client-go/rest"
 
 	"tripod.dev/tripod/hub/api/textfile"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -53,9 +54,12 @@ type Member struct {
 	// Stored is for a driver that must answer while the hub has no majority; it may be nil.
 	Stored Stored
 	// Carries is true for the services whose routes the driver gets. Kinds.Open sets it.
-	Carries    func(*v1alpha1.GlobalService) bool
-	Registerer prometheus.Registerer
-	Log        *slog.Logger
+	Carries func(*v1alpha1.GlobalService) bool
+	// ClusterConfig reaches a cluster's API server with its agent's permissions; it may be nil.
+	// Clients that are created from the result share the member's connections.
+	ClusterConfig func(cluster string) *rest.Config
+	Registerer    prometheus.Registerer
+	Log           *slog.Logger
 }
 
 // Peer is a hub member, with its host name or IP address.

@@ -105,15 +105,15 @@ func judgeRequest(ctx context.Context, j *judgement, a admission.Attributes, o a
 		return judgeTemplate(ctx, j, a, o)
 	case a.GetSubresource() != "" || resource.Resource == "tombstones" || resource.Resource == "placementslices":
 		judgeDecision(ctx, j, a)
-	case kinds[resource.Resource] != nil && changes(a):
-		return kinds[resource.Resource](ctx, j, a.GetOldObject(), a.GetObject())
+	case kindRules[resource.Resource] != nil && changes(a):
+		return kindRules[resource.Resource](ctx, j, a.GetOldObject(), a.GetObject())
 	}
 	return nil
 }
 
-// kinds has the rule of each of Tripod's resources that people write and that reaches further
+// kindRules has the rule of each of Tripod's resources that people write and that reaches further
 // than itself.
-var kinds = map[string]func(ctx context.Context, j *judgement, before, after runtime.Object) error{
+var kindRules = map[string]func(ctx context.Context, j *judgement, before, after runtime.Object) error{
 	"placements":     decoded(judgePlacement),
 	"datasets":       decoded(judgeDataset),
 	"applications":   decoded(judgeApplication),

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -18,6 +17,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/accessreview"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
 )
 
 // Review judges what the hub has as if it were written again under the rules. A hub does not
@@ -27,10 +27,7 @@ func (r *Rules) Review(ctx context.Context) (accessreview.Review, error) {
 		return accessreview.Review{}, err
 	}
 	v := &review{rules: r, enforced: r.cfg.Server.EnforcedRBAC(), bound: r.boundSubjects(), hosts: &hostOwners{}, found: sets.New[accessreview.Finding]()}
-	for _, resource := range slices.Sorted(maps.Keys(kinds)) {
-		if resource == "recoveryruns" || resource == "approvals" {
-			continue // they are authorized once, for the user who creates them
-		}
+	for _, resource := range kinds.Resources(func(k kinds.Kind) bool { return k.Access == kinds.Reviewed }) {
 		objects, err := r.cfg.Client.Resource(tripod(resource)).List(ctx, metav1.ListOptions{})
 		for i := 0; err == nil && i < len(objects.Items); i++ {
 			err = v.object(ctx, resource, &objects.Items[i])
@@ -78,7 +75,7 @@ func (v *review) judge(s rbacv1.Subject) *judgement {
 func (v *review) object(ctx context.Context, resource string, object *unstructured.Unstructured) error {
 	name := describe(object.GetKind(), object)
 	j := v.judge(rbacv1.Subject{Kind: rbacv1.GroupKind, Name: user.SystemPrivilegedGroup})
-	if err := kinds[resource](ctx, j, nil, object); err != nil {
+	if err := kindRules[resource](ctx, j, nil, object); err != nil {
 		return err
 	}
 	for _, obstacle := range j.obstacles {
@@ -89,7 +86,7 @@ func (v *review) object(ctx context.Context, resource string, object *unstructur
 	}
 	for s := range v.writers(ctx, onTripod("", resource, object.GetNamespace(), object.GetName())) {
 		j := v.judge(s)
-		if err := kinds[resource](ctx, j, nil, object); err != nil {
+		if err := kindRules[resource](ctx, j, nil, object); err != nil {
 			return err
 		}
 		v.missing(name, s, j)

@@ -26,6 +26,7 @@ import (
 	rbacauthorizer "k8s.io/kubernetes/plugin/pkg/auth/authorizer/rbac"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
 )
 
 // A hub that an older version has made keeps its wider roles until a person enforces the rules
@@ -37,7 +38,7 @@ const labelAggregateToEdit = "rbac.authorization.k8s.io/aggregate-to-edit"
 var widerRules = map[string][]rbacv1.PolicyRule{
 	RoleViewer:   {ownRule([]string{"*"}, reading...)},
 	RoleApprover: {ownRule([]string{"*"}, reading...)},
-	RoleOperator: {ownRule([]string{"*"}, reading...), ownRule(append(slices.Clone(teamsKinds), "recoveryplans"), writing...)},
+	RoleOperator: {ownRule([]string{"*"}, reading...), ownRule(append(kinds.WrittenBy(kinds.Teams), "recoveryplans"), writing...)},
 }
 
 func enforcedBy(system *corev1.Namespace) bool {

@@ -11,6 +11,7 @@ import (
 	"tripod.dev/tripod/hub/api/accessreview"
 	"tripod.dev/tripod/hub/api/jointoken"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
 )
 
 // Cluster roles that every hub has.
@@ -61,7 +62,7 @@ func clusterRoles() []rbacv1.ClusterRole {
 			ownRule([]string{"terminalsessions", "terminalsessions/log"}, reading...),
 		)...),
 		role(RoleOperator, nil, append(viewerRules(),
-			ownRule([]string{"clusters", "recoveryplans"}, writing...),
+			ownRule(kinds.WrittenBy(kinds.Operators), writing...),
 			ownRule([]string{"recoveryruns"}, "create", "patch", "update"),
 			// To withdraw what they asked for; see stamp.
 			ownRule([]string{"approvals"}, "create"),
@@ -82,21 +83,19 @@ func clusterRoles() []rbacv1.ClusterRole {
 var (
 	reading = []string{"get", "list", "watch"}
 	writing = []string{"create", "update", "patch", "delete"}
-	// teamsKinds are what a team declares in its namespace.
-	teamsKinds = []string{"placements", "datasets", "applications", "globalservices", "backuppolicies"}
 )
 
 // viewerRules name each kind: "*" would include the ways through the gateway.
 func viewerRules() []rbacv1.PolicyRule {
 	return []rbacv1.PolicyRule{
-		ownRule(append([]string{"clusters", "tombstones", "placementslices", "recoveryplans", "recoveryruns", "approvals", "terminalpolicies", "members", "*/status"}, teamsKinds...), reading...),
+		ownRule(append(kinds.Resources(func(k kinds.Kind) bool { return !k.Confidential }), "members", "*/status"), reading...),
 		rule("", []string{"events"}, reading...),
 	}
 }
 
 func teamRules() []rbacv1.PolicyRule {
 	return append(viewerRules(),
-		ownRule(teamsKinds, writing...),
+		ownRule(kinds.WrittenBy(kinds.Teams), writing...),
 		ownRule([]string{"applications"}, v1alpha1.VerbMove),
 		ownRule([]string{"applications/proxy"}, append([]string{"get"}, writing...)...),
 	)

@@ -16,9 +16,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 	"k8s.io/apiserver/pkg/server/healthz"
+	"sigs.k8s.io/yaml"
 
 	"tripod.dev/tripod/hub/api/crds"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
 )
 
 // startup is what a hub needs before it is ready: Tripod's CRDs and roles.
@@ -38,6 +40,15 @@ func newStartup(logger *slog.Logger) (*startup, error) {
 	wanted, err := crds.All()
 	if err != nil {
 		return nil, fmt.Errorf("apiserver: %w", err)
+	}
+	for _, k := range kinds.Table {
+		if k.CRD == nil {
+			continue
+		}
+		wanted = append(wanted, &apiextensionsv1.CustomResourceDefinition{})
+		if err := yaml.UnmarshalStrict(k.CRD, wanted[len(wanted)-1]); err != nil {
+			return nil, fmt.Errorf("apiserver: parse the CRD of %s: %w", k.Resource, err)
+		}
 	}
 	return &startup{logger: logger, wanted: wanted, served: make(chan struct{})}, nil
 }

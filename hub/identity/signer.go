@@ -11,15 +11,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
+	"tripod.dev/tripod/internal/workloop"
 )
 
 // AnnotationAgentRequest on a Cluster is the UID of the signing request by
@@ -54,11 +54,7 @@ func NewSigner(i *Identity, config *rest.Config) (*Signer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("identity: make the signer's client: %w", err)
 	}
-	scheme := runtime.NewScheme()
-	if err := v1alpha1.AddToScheme(scheme); err != nil {
-		return nil, fmt.Errorf("identity: %w", err)
-	}
-	objects, err := client.New(config, client.Options{Scheme: scheme})
+	objects, err := kinds.NewClient(config)
 	if err != nil {
 		return nil, fmt.Errorf("identity: make the signer's client: %w", err)
 	}
@@ -71,7 +67,8 @@ func newSigner(a func() *Authority, kube kubernetes.Interface, objects client.Cl
 
 // Run signs until ctx ends.
 func (s *Signer) Run(ctx context.Context) error {
-	queue := workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[string](50*time.Millisecond, 10*time.Second))
+	queue := workloop.New[string]("signer", workloop.DefaultBackoff)
+	defer queue.ShutDown()
 	informer := informers.NewSharedInformerFactory(s.kube, 0).Certificates().V1().CertificateSigningRequests().Informer()
 	enqueue := func(object any) {
 		if request, ok := object.(*certificatesv1.CertificateSigningRequest); ok && isOurs(request) && isOpen(request) {
@@ -87,20 +84,13 @@ func (s *Signer) Run(ctx context.Context) error {
 	stopped := make(chan struct{})
 	go func() { defer close(stopped); informer.RunWithContext(ctx) }()
 	defer func() { <-stopped }()
-	defer context.AfterFunc(ctx, queue.ShutDown)()
-	for {
-		name, down := queue.Get()
-		if down {
-			return nil
-		}
-		if err := s.handle(ctx, name); err != nil && ctx.Err() == nil {
+	return queue.Run(ctx, 1, func(ctx context.Context, name string) error {
+		err := s.handle(ctx, name)
+		if err != nil && ctx.Err() == nil {
 			s.logger.Warn("cannot answer a signing request yet", "request", name, "error", err)
-			queue.AddRateLimited(name)
-		} else {
-			queue.Forget(name)
 		}
-		queue.Done(name)
-	}
+		return err
+	})
 }
 
 func isOurs(r *certificatesv1.CertificateSigningRequest) bool {

@@ -29,16 +29,21 @@ type callerKey struct{}
 // not good is refused, also if there is a good certificate beside it. The services
 // of agents, guards and members are for certificates of the hub's CA alone.
 func Authenticated(authenticate authenticator.Request) []grpc.ServerOption {
+	return AuthenticatedExcept(authenticate, []string{hubv1.Fleet_ServiceDesc.ServiceName, hubv1.Recovery_ServiceDesc.ServiceName})
+}
+
+// AuthenticatedExcept is Authenticated with the names of the services that authenticate their callers themselves.
+func AuthenticatedExcept(authenticate authenticator.Request, services []string) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-			ctx, err := admit(ctx, info.FullMethod, authenticate)
+			ctx, err := admit(ctx, info.FullMethod, authenticate, services)
 			if err != nil {
 				return nil, err
 			}
 			return handle(ctx, request)
 		}),
 		grpc.ChainStreamInterceptor(func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
-			ctx, err := admit(stream.Context(), info.FullMethod, authenticate)
+			ctx, err := admit(stream.Context(), info.FullMethod, authenticate, services)
 			if err != nil {
 				return err
 			}
@@ -55,10 +60,12 @@ type known struct {
 
 func (k known) Context() context.Context { return k.ctx }
 
-func admit(ctx context.Context, method string, authenticate authenticator.Request) (context.Context, error) {
-	switch service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/"); service {
-	case hubv1.Fleet_ServiceDesc.ServiceName, hubv1.Recovery_ServiceDesc.ServiceName, hubv1.Audit_ServiceDesc.ServiceName: // automation/entrance authenticates
+func admit(ctx context.Context, method string, authenticate authenticator.Request, exempt []string) (context.Context, error) {
+	service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
+	if slices.Contains(exempt, service) {
 		return ctx, nil
+	}
+	switch service {
 	case healthv1.Health_ServiceDesc.ServiceName:
 		if method == healthv1.Health_Check_FullMethodName { // for load balancers, which have no credentials
 			return ctx, nil

@@ -18,6 +18,7 @@ import (
 
 	"tripod.dev/tripod/hub/store/admission"
 	"tripod.dev/tripod/hub/store/election"
+	"tripod.dev/tripod/internal/backoff"
 	raftlogv1 "tripod.dev/tripod/proto/raftlog/v1"
 )
 
@@ -64,7 +65,7 @@ func (n *newcomer) run(ctx context.Context) {
 			n.store.machine.Halt(err)
 			return
 		}
-		if pause = min(2*pause, askLate); changed {
+		if pause = (backoff.Exponential{Initial: askSoon, Max: askLate}).Next(pause); changed {
 			pause = askSoon
 		}
 	}

@@ -16,10 +16,10 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/keymutex"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/workloop"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -113,7 +113,7 @@ type Applier struct {
 	config  Config
 	cluster cluster
 	consent *consent
-	queue   workqueue.TypedRateLimitingInterface[identity]
+	queue   *workloop.Queue[identity]
 
 	mu       sync.Mutex
 	ledger   *ledger
@@ -290,16 +290,8 @@ func (a *Applier) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	running.Go(func() { a.cluster.run(ctx) })
 	running.Go(func() { a.resync(ctx) })
-	for range workers {
-		running.Go(func() {
-			for a.next(ctx) {
-			}
-		})
-	}
-	<-ctx.Done()
-	a.queue.ShutDown()
-	running.Wait()
-	return nil
+	defer running.Wait()
+	return a.queue.Run(ctx, workers, a.reconcile)
 }
 
 func (a *Applier) resync(ctx context.Context) {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/client-go/util/workqueue"
-
+	"tripod.dev/tripod/internal/backoff"
+	"tripod.dev/tripod/internal/workloop"
 	"tripod.dev/tripod/syncer/fair"
 )
 
@@ -20,29 +20,19 @@ var errNoKind = errors.New("the cluster does not serve this kind: install its CR
 const workers = 8
 
 // newQueue lets namespaces take turns.
-func newQueue() workqueue.TypedRateLimitingInterface[identity] {
-	turns := workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[identity]{Queue: fair.New(func(id identity) string { return id.namespace })})
-	return workqueue.NewTypedRateLimitingQueueWithConfig(
-		workqueue.NewTypedItemExponentialFailureRateLimiter[identity](200*time.Millisecond, 30*time.Second),
-		workqueue.TypedRateLimitingQueueConfig[identity]{
-			DelayingQueue: workqueue.NewTypedDelayingQueueWithConfig(workqueue.TypedDelayingQueueConfig[identity]{Queue: turns}),
-		})
+func newQueue() *workloop.Queue[identity] {
+	retry := backoff.Exponential{Initial: 200 * time.Millisecond, Max: 30 * time.Second}
+	return workloop.NewOrdered("applier", retry, fair.New(func(id identity) string { return id.namespace }))
 }
 
-// next does one object. It returns false when the queue is shut down.
-func (a *Applier) next(ctx context.Context) bool {
-	id, shutdown := a.queue.Get()
-	if shutdown {
-		return false
-	}
-	defer a.queue.Done(id)
+// reconcile brings one object to its desired state.
+func (a *Applier) reconcile(ctx context.Context, id identity) error {
 	a.mu.Lock()
 	o, wanted := a.ledger.orders[id]
 	active, settled, fleet := a.active, a.settledLocked(id, o), a.ledger.fleet
 	a.mu.Unlock()
-	if !wanted || !active || ctx.Err() != nil {
-		a.queue.Forget(id)
-		return true
+	if !wanted || !active {
+		return nil
 	}
 	again := false
 	switch {
@@ -55,12 +45,10 @@ func (a *Applier) next(ctx context.Context) bool {
 		again = a.lookAfter(ctx, id, o, fleet)
 	}
 	a.lookedAt(id)
-	if again && ctx.Err() == nil {
-		a.queue.AddRateLimited(id)
-	} else {
-		a.queue.Forget(id)
+	if again {
+		return workloop.ErrRetry
 	}
-	return true
+	return nil
 }
 
 // lookedAt notes that an object has been tried since this replica became active.

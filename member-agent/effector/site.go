@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/internal/backoff"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -156,7 +157,7 @@ func (s *site) rest(now time.Time, err error) {
 		s.retry, s.pause = time.Time{}, 0
 		return
 	}
-	s.pause = min(max(2*s.pause, 500*time.Millisecond), 15*time.Second)
+	s.pause = backoff.Exponential{Initial: 500 * time.Millisecond, Max: 15 * time.Second}.Next(s.pause)
 	s.retry = now.Add(s.pause)
 }
 

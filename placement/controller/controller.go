@@ -9,20 +9,17 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/record"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
 	"tripod.dev/tripod/placement/catalog"
 )
 
@@ -90,16 +87,10 @@ func New(config Config) (*Controller, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}
-	scheme := runtime.NewScheme()
-	for _, add := range []func(*runtime.Scheme) error{v1alpha1.AddToScheme, corev1.AddToScheme, appsv1.AddToScheme} {
-		if err := add(scheme); err != nil {
-			return nil, fmt.Errorf("register kinds: %w", err)
-		}
-	}
 	restConfig := rest.CopyConfig(config.RESTConfig)
 	restConfig.WarningHandler = rest.NoWarnings{}
 	restConfig.QPS = -1 // the workers bound the load
-	c, err := client.New(restConfig, client.Options{Scheme: scheme})
+	c, err := kinds.NewClient(restConfig)
 	if err != nil {
 		return nil, fmt.Errorf("make a client of the hub's API: %w", err)
 	}
@@ -123,17 +114,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	defer c.catalog.Subscribe(t.hear)()
 	defer c.reports.subscribe(t.hearReport)()
 	t.hearAll()
-	var running sync.WaitGroup
-	for range workers {
-		running.Go(func() {
-			for t.next(ctx) {
-			}
-		})
-	}
-	<-ctx.Done()
-	t.queue.ShutDown()
-	running.Wait()
-	return nil
+	return t.queue.Run(ctx, workers, t.reconcile)
 }
 
 // create makes an object in the hub's own namespace, and that namespace if there is none.

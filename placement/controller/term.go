@@ -12,9 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/tools/record"
-	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/internal/workloop"
 	"tripod.dev/tripod/placement"
 )
 
@@ -37,7 +37,7 @@ var errChanging = errors.New("the catalog is behind the store")
 type term struct {
 	*Controller
 	events record.EventRecorder
-	queue  workqueue.TypedRateLimitingInterface[string]
+	queue  *workloop.Queue[string]
 
 	mu         sync.Mutex
 	namespaces map[string]*namespace
@@ -56,7 +56,7 @@ type term struct {
 func newTerm(c *Controller, events record.EventRecorder) *term {
 	return &term{
 		Controller: c, events: events, reaching: sets.New[string](), namespaces: map[string]*namespace{}, floors: map[types.UID]int64{},
-		queue: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[string](50*time.Millisecond, 10*time.Second)),
+		queue: workloop.New[string]("placement", workloop.DefaultBackoff),
 	}
 }
 
@@ -75,24 +75,18 @@ func (t *term) nextRevision() int64 {
 	return t.clock + 1
 }
 
-// next takes one namespace a step further. It is false when the term has ended.
-func (t *term) next(ctx context.Context) bool {
-	name, shutdown := t.queue.Get()
-	if shutdown || ctx.Err() != nil {
-		return false
-	}
-	defer t.queue.Done(name)
+// reconcile takes one namespace a step further.
+func (t *term) reconcile(ctx context.Context, name string) error {
 	n, heard := t.take(name)
-	if n == nil {
-		return true
+	switch {
+	case n == nil:
+		return nil
+	case heard == nil: // It pauses, which does not reset its back-off.
+		return n.retry()
 	}
 	begun := time.Now()
 	n.failed, n.wrote = false, false
-	if n.step(ctx, heard); n.failed {
-		t.queue.AddRateLimited(name)
-	} else {
-		t.queue.Forget(name)
-	}
+	n.step(ctx, heard)
 	if n.wrote {
 		n.pausedUntil = time.Now().Add(min(max(4*time.Since(begun), leastPause), mostPause))
 	}
@@ -102,10 +96,17 @@ func (t *term) next(ctx context.Context) bool {
 		delete(t.namespaces, name)
 		t.reaching.Delete(name)
 	}
-	return true
+	return n.retry()
 }
 
-// take hands a worker a namespace and its news; nil if the namespace pauses or has nothing placed.
+func (n *namespace) retry() error {
+	if n.failed {
+		return workloop.ErrRetry
+	}
+	return nil
+}
+
+// take returns a namespace, or nil if it has nothing placed, and its events, or nil while it pauses.
 func (t *term) take(name string) (*namespace, *news) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -115,7 +116,7 @@ func (t *term) take(name string) (*namespace, *news) {
 	}
 	if rest := time.Until(n.pausedUntil); rest > 0 {
 		t.queue.AddAfter(name, rest)
-		return nil, nil
+		return n, nil
 	}
 	heard := cmp.Or(n.news, &news{})
 	n.news, n.fleet = nil, t.clusters

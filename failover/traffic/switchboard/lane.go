@@ -65,7 +65,7 @@ func (b *Board) newLane(entry traffic.Entry) *lane {
 // run is called once.
 func (l *lane) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
-	l.queue, l.behind = newQueue(), l.board.metrics.behind.WithLabelValues(l.Name)
+	l.queue, l.behind = newQueue(l.Name), l.board.metrics.behind.WithLabelValues(l.Name)
 	var running sync.WaitGroup
 	running.Go(func() { work(ctx, l.queue, callsAtOnce, l.do) })
 	err := l.board.services.follow(ctx, func(g *v1alpha1.GlobalService) {

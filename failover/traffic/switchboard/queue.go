@@ -2,43 +2,29 @@ package switchboard
 
 import (
 	"context"
-	"sync"
+	"strings"
 	"time"
 
-	"k8s.io/client-go/util/workqueue"
+	"tripod.dev/tripod/internal/backoff"
+	"tripod.dev/tripod/internal/workloop"
 )
 
 // The pause before another try doubles from firstPause to longestPause.
 const firstPause, longestPause = 100 * time.Millisecond, 10 * time.Second
 
 // queue holds services as NAMESPACE/NAME.
-type queue = workqueue.TypedRateLimitingInterface[string]
+type queue = *workloop.Queue[string]
 
-func newQueue() queue {
-	return workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[string](firstPause, longestPause))
+func newQueue(name string) queue {
+	return workloop.New[string]("traffic-"+strings.ToLower(name), backoff.Exponential{Initial: firstPause, Max: longestPause})
 }
 
-// work takes services from a queue in several goroutines until ctx ends, and puts back later
-// those for which do is false. No two goroutines have the same service.
-func work(ctx context.Context, queue queue, goroutines int, do func(ctx context.Context, service string) bool) {
-	var running sync.WaitGroup
-	for range goroutines {
-		running.Go(func() {
-			for {
-				service, closed := queue.Get()
-				if closed || ctx.Err() != nil {
-					return
-				}
-				if do(ctx, service) {
-					queue.Forget(service)
-				} else {
-					queue.AddRateLimited(service)
-				}
-				queue.Done(service)
-			}
-		})
-	}
-	<-ctx.Done()
-	queue.ShutDown()
-	running.Wait()
+// work retries the services for which do is false, until ctx ends.
+func work(ctx context.Context, queue queue, workers int, do func(ctx context.Context, service string) bool) {
+	_ = queue.Run(ctx, workers, func(ctx context.Context, service string) error { // It fails only without a name.
+		if do(ctx, service) {
+			return nil
+		}
+		return workloop.ErrRetry
+	})
 }

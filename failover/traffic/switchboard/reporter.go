@@ -33,7 +33,7 @@ type reporter struct {
 }
 
 func (b *Board) newReporter() *reporter {
-	return &reporter{board: b, queue: newQueue(), prober: probe.New(b.config.Probes)}
+	return &reporter{board: b, queue: newQueue("status"), prober: probe.New(b.config.Probes)}
 }
 
 func (r *reporter) run(ctx context.Context) error {

@@ -12,18 +12,15 @@ import (
 
 	"tripod.dev/tripod/failover/traffic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
 )
 
 // ServicesAt is Config.Services from an API server, which need not serve yet.
 func ServicesAt(api *rest.Config) (cache.ListerWatcher, error) {
-	scheme := runtime.NewScheme()
-	if err := v1alpha1.AddToScheme(scheme); err != nil {
-		return nil, fmt.Errorf("register Tripod's kinds: %w", err)
-	}
 	config := rest.CopyConfig(api)
 	config.APIPath, config.GroupVersion = "/apis", &v1alpha1.GroupVersion
 	config.ContentType, config.AcceptContentTypes = runtime.ContentTypeJSON, runtime.ContentTypeJSON
-	config.NegotiatedSerializer = serializer.NewCodecFactory(scheme).WithoutConversion()
+	config.NegotiatedSerializer = serializer.NewCodecFactory(kinds.Scheme()).WithoutConversion()
 	client, err := rest.RESTClientFor(config)
 	if err != nil {
 		return nil, fmt.Errorf("make a client of global services: %w", err)

@@ -32,6 +32,8 @@ type ApplicationList struct {
 	Items           []Application `json:"items"`
 }
 
+func init() { register(&Application{}, &ApplicationList{}) }
+
 // ApplicationSpec names what moves together and how.
 type ApplicationSpec struct {
 	// Placements names the Placements that run the application. They count for its health, and
@@ -222,6 +224,8 @@ type GlobalServiceList struct {
 	metav1.ListMeta `json:"metadata,omitempty"`
 	Items           []GlobalService `json:"items"`
 }
+
+func init() { register(&GlobalService{}, &GlobalServiceList{}) }
 
 // ServiceMode is which endpoints answer.
 // +kubebuilder:validation:Enum=ActiveOnly;AllHealthy

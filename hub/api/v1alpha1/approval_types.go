@@ -46,6 +46,8 @@ type ApprovalList struct {
 	Items           []Approval `json:"items"`
 }
 
+func init() { register(&Approval{}, &ApprovalList{}) }
+
 // ApprovalSpec never changes.
 //
 // +kubebuilder:validation:XValidation:rule="(has(self.step) && self.step == 'attest-stopped') == has(self.poweredOff)",message="step attest-stopped names in poweredOff the cluster that is without power, and no other step does: use tripodctl attest RUN"

@@ -35,6 +35,8 @@ type BackupPolicyList struct {
 	Items           []BackupPolicy `json:"items"`
 }
 
+func init() { register(&BackupPolicy{}, &BackupPolicyList{}) }
+
 // The words of backups.
 const (
 	// DriverVelero is the driver of a dataset that is its whole namespace and has no copies

@@ -40,6 +40,8 @@ type ClusterList struct {
 	Items           []Cluster `json:"items"`
 }
 
+func init() { register(&Cluster{}, &ClusterList{}) }
+
 // ClusterSpec says where a cluster is and how it is reached.
 type ClusterSpec struct {
 	// Region holds the center.

@@ -36,6 +36,8 @@ type DatasetList struct {
 	Items           []Dataset `json:"items"`
 }
 
+func init() { register(&Dataset{}, &DatasetList{}) }
+
 // Home is the cluster where the primary is when nothing is wrong.
 func (d *Dataset) Home() string {
 	if len(d.Spec.Members) == 0 {

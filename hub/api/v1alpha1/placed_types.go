@@ -80,6 +80,8 @@ type PlacementSliceList struct {
 	Items           []PlacementSlice `json:"items"`
 }
 
+func init() { register(&PlacementSlice{}, &PlacementSliceList{}) }
+
 // PlacementSliceSpec is a part of what one placement covers.
 type PlacementSliceSpec struct {
 	// Placement is NAMESPACE/NAME.

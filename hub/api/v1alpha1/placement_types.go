@@ -36,6 +36,8 @@ type PlacementList struct {
 	Items           []Placement `json:"items"`
 }
 
+func init() { register(&Placement{}, &PlacementList{}) }
+
 // PlacementSpec selects templates and clusters.
 type PlacementSpec struct {
 	// Resources select the templates, in the placement's namespace or in none. Objects without a
@@ -390,6 +392,8 @@ type TombstoneList struct {
 	metav1.ListMeta `json:"metadata,omitempty"`
 	Items           []Tombstone `json:"items"`
 }
+
+func init() { register(&Tombstone{}, &TombstoneList{}) }
 
 // TombstoneSpec never changes.
 //

@@ -34,6 +34,8 @@ type RecoveryPlanList struct {
 	Items           []RecoveryPlan `json:"items"`
 }
 
+func init() { register(&RecoveryPlan{}, &RecoveryPlanList{}) }
+
 // RecoveryPlanSpec selects applications and says how they are recovered.
 type RecoveryPlanSpec struct {
 	// Applications that the plan recovers; all if empty.
@@ -168,6 +170,8 @@ type RecoveryRunList struct {
 	metav1.ListMeta `json:"metadata,omitempty"`
 	Items           []RecoveryRun `json:"items"`
 }
+
+func init() { register(&RecoveryRun{}, &RecoveryRunList{}) }
 
 // Action is what a run does.
 // +kubebuilder:validation:Enum=Failover;Switchover;Failback;Drill;Maintenance

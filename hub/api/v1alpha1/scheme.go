@@ -20,22 +20,13 @@ func Resource(resource string) schema.GroupResource {
 	return GroupVersion.WithResource(resource).GroupResource()
 }
 
+// knownTypes are the kinds and their lists. The file that defines a kind calls register.
+var knownTypes []runtime.Object
+
+func register(object, list runtime.Object) { knownTypes = append(knownTypes, object, list) }
+
 func addKnownTypes(s *runtime.Scheme) error {
-	s.AddKnownTypes(GroupVersion,
-		&Cluster{}, &ClusterList{},
-		&Placement{}, &PlacementList{},
-		&Tombstone{}, &TombstoneList{},
-		&PlacementSlice{}, &PlacementSliceList{},
-		&Dataset{}, &DatasetList{},
-		&Application{}, &ApplicationList{},
-		&GlobalService{}, &GlobalServiceList{},
-		&BackupPolicy{}, &BackupPolicyList{},
-		&RecoveryPlan{}, &RecoveryPlanList{},
-		&RecoveryRun{}, &RecoveryRunList{},
-		&Approval{}, &ApprovalList{},
-		&TerminalPolicy{}, &TerminalPolicyList{},
-		&TerminalSession{}, &TerminalSessionList{},
-	)
+	s.AddKnownTypes(GroupVersion, knownTypes...)
 	metav1.AddToGroupVersion(s, GroupVersion)
 	return nil
 }

@@ -76,6 +76,8 @@ type TerminalPolicyList struct {
 	Items           []TerminalPolicy `json:"items"`
 }
 
+func init() { register(&TerminalPolicy{}, &TerminalPolicyList{}) }
+
 // NamePattern is a name in which * stands for any text.
 // +kubebuilder:validation:MaxLength=253
 // +kubebuilder:validation:Pattern=`^[a-z0-9*][-a-z0-9.*]*$`
@@ -235,6 +237,8 @@ type TerminalSessionList struct {
 	metav1.ListMeta `json:"metadata,omitempty"`
 	Items           []TerminalSession `json:"items"`
 }
+
+func init() { register(&TerminalSession{}, &TerminalSessionList{}) }
 
 // TerminalSessionSpec is a request for a terminal. The gateway bounds its size.
 type TerminalSessionSpec struct {

@@ -20,6 +20,7 @@ import (
 	kjson "sigs.k8s.io/json"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
 )
 
 // Feeds list and watch Tripod's kinds in the API server's storage, below its handlers and
@@ -79,10 +80,7 @@ func (f *Feeds) whole(obj client.Object) (feed, error) {
 	if err != nil {
 		return feed{}, err
 	}
-	scheme, err := tripodScheme()
-	if err != nil {
-		return feed{}, err
-	}
+	scheme := kinds.Scheme()
 	fresh := func(kind string) func() runtime.Object {
 		return func() runtime.Object {
 			o, err := scheme.New(v1alpha1.GroupVersion.WithKind(kind))

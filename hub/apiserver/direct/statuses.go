@@ -22,8 +22,10 @@ import (
 	"k8s.io/apiserver/pkg/storage/storagebackend/factory"
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/kinds"
 )
 
 // Statuses writes the status of Tripod's kinds into the API server's storage, below
@@ -159,11 +161,6 @@ func (s *Statuses) Close() {
 	}
 }
 
-var tripodScheme = sync.OnceValues(func() (*runtime.Scheme, error) {
-	scheme := runtime.NewScheme()
-	return scheme, v1alpha1.AddToScheme(scheme)
-})
-
 func resourceOf(obj client.Object) (schema.GroupResource, error) {
 	kind, err := kindOf(obj)
 	if err != nil {
@@ -174,13 +171,9 @@ func resourceOf(obj client.Object) (schema.GroupResource, error) {
 }
 
 func kindOf(obj client.Object) (schema.GroupVersionKind, error) {
-	scheme, err := tripodScheme()
-	if err != nil {
-		return schema.GroupVersionKind{}, err
+	kind, err := apiutil.GVKForObject(obj, kinds.Scheme())
+	if err != nil || kind.GroupVersion() != v1alpha1.GroupVersion {
+		return schema.GroupVersionKind{}, fmt.Errorf("apiserver: %T is none of Tripod's kinds", obj)
 	}
-	kinds, _, err := scheme.ObjectKinds(obj)
-	if err != nil {
-		return schema.GroupVersionKind{}, fmt.Errorf("apiserver: %T is none of Tripod's kinds: %w", obj, err)
-	}
-	return kinds[0], nil
+	return kind, nil
 }

@@ -20,6 +20,7 @@ import (
 	"tripod.dev/tripod/hub/store/peering"
 	"tripod.dev/tripod/hub/store/settings"
 	"tripod.dev/tripod/hub/store/storeerr"
+	"tripod.dev/tripod/internal/backoff"
 )
 
 const (
@@ -86,7 +87,7 @@ func (a *Auditor) Run(ctx context.Context) {
 			return
 		case <-time.After(pause):
 		}
-		pause = min(2*pause, a.interval)
+		pause = backoff.Exponential{Max: a.interval}.Next(pause)
 		if a.audit(ctx) {
 			pause = a.interval
 		}

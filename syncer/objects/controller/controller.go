@@ -4,6 +4,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,10 +21,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/workloop"
 )
 
 // Catalog is the member's warm copy of the hub's clusters and namespaces.
@@ -72,8 +73,8 @@ type term struct {
 	*Controller
 	applications, datasets cache.SharedIndexInformer
 	// queue has the namespaces in which something has changed.
-	queue workqueue.TypedRateLimitingInterface[string]
-	// keepers are by namespace and application. The goroutine of Run has them.
+	queue *workloop.Queue[string]
+	// keepers are by namespace and application. The one worker owns them.
 	keepers map[string]map[types.UID]*keeper
 }
 
@@ -82,7 +83,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	if err := c.config.Catalog.WaitSynced(ctx); err != nil {
 		return err
 	}
-	t := &term{Controller: c, keepers: map[string]map[types.UID]*keeper{}, queue: workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedControllerRateLimiter[string]())}
+	t := &term{Controller: c, keepers: map[string]map[types.UID]*keeper{}, queue: workloop.New[string]("standby", workloop.DefaultBackoff)}
 	defer t.queue.ShutDown()
 	var noApplications, noDatasets error
 	t.applications, noApplications = t.inform(&v1alpha1.Application{})
@@ -94,22 +95,18 @@ func (c *Controller) Run(ctx context.Context) error {
 	defer running.Wait()
 	running.Go(func() { t.applications.RunWithContext(ctx) })
 	running.Go(func() { t.datasets.RunWithContext(ctx) })
-	running.Go(func() { <-ctx.Done(); t.queue.ShutDown() })
-	for cache.WaitForCacheSync(ctx.Done(), t.applications.HasSynced, t.datasets.HasSynced) {
-		namespace, ended := t.queue.Get()
-		if ended {
-			break
-		}
-		t.assign(ctx, namespace, &running)
-		if err := t.tidy(ctx, namespace); err != nil && ctx.Err() == nil {
-			c.config.Log.Debug("could not tidy up after a standby application", "namespace", namespace, "error", err)
-			t.queue.AddRateLimited(namespace)
-		} else {
-			t.queue.Forget(namespace)
-		}
-		t.queue.Done(namespace)
+	if !cache.WaitForCacheSync(ctx.Done(), t.applications.HasSynced, t.datasets.HasSynced) {
+		return ctx.Err()
 	}
-	return ctx.Err()
+	err := t.queue.Run(ctx, 1, func(_ context.Context, namespace string) error {
+		t.assign(ctx, namespace, &running) // Its goroutines outlive this call.
+		err := t.tidy(ctx, namespace)
+		if err != nil && ctx.Err() == nil {
+			c.config.Log.Debug("could not tidy up after a standby application", "namespace", namespace, "error", err)
+		}
+		return err
+	})
+	return cmp.Or(err, ctx.Err())
 }
 
 func (t *term) inform(example client.Object) (cache.SharedIndexInformer, error) {

@@ -1,10 +1,12 @@
-package hub
+// Package carotation replaces the hub's certificate authority while members and agents run.
+package carotation
 
 import (
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -13,42 +15,49 @@ import (
 	"google.golang.org/grpc/status"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/hub/fleetstate"
 	"tripod.dev/tripod/hub/identity"
 	"tripod.dev/tripod/hub/rpc"
+	hubstore "tripod.dev/tripod/hub/store"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
 const (
-	// memberPatience bounds how long a stage may take to come into force on the
+	// memberTimeout bounds how long a stage may take to come into force on the
 	// members that run.
-	memberPatience = 20 * time.Second
+	memberTimeout = 20 * time.Second
 	// askInterval is how often they are asked meanwhile.
 	askInterval = 300 * time.Millisecond
 )
 
-// authorityRotation replaces the hub's CA. Its stages are committed, and what the next
-// one waits for is asked for anew each time; so whoever leads goes on where another
-// one stopped. See identity/DESIGN.md.
-type authorityRotation struct {
-	member *Member
+// Rotation replaces the hub's CA, and makes its member follow the committed CAs. Each stage is
+// committed, so a new leader continues where its predecessor stopped. See hub/identity/DESIGN.md.
+type Rotation struct {
+	// Member is this member's name, APIAddress its API server's, and RPCPort every member's gRPC port.
+	Member, APIAddress, RPCPort string
+	Store                       *hubstore.Store
+	Identity                    *identity.Identity
+	Fleet                       *fleetstate.Committed
+	Agents                      *AgentProgress
+	Log                         *slog.Logger
+
 	acting sync.Mutex
 }
 
 // Certificates implements rpc.Authority.
-func (r *authorityRotation) Certificates() []byte { return r.member.identity.RootsPEM() }
+func (r *Rotation) Certificates() []byte { return r.Identity.RootsPEM() }
 
 // Standing implements rpc.Authority.
-func (r *authorityRotation) Standing(ctx context.Context) *hubv1.AuthorityStandingResponse {
-	m := r.member
-	caSet := m.identity.CASet()
+func (r *Rotation) Standing(ctx context.Context) *hubv1.AuthorityStandingResponse {
+	caSet := r.Identity.CASet()
 	answer := &hubv1.AuthorityStandingResponse{
-		Generation: caSet.Generation, HasNext: caSet.Next != nil && m.identity.Holds(caSet.Next), Agents: m.progress.list(),
-		Shows: []string{m.identity.IssuerOf(m.identity.Certificate().Leaf)},
+		Generation: caSet.Generation, HasNext: caSet.Next != nil && r.Identity.Holds(caSet.Next), Agents: r.Agents.list(),
+		Shows: []string{r.Identity.IssuerOf(r.Identity.Certificate().Leaf)},
 	}
-	if api := r.shownBy(ctx, m.config.listenOn(APIPort)); !slices.Contains(answer.GetShows(), api) {
+	if api := r.shownBy(ctx, r.APIAddress); !slices.Contains(answer.GetShows(), api) {
 		answer.Shows = append(answer.Shows, api)
 	}
-	for _, old := range m.identity.Old() {
+	for _, old := range r.Identity.Old() {
 		answer.Old = append(answer.Old, &hubv1.OldCertificate{Name: old.Name, Serial: old.Serial, Shown: old.Shown.Unix()})
 	}
 	return answer
@@ -56,7 +65,7 @@ func (r *authorityRotation) Standing(ctx context.Context) *hubv1.AuthorityStandi
 
 // shownBy is the CA of the certificate that one of this member's own ports shows,
 // which upstream's server reads from a file; or why that is not known.
-func (r *authorityRotation) shownBy(ctx context.Context, address string) string {
+func (r *Rotation) shownBy(ctx context.Context, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	// Only looked at: nothing is said on the connection.
@@ -65,11 +74,11 @@ func (r *authorityRotation) shownBy(ctx context.Context, address string) string 
 		return err.Error()
 	}
 	defer func() { _ = conn.Close() }()
-	return r.member.identity.IssuerOf(conn.(*tls.Conn).ConnectionState().PeerCertificates[0])
+	return r.Identity.IssuerOf(conn.(*tls.Conn).ConnectionState().PeerCertificates[0])
 }
 
 // Rotate implements rpc.Authority.
-func (r *authorityRotation) Rotate(ctx context.Context, request *hubv1.RotateAuthorityRequest, ask rpc.AskStanding) (*hubv1.RotateAuthorityResponse, error) {
+func (r *Rotation) Rotate(ctx context.Context, request *hubv1.RotateAuthorityRequest, ask rpc.AskStanding) (*hubv1.RotateAuthorityResponse, error) {
 	if !r.acting.TryLock() {
 		return nil, status.Error(codes.FailedPrecondition, "a rotation is under way: wait for it")
 	}
@@ -77,7 +86,7 @@ func (r *authorityRotation) Rotate(ctx context.Context, request *hubv1.RotateAut
 	act := request.GetBegin() || request.GetFinish()
 	begun := false
 	for {
-		if err := r.member.store.Linearize(ctx); err != nil {
+		if err := r.Store.Linearize(ctx); err != nil {
 			return nil, status.Error(codes.Unavailable, err.Error())
 		}
 		caSet, err := r.caSet()
@@ -113,8 +122,8 @@ func (r *authorityRotation) Rotate(ctx context.Context, request *hubv1.RotateAut
 }
 
 // begin makes the CA that is to follow.
-func (r *authorityRotation) begin(caSet identity.CASet) (identity.CASet, error) {
-	ca, err := r.member.identity.Candidate()
+func (r *Rotation) begin(caSet identity.CASet) (identity.CASet, error) {
+	ca, err := r.Identity.Candidate()
 	if err != nil {
 		return caSet, err
 	}
@@ -122,13 +131,13 @@ func (r *authorityRotation) begin(caSet identity.CASet) (identity.CASet, error) 
 }
 
 // caSet is the committed one; in a hub that never changed its CA, the member's own.
-func (r *authorityRotation) caSet() (identity.CASet, error) {
-	record, err := r.member.store.Authorities().Applied()
+func (r *Rotation) caSet() (identity.CASet, error) {
+	record, err := r.Store.Authorities().Applied()
 	if err != nil {
 		return identity.CASet{}, err
 	}
 	if record == nil {
-		if own := r.member.identity.CASet(); own.Generation == 0 {
+		if own := r.Identity.CASet(); own.Generation == 0 {
 			return own, nil
 		}
 		return identity.CASet{}, errors.New("the hub has not committed yet what its members know of its CAs: try again")
@@ -136,19 +145,19 @@ func (r *authorityRotation) caSet() (identity.CASet, error) {
 	return caSetOf(record)
 }
 
-func (r *authorityRotation) commit(ctx context.Context, read, next identity.CASet) error {
+func (r *Rotation) commit(ctx context.Context, read, next identity.CASet) error {
 	before := recordOf(read)
 	if read.Generation == 0 {
 		before = nil
 	}
-	if err := r.member.store.Authorities().Commit(ctx, before, recordOf(next)); err != nil {
+	if err := r.Store.Authorities().Commit(ctx, before, recordOf(next)); err != nil {
 		return err
 	}
-	r.member.logger.Info("the hub's CA is rotated", "stage", next.Stage.String(), "generation", next.Generation)
+	r.Log.Info("the hub's CA is rotated", "stage", next.Stage.String(), "generation", next.Generation)
 	return nil
 }
 
-func (r *authorityRotation) answer(caSet identity.CASet, waits []string) *hubv1.RotateAuthorityResponse {
+func (r *Rotation) answer(caSet identity.CASet, waits []string) *hubv1.RotateAuthorityResponse {
 	answer := &hubv1.RotateAuthorityResponse{Stage: caSet.Stage.String(), Present: identity.Fingerprint(caSet.Present), Waits: waits}
 	if caSet.Next != nil {
 		answer.Next = identity.Fingerprint(caSet.Next)
@@ -158,8 +167,8 @@ func (r *authorityRotation) answer(caSet identity.CASet, waits []string) *hubv1.
 
 // await asks until nothing is waited for, or the members that run have had time; lost
 // says that all members have answered and nobody has the key of the next CA.
-func (r *authorityRotation) await(ctx context.Context, caSet identity.CASet, act bool, request *hubv1.RotateAuthorityRequest, ask rpc.AskStanding) (waits []string, lost bool) {
-	limit := time.NewTimer(memberPatience)
+func (r *Rotation) await(ctx context.Context, caSet identity.CASet, act bool, request *hubv1.RotateAuthorityRequest, ask rpc.AskStanding) (waits []string, lost bool) {
+	limit := time.NewTimer(memberTimeout)
 	defer limit.Stop()
 	for {
 		standings, silent := r.ask(ctx, ask)
@@ -183,9 +192,9 @@ func (r *authorityRotation) await(ctx context.Context, caSet identity.CASet, act
 }
 
 // ask asks all members at once how far they have come.
-func (r *authorityRotation) ask(ctx context.Context, ask rpc.AskStanding) (standings map[string]*hubv1.AuthorityStandingResponse, silent map[string]string) {
+func (r *Rotation) ask(ctx context.Context, ask rpc.AskStanding) (standings map[string]*hubv1.AuthorityStandingResponse, silent map[string]string) {
 	standings, silent = map[string]*hubv1.AuthorityStandingResponse{}, map[string]string{}
-	membership := r.member.store.Membership()
+	membership := r.Store.Membership()
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for _, info := range membership.List() {
@@ -214,8 +223,8 @@ func (r *authorityRotation) ask(ctx context.Context, ask rpc.AskStanding) (stand
 }
 
 // clusters are those that have joined and are accepted.
-func (r *authorityRotation) clusters(ctx context.Context) (names []string) {
-	clusters, _, err := r.member.senses.committed.Clusters(ctx)
+func (r *Rotation) clusters(ctx context.Context) (names []string) {
+	clusters, _, err := r.Fleet.Clusters(ctx)
 	if err != nil {
 		return []string{fmt.Sprintf("(the clusters cannot be read: %v)", err)}
 	}

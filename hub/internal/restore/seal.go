@@ -1,4 +1,4 @@
-package hub
+package restore
 
 import (
 	"context"
@@ -18,22 +18,23 @@ import (
 // sealInterval is how often the seal is looked at.
 const sealInterval = 250 * time.Millisecond
 
-// seal keeps a hub that was restored from a backup from changing anything in the
+// Seal keeps a hub that was restored from a backup from changing anything in the
 // clusters until a person has seen the difference and approved it
 // (docs/safety.md#loss-of-quorum). A member without any state yet counts as sealed: what it is about
 // to receive may be.
-type seal struct {
+type Seal struct {
 	incarnation func() uint64
 	sealed      func() bool
 	broken      chan struct{} // closed for good
 }
 
-func newSeal(store *hubstore.Store) *seal {
-	return &seal{incarnation: store.Incarnation, sealed: store.Incarnations().Sealed, broken: make(chan struct{})}
+// NewSeal follows the store.
+func NewSeal(store *hubstore.Store) *Seal {
+	return &Seal{incarnation: store.Incarnation, sealed: store.Incarnations().Sealed, broken: make(chan struct{})}
 }
 
 // Sealed is cheap once the seal is broken, which it stays.
-func (s *seal) Sealed() bool {
+func (s *Seal) Sealed() bool {
 	select {
 	case <-s.broken:
 		return false
@@ -42,8 +43,8 @@ func (s *seal) Sealed() bool {
 	}
 }
 
-// run notices the end of the seal.
-func (s *seal) run(ctx context.Context) error {
+// Run notices the end of the seal.
+func (s *Seal) Run(ctx context.Context) error {
 	ticker := time.NewTicker(sealInterval)
 	defer ticker.Stop()
 	for s.Sealed() {
@@ -58,8 +59,8 @@ func (s *seal) run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// wait returns when there is no seal.
-func (s *seal) wait(ctx context.Context) error {
+// Wait returns when there is no seal.
+func (s *Seal) Wait(ctx context.Context) error {
 	select {
 	case <-s.broken:
 		return nil
@@ -68,9 +69,9 @@ func (s *seal) wait(ctx context.Context) error {
 	}
 }
 
-// guard refuses what people and agents would change while the hub is sealed. The
+// Guard refuses what people and agents would change while the hub is sealed. The
 // members' own API servers go on: they keep house in their own store.
-func (s *seal) guard(next http.Handler) http.Handler {
+func (s *Seal) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !s.Sealed() || onlyReads(r) {
 			next.ServeHTTP(w, r)

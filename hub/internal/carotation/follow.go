@@ -1,8 +1,7 @@
-package hub
+package carotation
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
@@ -18,13 +17,13 @@ import (
 // followInterval is how often a member looks whether the hub's CAs have changed.
 const followInterval = 500 * time.Millisecond
 
-// followAuthorities takes on what the hub has committed about its CAs.
-func (m *Member) followAuthorities(ctx context.Context) error {
+// Follow takes on what the hub has committed about its CAs.
+func (r *Rotation) Follow(ctx context.Context) error {
 	ticker := time.NewTicker(followInterval)
 	defer ticker.Stop()
 	said := ""
 	for {
-		err := m.followOnce(ctx)
+		err := r.followOnce(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -32,7 +31,7 @@ func (m *Member) followAuthorities(ctx context.Context) error {
 			said = ""
 		case err.Error() != said:
 			said = err.Error()
-			m.logger.Warn("the member has not taken on the hub's CAs yet", "member", m.config.Name, "error", err)
+			r.Log.Warn("the member has not taken on the hub's CAs yet", "member", r.Member, "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -42,36 +41,36 @@ func (m *Member) followAuthorities(ctx context.Context) error {
 	}
 }
 
-func (m *Member) followOnce(ctx context.Context) error {
-	record, err := m.store.Authorities().Applied()
+func (r *Rotation) followOnce(ctx context.Context) error {
+	record, err := r.Store.Authorities().Applied()
 	if err != nil {
 		return err
 	}
-	own := m.identity.CASet()
+	own := r.Identity.CASet()
 	switch {
 	case record.GetGeneration() < own.Generation:
 		// Restored from a backup that is older than the folder pki: what the members
 		// issue and trust cannot go back.
-		if m.store.Incarnation() == 0 || m.store.Leadership().Leader != m.config.Name {
+		if r.Store.Incarnation() == 0 || r.Store.Leadership().Leader != r.Member {
 			return nil
 		}
-		return m.store.Authorities().Commit(ctx, record, recordOf(own))
-	case record.GetGeneration() == own.Generation && m.identity.Complete():
+		return r.Store.Authorities().Commit(ctx, record, recordOf(own))
+	case record.GetGeneration() == own.Generation && r.Identity.Complete():
 		return nil
 	}
 	caSet, err := caSetOf(record)
 	if err != nil {
 		return err
 	}
-	return m.identity.Follow(ctx, caSet, m.identityPeers())
+	return r.Identity.Follow(ctx, caSet, r.identityPeers())
 }
 
 // identityPeers are the other members, as the hub knows them now.
-func (m *Member) identityPeers() []identity.PeerAddress {
+func (r *Rotation) identityPeers() []identity.PeerAddress {
 	var peers []identity.PeerAddress
-	for _, info := range m.store.Membership().List() {
-		if info.Name != m.config.Name && info.Address != "" {
-			peers = append(peers, identity.PeerAddress{Name: info.Name, Address: net.JoinHostPort(info.Address, RPCPort)})
+	for _, info := range r.Store.Membership().List() {
+		if info.Name != r.Member && info.Address != "" {
+			peers = append(peers, identity.PeerAddress{Name: info.Name, Address: net.JoinHostPort(info.Address, r.RPCPort)})
 		}
 	}
 	return peers
@@ -106,27 +105,20 @@ func encodeCA(ca *x509.Certificate) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Raw})
 }
 
-// hubAuthorities is what agents are told.
-func (m *Member) hubAuthorities() *agentv1.HubAuthorities {
+// ForAgents is what agents are told.
+func (r *Rotation) ForAgents() *agentv1.HubAuthorities {
 	return &agentv1.HubAuthorities{
-		Generation: m.identity.CASet().Generation, Certificates: m.identity.RootsPEM(), Issuer: identity.Fingerprint(m.identity.Issuer()),
+		Generation: r.Identity.CASet().Generation, Certificates: r.Identity.RootsPEM(), Issuer: identity.Fingerprint(r.Identity.Issuer()),
 	}
 }
 
-// dialStore is how the member's API server reaches the member's store.
-func (m *Member) dialStore(ctx context.Context, network, address string) (net.Conn, error) {
-	config := m.identity.PeerTLS(identity.KindMember)
-	config.NextProtos = []string{"h2"}
-	return (&tls.Dialer{Config: config}).DialContext(ctx, network, address)
-}
-
-// noteOldCertificates lets a rotation of the CA know who still comes with a
+// NoteOldCertificates lets a rotation of the CA know who still comes with a
 // certificate of the one that is to go.
-func (m *Member) noteOldCertificates(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if m.identity.CASet().Stage >= identity.StageIssue && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
-			m.identity.ShownByPerson(r.TLS.PeerCertificates[0])
+func (r *Rotation) NoteOldCertificates(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if r.Identity.CASet().Stage >= identity.StageIssue && req.TLS != nil && len(req.TLS.PeerCertificates) > 0 {
+			r.Identity.ShownByPerson(req.TLS.PeerCertificates[0])
 		}
-		next.ServeHTTP(w, r)
+		next.ServeHTTP(w, req)
 	})
 }

@@ -1,9 +1,11 @@
-package hub
+// Package keyrotation replaces the key with which the hub encrypts its objects at rest.
+package keyrotation
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"time"
@@ -13,6 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"tripod.dev/tripod/hub/encryption"
+	"tripod.dev/tripod/hub/identity"
+	hubstore "tripod.dev/tripod/hub/store"
 )
 
 // registryPrefix is where the API server keeps everything.
@@ -26,50 +30,56 @@ const rewrites = 3
 // still be on its way into the store: the store gives up a proposal before that.
 const settle = 10 * time.Second
 
-// rotation replaces the key that encrypts what the API servers keep. Every step is
+// Rotation replaces the key that encrypts what the API servers keep. Every step is
 // on every member before the next begins, and a rotation that was cut short is
 // begun again where it was, by whoever leads then; see encryption.Ring.Rotation.
-type rotation struct {
-	member *Member
+type Rotation struct {
+	// Member is this member's name. ConfigFile is the operator's own EncryptionConfiguration, or empty.
+	Member, ConfigFile string
+	Store              *hubstore.Store
+	Identity           *identity.Identity
+	Box                *encryption.Box
+	// RewriteAll writes every object again. RewrapFiles encrypts the keys of this member's files again.
+	RewriteAll, RewrapFiles func(context.Context) error
+	Log                     *slog.Logger
+
 	acting sync.Mutex
 }
 
 // Set implements rpc.Encryption.
-func (r *rotation) Set(configuration []byte) error {
-	m := r.member
-	if err := m.ownKeys(); err != nil {
+func (r *Rotation) Set(configuration []byte) error {
+	if err := r.ownKeys(); err != nil {
 		return err
 	}
 	ring, err := encryption.ParseRing(configuration)
 	if err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
-	if err := errors.Join(m.identity.SetEncryption(configuration), m.box.Reload(), m.terminals.Rewrap(context.Background())); err != nil {
+	if err := errors.Join(r.Identity.SetEncryption(configuration), r.Box.Reload(), r.RewrapFiles(context.Background())); err != nil {
 		return status.Error(codes.Internal, err.Error())
 	}
-	m.logger.Info("encryption keys are in force", "keys", ring.Names())
+	r.Log.Info("encryption keys are in force", "keys", ring.Names())
 	return nil
 }
 
 // ownKeys refuses what an operator's own configuration decides.
-func (m *Member) ownKeys() error {
-	if m.config.EncryptionConfigFile == "" {
+func (r *Rotation) ownKeys() error {
+	if r.ConfigFile == "" {
 		return nil
 	}
-	return status.Errorf(codes.FailedPrecondition, "member %s encrypts by %s: rotate the key there, as Kubernetes' documentation says, on all members", m.config.Name, m.config.EncryptionConfigFile)
+	return status.Errorf(codes.FailedPrecondition, "member %s encrypts by %s: rotate the key there, as Kubernetes' documentation says, on all members", r.Member, r.ConfigFile)
 }
 
 // Rotate implements rpc.Encryption.
-func (r *rotation) Rotate(ctx context.Context, give func(context.Context, string, []byte) error) (string, error) {
+func (r *Rotation) Rotate(ctx context.Context, give func(context.Context, string, []byte) error) (string, error) {
 	if !r.acting.TryLock() {
 		return "", status.Error(codes.FailedPrecondition, "a rotation is under way: wait for it")
 	}
 	defer r.acting.Unlock()
-	m := r.member
-	if err := m.ownKeys(); err != nil {
+	if err := r.ownKeys(); err != nil {
 		return "", err
 	}
-	ring, err := encryption.ParseRing(m.identity.Encryption())
+	ring, err := encryption.ParseRing(r.Identity.Encryption())
 	if err != nil {
 		return "", status.Error(codes.FailedPrecondition, err.Error())
 	}
@@ -88,7 +98,7 @@ func (r *rotation) Rotate(ctx context.Context, give func(context.Context, string
 	}
 	// What is superseded is still encrypted with the old key, and nobody may read it
 	// when that is forgotten.
-	if _, err := m.store.Maintenance().Compact(ctx, 0); err != nil {
+	if _, err := r.Store.Maintenance().Compact(ctx, 0); err != nil {
 		return "", status.Errorf(codes.Unavailable, "%v; the old keys are kept, and the command can be repeated", err)
 	}
 	if err := r.everywhere(ctx, alone, give); err != nil {
@@ -98,12 +108,12 @@ func (r *rotation) Rotate(ctx context.Context, give func(context.Context, string
 }
 
 // everywhere returns when all members have the ring in force.
-func (r *rotation) everywhere(ctx context.Context, ring encryption.Ring, give func(context.Context, string, []byte) error) error {
+func (r *Rotation) everywhere(ctx context.Context, ring encryption.Ring, give func(context.Context, string, []byte) error) error {
 	text, err := ring.Text()
 	if err != nil {
 		return status.Error(codes.Internal, err.Error())
 	}
-	membership := r.member.store.Membership()
+	membership := r.Store.Membership()
 	for _, info := range membership.List() {
 		if info.Name == membership.Self() {
 			err = r.Set(text)
@@ -121,10 +131,9 @@ func (r *rotation) everywhere(ctx context.Context, ring encryption.Ring, give fu
 // rewrite has everything written again until nothing is left that needs another key
 // than name, and nothing can come any more, which settled says. It returns how many
 // objects are encrypted.
-func (r *rotation) rewrite(ctx context.Context, name string, settled <-chan time.Time) (count int, err error) {
-	m := r.member
+func (r *Rotation) rewrite(ctx context.Context, name string, settled <-chan time.Time) (count int, err error) {
 	for i := range rewrites {
-		if err := m.apiserver.RewriteAll(ctx); err != nil {
+		if err := r.RewriteAll(ctx); err != nil {
 			return 0, err
 		}
 		if i == 0 {
@@ -134,12 +143,12 @@ func (r *rotation) rewrite(ctx context.Context, name string, settled <-chan time
 				return 0, ctx.Err()
 			}
 		}
-		if err := m.store.Linearize(ctx); err != nil {
+		if err := r.Store.Linearize(ctx); err != nil {
 			return 0, err
 		}
 		var left []string
 		count = 0
-		if err := m.store.Each(ctx, registryPrefix, func(kv mvccpb.KeyValue) error {
+		if err := r.Store.Each(ctx, registryPrefix, func(kv mvccpb.KeyValue) error {
 			switch encryption.KeyOf(kv.Value) {
 			case name:
 				count++

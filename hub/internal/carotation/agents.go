@@ -1,4 +1,4 @@
-package hub
+package carotation
 
 import (
 	"cmp"
@@ -11,9 +11,9 @@ import (
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
-// progress is how far each replica of the agents has followed the hub's CAs, as this
+// AgentProgress is how far each replica of the agents has followed the hub's CAs, as this
 // member heard it.
-type progress struct {
+type AgentProgress struct {
 	clock fleetstate.Clock
 	mu    sync.Mutex
 	heard map[replica]heardProgress
@@ -29,18 +29,20 @@ type heardProgress struct {
 // forgetReplica is after how long a replica that is not heard any more is forgotten.
 const forgetReplica = 30 * time.Second
 
-func newProgress(clock fleetstate.Clock) *progress {
-	return &progress{clock: clock, heard: map[replica]heardProgress{}}
+// NewAgentProgress knows no agent yet.
+func NewAgentProgress(clock fleetstate.Clock) *AgentProgress {
+	return &AgentProgress{clock: clock, heard: map[replica]heardProgress{}}
 }
 
-func (p *progress) note(cluster string, heartbeat *agentv1.Heartbeat) {
+// Record notes the progress in a heartbeat.
+func (p *AgentProgress) Record(cluster string, heartbeat *agentv1.Heartbeat) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.heard[replica{cluster, heartbeat.GetReplica()}] = heardProgress{p.clock(), heartbeat.GetAuthorities()}
 }
 
 // list is what was heard in the last half minute.
-func (p *progress) list() (list []*hubv1.AgentStanding) {
+func (p *AgentProgress) list() (list []*hubv1.AgentStanding) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.clock()

@@ -1,4 +1,4 @@
-package hub
+package restore
 
 import (
 	"context"
@@ -7,9 +7,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	failovercontroller "tripod.dev/tripod/failover/controller"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/hub/fleetstate"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
@@ -38,32 +36,32 @@ type differences struct {
 
 // difference compares what this hub holds with what the agents report to this
 // member.
-func (r *restored) difference(ctx context.Context) (differences, error) {
+func (r *Review) difference(ctx context.Context) (differences, error) {
 	var d differences
-	if err := r.member.services.catalog.WaitSynced(ctx); err != nil {
+	if err := r.WaitSynced(ctx); err != nil {
 		return d, fmt.Errorf("this member has just started and reads its own state: ask again: %w", err)
 	}
-	clusters, _, err := r.member.senses.committed.Clusters(ctx)
+	clusters, _, err := r.Fleet.Clusters(ctx)
 	if err != nil {
 		return d, fmt.Errorf("read the clusters: %w", err)
 	}
 	for _, c := range clusters {
-		applied := r.member.services.reports.Latest(c.Name)
+		applied := r.Applied(c.Name)
 		if applied == nil {
 			d.silent = append(d.silent, c.Name)
 			continue
 		}
-		state := r.member.services.renderer.WholeState
+		state := r.Desired.WholeState
 		if slices.ContainsFunc(applied.GetObjects(), func(o *agentv1.AppliedObject) bool { return o.GetVersion() != 0 }) {
-			state = r.member.services.renderer.State
+			state = r.Desired.State
 		}
 		d.list = append(d.list, objectDifferences(c.Name, state(c.Name), applied)...)
 	}
-	datasets, _, err := r.member.senses.committed.Datasets(ctx)
+	datasets, _, err := r.Fleet.Datasets(ctx)
 	if err != nil {
 		return d, fmt.Errorf("read the datasets: %w", err)
 	}
-	found, adoptions := datasetDifferences(datasets, r.member.senses.observations.All())
+	found, adoptions := datasetDifferences(datasets, r.Observations.All())
 	d.list, d.adoptions = append(d.list, found...), adoptions
 	slices.SortFunc(d.list, func(a, b difference) int {
 		return strings.Compare(a.Cluster+a.Subject+a.Name, b.Cluster+b.Subject+b.Name)
@@ -155,17 +153,10 @@ func datasetDifferences(datasets []*v1alpha1.Dataset, observed map[fleetstate.Co
 }
 
 // adopt commits what the clusters have gone on to.
-func (r *restored) adopt(ctx context.Context, adoptions []adoption) error {
-	if len(adoptions) == 0 {
-		return nil
-	}
-	api, err := client.New(r.member.apiserver.Loopback(), client.Options{Scheme: failovercontroller.Scheme()})
-	if err != nil {
-		return fmt.Errorf("make a client of the hub's API: %w", err)
-	}
+func (r *Review) adopt(ctx context.Context, adoptions []adoption) error {
 	for _, a := range adoptions {
 		var d v1alpha1.Dataset
-		if err := api.Get(ctx, a.Dataset, &d); err != nil {
+		if err := r.Client.Get(ctx, a.Dataset, &d); err != nil {
 			return fmt.Errorf("take over the roles of dataset %s: %w", a.Dataset, err)
 		}
 		if d.Status.Epoch >= a.Epoch {
@@ -175,10 +166,10 @@ func (r *restored) adopt(ctx context.Context, adoptions []adoption) error {
 		d.Status.SyncSet, d.Status.SyncTarget, d.Status.Quorum = a.SyncSet, without(a.SyncSet, a.Primary), nil
 		d.Status.PreviousPrimary, d.Status.Run, d.Status.RunUID, d.Status.FenceProof = "", "", "", ""
 		d.Status.SyncGeneration++
-		if err := api.Status().Update(ctx, &d); err != nil {
+		if err := r.Client.Status().Update(ctx, &d); err != nil {
 			return fmt.Errorf("take over the roles of dataset %s: %w", a.Dataset, err)
 		}
-		r.member.logger.Warn("roles were taken over from the clusters", "dataset", a.Dataset.String(), "epoch", a.Epoch, "primary", a.Primary)
+		r.Log.Warn("roles were taken over from the clusters", "dataset", a.Dataset.String(), "epoch", a.Epoch, "primary", a.Primary)
 	}
 	return nil
 }

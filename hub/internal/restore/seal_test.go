@@ -1,4 +1,4 @@
-package hub
+package restore
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 func TestASealedHubIsReadOnly(t *testing.T) {
 	var sealed atomic.Bool
 	sealed.Store(true)
-	s := &seal{incarnation: func() uint64 { return 2 }, sealed: sealed.Load, broken: make(chan struct{})}
-	handler := s.guard(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }))
+	s := &Seal{incarnation: func() uint64 { return 2 }, sealed: sealed.Load, broken: make(chan struct{})}
+	handler := s.Guard(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }))
 	ask := func(method, who, group, resource string) int {
 		ctx := request.WithUser(t.Context(), &user.DefaultInfo{Name: who, Groups: []string{"system:masters"}})
 		ctx = request.WithRequestInfo(ctx, &request.RequestInfo{APIGroup: group, Resource: resource})
@@ -48,9 +48,9 @@ func TestASealedHubIsReadOnly(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- s.run(ctx) }()
+	go func() { ended <- s.Run(ctx) }()
 	sealed.Store(false)
-	if err := s.wait(t.Context()); err != nil {
+	if err := s.Wait(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if got := ask("PUT", "alice", "tripod.dev", "datasets"); got != 200 {
@@ -62,7 +62,7 @@ func TestASealedHubIsReadOnly(t *testing.T) {
 
 func TestAMemberWithoutStateCountsAsSealed(t *testing.T) {
 	var incarnation atomic.Uint64
-	s := &seal{incarnation: incarnation.Load, sealed: func() bool { return false }, broken: make(chan struct{})}
+	s := &Seal{incarnation: incarnation.Load, sealed: func() bool { return false }, broken: make(chan struct{})}
 	if !s.Sealed() {
 		t.Error("a member that knows nothing yet would tell agents what to do")
 	}

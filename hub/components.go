@@ -1,0 +1,45 @@
+package hub
+
+import (
+	"fmt"
+
+	"tripod.dev/tripod/hub/term"
+	"tripod.dev/tripod/internal/component"
+)
+
+// components are the features that need nothing but component.Member. A term starts their
+// controllers in this order, after those of openLeaderWork.
+var components = []component.Component{
+	{Name: "standby", NewController: newStandbyController},
+	{Name: "backups", NewController: newBackupController},
+}
+
+func (m *Member) componentMember() component.Member {
+	return component.Member{
+		RESTConfig: m.apiserver.Loopback(), Client: m.client, Feed: m.apiserver.Feeds().Of, WriteStatus: m.apiserver.Statuses().Update,
+		Catalog: m.services.catalog, Clusters: m.clusters, Metrics: m.metrics, Log: m.logger,
+	}
+}
+
+func (m *Member) componentRunnables() (runnables []term.Runnable, _ error) {
+	for _, c := range components {
+		if c.NewController == nil {
+			continue
+		}
+		run, err := c.NewController(m.componentMember())
+		if err != nil {
+			return nil, fmt.Errorf("create the controller %s: %w", c.Name, err)
+		}
+		runnables = append(runnables, m.inTerm(c.Name, run))
+	}
+	return runnables, nil
+}
+
+func componentAPIs() (apis []component.API) {
+	for _, c := range components {
+		if c.API != nil {
+			apis = append(apis, *c.API)
+		}
+	}
+	return apis
+}
