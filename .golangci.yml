@@ -68,11 +68,39 @@ linters:
           deny:
             - {pkg: tripod.dev/tripod, desc: the kinds import nothing of ours}
         internal:
-          files: ["${base-path}/internal/**", "!$test"]
+          files: ["${base-path}/internal/**", "!${base-path}/internal/cli/**", "!$test"]
           list-mode: lax
-          allow: [tripod.dev/tripod/proto/]
+          allow: [tripod.dev/tripod/hub/api/, tripod.dev/tripod/internal/, tripod.dev/tripod/proto/]
           deny:
-            - {pkg: tripod.dev/tripod, desc: what every program may import imports only the wire contracts}
+            - {pkg: tripod.dev/tripod, desc: shared helpers import only the contracts and each other}
+        cli:
+          files: ["!**/internal/cli/**", "!**/cmd/tripodctl/**", "!**/test/**", "!$test"]
+          deny:
+            - {pkg: tripod.dev/tripod/internal/cli, desc: only tripodctl imports its commands}
+        api-is-closed:
+          files: ["!$test"]
+          list-mode: lax
+          allow:
+            - tripod.dev/tripod/hub/api/accessreview$
+            - tripod.dev/tripod/hub/api/audittrail$
+            - tripod.dev/tripod/hub/api/backup$
+            - tripod.dev/tripod/hub/api/buildversion$
+            - tripod.dev/tripod/hub/api/condition$
+            - tripod.dev/tripod/hub/api/consoledoor$
+            - tripod.dev/tripod/hub/api/crds$
+            - tripod.dev/tripod/hub/api/denial$
+            - tripod.dev/tripod/hub/api/endpoint$
+            - tripod.dev/tripod/hub/api/explanation$
+            - tripod.dev/tripod/hub/api/filledin$
+            - tripod.dev/tripod/hub/api/halt$
+            - tripod.dev/tripod/hub/api/jointoken$
+            - tripod.dev/tripod/hub/api/search$
+            - tripod.dev/tripod/hub/api/statement$
+            - tripod.dev/tripod/hub/api/textfile$
+            - tripod.dev/tripod/hub/api/v1alpha1$
+            - tripod.dev/tripod/hub/api/wildcard$
+          deny:
+            - {pkg: tripod.dev/tripod/hub/api/, desc: "hub/api takes no more helpers: put the package into internal"}
         pure:
           files:
             - "**/placement/*.go"
@@ -82,20 +110,25 @@ linters:
             - "**/failover/pledge/*.go"
             - "**/failover/trail/*.go"
             - "**/syncer/*.go"
-            - "**/syncer/objects/*.go"
+            - "${base-path}/standby/*.go"
+            - "**/failover/internal/**"
+            - "!**/failover/internal/{clientprobe,egress,pginspection}/**"
             - "**/backup/*.go"
             - "!**/hub/api/backup/*.go"
-            - "**/member-agent/ownership/*.go"
+            - "**/internal/ownership/*.go"
             - "!$test"
           list-mode: original
           allow:
             - $gostd
             - tripod.dev/tripod/failover/driver/traits$
+            - tripod.dev/tripod/failover/internal/
             - tripod.dev/tripod/failover/lease$
+            - tripod.dev/tripod/internal/backoff$
+            - tripod.dev/tripod/internal/crontab$
             - github.com/evanphx/json-patch/v5
             - k8s.io/apimachinery
             - tripod.dev/tripod/hub/api/
-            - tripod.dev/tripod/member-agent/ownership$
+            - tripod.dev/tripod/internal/ownership$
             - tripod.dev/tripod/placement$
           deny:
             - {pkg: crypto/rand, desc: a pure core takes identifiers and chance as arguments}
@@ -104,7 +137,7 @@ linters:
             - {pkg: net, desc: a pure core has no network}
             - {pkg: os, desc: a pure core knows no files and processes}
         below-hub:
-          files: ["**/placement/**", "**/failover/**", "**/syncer/**", "**/backup/*/**", "**/member-agent/**", "**/deploy/**", "**/automation/**"]
+          files: ["**/placement/**", "**/failover/**", "**/syncer/**", "${base-path}/standby/**", "${base-path}/backup/**", "**/member-agent/**", "**/deploy/**", "**/automation/**"]
           list-mode: lax
           allow: [tripod.dev/tripod/hub/api/]
           deny:
@@ -130,20 +163,31 @@ linters:
             - {pkg: tripod.dev/tripod/failover, desc: "the hub decides, the agent acts: only drivers, guard, lease, pledge and DNS run in it"}
             - {pkg: tripod.dev/tripod/placement, desc: "the hub decides, the agent acts"}
         hub-parts:
-          files: ["**/hub/*/**", "!$test"]
+          files: ["${base-path}/hub/*/**", "!**/hub/access/**", "!$test"]
           list-mode: lax
-          allow:
-            - tripod.dev/tripod/failover/lease
-            - tripod.dev/tripod/failover/trail
-            - tripod.dev/tripod/placement/podsecurity
-            - tripod.dev/tripod/placement/render
-          deny:
+          allow: [tripod.dev/tripod/failover/lease, tripod.dev/tripod/failover/trail]
+          deny: &wiredByHub
+            - {pkg: tripod.dev/tripod/backup, desc: only the root package hub wires everything together}
             - {pkg: tripod.dev/tripod/failover, desc: only the root package hub wires everything together}
             - {pkg: tripod.dev/tripod/hub$, desc: only cmd imports the root package hub}
             - {pkg: tripod.dev/tripod/member-agent, desc: hub and agent meet only in proto}
-            - {pkg: tripod.dev/tripod/placement/, desc: only the root package hub wires everything together}
+            - {pkg: tripod.dev/tripod/placement, desc: only the root package hub wires everything together}
+            - {pkg: tripod.dev/tripod/standby, desc: only the root package hub wires everything together}
+        hub-access:
+          files: ["**/hub/access/**", "!$test"]
+          list-mode: lax
+          allow:
+            - tripod.dev/tripod/backup$
+            - tripod.dev/tripod/placement$
+            - tripod.dev/tripod/placement/podsecurity$
+            - tripod.dev/tripod/placement/render$
+          deny: *wiredByHub
+        runs-in-hub:
+          files: ["${base-path}/{backup,placement,standby,syncer}/**", "${base-path}/hub/*.go", "!$test"]
+          deny:
+            - {pkg: tripod.dev/tripod/member-agent, desc: hub and agent meet only in proto}
         small-programs:
-          files: ["**/cmd/tripod-agent/**", "**/cmd/tripod-guard/**", "**/cmd/tripodctl/**"]
+          files: ["**/cmd/tripod-agent/**", "**/cmd/tripod-guard/**", "**/cmd/tripodctl/**", "**/internal/cli/**"]
           list-mode: lax
           allow: [tripod.dev/tripod/hub/api/]
           deny:
@@ -173,7 +217,10 @@ linters:
       - path: _test\.go
         linters: [bodyclose, containedctx, errcheck, funlen, interfacebloat]
       # The clock is forbidden in the pure cores, and in nothing else.
-      - path-except: ^(backup/|placement/|placement/render/|failover/|failover/lease/|failover/pledge/|failover/trail/|syncer/|syncer/objects/|member-agent/ownership/)[^/]+\.go$
+      - path-except: ^(backup|placement|placement/render|failover|failover/(internal/\w+|lease|pledge|trail)|syncer|standby|internal/ownership)/[^/]+\.go$
+        text: a pure core
+        linters: [forbidigo]
+      - path: ^failover/internal/(clientprobe|egress|pginspection)/
         text: a pure core
         linters: [forbidigo]
       # A bridge: the messages are those of raft and etcd.

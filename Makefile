@@ -14,9 +14,6 @@ CONTROLLER_GEN := $(GO) run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.2
 GOLANGCI_LINT_VERSION := v2.15.0
 GOLANGCI_LINT := bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 
-# A peer of the benchmarks; SQLite needs a C compiler.
-KINE_VERSION := v0.16.4
-
 # The lab and the tests take their programs from the toolbox: pinned Debian packages, unpacked into a cache.
 SETS = lab
 AS_ROOT := test/host/as-root.sh
@@ -44,121 +41,25 @@ OLDEST_KUBERNETES = $(shell awk '$$1 == "k8s.io/kubernetes" {print $$2}' test/mu
 # Agent and guard run in pods: other systems get tripodctl and the hub.
 ON_LINUX = $(filter linux/%,$(NATIVE))
 
-test test-unit shell scenarios compat every-step overload console-pictures: SETS = tests
-patience mariadb workload test-verify test-postgresql bench-verify bench-size bench-state: SETS = tests
+test test-unit shell scenarios console-pictures bench-verify bench-size bench-state: SETS = tests
+test-oldest-kubernetes test-fault-injection test-overload test-stalled-transfers: SETS = tests
+test-mariadb test-postgresql test-verify test-workload: SETS = tests
 bench-failover bench-peers patroni: SETS = peers
 test-machines: SETS = emulator
 
+DURATION ?= 10m
+SEED ?= 0
+SEEDS ?= 100000
+FIRST ?= 1
+
+##@ Try it
+
 .PHONY: help
-help: ## Explain every target
-	@awk 'BEGIN{FS=":.*## "} /^[a-z-]+:.*## /{printf "  make %-15s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
-
-.PHONY: check
-check: ## Say what this machine lacks for the lab; then ask for sudo, once
-	@test/host/check.sh $(if $(findstring tests,$(SETS)),test,demo)
-	@$(AS_ROOT) --ask $$PPID
-
-.PHONY: toolbox
-toolbox: check ## Unpack the programs that the lab needs into ~/.cache/tripod; SETS=tests adds the databases
-	@$(GO) build -ldflags -w -o bin/ ./test/toolbox
-	@bin/toolbox prepare $(SETS)
-	@gcc -E -include stdio.h -x c /dev/null >/dev/null 2>&1 || { bin/toolbox prepare compiler && $(IN_TOOLBOX),compiler $(MODULE); }
-
-.PHONY: shell
-shell: toolbox ## Start a root shell with the toolbox's programs, to run single tests
-	@$(IN_TOOLBOX) bash --norc
-
-.PHONY: pins
-pins: ## Pin the Debian packages that the mirror has now; then set the snapshot's date in test/toolbox/debian/archive.go
-	$(GO) run ./test/toolbox pin test/toolbox/debian/pins
-
-# Only maintainers' targets install packages: releases, generated code and the browser.
-.PHONY: deps
-deps:
-	@missing=""; for p in $(PACKAGES); do dpkg-query -W -f='$${Status}' $$p 2>/dev/null | grep -q 'ok installed' || missing="$$missing $$p"; done; \
-	[ -n "$$missing" ] || exit 0; \
-	command -v apt-get >/dev/null || { echo "this target needs Debian or Ubuntu, with:$$missing" >&2; exit 1; }; \
-	echo "installing with apt:$$missing"; \
-	$(AS_ROOT) sh -c "apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-remove --no-install-recommends $$missing >/dev/null"
-
-MODULE := failover/guard/postgresql/module/build.sh
-
-.PHONY: module
-module: ## Compile the module that a guard gives its PostgreSQL to load
-	@$(if $(ON_LINUX),$(MODULE))
-
-COMMANDS = $(if $(ON_LINUX),./cmd/...,./cmd/tripodctl ./cmd/tripod-hub)
-
-# The first build compiles Kubernetes, so it shows its progress. Less garbage collection makes the compiler faster.
-.PHONY: programs
-programs: module ## Build the four programs into bin/
-	@[ -x bin/$(if $(LAB_PACKAGES),kubernode,tripod-hub) ] || GOGC=400 $(GO) run ./test/host/progress $(COMMANDS) $(LAB_PACKAGES)
-	$(GO) build -ldflags '-w -X tripod.dev/tripod/hub.Version=$(VERSION) -X main.version=$(VERSION)' -o bin/ $(COMMANDS)
-
-.PHONY: build
-build: LAB_PACKAGES = ./test/multikind ./test/multikind/kubernode
-build: programs ## Build every program into bin/, the lab's, too
-	$(GO) build -ldflags '$(KUBERNETES_LDFLAGS)' -o bin/kubernode ./test/multikind/kubernode
-	$(GO) build -ldflags '-s -w' -o bin/ ./test/multikind ./test/storemember ./test/multikind/image/pause ./test/register
-	$(GO) build -ldflags '-s -w' -o bin/ledger-api ./test/multikind/image/ledgerapi
-	cd test/multikind/coredns && $(GO) build -ldflags '-s -w' -o ../../../bin/coredns .
-
-.PHONY: velero
-velero: ## Build Velero, its AWS plugin and an S3 server for the lab's backups (about 5 minutes on 2 cores)
-	cd test/multikind/velero && $(GO) build -ldflags '-s -w -X github.com/vmware-tanzu/velero/pkg/buildinfo.Version=v1.18.3' -o ../../../bin/ tool
-
-# Unpacked and not installed: the package would start a service.
-.PHONY: prometheus
-prometheus: ## Put Debian's prometheus and promtool into bin/, for the tests of alerts and dashboards
-	@[ -x bin/promtool ] || { mkdir -p bin && work=$$(mktemp -d) && trap 'rm -rf $$work' EXIT && \
-		(cd $$work && { apt-get download -qq prometheus || { apt-get update -qq && apt-get download -qq prometheus; }; } && dpkg-deb -x *.deb .) && \
-		install $$work/usr/bin/prometheus $$work/usr/bin/promtool bin/; }
-
-.PHONY: clients
-clients: prometheus ## Build others' programs that tests point at the gateway (helm, a sample of an aggregated API)
-	cd test/clients && $(GO) build -o ../../bin/ tool
-	[ -x bin/grpcurl ] || GOBIN=$(CURDIR)/bin $(GO) install github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3
-
-.PHONY: images
-images: programs ## Write this commit's images into bin/images; PREFIX=registry.example/tripod names them
-	$(GO) run ./deploy/release -version $(VERSION) $(if $(PREFIX),-registry $(PREFIX)) images bin/images bin
-
-.PHONY: install
-install: programs ## Put the programs into PREFIX/bin and start a hub of one member on ADDRESS (127.0.0.1)
-	@FROM=bin deploy/release/install.sh try
-
-.PHONY: uninstall
-uninstall: ## Stop that hub and remove the programs; PURGE=1 removes its data too
-	@deploy/release/install.sh remove
-
-.PHONY: release
-release: ## Write archives, packages, images and charts into _release/VERSION; PLATFORMS=linux/amd64 chooses
-	@$(MAKE) --no-print-directory deps PACKAGES='$(RELEASE_PACKAGES)'
-	@deploy/release/build.sh '$(RELEASE_VERSION)' '$(OUT)' $(PLATFORMS)
-
-.PHONY: test-release
-test-release: toolbox build clients release ## Check a release's contents, and install, run and remove it in every way; ONLY=Helm chooses
-	@$(MAKE) --no-print-directory deps PACKAGES='skopeo procps'
-	$(AS_ROOT) $(GO) test ./test/install -count 1 -timeout 40m -v -run '$(ONLY)' $(SHORT) -release '$(abspath $(OUT))' -version $(RELEASE_VERSION) -platforms '$(PLATFORMS)'
-
-.PHONY: test-install
-test-install: ## The slice of test-release that CI plays: this machine's platform, one way to install
-	@$(MAKE) --no-print-directory test-release PLATFORMS=$(NATIVE) RELEASE_VERSION=0.0.0-test COMPRESSION=0 POSTGRESQL=15 SHORT='-short -skip Vendors'
-
-.PHONY: compat
-compat: toolbox build ## Agent, placement, gateway and switchover in a lab of the oldest supported Kubernetes
-	mkdir -p bin/oldest
-	find bin -maxdepth 1 -type f ! -name kubernode -exec ln -f -t bin/oldest {} +
-	ln -f bin/kubernode bin/oldest/kubernode-newest
-	cd test/multikind/oldest && $(GO) build -tags providerless -gcflags='all=-l -dwarf=false' \
-		-ldflags '$(call kubernetes_ldflags,$(OLDEST_KUBERNETES))' -o ../../../bin/oldest/kubernode .
-	bin/oldest/kubernode kube-apiserver --version
-	TRIPOD_KUBERNODE=$(CURDIR)/bin/oldest/kubernode $(GO_TEST) -count 1 ./member-agent/applier ./test/install
-	TRIPOD_PROGRAMS=$(CURDIR)/bin/oldest TRIPOD_LAB_NAME=$${TRIPOD_LAB_NAME:-compat} $(GO_TEST) ./test/multikind/scenario -count 1 -timeout 30m -v \
-		-run '^Test(Gateway|APlacementLeavesDataAndWhatIsNotItsOwn|S17PlannedSwitchover|S19Drill)$$'
+help: ## List the targets
+	@awk 'BEGIN{FS=":.*## "} /^##@ /{printf "\n%s\n",substr($$0,5)} /^[a-z-]+:.*## /{printf "  %-24s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: toolbox build ## From nothing to a survived disaster; ROUNDS=5 alternates the centers
+demo: toolbox build ## Boot a lab, destroy a center, and watch the failover; ROUNDS=5 alternates the centers
 	$(MULTIKIND) demo --rounds $(ROUNDS)
 
 .PHONY: demo-down
@@ -170,226 +71,46 @@ lab: toolbox build ## Boot or repair a three-center lab and print how to use it
 	$(MULTIKIND) up
 	@echo 'next: eval "$$(bin/multikind env)"'
 
-# The effector's tests take longest, so they start first.
-UNIT = $(GO_TEST) ./member-agent/effector $$($(GO) list ./... | grep -v -e '/member-agent/effector$$' -e /test/multikind/scenario -e /test/released/stored) -timeout 40m
-# What releases have stored is opened with the programs in bin, which Go's cache of results does not see.
-STORED = TRIPOD_PROGRAMS=$(CURDIR)/bin $(GO_TEST) ./test/released/stored -count 1
+.PHONY: install
+install: programs ## Put the programs into PREFIX/bin and start a hub of one member on ADDRESS (127.0.0.1)
+	@FROM=bin deploy/release/install.sh try
 
-.PHONY: test
-test: toolbox build clients ## Every rung of the pyramid: unit, conformance, simulation, then a slice of the scenarios in the lab
-	$(UNIT)
-	$(STORED)
-	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 40m -v
+.PHONY: uninstall
+uninstall: ## Stop that hub and remove the programs; PURGE=1 removes its data too
+	@deploy/release/install.sh remove
 
-.PHONY: test-unit
-test-unit: toolbox build clients ## Only what needs no lab
-	$(UNIT)
-	$(STORED)
+.PHONY: clean
+clean: demo-down ## Also remove what was built, and the toolbox
+	@[ ! -x bin/toolbox ] || bin/toolbox clean
+	rm -rf bin _demo _release _scenarios
 
-# make test-quick omits the packages whose tests import one of SERVERS, and the SLOW ones, which start databases or hubs.
-SERVERS := kubeapi|hubprocess|storefleet|multikind/lab
-SLOW := member-agent/effector|failover/(sim|controller|guard/postgresql/module)|cmd/tripodctl/takeover|deploy/hub/dashboards
-SLOW := $(SLOW)|hub/(apiserver|session|store|store/(clientcases|conformance|dbfile|etcdapi))|test/(multikind/traffic|released/goapi|robustness.*)
+##@ Build and release
 
-.PHONY: test-quick
-test-quick: ## Unit tests that need no lab, no root and no other program
-	$(GO) test -short $$($(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | \
-		grep -vE '$(SERVERS)' | cut -d ' ' -f 1 | grep -vE '^tripod.dev/tripod/($(SLOW))$$')
+COMMANDS = $(if $(ON_LINUX),./cmd/...,./cmd/tripodctl ./cmd/tripod-hub)
 
-.PHONY: test-machines
-test-machines: toolbox build ## The lab under systemd and cgroup v2 in QEMU, the hub's .deb through a reboot, and the set-up in other roots; ONLY=roots or vm
-	@$(MAKE) --no-print-directory release PLATFORMS=linux/amd64 RELEASE_VERSION=0.0.0-test COMPRESSION=0 POSTGRESQL=15
-	$(GO) test -c -o bin/ ./test/multikind/lab ./test/multikind/cgroup
-	$(if $(filter vm,$(ONLY)),,$(AS_ROOT) test/machines/roots.sh)
-	$(if $(filter roots,$(ONLY)),,$(IN_TOOLBOX) test/machines/vm.sh _release/0.0.0-test/*.deb)
+# The first build compiles Kubernetes, so it shows its progress. Less garbage collection makes the compiler faster.
+.PHONY: programs
+programs: module ## Build the four programs into bin/
+	@[ -x bin/$(if $(LAB_PACKAGES),kubernode,tripod-hub) ] || GOGC=400 $(GO) run ./test/host/progress $(COMMANDS) $(LAB_PACKAGES)
+	$(GO) build -ldflags '-w -X tripod.dev/tripod/hub.Version=$(VERSION) -X main.version=$(VERSION)' -o bin/ $(COMMANDS)
 
-RELEASE ?= $(shell git rev-parse --short=7 HEAD)
+MODULE := failover/guard/postgresql/module/build.sh
 
-.PHONY: release-surface
-release-surface: programs ## Write down in test/released/RELEASE what this commit lets others rely on (docs/checklists/release.md)
-	TRIPOD_PROGRAMS=$(CURDIR)/bin TRIPOD_RELEASE_FOLDER=$(CURDIR)/test/released/$(RELEASE) $(GO) test -count 1 -run '^TestReleased' ./backup/... ./cmd/... ./failover/... ./hub/... ./member-agent/... ./test/released/...
+.PHONY: module
+module: ## Compile the module that a guard loads into PostgreSQL
+	@$(if $(ON_LINUX),$(MODULE))
 
-.PHONY: scenarios
-scenarios: toolbox build clients velero ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md
-	cd test/multikind/otlpreceiver && $(GO) build -ldflags '-s -w' -o ../../../bin/ .
-	$(GO_TEST) ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
+.PHONY: build
+build: LAB_PACKAGES = ./test/multikind ./test/multikind/kubernode
+build: programs ## Build every program into bin/, the lab's, too
+	$(GO) build -ldflags '$(KUBERNETES_LDFLAGS)' -o bin/kubernode ./test/multikind/kubernode
+	$(GO) build -ldflags '-s -w' -o bin/ ./test/multikind ./test/storemember ./test/multikind/image/pause ./test/register
+	$(GO) build -ldflags '-s -w' -o bin/ledger-api ./test/multikind/image/ledgerapi
+	cd test/multikind/coredns && $(GO) build -ldflags '-s -w' -o ../../../bin/coredns .
 
-.PHONY: every-step
-every-step: toolbox build ## Backups, restores, volumes and standby applications with each fault at each call; make test plays a sample
-	TRIPOD_EVERY_STEP=1 $(GO_TEST) -count 1 -timeout 30m -run 'EveryStep|WhicheverStep' \
-		./backup/controller $(addprefix ./failover/driver/,restore csiaddons hook) ./syncer/objects/controller
-
-.PHONY: performance
-performance: ## Run a benchmark and write its figures into docs/performance.md; OF=bench-store
-	@set -o pipefail; $(MAKE) --no-print-directory $(or $(OF),$(error name a benchmark: make performance OF=bench-store)) | $(GO) run ./test/bench/record -commit $$(git rev-parse --short=7 HEAD)
-
-.PHONY: bench-store
-bench-store: build ## Measure the hub's store beside etcd, a JSON line a row; BENCH="--only 'put/3'" chooses
-	CGO_ENABLED=1 GOBIN=$(CURDIR)/bin $(GO) install github.com/k3s-io/kine@$(KINE_VERSION)
-	$(GO) build -ldflags '-X main.kineVersion=$(KINE_VERSION)' -o bin/bench ./test/bench
-	@bin/bench store $(BENCH)
-
-.PHONY: bench-view
-bench-view: build ## Measure the agent in a large cluster and the view at size, a JSON line a row; BENCH="--only '^agent/' --pods 3000" chooses
-	$(GO) build -o bin/bench ./test/bench
-	@bin/bench view $(BENCH)
-
-.PHONY: bench-placement
-bench-placement: build ## Measure objects through hub and agent beside direct writes, a JSON line a row; BENCH="--only burst --unit 100" chooses
-	$(GO) build -o bin/bench ./test/bench
-	@bin/bench placement $(BENCH)
-
-.PHONY: overload
-overload: toolbox build ## 200 writers, 200 MB over a slow line, a large deletion and a lost member: no lease may be late
-	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS36' -overload 1
-
-.PHONY: bench-idle
-bench-idle: toolbox build ## Processor time of hub, agent and guard in a lab at rest, a JSON line a row; BENCH="--applications 500"
-	$(GO) build -o bin/bench ./test/bench
-	@$(IN_TOOLBOX) bin/bench idle --duration 30s $(BENCH); code=$$?; $(MULTIKIND) --name idle down >/dev/null; exit $$code
-
-.PHONY: bench-state
-bench-state: toolbox build velero ## Volumes, backups and standby applications beside the plain tools, a JSON line a row; needs 12 GB of disk; BENCH="--only sent/" chooses
-	$(GO) build -o bin/bench ./test/bench
-	@$(IN_TOOLBOX) bin/bench state $(BENCH)
-
-.PHONY: bench-gateway
-bench-gateway: build ## Measure gateway and tunnel beside bare proxies, TLS and remotedialer, a JSON line a row; BENCH="--only '^tunnel/'" chooses
-	$(GO) build -o bin/bench ./test/bench
-	cd test/bench/remotedialer && $(GO) build -o ../../../bin/remotedialer .
-	@bin/bench gateway $(BENCH)
-
-.PHONY: bench-failover
-bench-failover: toolbox build patroni ## Single failures beside Patroni, failovers and switchovers, a JSON line a row, then bench-peers; ROUNDS=10; ONLY='standby-.*/0ms' chooses rows; PATRONI=false omits it
-	@$(MULTIKIND) --name bench bench --patroni=$(or $(PATRONI),true) --rounds $(ROUNDS) --only '$(ONLY)'; code=$$?; $(MULTIKIND) --name bench down >/dev/null; exit $$code
-	@$(if $(ONLY),,$(MAKE) --no-print-directory bench-peers)
-
-.PHONY: patroni
-patroni: toolbox ## Unpack Patroni 4 from Debian 13 for the benchmarks; the toolbox has 3.0
-	@$(IN_TOOLBOX) test/debian13/unpack.sh patroni-4 >/dev/null
-
-.PHONY: bench-peers
-bench-peers: toolbox build patroni ## Six disasters on Tripod, Patroni, pg_auto_failover and repmgr, and pgbench beside plain PostgreSQL (half an hour); ONLY='cut/' chooses
-	@$(MULTIKIND) --name bench peers --only '$(ONLY)'
-
-.PHONY: patience
-patience: toolbox module ## A replay, a base copy and a reader stand still for 70 s under a real guard: none is ended
-	$(GO_TEST) ./member-agent/effector -run Patience -count 1 -v -standstill 70s
-
-.PHONY: mariadb
-mariadb: toolbox ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, restarts, clones, passwords, events, parameters and an upgrade
-	newer=$$($(IN_TOOLBOX) test/mariadb/programs.sh) && $(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -newer-mariadb $$newer && \
-		$(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -mariadb-programs $$newer
-
-.PHONY: workload
-workload: toolbox module ## DDL, routines and accounts on real PostgreSQL and MariaDB under every fault, then all contents are compared; SEEDS=2 SEED=1
-	$(GO_TEST) ./member-agent/effector -run TestWorkload -count 1 -v -timeout 0 -workload.seeds $(SEEDS) -workload.seed $(SEED)
-workload: SEEDS = 2
-workload: SEED = 1
-
-.PHONY: test-verify
-test-verify: toolbox module ## Replica verification on real databases: DDL, lag, a promotion, damaged pages, missing rows; TRIPOD_OLD_GUARD=BINARY adds an upgrade
-	$(GO_TEST) ./member-agent/effector -run '^TestVerify' -count 1 -timeout 30m -v -verify
-
-.PHONY: bench-verify
-bench-verify: toolbox module ## Find one changed row while clients write, in both database families, a JSON line a row; MB=1024
-	$(GO_TEST) ./member-agent/effector -run '^TestBenchVerify' -count 1 -timeout 0 -v -verify-bench $(or $(MB),1024)
-
-# The second run hides PostgreSQL 15, so that the guards find 17 on the PATH.
-.PHONY: test-postgresql
-test-postgresql: toolbox module ## Takeovers, a restore and a major upgrade under real guards; then the guards' tests with PostgreSQL 17
-	newer=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run 'Take[no]|TakesOver|Archive|Upgrade' -newer $$newer && \
-		$(IN_TOOLBOX) sh -c "mount -t tmpfs none /usr/lib/postgresql && PATH=$$newer:\$$PATH go test ./member-agent/effector -count 1 -timeout 20m -newer $$newer"
-
-.PHONY: bench-size
-bench-size: toolbox build ## Takeover, copy, drill, switchover and failover beside the ledger's size, a JSON line a row; needs 60 GB of disk; TAKEN=20480 COPIED=8192 (MB) CLIENTS=2000 LOG=20 (MB/s)
-	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS65' \
-		-taken-over $(or $(TAKEN),20480) -copied $(or $(COPIED),8192) -clients $(or $(CLIENTS),2000) -log $(or $(LOG),20)
-
-.PHONY: noise
-noise: toolbox build ## Disturb a healthy fleet: no role may move; DURATION=2h SEED=7 PROFILE=Fast
-	@$(MULTIKIND) --name noise --profile '$(PROFILE)' noise --duration $(DURATION) --seed $(SEED); code=$$?; $(MULTIKIND) --name noise down >/dev/null; exit $$code
-
-.PHONY: simulate
-simulate: ## Play schedules of the failover engine's simulation, as many among people, and a quarter with plans and with pledges; SEEDS=100000 FIRST=1
-	$(GO) test ./failover/sim -run TheInvariantsHold -count 1 -timeout 0 -v -seeds $(SEEDS) -days $(SEEDS) -first $(FIRST)
-
-.PHONY: bench-engine
-bench-engine: ## Measure the failover engine in one process: the loss of a center with 1,000 applications
-	@$(GO) test ./failover/controller -run TestACenterWithManyApplicationsIsLost -count 1 -v -applications 1000 -driver 1s -write 5ms | grep '^{'
-
-DURATION ?= 10m
-SEED ?= 0
-SEEDS ?= 100000
-FIRST ?= 1
-
-.PHONY: robustness
-robustness: ## Faults against the store, checked; DURATION=1h SEED=7 (0: by chance) DAMAGE=200
-	$(GO) build -o bin/ ./test/robustness ./test/storemember
-	bin/robustness program --out bin/storemember-clocks
-	bin/robustness damage --seed $(SEED) --cases $(or $(DAMAGE),60)
-	bin/robustness run --seed $(SEED) --duration $(DURATION) --clocks --member bin/storemember-clocks
-
-.PHONY: robustness-bugs
-robustness-bugs: ## Plant bugs in the store one by one: each must be found (about 15 minutes)
-	$(GO) build -o bin/ ./test/robustness
-	bin/robustness bugs
-
-.PHONY: fuzz
-fuzz: ## Fuzz the gateway's path router and header filter; DURATION=10m each
-	$(GO) test ./hub/gateway -run '^$$' -fuzz FuzzParse -fuzztime $(DURATION)
-	$(GO) test ./hub/gateway -run '^$$' -fuzz FuzzClean -fuzztime $(DURATION)
-
-.PHONY: rights
-rights: build ## Random rights and manifests through a hub, against what real clusters allow; CASES=500 FIRST=1
-	$(GO) test ./test/access -run 'TestAccess/nobody' -count 1 -timeout 0 -v -cases $(or $(CASES),500) -first $(FIRST)
-
-# Other people's manifests are no part of the project. Without them the project's own are tried.
-corpus = $(firstword $(wildcard ../shared/corpus/$(1)) test/arrive/testdata/$(1))
-arrive = $(GO) test -c -o bin/arrive ./test/arrive && folder=$$(realpath -m "$(or $(FOLDER),$(call corpus,$(1)))") && cd test/arrive && ../../bin/arrive
-
-.PHONY: arrive
-arrive: build ## Apply, change and delete manifests directly and through the hub, and compare; FOLDER=my/manifests
-	@$(call arrive,manifests) -test.run TestFolder -folder "$$folder"
-
-.PHONY: arrive-releases
-arrive-releases: build clients ## The same for rendered charts, and rollouts as kubectl, Helm, Flux and Argo CD judge them; FOLDER=my/releases
-	cd test/arrive/kstatus && $(GO) build -o ../../../bin/ .
-	cd test/arrive/argocd && $(GO) build -o ../../../bin/argocd-health .
-	cd test/arrive/flux && $(GO) build -o ../../../bin/ tool && \
-		install -m 644 "$$($(GO) list -m -f '{{.Dir}}' github.com/fluxcd/kustomize-controller)"/config/crd/bases/*_kustomizations.yaml ../../../bin/kustomizations.yaml
-	@$(call arrive,releases) -test.v -test.run 'TestArrive|TestReleases' -gitops -releases "$$folder"
-
-.PHONY: differential
-differential: ## A million random (user, rules, request) triples against Kubernetes' RBAC; SEED=7
-	$(GO) test ./hub/apiserver -run TestWhoMayAgreesWithRBAC -triples 1000000 -seed $(SEED) -v -timeout 60m
-
-.PHONY: verify
-verify: lint ## What CI runs beside the tests: formatting, vet, lint, generated code up to date
-	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo 'run gofmt -w on these'; exit 1; }
-	cd test/multikind/coredns && $(GO) vet ./...
-	$(GO) mod tidy -diff
-	cd test/multikind/coredns && $(GO) mod tidy -diff
-	cd test/multikind/storage/sidecars && $(GO) mod tidy -diff
-	$(MAKE) generate
-	cd $(WEB) && npm run --silent check
-	@test -z "$$(git status --porcelain -- hub/api proto hub/console/dist)" || { git status --short -- hub/api proto hub/console/dist; echo 'generated code is stale: commit the result of `make generate`'; exit 1; }
-
-.PHONY: lint
-lint: $(GOLANGCI_LINT) ## Import rules, sizes and the usual checks
-	$(GOLANGCI_LINT) run ./...
-
-$(GOLANGCI_LINT):
-	GOBIN=$(CURDIR)/bin $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
-	mv bin/golangci-lint $@
-
-.PHONY: generate
-generate: console ## Regenerate deepcopy, CRDs, protobuf code, the guard's list of databases and the console
-	$(CONTROLLER_GEN) object paths=./hub/api/v1alpha1
-	$(CONTROLLER_GEN) crd:crdVersions=v1 output:crd:artifacts:config=hub/api/crds paths=./hub/api/v1alpha1
-	./proto/generate.sh
-	$(GO) test ./failover/driver/builtin -count 1 -run TheGuardsList -update
-	$(GO) run ./deploy/hub/dashboards deploy/hub/dashboards
+.PHONY: images
+images: programs ## Write this commit's images into bin/images; PREFIX=registry.example/tripod names them
+	$(GO) run ./deploy/release -version $(VERSION) $(if $(PREFIX),-registry $(PREFIX)) images bin/images bin
 
 # Only these targets need Node.js: what they make for the browser is committed.
 WEB := hub/console/web
@@ -402,22 +123,327 @@ $(WEB)/node_modules/.package-lock.json: $(WEB)/package-lock.json
 console: $(WEB)/node_modules/.package-lock.json ## Generate hub/console/dist from hub/console/web
 	cd $(WEB) && node tools/build.js
 
+.PHONY: generate
+generate: console ## Regenerate deepcopy, CRDs, protobuf code, the guard's list of databases and the console
+	$(CONTROLLER_GEN) object paths=./hub/api/v1alpha1
+	$(CONTROLLER_GEN) crd:crdVersions=v1 output:crd:artifacts:config=hub/api/crds paths=./hub/api/v1alpha1
+	./proto/generate.sh
+	$(GO) test ./failover/driver/builtin -count 1 -run TheGuardsList -update
+	$(GO) run ./deploy/hub/dashboards deploy/hub/dashboards
+
+.PHONY: release
+release: ## Write archives, packages, images and charts into _release/VERSION; PLATFORMS=linux/amd64 chooses
+	@$(MAKE) --no-print-directory deps PACKAGES='$(RELEASE_PACKAGES)'
+	@deploy/release/build.sh '$(RELEASE_VERSION)' '$(OUT)' $(PLATFORMS)
+
+RELEASE ?= $(shell git rev-parse --short=7 HEAD)
+
+.PHONY: release-surface
+release-surface: programs ## Record this commit's public interfaces in test/released/RELEASE (docs/checklists/release.md)
+	TRIPOD_PROGRAMS=$(CURDIR)/bin TRIPOD_RELEASE_FOLDER=$(CURDIR)/test/released/$(RELEASE) $(GO) test -count 1 -run '^TestReleased' ./backup/... ./cmd/... ./failover/... ./hub/... ./member-agent/... ./test/released/...
+
+##@ Test, as CI does
+
+# The effector's tests take longest, so they start first.
+UNIT = $(GO_TEST) ./member-agent/effector $$($(GO) list ./... | grep -v -e '/member-agent/effector$$' -e /test/multikind/scenario -e /test/released/stored) -timeout 40m
+# What releases have stored is opened with the programs in bin, which Go's cache of results does not see.
+STORED = TRIPOD_PROGRAMS=$(CURDIR)/bin $(GO_TEST) ./test/released/stored -count 1
+
+.PHONY: test
+test: toolbox build clients ## Run the unit, conformance and simulation tests, then a subset of the lab scenarios
+	$(UNIT)
+	$(STORED)
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 40m -v
+
+.PHONY: verify
+verify: lint ## Check formatting, lint, and that generated code is current
+	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo 'run gofmt -w on these'; exit 1; }
+	cd test/multikind/coredns && $(GO) vet ./...
+	$(GO) mod tidy -diff
+	cd test/multikind/coredns && $(GO) mod tidy -diff
+	cd test/multikind/storage/sidecars && $(GO) mod tidy -diff
+	$(MAKE) generate
+	cd $(WEB) && npm run --silent check
+	@test -z "$$(git status --porcelain -- hub/api proto hub/console/dist)" || { git status --short -- hub/api proto hub/console/dist; echo 'generated code is stale: commit the result of `make generate`'; exit 1; }
+
+.PHONY: lint
+lint: $(GOLANGCI_LINT) ## Check import rules, size limits and common mistakes
+	$(GOLANGCI_LINT) run ./...
+
+$(GOLANGCI_LINT):
+	GOBIN=$(CURDIR)/bin $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
+	mv bin/golangci-lint $@
+
+.PHONY: test-unit
+test-unit: toolbox build clients ## Run the tests that need no lab
+	$(UNIT)
+	$(STORED)
+
+# make test-quick omits the packages whose tests import one of SERVERS, and the SLOW ones, which start databases or hubs.
+SERVERS := kubeapi|hubprocess|storefleet|multikind/lab
+SLOW := member-agent/effector|failover/(sim|controller|guard/postgresql/module)|internal/cli/takeover|deploy/hub/dashboards
+SLOW := $(SLOW)|hub/(apiserver|session|store|store/(clientcases|conformance|dbfile|etcdapi))|test/(multikind/traffic|released/goapi|robustness.*)
+
+.PHONY: test-quick
+test-quick: ## Unit tests that need no lab, no root and no other program
+	$(GO) test -short $$($(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.TestImports}} {{.XTestImports}}{{end}}' ./... | \
+		grep -vE '$(SERVERS)' | cut -d ' ' -f 1 | grep -vE '^tripod.dev/tripod/($(SLOW))$$')
+
+.PHONY: test-install
+test-install: ## Run CI's subset of test-release: this machine's platform and one installation method
+	@$(MAKE) --no-print-directory test-release PLATFORMS=$(NATIVE) RELEASE_VERSION=0.0.0-test COMPRESSION=0 POSTGRESQL=15 SHORT='-short -skip Vendors'
+
+.PHONY: shell
+shell: toolbox ## Start a root shell with the toolbox's programs, to run single tests
+	@$(IN_TOOLBOX) bash --norc
+
+##@ Longer tests
+
+.PHONY: scenarios
+scenarios: toolbox build clients velero ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md
+	cd test/multikind/otlpreceiver && $(GO) build -ldflags '-s -w' -o ../../../bin/ .
+	$(GO_TEST) ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
+
+.PHONY: simulate
+simulate: ## Run the failover engine's seeded simulation; SEEDS=100000 FIRST=1
+	$(GO) test ./failover/sim -run TheInvariantsHold -count 1 -timeout 0 -v -seeds $(SEEDS) -days $(SEEDS) -first $(FIRST)
+
+.PHONY: fuzz
+fuzz: ## Fuzz the gateway's path router and header filter; DURATION=10m each
+	$(GO) test ./hub/gateway -run '^$$' -fuzz FuzzParse -fuzztime $(DURATION)
+	$(GO) test ./hub/gateway -run '^$$' -fuzz FuzzClean -fuzztime $(DURATION)
+
+.PHONY: test-access
+test-access: build ## Compare what the hub admits with what real clusters allow, for random permissions; CASES=500 FIRST=1
+	$(GO) test ./test/access -run 'TestAccess/nobody' -count 1 -timeout 0 -v -cases $(or $(CASES),500) -first $(FIRST)
+
+# Other people's manifests are no part of the project. Without them the project's own are tried.
+corpus = $(firstword $(wildcard ../shared/corpus/$(1)) test/arrive/testdata/$(1))
+arrive = $(GO) test -c -o bin/arrive ./test/arrive && folder=$$(realpath -m "$(or $(FOLDER),$(call corpus,$(1)))") && cd test/arrive && ../../bin/arrive
+
+.PHONY: test-charts
+test-charts: build clients ## Compare direct and placed installations of rendered charts, with the health checks of kubectl, Helm, Flux and Argo CD; FOLDER=my/releases
+	cd test/arrive/kstatus && $(GO) build -o ../../../bin/ .
+	cd test/arrive/argocd && $(GO) build -o ../../../bin/argocd-health .
+	cd test/arrive/flux && $(GO) build -o ../../../bin/ tool && \
+		install -m 644 "$$($(GO) list -m -f '{{.Dir}}' github.com/fluxcd/kustomize-controller)"/config/crd/bases/*_kustomizations.yaml ../../../bin/kustomizations.yaml
+	@$(call arrive,releases) -test.v -test.run 'TestArrive|TestReleases' -gitops -releases "$$folder"
+
+.PHONY: test-console
+test-console: programs ## Test the console in Chromium: sign-in, permissions, and 500 clusters with 2,000 applications
+	$(GO) test ./test/console -count 1 -timeout 20m -v -browser
+
+.PHONY: test-fault-injection
+test-fault-injection: toolbox build ## Inject each fault at each call of backups, restores, volumes and standby applications; make test runs a sample
+	TRIPOD_EVERY_STEP=1 $(GO_TEST) -count 1 -timeout 30m -run 'EveryStep|WhicheverStep' \
+		./backup/controller $(addprefix ./failover/driver/,restore csiaddons hook) ./standby/controller
+
+.PHONY: test-machines
+test-machines: toolbox build ## The lab under systemd and cgroup v2 in QEMU, the hub's .deb through a reboot, and the set-up in other roots; ONLY=roots or vm
+	@$(MAKE) --no-print-directory release PLATFORMS=linux/amd64 RELEASE_VERSION=0.0.0-test COMPRESSION=0 POSTGRESQL=15
+	$(GO) test -c -o bin/ ./test/multikind/lab ./test/multikind/cgroup
+	$(if $(filter vm,$(ONLY)),,$(AS_ROOT) test/machines/roots.sh)
+	$(if $(filter roots,$(ONLY)),,$(IN_TOOLBOX) test/machines/vm.sh _release/0.0.0-test/*.deb)
+
+.PHONY: test-manifests
+test-manifests: build ## Apply, change and delete manifests directly and through the hub, and compare; FOLDER=my/manifests
+	@$(call arrive,manifests) -test.run TestFolder -folder "$$folder"
+
+.PHONY: test-mariadb
+test-mariadb: toolbox ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, restarts, clones, passwords, events, parameters and an upgrade
+	newer=$$($(IN_TOOLBOX) test/mariadb/programs.sh) && $(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -newer-mariadb $$newer && \
+		$(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -mariadb-programs $$newer
+
+.PHONY: test-no-false-failover
+test-no-false-failover: toolbox build ## Disturb a healthy fleet, in which no primary may move; DURATION=2h SEED=7 PROFILE=Fast
+	@$(MULTIKIND) --name noise --profile '$(PROFILE)' noise --duration $(DURATION) --seed $(SEED); code=$$?; $(MULTIKIND) --name noise down >/dev/null; exit $$code
+
+.PHONY: test-oldest-kubernetes
+test-oldest-kubernetes: toolbox build ## Agent, placement, gateway and switchover in a lab of the oldest supported Kubernetes
+	mkdir -p bin/oldest
+	find bin -maxdepth 1 -type f ! -name kubernode -exec ln -f -t bin/oldest {} +
+	ln -f bin/kubernode bin/oldest/kubernode-newest
+	cd test/multikind/oldest && $(GO) build -tags providerless -gcflags='all=-l -dwarf=false' \
+		-ldflags '$(call kubernetes_ldflags,$(OLDEST_KUBERNETES))' -o ../../../bin/oldest/kubernode .
+	bin/oldest/kubernode kube-apiserver --version
+	TRIPOD_KUBERNODE=$(CURDIR)/bin/oldest/kubernode $(GO_TEST) -count 1 ./member-agent/applier ./test/install
+	TRIPOD_PROGRAMS=$(CURDIR)/bin/oldest TRIPOD_LAB_NAME=$${TRIPOD_LAB_NAME:-compat} $(GO_TEST) ./test/multikind/scenario -count 1 -timeout 30m -v \
+		-run '^Test(Gateway|APlacementLeavesDataAndWhatIsNotItsOwn|S17PlannedSwitchover|S19Drill)$$'
+
+.PHONY: test-overload
+test-overload: toolbox build ## 200 writers, 200 MB over a slow line, a large deletion and a lost member: no lease may be late
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS36' -overload 1
+
+# The second run hides PostgreSQL 15, so that the guards find 17 on the PATH.
+.PHONY: test-postgresql
+test-postgresql: toolbox module ## Takeovers, a restore and a major upgrade under real guards; then the guards' tests with PostgreSQL 17
+	newer=$$($(IN_TOOLBOX) test/postgresql/programs.sh) && $(GO_TEST) ./member-agent/effector -count 1 -timeout 20m -v -run 'Take[no]|TakesOver|Archive|Upgrade' -newer $$newer && \
+		$(IN_TOOLBOX) sh -c "mount -t tmpfs none /usr/lib/postgresql && PATH=$$newer:\$$PATH go test ./member-agent/effector -count 1 -timeout 20m -newer $$newer"
+
+.PHONY: test-rbac
+test-rbac: ## A million random (user, rules, request) triples against Kubernetes' RBAC; SEED=7
+	$(GO) test ./hub/apiserver -run TestWhoMayAgreesWithRBAC -triples 1000000 -seed $(SEED) -v -timeout 60m
+
+.PHONY: test-release
+test-release: toolbox build clients release ## Check a release's contents, and install, run and remove it in every way; ONLY=Helm chooses
+	@$(MAKE) --no-print-directory deps PACKAGES='skopeo procps'
+	$(AS_ROOT) $(GO) test ./test/install -count 1 -timeout 40m -v -run '$(ONLY)' $(SHORT) -release '$(abspath $(OUT))' -version $(RELEASE_VERSION) -platforms '$(PLATFORMS)'
+
+.PHONY: test-robustness
+test-robustness: ## Inject faults into the store and check its history; DURATION=1h SEED=7 (0 is random) DAMAGE=200
+	$(GO) build -o bin/ ./test/robustness ./test/storemember
+	bin/robustness program --out bin/storemember-clocks
+	bin/robustness damage --seed $(SEED) --cases $(or $(DAMAGE),60)
+	bin/robustness run --seed $(SEED) --duration $(DURATION) --clocks --member bin/storemember-clocks
+
+.PHONY: test-robustness-bugs
+test-robustness-bugs: ## Plant bugs in the store one by one: each must be found (about 15 minutes)
+	$(GO) build -o bin/ ./test/robustness
+	bin/robustness bugs
+
+.PHONY: test-stalled-transfers
+test-stalled-transfers: toolbox module ## Stall a WAL replay, a base backup and a reader for 70 s under a real guard, which must kill none of them
+	$(GO_TEST) ./member-agent/effector -run Patience -count 1 -v -standstill 70s
+
+.PHONY: test-verify
+test-verify: toolbox module ## Replica verification on real databases: DDL, lag, a promotion, damaged pages, missing rows; TRIPOD_OLD_GUARD=BINARY adds an upgrade
+	$(GO_TEST) ./member-agent/effector -run '^TestVerify' -count 1 -timeout 30m -v -verify
+
+.PHONY: test-workload
+test-workload: toolbox module ## DDL, routines and accounts on real PostgreSQL and MariaDB under every fault, then all contents are compared; SEEDS=2 SEED=1
+	$(GO_TEST) ./member-agent/effector -run TestWorkload -count 1 -v -timeout 0 -workload.seeds $(SEEDS) -workload.seed $(SEED)
+test-workload: SEEDS = 2
+test-workload: SEED = 1
+
+##@ Benchmarks; each prints one JSON line per row
+
+.PHONY: performance
+performance: ## Run a benchmark and write its figures into docs/performance.md; OF=bench-store
+	@set -o pipefail; $(MAKE) --no-print-directory $(or $(OF),$(error name a benchmark: make performance OF=bench-store)) | $(GO) run ./test/bench/record -commit $$(git rev-parse --short=7 HEAD)
+
+.PHONY: bench-engine
+bench-engine: ## Measure the failover engine in one process: the loss of a center with 1,000 applications
+	@$(GO) test ./failover/controller -run TestACenterWithManyApplicationsIsLost -count 1 -v -applications 1000 -driver 1s -write 5ms | grep '^{'
+
+.PHONY: bench-failover
+bench-failover: toolbox build patroni ## Single failures beside Patroni, failovers and switchovers, a JSON line a row, then bench-peers; ROUNDS=10; ONLY='standby-.*/0ms' chooses rows; PATRONI=false omits it
+	@$(MULTIKIND) --name bench bench --patroni=$(or $(PATRONI),true) --rounds $(ROUNDS) --only '$(ONLY)'; code=$$?; $(MULTIKIND) --name bench down >/dev/null; exit $$code
+	@$(if $(ONLY),,$(MAKE) --no-print-directory bench-peers)
+
+.PHONY: bench-gateway
+bench-gateway: build ## Measure gateway and tunnel beside bare proxies and TLS, a JSON line a row; BENCH="--only '^tunnel/'" chooses
+	$(GO) build -o bin/bench ./test/bench
+	@bin/bench gateway $(BENCH)
+
+.PHONY: bench-idle
+bench-idle: toolbox build ## Processor time of hub, agent and guard in a lab at rest, a JSON line a row; BENCH="--applications 500"
+	$(GO) build -o bin/bench ./test/bench
+	@$(IN_TOOLBOX) bin/bench idle --duration 30s $(BENCH); code=$$?; $(MULTIKIND) --name idle down >/dev/null; exit $$code
+
+.PHONY: bench-peers
+bench-peers: toolbox build patroni ## Six disasters on Tripod, Patroni, pg_auto_failover and repmgr, and pgbench beside plain PostgreSQL (half an hour); ONLY='cut/' chooses
+	@$(MULTIKIND) --name bench peers --only '$(ONLY)'
+
+.PHONY: bench-placement
+bench-placement: build ## Measure objects through hub and agent beside direct writes, a JSON line a row; BENCH="--only burst --unit 100" chooses
+	$(GO) build -o bin/bench ./test/bench
+	@bin/bench placement $(BENCH)
+
+.PHONY: bench-size
+bench-size: toolbox build ## Takeover, copy, drill, switchover and failover beside the ledger's size, a JSON line a row; needs 60 GB of disk; TAKEN=20480 COPIED=8192 (MB) CLIENTS=2000 LOG=20 (MB/s)
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 0 -v -run '^TestS65' \
+		-taken-over $(or $(TAKEN),20480) -copied $(or $(COPIED),8192) -clients $(or $(CLIENTS),2000) -log $(or $(LOG),20)
+
+.PHONY: bench-state
+bench-state: toolbox build velero ## Volumes, backups and standby applications beside the plain tools, a JSON line a row; needs 12 GB of disk; BENCH="--only sent/" chooses
+	$(GO) build -o bin/bench ./test/bench
+	@$(IN_TOOLBOX) bin/bench state $(BENCH)
+
+.PHONY: bench-store
+bench-store: build ## Measure the hub's store beside etcd, a JSON line a row; BENCH="--only 'put/3'" chooses
+	$(GO) build -o bin/bench ./test/bench
+	@bin/bench store $(BENCH)
+
+.PHONY: bench-verify
+bench-verify: toolbox module ## Find one changed row while clients write, in both database families, a JSON line a row; MB=1024
+	$(GO_TEST) ./member-agent/effector -run '^TestBenchVerify' -count 1 -timeout 0 -v -verify-bench $(or $(MB),1024)
+
+.PHONY: bench-view
+bench-view: build ## Measure the agent in a large cluster and the view at size, a JSON line a row; BENCH="--only '^agent/' --pods 3000" chooses
+	$(GO) build -o bin/bench ./test/bench
+	@bin/bench view $(BENCH)
+
+##@ Set-up, which the targets above run when they need it
+
+.PHONY: check
+check: ## Report what this machine lacks for the lab, and ask for sudo once
+	@test/host/check.sh $(if $(findstring tests,$(SETS)),test,demo)
+	@$(AS_ROOT) --ask $$PPID
+
+.PHONY: toolbox
+toolbox: check ## Unpack the programs that the lab needs into ~/.cache/tripod; SETS=tests adds the databases
+	@$(GO) build -ldflags -w -o bin/ ./test/toolbox
+	@bin/toolbox prepare $(SETS)
+	@gcc -E -include stdio.h -x c /dev/null >/dev/null 2>&1 || { bin/toolbox prepare compiler && $(IN_TOOLBOX),compiler $(MODULE); }
+
+# Only maintainers' targets install packages: releases, generated code and the browser.
+.PHONY: deps
+deps:
+	@missing=""; for p in $(PACKAGES); do dpkg-query -W -f='$${Status}' $$p 2>/dev/null | grep -q 'ok installed' || missing="$$missing $$p"; done; \
+	[ -n "$$missing" ] || exit 0; \
+	command -v apt-get >/dev/null || { echo "this target needs Debian or Ubuntu, with:$$missing" >&2; exit 1; }; \
+	echo "installing with apt:$$missing"; \
+	$(AS_ROOT) sh -c "apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-remove --no-install-recommends $$missing >/dev/null"
+
+.PHONY: clients
+clients: prometheus ## Build the third-party clients that the tests use (Helm, grpcurl, a sample aggregated API)
+	cd test/clients && $(GO) build -o ../../bin/ tool
+	[ -x bin/grpcurl ] || GOBIN=$(CURDIR)/bin $(GO) install github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3
+
+# Unpacked and not installed: the package would start a service.
+.PHONY: prometheus
+prometheus: ## Put Debian's prometheus and promtool into bin/, for the tests of alerts and dashboards
+	@[ -x bin/promtool ] || { mkdir -p bin && work=$$(mktemp -d) && trap 'rm -rf $$work' EXIT && \
+		(cd $$work && { apt-get download -qq prometheus || { apt-get update -qq && apt-get download -qq prometheus; }; } && dpkg-deb -x *.deb .) && \
+		install $$work/usr/bin/prometheus $$work/usr/bin/promtool bin/; }
+
+.PHONY: velero
+velero: ## Build Velero, its AWS plugin and an S3 server for the lab's backups (about 5 minutes on 2 cores)
+	cd test/multikind/velero && $(GO) build -ldflags '-s -w -X github.com/vmware-tanzu/velero/pkg/buildinfo.Version=v1.18.3' -o ../../../bin/ tool
+
+.PHONY: patroni
+patroni: toolbox ## Unpack Patroni 4 from Debian 13 for the benchmarks; the toolbox has 3.0
+	@$(IN_TOOLBOX) test/debian13/unpack.sh patroni-4 >/dev/null
+
 .PHONY: browser
 browser: $(WEB)/node_modules/.package-lock.json ## Install Chromium and build the console's tests; S62 and test-console do this themselves
 	@$(MAKE) --no-print-directory deps PACKAGES='chromium fonts-inter fonts-noto-cjk'
 	cd $(WEB) && node tools/build.js tests
 
-.PHONY: test-console
-test-console: programs ## The console in Chromium at a hub of one member: sign-in, rights, and 500 clusters with 2,000 applications
-	$(GO) test ./test/console -count 1 -timeout 20m -v -browser
+##@ Maintenance
+
+.PHONY: pins
+pins: ## Pin the mirror's current Debian packages; then set the snapshot's date in test/toolbox/debian/archive.go
+	$(GO) run ./test/toolbox pin test/toolbox/debian/pins
 
 .PHONY: console-pictures
-console-pictures: toolbox build ## Play S62; every page goes into _scenarios/console, and those of docs/console.md into docs/pictures
+console-pictures: toolbox build ## Run S62, and save every page in _scenarios/console and those of docs/console.md in docs/pictures
 	@$(MAKE) --no-print-directory deps PACKAGES=pngquant
 	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 30m -v -run '^TestS62' -pictures $(CURDIR)/_scenarios/console
 	for p in docs/pictures/console-*.png; do pngquant --force --strip --nofs --output $$p _scenarios/console/$${p##*/console-}; done
 
-.PHONY: clean
-clean: demo-down ## Also remove what was built, and the toolbox
-	@[ ! -x bin/toolbox ] || bin/toolbox clean
-	rm -rf bin _demo _release _scenarios
+# Former names.
+.PHONY: arrive arrive-releases compat differential every-step mariadb noise overload patience rights robustness robustness-bugs workload
+arrive: test-manifests
+arrive-releases: test-charts
+compat: test-oldest-kubernetes
+differential: test-rbac
+every-step: test-fault-injection
+mariadb: test-mariadb
+noise: test-no-false-failover
+overload: test-overload
+patience: test-stalled-transfers
+rights: test-access
+robustness: test-robustness
+robustness-bugs: test-robustness-bugs
+workload: test-workload

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"tripod.dev/tripod/hub/api/crontab"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/backoff"
+	"tripod.dev/tripod/internal/crontab"
 )
 
 const (

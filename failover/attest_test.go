@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -74,7 +75,7 @@ func TestWhoseAttestationDoesNotCount(t *testing.T) {
 		"one about another cluster":         func(w *world) { w.attest("cleo", "north-1"); w.attest("ben", "north-2") },
 		"an approval that swears nothing": func(w *world) {
 			w.attest("cleo", "north-1")
-			w.attest("ben", "", func(a *v1alpha1.Approval) { a.Spec.Step = stepResume })
+			w.attest("ben", "", func(a *v1alpha1.Approval) { a.Spec.Step = snapshot.StepResume })
 		},
 		"two, when a third doubts it": func(w *world) {
 			w.attest("cleo", "north-1")
@@ -123,7 +124,7 @@ func TestWhoOrderedAPlanIsTheRequesterOfItsRuns(t *testing.T) {
 	w.start("out", v1alpha1.RecoveryRunSpec{Action: v1alpha1.ActionFailover, From: v1alpha1.Place{Center: "north-1"}})
 	w.until("out", v1alpha1.RunWaves)
 	w.beat(2)
-	child := w.s.run("out.1.pay.ledger")
+	child := w.s.FindRun("out.1.pay.ledger")
 	if child == nil || child.Spec.Requester != "ann" {
 		t.Fatalf("the run of the application: %+v", child)
 	}

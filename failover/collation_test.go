@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -12,9 +13,9 @@ func TestAReplicaWithOtherCollationsIsNoTarget(t *testing.T) {
 		check  CopyCheck
 		target string
 	}{
-		"a failed check rules it out": {CopyCheck{checkCollation, "version 2.41", false}, "south-1"},
-		"a warning does not":          {CopyCheck{checkCollation, "version 2.41", true}, "north-2"},
-		"a pending check does not":    {CopyCheck{checkCollationPending, "not checked", false}, "north-2"},
+		"a failed check rules it out": {CopyCheck{Name: replicas.CheckCollation, Problem: "version 2.41", Advisory: false}, "south-1"},
+		"a warning does not":          {CopyCheck{Name: replicas.CheckCollation, Problem: "version 2.41", Advisory: true}, "north-2"},
+		"a pending check does not":    {CopyCheck{Name: replicas.CheckCollationPending, Problem: "not checked", Advisory: false}, "north-2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()
@@ -34,10 +35,10 @@ func TestARolloutHaltsAtTheFirstReplicaWithOtherCollations(t *testing.T) {
 		afterRestart bool
 		deeds        string
 	}{
-		"the new image fails the check":     {CopyCheck{checkCollation, "version 2.41", false}, true, "RESTART south-1"},
-		"the new image is not checked yet":  {CopyCheck{checkCollationPending, "not checked", false}, true, "RESTART south-1"},
-		"the difference is accepted":        {CopyCheck{checkCollation, "version 2.41", true}, true, whole},
-		"the new image removes the failure": {CopyCheck{checkCollation, "version 2.41", false}, false, whole},
+		"the new image fails the check":     {CopyCheck{Name: replicas.CheckCollation, Problem: "version 2.41", Advisory: false}, true, "RESTART south-1"},
+		"the new image is not checked yet":  {CopyCheck{Name: replicas.CheckCollationPending, Problem: "not checked", Advisory: false}, true, "RESTART south-1"},
+		"the difference is accepted":        {CopyCheck{Name: replicas.CheckCollation, Problem: "version 2.41", Advisory: true}, true, whole},
+		"the new image removes the failure": {CopyCheck{Name: replicas.CheckCollation, Problem: "version 2.41", Advisory: false}, false, whole},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRolling(newWorld(t))

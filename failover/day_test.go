@@ -92,7 +92,7 @@ func (d *day) evacuate(name string, action v1alpha1.Action, plan string) {
 // word is said by bob, and stamped as the hub's admission does.
 func (d *day) word(run, step string, decision v1alpha1.Decision) {
 	d.say(run, step, decision, "bob")
-	d.s.Approvals[len(d.s.Approvals)-1].Spec.RunUID = d.s.run(run).UID
+	d.s.Approvals[len(d.s.Approvals)-1].Spec.RunUID = d.s.FindRun(run).UID
 	d.play(300 * time.Millisecond)
 }
 
@@ -101,7 +101,7 @@ func (d *day) accept(run string) {
 	d.t.Helper()
 	d.wantRun(run, v1alpha1.RunAwaitingApproval, ReasonApproval, "possible loss")
 	d.say(run, "", v1alpha1.DecisionApprove, "bob")
-	loss := d.s.run(run).Status.Loss
+	loss := d.s.FindRun(run).Status.Loss
 	d.s.Approvals[len(d.s.Approvals)-1].Spec.AcceptLoss = &v1alpha1.AcceptedLoss{Seconds: loss.Seconds, Extent: loss.Extent}
 	d.play(3 * time.Second)
 }
@@ -127,7 +127,7 @@ func (d *day) wantAt(app, cluster string) {
 
 func (d *day) wantRun(name string, phase v1alpha1.RunPhase, reason, says string) {
 	d.t.Helper()
-	if r := d.s.run(name); r == nil || r.Status.Phase != phase || r.Status.Reason != reason || !strings.Contains(r.Status.Message, says) {
+	if r := d.s.FindRun(name); r == nil || r.Status.Phase != phase || r.Status.Reason != reason || !strings.Contains(r.Status.Message, says) {
 		d.failf("want run %s to be %s %s and say %q", name, phase, reason, says)
 	}
 }
@@ -142,7 +142,7 @@ func (d *day) wantNotReady(reason, says string) {
 
 func (d *day) wantPlanRuns(n int) {
 	d.t.Helper()
-	if got := len(d.s.indexed().planRuns); got != n {
+	if got := len(d.s.Index().PlanRuns); got != n {
 		d.failf("%d runs of the plan, want %d", got, n)
 	}
 }

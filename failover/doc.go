@@ -1,16 +1,15 @@
-// Package failover is the engine that moves the primary role of datasets, and
-// the routes of applications with it. It is pure: one call of Turn takes a
-// Snapshot of everything the hub knows and returns the Effects to carry out.
-// Time, identifiers and observations come in as values.
+// Package failover is the engine that moves the primary role of datasets, and the routes of applications
+// with it. It is pure: one call of Turn takes a Snapshot of everything that the hub knows, and returns the
+// Effects to carry out. Time, identifiers and observations are arguments.
 //
-// The rule that makes it survive the death of a leader at any point
-// (invariant I6): whatever Turn commands is justified by state that was already
-// committed when the snapshot was taken, and whatever it writes takes effect
-// only in a later turn. So the writes and the commands of one turn may be
-// carried out in any order, in parallel, partly, or by two leaders at once:
-// each write is one object with its resource version, and each command carries
-// the epoch it was justified by.
+// One rule lets the engine survive the death of a leader at any point (invariant I6). Every command is
+// justified by state that was committed before the snapshot, and every write takes effect only in a later
+// turn. The writes and commands of one turn may therefore be carried out in any order, in parallel,
+// partly, or by two leaders at once. Each write is one object with its resource version, and each command
+// carries the epoch that justifies it.
 //
-// The authority for a role change is one object, the Dataset: Steady → Fencing
-// (epoch + 1) → Promoting → Steady. The RecoveryRun is the account of it.
+// The authority for a role change is one object, the Dataset: Steady → Fencing (epoch + 1) → Promoting →
+// Steady. The RecoveryRun is its journal.
+//
+// This package holds the turn. DESIGN.md describes the parts in internal/.
 package failover

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"tripod.dev/tripod/failover/internal/targets"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -26,14 +27,14 @@ func TestAnEmptyVolumeIsNoTarget(t *testing.T) {
 			w := newWorld(t).steady()
 			w.see(tc.cluster, v1alpha1.RoleReplica, v1alpha1.StateStreaming, 1)
 			w.turn()
-			if _, why := weigh(&w.s, w.det, w.app(), w.s.Datasets, tc.cluster); why != "" {
+			if _, why := targets.Evaluate(&w.s, w.det, w.app(), w.s.Datasets, tc.cluster); why != "" {
 				t.Fatalf("it is no target before: %s", why)
 			}
-			w.s.Observed[Copy{ledger, tc.cluster}] = tc.seen
+			w.s.Observed[Copy{Dataset: ledger, Cluster: tc.cluster}] = tc.seen
 			w.turn()
 			// What was seen is committed: a new leader knows it too.
-			delete(w.s.Observed, Copy{ledger, tc.cluster})
-			if _, why := weigh(&w.s, w.det, w.app(), w.s.Datasets, tc.cluster); !strings.Contains(why, "dataset pay/ledger") {
+			delete(w.s.Observed, Copy{Dataset: ledger, Cluster: tc.cluster})
+			if _, why := targets.Evaluate(&w.s, w.det, w.app(), w.s.Datasets, tc.cluster); !strings.Contains(why, "dataset pay/ledger") {
 				t.Errorf("it is a target: %q", why)
 			}
 			if tc.cluster == "north-2" {
@@ -45,7 +46,7 @@ func TestAnEmptyVolumeIsNoTarget(t *testing.T) {
 			}
 			w.see(tc.cluster, v1alpha1.RoleReplica, v1alpha1.StateStreaming, 1)
 			w.turn()
-			if _, why := weigh(&w.s, w.det, w.app(), w.s.Datasets, tc.cluster); strings.Contains(why, "volume") {
+			if _, why := targets.Evaluate(&w.s, w.det, w.app(), w.s.Datasets, tc.cluster); strings.Contains(why, "volume") {
 				t.Errorf("a copy that runs again is none: %s", why)
 			}
 		})

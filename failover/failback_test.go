@@ -6,6 +6,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -33,7 +34,7 @@ func TestAFailbackReturnsToTheOriginalShape(t *testing.T) {
 		t.Errorf("commands: %s\nwant %s", got, want)
 	}
 	w.live(5 * time.Second)
-	if st := w.db().Status; len(st.SyncSet) != 2 || memberStatus(w.db(), "north-2").HeldSince != nil {
+	if st := w.db().Status; len(st.SyncSet) != 2 || snapshot.MemberStatus(w.db(), "north-2").HeldSince != nil {
 		t.Errorf("the shape is not the original one: %+v", st)
 	}
 }

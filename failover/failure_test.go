@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -20,7 +21,7 @@ func (w *world) fails(reason v1alpha1.FaultReason, lasted time.Duration) {
 	w.alter(st.Primary, func(o *Observed) {
 		*o = Observed{Role: v1alpha1.RoleNone, State: v1alpha1.StateStopped, Epoch: st.Epoch, Guarded: v1alpha1.Guarded,
 			Fault: Fault{Reason: reason, Message: "it is broken", Lasted: lasted, Epoch: st.Epoch}}
-		if o.Fault.gone() {
+		if o.Fault.Gone() {
 			o.State, o.Guarded = v1alpha1.StateUnknown, v1alpha1.GuardUnknown
 		}
 	})
@@ -49,7 +50,7 @@ func TestAPrimaryFailsOverAtTheThresholdOfItsFault(t *testing.T) {
 			if st := w.db().Status; st.Primary != "north-2" || st.Phase != v1alpha1.DatasetSteady || st.LastFailure.Reason != reason {
 				t.Fatalf("%s after %v: %s is %s, the last failure is %+v", reason, threshold, st.Primary, st.Phase, st.LastFailure)
 			}
-			if m := w.run().Status.Measured; parseSeconds(m.DetectSeconds) != threshold || parseSeconds(m.RTOSeconds) < threshold {
+			if m := w.run().Status.Measured; snapshot.ParseSeconds(m.DetectSeconds) != threshold || snapshot.ParseSeconds(m.RTOSeconds) < threshold {
 				t.Errorf("%s: the RTO leaves out the %v of the fault: %+v", reason, threshold, m)
 			}
 		}
@@ -87,7 +88,7 @@ func TestACrashLoopFailsOverWhileThePrimaryRuns(t *testing.T) {
 func TestAStandbyThatHasFailedTooIsNoTarget(t *testing.T) {
 	w := newWorld(t).steady()
 	w.fails(v1alpha1.FaultDiskFull, time.Minute)
-	w.alter("north-2", func(o *Observed) { o.Fault = w.s.Observed[Copy{ledger, "north-1"}].Fault })
+	w.alter("north-2", func(o *Observed) { o.Fault = w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}].Fault })
 	w.beats(12)
 	if run := w.run(); run.Spec.To.Cluster != "south-1" || run.Status.Phase != v1alpha1.RunAwaitingApproval {
 		t.Errorf("the run to %s is %s", run.Spec.To.Cluster, run.Status.Phase)

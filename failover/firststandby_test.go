@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver/traits"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -29,8 +31,8 @@ func TestANewPrimaryWaitsForAReplicaThatFollowsAtOnce(t *testing.T) {
 		waits  bool
 	}{
 		"it is level":           {func(*Observed) {}, true},
-		"it is a little behind": {func(o *Observed) { o.PositionBytes -= quickBytes }, true},
-		"it is far behind":      {func(o *Observed) { o.PositionBytes -= quickBytes + 1 }, false},
+		"it is a little behind": {func(o *Observed) { o.PositionBytes -= replicas.QuickBytes }, true},
+		"it is far behind":      {func(o *Observed) { o.PositionBytes -= replicas.QuickBytes + 1 }, false},
 		"it is ahead":           {func(o *Observed) { o.PositionBytes++ }, false},
 		"it has WAL to replay":  {func(o *Observed) { o.ReplayMillis = new(int64(600)) }, false},
 		"it is stopped":         {func(o *Observed) { o.State = v1alpha1.StateStopped }, false},
@@ -52,7 +54,7 @@ func TestAFirstStandbyJoinsOnlyWithTheWritesOfEarlierEpochs(t *testing.T) {
 			w.away("north-1")
 			w.beats(1)
 		}
-		if inSyncSet(w.db(), "south-1") != (position == 1000) {
+		if snapshot.InSyncSet(w.db(), "south-1") != (position == 1000) {
 			t.Errorf("at position %d of 1000, the sync set is %v", position, w.db().Status.SyncSet)
 		}
 	}

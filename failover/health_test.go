@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -135,7 +136,7 @@ func TestAProbeChangesHealthAndStartsNoFailover(t *testing.T) {
 		"Unavailable ProbeFailed":    {Failures: []string{"HTTP status 503"}},
 		"Unknown NotProbed":          {Skipped: "not allowed"},
 	} {
-		d.s.Probes = map[types.NamespacedName]ProbeResult{key(d.app()): result}
+		d.s.Probes = map[types.NamespacedName]ProbeResult{snapshot.Key(d.app()): result}
 		d.play(10 * time.Second)
 		d.wantHealth(want)
 		d.s.Probes = nil // a new leader

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -15,10 +16,10 @@ func (w *world) live(d time.Duration, silent ...string) {
 	for began := w.s.Uptime; w.s.Uptime-began < d; {
 		w.replicate()
 		for _, name := range silent {
-			o := w.s.Observed[Copy{ledger, w.db().Status.Primary}]
+			o := w.s.Observed[Copy{Dataset: ledger, Cluster: w.db().Status.Primary}]
 			o.Streaming = slices.DeleteFunc(slices.Clone(o.Streaming), func(n string) bool { return n == name })
 			o.CaughtUp = o.Streaming
-			w.s.Observed[Copy{ledger, w.db().Status.Primary}] = o
+			w.s.Observed[Copy{Dataset: ledger, Cluster: w.db().Status.Primary}] = o
 		}
 		w.pass(2*time.Second, silent...)
 		for again := true; again; {
@@ -73,19 +74,19 @@ func TestAFlappingLinkMovesTheRoleOnce(t *testing.T) {
 
 func TestALossInTheHoldTimeBeginsItAgain(t *testing.T) {
 	w := away(t)
-	first := memberStatus(w.db(), "north-1").HeldSince
+	first := snapshot.MemberStatus(w.db(), "north-1").HeldSince
 	if first == nil {
 		t.Fatal("the lost side is not held")
 	}
 	w.live(500 * time.Second)
 	w.live(10*time.Second, "north-1")
 	w.live(150 * time.Second)
-	again := memberStatus(w.db(), "north-1").HeldSince
+	again := snapshot.MemberStatus(w.db(), "north-1").HeldSince
 	if again == nil || !again.After(first.Time) {
 		t.Fatalf("held since %v, and %v after another loss", first, again)
 	}
 	w.live(500 * time.Second)
-	if memberStatus(w.db(), "north-1").HeldSince != nil {
+	if snapshot.MemberStatus(w.db(), "north-1").HeldSince != nil {
 		t.Error("still held after it was stable for the hold time")
 	}
 }
@@ -100,11 +101,11 @@ func TestAHoldCountsFromTheChangeToo(t *testing.T) {
 		t.Fatalf("run %+v", w.run().Status)
 	}
 	w.live(5 * time.Second)
-	if memberStatus(w.db(), "north-1").HeldSince == nil {
+	if snapshot.MemberStatus(w.db(), "north-1").HeldSince == nil {
 		t.Fatal("a cluster that a failover has just left is not held, as it was heard all the time")
 	}
 	w.live(595 * time.Second)
-	if memberStatus(w.db(), "north-1").HeldSince != nil {
+	if snapshot.MemberStatus(w.db(), "north-1").HeldSince != nil {
 		t.Error("the hold does not end")
 	}
 }
@@ -114,8 +115,8 @@ func TestAHoldCountsFromTheChangeToo(t *testing.T) {
 func TestARunThatAskedForAHoldGoesOnWithoutIt(t *testing.T) {
 	w := newWorld(t).steady()
 	mark := w.db().DeepCopy()
-	memberStatus(mark, "north-2").HeldSince = &memberStatus(mark, "north-2").ObservedAt
-	memberStatus(mark, "north-2").HeldSince.Time = w.s.Now
+	snapshot.MemberStatus(mark, "north-2").HeldSince = &snapshot.MemberStatus(mark, "north-2").ObservedAt
+	snapshot.MemberStatus(mark, "north-2").HeldSince.Time = w.s.Now
 	w.stamp(mark)
 	replace(w.s.Datasets, mark)
 	w.since["north-2"] = w.s.Uptime

@@ -7,6 +7,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"tripod.dev/tripod/failover/internal/planning"
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -17,7 +19,7 @@ func calling(t *testing.T) *day {
 	d := newDay(t)
 	d.add("shop")
 	d.writePlan("data", v1alpha1.RecoveryPlanSpec{Applications: named("ledger"), Hooks: []v1alpha1.PlanHook{asks}, Approvals: v1alpha1.ApprovalPolicy{Required: 2}})
-	d.writePlan("city", v1alpha1.RecoveryPlanSpec{Applications: named("shop"), Hooks: []v1alpha1.PlanHook{{Name: "first", At: beforePlan, Plan: &v1alpha1.CallHook{Name: "data"}}}})
+	d.writePlan("city", v1alpha1.RecoveryPlanSpec{Applications: named("shop"), Hooks: []v1alpha1.PlanHook{{Name: "first", At: planning.BeforePlan, Plan: &v1alpha1.CallHook{Name: "data"}}}})
 	d.evacuate("one", v1alpha1.ActionSwitchover, "city")
 	d.play(3 * time.Second)
 	d.word(calledRun+".1.pay.ledger", "hook.ask", v1alpha1.DecisionApprove)
@@ -33,7 +35,7 @@ func TestACalledPlanGoesFirstAndFollowsItsCallersPause(t *testing.T) {
 	if d.play(3 * time.Second); d.moved() != "" {
 		d.failf("%s moved in a pause", d.moved())
 	}
-	d.word("one", stepResume, v1alpha1.DecisionApprove)
+	d.word("one", snapshot.StepResume, v1alpha1.DecisionApprove)
 	d.play(6 * time.Second)
 	if d.wantRun("one", v1alpha1.RunCompleted, "", ""); d.moved() != "ledger shop" {
 		d.failf("moved: %s", d.moved())
@@ -64,7 +66,7 @@ func TestAPlanOfPlansIsCompletedOnlyIfSomethingHasMoved(t *testing.T) {
 	d := newDay(t)
 	d.writePlan("data", v1alpha1.RecoveryPlanSpec{})
 	d.writePlan("city", v1alpha1.RecoveryPlanSpec{Applications: v1alpha1.ApplicationSelector{LabelSelector: metav1.SetAsLabelSelector(labels.Set{"in": "none"})},
-		Hooks: []v1alpha1.PlanHook{{Name: "first", At: beforePlan, Plan: &v1alpha1.CallHook{Name: "data"}}}})
+		Hooks: []v1alpha1.PlanHook{{Name: "first", At: planning.BeforePlan, Plan: &v1alpha1.CallHook{Name: "data"}}}})
 	for _, name := range []string{"one", "again"} {
 		d.evacuate(name, v1alpha1.ActionSwitchover, "city")
 		d.play(5 * time.Second)

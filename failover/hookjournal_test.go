@@ -5,12 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/failover/internal/planning"
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 func (d *day) wantStep(run, name string, state v1alpha1.StepState, says string) {
 	d.t.Helper()
-	if s := journalled(&d.s.run(run).Status, hookStep+name, ""); s == nil || s.State != state || !strings.Contains(s.Message, says) {
+	if s := snapshot.FindStep(&d.s.FindRun(run).Status, snapshot.StepHook+name, ""); s == nil || s.State != state || !strings.Contains(s.Message, says) {
 		d.failf("step %s is %+v, want %s with %q", name, s, state, says)
 	}
 }
@@ -24,7 +26,7 @@ func TestAnAnswerDuringAPauseOutlivesItsLeader(t *testing.T) {
 		d.s.Results[d.calls[0].ID] = Result{Outcome: Done, Message: "200"}
 		d.play(time.Second)
 		clear(d.s.Results)
-		d.word("one", stepResume, v1alpha1.DecisionApprove)
+		d.word("one", snapshot.StepResume, v1alpha1.DecisionApprove)
 		d.play(4 * time.Second)
 		d.wantStep("one", "hangs", v1alpha1.StepSucceeded, "200")
 		d.wantAt("ledger", "north-2")
@@ -43,7 +45,7 @@ func TestNoHookStaysRunning(t *testing.T) {
 func TestAHookSaysWhetherItBelongsToDrills(t *testing.T) {
 	for action, want := range map[v1alpha1.Action]string{v1alpha1.ActionDrill: "staff smoke copy ", v1alpha1.ActionFailover: "customers smoke batch "} {
 		d := newDay(t)
-		d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "customers", At: beforePlan}, v1alpha1.PlanHook{Name: "staff", At: beforePlan, Drills: v1alpha1.DrillsOnly},
+		d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "customers", At: planning.BeforePlan}, v1alpha1.PlanHook{Name: "staff", At: planning.BeforePlan, Drills: v1alpha1.DrillsOnly},
 			v1alpha1.PlanHook{Name: "copy", At: "AfterPromote", Drills: v1alpha1.DrillsOnly}, v1alpha1.PlanHook{Name: "smoke", At: "BeforeRun", Drills: v1alpha1.DrillsAlso},
 			v1alpha1.PlanHook{Name: "batch", At: "AfterRun", Drills: v1alpha1.DrillsNever})
 		d.evacuate("one", action, "city")

@@ -42,7 +42,7 @@ func (h *hooking) until(phase v1alpha1.RunPhase) *v1alpha1.RecoveryRun {
 				h.s.Results[c.ID] = r
 			}
 		}
-		if r := h.s.run("one"); r.Status.Phase == phase {
+		if r := h.s.FindRun("one"); r.Status.Phase == phase {
 			return r
 		}
 		h.pass(100 * time.Millisecond)
@@ -50,7 +50,7 @@ func (h *hooking) until(phase v1alpha1.RunPhase) *v1alpha1.RecoveryRun {
 			h.observe(h.dbOf("a"))
 		}
 	}
-	r := h.s.run("one")
+	r := h.s.FindRun("one")
 	h.t.Fatalf("the run did not become %s but %s %s %s; hooks %v", phase, r.Status.Phase, r.Status.Reason, r.Status.Message, h.calls)
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/failover/internal/planning"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -143,7 +144,7 @@ func TestOneResumeIsOneMoreAttempt(t *testing.T) {
 
 func TestTheHookAfterTheLastWaveKeepsItsKey(t *testing.T) {
 	d := newDay(t)
-	d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "hangs", At: afterWave, Attempts: 3})
+	d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "hangs", At: planning.AfterWave, Attempts: 3})
 	d.evacuate("out", v1alpha1.ActionSwitchover, "city")
 	d.play(4 * time.Second)
 	d.s.Results[d.calls[0].ID] = Result{Outcome: Unreachable}

@@ -7,12 +7,14 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/targets"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // see sets what the agent of a cluster reports of its copy.
 func (w *world) see(cluster string, role v1alpha1.Role, state v1alpha1.MemberState, epoch int64) {
-	w.s.Observed[Copy{ledger, cluster}] = Observed{Role: role, State: state, Epoch: epoch, Guarded: v1alpha1.Guarded, Runs: time.Minute}
+	w.s.Observed[Copy{Dataset: ledger, Cluster: cluster}] = Observed{Role: role, State: state, Epoch: epoch, Guarded: v1alpha1.Guarded, Runs: time.Minute}
 }
 
 // A metro failover while the remote leg is being copied anew: neither then, nor
@@ -31,12 +33,12 @@ func TestALegThatIsBeingCopiedIsNoTarget(t *testing.T) {
 		"while it is copied":                         func() {},
 		"its copy was torn, it does not run":         func() { w.see("south-1", v1alpha1.RoleNone, v1alpha1.StateStopped, 1) },
 		"its agent came back and saw nothing yet":    func() { w.see("south-1", v1alpha1.RoleNone, v1alpha1.StateUnknown, 0) },
-		"a new leader has not heard its agent yet":   func() { delete(w.s.Observed, Copy{ledger, "south-1"}) },
+		"a new leader has not heard its agent yet":   func() { delete(w.s.Observed, Copy{Dataset: ledger, Cluster: "south-1"}) },
 		"it was fenced, as a copy of an old primary": func() { w.see("south-1", v1alpha1.RoleNone, v1alpha1.StateFenced, 2) },
 	} {
 		after()
 		w.turn()
-		if _, why := weigh(&w.s, w.det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "being made anew") {
+		if _, why := targets.Evaluate(&w.s, w.det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "being made anew") {
 			t.Errorf("%s: %q", name, why)
 		}
 		if c := checkOf(w.app(), "ReplicationLag", "south-1"); c.Result != v1alpha1.PreflightFailed {
@@ -69,16 +71,16 @@ func TestALateWordDoesNotMakeAPartOfACopyWhole(t *testing.T) {
 	} {
 		for _, made := range []Observed{{State: v1alpha1.StateCopying, Epoch: 1}, {State: v1alpha1.StateStopped, Copy: v1alpha1.CopyEmpty}} {
 			w := newWorld(t).steady()
-			w.s.Observed[Copy{ledger, "north-2"}] = made
+			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = made
 			w.turn()
 			w.s.Fleet.Watching = tc.watching
-			w.s.Observed[Copy{ledger, "north-2"}] = tc.word
+			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = tc.word
 			w.turn()
 			w.s.Fleet.Watching = time.Hour
 			w.see("north-2", v1alpha1.RoleNone, v1alpha1.StateStopped, 1) // it is torn, and says nothing of that
 			w.turn()
 			w.det.Classes["north-1"] = Lost
-			if _, why := weigh(&w.s, w.det, w.app(), w.s.Datasets, "north-2"); (why != "") != tc.part {
+			if _, why := targets.Evaluate(&w.s, w.det, w.app(), w.s.Datasets, "north-2"); (why != "") != tc.part {
 				t.Errorf("%s after %s%s: %q", name, made.State, made.Copy, why)
 			}
 		}
@@ -107,11 +109,11 @@ func TestTheThirdLegIsProtectedAnewInOrder(t *testing.T) {
 		t.Errorf("the third leg was told to follow %d times", w.count(VerbFollow))
 	}
 	zero := int64(0)
-	w.s.Observed[Copy{ledger, "south-1"}] = Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming, Epoch: 2, LagBytes: &zero, LagSeconds: &zero, Runs: time.Minute}
-	w.s.Observed[Copy{ledger, "north-2"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: 2, Guarded: v1alpha1.Guarded,
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming, Epoch: 2, LagBytes: &zero, LagSeconds: &zero, Runs: time.Minute}
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: 2, Guarded: v1alpha1.Guarded,
 		Streaming: []string{"south-1"}, CaughtUp: []string{"south-1"}}
 	w.turns(2)
-	if c, why := weigh(&w.s, w.det, w.app(), w.s.Datasets, "south-1"); why != "" || c.sync || c.NeedsApproval == "" {
+	if c, why := targets.Evaluate(&w.s, w.det, w.app(), w.s.Datasets, "south-1"); why != "" || c.Sync || c.NeedsApproval == "" {
 		t.Errorf("the leg that runs again is %+v %q", c, why)
 	}
 }
@@ -124,7 +126,7 @@ func TestACopyOfTheSyncSetThatIsMadeAnewIsNotPromoted(t *testing.T) {
 	w.turn()
 	w.lose("north-1")
 	w.turns(3)
-	if !inSyncSet(w.db(), "north-2") || w.db().Status.Epoch != 1 {
+	if !snapshot.InSyncSet(w.db(), "north-2") || w.db().Status.Epoch != 1 {
 		t.Errorf("epoch %d, sync set %v, runs %d", w.db().Status.Epoch, w.db().Status.SyncSet, len(w.s.Runs))
 	}
 }
@@ -154,24 +156,24 @@ func TestACopyThatHasNotFollowedAHealthyPrimaryIsNoTarget(t *testing.T) {
 	w.stamp(d)
 	replace(w.s.Datasets, d)
 	w.replicate()
-	old := w.s.Observed[Copy{ledger, "south-1"}]
+	old := w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}]
 	old.Epoch = 1
-	w.s.Observed[Copy{ledger, "south-1"}] = old
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = old
 	det := Detection{Classes: map[string]Class{"north-1": Healthy, "north-2": Healthy, "south-1": Healthy}}
-	if _, why := weigh(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not followed north-2") {
+	if _, why := targets.Evaluate(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not followed north-2") {
 		t.Errorf("it is a target: %q", why)
 	}
-	delete(w.s.Observed, Copy{ledger, "south-1"})
-	if _, why := weigh(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not followed north-2") {
+	delete(w.s.Observed, Copy{Dataset: ledger, Cluster: "south-1"})
+	if _, why := targets.Evaluate(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not followed north-2") {
 		t.Errorf("a new leader has not heard it, and it is a target: %q", why)
 	}
 	old.Epoch, old.State = 2, v1alpha1.StateStopped
-	w.s.Observed[Copy{ledger, "south-1"}] = old
-	if _, why := weigh(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not followed north-2") {
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = old
+	if _, why := targets.Evaluate(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not followed north-2") {
 		t.Errorf("it has stopped, and is a target: %q", why)
 	}
 	det.Classes["north-2"] = Lost
-	if _, why := weigh(&w.s, det, w.app(), w.s.Datasets, "south-1"); why != "" {
+	if _, why := targets.Evaluate(&w.s, det, w.app(), w.s.Datasets, "south-1"); why != "" {
 		t.Errorf("the primary is lost, and what is left is no target: %s", why)
 	}
 }
@@ -187,7 +189,7 @@ func TestBothLegsAreProtectedAnewEachByItself(t *testing.T) {
 	zero := int64(0)
 	whole := Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming, Epoch: 2, LagBytes: &zero, LagSeconds: &zero, Guarded: v1alpha1.Guarded, Runs: time.Minute}
 	primary := func(streams ...string) {
-		w.s.Observed[Copy{ledger, "north-2"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: 2,
+		w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: 2,
 			Guarded: v1alpha1.Guarded, Streaming: streams, CaughtUp: streams}
 	}
 	primary()
@@ -199,7 +201,7 @@ func TestBothLegsAreProtectedAnewEachByItself(t *testing.T) {
 		t.Fatalf("while both are copied, %s is a target", c.Cluster)
 	}
 
-	w.s.Observed[Copy{ledger, "south-1"}] = whole
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = whole
 	primary("south-1")
 	w.sent = nil
 	w.turns(3)
@@ -211,7 +213,7 @@ func TestBothLegsAreProtectedAnewEachByItself(t *testing.T) {
 		t.Errorf("the remote leg joined: %v, asked %d times", set, w.count(VerbSetSyncSet))
 	}
 
-	w.s.Observed[Copy{ledger, "north-1"}] = whole
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = whole
 	primary("north-1", "south-1")
 	w.turns(2)
 	for _, sent := range w.sent {
@@ -219,12 +221,12 @@ func TestBothLegsAreProtectedAnewEachByItself(t *testing.T) {
 			t.Errorf("the primary is told to wait for %v", sent.SyncSet)
 		}
 	}
-	o := w.s.Observed[Copy{ledger, "north-2"}]
+	o := w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}]
 	o.Acknowledges = []string{"north-1"}
-	w.s.Observed[Copy{ledger, "north-2"}] = o
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = o
 	w.pass(100 * time.Millisecond)
 	w.turns(2)
-	if !inSyncSet(w.db(), "north-1") || inSyncSet(w.db(), "south-1") {
+	if !snapshot.InSyncSet(w.db(), "north-1") || snapshot.InSyncSet(w.db(), "south-1") {
 		t.Errorf("the sync set is %v", w.db().Status.SyncSet)
 	}
 	if c, why := Choose(&w.s, w.det, w.app(), w.s.Datasets); why != "" || c.Cluster != "north-1" {

@@ -6,20 +6,21 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // held says that a copy surely held everything some time ago.
 func (w *world) held(cluster string, ago time.Duration) {
-	o := w.s.Observed[Copy{ledger, cluster}]
+	o := w.s.Observed[Copy{Dataset: ledger, Cluster: cluster}]
 	o.Held = &ago
-	w.s.Observed[Copy{ledger, cluster}] = o
+	w.s.Observed[Copy{Dataset: ledger, Cluster: cluster}] = o
 }
 
 // silence lets time go by for a copy that receives nothing any more.
 func (w *world) silence(d time.Duration, silent ...string) {
 	for ; d > 0; d -= 100 * time.Millisecond {
-		w.held("south-1", *w.s.Observed[Copy{ledger, "south-1"}].Held+100*time.Millisecond)
+		w.held("south-1", *w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}].Held+100*time.Millisecond)
 		w.pass(100*time.Millisecond, silent...)
 		w.turn()
 	}
@@ -39,7 +40,7 @@ func TestTheLossIsBoundedByWhatTheTargetSurelyHolds(t *testing.T) {
 		"one that pledges may keep":                      {20 * time.Second, 20 * time.Second, (*world).livesOnPledges, 334, "in 26 s so far, and what is until north-1 is proven stopped"},
 		"one that nothing guards":                        {20 * time.Second, 20 * time.Second, (*world).unguarded, 334, "not every process"},
 		"one that pledges may keep, and that is heard":   {2 * time.Second, 0, (*world).livesOnPledges, 16, "in 16 s"},
-		"one that nobody has seen level with the target": {-1, 20 * time.Second, (*world).livesOnPledges, unknownLoss, "unknown, because north-1 is not heard"},
+		"one that nobody has seen level with the target": {-1, 20 * time.Second, (*world).livesOnPledges, snapshot.UnknownLoss, "unknown, because north-1 is not heard"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()
@@ -59,7 +60,7 @@ func TestTheLossIsBoundedByWhatTheTargetSurelyHolds(t *testing.T) {
 // unguarded makes the primary one that time does not stop.
 func (w *world) unguarded() {
 	d := w.db().DeepCopy()
-	memberStatus(d, "north-1").Guarded = v1alpha1.Unguarded
+	snapshot.MemberStatus(d, "north-1").Guarded = v1alpha1.Unguarded
 	w.s.Datasets[0] = d
 }
 
@@ -117,13 +118,13 @@ func TestWhatASilentCityWritesIsNotMoreThanWasAccepted(t *testing.T) {
 				t.Fatalf("run is %s %s: %s, loss %+v", run.Status.Phase, run.Status.Reason, run.Status.Message, run.Status.Loss)
 			}
 			w.approve("ben", shown.Seconds) // what was shown before
-			w.s.Approvals[len(w.s.Approvals)-1].Spec.Step = stepResume
+			w.s.Approvals[len(w.s.Approvals)-1].Spec.Step = snapshot.StepResume
 			w.silence(2*time.Second, city...)
 			if w.run().Status.Phase != v1alpha1.RunPaused {
 				t.Fatalf("run is %s on an approval of less", w.run().Status.Phase)
 			}
 			w.approve("cat", run.Status.Loss.Seconds)
-			w.s.Approvals[len(w.s.Approvals)-1].Spec.Step = stepResume
+			w.s.Approvals[len(w.s.Approvals)-1].Spec.Step = snapshot.StepResume
 			w.silence(2*time.Second, city...)
 			if w.run().Status.Phase != v1alpha1.RunCompleted {
 				t.Errorf("run is %s %s: %s", w.run().Status.Phase, w.run().Status.Reason, w.run().Status.Message)
@@ -167,11 +168,11 @@ func TestWhatWasWrittenAfterAnApprovalIsNotMoreThanWasAccepted(t *testing.T) {
 			w.approve("ben", shown.Seconds)
 			w.turns(2)
 			w.silence(30*time.Second, "south-1")
-			o := w.s.Observed[Copy{ledger, "south-1"}]
+			o := w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}]
 			o.Held, o.LagSeconds, o.Age = nil, tc.lag, 0
-			w.s.Observed[Copy{ledger, "south-1"}] = o
+			w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = o
 			d := w.db().DeepCopy()
-			memberStatus(d, "south-1").LagSeconds = nil
+			snapshot.MemberStatus(d, "south-1").LagSeconds = nil
 			w.s.Datasets[0] = d
 			if tc.sworn {
 				w.attest("ben", "north-1")
@@ -241,13 +242,13 @@ func TestAnUnknownLossIsAcceptedInWords(t *testing.T) {
 	if l := w.run().Status.Loss; l == nil || l.Extent != v1alpha1.LossUnknown || !strings.Contains(w.run().Status.Message, "possible loss (unknown)") {
 		t.Fatalf("shown: %+v, %s", l, w.run().Status.Message)
 	}
-	w.approve("ben", unknownLoss)
+	w.approve("ben", snapshot.UnknownLoss)
 	w.s.Approvals[0].Spec.AcceptLoss.Extent = ""
 	w.turns(3)
 	if w.run().Status.Phase != v1alpha1.RunAwaitingApproval {
 		t.Fatalf("run is %s on an approval that does not say it", w.run().Status.Phase)
 	}
-	w.approve("cat", unknownLoss)
+	w.approve("cat", snapshot.UnknownLoss)
 	w.turns(3)
 	if w.run().Status.Phase == v1alpha1.RunAwaitingApproval {
 		t.Errorf("run is %s", w.run().Status.Phase)

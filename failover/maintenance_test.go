@@ -8,6 +8,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -35,7 +36,7 @@ func (w *world) endMaintenance() { w.say("works", v1alpha1.StepEnd, v1alpha1.Dec
 // wantBlocker fails unless the run is unsafe, and has a blocker with all the words.
 func (w *world) wantBlocker(words ...string) {
 	w.t.Helper()
-	run := w.s.run("works")
+	run := w.s.FindRun("works")
 	found := slices.ContainsFunc(run.Status.Maintenance.Blockers, func(b v1alpha1.MaintenanceFinding) bool {
 		return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(b.Object+" "+b.Message+" "+b.Command, word) })
 	})
@@ -84,7 +85,7 @@ func TestAMaintenanceDrainsACenterAndItsEndRestoresIt(t *testing.T) {
 	if !run.SafeToPowerOff() || w.dbOf("ledger").Status.Primary != "north-2" || w.answers() != "web=north-2 batch=south-1 local=north-1" {
 		t.Fatalf("drained with the primary in %s and the names %s: %+v", w.dbOf("ledger").Status.Primary, w.answers(), run.Status)
 	}
-	if waited := journalled(&run.Status, stepExpireNames, ""); waited.FinishedAt.Sub(waited.StartedAt.Time) < 3*time.Second {
+	if waited := snapshot.FindStep(&run.Status, snapshot.StepExpireNames, ""); waited.FinishedAt.Sub(waited.StartedAt.Time) < 3*time.Second {
 		t.Errorf("the run did not wait for the TTL: %+v", waited)
 	}
 	if warnings := run.Status.Maintenance.Warnings; len(warnings) != 1 || warnings[0].Object != "GlobalService pay/local" {
@@ -99,7 +100,7 @@ func TestAMaintenanceDrainsACenterAndItsEndRestoresIt(t *testing.T) {
 	if w.dbOf("ledger").Status.Primary != "north-1" || w.dbOf("other").Status.Primary != "north-2" || w.answers() != before {
 		t.Errorf("ledger is in %s, other in %s, and the names are %s", w.dbOf("ledger").Status.Primary, w.dbOf("other").Status.Primary, w.answers())
 	}
-	if by := w.s.run("works.switch-back").Spec.Requester; by != "bob" || len(w.turn().Maintenance) > 0 {
+	if by := w.s.FindRun("works.switch-back").Spec.Requester; by != "bob" || len(w.turn().Maintenance) > 0 {
 		t.Errorf("%s has requested the way back; conditions %v", by, w.turn().Maintenance)
 	}
 }
@@ -147,10 +148,10 @@ func TestASecondMaintenanceIsRefused(t *testing.T) {
 	w.startMaintenance("second", "south-1")
 	w.startMaintenance("again", "north-1")
 	w.until("works", v1alpha1.RunDrained)
-	if st := w.s.run("second").Status; st.Reason != ReasonOtherRun || !strings.Contains(st.Message, "tripodctl maintenance end north-1") {
+	if st := w.s.FindRun("second").Status; st.Reason != ReasonOtherRun || !strings.Contains(st.Message, "tripodctl maintenance end north-1") {
 		t.Errorf("another center: %s %s", st.Reason, st.Message)
 	}
-	if st := w.s.run("again").Status; st.Reason != v1alpha1.ReasonSameOrder {
+	if st := w.s.FindRun("again").Status; st.Reason != v1alpha1.ReasonSameOrder {
 		t.Errorf("the same center: %s %s", st.Reason, st.Message)
 	}
 }
@@ -160,7 +161,7 @@ func TestAMaintenanceCanBeEndedAtEveryTurn(t *testing.T) {
 		w := maintenanceWorld(t, "ledger", "other")
 		w.startMaintenance("works", "north-1")
 		w.beat(turns)
-		drained = w.s.run("works").SafeToPowerOff()
+		drained = w.s.FindRun("works").SafeToPowerOff()
 		w.endMaintenance()
 		w.until("works", v1alpha1.RunCompleted)
 		w.beat(10)
@@ -204,7 +205,7 @@ func TestAMaintenanceNamesWhatPreventsThePowerOff(t *testing.T) {
 		"a switchover that needs an approval": {func(w *world) { w.app().Spec.Failover.WithinRegion = v1alpha1.FailoverApproval },
 			[]string{"tripodctl approve works.switch-over"}},
 		"a hub member that is down elsewhere": {func(w *world) {
-			w.s.Fleet.Voters = []HubVoter{{"hub-north-1", "north-1", false}, {"hub-north-2", "north-2", true}, {"hub-south-1", "south-1", false}}
+			w.s.Fleet.Voters = []HubVoter{{Name: "hub-north-1", Center: "north-1", Leader: false}, {Name: "hub-north-2", Center: "north-2", Leader: true}, {Name: "hub-south-1", Center: "south-1", Leader: false}}
 			w.powerOff("south-1")
 		}, []string{"majority", "tripodctl hub status"}},
 	} {
@@ -229,7 +230,7 @@ func TestAStandbyApplicationInTwoClustersNeedsNoStandIn(t *testing.T) {
 
 func TestTheLeadershipLeavesAfterThePrimaries(t *testing.T) {
 	w := maintenanceWorld(t, "ledger")
-	w.s.Fleet.Voters = []HubVoter{{"hub-north-1", "north-1", true}, {"hub-north-2", "north-2", false}, {"hub-south-1", "south-1", false}}
+	w.s.Fleet.Voters = []HubVoter{{Name: "hub-north-1", Center: "north-1", Leader: true}, {Name: "hub-north-2", Center: "north-2", Leader: false}, {Name: "hub-south-1", Center: "south-1", Leader: false}}
 	w.startMaintenance("works", "north-1")
 	transfer := ""
 	for range 100 {

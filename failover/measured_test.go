@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -11,19 +12,19 @@ import (
 func (d *day) wantRTO(run string, least, most time.Duration) {
 	d.t.Helper()
 	d.wantRun(run, v1alpha1.RunCompleted, "", "")
-	m := d.s.run(run).Status.Measured
-	rto := parseSeconds(m.RTOSeconds)
+	m := d.s.FindRun(run).Status.Measured
+	rto := snapshot.ParseSeconds(m.RTOSeconds)
 	if rto < least || rto > most {
 		d.t.Errorf("the RTO is %v, want %v to %v", rto, least, most)
 	}
-	if sum := total(m.DetectSeconds, m.FenceSeconds, m.PromoteSeconds, m.RouteSeconds); (sum - rto).Abs() > 2*time.Millisecond {
+	if sum := snapshot.SumSeconds(m.DetectSeconds, m.FenceSeconds, m.PromoteSeconds, m.RouteSeconds); (sum - rto).Abs() > 2*time.Millisecond {
 		d.t.Errorf("the parts add up to %v: %+v", sum, m)
 	}
 	if shown := d.app().Status.LastRun.RTOSeconds; shown != m.RTOSeconds || m.PauseSeconds != "" && m.PauseSeconds != m.RTOSeconds {
 		d.t.Errorf("the application shows %s s, and the run has %+v", shown, m)
 	}
 	for _, n := range d.notes {
-		if n.Mark == MarkRouted && seconds(n.SinceHeard) != m.RTOSeconds {
+		if n.Mark == MarkRouted && snapshot.FormatSeconds(n.SinceHeard) != m.RTOSeconds {
 			d.t.Errorf("the evidence has %v, and the run %s s", n.SinceHeard, m.RTOSeconds)
 		}
 	}
@@ -42,7 +43,7 @@ func TestTheRTOOfASwitchoverIsItsWritePause(t *testing.T) {
 func TestTheRTOIncludesTheOutageBeforeTheRequest(t *testing.T) {
 	d := newDay(t)
 	d.app().Spec.Failover.WithinRegion = v1alpha1.FailoverManual
-	primary := Copy{ledger, "north-1"}
+	primary := Copy{Dataset: ledger, Cluster: "north-1"}
 	stopped := d.s.Observed[primary]
 	stopped.State = v1alpha1.StateStopped
 	for range 900 { // the cluster is well, and only the database is down
@@ -74,8 +75,8 @@ func TestADrillEstimatesTheRTOAndMeasuresNone(t *testing.T) {
 	}
 	d.move("one", v1alpha1.ActionDrill, "north-2", "")
 	d.play(3 * time.Second)
-	want := seconds(d.s.Config.transit() + 1500*time.Millisecond)
-	if m := d.s.run("one").Status.Measured; m == nil || m.RTO() != "" || m.EstimatedRTOSeconds != want || d.app().Status.LastDrill.EstimatedRTOSeconds != want {
+	want := snapshot.FormatSeconds(d.s.Config.Transit() + 1500*time.Millisecond)
+	if m := d.s.FindRun("one").Status.Measured; m == nil || m.RTO() != "" || m.EstimatedRTOSeconds != want || d.app().Status.LastDrill.EstimatedRTOSeconds != want {
 		d.failf("the drill has measured %+v, want an estimate of %s s", m, want)
 	}
 }

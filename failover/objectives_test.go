@@ -32,15 +32,15 @@ func TestObjectivesAreComparedWithWhatWasMeasured(t *testing.T) {
 	judged(60, nil, "True Met")
 	judged(1, nil, "False RTOMissed")
 
-	remote := w.s.Observed[Copy{ledger, "south-1"}]
+	remote := w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}]
 	remote.Age, remote.LagSeconds = 0, new(int64(10))
-	w.s.Observed[Copy{ledger, "south-1"}] = remote
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = remote
 	judged(60, new(int32(10)), "True Met")
 	judged(60, new(int32(9)), "False RPOAtRisk")
 	*remote.LagSeconds = 0
 	judged(60, new(int32(0)), "False RPOAtRisk")
 	remote.LagSeconds, remote.Held = nil, new(8500*time.Millisecond) // as of a volume
-	w.s.Observed[Copy{ledger, "south-1"}] = remote
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = remote
 	judged(60, new(int32(9)), "True Met")
 	judged(60, new(int32(8)), "False RPOAtRisk")
 

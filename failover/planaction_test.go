@@ -57,13 +57,13 @@ func TestAPlanGoesHomeWhereTheGateIsOpen(t *testing.T) {
 	}
 	w.start("home", v1alpha1.RecoveryRunSpec{Action: v1alpha1.ActionFailback})
 	for range 200 {
-		if w.s.run("home").Status.Phase == v1alpha1.RunPaused {
+		if w.s.FindRun("home").Status.Phase == v1alpha1.RunPaused {
 			break
 		}
 		stale()
 		w.beat(1)
 	}
-	run := w.s.run("home")
+	run := w.s.FindRun("home")
 	if run.Status.Reason != ReasonSomeFailed || w.entry("home", "ledger").Reason != ReasonNotCaughtUp || w.entry("home", "core").State != v1alpha1.ApplicationHeld ||
 		w.dbOf("other").Status.Primary != "north-1" {
 		t.Fatalf("%s %s; ledger %+v", run.Status.Phase, run.Status.Message, w.entry("home", "ledger"))
@@ -91,7 +91,7 @@ func TestAPlanIsDrilledWaveByWave(t *testing.T) {
 	w.say("rehearsal", v1alpha1.StepResume, v1alpha1.DecisionApprove, "ann")
 	run := w.until("rehearsal", v1alpha1.RunPaused)
 	for range 50 {
-		if run = w.s.run("rehearsal"); run.Status.Reason == ReasonSomeFailed {
+		if run = w.s.FindRun("rehearsal"); run.Status.Reason == ReasonSomeFailed {
 			break
 		}
 		w.beat(1)
@@ -136,7 +136,7 @@ func TestHooksAroundAPlanAndItsWaves(t *testing.T) {
 					h.s.Results[c.ID] = Result{Outcome: Failed, Message: "503"}
 				}
 			}
-			if r := h.s.run("one"); r.Status.Phase == phase {
+			if r := h.s.FindRun("one"); r.Status.Phase == phase {
 				return r
 			}
 			h.pass(100_000_000)

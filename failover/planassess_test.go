@@ -56,7 +56,7 @@ func TestWhatWouldStopAPlanIsNamedBeforehand(t *testing.T) {
 	}
 	fault := func(generation int64) func(*world, *v1alpha1.RecoveryPlan) {
 		return func(w *world, _ *v1alpha1.RecoveryPlan) {
-			w.s.HookFaults = map[HookRef]string{{"city", generation, "check"}: "condition is not valid"}
+			w.s.HookFaults = map[HookRef]string{{Plan: "city", Generation: generation, Hook: "check"}: "condition is not valid"}
 		}
 	}
 	for name, tc := range map[string]struct {

@@ -38,7 +38,7 @@ func TestAMisspeltPlanMovesNothing(t *testing.T) {
 		}
 		d.evacuate("disaster", v1alpha1.ActionFailover, "city")
 		d.play(4 * time.Second)
-		d.wantRun("disaster", v1alpha1.RunCompleted, d.s.run("disaster").Status.Reason, says)
+		d.wantRun("disaster", v1alpha1.RunCompleted, d.s.FindRun("disaster").Status.Reason, says)
 	}
 	d := newDay(t)
 	d.move("one", v1alpha1.ActionFailover, "north-2", "nothere")

@@ -7,6 +7,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"tripod.dev/tripod/failover/internal/planrun"
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -30,7 +32,7 @@ func TestAPlansRunMovesApplicationsInTheOrderOfTheirDependencies(t *testing.T) {
 		t.Errorf("progress %+v, message %q", p, run.Status.Message)
 	}
 	for _, a := range run.Status.Applications {
-		if child := w.s.run(a.Run); child == nil || child.Spec.Parent != "out" || child.Spec.Requester != "ann" || a.State != v1alpha1.ApplicationCompleted {
+		if child := w.s.FindRun(a.Run); child == nil || child.Spec.Parent != "out" || child.Spec.Requester != "ann" || a.State != v1alpha1.ApplicationCompleted {
 			t.Errorf("application %+v, run %v", a, child)
 		}
 	}
@@ -98,8 +100,8 @@ func TestWavesFollowEachOtherWithinTheirParallelism(t *testing.T) {
 		w.beat(1)
 		active := map[int32]int{}
 		open := map[int32]bool{}
-		for _, a := range w.s.run("out").Status.Applications {
-			r := w.s.run("out.1.pay." + a.Name)
+		for _, a := range w.s.FindRun("out").Status.Applications {
+			r := w.s.FindRun("out.1.pay." + a.Name)
 			if r != nil && !Finished(r.Status.Phase) {
 				active[a.Wave]++
 				most[a.Wave] = max(most[a.Wave], active[a.Wave])
@@ -157,7 +159,7 @@ func TestTheLossOfACenterIsOneRunOfItsAutomaticPlan(t *testing.T) {
 	if len(names) > 0 {
 		t.Errorf("more runs than needed: %v", names)
 	}
-	if !w.s.run("city.north-1.1").Status.Automatic {
+	if !w.s.FindRun("city.north-1.1").Status.Automatic {
 		t.Error("the run does not say that nobody was asked")
 	}
 }
@@ -197,14 +199,14 @@ func TestOneRoundOfApprovalsCoversTheApplications(t *testing.T) {
 		}
 	}
 	w.beat(10)
-	if run = w.s.run("out"); run.Status.Phase != v1alpha1.RunAwaitingApproval || len(w.s.Runs) != 1 {
+	if run = w.s.FindRun("out"); run.Status.Phase != v1alpha1.RunAwaitingApproval || len(w.s.Runs) != 1 {
 		t.Fatalf("the requester, one person twice and one outside the group were enough: %s", run.Status.Phase)
 	}
 	w.say("out", "", v1alpha1.DecisionApprove, "carl")
 	w.s.Approvals[len(w.s.Approvals)-1].Spec.ApproverGroups = []string{"dr"}
 	w.until("out", v1alpha1.RunCompleted)
 	for _, name := range []string{"core", "ledger"} {
-		child := w.s.run(w.entry("out", name).Run)
+		child := w.s.FindRun(w.entry("out", name).Run)
 		if w.dbOf(name).Status.Primary != "south-1" || child.Status.Timeline.ApprovedAt == nil || child.Status.Loss == nil {
 			t.Errorf("%s is at %s, its run %+v", name, w.dbOf(name).Status.Primary, child.Status)
 		}
@@ -221,16 +223,16 @@ func TestAnApprovalDoesNotCoverMoreLossThanWasShown(t *testing.T) {
 	w.until("out", v1alpha1.RunWaves)
 	late := int64(900)
 	lagging := func() {
-		o := w.s.Observed[Copy{key(w.dbOf("core")), "south-1"}]
+		o := w.s.Observed[Copy{Dataset: snapshot.Key(w.dbOf("core")), Cluster: "south-1"}]
 		o.LagSeconds = &late
-		w.s.Observed[Copy{key(w.dbOf("core")), "south-1"}] = o
+		w.s.Observed[Copy{Dataset: snapshot.Key(w.dbOf("core")), Cluster: "south-1"}] = o
 	}
 	for range 60 {
 		lagging()
 		w.turn()
 		w.pass(100 * time.Millisecond)
 	}
-	child := w.s.run("out.1.pay.core")
+	child := w.s.FindRun("out.1.pay.core")
 	if child == nil || child.Status.Phase != v1alpha1.RunAwaitingApproval || child.Status.Loss.Seconds < late || w.dbOf("core").Status.Epoch != 1 {
 		t.Errorf("core: %+v", child)
 	}
@@ -241,11 +243,11 @@ func TestAnAutomaticPlanAsksOnlyForThoseThatNeedIt(t *testing.T) {
 	w.add("ledger")
 	w.add("archive")
 	w.dbOf("archive").Status.SyncSet = []string{"north-1"}
-	w.s.Observed[Copy{key(w.dbOf("archive")), "north-1"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: 1, Guarded: v1alpha1.Guarded}
+	w.s.Observed[Copy{Dataset: snapshot.Key(w.dbOf("archive")), Cluster: "north-1"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: 1, Guarded: v1alpha1.Guarded}
 	w.writePlan("city", v1alpha1.RecoveryPlanSpec{Use: v1alpha1.PlanAutomatic})
 	w.lose("north-1")
 	w.beat(30, "north-1")
-	run := w.s.run("city.north-1.1")
+	run := w.s.FindRun("city.north-1.1")
 	if run == nil || run.Status.Reason != ReasonApproval || w.dbOf("ledger").Status.Primary != "north-2" || w.dbOf("archive").Status.Epoch != 1 {
 		t.Fatalf("run %+v", run)
 	}
@@ -278,7 +280,7 @@ func TestAPlansRunIsPausedResumedRetriedAndAborted(t *testing.T) {
 	w.until("out.1.pay.a", v1alpha1.RunFencing)
 	w.say("out", v1alpha1.StepPause, v1alpha1.DecisionReject, "ann")
 	w.beat(60)
-	if run := w.s.run("out"); run.Status.Phase != v1alpha1.RunPaused || run.Status.Reason != ReasonPausedByPerson || w.moved() != "a" {
+	if run := w.s.FindRun("out"); run.Status.Phase != v1alpha1.RunPaused || run.Status.Reason != ReasonPausedByPerson || w.moved() != "a" {
 		t.Fatalf("paused: %s %s, moved %q", run.Status.Phase, run.Status.Reason, w.moved())
 	}
 	w.refusing(VerbFence, "b")
@@ -331,7 +333,7 @@ func TestARunIsPausedOnlyWhereNobodySuffers(t *testing.T) {
 	w.say("one", v1alpha1.StepResume, v1alpha1.DecisionApprove, "ann") // said before the pause: means nothing
 	w.say("one", v1alpha1.StepPause, v1alpha1.DecisionReject, "ann")
 	w.beat(20)
-	run := w.s.run("one")
+	run := w.s.FindRun("one")
 	if run.Status.Phase != v1alpha1.RunPaused || run.Status.ResumePhase != v1alpha1.RunPreflight || w.moved() != "" {
 		t.Fatalf("%s %s, moved %q", run.Status.Phase, run.Status.Message, w.moved())
 	}
@@ -339,7 +341,7 @@ func TestARunIsPausedOnlyWhereNobodySuffers(t *testing.T) {
 	w.until("one", v1alpha1.RunFencing)
 	w.say("one", v1alpha1.StepPause, v1alpha1.DecisionReject, "bob")
 	w.beat(20)
-	if run = w.s.run("one"); run.Status.Phase != v1alpha1.RunPaused || w.count(VerbPromote) != 0 {
+	if run = w.s.FindRun("one"); run.Status.Phase != v1alpha1.RunPaused || w.count(VerbPromote) != 0 {
 		t.Fatalf("%s, %d promotions", run.Status.Phase, w.count(VerbPromote))
 	}
 	w.say("one", v1alpha1.StepResume, v1alpha1.DecisionApprove, "bob")
@@ -353,7 +355,7 @@ func TestARunIsPausedOnlyWhereNobodySuffers(t *testing.T) {
 	w.until("closing", v1alpha1.RunClosing)
 	w.say("closing", v1alpha1.StepPause, v1alpha1.DecisionReject, "ann")
 	w.beat(3)
-	if run = w.s.run("closing"); run.Status.Phase != v1alpha1.RunClosing {
+	if run = w.s.FindRun("closing"); run.Status.Phase != v1alpha1.RunClosing {
 		t.Errorf("writes are kept closed by a pause: %s", run.Status.Phase)
 	}
 }
@@ -372,7 +374,7 @@ func TestAnApprovalDoesNotCoverWhatCameAfterAnotherRoleChange(t *testing.T) {
 	w.observe(d)
 	w.say("out", "", v1alpha1.DecisionApprove, "bob")
 	w.beat(30)
-	if child := w.s.run("out.1.pay.ledger"); child == nil || child.Status.Phase != v1alpha1.RunAwaitingApproval || w.dbOf("ledger").Status.Epoch != 2 {
+	if child := w.s.FindRun("out.1.pay.ledger"); child == nil || child.Status.Phase != v1alpha1.RunAwaitingApproval || w.dbOf("ledger").Status.Epoch != 2 {
 		t.Errorf("%+v", child)
 	}
 }
@@ -387,11 +389,11 @@ func TestARetryThatWouldLoseMoreIsAskedAbout(t *testing.T) {
 		"another target": func(a *v1alpha1.RunApplication) { a.Target = "south-2" },
 	} {
 		now := was
-		if change(&now); !asksMore(was, now) {
+		if change(&now); !planrun.NeedsNewApproval(was, now) {
 			t.Errorf("%s is not asked about", name)
 		}
 	}
-	if asksMore(was, was) {
+	if planrun.NeedsNewApproval(was, was) {
 		t.Error("the same is asked about again")
 	}
 }

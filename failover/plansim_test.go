@@ -78,7 +78,7 @@ func planSchedule(t *testing.T, seed uint64) {
 		c.beat(1, silent...)
 		c.check(run)
 	}
-	if r := c.s.run(run); len(r.Status.Applications) != len(names) {
+	if r := c.s.FindRun(run); len(r.Status.Applications) != len(names) {
 		c.t.Errorf("seed %d: run %s is %s %s %s", seed, run, r.Status.Phase, r.Status.Reason, r.Status.Message)
 		return
 	}
@@ -94,7 +94,7 @@ func (c *schedule) check(run string) {
 		}
 		if c.epochs[name] < 2 && d.Status.Epoch == 2 {
 			for _, dep := range c.needs[name] {
-				if r := c.s.run(run + ".1.pay." + dep); r == nil || r.Status.Phase != v1alpha1.RunCompleted {
+				if r := c.s.FindRun(run + ".1.pay." + dep); r == nil || r.Status.Phase != v1alpha1.RunCompleted {
 					c.t.Errorf("%s was fenced before %s, which it depends on, was recovered", name, dep)
 				}
 			}

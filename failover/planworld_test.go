@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -50,11 +51,11 @@ func (w *world) observe(d *v1alpha1.Dataset) {
 			if m.Cluster == "south-1" {
 				lagBytes, lagSeconds = 1000, 7
 			}
-			w.s.Observed[Copy{key(d), m.Cluster}] = Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming, Epoch: d.Status.Epoch,
+			w.s.Observed[Copy{Dataset: snapshot.Key(d), Cluster: m.Cluster}] = Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming, Epoch: d.Status.Epoch,
 				LagBytes: &lagBytes, LagSeconds: &lagSeconds, Guarded: v1alpha1.Guarded}
 		}
 	}
-	w.s.Observed[Copy{key(d), d.Status.Primary}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: d.Status.Epoch,
+	w.s.Observed[Copy{Dataset: snapshot.Key(d), Cluster: d.Status.Primary}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: d.Status.Epoch,
 		Guarded: v1alpha1.Guarded, Streaming: standbys, CaughtUp: standbys, Acknowledges: d.Status.SyncTarget, PositionBytes: 1000, Answers: &Answers{Enforced: true}}
 }
 
@@ -83,7 +84,7 @@ func (w *world) say(run, step string, decision v1alpha1.Decision, by string) {
 func (w *world) until(run string, phase v1alpha1.RunPhase, silent ...string) *v1alpha1.RecoveryRun {
 	w.t.Helper()
 	for range 400 {
-		if r := w.s.run(run); r != nil && r.Status.Phase == phase {
+		if r := w.s.FindRun(run); r != nil && r.Status.Phase == phase {
 			return r
 		}
 		w.beat(1, silent...)
@@ -121,7 +122,7 @@ func (w *world) moved() string {
 
 func (w *world) entry(run, app string) v1alpha1.RunApplication {
 	w.t.Helper()
-	for _, a := range w.s.run(run).Status.Applications {
+	for _, a := range w.s.FindRun(run).Status.Applications {
 		if a.Name == app {
 			return a
 		}
@@ -131,7 +132,7 @@ func (w *world) entry(run, app string) v1alpha1.RunApplication {
 }
 
 func (w *world) dbOf(app string) *v1alpha1.Dataset {
-	return w.s.dataset(types.NamespacedName{Namespace: "pay", Name: app + "-db"})
+	return w.s.FindDataset(types.NamespacedName{Namespace: "pay", Name: app + "-db"})
 }
 
 // refusing has every command of a verb for one application refused.

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -57,7 +59,7 @@ func TestWhoMustWithholdPledgesBeforeTimeIsAProof(t *testing.T) {
 			d := w.db().DeepCopy()
 			d.Status.Failsafe = !tc.off
 			d.Status.Primary, d.Status.SyncSet = tc.target, tc.syncSet
-			if got := strings.Join(w.s.copies().withholders(d, "north-1"), ","); got != tc.want {
+			if got := strings.Join(replicas.PledgersToStop(&w.s, d, "north-1"), ","); got != tc.want {
 				t.Errorf("%q must withhold, want %q", got, tc.want)
 			}
 		})
@@ -90,7 +92,7 @@ func TestWhoeverThePrimaryAsksIsTheTargetOrWithholds(t *testing.T) {
 			}
 			for _, target := range others {
 				d.Status.Primary, d.Status.SyncSet = target, append([]string{"north-1"}, subset(committed)...)
-				stops := append(w.s.copies().withholders(d, "north-1"), target)
+				stops := append(replicas.PledgersToStop(&w.s, d, "north-1"), target)
 				if !slices.ContainsFunc(subset(asked), func(name string) bool { return slices.Contains(stops, name) }) {
 					t.Errorf("sync set %v, target %s: the primary lives on pledges of %v, and only %v stop", d.Status.SyncSet, target, subset(asked), stops)
 				}
@@ -140,7 +142,7 @@ func TestAFormerMemberMustWithholdToo(t *testing.T) {
 	}
 	d = w.db().DeepCopy()
 	d.Status.Primary = "south-1"
-	if got := w.s.copies().withholders(d, "north-1"); !slices.Equal(got, []string{"north-2"}) {
+	if got := replicas.PledgersToStop(&w.s, d, "north-1"); !slices.Equal(got, []string{"north-2"}) {
 		t.Errorf("%v must withhold, want the member that has left", got)
 	}
 }
@@ -206,7 +208,7 @@ func TestARemoteTargetWaitsUntilThePledgersWithhold(t *testing.T) {
 	if got := w.withheldBy(); !slices.Equal(got, []string{"north-2"}) || w.count(VerbPromote) != 0 {
 		t.Fatalf("%v were asked to withhold, %d promotions, run %+v", got, w.count(VerbPromote), w.run().Status)
 	}
-	if loss := w.run().Status.Loss; loss == nil || loss.Seconds != unknownLoss || !strings.Contains(loss.Message, "when last observed") {
+	if loss := w.run().Status.Loss; loss == nil || loss.Seconds != snapshot.UnknownLoss || !strings.Contains(loss.Message, "when last observed") {
 		t.Errorf("the approver was shown %+v, but pledges may have kept the primary writing", loss)
 	}
 	answered = true
@@ -295,7 +297,7 @@ func lossGrows(t *testing.T, atEnd ...string) {
 		t.Fatalf("run is %s (%s: %s), %d promotions", run.Status.Phase, run.Status.Reason, run.Status.Message, w.count(VerbPromote))
 	}
 	w.approve("ben", w.run().Status.Loss.Seconds)
-	w.s.Approvals[len(w.s.Approvals)-1].Spec.Step = stepResume
+	w.s.Approvals[len(w.s.Approvals)-1].Spec.Step = snapshot.StepResume
 	for range 20 {
 		w.pass(100*time.Millisecond, atEnd...)
 		w.turn()

@@ -7,6 +7,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 
+	"tripod.dev/tripod/failover/internal/planning"
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -71,7 +73,7 @@ func TestLaterStepsHoldBackNeitherProtectionNorTheNextLoss(t *testing.T) {
 					}
 				}
 				d.wantAt("ledger", "north-2")
-				if held := at == "AfterPromote" || at == "BeforeRoute"; held != (d.name().Status.Active[0] == "north-1") || !inSyncSet(d.db(), "north-1") {
+				if held := at == "AfterPromote" || at == "BeforeRoute"; held != (d.name().Status.Active[0] == "north-1") || !snapshot.InSyncSet(d.db(), "north-1") {
 					d.failf("the name leads to %v, the sync set is %v", d.name().Status.Active, d.db().Status.SyncSet)
 				}
 				d.blackout("north-2")
@@ -211,7 +213,7 @@ func TestAWaveWaitsForTheRunOfAnotherOrder(t *testing.T) {
 	d.evacuate("out", v1alpha1.ActionSwitchover, "city")
 	d.play(5 * time.Second)
 	d.wantAt("shop", "north-1")
-	d.play(patience)
+	d.play(planning.RunTimeout)
 	d.wantAt("shop", "north-2")
 }
 

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"tripod.dev/tripod/failover/driver/traits"
+	"tripod.dev/tripod/failover/internal/fence"
+	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -52,7 +54,7 @@ func TestAStandbyThatCannotBeComparedMakesTheRunAskUntilItReturns(t *testing.T) 
 	answers := false
 	w := quorumWorld(t, &answers)
 	w.lose("north-1")
-	remote := Copy{ledger, "south-1"}
+	remote := Copy{Dataset: ledger, Cluster: "south-1"}
 	well := w.s.Observed[remote]
 	failed := well
 	failed.Age, failed.Fault = 0, Fault{Reason: v1alpha1.FaultCannotStart, Lasted: time.Minute, Epoch: 2}
@@ -63,8 +65,8 @@ func TestAStandbyThatCannotBeComparedMakesTheRunAskUntilItReturns(t *testing.T) 
 	}
 	w.s.Observed[remote], answers = well, true
 	w.beats(15, "north-1")
-	if st := w.run().Status; !w.promoted("north-2") || !strings.HasPrefix(rpo(&st), "0") {
-		t.Errorf("the run is %s (%s): %s; its RPO is %s", st.Phase, st.Reason, st.Message, rpo(&st))
+	if st := w.run().Status; !w.promoted("north-2") || !strings.HasPrefix(fence.DescribeRPO(&st), "0") {
+		t.Errorf("the run is %s (%s): %s; its RPO is %s", st.Phase, st.Reason, st.Message, fence.DescribeRPO(&st))
 	}
 }
 
@@ -91,7 +93,7 @@ func TestWhoeverThePrimaryOfAQuorumAsksIsTheTargetOrWithholds(t *testing.T) {
 	for ending, asked := range map[bool][]string{false: standbys[:1], true: standbys} {
 		for _, target := range standbys {
 			d.Status.Primary, d.Status.Quorum = target, &v1alpha1.Quorum{Standbys: standbys, Ending: ending}
-			stops := append(w.s.copies().withholders(d, "north-1"), target)
+			stops := append(replicas.PledgersToStop(&w.s, d, "north-1"), target)
 			if slices.ContainsFunc(asked, func(name string) bool { return !slices.Contains(stops, name) }) {
 				t.Errorf("ending %t, target %s: the primary may live on a pledge of any of %v, and only %v stop", ending, target, asked, stops)
 			}
@@ -103,9 +105,9 @@ func TestWhoeverThePrimaryOfAQuorumAsksIsTheTargetOrWithholds(t *testing.T) {
 func TestTheOtherStandbyFollowsTheTargetDuringItsPromotion(t *testing.T) {
 	w := quorumWorld(t, new(true))
 	w.s.Traits = map[string]traits.Set{w.db().Spec.Driver: {QuickAttach: true}}
-	remote := w.s.Observed[Copy{ledger, "south-1"}]
+	remote := w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}]
 	remote.Timeline--
-	w.s.Observed[Copy{ledger, "south-1"}] = remote
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = remote
 	w.lose("north-1")
 	w.beats(10, "north-1")
 	attach := slices.IndexFunc(w.sent, func(c Command) bool { return c.Verb == VerbFetch && c.Cluster == "south-1" && c.Primary == "north-2" })

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"tripod.dev/tripod/failover/internal/protection"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -38,7 +39,7 @@ func TestOnlyWhatWasSeenIsAnAccount(t *testing.T) {
 					{Cluster: "b", State: v1alpha1.StateStreaming, Guarded: v1alpha1.Guarded, Copy: v1alpha1.CopyWhole}}}
 			now := was.DeepCopy()
 			tc.change(now)
-			if got := reported(now, was); got != tc.want {
+			if got := protection.OnlyObservationsDiffer(now, was); got != tc.want {
 				t.Errorf("an account: %t, want %t", got, tc.want)
 			}
 		})
@@ -64,7 +65,7 @@ func TestPositionsAloneAreWrittenNowAndThen(t *testing.T) {
 			seen := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
 			s := &Snapshot{Datasets: make([]*v1alpha1.Dataset, tc.datasets), Now: seen.Add(tc.after)}
 			was := v1alpha1.DatasetMemberStatus{State: v1alpha1.StateStreaming, Copy: v1alpha1.CopyWhole, Position: "0/1", ObservedAt: metav1.NewMicroTime(seen)}
-			now := s.copies().observed(was, Observed{State: tc.state, Copy: v1alpha1.CopyWhole, Position: "0/2"})
+			now := protection.MemberStatusFrom(s, was, Observed{State: tc.state, Copy: v1alpha1.CopyWhole, Position: "0/2"})
 			if got := now.Position == "0/2"; got != tc.want {
 				t.Errorf("written: %t, want %t", got, tc.want)
 			}
@@ -79,9 +80,9 @@ func TestAPrimaryThatLetsNobodyInIsNotAvailable(t *testing.T) {
 	} {
 		w := newWorld(t).steady()
 		w.db().Spec.Protection = protection
-		o := w.s.Observed[Copy{ledger, "north-1"}]
+		o := w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}]
 		o.ClientsAwait = []string{"north-2"}
-		w.s.Observed[Copy{ledger, "north-1"}] = o
+		w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = o
 		w.turn()
 		c := meta.FindStatusCondition(w.db().Status.Conditions, v1alpha1.ConditionAvailable)
 		if c.Status != metav1.ConditionFalse || c.Reason != "ClientsAwaitStandby" || !strings.Contains(c.Message, "north-2") || !strings.Contains(c.Message, remedy) {

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"tripod.dev/tripod/failover/driver/traits"
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -48,7 +49,7 @@ func (w *world) shelve() {
 		if m.Cluster == w.db().Status.Primary {
 			o.Role, o.State, o.Copy = v1alpha1.RolePrimary, v1alpha1.StateRunning, v1alpha1.CopyWhole
 		}
-		w.s.Observed[Copy{ledger, m.Cluster}] = o
+		w.s.Observed[Copy{Dataset: ledger, Cluster: m.Cluster}] = o
 	}
 }
 
@@ -158,8 +159,12 @@ func TestNothingIsStoppedForARestoreThatCannotBeDone(t *testing.T) {
 		"no good backup of the application": func(w *world) { w.run().Spec.Backup = "unchecked" },
 		"cannot restore far":                func(w *world) { w.s.Policies[0].Spec.Application = "another" },
 		"does not reach store far":          func(w *world) { w.s.Policies[0].Status.Stores[1].AvailableIn = []string{"north-1"} },
-		"has no room":                       func(w *world) { w.s.Observed[Copy{ledger, "north-2"}].Checks[0].Problem = "a claim is there" },
-		"an agent of an older version":      func(w *world) { w.s.Observed[Copy{ledger, "north-2"}] = Observed{State: v1alpha1.StateUnknown} },
+		"has no room": func(w *world) {
+			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}].Checks[0].Problem = "a claim is there"
+		},
+		"an agent of an older version": func(w *world) {
+			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{State: v1alpha1.StateUnknown}
+		},
 		"while dataset beside is in it": func(w *world) {
 			beside := w.db().DeepCopy()
 			beside.Name = "beside"
@@ -170,7 +175,7 @@ func TestNothingIsStoppedForARestoreThatCannotBeDone(t *testing.T) {
 		w.orderRestore("far", "north-2")
 		spoil(w)
 		w.turns(3)
-		w.approve("bob", unknownLoss)
+		w.approve("bob", snapshot.UnknownLoss)
 		w.turns(5)
 		if w.wantRun(v1alpha1.RunPreflight, want); w.count(VerbFence) > 0 {
 			t.Errorf("%s: the primary was fenced", want)

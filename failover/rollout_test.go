@@ -68,7 +68,7 @@ func (r *rolling) play() string {
 		r.beats(1)
 		now := r.db()
 		strict := now.Spec.Protection == v1alpha1.ZeroLoss && was.Phase == v1alpha1.DatasetSteady && len(was.SyncSet) > 1
-		switch single := r.s.traits(now).SingleStandby; {
+		switch single := r.s.TraitsOf(now).SingleStandby; {
 		case single && strict && len(now.Status.SyncTarget) == 0:
 			r.t.Fatalf("the sync target went from %v to %v", was.SyncTarget, now.Status.SyncTarget)
 		case !single && strict && len(now.Status.SyncSet) < 2:

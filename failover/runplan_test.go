@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -61,11 +62,11 @@ func TestAResumedRunAdoptsOnlyTheFixOfAFailedHook(t *testing.T) {
 	d.editPlan("ann", func(p *v1alpha1.RecoveryPlanSpec) { p.Hooks = nil })
 	d.play(3 * time.Second)
 	d.wantRun("one", v1alpha1.RunPaused, ReasonHookFailed, "fixed or removed")
-	d.word("one", stepResume, v1alpha1.DecisionApprove)
+	d.word("one", snapshot.StepResume, v1alpha1.DecisionApprove)
 	d.play(3 * time.Second)
 	d.wantAt("ledger", "north-2")
 	d.wantEvidence("hook fails has failed, and was then edited or removed")
-	if !d.s.run("one").WaitsForPerson() {
+	if !d.s.FindRun("one").WaitsForPerson() {
 		d.failf("the question went with the failed hook")
 	}
 }
@@ -75,7 +76,7 @@ func TestARunSendsHeadersThatItDoesNotStore(t *testing.T) {
 	d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "notify", At: "AfterRun", HTTP: &v1alpha1.HTTPHook{URL: "https://a.test", Headers: map[string]string{"X-Key": "s3cret"}}})
 	d.move("one", v1alpha1.ActionFailover, "north-2", "city")
 	d.play(3 * time.Second)
-	stored, _ := json.Marshal(d.s.run("one"))
+	stored, _ := json.Marshal(d.s.FindRun("one"))
 	if got := d.calls[0].Hook.HTTP.Headers["X-Key"]; got != "s3cret" || strings.Contains(string(stored), got) || !strings.Contains(string(stored), "https://a.test") {
 		t.Errorf("the hook has sent %q, and the run is %s", got, stored)
 	}

@@ -69,7 +69,7 @@ func (w *world) at(phase v1alpha1.DatasetPhase, epoch int64) {
 	w.t.Fatalf("the dataset is %s at epoch %d, never %s at %d; run %+v", w.db().Status.Phase, w.db().Status.Epoch, phase, epoch, w.run().Status)
 }
 
-func (w *world) planned() *v1alpha1.RecoveryRun { return w.s.run("planned") }
+func (w *world) planned() *v1alpha1.RecoveryRun { return w.s.FindRun("planned") }
 
 // atSource fails the test unless production is open where it was.
 func (w *world) atSource(reason string, epoch int64) {
@@ -340,9 +340,9 @@ func TestASwitchoverWhoseRunIsDeletedIsOpenedAgain(t *testing.T) {
 	w.at(v1alpha1.DatasetClosing, 1)
 	w.beats(3)
 	w.s.Runs = nil
-	o := w.s.Observed[Copy{ledger, "north-1"}]
+	o := w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}]
 	o.Role, o.State = v1alpha1.RoleNone, v1alpha1.StateClosed
-	w.s.Observed[Copy{ledger, "north-1"}] = o
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = o
 	w.sent = nil
 	w.beats(3)
 	if st := w.db().Status; st.Phase != v1alpha1.DatasetSteady || st.Run != "" || st.Epoch != 1 {
@@ -390,20 +390,20 @@ func TestASwitchoverChangesNothingUntilItsPauseWouldBeShort(t *testing.T) {
 		want  string
 	}{
 		"a target that does not stream": {func(w *world) {
-			o := w.s.Observed[Copy{ledger, "north-1"}]
+			o := w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}]
 			o.Streaming = []string{"south-1"}
-			w.s.Observed[Copy{ledger, "north-1"}] = o
+			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = o
 		}, "does not receive the log"},
 		"another replica that is far behind": {func(w *world) {
-			o := w.s.Observed[Copy{ledger, "south-1"}]
+			o := w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}]
 			lag := int64(1 << 30)
 			o.LagBytes = &lag
-			w.s.Observed[Copy{ledger, "south-1"}] = o
+			w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = o
 		}, "south-1 is 1073741824 bytes behind"},
 		"a source that does not run": {func(w *world) {
-			o := w.s.Observed[Copy{ledger, "north-1"}]
+			o := w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}]
 			o.State = v1alpha1.StateStopped
-			w.s.Observed[Copy{ledger, "north-1"}] = o
+			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = o
 		}, "does not report a running primary"},
 	} {
 		t.Run(name, func(t *testing.T) {

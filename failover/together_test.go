@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -16,7 +17,7 @@ func (w *world) two() *world {
 	w.s.Datasets = append(w.s.Datasets, other)
 	w.app().Spec.Datasets = append(w.app().Spec.Datasets, other.Name)
 	for c, o := range w.s.Observed {
-		w.s.Observed[Copy{key(other), c.Cluster}] = o
+		w.s.Observed[Copy{Dataset: snapshot.Key(other), Cluster: c.Cluster}] = o
 	}
 	return w
 }

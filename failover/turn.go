@@ -2,12 +2,21 @@ package failover
 
 import (
 	"cmp"
-	"reflect"
+	"fmt"
 	"slices"
 
-	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/hooks"
+	"tripod.dev/tripod/failover/internal/maintenance"
+	"tripod.dev/tripod/failover/internal/outages"
+	"tripod.dev/tripod/failover/internal/precedence"
+	"tripod.dev/tripod/failover/internal/protection"
+	"tripod.dev/tripod/failover/internal/runstate"
+	"tripod.dev/tripod/failover/internal/runstatus"
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -15,47 +24,47 @@ import (
 // the same snapshot gives the same effects.
 func Turn(s *Snapshot) Effects {
 	indexed := *s
-	indexed.ix = newIndex(s)
+	indexed.CachedIndex = snapshot.NewIndex(s)
 	s = &indexed
-	t := &turn{Snapshot: s, moved: map[types.NamespacedName]bool{}, steered: map[types.NamespacedName]bool{}}
+	t := &turn{Snapshot: s, moved: map[types.NamespacedName]bool{}, routed: map[types.NamespacedName]bool{}}
 	t.out.Reported = map[types.NamespacedName]bool{}
 	t.markMaintenance()
 	t.out.Detection = Detect(s.Config, s.Previous, s.Fleet, s.Uptime)
 	t.plans()
 	routed := map[types.NamespacedName]bool{}
 	for _, app := range s.Applications {
-		services := t.servicesOf(app)
+		services := t.ServicesOf(app)
 		for _, g := range services {
-			routed[key(g)] = true
+			routed[snapshot.Key(g)] = true
 		}
 		t.application(app, services)
 	}
 	t.orphans()
 	if !s.Brief {
-		t.care()
+		t.fullTurn()
 	}
 	for _, g := range s.Services {
-		if !routed[key(g)] {
-			t.serve(nil, []*v1alpha1.GlobalService{g})
+		if !routed[snapshot.Key(g)] {
+			t.maintainRoutes(nil, []*v1alpha1.GlobalService{g})
 		}
 	}
 	return t.out
 }
 
-// care is what may wait in a brief turn, beside the assessment of applications.
-func (t *turn) care() {
+// fullTurn does the work that a brief turn skips, except for the assessment of applications.
+func (t *turn) fullTurn() {
 	t.advanceMaintenance()
 	t.assessPlans()
 	t.startScheduledDrills()
 	for _, run := range t.Runs {
-		if echoes(run) && len(t.occasion().revived(run)) > 0 {
-			x := newStep(t.caseOf(State{}, run))
-			x.witness()
+		if snapshot.StillCoversOutage(run) && len(outages.Revived(t.Snapshot, run)) > 0 {
+			x := runstate.NewStep(t.caseOf(State{}, run))
+			x.RecordAlive()
 			t.collect(x)
 		}
 	}
 	for _, d := range t.Datasets {
-		if !t.moved[key(d)] {
+		if !t.moved[snapshot.Key(d)] {
 			t.protect(d)
 		}
 	}
@@ -64,79 +73,79 @@ func (t *turn) care() {
 type turn struct {
 	*Snapshot
 	out Effects
-	// covered are applications that the run of a plan moves when their turn comes.
+	// covered holds the applications that a plan run will move.
 	covered map[types.NamespacedName]string
-	// moved are datasets that a run writes in this turn: one writer per object.
+	// moved holds the datasets that a run writes in this turn. Each object has one writer.
 	moved map[types.NamespacedName]bool
-	// steered are the names that a run writes in this turn, or when its hooks let it.
-	steered map[types.NamespacedName]bool
+	// routed holds the services that a run writes, in this turn or after its hooks.
+	routed map[types.NamespacedName]bool
 }
 
 func (t *turn) application(app *v1alpha1.Application, services []*v1alpha1.GlobalService) {
-	datasets := t.datasetsOf(app)
+	datasets := t.DatasetsOf(app)
 	st := State{App: app, Datasets: datasets, Services: services}
 	var run *v1alpha1.RecoveryRun
 	blocked := ""
-	switch moves := t.rank().movesOf(app); {
-	case slices.ContainsFunc(datasets, t.usurped), len(moves) == 0 && slices.ContainsFunc(datasets, midway):
-		t.bequeath(app, datasets)
+	switch moves := outages.MovesOf(t.Snapshot, app); {
+	case slices.ContainsFunc(datasets, t.runNameReused), len(moves) == 0 && slices.ContainsFunc(datasets, snapshot.RoleInTransit):
+		t.continueRoleChange(app, datasets)
 	case len(moves) > 0:
 		t.move(st, moves)
-		run = cmp.Or(t.rank().successor(moves[0]), moves[0])
-	case t.covered[key(app)] != "":
-		blocked = t.covered[key(app)]
+		run = cmp.Or(outages.ReplacementOf(t.Snapshot, moves[0]), moves[0])
+	case t.covered[snapshot.Key(app)] != "":
+		blocked = t.covered[snapshot.Key(app)]
 	default:
 		var create *v1alpha1.RecoveryRun
 		if create, blocked = Decide(t.Snapshot, t.out.Detection, app); create != nil {
 			t.out.Create = append(t.out.Create, create)
 		}
 	}
-	t.serve(datasets, services)
-	drills := t.rank().drillsOf(app)
+	t.maintainRoutes(datasets, services)
+	drills := outages.DrillsOf(t.Snapshot, app)
 	for _, drill := range drills {
 		c := t.caseOf(State{App: app, Datasets: datasets}, drill)
-		t.collect(Next(c, c.claim.queued(drills[0])))
+		t.collect(Next(c, precedence.DrillBlocker(c, drills[0])))
 	}
 	if t.Brief {
 		return
 	}
 	next := app.DeepCopy()
 	Assess(t.Snapshot, t.out.Detection, next, datasets, services, run, blocked)
-	if differ(&next.Status, &app.Status) {
+	if snapshot.Differ(&next.Status, &app.Status) {
 		t.out.Applications = append(t.out.Applications, next)
 	}
 }
 
-// move carries the moves of an application on, as far as their precedence lets them.
+// move advances the moves of an application, as far as precedence allows.
 func (t *turn) move(st State, moves []*v1alpha1.RecoveryRun) {
 	cases := make([]*Case, len(moves))
 	for i, run := range moves {
 		cases[i] = t.caseOf(st, run)
 	}
-	for i, verdict := range precede(cases) {
+	for i, verdict := range precedence.Blockers(cases) {
 		t.collect(Next(cases[i], verdict))
 	}
 	for _, g := range st.Services {
-		if g.Spec.Mode != v1alpha1.AllHealthy && t.rank().changed(moves[0]) {
-			t.steered[key(g)] = true
+		if g.Spec.Mode != v1alpha1.AllHealthy && outages.HasChanged(t.Snapshot, moves[0]) {
+			t.routed[snapshot.Key(g)] = true
 		}
 	}
 }
 
 func (t *turn) caseOf(st State, run *v1alpha1.RecoveryRun) *Case {
 	st.Run = run
-	return newCase(t.Snapshot, t.out.Detection, st)
+	return runstate.NewCase(t.Snapshot, t.out.Detection, st)
 }
 
-// plans carries the runs of plans on, and makes those that a loss asks for.
+// plans advances the plan runs, and creates those that an outage requires.
 func (t *turn) plans() {
 	t.covered = map[types.NamespacedName]string{}
-	for _, run := range t.indexed().planRuns {
+	for _, run := range t.Index().PlanRuns {
 		if !Finished(run.Status.Phase) {
 			x := NextPlan(t.caseOf(State{}, run))
-			t.collect(x.step)
-			t.out.Create = append(t.out.Create, x.create...)
-			x.cover(t.covered)
+			t.collect(x.Step)
+			t.out.Create = append(t.out.Create, x.Create...)
+			x.Cover(t.covered)
 		}
 	}
 	t.out.Create = append(t.out.Create, React(t.Snapshot, t.out.Detection, t.covered)...)
@@ -147,54 +156,54 @@ func (t *turn) assessPlans() {
 	for _, plan := range t.Plans {
 		next := plan.DeepCopy()
 		AssessPlan(t.Snapshot, t.out.Detection, next)
-		if differ(&next.Status, &plan.Status) {
+		if snapshot.Differ(&next.Status, &plan.Status) {
 			t.out.Plans = append(t.out.Plans, next)
 		}
 	}
 }
 
-// collect takes over what a step has changed.
-func (t *turn) collect(x *step) {
-	if !Finished(x.was.Run.Status.Phase) {
-		if !untouched(x.now.Run) {
-			x.keepPolicy()
-			x.recordPlanEdits()
+// collect adds a step's changes to the turn's effects.
+func (t *turn) collect(x *runstate.Step) {
+	if !Finished(x.Committed.Run.Status.Phase) {
+		if !outages.IsNew(x.Next.Run) {
+			x.RecordRequest()
+			x.RecordPlanEdits()
 		}
-		x.hooking.tidy()
-		herald{x}.announce()
+		hooks.UpdateJournal(x)
+		runstatus.Reporter{Step: x}.Report()
 	}
-	st, next := x.was, x.now
-	t.out.Commands = append(t.out.Commands, x.commands...)
-	t.out.Hooks = append(t.out.Hooks, x.hooks...)
-	t.out.Besides = append(t.out.Besides, x.besides...)
-	if differ(&next.Run.Status, &st.Run.Status) {
+	st, next := x.Committed, x.Next
+	t.out.Commands = append(t.out.Commands, x.Commands...)
+	t.out.Hooks = append(t.out.Hooks, x.Hooks...)
+	t.out.Besides = append(t.out.Besides, x.Besides...)
+	if snapshot.Differ(&next.Run.Status, &st.Run.Status) {
 		t.out.Runs = append(t.out.Runs, next.Run)
-		t.out.Notes = append(t.out.Notes, x.notes...)
+		t.out.Notes = append(t.out.Notes, x.Notes...)
 	}
 	for i, d := range next.Datasets {
-		if differ(&d.Status, &st.Datasets[i].Status) {
-			tell(t.Snapshot, t.out.Detection, st.Datasets[i], d)
+		if snapshot.Differ(&d.Status, &st.Datasets[i].Status) {
+			protection.UpdateStatus(t.Snapshot, t.out.Detection, st.Datasets[i], d)
 			t.out.Datasets = append(t.out.Datasets, d)
-			t.moved[key(d)] = true
+			t.moved[snapshot.Key(d)] = true
 		}
 	}
 	for i, g := range next.Services {
-		if differ(&g.Status, &st.Services[i].Status) {
+		if snapshot.Differ(&g.Status, &st.Services[i].Status) {
 			t.out.Services = append(t.out.Services, g)
-			t.steered[key(g)] = true
+			t.routed[snapshot.Key(g)] = true
 		}
 	}
 }
 
-// orphans ends runs whose application is gone.
+// orphans ends the runs whose application is deleted.
 func (t *turn) orphans() {
 	for _, run := range t.Runs {
 		ref := run.Spec.Application
-		if run.Spec.ForPlan() || Finished(run.Status.Phase) || t.Snapshot.application(applicationKey(ref)) != nil {
+		if run.Spec.ForPlan() || Finished(run.Status.Phase) || t.Snapshot.FindApplication(snapshot.ApplicationKey(ref)) != nil {
 			continue
 		}
-		x := newStep(t.caseOf(State{}, run))
-		x.abort(ReasonNothingToDo, "application "+ref.Namespace+"/"+ref.Name+" does not exist: create it, then start another run")
+		x := runstate.NewStep(t.caseOf(State{}, run))
+		x.Abort(ReasonNothingToDo, "application "+ref.Namespace+"/"+ref.Name+" does not exist: create it, then start another run")
 		t.collect(x)
 	}
 }
@@ -202,18 +211,18 @@ func (t *turn) orphans() {
 func (t *turn) protect(d *v1alpha1.Dataset) {
 	next, commands := Protect(t.Snapshot, t.out.Detection, d)
 	t.out.Commands = append(t.out.Commands, commands...)
-	if differ(&next.Status, &d.Status) {
+	if snapshot.Differ(&next.Status, &d.Status) {
 		t.out.Datasets = append(t.out.Datasets, next)
-		if reported(&next.Status, &d.Status) {
-			t.out.Reported[key(d)] = true
+		if protection.OnlyObservationsDiffer(&next.Status, &d.Status) {
+			t.out.Reported[snapshot.Key(d)] = true
 		}
 	}
 }
 
-// serve keeps the routes in the steady state.
-func (t *turn) serve(datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService) {
+// maintainRoutes maintains the routes that no run is moving.
+func (t *turn) maintainRoutes(datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService) {
 	for _, g := range services {
-		if t.steered[key(g)] {
+		if t.routed[snapshot.Key(g)] {
 			continue
 		}
 		if next := Route(t.Snapshot, t.out.Detection, datasets, g); next != nil {
@@ -222,9 +231,35 @@ func (t *turn) serve(datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalSe
 	}
 }
 
-// differ compares two statuses. Nearly always they are copies of one, and the standard
-// library sees that without an allocation for every field; what it does not know is
-// that no entries and none are the same.
-func differ[T any](a, b *T) bool {
-	return !reflect.DeepEqual(a, b) && !equality.Semantic.DeepEqual(a, b)
+// markMaintenance sets Maintenance and ExpectedDown in this turn's copy of the fleet.
+func (t *turn) markMaintenance() {
+	for _, run := range t.Index().Maintenances {
+		stage := snapshot.StageOf(run)
+		if stage == "" {
+			continue
+		}
+		t.Fleet.Clusters, t.out.Maintenance = slices.Clone(t.Fleet.Clusters), map[string]metav1.Condition{}
+		for i := range t.Fleet.Clusters {
+			c := &t.Fleet.Clusters[i]
+			if !detection.InSite(*c, run.Spec.From) {
+				continue
+			}
+			c.Maintenance = true
+			c.ExpectedDown = stage == v1alpha1.MaintenanceDrained &&
+				!slices.ContainsFunc(t.Datasets, func(d *v1alpha1.Dataset) bool { return snapshot.HasPrimaryRole(d, c.Name) })
+			t.out.Maintenance[c.Name] = metav1.Condition{Type: v1alpha1.ConditionMaintenance, Status: metav1.ConditionTrue, Reason: string(stage),
+				Message: fmt.Sprintf("%s is under maintenance (run %s): see tripodctl maintenance status", detection.SiteName(run.Spec.From), run.Name)}
+		}
+		return
+	}
+}
+
+// advanceMaintenance advances each maintenance run by one step.
+func (t *turn) advanceMaintenance() {
+	for _, run := range t.Index().Maintenances {
+		x := maintenance.Next(t.caseOf(State{}, run))
+		t.collect(x.Step)
+		t.out.Create = append(t.out.Create, x.Create...)
+		t.out.TransferLeadership = cmp.Or(t.out.TransferLeadership, x.NewLeader)
+	}
 }

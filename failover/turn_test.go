@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/api/meta"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -113,21 +114,21 @@ func TestTheReturnedPrimaryFollowsAndIsHeld(t *testing.T) {
 	w := newWorld(t).steady()
 	w.lose("north-1")
 	w.turns(4)
-	w.s.Observed[Copy{ledger, "north-1"}] = Observed{Role: v1alpha1.RoleNone, State: v1alpha1.StateFenced, Epoch: 1, Guarded: v1alpha1.Guarded}
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = Observed{Role: v1alpha1.RoleNone, State: v1alpha1.StateFenced, Epoch: 1, Guarded: v1alpha1.Guarded}
 	st := w.db().Status
-	w.s.Observed[Copy{ledger, "north-2"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: st.Epoch, Guarded: v1alpha1.Guarded}
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: st.Epoch, Guarded: v1alpha1.Guarded}
 	w.pass(time.Second)
 	w.turn()
 	if !slices.ContainsFunc(w.sent, func(c Command) bool { return c.Verb == VerbFollow && c.Cluster == "north-1" && c.Epoch == 2 }) {
 		t.Fatalf("the returned side was not told to follow: %+v", w.sent)
 	}
 	w.steady2(t, "north-1,north-2")
-	if memberStatus(w.db(), "north-1").HeldSince == nil {
+	if snapshot.MemberStatus(w.db(), "north-1").HeldSince == nil {
 		t.Error("a member that has just returned is not held")
 	}
 	w.pass(600 * time.Second)
 	w.steady2(t, "north-1,north-2")
-	if memberStatus(w.db(), "north-1").HeldSince != nil {
+	if snapshot.MemberStatus(w.db(), "north-1").HeldSince != nil {
 		t.Error("a member that has been stable for longer than the hold time is still held")
 	}
 }
@@ -152,7 +153,7 @@ func (w *world) steady2(t *testing.T, want string) {
 func TestAHeldTargetNeedsAPerson(t *testing.T) {
 	w := newWorld(t).steady()
 	mark := w.db().DeepCopy()
-	held := memberStatus(mark, "north-2")
+	held := snapshot.MemberStatus(mark, "north-2")
 	held.HeldSince = &held.ObservedAt
 	w.stamp(mark)
 	replace(w.s.Datasets, mark)
@@ -313,7 +314,7 @@ func TestADecisionWhoseEpochWasNeverCommittedIsLookedAtAgain(t *testing.T) {
 			tc.later(w)
 			first := w.run().Name
 			w.turn()
-			if run := w.s.run(first); run.Status.Phase != v1alpha1.RunAborted || run.Status.Reason != tc.want || w.db().Status.Epoch != 1 {
+			if run := w.s.FindRun(first); run.Status.Phase != v1alpha1.RunAborted || run.Status.Reason != tc.want || w.db().Status.Epoch != 1 {
 				t.Fatalf("run is %s %s: %s; epoch %d", run.Status.Phase, run.Status.Reason, run.Status.Message, w.db().Status.Epoch)
 			}
 		})
@@ -328,17 +329,17 @@ func TestTheLossOfAnUnguardedPrimaryIsUnknown(t *testing.T) {
 	if loss := EstimateLoss(&w.s, w.db(), "south-1"); loss.Seconds > 60 {
 		t.Errorf("of a guarded one: %+v", loss)
 	}
-	o := w.s.Observed[Copy{ledger, "north-1"}]
+	o := w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}]
 	o.Guarded = v1alpha1.Unguarded
-	w.s.Observed[Copy{ledger, "north-1"}] = o
-	if loss := EstimateLoss(&w.s, w.db(), "south-1"); loss.Seconds < unknownLoss || !strings.Contains(loss.Message, "may go on writing; dataset") || !strings.Contains(loss.Message, "when last observed") {
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = o
+	if loss := EstimateLoss(&w.s, w.db(), "south-1"); loss.Seconds < snapshot.UnknownLoss || !strings.Contains(loss.Message, "may go on writing; dataset") || !strings.Contains(loss.Message, "when last observed") {
 		t.Errorf("of one that is not guarded: %+v", loss)
 	}
 }
 
 func TestAnUnguardedLostPrimaryPausesUntilItAcknowledges(t *testing.T) {
 	w := newWorld(t).steady()
-	c := Copy{ledger, "north-1"}
+	c := Copy{Dataset: ledger, Cluster: "north-1"}
 	o := w.s.Observed[c]
 	o.Guarded = v1alpha1.Unguarded
 	w.s.Observed[c] = o

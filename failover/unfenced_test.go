@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -54,8 +55,8 @@ func TestAFenceThatIsNoneIsWaitedForAndSaid(t *testing.T) {
 			t.Fatalf("%d promotions, the dataset is %s, the run %s", w.count(VerbPromote), w.db().Status.Phase, st.Phase)
 		}
 	}
-	if n := w.count(VerbFence); n < quickFences || n > 25 {
-		t.Errorf("it was fenced %d times in a minute: often at first, then every %v", n, slowFence*w.s.Config.Retry)
+	if n := w.count(VerbFence); n < runstate.QuickFenceRetries || n > 25 {
+		t.Errorf("it was fenced %d times in a minute: often at first, then every %v", n, runstate.MaxFenceRetryFactor*w.s.Config.Retry)
 	}
 	lying[VerbFence] = false
 	w.beats(120)

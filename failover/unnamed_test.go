@@ -3,6 +3,7 @@ package failover
 import (
 	"testing"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -39,7 +40,7 @@ func TestWhereNoNameLeadsThereIsNoRouteToWaitFor(t *testing.T) {
 			if d.Status.Phase != v1alpha1.DatasetSteady || d.Status.Primary != "north-2" || d.Status.Run != "" {
 				t.Errorf("dataset is %+v", d.Status)
 			}
-			if j := journalled(&run.Status, stepRoute, ""); j == nil || j.State != v1alpha1.StepSucceeded {
+			if j := snapshot.FindStep(&run.Status, snapshot.StepRoute, ""); j == nil || j.State != v1alpha1.StepSucceeded {
 				t.Errorf("the journal says of the route %+v", j)
 			}
 			if m, at := run.Status.Measured, run.Status.Timeline; m.RTOSeconds == "" || m.RPO != "0" || at.RoutedAt == nil || at.PromotedAt == nil {

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover/driver/traits"
+	"tripod.dev/tripod/failover/internal/automatic"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -80,7 +81,7 @@ func TestAFailoverDoesNotPromoteADifferentReplica(t *testing.T) {
 func TestAnOrderedMoveToADifferentReplicaWaits(t *testing.T) {
 	for _, action := range []v1alpha1.Action{v1alpha1.ActionSwitchover, v1alpha1.ActionFailover} {
 		w := newWorld(t).steady().markDifferent("north-2")
-		run := w.s.response().newRun("move", w.app(), action, "north-1", "north-2")
+		run := automatic.NewRun(&w.s, "move", w.app(), action, "north-1", "north-2")
 		run.Spec.Requester, run.CreationTimestamp = "alice", metav1.NewTime(w.s.Now)
 		w.s.Runs = append(w.s.Runs, run)
 		w.beats(30)

@@ -7,21 +7,22 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 
+	"tripod.dev/tripod/failover/internal/replicas"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // alter changes the observation of a copy.
 func (w *world) alter(cluster string, change func(*Observed)) {
-	o := w.s.Observed[Copy{ledger, cluster}]
+	o := w.s.Observed[Copy{Dataset: ledger, Cluster: cluster}]
 	change(&o)
-	w.s.Observed[Copy{ledger, cluster}] = o
+	w.s.Observed[Copy{Dataset: ledger, Cluster: cluster}] = o
 }
 
 // away has a standby of a healthy cluster take no log.
 func (w *world) away(cluster string) {
 	w.alter(cluster, func(o *Observed) { o.State, o.Waits = v1alpha1.StateUnknown, "has no pod" })
 	w.alter(w.db().Status.Primary, func(o *Observed) {
-		o.Streaming, o.CaughtUp = without(o.Streaming, cluster), without(o.CaughtUp, cluster)
+		o.Streaming, o.CaughtUp = replicas.Without(o.Streaming, cluster), replicas.Without(o.CaughtUp, cluster)
 	})
 }
 
@@ -56,9 +57,9 @@ func TestTheChecksOfACopyDecideReadiness(t *testing.T) {
 	}{
 		"a long replay":            {"north-2", Observed{ReplayMillis: new(int64(61_000))}, v1alpha1.PreflightFailed, "north-2 Replay"},
 		"a short replay":           {"north-2", Observed{ReplayMillis: new(int64(900))}, v1alpha1.PreflightPassed, ""},
-		"a problem of the standby": {"north-2", Observed{Checks: []CopyCheck{{"Room", "full", false}}}, v1alpha1.PreflightFailed, "north-2 Room"},
-		"advice":                   {"north-2", Observed{Checks: []CopyCheck{{"Room", "tight", true}}}, v1alpha1.PreflightWarning, ""},
-		"a problem of the primary": {"north-1", Observed{Checks: []CopyCheck{{"Room", "full", false}}}, v1alpha1.PreflightFailed, ""},
+		"a problem of the standby": {"north-2", Observed{Checks: []CopyCheck{{Name: "Room", Problem: "full", Advisory: false}}}, v1alpha1.PreflightFailed, "north-2 Room"},
+		"advice":                   {"north-2", Observed{Checks: []CopyCheck{{Name: "Room", Problem: "tight", Advisory: true}}}, v1alpha1.PreflightWarning, ""},
+		"a problem of the primary": {"north-1", Observed{Checks: []CopyCheck{{Name: "Room", Problem: "full", Advisory: false}}}, v1alpha1.PreflightFailed, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()

@@ -9,6 +9,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 
+	"tripod.dev/tripod/failover/internal/planning"
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -41,7 +43,7 @@ func waitingStates() map[string]func(*day) {
 		},
 	}
 	for _, action := range []v1alpha1.Action{v1alpha1.ActionFailover, v1alpha1.ActionSwitchover, v1alpha1.ActionDrill} {
-		for _, at := range []v1alpha1.HookPoint{"BeforeRun", "BeforePromote", "AfterPromote", "AfterRoute", "AfterRun", beforePlan, afterWave} {
+		for _, at := range []v1alpha1.HookPoint{"BeforeRun", "BeforePromote", "AfterPromote", "AfterRoute", "AfterRun", planning.BeforePlan, planning.AfterWave} {
 			for _, h := range []v1alpha1.PlanHook{{Name: "fails"}, {Name: "hangs"}, asks} {
 				h.At = at
 				all[fmt.Sprint(action, " ", at, " ", h.Name)] = hooked(action, h)
@@ -57,7 +59,7 @@ func TestEveryWordThatIsTakenCounts(t *testing.T) {
 			d := newDay(t)
 			halt(d)
 			d.play(3 * time.Second)
-			return d, d.s.run("one")
+			return d, d.s.FindRun("one")
 		}
 		_, run := halted()
 		if run.WaitsForPerson() && strings.Count(run.Status.Message, "Next: ") != 1 {
@@ -79,7 +81,7 @@ func TestEveryWordThatIsTakenCounts(t *testing.T) {
 				d, before := halted()
 				d.say("one", step, word.Decision, by)
 				d.play(3 * time.Second)
-				if st := d.s.run("one").Status; st.Phase == before.Status.Phase && len(st.Orders) == len(before.Status.Orders) || step == "abort" && st.Phase != v1alpha1.RunAborted {
+				if st := d.s.FindRun("one").Status; st.Phase == before.Status.Phase && len(st.Orders) == len(before.Status.Orders) || step == "abort" && st.Phase != v1alpha1.RunAborted {
 					t.Errorf("%s: %s of %s has left the run %s %s", name, step, by, st.Phase, st.Message)
 				}
 			}
@@ -92,7 +94,7 @@ func TestTheRequesterResumesOnlyBeforeTheFirstChange(t *testing.T) {
 		d := newDay(t)
 		waitingStates()[state](d)
 		d.play(2 * time.Second)
-		d.say("one", stepResume, v1alpha1.DecisionApprove, "ann")
+		d.say("one", snapshot.StepResume, v1alpha1.DecisionApprove, "ann")
 		if d.play(5 * time.Second); len(d.calls) != calls {
 			d.failf("%s: %d calls, want %d", state, len(d.calls), calls)
 		}
@@ -114,7 +116,7 @@ func TestAQuestionSaysItsCountAndIsToldOf(t *testing.T) {
 	d.say("one", "", v1alpha1.DecisionApprove, "carl")
 	d.word("one", "", v1alpha1.DecisionApprove)
 	d.word("one", v1alpha1.StepAbort, v1alpha1.DecisionReject)
-	told, st := "", d.s.run("one").Status
+	told, st := "", d.s.FindRun("one").Status
 	for _, n := range st.Notices {
 		told += fmt.Sprint(n.Sequence, n.Type, " ")
 	}

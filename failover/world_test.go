@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
@@ -121,7 +122,7 @@ func (w *world) stamp(o metav1.Object) {
 
 func replace[T metav1.Object](list []T, with T) {
 	for i, o := range list {
-		if key(o) == key(with) {
+		if snapshot.Key(o) == snapshot.Key(with) {
 			list[i] = with
 		}
 	}
@@ -134,7 +135,7 @@ func (w *world) turn() Effects {
 	w.det = e.Detection
 	w.notes = append(w.notes, e.Notes...)
 	for _, r := range e.Create {
-		if w.s.run(r.Name) == nil {
+		if w.s.FindRun(r.Name) == nil {
 			r.CreationTimestamp = metav1.NewTime(w.s.Now)
 			w.stamp(r)
 			w.s.Runs = append(w.s.Runs, r)
@@ -178,9 +179,12 @@ func (w *world) turns(n int) {
 	}
 }
 
-func (w *world) db() *v1alpha1.Dataset         { return w.s.Datasets[0] }
-func (w *world) app() *v1alpha1.Application    { return w.s.Applications[0] }
-func (w *world) run() *v1alpha1.RecoveryRun    { return w.s.Runs[len(w.s.Runs)-1] }
+func (w *world) db() *v1alpha1.Dataset { return w.s.Datasets[0] }
+
+func (w *world) app() *v1alpha1.Application { return w.s.Applications[0] }
+
+func (w *world) run() *v1alpha1.RecoveryRun { return w.s.Runs[len(w.s.Runs)-1] }
+
 func (w *world) name() *v1alpha1.GlobalService { return w.s.Services[0] }
 
 // runs sets the observations of a healthy dataset at the committed epoch.
@@ -193,10 +197,10 @@ func (w *world) replicate() {
 			continue
 		}
 		standbys = append(standbys, m.Cluster)
-		w.s.Observed[Copy{ledger, m.Cluster}] = Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming, Epoch: st.Epoch,
+		w.s.Observed[Copy{Dataset: ledger, Cluster: m.Cluster}] = Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming, Epoch: st.Epoch,
 			LagBytes: &zero, LagSeconds: &zero, Guarded: v1alpha1.Guarded}
 	}
-	w.s.Observed[Copy{ledger, st.Primary}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: st.Epoch,
+	w.s.Observed[Copy{Dataset: ledger, Cluster: st.Primary}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: st.Epoch,
 		Guarded: v1alpha1.Guarded, Streaming: standbys, CaughtUp: standbys, Acknowledges: st.SyncTarget, Answers: &Answers{Enforced: true}}
 }
 

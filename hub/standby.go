@@ -7,7 +7,7 @@ import (
 
 	"tripod.dev/tripod/internal/component"
 	"tripod.dev/tripod/placement/podsecurity"
-	standbycontroller "tripod.dev/tripod/syncer/objects/controller"
+	standbycontroller "tripod.dev/tripod/standby/controller"
 )
 
 // newStandbyController writes to clusters with their agents' permissions. hub/access has authorized

@@ -21,61 +21,59 @@ import (
 )
 
 const (
-	// archiveBeyond is the size in bytes of the evidence in a journal beyond which it is
-	// archived before the run ends.
-	archiveBeyond = 64 << 10
-	// archiveRests is for how many times as long as a round took the archive rests after
-	// it: moving evidence must not be in the way of what it is about.
-	archiveRests = 3
-	archiveBatch = 16
-	// archiveRetry is how long a run waits whose evidence could not be archived.
+	// archiveThreshold is the size in bytes at which a run's evidence is archived before the run ends.
+	archiveThreshold = 64 << 10
+	// archivePauseFactor is the pause after a round, as a multiple of the round's duration. Archiving must not
+	// delay the runs.
+	archivePauseFactor = 3
+	archiveBatch       = 16
+	// archiveRetry is the delay after a run's evidence could not be archived.
 	archiveRetry = time.Minute
 )
 
-// archive moves the evidence of runs that have ended from their journals to a ConfigMap
-// each, which outlives the run. It adds only what is committed in a journal, so that an
-// archive is always a beginning of the chain, whoever wrote it. One round at a time,
-// beside the turns.
+// archive moves the evidence of ended runs from their status to ConfigMaps, which outlive the runs. It
+// adds only committed records, so an archive is always a prefix of the chain, whichever leader wrote it.
+// One round runs at a time, concurrently with the turns.
 type archive struct {
 	client   client.Client
 	statuses Statuses
 	clock    func() time.Duration
 	log      *slog.Logger
-	// wrote is told of a run whose journal was cut.
+	// wrote is called for a run whose status was trimmed.
 	wrote func(*v1alpha1.RecoveryRun)
-	// stuck is how many runs' evidence could not be moved.
+	// stuck counts the runs whose evidence could not be moved.
 	stuck prometheus.Gauge
 
-	mu      sync.Mutex
-	busy    bool
-	rest    time.Duration            // no round before this
-	refused map[string]time.Duration // runs that are not tried before this
+	mu        sync.Mutex
+	busy      bool
+	notBefore time.Duration            // no round starts before this time
+	refused   map[string]time.Duration // runs that are not retried before this time
 }
 
-// reset forgets an earlier term.
+// reset discards the state of an earlier term.
 func (a *archive) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.busy, a.rest, a.refused = false, 0, map[string]time.Duration{}
+	a.busy, a.notBefore, a.refused = false, 0, map[string]time.Duration{}
 	a.stuck.Set(0)
 }
 
-// due takes a round if it is time for one and there is something to move. While many
-// runs are on their way only journals that grow too large are: to move evidence is three
-// requests for each run, and it is as safe where it is.
+// due starts a round if one is due and has work. While many runs are active, it takes only those whose
+// status grows too large: archiving costs three requests per run, and the evidence is equally safe in the
+// status.
 func (a *archive) due(runs []*v1alpha1.RecoveryRun) (round []*v1alpha1.RecoveryRun) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.clock()
-	if a.busy || now < a.rest {
+	if a.busy || now < a.notBefore {
 		return nil
 	}
 	maps.DeleteFunc(a.refused, func(_ string, until time.Duration) bool { return now >= until })
-	quiet := underWay(runs) <= fewAccounts
+	quiet := activeRuns(runs) <= unpacedUpdates
 	for _, run := range runs {
 		recent := len(run.Status.Evidence.Recent)
 		_, refused := a.refused[run.Name]
-		if recent > 0 && !refused && (quiet && failover.Finished(run.Status.Phase) || recent > archiveBeyond) {
+		if recent > 0 && !refused && (quiet && failover.Finished(run.Status.Phase) || recent > archiveThreshold) {
 			if round = append(round, run); len(round) == archiveBatch {
 				break
 			}
@@ -87,9 +85,8 @@ func (a *archive) due(runs []*v1alpha1.RecoveryRun) (round []*v1alpha1.RecoveryR
 	return round
 }
 
-// underWay counts the runs that the engine works at: those that wait for a person may
-// wait for days.
-func underWay(runs []*v1alpha1.RecoveryRun) (n int) {
+// activeRuns counts the runs that the engine is advancing. Runs that wait for a user may wait for days.
+func activeRuns(runs []*v1alpha1.RecoveryRun) (n int) {
 	for _, run := range runs {
 		switch phase := run.Status.Phase; {
 		case failover.Finished(phase), phase == v1alpha1.RunPaused, phase == v1alpha1.RunAwaitingApproval:
@@ -100,13 +97,13 @@ func underWay(runs []*v1alpha1.RecoveryRun) (n int) {
 	return n
 }
 
-// round archives some runs, one after the other.
+// round archives the runs sequentially.
 func (a *archive) round(ctx context.Context, runs []*v1alpha1.RecoveryRun) {
-	begun := a.clock()
+	started := a.clock()
 	refused := map[string]time.Duration{}
 	for _, run := range runs {
 		if ctx.Err() != nil {
-			return // a new term has begun, or none will
+			return // the term has ended
 		}
 		switch err := a.move(ctx, run.DeepCopy()); {
 		case err == nil, ctx.Err() != nil, apierrors.IsConflict(err), apierrors.IsAlreadyExists(err), apierrors.IsNotFound(err):
@@ -119,14 +116,13 @@ func (a *archive) round(ctx context.Context, runs []*v1alpha1.RecoveryRun) {
 	defer a.mu.Unlock()
 	if ctx.Err() == nil {
 		now := a.clock()
-		a.busy, a.rest = false, now+archiveRests*(now-begun)
+		a.busy, a.notBefore = false, now+archivePauseFactor*(now-started)
 		maps.Copy(a.refused, refused)
 		a.stuck.Set(float64(len(a.refused)))
 	}
 }
 
-// move puts what the journal of a run holds behind what is archived, and then cuts it
-// from the journal.
+// move appends a run's evidence to its archive, and then removes it from the status.
 func (a *archive) move(ctx context.Context, run *v1alpha1.RecoveryRun) error {
 	recent, err := evidence.Decode([]byte(run.Status.Evidence.Recent))
 	if err != nil {
@@ -159,11 +155,10 @@ type part struct {
 
 func (p part) full() bool { return evidence.Full(p.Data[evidence.ConfigMapKey]) }
 
-// archived is what is archived of a run's chain, and the last part of it, which may be
-// still to be made.
+// archived returns the archived chain of a run, and its last part, which may not exist yet.
 func (a *archive) archived(ctx context.Context, run *v1alpha1.RecoveryRun) (chain []evidence.Record, last part, err error) {
 	for number := 1; ; number++ {
-		if last, err = a.place(ctx, run, number); err != nil {
+		if last, err = a.partFor(ctx, run, number); err != nil {
 			return nil, last, err
 		}
 		records, err := evidence.Decode([]byte(last.Data[evidence.ConfigMapKey]))
@@ -177,11 +172,11 @@ func (a *archive) archived(ctx context.Context, run *v1alpha1.RecoveryRun) (chai
 	}
 }
 
-// add stores records behind those in the last part, and in more parts if they do not fit.
+// add appends records to the last part, and adds parts if they do not fit.
 func (a *archive) add(ctx context.Context, run *v1alpha1.RecoveryRun, last part, records []evidence.Record) error {
 	for len(records) > 0 {
 		if last.full() {
-			next, err := a.place(ctx, run, last.number+1)
+			next, err := a.partFor(ctx, run, last.number+1)
 			if err != nil {
 				return err
 			}
@@ -210,9 +205,9 @@ func (a *archive) store(ctx context.Context, cm *corev1.ConfigMap) error {
 	return a.client.Update(ctx, cm)
 }
 
-// place is the ConfigMap of a part of a run's evidence, as it is or as it will be made.
-// What a run of this name, deleted since, has left there is put aside first.
-func (a *archive) place(ctx context.Context, run *v1alpha1.RecoveryRun, number int) (part, error) {
+// partFor returns the existing or new ConfigMap for a part of a run's evidence. It first sets aside what a
+// deleted run of the same name has left.
+func (a *archive) partFor(ctx context.Context, run *v1alpha1.RecoveryRun, number int) (part, error) {
 	name, uid := evidence.ConfigMap(run.Name, number), string(run.UID)
 	var found corev1.ConfigMap
 	err := a.client.Get(ctx, client.ObjectKey{Namespace: evidence.Namespace, Name: name}, &found)
@@ -234,5 +229,5 @@ func (a *archive) place(ctx context.Context, run *v1alpha1.RecoveryRun, number i
 	return part{&found, number}, nil
 }
 
-// runLabel is as much of a run's name as a label holds.
+// runLabel truncates a run's name to a label value.
 func runLabel(name string) string { return strings.TrimRight(name[:min(len(name), 63)], ".-") }

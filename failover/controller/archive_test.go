@@ -247,7 +247,7 @@ func TestTheArchiveRestsAfterARound(t *testing.T) {
 	}
 	a.wrote = func(*v1alpha1.RecoveryRun) { a.now += time.Second }
 	a.round(t.Context(), round)
-	if rest := a.rest - a.now; rest != archiveRests*time.Second {
+	if rest := a.notBefore - a.now; rest != archivePauseFactor*time.Second {
 		t.Errorf("it rests for %v", rest)
 	}
 	ended, cancel := context.WithCancel(t.Context())
@@ -264,15 +264,15 @@ func TestTheArchiveWaitsForRunsThatAreUnderWay(t *testing.T) {
 	run := func(phase v1alpha1.RunPhase, evidence int) *v1alpha1.RecoveryRun {
 		return &v1alpha1.RecoveryRun{Status: v1alpha1.RecoveryRunStatus{Phase: phase, Evidence: v1alpha1.EvidenceHead{Recent: strings.Repeat("e", evidence)}}}
 	}
-	runs := []*v1alpha1.RecoveryRun{run(v1alpha1.RunCompleted, 1), run(v1alpha1.RunCompleted, 1), run(v1alpha1.RunWaves, archiveBeyond+1)}
-	for range 2 * fewAccounts {
+	runs := []*v1alpha1.RecoveryRun{run(v1alpha1.RunCompleted, 1), run(v1alpha1.RunCompleted, 1), run(v1alpha1.RunWaves, archiveThreshold+1)}
+	for range 2 * unpacedUpdates {
 		runs = append(runs, run(v1alpha1.RunPaused, 1))
 	}
 	if n := len(a.due(runs)); n != 3 {
 		t.Errorf("%d runs are archived beside a few under way, want 3", n)
 	}
 	a.reset()
-	for range fewAccounts {
+	for range unpacedUpdates {
 		runs = append(runs, run(v1alpha1.RunPromoting, 1))
 	}
 	if n := len(a.due(runs)); n != 1 {

@@ -28,7 +28,7 @@ func (c *Controller) command(ctx context.Context, datasets []*v1alpha1.Dataset, 
 	}
 }
 
-// direct sends one command in its wire form, unless it is under way.
+// direct sends one command in its wire form, unless it is in flight.
 func (c *Controller) direct(ctx context.Context, cmd failover.Command, d *agentv1.Directive) {
 	d.Incarnation, d.Term = c.cfg.Incarnation(), c.cfg.Term()
 	if !c.sender.send(ctx, cmd, d) {

@@ -15,22 +15,21 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// commit writes what a turn wants, all objects in parallel: see the package
-// comment of failover for why their order does not matter. Of the accounts it writes
-// those that were chosen. It is true when something was committed, or was found changed
-// and has been read again.
-func (c *Controller) commit(ctx context.Context, e failover.Effects, accounts []client.Object) bool {
+// commit writes a turn's effects in parallel; the package comment of failover explains why their order
+// does not matter. It writes only the chosen informational updates. It reports whether something was
+// committed, or was read again after a conflict.
+func (c *Controller) commit(ctx context.Context, e failover.Effects, updates []client.Object) bool {
 	var changed atomic.Bool
 	var mu sync.Mutex
-	var journalled []*v1alpha1.RecoveryRun
+	var recorded []*v1alpha1.RecoveryRun
 	var g errgroup.Group
-	g.SetLimit(c.width.at)
+	g.SetLimit(c.concurrency.limit)
 	writes := 0
 	write := func(obj client.Object, f func(context.Context) error, created bool) {
 		writes++
 		g.Go(func() error {
-			begun := time.Now()
-			defer func() { c.width.took(time.Since(begun)) }()
+			started := time.Now()
+			defer func() { c.concurrency.took(time.Since(started)) }()
 			if c.write(ctx, obj, f, created) {
 				changed.Store(true)
 			}
@@ -55,7 +54,7 @@ func (c *Controller) commit(ctx context.Context, e failover.Effects, accounts []
 			if err == nil {
 				mu.Lock()
 				defer mu.Unlock()
-				journalled = append(journalled, r)
+				recorded = append(recorded, r)
 			}
 			return err
 		}, false)
@@ -63,12 +62,12 @@ func (c *Controller) commit(ctx context.Context, e failover.Effects, accounts []
 	for _, r := range e.Create {
 		write(r, func(ctx context.Context) error { return c.client.Create(ctx, r) }, true)
 	}
-	for _, a := range accounts {
+	for _, a := range updates {
 		write(a, c.status(a), false)
 	}
-	_ = g.Wait() // the functions return nil: every failure is dealt with where it happens
-	c.width.adapt(writes)
-	for _, r := range journalled {
+	_ = g.Wait() // the functions handle their own errors and return nil
+	c.concurrency.adapt(writes)
+	for _, r := range recorded {
 		c.recorder.committed(r.Name)
 		c.log.Info("run journalled", "run", r.Name, "phase", string(r.Status.Phase), "reason", r.Status.Reason)
 		if len(noted[r.Name]) > 0 { // every change of phase is noted
@@ -82,7 +81,7 @@ func (c *Controller) status(obj client.Object) func(context.Context) error {
 	return func(ctx context.Context) error { return c.cfg.Statuses.Update(ctx, obj) }
 }
 
-// write carries one write out and remembers what it made.
+// write performs one write and caches its result.
 func (c *Controller) write(ctx context.Context, obj client.Object, f func(context.Context) error, created bool) bool {
 	bounded, cancel := context.WithTimeout(ctx, c.cfg.WriteTimeout)
 	defer cancel()

@@ -7,7 +7,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// Applications returns the committed applications, which nobody may change.
+// Applications returns the committed applications, which the caller must not change.
 func (c *Controller) Applications(ctx context.Context) ([]*v1alpha1.Application, error) {
 	if !c.cache.WaitForCacheSync(ctx) {
 		return nil, errors.New("the applications have not been read yet")
@@ -16,7 +16,8 @@ func (c *Controller) Applications(ctx context.Context) ([]*v1alpha1.Application,
 	return cachedList(ctx, c.objects, &applications, pointers(&applications.Items))
 }
 
-// Placements returns the committed placements, which the caller must not change. It may be called beside Run.
+// Placements returns the committed placements, which the caller must not change. It may be called
+// concurrently with Run.
 func (c *Controller) Placements(ctx context.Context) ([]*v1alpha1.Placement, error) {
 	if !c.cache.WaitForCacheSync(ctx) {
 		return nil, errors.New("the placements have not been read yet")

@@ -1,10 +1,8 @@
-// Package controller runs the failover engine on the hub's leader: it gathers
-// the snapshot, calls failover.Turn, commits what the turn wrote and sends what
-// it commanded. It decides nothing itself.
+// Package controller runs the failover engine on the hub's leader. It gathers the snapshot, calls
+// failover.Turn, commits the writes and sends the commands. It decides nothing itself.
 //
-// Every member keeps the caches warm (Warm), so that a new leader's first turn
-// (Run) comes within milliseconds. All state is in the hub's API: a new leader
-// goes on where the old one died.
+// Every member keeps the caches warm (Warm), so a new leader's first turn (Run) starts within
+// milliseconds. All state is in the hub's API, so a new leader continues where the old one stopped.
 package controller
 
 import (
@@ -25,78 +23,76 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// Leases is this member's book of applied renewals, on its own clock.
+// Leases is this member's record of applied renewals, on its own clock.
 type Leases interface {
-	// Fence reports whether every lease of cluster that was renewed at a store
-	// revision below revision (every lease, if revision is 0) is surely over,
-	// and the age of the last such renewal.
+	// Fence reports whether every lease of the cluster that was renewed at a store revision below revision
+	// has certainly expired, and returns the age of the last such renewal. Revision 0 means every lease.
 	Fence(cluster string, revision int64) (over bool, age time.Duration)
-	// FenceIn is how long it takes until Fence says over, if no renewal below
-	// revision comes any more; 0 when it does already.
+	// FenceIn returns the time until Fence reports expiry, assuming no further renewal below revision. It
+	// is 0 after the expiry.
 	FenceIn(cluster string, revision int64) time.Duration
-	// Steady is for how long the hub has been renewing leases without a pause of
-	// a lease's length, as far as this member knows.
+	// Steady returns how long the hub has renewed leases without a gap as long as a lease, as far as this
+	// member knows.
 	Steady() time.Duration
-	// Prompt is for how long this member has applied every renewal about when it was
-	// proposed: of the time before it knows too little to judge by.
+	// Prompt returns how long this member has applied every renewal without delay. It knows too little
+	// about the time before that.
 	Prompt() time.Duration
-	// Lapsed is the age of the newest renewal of cluster after which its lease ran out
-	// and was renewed again while the hub renewed others; 0 if none is known.
+	// Lapsed returns the age of the cluster's newest renewal after which its lease expired and was renewed
+	// again, while the hub renewed other leases. It is 0 if none is known.
 	Lapsed(cluster string) time.Duration
 }
 
-// Sight is what the leader knows of who hears one cluster.
+// Sight is the leader's knowledge of one cluster's connections.
 type Sight struct {
-	// HeardBy is the age of the last heartbeat at each member that heard it.
+	// HeardBy is the age of the last heartbeat at each member that received one.
 	HeardBy map[string]time.Duration
 	// Unobservable is the agent's reason why it cannot observe, or empty.
 	Unobservable string
-	// Stable is how long the leader has heard the cluster without a gap.
+	// Stable is how long the cluster has been connected to the leader without a gap.
 	Stable time.Duration
-	// Pledges: an agent of it is heard, and every replica knows pledges.
+	// Pledges is true if an agent is connected and every agent replica supports pledges.
 	Pledges bool
 	// Quorums is the same for quorum commit.
 	Quorums bool
 }
 
-// Vantages is who hears whom, on the leader's clock.
+// Vantages reports the connections between members and clusters, on the leader's clock.
 type Vantages interface {
-	// Members are all hub members with the age of their last report.
+	// Members returns all hub members with the age of their last report.
 	Members() []failover.HubMember
 	Sight(cluster string) Sight
 }
 
-// Report is an agent's newest observation of one copy.
+// Report is an agent's newest observation of one replica.
 type Report struct {
 	Cluster string
-	// Age of the observation on this member's clock, its age at the agent
-	// included.
+	// Age is the observation's age on this member's clock, including its age at the agent.
 	Age time.Duration
-	// Held is the time since the newest instant up to which the copy surely holds
-	// everything that was acknowledged, on this member's clock; nil if none is known.
+	// Held is the time since the last instant up to which the replica certainly has every acknowledged
+	// write, on this member's clock. It is nil if unknown.
 	Held *time.Duration
-	// Runs is for how long before it came nothing else was heard of the copy than that
-	// it runs; 0 if it does not.
+	// Runs is how long every report before this one showed the replica running. It is 0 if the replica is
+	// not running.
 	Runs    time.Duration
 	Dataset *agentv1.DatasetObservation
 }
 
-// Observations keeps the newest report of each copy. Every hub member keeps its
-// own, from the heartbeats that it hears itself, so that a new leader has the
-// last word of a side that died together with the old one.
+// Observations keeps the newest report of each replica. Every hub member keeps its own, from the
+// heartbeats that it receives. A new leader therefore has the last report of a center that failed together
+// with the old leader.
 type Observations interface {
 	Reports() []Report
 }
 
-// Directives carries a directive to the active agent of a cluster and returns
-// its result. An agent that nobody hears is OUTCOME_UNREACHABLE or an error.
+// Directives sends a directive to a cluster's active agent and returns the result. A disconnected agent
+// gives OUTCOME_UNREACHABLE or an error.
 type Directives interface {
 	Direct(ctx context.Context, cluster string, d *agentv1.Directive) (*agentv1.DirectiveResult, error)
 }
 
 // Raft is the hub's own membership, which a maintenance needs.
 type Raft interface {
-	// Voters are the hub members with a vote.
+	// Voters returns the voting members.
 	Voters() []failover.HubVoter
 	// TransferLeadership makes another member the leader.
 	TransferLeadership(ctx context.Context, member string) error
@@ -104,8 +100,8 @@ type Raft interface {
 
 // Statuses writes the status of an object, as an API server does.
 type Statuses interface {
-	// Update replaces the status of the object at obj's resource version and sets the
-	// new one. It fails as the API server's client does.
+	// Update replaces the object's status at obj's resource version, and sets the new version in obj. Its
+	// errors are those of an API client.
 	Update(ctx context.Context, obj client.Object) error
 }
 
@@ -115,24 +111,24 @@ type Feeds interface {
 	Of(obj client.Object) (toolscache.ListerWatcher, error)
 }
 
-// Config of the controller.
+// Config configures the controller.
 type Config struct {
 	// Member names this hub member in the evidence.
 	Member string
 	// Traits are those of each dataset driver, by its name.
 	Traits map[string]traits.Set
-	// Rest reaches this member's own API server with full rights.
+	// Rest reaches this member's own API server with full permissions.
 	Rest *rest.Config
 	// Statuses writes what the engine decides.
 	Statuses Statuses
-	// Feeds are what New's caches are filled from.
+	// Feeds fill the controller's caches.
 	Feeds Feeds
-	// Incarnation of the hub and term of this member's leadership, now.
+	// Incarnation and Term return the hub's current incarnation and this member's Raft term.
 	Incarnation func() uint64
 	Term        func() uint64
 
-	// Applied is the store revision that this member has applied. The book of
-	// leases knows all renewals below a revision only once that is applied.
+	// Applied returns the store revision that this member has applied. Leases knows all renewals below a
+	// revision only after that revision is applied.
 	Applied func() int64
 
 	// ProofsOver is the leaser's answer for failover.Snapshot.ProofsOver, with the dataset as
@@ -143,30 +139,29 @@ type Config struct {
 	Vantages     Vantages
 	Observations Observations
 	Directives   Directives
-	// Raft is nil where a maintenance is to ignore the hub's members.
+	// Raft may be nil, in which case a maintenance ignores the hub's members.
 	Raft Raft
-	// Clusters is how hooks make Jobs; nil if they may make none.
+	// Clusters lets hooks create Jobs. If it is nil, they cannot.
 	Clusters Clusters
-	// Restorer is nil where no backup is restored beside its application.
+	// Restorer may be nil, in which case no backup is restored beside its application.
 	Restorer Restorer
 	// StepDialer and JobKey are Dialer and SealKey of hook.Config.
 	StepDialer net.Dialer
 	JobKey     []byte
 	// AuthorizeProbe returns an error for an address that an application's probe may not use. If it is nil, nothing is probed.
 	AuthorizeProbe func(cluster string, address netip.AddrPort) error
-	// HubPledges says whether every member of the hub knows, now and from now on,
-	// that pledges may keep a primary alive: an older one that came to lead would
-	// take the end of a lease for a proof.
+	// HubPledges reports whether every hub member, now and in the future, knows that pledges may keep a
+	// primary running. An older leader would take the expiry of a lease for a proof.
 	HubPledges func() bool
-	// HubQuorums says the same of quorum commit. Without it no quorum is formed.
+	// HubQuorums reports the same for quorum commit. Without it no quorum is formed.
 	HubQuorums func() bool
 	// Signer signs the head of each run's evidence; nil leaves it unsigned.
 	Signer crypto.Signer
 
 	Engine failover.Config
-	// Tick is the pace of turns when nothing wakes the engine and no lease ends.
+	// Tick is the interval between turns when nothing wakes the engine and no lease expires.
 	Tick time.Duration
-	// WriteTimeout bounds one write.
+	// WriteTimeout limits one write.
 	WriteTimeout time.Duration
 	Log          *slog.Logger
 }
@@ -186,7 +181,7 @@ func (c *Config) defaults() {
 	}
 }
 
-// Validate refuses a controller that lacks one of its senses.
+// Validate returns an error if a required dependency is missing.
 func (c *Config) Validate() error {
 	switch {
 	case c.Member == "":

@@ -27,39 +27,39 @@ import (
 	"tripod.dev/tripod/internal/kinds"
 )
 
-// Namespace of the hub that holds the evidence.
+// Namespace is the hub's namespace that holds the evidence.
 const Namespace = "tripod-system"
 
 // Controller is described in the package comment. Run must not be called again
 // before it has returned.
 type Controller struct {
-	cfg       Config
-	log       *slog.Logger
-	client    client.Client
-	cache     cache.Cache // nil in tests that read directly
-	objects   *objects
-	sender    *sender
-	recorder  recorder
-	archive   *archive
-	readiness *readiness
-	accounts  accounts
-	width     *width
-	announced map[string]v1alpha1.RunPhase // the phase of each run that people were last told of
-	events    chan struct{}                // a place for each event that is written
-	hooks     *hook.Runner
-	prober    *prober
-	clients   clientprobe.Prober
-	metrics   *metrics
+	cfg         Config
+	log         *slog.Logger
+	client      client.Client
+	cache       cache.Cache // nil in tests that read directly
+	objects     *objects
+	sender      *sender
+	recorder    recorder
+	archive     *archive
+	readiness   *readiness
+	pacer       statusPacer
+	concurrency *concurrency
+	announced   map[string]v1alpha1.RunPhase // the last phase of each run that was published as an Event
+	events      chan struct{}                // limits the Events in flight
+	hooks       *hook.Runner
+	prober      *prober
+	clients     clientprobe.Prober
+	metrics     *metrics
 
 	started   time.Time
 	woken     chan struct{}
 	detection failover.Detection
-	// next is when the next turn comes, on uptime's clock, if nothing wakes the engine
-	// before: a tick later, or when a lease ends, because a failover waits for that.
+	// next is the uptime of the next turn if nothing wakes the engine: after a tick, or when a lease
+	// expires, because a failover waits for that.
 	next time.Duration
-	// rested is when the engine may turn again, careful when a turn is not brief again;
-	// ends is when the next lease does, which waits for neither.
-	rested, careful, ends time.Duration
+	// The earliest uptimes of the next turn and of the next full turn, and the next expiry of a lease,
+	// which overrides both.
+	nextTurn, nextFullTurn, nextExpiry time.Duration
 	// nextTransfer is when the leadership may be transferred again.
 	nextTransfer time.Duration
 	// since and afterOutage describe the term: see failover.Fleet.
@@ -70,8 +70,8 @@ type Controller struct {
 // Scheme returns a new scheme with every kind that the engine reads or writes.
 func Scheme() *runtime.Scheme { return kinds.NewScheme() }
 
-// New makes a controller on the member's own API server, which need not serve
-// yet. It starts nothing: see Warm and Run.
+// New returns a controller for the member's own API server, which need not serve yet. It starts nothing:
+// see Warm and Run.
 func New(cfg Config) (*Controller, error) {
 	cfg.defaults()
 	if err := cfg.Validate(); err != nil {
@@ -87,7 +87,7 @@ func New(cfg Config) (*Controller, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make client: %w", err)
 	}
-	var c *Controller // informers are made by Warm
+	var c *Controller // Warm creates the informers
 	ca, err := cache.New(rc, cache.Options{Scheme: scheme, NewInformer: func(_ toolscache.ListerWatcher, obj runtime.Object, resync time.Duration, indexers toolscache.Indexers) toolscache.SharedIndexInformer {
 		informer := toolscache.NewSharedIndexInformer(source(cfg.Feeds, obj), obj, resync, indexers)
 		c.objects.informed(obj, informer.GetStore())
@@ -103,10 +103,10 @@ func New(cfg Config) (*Controller, error) {
 
 func newController(cfg Config, cl client.Client, cached client.Reader) *Controller {
 	cfg.defaults()
-	c := &Controller{cfg: cfg, log: cfg.Log, client: cl, objects: newObjects(cached, cl), started: time.Now(), width: newWidth(), announced: map[string]v1alpha1.RunPhase{},
-		woken: make(chan struct{}, 1), events: make(chan struct{}, eventsAtOnce), metrics: newMetrics()}
+	c := &Controller{cfg: cfg, log: cfg.Log, client: cl, objects: newObjects(cached, cl), started: time.Now(), concurrency: newConcurrency(), announced: map[string]v1alpha1.RunPhase{},
+		woken: make(chan struct{}, 1), events: make(chan struct{}, maxConcurrentEvents), metrics: newMetrics()}
 	c.sender = newSender(cfg.Directives, c.uptime, c.Wake, c.metrics)
-	c.readiness = &readiness{metrics: c.metrics, announce: c.tellOf, known: map[types.NamespacedName]told{}, plans: map[string]string{}}
+	c.readiness = &readiness{metrics: c.metrics, announce: c.recordAbout, known: map[types.NamespacedName]published{}, plans: map[string]string{}}
 	c.hooks = newHooks(cl, cached, cfg)
 	c.prober = &prober{hooks: c.hooks, client: cl}
 	c.clients.Authorize = cfg.AuthorizeProbe
@@ -116,7 +116,7 @@ func newController(cfg Config, cl client.Client, cached client.Reader) *Controll
 	return c
 }
 
-// source is the feed of a kind; of one that has none the informer says so at each attempt.
+// source returns the feed of a kind. If there is none, the informer reports an error at each attempt.
 func source(feeds Feeds, obj runtime.Object) toolscache.ListerWatcher {
 	var from toolscache.ListerWatcher
 	err := fmt.Errorf("%T is no object", obj)
@@ -138,7 +138,7 @@ func (c *Controller) Collectors() []prometheus.Collector { return c.metrics.all(
 // uptime is this process's monotonic clock.
 func (c *Controller) uptime() time.Duration { return time.Since(c.started) }
 
-// Wake makes the next turn come at once. It never blocks.
+// Wake triggers the next turn immediately. It never blocks.
 func (c *Controller) Wake() {
 	select {
 	case c.woken <- struct{}{}:
@@ -161,7 +161,8 @@ func (c *Controller) Warm(ctx context.Context) error {
 func (c *Controller) watch(ctx context.Context, obj client.Object) error {
 	for {
 		informer, err := c.cache.GetInformer(ctx, obj, cache.BlockUntilSynced(false))
-		// Only the assessment reads placements, which change far more often than the rest: they wait for the tick.
+		// Only the assessment reads placements, and they change far more often than the rest, so they wait
+		// for the tick.
 		if _, placement := obj.(*v1alpha1.Placement); err == nil && !placement {
 			_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{
 				AddFunc:    func(any) { c.Wake() },
@@ -180,9 +181,8 @@ func (c *Controller) watch(ctx context.Context, obj client.Object) error {
 	}
 }
 
-// Run is the engine while this member leads. It acts only after what is
-// committed has been read from the API server, returns when ctx ends, and has
-// then nothing left in work.
+// Run runs the engine while this member leads. It acts only after it has read the committed state from the
+// API server. It returns when ctx ends and nothing is in flight.
 func (c *Controller) Run(ctx context.Context) error {
 	defer c.sender.running.Wait()
 	c.sender.reset()
@@ -191,25 +191,25 @@ func (c *Controller) Run(ctx context.Context) error {
 	clear(c.announced)
 	c.prober.reset()
 	c.readiness.begin()
-	defer c.readiness.begin() // a follower says nothing about readiness
+	defer c.readiness.begin() // a follower reports no readiness
 	c.metrics.begin()
 	defer c.metrics.begin()
 	c.detection, c.since, c.afterOutage = failover.Detection{}, c.uptime(), nil
-	c.accounts = accounts{}
-	c.rested, c.careful, c.ends = 0, 0, 0
+	c.pacer = statusPacer{}
+	c.nextTurn, c.nextFullTurn, c.nextExpiry = 0, 0, 0
 	if err := c.prepare(ctx); err != nil {
 		return err
 	}
 	c.sender.running.Go(func() { c.clients.Run(ctx) })
 	for {
-		if rest := min(c.rested, c.ends) - c.uptime(); rest > 0 {
+		if rest := min(c.nextTurn, c.nextExpiry) - c.uptime(); rest > 0 {
 			select {
 			case <-ctx.Done():
 				return nil
 			case <-time.After(rest):
 			}
 		}
-		c.next, c.ends = c.uptime()+c.cfg.Tick, math.MaxInt64
+		c.next, c.nextExpiry = c.uptime()+c.cfg.Tick, math.MaxInt64
 		again, err := c.turn(ctx)
 		if err != nil && ctx.Err() == nil {
 			c.log.Error("engine turn failed", "error", err)
@@ -259,8 +259,8 @@ func (c *Controller) ensureNamespace(ctx context.Context) error {
 	return nil
 }
 
-// turn is one turn; again is true when it wrote something, so that what it
-// justified can be commanded at once.
+// turn runs one turn. again is true if it wrote something, so that the commands which the write justifies
+// can follow immediately.
 func (c *Controller) turn(ctx context.Context) (again bool, err error) {
 	begin := time.Now()
 	s, err := c.snapshot(ctx)
@@ -277,9 +277,9 @@ func (c *Controller) turn(ctx context.Context) (again bool, err error) {
 	c.pace(s.Brief, took)
 	c.report(e)
 	c.metrics.lost(s.Fleet.Clusters, e.Detection.Losses)
-	accounts := c.accounts.choose(e, c.uptime())
-	c.readiness.tell(ctx, s.Applications, chosen[*v1alpha1.Application](accounts))
-	c.readiness.tellPlans(ctx, s.Plans, chosen[*v1alpha1.RecoveryPlan](accounts))
+	updates := c.pacer.choose(e, c.uptime())
+	c.readiness.publish(ctx, s.Applications, ofKind[*v1alpha1.Application](updates))
+	c.readiness.publishPlans(ctx, s.Plans, ofKind[*v1alpha1.RecoveryPlan](updates))
 	if round, due := c.prober.due(s); due {
 		c.sender.running.Go(func() { c.prober.round(ctx, round) })
 	}
@@ -295,32 +295,31 @@ func (c *Controller) turn(ctx context.Context) (again bool, err error) {
 		c.hook(ctx, call)
 	}
 	c.sender.forget(unfinished(s), s.Uptime)
-	again = c.commit(ctx, e, append(accounts, maintenanceConditions(clusters, e.Maintenance)...))
+	again = c.commit(ctx, e, append(updates, maintenanceConditions(clusters, e.Maintenance)...))
 	c.transferLeadership(ctx, e.TransferLeadership)
-	c.accounts.written(c.uptime())
+	c.pacer.written(c.uptime())
 	return again, nil
 }
 
-// A turn over a thousand applications takes tens of milliseconds of a processor, and in
-// a large fleet something wakes the engine all the time. So a turn may take one part in
-// turnShare of the time, and one that looks at everything one part in careShare; what
-// neither may exceed is how late the engine is for that. In a small fleet these are
-// fractions of a millisecond.
+// A turn over a thousand applications takes tens of milliseconds of CPU, and in a large fleet something
+// wakes the engine constantly. So turns may use one part in turnShare of the time, and full turns a
+// smaller share. The other two constants limit the delay that this causes. In a small fleet the pauses are
+// below a millisecond.
 const (
-	turnShare, turnLate = 4, 250 * time.Millisecond
-	careShare, careLate = 16, time.Second
+	turnShare, maxTurnDelay         = 4, 250 * time.Millisecond
+	fullTurnShare, maxFullTurnDelay = 16, time.Second
 )
 
-// pace notes when the next turn may come after one that took so long to think through.
+// pace sets the earliest time of the next turn from the duration of this one.
 func (c *Controller) pace(brief bool, took time.Duration) {
-	began := c.uptime() - took
-	c.rested = began + min(turnShare*took, turnLate)
+	started := c.uptime() - took
+	c.nextTurn = started + min(turnShare*took, maxTurnDelay)
 	if !brief {
-		c.careful = began + min(careShare*took, careLate)
+		c.nextFullTurn = started + min(fullTurnShare*took, maxFullTurnDelay)
 	}
 }
 
-// report tells people and metrics what changed in the fleet's classification.
+// report publishes changes of the fleet's classification to logs and metrics.
 func (c *Controller) report(e failover.Effects) {
 	for name, class := range e.Detection.Classes {
 		if old := c.detection.Classes[name]; old != class {

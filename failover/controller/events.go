@@ -15,11 +15,10 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// maxEventMessage is what the API takes.
+// maxEventMessage is the API's limit.
 const maxEventMessage = 1024
 
-// announce writes a Kubernetes event when a run enters a phase. Events are for
-// people: one that cannot be written is dropped.
+// announce writes an Event when a run enters a phase. An Event that cannot be written is dropped.
 func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 	phase := run.Status.Phase
 	if c.announced[run.Name] == phase {
@@ -35,7 +34,7 @@ func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 		kind = corev1.EventTypeWarning
 	}
 	if run.Spec.Parent != "" && kind == corev1.EventTypeNormal && !failover.Finished(phase) {
-		return // where a plan moves many, only how it ended and where a person is wanted
+		return // the children of a plan run publish only their result, and that they need a user
 	}
 	about := corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Application",
 		Namespace: run.Spec.Application.Namespace, Name: run.Spec.Application.Name}
@@ -50,17 +49,17 @@ func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 		strings.TrimSpace(fmt.Sprintf("run %s: %s is %s %s %s", run.Name, describeMove(run), phase, run.Status.Reason, run.Status.Message)))
 }
 
-// tellOf records an event about an application or a plan.
-func (c *Controller) tellOf(ctx context.Context, of string, name types.NamespacedName, kind, reason, message string) {
+// recordAbout records an event about an application or a plan.
+func (c *Controller) recordAbout(ctx context.Context, of string, name types.NamespacedName, kind, reason, message string) {
 	c.record(ctx, corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: of,
 		Namespace: name.Namespace, Name: name.Name}, kind, reason, message)
 }
 
-// eventsAtOnce bounds the events that are written at once: a thousand applications have
-// thousands to tell, while the engine has more urgent things to write.
-const eventsAtOnce = 4
+// maxConcurrentEvents limits concurrent Event writes. A thousand applications produce thousands of Events while
+// the engine has more urgent writes.
+const maxConcurrentEvents = 4
 
-// record writes one event, beside the turn.
+// record writes one Event in the background.
 func (c *Controller) record(ctx context.Context, about corev1.ObjectReference, kind, reason, message string) {
 	// The API server accepts an event about a cluster-scoped object only in the default namespace.
 	namespace := cmp.Or(about.Namespace, metav1.NamespaceDefault)

@@ -15,11 +15,11 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// Clusters returns a client of a cluster's API server, through the tunnel and with the
-// rights of the cluster's agent, and what lets go of it.
+// Clusters returns a client of a cluster's API server, through the tunnel and with the agent's
+// permissions, and a function that releases it.
 type Clusters func(cluster string) (kubernetes.Interface, func(), error)
 
-// newHooks makes the runner of hooks on the member's own API server.
+// newHooks returns the hook runner for the member's own API server.
 func newHooks(cl client.Client, cached client.Reader, cfg Config) *hook.Runner {
 	return hook.New(hook.Config{
 		Hub: cl, Cluster: cfg.Clusters, Dialer: cfg.StepDialer, SealKey: cfg.JobKey,
@@ -42,7 +42,7 @@ func newHooks(cl client.Client, cached client.Reader, cfg Config) *hook.Runner {
 	})
 }
 
-// view is what conditions see: the hub's own kinds, as the cache has them.
+// view returns the input of conditions: the hub's own kinds, from the cache.
 func view(ctx context.Context, cached client.Reader) (map[string]any, error) {
 	out := map[string]any{}
 	for name, list := range map[string]client.ObjectList{"clusters": &v1alpha1.ClusterList{}, "applications": &v1alpha1.ApplicationList{},
@@ -61,7 +61,7 @@ func view(ctx context.Context, cached client.Reader) (map[string]any, error) {
 	return out, nil
 }
 
-// hook begins one attempt of a hook unless it is in work or answered.
+// hook starts an attempt of a hook unless it is in flight or has a result.
 func (c *Controller) hook(ctx context.Context, call failover.HookCall) {
 	if !c.sender.begin(call.ID) {
 		return

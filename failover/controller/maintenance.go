@@ -14,7 +14,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// transferInterval is the least time between two attempts to transfer the leadership.
+// transferInterval is the minimum interval between two attempts to transfer the leadership.
 const transferInterval = 5 * time.Second
 
 // addMaintenanceInputs marks the evacuated clusters in a snapshot. During a maintenance it adds
@@ -68,7 +68,7 @@ func maintenanceConditions(clusters []*v1alpha1.Cluster, wanted map[string]metav
 	return changed
 }
 
-// transferLeadership works beside the turns. A successful transfer ends ctx.
+// transferLeadership runs in the background. A successful transfer ends ctx.
 func (c *Controller) transferLeadership(ctx context.Context, member string) {
 	if member == "" || c.uptime() < c.nextTransfer {
 		return

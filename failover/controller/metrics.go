@@ -58,14 +58,14 @@ func (m *metrics) all() []prometheus.Collector {
 	return []prometheus.Collector{m.turns, m.directives, m.phases, m.classes, m.breaker, m.losses, m.failedWrites, m.unarchived, m.ready, m.objectives, m.preflight, m.planReady, m.planPreflight}
 }
 
-// begin forgets what was told of the fleet: a follower says nothing about it.
+// begin resets the fleet's metrics, which a follower does not report.
 func (m *metrics) begin() {
 	m.classes.Reset()
 	m.losses.Reset()
 	m.breaker.Set(0)
 }
 
-// lost tells of every center of the fleet how many of its clusters count for the breaker.
+// lost reports, for every center, how many of its clusters count for the circuit breaker.
 func (m *metrics) lost(clusters []failover.Cluster, losses []failover.Loss) {
 	count := map[string]float64{}
 	for _, cl := range clusters {

@@ -32,8 +32,8 @@ func (r *readiness) measureObjectives(app *v1alpha1.Application) {
 	}
 }
 
-// tellMissed records an event for each new way in which an application misses its objectives.
-func (r *readiness) tellMissed(ctx context.Context, name types.NamespacedName, was, is *v1alpha1.Application) {
+// announceMissed records an Event for each objective that an application newly misses.
+func (r *readiness) announceMissed(ctx context.Context, name types.NamespacedName, was, is *v1alpha1.Application) {
 	if c := objectivesOf(is); c.Status == metav1.ConditionFalse && c.Message != objectivesOf(was).Message {
 		r.announce(ctx, "Application", name, corev1.EventTypeWarning, c.Reason, c.Message)
 	}

@@ -16,18 +16,16 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// objects reads the committed state: the informers' caches, corrected by what
-// this member has itself just written or read, because a cache lags. Nothing
-// rests on its being complete: every write names the resource version that it
-// was derived from, and every directive the revision that justified it.
+// objects reads the committed state: the informers' caches, overlaid with what this member has just
+// written or read, because a cache lags. Safety does not depend on it being current: every write names the
+// resource version that it was derived from, and every directive names the revision that justified it.
 type objects struct {
 	cached client.Reader // informers
 	direct client.Client // the API server
 
 	mu    sync.Mutex
 	newer map[objectKey]newer
-	// stores are the informers' own, by the type of what is in them: a list from there
-	// copies nothing.
+	// stores are the informers' stores by object type. Listing from them copies nothing.
 	stores map[reflect.Type]toolscache.Store
 }
 
@@ -38,8 +36,7 @@ type objectKey struct {
 
 type newer struct {
 	object client.Object
-	// created objects may be missing in the cache for a while; others that are
-	// missing there were deleted.
+	// A created object may be missing from the cache for a while. Any other missing object was deleted.
 	created time.Time
 }
 
@@ -50,14 +47,14 @@ func newObjects(cached client.Reader, direct client.Client) *objects {
 	return &objects{cached: cached, direct: direct, newer: map[objectKey]newer{}, stores: map[reflect.Type]toolscache.Store{}}
 }
 
-// informed notes where an informer keeps objects of a type.
+// informed registers an informer's store.
 func (o *objects) informed(obj any, store toolscache.Store) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.stores[reflect.TypeOf(obj)] = store
 }
 
-// cachedList are the objects of a kind in the informers' caches.
+// cachedList returns the cached objects of a kind.
 func cachedList[T client.Object](ctx context.Context, o *objects, into client.ObjectList, items func() []T) ([]T, error) {
 	var zero T
 	o.mu.Lock()
@@ -75,7 +72,7 @@ func cachedList[T client.Object](ctx context.Context, o *objects, into client.Ob
 	return found, nil
 }
 
-// remember notes an object as the API server returned it.
+// remember caches an object as the API server returned it.
 func (o *objects) remember(obj client.Object, created bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -100,8 +97,7 @@ func (o *objects) refresh(ctx context.Context, obj client.Object) error {
 	return nil
 }
 
-// refreshAll reads what a run's safety rests on from the API server, at the
-// start of a term.
+// refreshAll reads everything that a run's safety depends on from the API server, at the start of a term.
 func (o *objects) refreshAll(ctx context.Context) error {
 	var datasets v1alpha1.DatasetList
 	var runs v1alpha1.RecoveryRunList
@@ -165,7 +161,8 @@ func resourceVersion(o client.Object) int64 {
 	return n
 }
 
-// Runs returns the committed runs, which the caller must not change. It may be called beside Run.
+// Runs returns the committed runs, which the caller must not change. It may be called concurrently with
+// Run.
 func (c *Controller) Runs(ctx context.Context) ([]*v1alpha1.RecoveryRun, error) {
 	if !c.cache.WaitForCacheSync(ctx) {
 		return nil, errors.New("the runs have not been read yet")

@@ -15,12 +15,12 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// probeEvery is how often the leader tries whether hooks could run and reads who may
-// approve; a plan that was changed is tried at once.
-const probeEvery = time.Minute
+// probeInterval is how often the leader checks that hooks could run, and reads who may approve. A changed
+// plan is checked immediately.
+const probeInterval = time.Minute
 
-// prober finds out beside the turns what the preflight of plans rests on and no object
-// of the engine says. One round at a time.
+// prober gathers in the background the inputs of a plan's preflight that the engine's objects do not
+// contain. One round runs at a time.
 type prober struct {
 	hooks  *hook.Runner
 	client client.Reader
@@ -33,22 +33,21 @@ type prober struct {
 	approvers *failover.Approvers
 }
 
-// reset forgets an earlier term.
+// reset discards the state of an earlier term.
 func (p *prober) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.busy, p.last, p.plans, p.faults, p.approvers = false, 0, nil, nil, nil
 }
 
-// show gives a snapshot what is known.
-func (p *prober) show(s *failover.Snapshot) {
+// addTo adds the known results to a snapshot.
+func (p *prober) addTo(s *failover.Snapshot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.HookFaults, s.Approvers = maps.Clone(p.faults), p.approvers
 }
 
-// due takes a round if it is time for one. What the round looks at is read from the
-// snapshot before it returns.
+// due starts a round if one is due. It reads the round's inputs from the snapshot before it returns.
 func (p *prober) due(s *failover.Snapshot) (round []probe, yes bool) {
 	present := map[failover.HookRef]bool{}
 	for _, plan := range s.Plans {
@@ -56,7 +55,7 @@ func (p *prober) due(s *failover.Snapshot) (round []probe, yes bool) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.busy || len(present) == 0 || p.plans != nil && maps.Equal(present, p.plans) && s.Uptime-p.last < probeEvery {
+	if p.busy || len(present) == 0 || p.plans != nil && maps.Equal(present, p.plans) && s.Uptime-p.last < probeInterval {
 		return nil, false
 	}
 	p.busy, p.last, p.plans = true, s.Uptime, present
@@ -75,7 +74,7 @@ type probe struct {
 	places []failover.JobPlace
 }
 
-// round looks once, and keeps what it found unless ctx has ended.
+// round runs the probes, and keeps the results unless ctx has ended.
 func (p *prober) round(ctx context.Context, round []probe) {
 	faults := map[failover.HookRef]string{}
 	for _, one := range round {
@@ -83,11 +82,11 @@ func (p *prober) round(ctx context.Context, round []probe) {
 			faults[one.ref] = err.Error()
 		}
 	}
-	approvers := p.whoApproves(ctx)
+	approvers := p.readApprovers(ctx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if ctx.Err() != nil {
-		return // a new term has begun, or none will
+		return // the term has ended
 	}
 	p.busy, p.faults = false, faults
 	if approvers != nil {
@@ -95,9 +94,9 @@ func (p *prober) round(ctx context.Context, round []probe) {
 	}
 }
 
-// whoApproves reads who holds the verb approve on runs by the hub's RBAC; nil if it
-// cannot be read now.
-func (p *prober) whoApproves(ctx context.Context) *failover.Approvers {
+// readApprovers reads from the hub's RBAC who has the verb approve on runs. It returns nil if the read
+// fails.
+func (p *prober) readApprovers(ctx context.Context) *failover.Approvers {
 	var roles rbacv1.ClusterRoleList
 	var bindings rbacv1.ClusterRoleBindingList
 	if p.client.List(ctx, &roles) != nil || p.client.List(ctx, &bindings) != nil {
@@ -110,7 +109,7 @@ func approversOf(roles []rbacv1.ClusterRole, bindings []rbacv1.ClusterRoleBindin
 	approve := map[string]bool{}
 	for _, r := range roles {
 		approve[r.Name] = slices.ContainsFunc(r.Rules, func(rule rbacv1.PolicyRule) bool {
-			return names(rule.Verbs, "approve") && names(rule.APIGroups, v1alpha1.GroupVersion.Group) && names(rule.Resources, "recoveryruns")
+			return contains(rule.Verbs, "approve") && contains(rule.APIGroups, v1alpha1.GroupVersion.Group) && contains(rule.Resources, "recoveryruns")
 		})
 	}
 	out := &failover.Approvers{}
@@ -120,7 +119,7 @@ func approversOf(roles []rbacv1.ClusterRole, bindings []rbacv1.ClusterRoleBindin
 		}
 		for _, s := range b.Subjects {
 			switch {
-			case s.Kind == rbacv1.GroupKind && s.Name == "system:masters": // holds every right without it
+			case s.Kind == rbacv1.GroupKind && s.Name == "system:masters": // it has every permission without a binding
 			case s.Kind == rbacv1.GroupKind:
 				out.Groups = append(out.Groups, s.Name)
 			case s.Kind == rbacv1.ServiceAccountKind:
@@ -137,7 +136,7 @@ func approversOf(roles []rbacv1.ClusterRole, bindings []rbacv1.ClusterRoleBindin
 	return out
 }
 
-// names is true when a rule's list has a name or everything.
-func names(list []string, name string) bool {
+// contains reports whether a rule's list contains the name or a wildcard.
+func contains(list []string, name string) bool {
 	return slices.Contains(list, name) || slices.Contains(list, "*")
 }

@@ -11,24 +11,23 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// readiness tells metrics and events whether recoveries would succeed now. It
-// belongs to the controller's loop.
+// readiness publishes in metrics and Events whether recoveries would succeed now. Only the controller's
+// loop uses it.
 type readiness struct {
 	metrics  *metrics
 	announce func(ctx context.Context, of string, name types.NamespacedName, kind, reason, message string)
-	// known is what was last told, by application; plans are resource versions by plan.
-	known map[types.NamespacedName]told
+	// known is what was last published for each application. plans holds each plan's resource version.
+	known map[types.NamespacedName]published
 	plans map[string]string
 }
 
-// told is what metrics show of one application at a resource version: its checks and
-// their targets.
-type told struct {
+// published is what the metrics show of one application at a resource version: its checks and their targets.
+type published struct {
 	version string
 	checks  map[[2]string]float64
 }
 
-// begin forgets what an earlier term told.
+// begin discards what an earlier term published.
 func (r *readiness) begin() {
 	clear(r.known)
 	clear(r.plans)
@@ -39,15 +38,15 @@ func (r *readiness) begin() {
 	r.metrics.preflight.Reset()
 }
 
-// tell tells of every application that it has not told of in its present state,
-// and of those that are about to be changed what they become.
-func (r *readiness) tell(ctx context.Context, apps, changed []*v1alpha1.Application) {
+// publish publishes every application whose current state is unpublished, and the next state of those that
+// are about to change.
+func (r *readiness) publish(ctx context.Context, apps, changed []*v1alpha1.Application) {
 	present := make(map[types.NamespacedName]*v1alpha1.Application, len(apps))
 	for _, app := range apps {
 		name := types.NamespacedName{Namespace: app.Namespace, Name: app.Name}
 		present[name] = app
 		if old := r.known[name]; old.version != app.ResourceVersion {
-			r.known[name] = told{app.ResourceVersion, r.measure(app, old.checks)}
+			r.known[name] = published{app.ResourceVersion, r.measure(app, old.checks)}
 		}
 	}
 	for name, old := range r.known {
@@ -61,13 +60,13 @@ func (r *readiness) tell(ctx context.Context, apps, changed []*v1alpha1.Applicat
 	for _, next := range changed {
 		name := types.NamespacedName{Namespace: next.Namespace, Name: next.Name}
 		r.changed(ctx, "Application", name, readyOf(present[name]), readyOf(next))
-		r.tellMissed(ctx, name, present[name], next)
+		r.announceMissed(ctx, name, present[name], next)
 		r.announceHealth(ctx, name, present[name], next)
 	}
 }
 
-// forget takes away the checks of an application that are no more. It names each: a
-// search for all of one application would look through those of every other.
+// forget deletes the series of checks that no longer exist. It names each one, because a partial match
+// would scan the series of every application.
 func (r *readiness) forget(name types.NamespacedName, old, now map[[2]string]float64) {
 	for k := range old {
 		if _, stays := now[k]; !stays {
@@ -76,7 +75,7 @@ func (r *readiness) forget(name types.NamespacedName, old, now map[[2]string]flo
 	}
 }
 
-// changed tells of a change of Ready.
+// changed records a change of Ready.
 func (r *readiness) changed(ctx context.Context, of string, name types.NamespacedName, was, is *metav1.Condition) {
 	if is == nil || was != nil && was.Status == is.Status {
 		return
@@ -88,8 +87,8 @@ func (r *readiness) changed(ctx context.Context, of string, name types.Namespace
 	r.announce(ctx, of, name, kind, reason, is.Reason+": "+is.Message)
 }
 
-// tellPlans is tell for plans.
-func (r *readiness) tellPlans(ctx context.Context, plans, changed []*v1alpha1.RecoveryPlan) {
+// publishPlans publishes the readiness of plans.
+func (r *readiness) publishPlans(ctx context.Context, plans, changed []*v1alpha1.RecoveryPlan) {
 	present := make(map[string]*v1alpha1.RecoveryPlan, len(plans))
 	for _, plan := range plans {
 		present[plan.Name] = plan
@@ -114,7 +113,7 @@ func (r *readiness) tellPlans(ctx context.Context, plans, changed []*v1alpha1.Re
 	}
 }
 
-// measurePlan sets the gauges of one plan: of its applications only the worst.
+// measurePlan sets a plan's gauges. Of its applications only the worst counts.
 func (r *readiness) measurePlan(plan *v1alpha1.RecoveryPlan) {
 	ready := r.metrics.planReady.WithLabelValues(plan.Name)
 	ready.Set(0)
@@ -140,8 +139,8 @@ func readyOf(app *v1alpha1.Application) *metav1.Condition {
 
 var resultValues = map[v1alpha1.PreflightResult]float64{v1alpha1.PreflightPassed: 0, v1alpha1.PreflightWarning: 1, v1alpha1.PreflightFailed: 2}
 
-// measure sets the gauges of one application, of which old were set before, and
-// returns its checks. Of several datasets with one check and target the worst counts.
+// measure sets an application's gauges, replacing old, and returns its checks. If several datasets share a
+// check and a target, the worst counts.
 func (r *readiness) measure(app *v1alpha1.Application, old map[[2]string]float64) map[[2]string]float64 {
 	ready := r.metrics.ready.WithLabelValues(app.Namespace, app.Name)
 	ready.Set(0)

@@ -15,7 +15,7 @@ import (
 
 func TestReadinessIsTold(t *testing.T) {
 	var events []string
-	r := &readiness{metrics: newMetrics(), known: map[types.NamespacedName]told{}, plans: map[string]string{},
+	r := &readiness{metrics: newMetrics(), known: map[types.NamespacedName]published{}, plans: map[string]string{},
 		announce: func(_ context.Context, of string, name types.NamespacedName, kind, reason, message string) {
 			events = append(events, strings.Join([]string{of, name.String(), kind, reason, message}, " "))
 		}}
@@ -31,12 +31,12 @@ func TestReadinessIsTold(t *testing.T) {
 		return [2]float64{testutil.ToFloat64(r.metrics.ready.WithLabelValues("pay", "ledger")),
 			testutil.ToFloat64(r.metrics.preflight.WithLabelValues("pay", "ledger", "Capacity", "north-2"))}
 	}
-	r.tell(ctx, []*v1alpha1.Application{good}, nil)
+	r.publish(ctx, []*v1alpha1.Application{good}, nil)
 	if got := gauges(); got != [2]float64{1, 0} {
 		t.Errorf("ready: %v", got)
 	}
-	r.tell(ctx, []*v1alpha1.Application{good}, []*v1alpha1.Application{bad})
-	r.tell(ctx, []*v1alpha1.Application{bad}, []*v1alpha1.Application{at("2", metav1.ConditionFalse, v1alpha1.PreflightWarning)})
+	r.publish(ctx, []*v1alpha1.Application{good}, []*v1alpha1.Application{bad})
+	r.publish(ctx, []*v1alpha1.Application{bad}, []*v1alpha1.Application{at("2", metav1.ConditionFalse, v1alpha1.PreflightWarning)})
 	if got := gauges(); got != [2]float64{0, 2} {
 		t.Errorf("not ready: %v", got)
 	}
@@ -44,11 +44,11 @@ func TestReadinessIsTold(t *testing.T) {
 		t.Error(diff)
 	}
 	bad.ResourceVersion, bad.Status.Preflight = "3", bad.Status.Preflight[:0]
-	r.tell(ctx, []*v1alpha1.Application{bad}, nil)
+	r.publish(ctx, []*v1alpha1.Application{bad}, nil)
 	if n := testutil.CollectAndCount(r.metrics.preflight); n != 0 {
 		t.Errorf("%d gauges are left of checks that are gone", n)
 	}
-	r.tell(ctx, nil, nil)
+	r.publish(ctx, nil, nil)
 	if n := testutil.CollectAndCount(r.metrics.ready) + testutil.CollectAndCount(r.metrics.preflight); n != 0 {
 		t.Errorf("%d gauges are left of an application that is gone", n)
 	}
@@ -56,7 +56,7 @@ func TestReadinessIsTold(t *testing.T) {
 
 func TestReadinessOfPlansIsTold(t *testing.T) {
 	var events []string
-	r := &readiness{metrics: newMetrics(), known: map[types.NamespacedName]told{}, plans: map[string]string{},
+	r := &readiness{metrics: newMetrics(), known: map[types.NamespacedName]published{}, plans: map[string]string{},
 		announce: func(_ context.Context, of string, name types.NamespacedName, kind, reason, message string) {
 			events = append(events, strings.Join([]string{of, name.Name, kind, reason, message}, " "))
 		}}
@@ -71,18 +71,18 @@ func TestReadinessOfPlansIsTold(t *testing.T) {
 		return [2]float64{testutil.ToFloat64(r.metrics.planReady.WithLabelValues("city")), testutil.ToFloat64(r.metrics.planPreflight.WithLabelValues("city", "Hook"))}
 	}
 	good, bad := at("1", metav1.ConditionTrue, v1alpha1.PreflightPassed), at("2", metav1.ConditionFalse, v1alpha1.PreflightFailed)
-	r.tellPlans(ctx, []*v1alpha1.RecoveryPlan{good}, []*v1alpha1.RecoveryPlan{bad})
+	r.publishPlans(ctx, []*v1alpha1.RecoveryPlan{good}, []*v1alpha1.RecoveryPlan{bad})
 	if got := gauges(); got != [2]float64{1, 0} {
 		t.Errorf("ready: %v", got)
 	}
-	r.tellPlans(ctx, []*v1alpha1.RecoveryPlan{bad}, nil)
+	r.publishPlans(ctx, []*v1alpha1.RecoveryPlan{bad}, nil)
 	if got := gauges(); got != [2]float64{0, 2} {
 		t.Errorf("not ready: %v", got)
 	}
 	if diff := cmp.Diff([]string{"RecoveryPlan city Warning RecoveryNotReady Why: because"}, events); diff != "" {
 		t.Error(diff)
 	}
-	r.tellPlans(ctx, nil, nil)
+	r.publishPlans(ctx, nil, nil)
 	if n := testutil.CollectAndCount(r.metrics.planReady) + testutil.CollectAndCount(r.metrics.planPreflight); n != 0 {
 		t.Errorf("%d gauges are left of a plan that is gone", n)
 	}

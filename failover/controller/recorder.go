@@ -10,26 +10,25 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// recorder puts what a turn notes of a run into the run's evidence, in the write of the
-// journal that it accounts for: so either both are committed or none, and no leader can
-// add to a chain that another one has gone on with. What has grown there is moved to
-// its place by the archive. It belongs to the controller's loop.
+// recorder appends a turn's notes to a run's evidence, in the same write as the status change that they
+// describe. So both are committed or neither, and no leader can extend a chain that another leader has
+// continued. The archive moves the records out later. Only the controller's loop uses it.
 type recorder struct {
 	member string
 	signer crypto.Signer // nil: heads are not signed
-	// done is what was done for each run since its journal was last written: commands
-	// and hooks. It enters the evidence with the next write.
+	// done holds each run's commands and hooks since its last write. They enter the evidence with the next
+	// write.
 	done map[string][]evidence.Record
 }
 
-// journalFull is how many bytes of evidence a journal may hold. A run whose archive fails
-// must not become too large to be written: then it could not go on.
-const journalFull = 512 << 10
+// maxEvidenceBytes is the maximum size in bytes of the evidence in a run's status. If archiving fails, the run
+// must stay small enough to be written, or it could not continue.
+const maxEvidenceBytes = 512 << 10
 
-// reset forgets an earlier term.
+// reset discards the state of an earlier term.
 func (r *recorder) reset() { r.done = map[string][]evidence.Record{} }
 
-// note adds what was done now.
+// note adds a command or hook that was just started.
 func (r *recorder) note(n failover.Note) {
 	r.done[n.Run] = append(r.done[n.Run], r.record(n))
 }
@@ -39,8 +38,8 @@ func (r *recorder) record(n failover.Note) evidence.Record {
 		At: time.Now(), SinceHeardMicros: n.SinceHeard.Microseconds(), By: r.member}
 }
 
-// seal appends to the evidence in a run's journal, which is about to be written, what was
-// done for it and what was noted with this write, and signs the new head.
+// seal appends the pending records and this write's notes to the evidence of a run that is about to be
+// written, and signs the new head.
 func (r *recorder) seal(run *v1alpha1.RecoveryRun, notes []failover.Note) error {
 	added := append([]evidence.Record(nil), r.done[run.Name]...)
 	for _, n := range notes {
@@ -50,7 +49,7 @@ func (r *recorder) seal(run *v1alpha1.RecoveryRun, notes []failover.Note) error 
 		return nil
 	}
 	e := &run.Status.Evidence
-	if len(e.Recent) > journalFull {
+	if len(e.Recent) > maxEvidenceBytes {
 		return fmt.Errorf("the journal holds %d bytes of evidence that could not be archived: what follows is not recorded; see why in this log, and mend ConfigMap %s/%s",
 			len(e.Recent), evidence.Namespace, evidence.ConfigMap(run.Name, 1))
 	}
@@ -76,10 +75,10 @@ func (r *recorder) seal(run *v1alpha1.RecoveryRun, notes []failover.Note) error 
 	return nil
 }
 
-// committed notes that the journal of a run was written after it was sealed.
+// committed records that a sealed run was written.
 func (r *recorder) committed(run string) { delete(r.done, run) }
 
-// byRun are the notes of each run, in their order.
+// byRun groups notes by run, in order.
 func byRun(notes []failover.Note) map[string][]failover.Note {
 	out := map[string][]failover.Note{}
 	for _, n := range notes {

@@ -13,37 +13,35 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// sender carries commands out beside the turns and keeps their results for one
-// term. A command of a run is sent once per ID: its attempts are counted in the
-// journal. Other commands are sent again, at their own pace, as long as turns
-// ask for them; more slowly while they fail, because what one dataset lacks a
-// thousand may.
+// sender sends commands in the background, and keeps their results for one term. A run's command is sent
+// once per ID, because the run counts its attempts. Other commands are repeated at their own interval
+// while turns request them. They back off while they fail, because a thousand datasets may share the
+// cause.
 type sender struct {
 	direct  Directives
 	uptime  func() time.Duration
 	wake    func()
 	metrics *metrics
 
-	mu      sync.Mutex
-	inWork  map[string]bool
-	tried   map[string]int32
-	failed  map[string]int // in a row
-	lastAt  map[string]time.Duration
-	answers map[string]failover.Result
-	running sync.WaitGroup
+	mu       sync.Mutex
+	inFlight map[string]bool
+	tried    map[string]int32
+	failed   map[string]int // consecutive failures
+	lastAt   map[string]time.Duration
+	answers  map[string]failover.Result
+	running  sync.WaitGroup
 }
 
 func newSender(d Directives, uptime func() time.Duration, wake func(), m *metrics) *sender {
-	return &sender{direct: d, uptime: uptime, wake: wake, metrics: m, inWork: map[string]bool{}, tried: map[string]int32{}, failed: map[string]int{},
+	return &sender{direct: d, uptime: uptime, wake: wake, metrics: m, inFlight: map[string]bool{}, tried: map[string]int32{}, failed: map[string]int{},
 		lastAt: map[string]time.Duration{}, answers: map[string]failover.Result{}}
 }
 
-// reset forgets the results of an earlier term: they may be of a state that
-// another leader has moved on from.
+// reset discards the results of an earlier term, because another leader may have changed the state since.
 func (s *sender) reset() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	clear(s.inWork)
+	clear(s.inFlight)
 	clear(s.tried)
 	clear(s.failed)
 	clear(s.lastAt)
@@ -56,14 +54,14 @@ func (s *sender) results() map[string]failover.Result {
 	return maps.Clone(s.answers)
 }
 
-// send starts a command unless it is in work, answered, or sent a moment ago.
+// send starts a command unless it is in flight, has a result, or was just sent.
 func (s *sender) send(ctx context.Context, c failover.Command, d *agentv1.Directive) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, answered := s.answers[c.ID]
 	last, sent := s.lastAt[c.ID]
 	switch {
-	case s.inWork[c.ID], c.Every == 0 && answered, c.Every > 0 && sent && s.uptime()-last < pace(c.Every, s.failed[c.ID]):
+	case s.inFlight[c.ID], c.Every == 0 && answered, c.Every > 0 && sent && s.uptime()-last < pace(c.Every, s.failed[c.ID]):
 		return false
 	}
 	if c.Every > 0 {
@@ -71,36 +69,35 @@ func (s *sender) send(ctx context.Context, c failover.Command, d *agentv1.Direct
 		d.Attempt = s.tried[c.ID]
 		d.Id = fmt.Sprintf("%s/%d", c.ID, d.Attempt)
 	}
-	s.inWork[c.ID], s.lastAt[c.ID] = true, s.uptime()
-	s.running.Go(func() { s.carry(ctx, c, d) })
+	s.inFlight[c.ID], s.lastAt[c.ID] = true, s.uptime()
+	s.running.Go(func() { s.deliver(ctx, c, d) })
 	return true
 }
 
-// slowest is the pace of a command that goes on failing, unless its own is slower.
-const slowest = 5 * time.Second
+// maxBackoff is the longest back-off of a failing command, unless its own interval is longer.
+const maxBackoff = 5 * time.Second
 
-// pace is how long to wait before a command that has failed so many times in a row is
-// sent again.
+// pace returns the delay before a command is sent again after consecutive failures.
 func pace(every time.Duration, failed int) time.Duration {
-	return backoff.Exponential{Initial: every, Max: slowest}.After(failed)
+	return backoff.Exponential{Initial: every, Max: maxBackoff}.After(failed)
 }
 
-// begin is true when work on an ID is to begin: it is not in work and not answered.
+// begin marks an ID as in flight. It returns false if the ID is in flight or has a result.
 func (s *sender) begin(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, known := s.answers[id]; known || s.inWork[id] {
+	if _, known := s.answers[id]; known || s.inFlight[id] {
 		return false
 	}
-	s.inWork[id] = true
+	s.inFlight[id] = true
 	return true
 }
 
-// answered keeps the result of what began, unless the term has ended.
+// answered stores a result, unless the term has ended.
 func (s *sender) answered(ctx context.Context, id string, r failover.Result) {
 	r.At = s.uptime()
 	s.mu.Lock()
-	delete(s.inWork, id)
+	delete(s.inFlight, id)
 	if ctx.Err() == nil {
 		s.answers[id] = r
 	}
@@ -108,7 +105,7 @@ func (s *sender) answered(ctx context.Context, id string, r failover.Result) {
 	s.wake()
 }
 
-func (s *sender) carry(ctx context.Context, c failover.Command, d *agentv1.Directive) {
+func (s *sender) deliver(ctx context.Context, c failover.Command, d *agentv1.Directive) {
 	start := s.uptime()
 	bounded, cancel := context.WithTimeout(ctx, c.Bound)
 	defer cancel()
@@ -123,7 +120,7 @@ func (s *sender) carry(ctx context.Context, c failover.Command, d *agentv1.Direc
 	}
 	s.metrics.directives.WithLabelValues(string(c.Verb), string(result.Outcome)).Observe((s.uptime() - start).Seconds())
 	s.mu.Lock()
-	delete(s.inWork, c.ID)
+	delete(s.inFlight, c.ID)
 	if ctx.Err() == nil {
 		s.answers[c.ID] = result
 	}
@@ -136,17 +133,17 @@ func (s *sender) carry(ctx context.Context, c failover.Command, d *agentv1.Direc
 	s.wake()
 }
 
-// resultLife is how long the answer to a command of no run is kept: it counts
-// only until what it confirmed is committed.
-const resultLife = 10 * time.Minute
+// resultTTL is how long the result of a command without a run is kept. It matters only until what it
+// confirmed is committed.
+const resultTTL = 10 * time.Minute
 
-// forget drops results that no turn can ask for any more.
+// forget drops the results that no turn can request any more.
 func (s *sender) forget(unfinished func(run string) bool, now time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, r := range s.answers {
 		run, _, _ := strings.Cut(id, "/")
-		if !unfinished(run) && now-r.At > resultLife {
+		if !unfinished(run) && now-r.At > resultTTL {
 			delete(s.answers, id)
 			delete(s.lastAt, id)
 			delete(s.tried, id)

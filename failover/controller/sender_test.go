@@ -17,9 +17,9 @@ func TestACommandThatFailsIsAskedMoreSlowly(t *testing.T) {
 		{time.Second, 1, time.Second}, // the first failure may be of the moment
 		{time.Second, 2, 2 * time.Second},
 		{time.Second, 3, 4 * time.Second},
-		{time.Second, 4, slowest},
-		{time.Second, 1000, slowest},
-		{slowest, 7, slowest},
+		{time.Second, 4, maxBackoff},
+		{time.Second, 1000, maxBackoff},
+		{maxBackoff, 7, maxBackoff},
 		{time.Minute, 7, time.Minute},
 	} {
 		if got := pace(tc.every, tc.failed); got != tc.want {

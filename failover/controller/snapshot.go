@@ -18,7 +18,7 @@ import (
 
 // snapshot gathers everything that one turn is decided from.
 func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
-	s := &failover.Snapshot{Config: c.cfg.Engine, Now: time.Now(), Uptime: c.uptime(), Previous: c.detection, Brief: c.uptime() < c.careful,
+	s := &failover.Snapshot{Config: c.cfg.Engine, Now: time.Now(), Uptime: c.uptime(), Previous: c.detection, Brief: c.uptime() < c.nextFullTurn,
 		Traits: c.cfg.Traits, Fence: c.fence, ProofsOver: c.proofsOver, Results: c.sender.results()}
 	var clusters []*v1alpha1.Cluster
 	var err error
@@ -57,7 +57,7 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	byName(s.Placements)
 	byName(s.Plans)
 	byName(s.Policies)
-	c.prober.show(s)
+	c.prober.addTo(s)
 	if !s.Brief {
 		s.Probes = c.clients.Sync(s.Applications, s.Services)
 	}
@@ -70,9 +70,9 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	return s, nil
 }
 
-// fence is the lease book's word, as far as the book goes: a member that has not
-// applied revision yet may lack renewals below it. A leader has, but one that
-// does not know that it was deposed writes through its successor.
+// fence reports a lease's expiry only if this member has applied revision, because otherwise it may lack
+// earlier renewals. A leader has applied it, but a deposed leader that does not know it yet writes through
+// its successor.
 func (c *Controller) fence(cluster string, revision int64) (bool, time.Duration) {
 	over, age := c.cfg.Leases.Fence(cluster, revision)
 	return over && c.cfg.Applied() >= revision, age
@@ -110,7 +110,7 @@ func (c *Controller) fleet(clusters []*v1alpha1.Cluster, now time.Time) failover
 		}
 		over, silent := c.cfg.Leases.Fence(cl.Name, 0)
 		if left := c.cfg.Leases.FenceIn(cl.Name, 0); left > 0 {
-			c.ends = min(c.ends, c.uptime()+left)
+			c.nextExpiry = min(c.nextExpiry, c.uptime()+left)
 		}
 		youngest = min(youngest, silent)
 		sight := c.cfg.Vantages.Sight(cl.Name)
@@ -120,15 +120,14 @@ func (c *Controller) fleet(clusters []*v1alpha1.Cluster, now time.Time) failover
 		f.Sightings[cl.Name] = failover.Sighting{LeaseOver: over, Silent: silent, Lapsed: c.cfg.Leases.Lapsed(cl.Name),
 			HeardBy: sight.HeardBy, Unobservable: sight.Unobservable, Stable: sight.Stable}
 	}
-	c.next = min(c.next, c.ends)
+	c.next = min(c.next, c.nextExpiry)
 	f.AfterOutage = c.outage(youngest)
 	return f
 }
 
-// agentAddress is where an agent answers others, once everybody whom that concerns
-// knows pledges. It may be set in the Cluster before: nothing is offered until the
-// last member of the hub and the last replica of the agent are upgraded. What was
-// offered once stays, so nobody is to be downgraded after that.
+// agentAddress returns the address at which an agent answers other agents, once every hub member and agent
+// replica supports pledges. The Cluster may contain the address earlier. An offer is never withdrawn, so
+// no component may be downgraded afterwards.
 func (c *Controller) agentAddress(cl *v1alpha1.Cluster, sight Sight) string {
 	if !c.givesPledges(sight) {
 		return ""
@@ -151,7 +150,7 @@ func agentProbes(clusters []*v1alpha1.Cluster) map[failover.AgentPair]bool {
 	return probes
 }
 
-// hold is why a person keeps roles away from a cluster now, or empty.
+// hold returns the reason of a user's current hold on a cluster, or an empty string.
 func hold(h *v1alpha1.ClusterHold, now time.Time) string {
 	if !h.Holds(now) {
 		return ""
@@ -166,9 +165,9 @@ func hold(h *v1alpha1.ClusterHold, now time.Time) string {
 	return why
 }
 
-// outage judges, once a term, whether the hub itself was out before it, or had
-// not been back for long: an agent that lost every member may take as long as the
-// grace to return. So may all of them after a cut between them and the whole hub.
+// outage decides once per term whether the hub itself was down before the term, or had only just returned.
+// An agent that lost every member may need the whole grace period to reconnect, and so may all agents
+// after a partition from the whole hub.
 func (c *Controller) outage(youngest time.Duration) bool {
 	if c.afterOutage == nil {
 		out := youngest > 2*c.cfg.Engine.Suspect || c.cfg.Leases.Steady() < c.cfg.Engine.Grace
@@ -224,7 +223,7 @@ var roles = map[agentv1.Role]v1alpha1.Role{
 	agentv1.Role_ROLE_PRIMARY:     v1alpha1.RolePrimary,
 }
 
-// namedBy leaves the placements that belong to an application.
+// namedBy returns the placements that belong to an application.
 func namedBy(applications []*v1alpha1.Application, placements []*v1alpha1.Placement) []*v1alpha1.Placement {
 	named := map[client.ObjectKey]bool{}
 	for _, app := range applications {

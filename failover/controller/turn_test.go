@@ -30,7 +30,7 @@ func BenchmarkATurnOverAHealthyFleet(b *testing.B) {
 		b.Run(kind, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				c.careful = careful
+				c.nextFullTurn = careful
 				if _, err := c.turn(ctx); err != nil {
 					b.Fatal(err)
 				}

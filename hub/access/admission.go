@@ -20,17 +20,18 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// annotationRefused tells the audit log of a write that passed because the rules only warn.
+// annotationRefused marks in the audit log a write that passed only because the rules are not enforced.
 const annotationRefused = "access.tripod.dev/would-refuse"
 
-// marks are the annotations by which the hub says, by resource, that the rules have judged an object.
+// marks are the annotations, by resource, with which the hub records that the rules have checked an
+// object.
 var marks = map[schema.GroupResource]string{
 	v1alpha1.Resource("placements"):    v1alpha1.AnnotationClusters,
 	v1alpha1.Resource("recoveryplans"): v1alpha1.AnnotationJudged,
 }
 
-// Admit is mutating admission for everybody but the hub itself. It marks a Placement or a
-// RecoveryPlan that Validate is about to judge, whatever the client has written there.
+// Admit is mutating admission for every user except the hub itself. It marks a Placement or a RecoveryPlan
+// that Validate is about to check, and overwrites any mark from the client.
 func (r *Rules) Admit(ctx context.Context, a admission.Attributes, _ admission.ObjectInterfaces) error {
 	mark := marks[a.GetResource().GroupResource()]
 	object, ok := a.GetObject().(*unstructured.Unstructured)
@@ -38,7 +39,7 @@ func (r *Rules) Admit(ctx context.Context, a admission.Attributes, _ admission.O
 		return nil
 	}
 	if mark == v1alpha1.AnnotationClusters {
-		if err := markClusterWide(ctx, r.judge(a.GetUserInfo()), object); err != nil {
+		if err := markClusterWide(ctx, r.newCheck(a.GetUserInfo()), object); err != nil {
 			return apierrors.NewInternalError(err)
 		}
 	}
@@ -51,25 +52,25 @@ func (r *Rules) Admit(ctx context.Context, a admission.Attributes, _ admission.O
 		before, _ := decode[v1alpha1.Placement](a.GetOldObject())
 		after, _ := decode[v1alpha1.Placement](object)
 		if after == nil {
-			return nil // the schema refuses it, in better words
+			return nil // the schema rejects it with a better message
 		}
 		if err := r.cfg.Catalog.WaitSynced(ctx); err != nil {
 			return apierrors.NewInternalError(err)
 		}
-		value = usableClusters(ctx, r.judge(a.GetUserInfo()), before, after)
+		value = usableClusters(ctx, r.newCheck(a.GetUserInfo()), before, after)
 	}
 	object.SetAnnotations(labels.Merge(object.GetAnnotations(), labels.Set{mark: value}))
 	return nil
 }
 
-// Validate is validating admission for everybody but the hub itself.
+// Validate is validating admission for every user except the hub itself.
 func (r *Rules) Validate(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) error {
-	j := r.judge(a.GetUserInfo())
-	if err := judgeRequest(ctx, j, a, o); err != nil {
+	c := r.newCheck(a.GetUserInfo())
+	if err := checkRequest(ctx, c, a, o); err != nil {
 		return apierrors.NewInternalError(err)
 	}
-	verdict, enforced := j.verdict(), r.cfg.Server.Enforced() || j.strict
-	for _, text := range slices.Concat(j.obstacles, j.warnings) {
+	verdict, enforced := c.summary(), r.cfg.Server.Enforced() || c.strict
+	for _, text := range slices.Concat(c.obstacles, c.warnings) {
 		warning.AddWarning(ctx, "", text)
 	}
 	if verdict == "" {
@@ -84,60 +85,59 @@ func (r *Rules) Validate(ctx context.Context, a admission.Attributes, o admissio
 	return nil
 }
 
-func (r *Rules) judge(u user.Info) *judgement {
-	return &judgement{person: person{u, r.cfg.Server.RBAC()}, rules: r, hosts: &hostOwners{}}
+func (r *Rules) newCheck(u user.Info) *check {
+	return &check{principal: principal{u, r.cfg.Server.RBAC()}, rules: r, hosts: &hostOwners{}}
 }
 
-// judgeRequest finds the rule of a request.
-func judgeRequest(ctx context.Context, j *judgement, a admission.Attributes, o admission.ObjectInterfaces) error {
+// checkRequest applies the rule for a request.
+func checkRequest(ctx context.Context, c *check, a admission.Attributes, o admission.ObjectInterfaces) error {
 	resource := a.GetResource()
 	if resource == namespaces {
-		judgeNamespace(ctx, j, a)
+		checkNamespace(ctx, c, a)
 		return nil
 	}
 	if a.GetNamespace() != "" || !v1alpha1.NeverPlaced(a.GetKind().GroupKind()) {
-		if err := j.rules.cfg.Catalog.WaitSynced(ctx); err != nil {
+		if err := c.rules.cfg.Catalog.WaitSynced(ctx); err != nil {
 			return err
 		}
 	}
 	switch {
 	case resource.Group != v1alpha1.GroupVersion.Group:
-		return judgeTemplate(ctx, j, a, o)
+		return checkTemplate(ctx, c, a, o)
 	case a.GetSubresource() != "" || resource.Resource == "tombstones" || resource.Resource == "placementslices":
-		judgeDecision(ctx, j, a)
+		checkDecision(ctx, c, a)
 	case kindRules[resource.Resource] != nil && changes(a):
-		return kindRules[resource.Resource](ctx, j, a.GetOldObject(), a.GetObject())
+		return kindRules[resource.Resource](ctx, c, a.GetOldObject(), a.GetObject())
 	}
 	return nil
 }
 
-// kindRules has the rule of each of Tripod's resources that people write and that reaches further
-// than itself.
-var kindRules = map[string]func(ctx context.Context, j *judgement, before, after runtime.Object) error{
-	"placements":     decoded(judgePlacement),
-	"datasets":       decoded(judgeDataset),
-	"applications":   decoded(judgeApplication),
-	"globalservices": decoded(judgeService),
-	"backuppolicies": decoded(judgeBackupPolicy),
-	"clusters":       decoded(judgeCluster),
-	"recoveryplans":  decoded(judgePlan),
-	"recoveryruns":   decoded(judgeOrder),
-	"approvals":      decoded(judgeApproval),
+// kindRules has a rule for each of Tripod's resources that users write and that affects more than itself.
+var kindRules = map[string]func(ctx context.Context, c *check, before, after runtime.Object) error{
+	"placements":     decoded(checkPlacement),
+	"datasets":       decoded(checkDataset),
+	"applications":   decoded(checkApplication),
+	"globalservices": decoded(checkService),
+	"backuppolicies": decoded(checkBackupPolicy),
+	"clusters":       decoded(checkCluster),
+	"recoveryplans":  decoded(checkPlan),
+	"recoveryruns":   decoded(checkRun),
+	"approvals":      decoded(checkApproval),
 }
 
-func decoded[T any](judge rule[T]) func(context.Context, *judgement, runtime.Object, runtime.Object) error {
-	return func(ctx context.Context, j *judgement, old, next runtime.Object) error {
+func decoded[T any](apply rule[T]) func(context.Context, *check, runtime.Object, runtime.Object) error {
+	return func(ctx context.Context, c *check, old, next runtime.Object) error {
 		before, err1 := decode[T](old)
 		after, err2 := decode[T](next)
 		if err := errors.Join(err1, err2); err != nil {
 			return err
 		}
-		return judge(ctx, j, before, after)
+		return apply(ctx, c, before, after)
 	}
 }
 
-// changes is false for an update of a custom resource that leaves its spec, its mark and its
-// owners, with whom the garbage collector would delete it.
+// changes is false for an update of a custom resource that changes neither its spec, its mark nor its
+// owners. Owners matter because the garbage collector deletes an object with them.
 func changes(a admission.Attributes) bool {
 	before, existed := a.GetOldObject().(*unstructured.Unstructured)
 	after, exists := a.GetObject().(*unstructured.Unstructured)
@@ -145,8 +145,8 @@ func changes(a admission.Attributes) bool {
 		return true
 	}
 	mark := marks[a.GetResource().GroupResource()]
-	judged := [][]string{{"spec"}, {"metadata", "annotations", mark}, {"metadata", "annotations", v1alpha1.AnnotationClusterWide}, {"metadata", "ownerReferences"}}
-	return slices.ContainsFunc(judged, func(field []string) bool {
+	checked := [][]string{{"spec"}, {"metadata", "annotations", mark}, {"metadata", "annotations", v1alpha1.AnnotationClusterWide}, {"metadata", "ownerReferences"}}
+	return slices.ContainsFunc(checked, func(field []string) bool {
 		old, _, _ := unstructured.NestedFieldNoCopy(before.Object, field...)
 		next, _, _ := unstructured.NestedFieldNoCopy(after.Object, field...)
 		return !reflect.DeepEqual(old, next)

@@ -17,23 +17,23 @@ import (
 	"tripod.dev/tripod/placement/podsecurity"
 )
 
-// markClusterWide writes v1alpha1.AnnotationClusterWide, for which Validate then asks the rights. A
-// kind that is not served yet may turn out to have no namespace, and is named for a person who may
-// place all of its group.
-func markClusterWide(ctx context.Context, j *judgement, object *unstructured.Unstructured) error {
+// markClusterWide writes v1alpha1.AnnotationClusterWide, for which Validate then requires the permissions.
+// A kind that is not served yet may turn out to be cluster-scoped, so it is listed if the user may place
+// its whole group.
+func markClusterWide(ctx context.Context, c *check, object *unstructured.Unstructured) error {
 	unstructured.RemoveNestedField(object.Object, "metadata", "annotations", v1alpha1.AnnotationClusterWide)
 	p, _ := decode[v1alpha1.Placement](object)
 	if p == nil {
-		return nil // the schema refuses it, in better words
+		return nil // the schema rejects it with a better message
 	}
 	kinds := sets.New[string]()
 	for _, selector := range p.Spec.Resources {
 		kind := schema.FromAPIVersionAndKind(selector.APIVersion, selector.Kind)
-		resource, served, err := j.rules.resourceOf(kind)
+		resource, served, err := c.rules.resourceOf(kind)
 		if err != nil {
 			return err
 		}
-		wide := resource.ClusterWide || !served && j.may(ctx, right{Verb: v1alpha1.VerbPlace, Group: kind.Group, Resource: rbacv1.ResourceAll})
+		wide := resource.ClusterWide || !served && c.may(ctx, permission{Verb: v1alpha1.VerbPlace, Group: kind.Group, Resource: rbacv1.ResourceAll})
 		if wide && !p.PlacesLabelledRights(kind.GroupKind()) {
 			kinds.Insert(kind.GroupKind().String())
 		}
@@ -44,19 +44,19 @@ func markClusterWide(ctx context.Context, j *judgement, object *unstructured.Uns
 	return nil
 }
 
-// needPlace asks for the verb of a selected template that is in no namespace.
-func needPlace(ctx context.Context, j *judgement, p *v1alpha1.Placement, template right) {
+// requirePlaceVerb requires the verb place for a selected cluster-scoped template.
+func requirePlaceVerb(ctx context.Context, c *check, p *v1alpha1.Placement, template permission) {
 	if template.Namespace == "" {
-		template.Verb, j.strict = v1alpha1.VerbPlace, true
-		j.need(ctx, template, fmt.Sprintf("writing what placement %s/%s gives to whole clusters", p.Namespace, p.Name))
+		template.Verb, c.strict = v1alpha1.VerbPlace, true
+		c.require(ctx, template, fmt.Sprintf("writing what placement %s/%s gives to whole clusters", p.Namespace, p.Name))
 	}
 }
 
-// judgePrivileged takes a privileged container where the namespace's label allows one, or from a
-// person who could set that label.
-func judgePrivileged(ctx context.Context, j *judgement, a admission.Attributes, o admission.ObjectInterfaces) error {
-	toLabel := right{Verb: "patch", Resource: namespaces.Resource, Namespace: a.GetNamespace(), Name: a.GetNamespace()}
-	if a.GetObject() == nil || a.GetSubresource() != "" || !podsecurity.BuiltIn(a.GetKind().GroupKind()) || j.may(ctx, toLabel) {
+// checkPrivileged admits a privileged container if the namespace's label allows it, or if the user could
+// set that label.
+func checkPrivileged(ctx context.Context, c *check, a admission.Attributes, o admission.ObjectInterfaces) error {
+	toLabel := permission{Verb: "patch", Resource: namespaces.Resource, Namespace: a.GetNamespace(), Name: a.GetNamespace()}
+	if a.GetObject() == nil || a.GetSubresource() != "" || !podsecurity.BuiltIn(a.GetKind().GroupKind()) || c.may(ctx, toLabel) {
 		return nil
 	}
 	template, err := inVersion(a.GetObject(), a.GetKind(), o)
@@ -67,10 +67,10 @@ func judgePrivileged(ctx context.Context, j *judgement, a admission.Attributes, 
 	if refusal == nil {
 		return nil
 	}
-	namespace, err := j.rules.namespace(ctx, a.GetNamespace())
+	namespace, err := c.rules.namespace(ctx, a.GetNamespace())
 	if err == nil && namespace.Labels[psa.EnforceLevelLabel] != string(psa.LevelPrivileged) {
-		j.strict = true
-		j.refuse(refusal.Error())
+		c.strict = true
+		c.refuse(refusal.Error())
 	}
 	return err
 }

@@ -22,55 +22,55 @@ import (
 	"tripod.dev/tripod/hub/identity"
 )
 
-// Allows gives the rights that follow from others, for a request that RBAC has not allowed. Runs
-// are in no namespace, and their evidence is in tripod-system; a team has rights in neither place.
-func (r *Rules) Allows(ctx context.Context, asked authorizer.Attributes) bool {
-	p := person{asked.GetUser(), r.cfg.Server.RBAC()}
-	if !asked.IsResourceRequest() {
-		// A search judges each object that it finds.
-		searches := search.IsRoute(asked.GetPath()) && slices.Contains(p.user.GetGroups(), user.AllAuthenticated)
-		return asked.GetVerb() == "get" && (searches || asked.GetPath() == accessreview.OwnPath && r.anywhere(ctx, p, "list", "applications"))
+// Allows grants the permissions that derive from others, for a request that RBAC has not allowed. Runs are
+// cluster-scoped and their evidence is in tripod-system, and a team has permissions in neither.
+func (r *Rules) Allows(ctx context.Context, request authorizer.Attributes) bool {
+	p := principal{request.GetUser(), r.cfg.Server.RBAC()}
+	if !request.IsResourceRequest() {
+		// A search authorizes each object that it finds.
+		searches := search.IsRoute(request.GetPath()) && slices.Contains(p.user.GetGroups(), user.AllAuthenticated)
+		return request.GetVerb() == "get" && (searches || request.GetPath() == accessreview.OwnPath && r.anywhere(ctx, p, "list", "applications"))
 	}
-	resource := schema.GroupResource{Group: asked.GetAPIGroup(), Resource: path.Join(asked.GetResource(), asked.GetSubresource())}
+	resource := schema.GroupResource{Group: request.GetAPIGroup(), Resource: path.Join(request.GetResource(), request.GetSubresource())}
 	runs := resource == v1alpha1.Resource("recoveryruns")
 	switch {
-	case resource == corev1.Resource("configmaps") && asked.GetNamespace() == v1alpha1.NamespaceSystem && asked.GetVerb() == "get":
-		return r.readsEvidence(ctx, p, asked.GetName())
+	case resource == corev1.Resource("configmaps") && request.GetNamespace() == v1alpha1.NamespaceSystem && request.GetVerb() == "get":
+		return r.readsEvidence(ctx, p, request.GetName())
 	case resource == v1alpha1.Resource("terminalsessions/log"):
-		// A member fetches a recording for a person whom it has judged.
-		return asked.GetVerb() == "get" && slices.Contains(p.user.GetGroups(), identity.OrganisationMembers)
-	case runs && asked.IsReadOnly():
-		return r.readsRuns(ctx, p, asked)
-	case (runs || resource == v1alpha1.Resource("approvals")) && asked.GetVerb() == "create":
-		// Admission sees whose the run is.
+		// A member fetches a recording for a user whom it has authorized.
+		return request.GetVerb() == "get" && slices.Contains(p.user.GetGroups(), identity.OrganisationMembers)
+	case runs && request.IsReadOnly():
+		return r.readsRuns(ctx, p, request)
+	case (runs || resource == v1alpha1.Resource("approvals")) && request.GetVerb() == "create":
+		// Admission checks whose application the run moves.
 		return r.cfg.Server.Enforced() && r.anywhere(ctx, p, v1alpha1.VerbMove, "applications")
 	}
 	return false
 }
 
-// readsRuns judges a read of runs in the namespace of their application.
-func (r *Rules) readsRuns(ctx context.Context, p person, asked authorizer.Attributes) bool {
-	requirements, _ := asked.GetFieldSelector()
+// readsRuns authorizes a read of runs in their application's namespace.
+func (r *Rules) readsRuns(ctx context.Context, p principal, request authorizer.Attributes) bool {
+	requirements, _ := request.GetFieldSelector()
 	for _, required := range requirements {
 		if required.Field == v1alpha1.FieldRunNamespace && required.Operator != selection.NotEquals {
-			return p.may(ctx, onTripod(asked.GetVerb(), "recoveryruns", required.Value, ""))
+			return p.may(ctx, onTripod(request.GetVerb(), "recoveryruns", required.Value, ""))
 		}
 	}
-	if asked.GetName() == "" || !r.anywhere(ctx, p, asked.GetVerb(), "recoveryruns") {
+	if request.GetName() == "" || !r.anywhere(ctx, p, request.GetVerb(), "recoveryruns") {
 		return false
 	}
-	run, err := get[v1alpha1.RecoveryRun](ctx, r, tripod("recoveryruns"), "", asked.GetName())
+	run, err := get[v1alpha1.RecoveryRun](ctx, r, tripod("recoveryruns"), "", request.GetName())
 	if run != nil {
-		return p.may(ctx, onTripod(asked.GetVerb(), "recoveryruns", run.Spec.Application.Namespace, run.Name))
+		return p.may(ctx, onTripod(request.GetVerb(), "recoveryruns", run.Spec.Application.Namespace, run.Name))
 	}
-	// kubectl apply must learn that a name of the team's is free.
-	namespace, _, _ := strings.Cut(asked.GetName(), ".")
-	return err == nil && p.may(ctx, onTripod(asked.GetVerb(), "recoveryruns", namespace, asked.GetName()))
+	// kubectl apply must be able to learn that one of the team's names is free.
+	namespace, _, _ := strings.Cut(request.GetName(), ".")
+	return err == nil && p.may(ctx, onTripod(request.GetVerb(), "recoveryruns", namespace, request.GetName()))
 }
 
-// readsEvidence lets the reader of a run read and verify its evidence, and the reader of all runs
-// the heads of the audit logs.
-func (r *Rules) readsEvidence(ctx context.Context, p person, configMap string) bool {
+// readsEvidence lets a run's reader read and verify its evidence, and lets the reader of all runs read the
+// heads of the audit logs.
+func (r *Rules) readsEvidence(ctx context.Context, p principal, configMap string) bool {
 	name, ofRun := r.cfg.EvidenceOf(configMap)
 	switch key := configMap == r.cfg.EvidenceKey; {
 	case !ofRun && !key && configMap != audittrail.ConfigMap:
@@ -84,13 +84,13 @@ func (r *Rules) readsEvidence(ctx context.Context, p person, configMap string) b
 	return run != nil && p.may(ctx, onTripod("get", "recoveryruns", run.Spec.Application.Namespace, name))
 }
 
-func (r *Rules) anywhere(ctx context.Context, p person, verb, resource string) bool {
+func (r *Rules) anywhere(ctx context.Context, p principal, verb, resource string) bool {
 	return p.may(ctx, onTripod(verb, resource, "", "")) || len(r.namespacesWith(ctx, p, verb, resource)) > 0
 }
 
-// namespacesWith are those in which a RoleBinding gives a person a right, sorted.
-func (r *Rules) namespacesWith(ctx context.Context, p person, verb, resource string) []string {
-	bindings, _ := r.cfg.Server.Rights().RoleBindings().Lister().List(labels.Everything()) // memory never fails
+// namespacesWith returns the sorted namespaces in which a RoleBinding gives the user a permission.
+func (r *Rules) namespacesWith(ctx context.Context, p principal, verb, resource string) []string {
+	bindings, _ := r.cfg.Server.Rights().RoleBindings().Lister().List(labels.Everything()) // a lister never fails
 	bound := sets.New[string]()
 	for _, binding := range bindings {
 		if slices.ContainsFunc(binding.Subjects, func(s rbacv1.Subject) bool {

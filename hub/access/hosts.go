@@ -12,28 +12,28 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// judgeService keeps a host, and all names below it, to one namespace. The endpoints also say
-// which cluster the application's route through the gateway leads to.
-func judgeService(ctx context.Context, j *judgement, before, after *v1alpha1.GlobalService) error {
+// checkService reserves a host and its subdomains for one namespace. The endpoints also decide which
+// cluster the application's gateway route reaches.
+func checkService(ctx context.Context, c *check, before, after *v1alpha1.GlobalService) error {
 	for _, service := range present(before, after) {
 		for _, endpoint := range service.Spec.Endpoints {
-			j.needClusters(ctx, service.Namespace, []string{endpoint.Cluster})
+			c.requireClusters(ctx, service.Namespace, []string{endpoint.Cluster})
 		}
 	}
 	if after == nil || before != nil && before.Spec.Host == after.Spec.Host {
 		return nil
 	}
-	if err := j.hosts.read(ctx, j.rules); err != nil {
+	if err := c.hosts.read(ctx, c.rules); err != nil {
 		return err
 	}
-	if owner, taken := j.hosts.rival(claimOf(after.Spec.Host, after.Namespace)); taken {
-		j.refuse(fmt.Sprintf("host %s overlaps %s, which belongs to namespace %s with all names below it: choose another host, or have the hub's administrator reserve it in the annotation %s of namespace %s",
+	if owner, taken := c.hosts.conflict(claimOf(after.Spec.Host, after.Namespace)); taken {
+		c.refuse(fmt.Sprintf("host %s overlaps %s, which belongs to namespace %s with all names below it: choose another host, or have the hub's administrator reserve it in the annotation %s of namespace %s",
 			after.Spec.Host, owner.host, owner.namespace, v1alpha1.AnnotationHosts, after.Namespace))
 	}
 	return nil
 }
 
-// claim is a namespace's to a host and all names below it.
+// claim is a namespace's claim to a host and its subdomains.
 type claim struct{ host, namespace string }
 
 func claimOf(host, namespace string) claim {
@@ -45,13 +45,13 @@ func (c claim) covers(other claim) bool {
 	return ok && (below == "" || strings.HasSuffix(below, "."))
 }
 
-// hostOwners are the claims of GlobalServices, and those that administrators have reserved.
+// hostOwners holds the claims of GlobalServices, and the reservations of administrators.
 type hostOwners struct {
 	known          bool
 	used, reserved []claim
 }
 
-// read asks the store, once: a copy that lags would let a second claim pass.
+// read reads the store once, because a stale cache would admit a second claim.
 func (h *hostOwners) read(ctx context.Context, r *Rules) error {
 	if h.known {
 		return nil
@@ -70,9 +70,9 @@ func (h *hostOwners) read(ctx context.Context, r *Rules) error {
 	return errors.Join(err1, err2)
 }
 
-// rival is another namespace's claim that stands against wanted. The nearest reservation above
-// a host decides; without one the first comer has the host.
-func (h *hostOwners) rival(wanted claim) (claim, bool) {
+// conflict returns another namespace's conflicting claim. The nearest reservation above a host decides.
+// Without one, the first claim wins.
+func (h *hostOwners) conflict(wanted claim) (claim, bool) {
 	var nearest claim
 	for _, c := range h.reserved {
 		if c.covers(wanted) && len(c.host) > len(nearest.host) {

@@ -14,27 +14,26 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// judgeCluster guards the address to which the gateway sends everybody's requests for a cluster.
-func judgeCluster(ctx context.Context, j *judgement, before, after *v1alpha1.Cluster) error {
+// checkCluster protects the address to which the gateway sends every user's requests for a cluster.
+func checkCluster(ctx context.Context, c *check, before, after *v1alpha1.Cluster) error {
 	if after != nil && after.Spec.Access.Mode == v1alpha1.AccessDirect && (before == nil || !reflect.DeepEqual(before.Spec.Access, after.Spec.Access)) {
-		j.need(ctx, onTripod(v1alpha1.VerbRedirect, "clusters", "", after.Name), "saying in spec.access where a cluster's requests go")
+		c.require(ctx, onTripod(v1alpha1.VerbRedirect, "clusters", "", after.Name), "saying in spec.access where a cluster's requests go")
 	}
 	return nil
 }
 
-// judgeDecision guards statuses, slices and tombstones. Agents obey them whichever namespace they name,
-// so a right to everything in one namespace is not enough.
-func judgeDecision(ctx context.Context, j *judgement, a admission.Attributes) {
+// checkDecision protects statuses, slices and tombstones. Agents obey them whichever namespace they name,
+// so full permissions in one namespace are not enough.
+func checkDecision(ctx context.Context, c *check, a admission.Attributes) {
 	if a.GetNamespace() != "" && a.GetOperation() != admission.Delete {
 		resource := path.Join(a.GetResource().Resource, a.GetSubresource())
-		j.need(ctx, onTripod(strings.ToLower(string(a.GetOperation())), resource, "", ""), "writing the hub's own decisions")
+		c.require(ctx, onTripod(strings.ToLower(string(a.GetOperation())), resource, "", ""), "writing the hub's own decisions")
 	}
 }
 
-// judgeNamespace guards the annotations of a namespace that speak for the whole hub, and its labels,
-// which reach the clusters. RBAC lets a
-// RoleBinding give the right to change its own namespace.
-func judgeNamespace(ctx context.Context, j *judgement, a admission.Attributes) {
+// checkNamespace protects a namespace's annotations that affect the whole hub, and its labels, which reach
+// the clusters. RBAC lets a RoleBinding grant the permission to change its own namespace.
+func checkNamespace(ctx context.Context, c *check, a admission.Attributes) {
 	annotation := func(object runtime.Object, key string) string {
 		if namespace, ok := object.(metav1.Object); ok {
 			return namespace.GetAnnotations()[key]
@@ -43,13 +42,13 @@ func judgeNamespace(ctx context.Context, j *judgement, a admission.Attributes) {
 	}
 	before, existed := a.GetOldObject().(metav1.Object)
 	if after, exists := a.GetObject().(metav1.Object); existed && exists && !maps.Equal(before.GetLabels(), after.GetLabels()) {
-		for _, p := range j.rules.cfg.Catalog.PlacementsIn(a.GetName()) {
-			needDestinations(ctx, j, p)
+		for _, p := range c.rules.cfg.Catalog.PlacementsIn(a.GetName()) {
+			requireDestinations(ctx, c, p)
 		}
 	}
 	for _, key := range []string{v1alpha1.AnnotationHosts, v1alpha1.AnnotationAccess} {
 		if a.GetOperation() != admission.Delete && annotation(a.GetOldObject(), key) != annotation(a.GetObject(), key) {
-			j.need(ctx, right{Verb: "patch", Resource: namespaces.Resource}, "changing the annotation "+key)
+			c.require(ctx, permission{Verb: "patch", Resource: namespaces.Resource}, "changing the annotation "+key)
 		}
 	}
 }

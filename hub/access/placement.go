@@ -22,12 +22,12 @@ import (
 	"tripod.dev/tripod/placement"
 )
 
-// judgePlacement asks for the rights to do in the clusters what the placement did and will do.
-func judgePlacement(ctx context.Context, j *judgement, before, after *v1alpha1.Placement) error {
+// checkPlacement requires the permissions for what the placement did and will do in the clusters.
+func checkPlacement(ctx context.Context, c *check, before, after *v1alpha1.Placement) error {
 	for _, p := range present(before, after) {
-		j.needClusters(ctx, p.Namespace, holders(p))
+		c.requireClusters(ctx, p.Namespace, holders(p))
 		for _, selector := range p.Spec.Resources {
-			if err := needTemplates(ctx, j, p, selector); err != nil {
+			if err := requireTemplates(ctx, c, p, selector); err != nil {
 				return err
 			}
 		}
@@ -35,61 +35,61 @@ func judgePlacement(ctx context.Context, j *judgement, before, after *v1alpha1.P
 	if after == nil {
 		return nil
 	}
-	j.needClusters(ctx, after.Namespace, after.Spec.Clusters.Names)
-	next := after.DeepCopy() // as it is once the rules are enforced
-	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationClusters, usableClusters(ctx, j, before, after))
+	c.requireClusters(ctx, after.Namespace, after.Spec.Clusters.Names)
+	next := after.DeepCopy() // as it will be once the rules are enforced
+	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationClusters, usableClusters(ctx, c, before, after))
 	if next.Annotations[v1alpha1.AnnotationClusters] == "" && len(after.Spec.Clusters.Names)+len(holders(after)) == 0 {
-		j.need(ctx, toUse("", after.Namespace), "placing, in all clusters or in some by name,")
+		c.require(ctx, toUse("", after.Namespace), "placing, in all clusters or in some by name,")
 	}
-	warnOfSecrets(j, after)
-	return judgeSelection(ctx, j, next)
+	warnAboutSecrets(c, after)
+	return checkSelection(ctx, c, next)
 }
 
-// needTemplates asks for the rights to what a selector picks, now or later.
-func needTemplates(ctx context.Context, j *judgement, p *v1alpha1.Placement, selector v1alpha1.ResourceSelector) error {
+// requireTemplates requires the permissions for what a selector selects, now or later.
+func requireTemplates(ctx context.Context, c *check, p *v1alpha1.Placement, selector v1alpha1.ResourceSelector) error {
 	kind := schema.FromAPIVersionAndKind(selector.APIVersion, selector.Kind)
-	resource, served, err := j.rules.resourceOf(kind)
+	resource, served, err := c.rules.resourceOf(kind)
 	verbs, namespace := []string{"create", "patch", "delete"}, p.Namespace
 	switch {
 	case p.PlacesLabelledRights(kind.GroupKind()):
 		verbs, namespace = []string{v1alpha1.VerbPlace}, ""
 	case p.MayPlaceClusterWide(kind.GroupKind()) && (resource.ClusterWide || !served):
-		verbs, namespace, j.strict = slices.Insert(verbs, 0, v1alpha1.VerbPlace), "", true
+		verbs, namespace, c.strict = slices.Insert(verbs, 0, v1alpha1.VerbPlace), "", true
 	case resource.GroupResource() == corev1.Resource("secrets"):
 		verbs = append(verbs, "get")
 	}
 	for _, verb := range verbs {
-		j.need(ctx, right{Verb: verb, Group: resource.Group, Resource: resource.Resource, Namespace: namespace, Name: selector.Name},
+		c.require(ctx, permission{Verb: verb, Group: resource.Group, Resource: resource.Resource, Namespace: namespace, Name: selector.Name},
 			strings.TrimSpace("placing "+selector.Kind+" "+selector.Name))
 	}
 	return err
 }
 
-// usableClusters is the placement's next v1alpha1.AnnotationClusters: what is asked for, as far
-// as the person may use it. A change that leaves spec.clusters asks for what the placement has,
-// so that an administrator who mends a team's placement does not spread it.
-func usableClusters(ctx context.Context, j *judgement, before, after *v1alpha1.Placement) string {
-	asked := after.Annotations[v1alpha1.AnnotationClusters]
+// usableClusters returns the placement's next v1alpha1.AnnotationClusters: the requested clusters that the
+// user may use. A change that leaves spec.clusters alone requests the current clusters, so an
+// administrator who fixes a team's placement does not spread it.
+func usableClusters(ctx context.Context, c *check, before, after *v1alpha1.Placement) string {
+	request := after.Annotations[v1alpha1.AnnotationClusters]
 	if before != nil {
 		had := before.Annotations[v1alpha1.AnnotationClusters]
-		if asked = cmp.Or(asked, had); asked == had && !reflect.DeepEqual(before.Spec.Clusters, after.Spec.Clusters) {
-			asked = v1alpha1.AllClusters
+		if request = cmp.Or(request, had); request == had && !reflect.DeepEqual(before.Spec.Clusters, after.Spec.Clusters) {
+			request = v1alpha1.AllClusters
 		}
 	}
-	names := sets.New(strings.Fields(strings.ReplaceAll(asked, ",", " "))...)
+	names := sets.New(strings.Fields(strings.ReplaceAll(request, ",", " "))...)
 	if len(names) == 0 || names.Has(v1alpha1.AllClusters) {
-		if j.may(ctx, toUse("", after.Namespace)) {
+		if c.may(ctx, toUse("", after.Namespace)) {
 			return v1alpha1.AllClusters
 		}
 		names = sets.New(after.Spec.Clusters.Names...).Insert(holders(after)...)
-		for _, cluster := range j.rules.cfg.Catalog.Clusters() {
+		for _, cluster := range c.rules.cfg.Catalog.Clusters() {
 			names.Insert(cluster.Name)
 		}
 	}
-	return strings.Join(slices.DeleteFunc(sets.List(names), func(name string) bool { return !j.may(ctx, toUse(name, after.Namespace)) }), ",")
+	return strings.Join(slices.DeleteFunc(sets.List(names), func(name string) bool { return !c.may(ctx, toUse(name, after.Namespace)) }), ",")
 }
 
-// holders are the clusters that have a placement's objects.
+// holders returns the clusters that have a placement's objects.
 func holders(p *v1alpha1.Placement) []string {
 	clusters := slices.Clone(p.Status.Left)
 	for _, decision := range p.Status.Decisions {
@@ -98,11 +98,11 @@ func holders(p *v1alpha1.Placement) []string {
 	return clusters
 }
 
-// destinations are the clusters that have a placement's objects or may get them, by name.
-func destinations(j *judgement, p *v1alpha1.Placement) []placement.Cluster {
+// destinations returns the clusters that have or may get a placement's objects, sorted by name.
+func destinations(c *check, p *v1alpha1.Placement) []placement.Cluster {
 	var out []placement.Cluster
 	holding := holders(p)
-	for _, object := range j.rules.cfg.Catalog.Clusters() {
+	for _, object := range c.rules.cfg.Catalog.Clusters() {
 		cluster := placement.ClusterFrom(object)
 		if selected, _ := placement.Selects(p.Spec.Clusters, cluster); selected && cluster.Accepted && p.MayUse(cluster.Name) || slices.Contains(holding, cluster.Name) {
 			out = append(out, cluster)
@@ -112,21 +112,21 @@ func destinations(j *judgement, p *v1alpha1.Placement) []placement.Cluster {
 	return out
 }
 
-// judgeSelection judges the templates that a placement selects now. A later template is judged
-// when it is written.
-func judgeSelection(ctx context.Context, j *judgement, p *v1alpha1.Placement) error {
+// checkSelection checks the templates that a placement selects now. A later template is checked when it is
+// written.
+func checkSelection(ctx context.Context, c *check, p *v1alpha1.Placement) error {
 	for _, selector := range p.Spec.Resources {
-		templates, err := candidates(ctx, j, p, selector)
+		templates, err := candidates(ctx, c, p, selector)
 		if err != nil {
 			return err
 		}
 		for i := range templates {
 			template := &templates[i]
 			if !selects(p, template) {
-				tellKeptInHub(j, p, template)
+				warnUnselectedRole(c, p, template)
 				continue
 			}
-			if err := errors.Join(needWhatItGives(ctx, j, template), judgeManifests(ctx, j, p, template)); err != nil {
+			if err := errors.Join(checkNoEscalation(ctx, c, template), checkManifests(ctx, c, p, template)); err != nil {
 				return err
 			}
 		}
@@ -134,11 +134,11 @@ func judgeSelection(ctx context.Context, j *judgement, p *v1alpha1.Placement) er
 	return nil
 }
 
-// candidates are the templates that have a selector's name or labels. A selector
-// that cannot be read has none; the placement's status says so.
-func candidates(ctx context.Context, j *judgement, p *v1alpha1.Placement, selector v1alpha1.ResourceSelector) ([]unstructured.Unstructured, error) {
+// candidates returns the templates with a selector's name or labels. An invalid selector has none, and the
+// placement's status reports it.
+func candidates(ctx context.Context, c *check, p *v1alpha1.Placement, selector v1alpha1.ResourceSelector) ([]unstructured.Unstructured, error) {
 	kind := schema.FromAPIVersionAndKind(selector.APIVersion, selector.Kind)
-	resource, served, err := j.rules.resourceOf(kind)
+	resource, served, err := c.rules.resourceOf(kind)
 	byLabels, unreadable := metav1.LabelSelectorAsSelector(selector.LabelSelector)
 	if !served || unreadable != nil || p.PlacesLabelledRights(kind.GroupKind()) || len(rest.IsValidPathSegmentName(selector.Name)) > 0 {
 		return nil, err
@@ -151,7 +151,7 @@ func candidates(ctx context.Context, j *judgement, p *v1alpha1.Placement, select
 	if resource.ClusterWide {
 		namespace = ""
 	}
-	templates, err := j.rules.cfg.Client.Resource(resource.GroupVersionResource).Namespace(namespace).List(ctx, options)
+	templates, err := c.rules.cfg.Client.Resource(resource.GroupVersionResource).Namespace(namespace).List(ctx, options)
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}
@@ -169,8 +169,8 @@ func selects(p *v1alpha1.Placement, template *unstructured.Unstructured) bool {
 	return matches
 }
 
-func warnOfSecrets(j *judgement, p *v1alpha1.Placement) {
+func warnAboutSecrets(c *check, p *v1alpha1.Placement) {
 	if p.Overrides("Secret") {
-		j.warn("viewers and operators read placements, with their overrides of Secrets: keep secret values in a Secret for each cluster")
+		c.warn("viewers and operators read placements, with their overrides of Secrets: keep secret values in a Secret for each cluster")
 	}
 }

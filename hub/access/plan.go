@@ -18,72 +18,72 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// judgePlan asks for the rights to what the hub does for each step that is new or changed, or
-// that runs for other applications than before.
-func judgePlan(ctx context.Context, j *judgement, before, after *v1alpha1.RecoveryPlan) error {
+// checkPlan requires the permissions for each step that is new or changed, or that runs for other
+// applications than before.
+func checkPlan(ctx context.Context, c *check, before, after *v1alpha1.RecoveryPlan) error {
 	if after == nil {
 		return nil
 	}
 	for _, h := range after.Spec.Hooks {
-		judgeAddress(j, h)
+		checkAddress(c, h)
 		if before != nil && reflect.DeepEqual(before.Spec.Applications, after.Spec.Applications) &&
 			slices.ContainsFunc(before.Spec.Hooks, func(old v1alpha1.PlanHook) bool { return reflect.DeepEqual(old, h) }) {
 			continue
 		}
 		if _, secret := callOf(h); secret != "" {
-			j.need(ctx, right{Verb: "get", Resource: "secrets", Namespace: v1alpha1.NamespaceSystem, Name: secret}, "sending a Secret in step "+h.Name)
+			c.require(ctx, permission{Verb: "get", Resource: "secrets", Namespace: v1alpha1.NamespaceSystem, Name: secret}, "sending a Secret in step "+h.Name)
 		}
 		if h.Wait != nil {
 			for _, resource := range []string{"clusters", "applications", "datasets", "globalservices"} {
-				j.need(ctx, onTripod("list", resource, "", ""), "the condition of step "+h.Name)
+				c.require(ctx, onTripod("list", resource, "", ""), "the condition of step "+h.Name)
 			}
 		}
 		if h.Plan != nil {
-			j.need(ctx, onTripod("create", "recoveryruns", "", ""), "calling a plan in step "+h.Name)
+			c.require(ctx, onTripod("create", "recoveryruns", "", ""), "calling a plan in step "+h.Name)
 		}
-		if err := judgeSite(ctx, j, after, h); err != nil {
+		if err := checkStepTarget(ctx, c, after, h); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// judgeSite asks for the right to a step's Job, workload or service wherever the step may act. Without
-// a cluster's name that is every cluster: teams say where their datasets are.
-func judgeSite(ctx context.Context, j *judgement, plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook) error {
-	var deed right
+// checkStepTarget requires the permission for a step's Job, workload or service wherever the step may act.
+// Without a cluster name that is every cluster, because teams choose where their datasets are.
+func checkStepTarget(ctx context.Context, c *check, plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook) error {
+	var action permission
 	switch {
 	case h.Job != nil:
-		deed = right{Verb: "create", Group: batchv1.GroupName, Resource: "jobs"}
+		action = permission{Verb: "create", Group: batchv1.GroupName, Resource: "jobs"}
 	case h.Scale != nil:
-		deed = right{Verb: "patch", Group: appsv1.GroupName, Resource: h.Scale.Resource() + "/scale", Name: h.Scale.Name}
+		action = permission{Verb: "patch", Group: appsv1.GroupName, Resource: h.Scale.Resource() + "/scale", Name: h.Scale.Name}
 	case h.Weights != nil:
-		deed = onTripod("patch", "globalservices", "", h.Weights.Service)
+		action = onTripod("patch", "globalservices", "", h.Weights.Service)
 	default:
 		return nil
 	}
 	site := h.Site()
 	purpose := "the " + site.Object + " of step " + h.Name
-	for _, name := range siteNamespaces(plan, h) {
-		deed.Namespace = name
-		j.need(ctx, deed, purpose)
-		j.need(ctx, toUse(site.Cluster, name), purpose)
-		namespace, err := j.rules.namespace(ctx, name)
+	for _, name := range stepNamespaces(plan, h) {
+		action.Namespace = name
+		c.require(ctx, action, purpose)
+		c.require(ctx, toUse(site.Cluster, name), purpose)
+		namespace, err := c.rules.namespace(ctx, name)
 		if err != nil {
 			return err
 		}
-		for _, cluster := range j.rules.cfg.Catalog.Clusters() {
+		for _, cluster := range c.rules.cfg.Catalog.Clusters() {
 			if site.In != "" && (site.Cluster == "" || site.Cluster == cluster.Name) {
-				j.foresee(j.rules.notLent(cluster.Name, namespace))
+				c.addObstacle(c.rules.notLent(cluster.Name, namespace))
 			}
 		}
 	}
 	return nil
 }
 
-// siteNamespaces are where a step may act. Labels can be put on any application, so
-// selectors without names lead to the empty name, which is all namespaces.
-func siteNamespaces(plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook) []string {
+// stepNamespaces returns the namespaces in which a step may act. Any application can get a label, so a
+// selector without names yields the empty name, which means all namespaces.
+func stepNamespaces(plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook) []string {
 	for _, selector := range present(h.Applications, &plan.Spec.Applications) {
 		if h.Site().Namespace == "" && selector.LabelSelector == nil && len(selector.Names) > 0 {
 			names := sets.New[string]()
@@ -96,7 +96,7 @@ func siteNamespaces(plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook) []string {
 	return []string{h.Site().Namespace}
 }
 
-// callOf is the URL that a step calls and the Secret that it sends there; empty if it has none.
+// callOf returns the URL that a step calls and the Secret that it sends, if any.
 func callOf(h v1alpha1.PlanHook) (address, secret string) {
 	switch {
 	case h.HTTP != nil:
@@ -109,9 +109,9 @@ func callOf(h v1alpha1.PlanHook) (address, secret string) {
 	return "", ""
 }
 
-// judgeAddress refuses now what the hub would refuse to dial in a disaster. A name is judged
-// when it is dialed.
-func judgeAddress(j *judgement, h v1alpha1.PlanHook) {
+// checkAddress rejects now an address that the hub would refuse to dial in a disaster. A host name is
+// checked when it is dialed.
+func checkAddress(c *check, h v1alpha1.PlanHook) {
 	text, _ := callOf(h)
 	server, err := url.Parse(text)
 	if err != nil {
@@ -122,8 +122,8 @@ func judgeAddress(j *judgement, h v1alpha1.PlanHook) {
 		host = "127.0.0.1"
 	}
 	if target, err := netip.ParseAddrPort(net.JoinHostPort(host, cmp.Or(server.Port(), "0"))); err == nil {
-		if err := j.rules.cfg.Reach.Step(target); err != nil {
-			j.refuse(fmt.Sprintf("step %s: %v", h.Name, err))
+		if err := c.rules.cfg.Reach.Step(target); err != nil {
+			c.refuse(fmt.Sprintf("step %s: %v", h.Name, err))
 		}
 	}
 }

@@ -24,7 +24,7 @@ var namespaces = corev1.SchemeGroupVersion.WithResource("namespaces")
 // tripod names one of Tripod's own resources.
 var tripod = v1alpha1.GroupVersion.WithResource
 
-// decode gives a custom resource its type; nil for no object.
+// decode converts a custom resource to its type. It returns nil for no object.
 func decode[T any](object runtime.Object) (*T, error) {
 	content, ok := object.(*unstructured.Unstructured)
 	if !ok {
@@ -37,7 +37,8 @@ func decode[T any](object runtime.Object) (*T, error) {
 	return out, nil
 }
 
-// get reads an object of the hub as it is now; nil if there is none, or can be none of that name.
+// get reads the current object from the hub. It returns nil if the object does not exist or the name is
+// invalid.
 func get[T any](ctx context.Context, r *Rules, resource schema.GroupVersionResource, namespace, name string) (*T, error) {
 	if name == "" || len(rest.IsValidPathSegmentName(name))+len(rest.IsValidPathSegmentName(namespace)) > 0 {
 		return nil, nil
@@ -52,7 +53,7 @@ func get[T any](ctx context.Context, r *Rules, resource schema.GroupVersionResou
 	return decode[T](object)
 }
 
-// list reads the objects of all namespaces as they are now.
+// list reads the current objects of all namespaces.
 func list[T any](ctx context.Context, r *Rules, resource schema.GroupVersionResource) ([]*T, error) {
 	objects, err := r.cfg.Client.Resource(resource).List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -67,7 +68,7 @@ func list[T any](ctx context.Context, r *Rules, resource schema.GroupVersionReso
 	return out, nil
 }
 
-// namespace is one of the hub, which may be too new for the catalog.
+// namespace reads a namespace of the hub, which may be too new for the catalog.
 func (r *Rules) namespace(ctx context.Context, name string) (*corev1.Namespace, error) {
 	if known := r.cfg.Catalog.Namespace(name); known != nil {
 		return known, nil
@@ -76,7 +77,7 @@ func (r *Rules) namespace(ctx context.Context, name string) (*corev1.Namespace, 
 	return cmp.Or(found, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}), err
 }
 
-// present are those of an object's states before and after a request that exist.
+// present returns the non-nil states of an object.
 func present[T any](states ...*T) []*T {
 	return slices.DeleteFunc(states, func(state *T) bool { return state == nil })
 }

@@ -20,8 +20,8 @@ import (
 	"tripod.dev/tripod/internal/kinds"
 )
 
-// Review judges what the hub has as if it were written again under the rules. A hub does not
-// know who wrote an object, so each one is judged for every subject of a binding that may change it.
+// Review checks the hub's objects as if they were written again under the rules. The hub does not know who
+// wrote an object, so it checks each one for every subject that may change it.
 func (r *Rules) Review(ctx context.Context) (accessreview.Review, error) {
 	if err := r.cfg.Catalog.WaitSynced(ctx); err != nil {
 		return accessreview.Review{}, err
@@ -40,7 +40,7 @@ func (r *Rules) Review(ctx context.Context) (accessreview.Review, error) {
 	for namespace, subjects := range v.bound {
 		for _, b := range subjects {
 			if !enforced {
-				v.lostRights(ctx, namespace, b)
+				v.lostPermissions(ctx, namespace, b)
 				v.serviceAccount(ctx, namespace, b)
 			}
 		}
@@ -52,7 +52,7 @@ func (r *Rules) Review(ctx context.Context) (accessreview.Review, error) {
 	})
 	findings = slices.CompactFunc(findings, func(a, b accessreview.Finding) bool { // one reason for a grant is enough
 		a.Reason = b.Reason
-		return a == b && a.Grant != right{}
+		return a == b && a.Grant != permission{}
 	})
 	return accessreview.Review{Enforced: enforced, Findings: findings}, nil
 }
@@ -60,36 +60,37 @@ func (r *Rules) Review(ctx context.Context) (accessreview.Review, error) {
 // review is one call of Rules.Review.
 type review struct {
 	rules *Rules
-	// enforced is RBAC as it is once the rules are enforced.
+	// enforced is RBAC as it will be once the rules are enforced.
 	enforced authorizer.Authorizer
-	bound    map[string][]bound
+	bound    map[string][]boundSubject
 	hosts    *hostOwners
 	found    sets.Set[accessreview.Finding]
 }
 
-func (v *review) judge(s rbacv1.Subject) *judgement {
-	return &judgement{person: person{userOf(s), v.enforced}, rules: v.rules, hosts: v.hosts}
+func (v *review) newCheck(s rbacv1.Subject) *check {
+	return &check{principal: principal{userOf(s), v.enforced}, rules: v.rules, hosts: v.hosts}
 }
 
-// object notes what is refused even to an administrator, and then the rights that each writer lacks.
+// object records what is refused even to an administrator, and then the permissions that each writer
+// lacks.
 func (v *review) object(ctx context.Context, resource string, object *unstructured.Unstructured) error {
 	name := describe(object.GetKind(), object)
-	j := v.judge(rbacv1.Subject{Kind: rbacv1.GroupKind, Name: user.SystemPrivilegedGroup})
-	if err := kindRules[resource](ctx, j, nil, object); err != nil {
+	c := v.newCheck(rbacv1.Subject{Kind: rbacv1.GroupKind, Name: user.SystemPrivilegedGroup})
+	if err := kindRules[resource](ctx, c, nil, object); err != nil {
 		return err
 	}
-	for _, obstacle := range j.obstacles {
-		j.refuse(obstacle)
+	for _, obstacle := range c.obstacles {
+		c.refuse(obstacle)
 	}
-	for _, refusal := range j.refusals {
+	for _, refusal := range c.refusals {
 		v.found.Insert(accessreview.Finding{Object: name, Reason: refusal.Reason})
 	}
 	for s := range v.writers(ctx, onTripod("", resource, object.GetNamespace(), object.GetName())) {
-		j := v.judge(s)
-		if err := kindRules[resource](ctx, j, nil, object); err != nil {
+		c := v.newCheck(s)
+		if err := kindRules[resource](ctx, c, nil, object); err != nil {
 			return err
 		}
-		v.missing(name, s, j)
+		v.missing(name, s, c)
 	}
 	if resource != "placements" {
 		return nil
@@ -101,7 +102,7 @@ func (v *review) object(ctx context.Context, resource string, object *unstructur
 	return v.templates(ctx, p)
 }
 
-// templates notes the clusters that the writers of a placement's templates may not use.
+// templates records the clusters that the writers of a placement's templates may not use.
 func (v *review) templates(ctx context.Context, p *v1alpha1.Placement) error {
 	for _, selector := range p.Spec.Resources {
 		kind := schema.FromAPIVersionAndKind(selector.APIVersion, selector.Kind)
@@ -112,29 +113,29 @@ func (v *review) templates(ctx context.Context, p *v1alpha1.Placement) error {
 		if resource.ClusterWide {
 			continue
 		}
-		for s := range v.writers(ctx, right{Group: resource.Group, Resource: resource.Resource, Namespace: p.Namespace, Name: selector.Name}) {
-			j := v.judge(s)
-			needDestinations(ctx, j, p)
-			v.missing(describe("Placement", p), s, j)
+		for s := range v.writers(ctx, permission{Group: resource.Group, Resource: resource.Resource, Namespace: p.Namespace, Name: selector.Name}) {
+			c := v.newCheck(s)
+			requireDestinations(ctx, c, p)
+			v.missing(describe("Placement", p), s, c)
 		}
 	}
 	return nil
 }
 
-func (v *review) missing(object string, s rbacv1.Subject, j *judgement) {
-	for _, refusal := range j.refusals {
-		if refusal.Grant != (right{}) {
+func (v *review) missing(object string, s rbacv1.Subject, c *check) {
+	for _, refusal := range c.refusals {
+		if refusal.Grant != (permission{}) {
 			v.found.Insert(accessreview.Finding{Object: object, Subject: s, Reason: strings.TrimSuffix(refusal.Reason, ","), Grant: refusal.Grant})
 		}
 	}
 }
 
-// writers are the subjects whose roles let them change an object, today and under the rules.
-func (v *review) writers(ctx context.Context, object right) sets.Set[rbacv1.Subject] {
+// writers returns the subjects that may change an object, both today and under the rules.
+func (v *review) writers(ctx context.Context, object permission) sets.Set[rbacv1.Subject] {
 	writers := sets.New[rbacv1.Subject]()
 	for _, b := range slices.Concat(v.bound[""], v.bound[object.Namespace]) {
 		for _, object.Verb = range []string{"patch", "update"} {
-			if v.today(b).may(ctx, object) && v.judge(b.subject).may(ctx, object) {
+			if v.today(b).may(ctx, object) && v.newCheck(b.subject).may(ctx, object) {
 				writers.Insert(b.subject)
 			}
 		}
@@ -142,31 +143,33 @@ func (v *review) writers(ctx context.Context, object right) sets.Set[rbacv1.Subj
 	return writers
 }
 
-func (v *review) today(b bound) person { return person{userOf(b.subject), v.rules.cfg.Server.RBAC()} }
+func (v *review) today(b boundSubject) principal {
+	return principal{userOf(b.subject), v.rules.cfg.Server.RBAC()}
+}
 
-// lostRights notes what a binding's role gives only until the rules are enforced.
-func (v *review) lostRights(ctx context.Context, namespace string, b bound) {
+// lostPermissions records what a binding's role grants only until the rules are enforced.
+func (v *review) lostPermissions(ctx context.Context, namespace string, b boundSubject) {
 	role, err := v.rules.cfg.Server.Rights().ClusterRoles().Lister().Get(b.role)
 	if err != nil {
-		return // a Role, which stays as it is
+		return // a Role does not change
 	}
-	j := v.judge(b.subject)
-	for _, r := range rightsOf(role.Rules, namespace) {
-		rights := []right{r}
-		if r.Resource == rbacv1.ResourceAll { // of which only the ways through the gateway go
-			rights = []right{onTripod("get", "applications/proxy", namespace, ""), onTripod("get", "clusters/proxy", "", "")}
+	c := v.newCheck(b.subject)
+	for _, r := range permissionsOf(role.Rules, namespace) {
+		permissions := []permission{r}
+		if r.Resource == rbacv1.ResourceAll { // only the gateway's routes are lost
+			permissions = []permission{onTripod("get", "applications/proxy", namespace, ""), onTripod("get", "clusters/proxy", "", "")}
 		}
-		for _, had := range rights {
+		for _, had := range permissions {
 			if r.Group == v1alpha1.GroupVersion.Group && v.today(b).may(ctx, had) {
-				j.need(ctx, had, "role "+b.role+" ceases to give it")
+				c.require(ctx, had, "role "+b.role+" ceases to give it")
 			}
 		}
 	}
-	v.missing(b.binding, b.subject, j)
+	v.missing(b.binding, b.subject, c)
 }
 
-// serviceAccount notes what changes for an account of the hub, or a group of them.
-func (v *review) serviceAccount(ctx context.Context, namespace string, b bound) {
+// serviceAccount records what changes for a service account of the hub, or a group of them.
+func (v *review) serviceAccount(ctx context.Context, namespace string, b boundSubject) {
 	name := cmp.Or(userOf(b.subject).GetName(), b.subject.Name)
 	if v1alpha1.InClusters(name) == name {
 		return
@@ -174,14 +177,14 @@ func (v *review) serviceAccount(ctx context.Context, namespace string, b bound) 
 	note := func(reason string) {
 		v.found.Insert(accessreview.Finding{Object: b.binding, Subject: b.subject, Reason: reason})
 	}
-	ways := []right{onTripod("get", "applications/proxy", namespace, "")}
+	routes := []permission{onTripod("get", "applications/proxy", namespace, "")}
 	for _, cluster := range v.rules.cfg.Catalog.Clusters() {
-		ways = append(ways, onTripod("get", "clusters/proxy", "", cluster.Name))
+		routes = append(routes, onTripod("get", "clusters/proxy", "", cluster.Name))
 	}
-	if slices.ContainsFunc(ways, func(way right) bool { return v.today(b).may(ctx, way) }) {
+	if slices.ContainsFunc(routes, func(route permission) bool { return v.today(b).may(ctx, route) }) {
 		note(fmt.Sprintf("it will arrive in clusters as %s: bind that name there, if it passes the gateway", v1alpha1.InClusters(name)))
 	}
 	if namespace == "" && v.today(b).may(ctx, onTripod("approve", "recoveryruns", "", "")) {
-		note(noPerson("it"))
+		note(serviceAccountRefusal("it"))
 	}
 }

@@ -1,9 +1,9 @@
-// Package access has the rules of docs/access.md that RBAC alone cannot express. The hub acts
-// in clusters with its agents' rights, so an object that makes it act is admitted only if its
-// author has the rights to all that follows from it.
+// Package access implements the rules of docs/access.md that RBAC cannot express. The hub acts in clusters
+// with its agents' permissions, so it admits an object that makes it act only if the author has the
+// permissions for every consequence.
 //
-// Each rule is written once, against a judgement. Admission judges a request by its user; the
-// review judges what is stored, once for everybody who may change it.
+// Each rule is written once, and reports to a check. Admission checks a request for its user. The review
+// checks each stored object for everybody who may change it.
 package access
 
 import (
@@ -27,17 +27,17 @@ import (
 type Server interface {
 	// Enforced is false while the rules only warn.
 	Enforced() bool
-	// RBAC judges by roles and bindings alone, and EnforcedRBAC as RBAC does once the rules
-	// are enforced.
+	// RBAC authorizes by roles and bindings alone. EnforcedRBAC authorizes as RBAC will once the rules are
+	// enforced.
 	RBAC() authorizer.Authorizer
 	EnforcedRBAC() authorizer.Authorizer
-	// Rights are the roles and bindings.
+	// Rights returns the roles and bindings.
 	Rights() rbacinformers.Interface
-	// ValidateByPolicies asks the validating policies and webhooks that people have installed.
+	// ValidateByPolicies calls the validating policies and webhooks that users have installed.
 	ValidateByPolicies(ctx context.Context, a admission.Attributes) error
 }
 
-// Catalog is the member's warm copy of what placement works with.
+// Catalog is the member's cache of placement's inputs.
 type Catalog interface {
 	WaitSynced(ctx context.Context) error
 	Clusters() []*v1alpha1.Cluster
@@ -46,15 +46,15 @@ type Catalog interface {
 	Resource(kind schema.GroupVersionKind) (placement.Resource, bool, error)
 }
 
-// Config of Rules. Everything is needed.
+// Config configures Rules. Every field is required.
 type Config struct {
 	Server  Server
 	Catalog Catalog
-	// Places says whether a placement's decision covers a template.
+	// Places reports whether a placement's decision covers a template.
 	Places func(*v1alpha1.Placement, v1alpha1.TemplateReference) bool
-	// Client reads the hub as it is now, with all rights.
+	// Client reads the hub's current state with full permissions.
 	Client dynamic.Interface
-	// NamespaceLabels are those of a cluster's namespace; false if none is known.
+	// NamespaceLabels returns the labels of a cluster's namespace, and false if it is unknown.
 	NamespaceLabels func(cluster, namespace string) (map[string]string, bool)
 	// Reach limits the addresses of steps.
 	Reach reach.Limits
@@ -71,7 +71,7 @@ type Rules struct {
 	refusals *prometheus.CounterVec
 }
 
-// New makes Rules, which start nothing.
+// New returns Rules. It starts no goroutine.
 func New(cfg Config) (*Rules, error) {
 	r := &Rules{cfg: cfg, refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "tripod_access_refusals_total",
@@ -83,15 +83,15 @@ func New(cfg Config) (*Rules, error) {
 	return r, nil
 }
 
-// Lent says whether a cluster has lent its namespace to the hub's namespace of that name.
+// Lent reports whether a cluster has lent its namespace to the hub's namespace of that name.
 func (r *Rules) Lent(cluster, namespace string) bool {
 	there, _ := r.cfg.NamespaceLabels(cluster, namespace)
 	ours := r.cfg.Catalog.Namespace(namespace)
 	return ours != nil && v1alpha1.HubNamespace{Name: namespace, UID: ours.UID}.Has(there)
 }
 
-// notLent says why the hub has no right to a cluster's namespace; empty if it has, or if the
-// agent will make the namespace.
+// notLent returns why the hub may not use a cluster's namespace. It is empty if the hub may, or if the
+// agent will create the namespace.
 func (r *Rules) notLent(cluster string, namespace *corev1.Namespace) string {
 	there, exists := r.cfg.NamespaceLabels(cluster, namespace.Name)
 	if ours := (v1alpha1.HubNamespace{Name: namespace.Name, UID: namespace.UID}); exists && !ours.Has(there) {

@@ -8,44 +8,45 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"tripod.dev/tripod/hub/api/crontab"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/crontab"
 )
 
-// judgeApplication asks for what the hub does on the word of spec.standby: in each of the clusters
-// it reads, writes and deletes the application's resources in the application's namespace.
-func judgeApplication(ctx context.Context, j *judgement, before, after *v1alpha1.Application) error {
+// checkApplication requires the permissions for spec.standby, for which the hub reads, writes and deletes
+// the application's resources in its namespace in each cluster.
+func checkApplication(ctx context.Context, c *check, before, after *v1alpha1.Application) error {
 	for _, app := range present(before, after) {
 		if app.Spec.Standby != nil {
-			j.strict = true
-			j.needClusters(ctx, app.Namespace, app.Spec.Standby.ClusterNames())
+			c.strict = true
+			c.requireClusters(ctx, app.Namespace, app.Spec.Standby.ClusterNames())
 		}
 	}
 	if after != nil && after.Spec.Drills != nil && (before == nil || !reflect.DeepEqual(before.Spec.Drills, after.Spec.Drills)) {
-		validateDrillSchedule(ctx, j, after)
+		validateDrillSchedule(ctx, c, after)
 	}
 	if after == nil || after.Spec.Standby == nil {
 		return nil
 	}
 	for _, resource := range after.Spec.Standby.Resources() {
 		for _, verb := range verbsToCopy(resource.GroupResource()) {
-			j.need(ctx, right{Verb: verb, Group: resource.Group, Resource: resource.Resource, Namespace: after.Namespace}, "copying "+resource.GroupResource().String())
+			c.require(ctx, permission{Verb: verb, Group: resource.Group, Resource: resource.Resource, Namespace: after.Namespace}, "copying "+resource.GroupResource().String())
 		}
 	}
 	if _, err := metav1.LabelSelectorAsSelector(&after.Spec.Standby.Selector); err != nil {
-		j.refuse("spec.standby.selector cannot be read: " + err.Error())
+		c.refuse("spec.standby.selector cannot be read: " + err.Error())
 	}
 	if v1alpha1.ReservedNamespace(after.Namespace) {
-		j.refuse(fmt.Sprintf("what is in namespace %s has rights over whole clusters, and is never copied", after.Namespace))
+		c.refuse(fmt.Sprintf("what is in namespace %s has rights over whole clusters, and is never copied", after.Namespace))
 	}
-	namespace, err := j.rules.namespace(ctx, after.Namespace)
+	namespace, err := c.rules.namespace(ctx, after.Namespace)
 	for _, cluster := range after.Spec.Standby.ClusterNames() {
-		j.foresee(j.rules.notLent(cluster, namespace)) // the hub stays out until it is lent
+		c.addObstacle(c.rules.notLent(cluster, namespace)) // the hub does not act until the namespace is lent
 	}
 	return err
 }
 
-// verbsToCopy has more for roles and bindings: the hub does not see what they give before it copies them.
+// verbsToCopy adds verbs for roles and bindings, because the hub does not see what they grant before it
+// copies them.
 func verbsToCopy(resource schema.GroupResource) []string {
 	verbs := []string{"get", "list", "create", "patch", "delete"}
 	if resource.Group == v1alpha1.GroupRights {
@@ -55,12 +56,12 @@ func verbsToCopy(resource schema.GroupResource) []string {
 }
 
 // validateDrillSchedule requires the permission to request the drills that the hub will start.
-func validateDrillSchedule(ctx context.Context, j *judgement, app *v1alpha1.Application) {
-	j.strict = true
+func validateDrillSchedule(ctx context.Context, c *check, app *v1alpha1.Application) {
+	c.strict = true
 	if _, err := crontab.ParseHourly(app.Spec.Drills.Schedule); err != nil {
-		j.refuse(fmt.Sprintf(`spec.drills.schedule %q: %v: write the five fields of a crontab line, such as "0 3 1 * *", or @daily, @weekly or @monthly`, app.Spec.Drills.Schedule, err))
+		c.refuse(fmt.Sprintf(`spec.drills.schedule %q: %v: write the five fields of a crontab line, such as "0 3 1 * *", or @daily, @weekly or @monthly`, app.Spec.Drills.Schedule, err))
 	}
-	if !j.may(ctx, onTripod("create", "recoveryruns", "", "")) {
-		j.need(ctx, onTripod(v1alpha1.VerbMove, "applications", app.Namespace, app.Name), "scheduling drills")
+	if !c.may(ctx, onTripod("create", "recoveryruns", "", "")) {
+		c.require(ctx, onTripod(v1alpha1.VerbMove, "applications", app.Namespace, app.Name), "scheduling drills")
 	}
 }

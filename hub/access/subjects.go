@@ -11,7 +11,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/user"
 )
 
-// qualified is a subject of a binding in a namespace, with nothing left to a default.
+// qualified returns a binding's subject with all defaults filled in.
 func qualified(s rbacv1.Subject, namespace string) rbacv1.Subject {
 	if s.Kind == rbacv1.ServiceAccountKind {
 		return rbacv1.Subject{Kind: s.Kind, Name: s.Name, Namespace: cmp.Or(s.Namespace, namespace)}
@@ -19,7 +19,8 @@ func qualified(s rbacv1.Subject, namespace string) rbacv1.Subject {
 	return rbacv1.Subject{APIGroup: rbacv1.GroupName, Kind: s.Kind, Name: s.Name}
 }
 
-// userOf is a person who is that subject and no other: only the directory knows who is in a group.
+// userOf returns a user who matches only this subject, because only the identity provider knows a group's
+// members.
 func userOf(s rbacv1.Subject) user.Info {
 	u := &user.DefaultInfo{Groups: []string{user.AllAuthenticated}}
 	switch s.Kind {
@@ -33,26 +34,26 @@ func userOf(s rbacv1.Subject) user.Info {
 	return u
 }
 
-// bound is a subject of a binding.
-type bound struct {
+// boundSubject is a subject of a binding.
+type boundSubject struct {
 	subject rbacv1.Subject
-	// binding is "KIND NAME", and role the name of its role.
+	// binding is "KIND NAME", and role is the name of its role.
 	binding, role string
 }
 
-// boundSubjects has by namespace, the empty one for the whole hub, the subjects of the bindings
-// that people have made.
-func (r *Rules) boundSubjects() map[string][]bound {
-	all := map[string][]bound{}
+// boundSubjects returns the subjects of user-created bindings by namespace. The empty name stands for the
+// whole hub.
+func (r *Rules) boundSubjects() map[string][]boundSubject {
+	all := map[string][]boundSubject{}
 	add := func(kind string, binding *metav1.ObjectMeta, role rbacv1.RoleRef, subjects []rbacv1.Subject) {
 		if binding.Labels["kubernetes.io/bootstrapping"] != "" {
 			return
 		}
 		for _, s := range subjects {
-			all[binding.Namespace] = append(all[binding.Namespace], bound{qualified(s, binding.Namespace), describe(kind, binding), role.Name})
+			all[binding.Namespace] = append(all[binding.Namespace], boundSubject{qualified(s, binding.Namespace), describe(kind, binding), role.Name})
 		}
 	}
-	wide, _ := r.cfg.Server.Rights().ClusterRoleBindings().Lister().List(labels.Everything()) // memory never fails
+	wide, _ := r.cfg.Server.Rights().ClusterRoleBindings().Lister().List(labels.Everything()) // a lister never fails
 	for _, b := range wide {
 		add("ClusterRoleBinding", &b.ObjectMeta, b.RoleRef, b.Subjects)
 	}

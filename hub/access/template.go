@@ -20,18 +20,18 @@ import (
 	"tripod.dev/tripod/placement/render"
 )
 
-// judgeTemplate judges the write of any object that a placement selects, before or after it, as
-// a write in that placement's clusters.
-func judgeTemplate(ctx context.Context, j *judgement, a admission.Attributes, o admission.ObjectInterfaces) error {
-	for _, p := range j.rules.cfg.Catalog.PlacementsIn(a.GetNamespace()) {
+// checkTemplate checks the write of an object that a placement selects, before or after the write, as a
+// write in that placement's clusters.
+func checkTemplate(ctx context.Context, c *check, a admission.Attributes, o admission.ObjectInterfaces) error {
+	for _, p := range c.rules.cfg.Catalog.PlacementsIn(a.GetNamespace()) {
 		if a.GetSubresource() == "scale" {
-			if err := judgeScale(ctx, j, p, a); err != nil {
+			if err := checkScale(ctx, c, p, a); err != nil {
 				return err
 			}
 			continue
 		}
 		for kind := range versionsSelected(p, a) {
-			if _, served, err := j.rules.resourceOf(kind); err == nil && !served {
+			if _, served, err := c.rules.resourceOf(kind); err == nil && !served {
 				continue
 			}
 			before, err1 := inVersion(a.GetOldObject(), kind, o)
@@ -39,70 +39,70 @@ func judgeTemplate(ctx context.Context, j *judgement, a admission.Attributes, o 
 			if err := errors.Join(err1, err2); err != nil {
 				return err
 			}
-			if err := judgeChange(ctx, j, p, a.GetResource(), before, after); err != nil {
+			if err := checkChange(ctx, c, p, a.GetResource(), before, after); err != nil {
 				return err
 			}
 		}
 	}
-	return judgePrivileged(ctx, j, a, o)
+	return checkPrivileged(ctx, c, a, o)
 }
 
-func judgeChange(ctx context.Context, j *judgement, p *v1alpha1.Placement, resource schema.GroupVersionResource, before, after *unstructured.Unstructured) error {
+func checkChange(ctx context.Context, c *check, p *v1alpha1.Placement, resource schema.GroupVersionResource, before, after *unstructured.Unstructured) error {
 	was, is := selects(p, before), selects(p, after)
 	if !was && !is || p.PlacesLabelledRights(cmp.Or(after, before).GroupVersionKind().GroupKind()) {
 		return nil
 	}
-	object := right{Group: resource.Group, Resource: resource.Resource, Namespace: cmp.Or(after, before).GetNamespace(), Name: cmp.Or(after, before).GetName()}
-	needPlace(ctx, j, p, object)
-	needDestinations(ctx, j, p)
-	if was != is { // a label alone makes or deletes the object in the clusters
+	object := permission{Group: resource.Group, Resource: resource.Resource, Namespace: cmp.Or(after, before).GetNamespace(), Name: cmp.Or(after, before).GetName()}
+	requirePlaceVerb(ctx, c, p, object)
+	requireDestinations(ctx, c, p)
+	if was != is { // a label alone creates or deletes the object in the clusters
 		object.Verb = map[bool]string{true: "create", false: "delete"}[is]
-		j.need(ctx, object, "changing whether placement "+p.Name+" selects it")
+		c.require(ctx, object, "changing whether placement "+p.Name+" selects it")
 	}
 	if !is || after.GetDeletionTimestamp() != nil {
 		return nil
 	}
-	return judgeManifests(ctx, j, p, after)
+	return checkManifests(ctx, c, p, after)
 }
 
-// judgeScale has no template, only its name.
-func judgeScale(ctx context.Context, j *judgement, p *v1alpha1.Placement, a admission.Attributes) error {
+// checkScale checks a scale request, which has only the template's name.
+func checkScale(ctx context.Context, c *check, p *v1alpha1.Placement, a admission.Attributes) error {
 	for _, selector := range p.Spec.Resources {
 		ref := v1alpha1.TemplateReference{APIVersion: selector.APIVersion, Kind: selector.Kind, Namespace: a.GetNamespace(), Name: a.GetName()}
-		resource, _, err := j.rules.resourceOf(ref.GroupVersionKind())
+		resource, _, err := c.rules.resourceOf(ref.GroupVersionKind())
 		if err != nil {
 			return err
 		}
-		if resource.GroupResource() == a.GetResource().GroupResource() && j.rules.cfg.Places(p, ref) {
-			needPlace(ctx, j, p, right{Group: resource.Group, Resource: resource.Resource, Namespace: ref.Namespace, Name: ref.Name})
-			needDestinations(ctx, j, p)
+		if resource.GroupResource() == a.GetResource().GroupResource() && c.rules.cfg.Places(p, ref) {
+			requirePlaceVerb(ctx, c, p, permission{Group: resource.Group, Resource: resource.Resource, Namespace: ref.Namespace, Name: ref.Name})
+			requireDestinations(ctx, c, p)
 		}
 	}
 	return nil
 }
 
-func needDestinations(ctx context.Context, j *judgement, p *v1alpha1.Placement) {
-	if j.may(ctx, toUse("", p.Namespace)) {
+func requireDestinations(ctx context.Context, c *check, p *v1alpha1.Placement) {
+	if c.may(ctx, toUse("", p.Namespace)) {
 		return
 	}
-	for _, cluster := range destinations(j, p) {
-		j.need(ctx, toUse(cluster.Name, p.Namespace), fmt.Sprintf("writing a template that placement %s brings to cluster %s", p.Name, cluster.Name))
+	for _, cluster := range destinations(c, p) {
+		c.require(ctx, toUse(cluster.Name, p.Namespace), fmt.Sprintf("writing a template that placement %s brings to cluster %s", p.Name, cluster.Name))
 	}
 }
 
-// judgeManifests judges a template as each cluster gets it. What cannot be rendered goes
-// nowhere, and is the placement's status to tell.
-func judgeManifests(ctx context.Context, j *judgement, p *v1alpha1.Placement, template *unstructured.Unstructured) error {
-	namespace, err := j.rules.namespace(ctx, p.Namespace)
+// checkManifests checks a template as each cluster receives it. A template that cannot be rendered goes
+// nowhere, and the placement's status reports it.
+func checkManifests(ctx context.Context, c *check, p *v1alpha1.Placement, template *unstructured.Unstructured) error {
+	namespace, err := c.rules.namespace(ctx, p.Namespace)
 	if err != nil {
 		return err
 	}
 	seen := []*unstructured.Unstructured{}
-	for _, cluster := range destinations(j, p) {
-		if p.Judged() { // the cluster's agent keeps it out, and the other clusters go on
-			j.foresee(j.rules.notLent(cluster.Name, namespace))
+	for _, cluster := range destinations(c, p) {
+		if p.Judged() { // the cluster's agent rejects it, and the other clusters continue
+			c.addObstacle(c.rules.notLent(cluster.Name, namespace))
 		} else {
-			j.refuse(j.rules.notLent(cluster.Name, namespace))
+			c.refuse(c.rules.notLent(cluster.Name, namespace))
 		}
 		if len(p.Spec.Overrides) == 0 && len(seen) > 0 {
 			continue
@@ -112,30 +112,30 @@ func judgeManifests(ctx context.Context, j *judgement, p *v1alpha1.Placement, te
 			continue
 		}
 		seen = append(seen, manifest)
-		if err := cmp.Or(podsecurity.CheckPlaced(p, namespace.Labels, manifest), askPolicies(ctx, j, p, manifest)); err != nil {
-			j.refuse(fmt.Sprintf("as placement %s brings it to cluster %s: %v", p.Name, cluster.Name, err))
+		if err := cmp.Or(podsecurity.CheckPlaced(p, namespace.Labels, manifest), validateByPolicies(ctx, c, p, manifest)); err != nil {
+			c.refuse(fmt.Sprintf("as placement %s brings it to cluster %s: %v", p.Name, cluster.Name, err))
 		}
 	}
-	return needOneRole(ctx, j, template)
+	return checkRoleIsUnambiguous(ctx, c, template)
 }
 
-// askPolicies shows an overridden manifest to the hub's policies and webhooks, as the person's
-// creation on trial. They see the template itself when it is written.
-func askPolicies(ctx context.Context, j *judgement, p *v1alpha1.Placement, manifest *unstructured.Unstructured) error {
+// validateByPolicies submits an overridden manifest to the hub's policies and webhooks, as a dry-run creation by
+// the user. They see the template itself when it is written.
+func validateByPolicies(ctx context.Context, c *check, p *v1alpha1.Placement, manifest *unstructured.Unstructured) error {
 	if !p.Overrides(manifest.GetKind()) {
 		return nil
 	}
 	kind := manifest.GroupVersionKind()
-	resource, _, err := j.rules.resourceOf(kind)
+	resource, _, err := c.rules.resourceOf(kind)
 	if err != nil {
 		return err
 	}
 	options := &metav1.CreateOptions{TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "CreateOptions"}, DryRun: []string{metav1.DryRunAll}}
-	return j.rules.cfg.Server.ValidateByPolicies(ctx,
-		admission.NewAttributesRecord(manifest, nil, kind, manifest.GetNamespace(), manifest.GetName(), resource.GroupVersionResource, "", admission.Create, options, true, j.user))
+	return c.rules.cfg.Server.ValidateByPolicies(ctx,
+		admission.NewAttributesRecord(manifest, nil, kind, manifest.GetNamespace(), manifest.GetName(), resource.GroupVersionResource, "", admission.Create, options, true, c.user))
 }
 
-// versionsSelected are the versions of a request's kind in which a placement may select its object.
+// versionsSelected returns the versions of a request's kind in which a placement may select its object.
 func versionsSelected(p *v1alpha1.Placement, a admission.Attributes) sets.Set[schema.GroupVersionKind] {
 	versions := sets.New[schema.GroupVersionKind]()
 	for _, selector := range p.Spec.Resources {
@@ -148,7 +148,8 @@ func versionsSelected(p *v1alpha1.Placement, a admission.Attributes) sets.Set[sc
 	return versions
 }
 
-// inVersion is an object of admission as a placement reads it; nil for no object.
+// inVersion converts an admitted object to the version that a placement reads. It returns nil for no
+// object.
 func inVersion(object runtime.Object, kind schema.GroupVersionKind, o admission.ObjectInterfaces) (*unstructured.Unstructured, error) {
 	if object == nil {
 		return nil, nil

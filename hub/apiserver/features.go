@@ -6,10 +6,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	_ "unsafe" // for the linkname below
 
 	"github.com/go-logr/logr"
-	"go.uber.org/zap"
 	genericfeatures "k8s.io/apiserver/pkg/features"
 	genericapiserver "k8s.io/apiserver/pkg/server"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
@@ -30,13 +28,6 @@ var gates = map[string]bool{
 	string(genericfeatures.CoordinatedLeaderElection): false,
 }
 
-// etcd3ClientLogger writes JSON to standard error, several lines a second while
-// the store has no leader, and nothing but an environment variable that is read
-// before main can change it. The API server reports what fails for a client.
-//
-//go:linkname etcd3ClientLogger k8s.io/apiserver/pkg/storage/storagebackend/factory.etcd3ClientLogger
-var etcd3ClientLogger *zap.Logger
-
 // withoutTracing answers false for a gate that upstream has locked. Upstream's spans are a
 // twentieth of a request's cost even where nobody collects them; hub/tracing makes its own.
 type withoutTracing struct{ featuregate.FeatureGate }
@@ -55,7 +46,6 @@ func untraced(c *genericapiserver.Config) *genericapiserver.Config {
 
 var setProcessWide = sync.OnceValue(func() error {
 	klog.OsExit = running.exit
-	etcd3ClientLogger = quietZap()
 	known := utilfeature.DefaultMutableFeatureGate.GetAll()
 	turned := map[string]bool{}
 	for name, on := range gates {

@@ -7,7 +7,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/member-agent/ownership"
+	"tripod.dev/tripod/internal/ownership"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

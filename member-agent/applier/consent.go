@@ -16,7 +16,7 @@ import (
 	"k8s.io/utils/keymutex"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/member-agent/ownership"
+	"tripod.dev/tripod/internal/ownership"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

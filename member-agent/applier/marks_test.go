@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/member-agent/ownership"
+	"tripod.dev/tripod/internal/ownership"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/test/multikind/kubeapi"
 )

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/member-agent/ownership"
+	"tripod.dev/tripod/internal/ownership"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 

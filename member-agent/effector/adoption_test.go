@@ -179,8 +179,8 @@ func TestATakeoverIsKilledAgainAndAgain(t *testing.T) {
 		f.comeBack("north-1")
 		done := make(chan *agentv1.DirectiveResult)
 		go func() { done <- f.direct("north-1", agentv1.Verb_VERB_PROMOTE, time.Minute, nil) }()
-		for began := time.Now(); ; {
-			if _, err := os.Stat(f.volume("north-1", sign)); err == nil || time.Since(began) > 20*time.Second {
+		for started := time.Now(); ; {
+			if _, err := os.Stat(f.volume("north-1", sign)); err == nil || time.Since(started) > 20*time.Second {
 				break
 			}
 		}

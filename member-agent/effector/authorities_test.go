@@ -75,9 +75,9 @@ func (r *rotating) PutSecret(_ context.Context, _, _ string, data map[string][]b
 func TestGuardsFollowTheHubsCA(t *testing.T) {
 	before, after := authority.New(t, "hub"), authority.New(t, "hub")
 	r := &rotating{trusted: []*authority.Authority{before}, issuer: before}
-	e := &Effector{sites: map[key]*site{}, cfg: Config{Cluster: "north", Identity: r, Certificates: r, Secrets: r, Hubs: func() []string { return []string{"192.0.2.1:6444"} }, Log: slog.New(slog.DiscardHandler)}}
-	s := e.site(key{"pay", "db"})
-	look := func(want ...string) {
+	e := &Effector{replicas: map[key]*replica{}, cfg: Config{Cluster: "north", Identity: r, Certificates: r, Secrets: r, Hubs: func() []string { return []string{"192.0.2.1:6444"} }, Log: slog.New(slog.DiscardHandler)}}
+	s := e.replica(key{"pay", "db"})
+	probe := func(want ...string) {
 		t.Helper()
 		s.certified = time.Time{} // a minute has passed
 		if err := (certifier{e}).certify(t.Context(), s); (err != nil) != (r.broken != nil) {
@@ -87,26 +87,26 @@ func TestGuardsFollowTheHubsCA(t *testing.T) {
 			t.Fatalf("behind are %q, want %q", got, want)
 		}
 	}
-	look()
+	probe()
 	if string(r.secret[guard.HubsFile]) != "192.0.2.1:6444" {
 		t.Errorf("the guard is told that the hub is at %q", r.secret[guard.HubsFile])
 	}
 	first := r.secret["tls.crt"]
-	look()
+	probe()
 	r.trusted, r.issuer = []*authority.Authority{after, before}, after
-	look("the guard of pay/db is about to be told the new CA")
+	probe("the guard of pay/db is about to be told the new CA")
 	if !bytes.Equal(r.secret["ca.crt"], r.AuthorityPEM()) || !bytes.Equal(r.secret["tls.crt"], first) {
 		t.Error("the guard was not told both CAs, or has a new certificate already")
 	}
-	look("the guard of pay/db has a certificate of the old CA")
+	probe("the guard of pay/db has a certificate of the old CA")
 	r.broken = errors.New("the API server is away")
-	look("the certificate of the guard of pay/db: read Secret pay/tripod-guard-db: the API server is away")
+	probe("the certificate of the guard of pay/db: read Secret pay/tripod-guard-db: the API server is away")
 	r.broken, r.due = nil, true
-	look()
+	probe()
 	if leaf := leafOf(r.secret); leaf == nil || leaf.CheckSignatureFrom(after.Certificate) != nil {
 		t.Error("the certificate is not of the new CA")
 	}
 	r.trusted = []*authority.Authority{after}
-	look("the guard of pay/db is about to be told the new CA")
-	look()
+	probe("the guard of pay/db is about to be told the new CA")
+	probe()
 }

@@ -40,14 +40,14 @@ func TestACommitThatIsFoundAfterATimeoutSurvivesAFailover(t *testing.T) {
 		return regexp.MustCompile(`WARNING:  (canceling wait for|the commit still waits for)`).Match(log)
 	})
 
-	told := f.repeats(transferAgain)
+	reported := f.repeats(transferAgain)
 	f.powerOff("north-1")
 	f.freeze("north-2", syscall.SIGCONT)
 	f.failOver("north-2")
-	if told {
+	if reported {
 		t.Error("a repeated INSERT was told that 777 is there while no standby had it")
 	}
-	if told && !slices.Contains(f.present("north-2"), 777) {
+	if reported && !slices.Contains(f.present("north-2"), 777) {
 		t.Error("north-2 does not have it")
 	}
 	f.silence("north-1", false)

@@ -24,35 +24,35 @@ import (
 func GuardSecret(dataset string) string { return v1alpha1.GuardSecretPrefix + dataset }
 
 const (
-	// certifyEvery is how often a certificate that is good is looked at again.
-	certifyEvery = time.Minute
-	// certifyAtOnce bounds how many are looked at: when a thousand are due, each would
-	// wait for the API server until its time is over.
-	certifyAtOnce = 8
+	// certificateCheckInterval is how often a valid certificate is checked again.
+	certificateCheckInterval = time.Minute
+	// maxCertificateChecks limits concurrent checks. If a thousand were due together, each would time out waiting
+	// for the API server.
+	maxCertificateChecks = 8
 )
 
 // certifier gives each guard its certificate.
 type certifier struct{ *Effector }
 
-// certify keeps the guard's Secret filled, in this tick or one of the next. The pod
-// waits for it to exist; the guard reads it again at each dial.
-func (e certifier) certify(ctx context.Context, s *site) error {
+// certify keeps the guard's Secret current, in this tick or a later one. The pod waits until the Secret
+// exists, and the guard rereads it at each dial.
+func (e certifier) certify(ctx context.Context, s *replica) error {
 	now := time.Now()
 	s.mu.Lock()
-	good := now.Sub(s.certified) < certifyEvery
+	good := now.Sub(s.certified) < certificateCheckInterval
 	s.mu.Unlock()
 	if good {
 		return nil
 	}
 	defer e.certifying.Add(-1)
-	if e.certifying.Add(1) > certifyAtOnce {
+	if e.certifying.Add(1) > maxCertificateChecks {
 		return nil
 	}
-	return e.look(ctx, s, now)
+	return e.refresh(ctx, s, now)
 }
 
-// look looks at the guard's Secret, and fills it.
-func (e certifier) look(ctx context.Context, s *site, now time.Time) (err error) {
+// refresh checks the guard's Secret, and fills it.
+func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err error) {
 	behind := ""
 	defer func() {
 		if err != nil {
@@ -60,7 +60,7 @@ func (e certifier) look(ctx context.Context, s *site, now time.Time) (err error)
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.behind = behind
+		s.whyCAsStale = behind
 	}()
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -107,7 +107,7 @@ func (e certifier) look(ctx context.Context, s *site, now time.Time) (err error)
 	return nil
 }
 
-// hubs is where a guard finds the hub when no agent answers it.
+// hubs returns the addresses at which a guard finds the hub if no agent answers.
 func (e certifier) hubs() []byte {
 	members := slices.Clone(e.cfg.Hubs())
 	slices.Sort(members)
@@ -147,16 +147,16 @@ func (e certifier) put(ctx context.Context, identity guard.Identity, name string
 	return nil
 }
 
-// GuardsBehind are the guards that do not trust all of the hub's CAs yet, or have a
-// certificate of another than the one that issues; in words.
+// GuardsBehind describes the guards that do not trust all of the hub's CAs yet, or whose certificate is
+// not from the issuing CA.
 func (e *Effector) GuardsBehind() (list []string) {
 	e.mu.Lock()
-	sites := slices.Collect(maps.Values(e.sites))
+	replicas := slices.Collect(maps.Values(e.replicas))
 	e.mu.Unlock()
-	for _, s := range sites {
+	for _, s := range replicas {
 		s.mu.Lock()
-		if s.behind != "" {
-			list = append(list, s.behind)
+		if s.whyCAsStale != "" {
+			list = append(list, s.whyCAsStale)
 		}
 		s.mu.Unlock()
 	}
@@ -164,7 +164,7 @@ func (e *Effector) GuardsBehind() (list []string) {
 	return list
 }
 
-// leafOf is the guard's certificate; nil if there is none.
+// leafOf returns the guard's certificate, or nil.
 func leafOf(data map[string][]byte) *x509.Certificate {
 	block, _ := pem.Decode(data["tls.crt"])
 	if block == nil {
@@ -177,8 +177,8 @@ func leafOf(data map[string][]byte) *x509.Certificate {
 	return leaf
 }
 
-// usable is false for what is missing, someone else's, of another hub, or in
-// the last third of its life.
+// usable is false for a certificate that is missing, has another subject or CA, or is in the last third of
+// its lifetime.
 func usable(data map[string][]byte, want guard.Identity, roots *x509.CertPool, now time.Time) bool {
 	leaf := leafOf(data)
 	if leaf == nil || len(data["tls.key"]) == 0 || len(data["ca.crt"]) == 0 {
@@ -192,6 +192,6 @@ func usable(data map[string][]byte, want guard.Identity, roots *x509.CertPool, n
 		}
 	}
 	id, err := guard.ParseIdentity(leaf)
-	life := leaf.NotAfter.Sub(leaf.NotBefore)
-	return err == nil && id == want && now.Before(leaf.NotAfter.Add(-life/3)) && verifyChain(chain, roots) == nil
+	lifetime := leaf.NotAfter.Sub(leaf.NotBefore)
+	return err == nil && id == want && now.Before(leaf.NotAfter.Add(-lifetime/3)) && verifyChain(chain, roots) == nil
 }

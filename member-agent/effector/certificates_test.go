@@ -68,7 +68,7 @@ func TestGuardsAreToldWhereTheHubIs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := e.site(ledgerKey)
+	s := e.replica(ledgerKey)
 	for _, want := range []string{"10.0.0.1:6444\n10.0.0.2:6444", "10.0.0.1:6444\n10.0.0.2:6444\n10.0.0.3:6444"} {
 		s.certified = time.Time{}
 		if err := (certifier{e}).certify(t.Context(), s); err != nil {
@@ -108,7 +108,7 @@ func TestACopyWithoutAGuardGetsNoCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	reconciler{e}.reconcile(t.Context(), e.site(ledgerKey), &agentv1.RoleGrant{Driver: "shelf", Protection: agentv1.Protection_PROTECTION_ASYNCHRONOUS,
+	reconciler{e}.reconcile(t.Context(), e.replica(ledgerKey), &agentv1.RoleGrant{Driver: "shelf", Protection: agentv1.Protection_PROTECTION_ASYNCHRONOUS,
 		Dataset: &agentv1.DatasetKey{Namespace: ledgerKey.namespace, Name: ledgerKey.name}})
 	if o.signed != 0 {
 		t.Error("a certificate is signed")
@@ -133,29 +133,29 @@ func (s *slowSecrets) Secret(context.Context, string, string) (map[string][]byte
 // server until their time is over.
 func TestFewCertificatesAreLookedAtAtOnce(t *testing.T) {
 	o := newOffice(t)
-	secrets := &slowSecrets{office: o, entered: make(chan struct{}, 4*certifyAtOnce), release: make(chan struct{})}
+	secrets := &slowSecrets{office: o, entered: make(chan struct{}, 4*maxCertificateChecks), release: make(chan struct{})}
 	e, err := New(Config{Cluster: "north-1", Replica: "agent-0", Listen: "127.0.0.1:0", Identity: o, Certificates: o, Secrets: secrets, Active: func() bool { return true }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var looking sync.WaitGroup
-	for i := range certifyAtOnce {
-		looking.Go(func() { _ = certifier{e}.certify(t.Context(), e.site(key{"pay", fmt.Sprint(i)})) })
+	for i := range maxCertificateChecks {
+		looking.Go(func() { _ = certifier{e}.certify(t.Context(), e.replica(key{"pay", fmt.Sprint(i)})) })
 	}
-	for range certifyAtOnce {
+	for range maxCertificateChecks {
 		<-secrets.entered
 	}
-	for i := range certifyAtOnce {
-		if err := (certifier{e}).certify(t.Context(), e.site(key{"pay", fmt.Sprint(certifyAtOnce + i)})); err != nil {
+	for i := range maxCertificateChecks {
+		if err := (certifier{e}).certify(t.Context(), e.replica(key{"pay", fmt.Sprint(maxCertificateChecks + i)})); err != nil {
 			t.Error(err)
 		}
 	}
-	if got := secrets.asked.Load(); got != certifyAtOnce {
+	if got := secrets.asked.Load(); got != maxCertificateChecks {
 		t.Errorf("%d are looked at at once", got)
 	}
 	close(secrets.release)
 	looking.Wait()
-	if err := (certifier{e}).certify(t.Context(), e.site(key{"pay", fmt.Sprint(certifyAtOnce)})); err == nil {
+	if err := (certifier{e}).certify(t.Context(), e.replica(key{"pay", fmt.Sprint(maxCertificateChecks)})); err == nil {
 		t.Error("one that was left out is not looked at later")
 	}
 }

@@ -1,5 +1,5 @@
-// Package effector carries out what the hub decided about datasets: it hands
-// proofs to the guards of its cluster, calls drivers, and reports what they see.
+// Package effector carries out the hub's decisions about datasets. It gives proofs to its cluster's
+// guards, calls drivers, and reports their observations.
 package effector
 
 import (
@@ -23,7 +23,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// Identity is the agent's own, as it is at each connection.
+// Identity is the agent's identity. It is read at each connection.
 type Identity interface {
 	// ServingCertificate is shown to guards; it names this cluster's agent.
 	ServingCertificate() (*tls.Certificate, error)
@@ -31,8 +31,8 @@ type Identity interface {
 	Authority() *x509.CertPool
 	// AuthorityPEM is the same, for the guards.
 	AuthorityPEM() []byte
-	// Outdated says that a certificate is of another CA than the one that issues now,
-	// and that it is time to replace it: guards and agents must trust the new one first.
+	// Outdated reports whether a certificate is not from the issuing CA, and whether its replacement is
+	// due. Guards and agents must trust the new CA first.
 	Outdated(leaf *x509.Certificate) (outdated, due bool)
 }
 
@@ -44,7 +44,7 @@ type CertificateSource interface {
 	GuardCertificate(ctx context.Context, namespace, dataset string, request []byte) (certificate, authority []byte, err error)
 }
 
-// Secrets are this cluster's.
+// Secrets reads and writes this cluster's Secrets.
 type Secrets interface {
 	// Secret returns nil data, and no error, for one that does not exist. It
 	// may answer from memory while the API server does not.
@@ -53,8 +53,8 @@ type Secrets interface {
 	PutSecret(ctx context.Context, namespace, name string, data map[string][]byte) error
 }
 
-// GuardSecrets are the Secrets that agents have made in this cluster. Where Config.Secrets
-// implements it, those of former guards are deleted.
+// GuardSecrets lists and deletes the Secrets that agents have created in this cluster. If Config.Secrets
+// implements it, the Secrets of former guards are deleted.
 type GuardSecrets interface {
 	List(ctx context.Context) ([]corev1.Secret, error)
 	// Delete fails for a Secret that has changed since List.
@@ -67,31 +67,31 @@ type Drills interface {
 	Stop(ctx context.Context, o drill.Order) error
 }
 
-// Pods are those of the databases, by their StatefulSets (member-agent/pods).
+// Pods manages the databases' pods, by StatefulSet (member-agent/pods).
 type Pods interface {
 	State(ctx context.Context, set types.NamespacedName) (pods.State, error)
 	Replace(ctx context.Context, set types.NamespacedName, uid types.UID) error
 	Remount(ctx context.Context, set types.NamespacedName) error
 }
 
-// Pledges are what keeps a primary role when no hub renews the lease, and what
-// this cluster has promised to others (member-agent/pledging).
+// Pledges keep a primary running while no hub renews the lease, and record this cluster's promises to
+// others (member-agent/pledging).
 type Pledges interface {
-	// Granted takes in a grant whose lease ends in remaining.
+	// Granted records a grant whose lease ends after remaining.
 	Granted(g *agentv1.Grant, remaining time.Duration)
-	// Saw takes in an epoch that a guard's volume holds.
+	// Saw records an epoch that a guard's volume holds.
 	Saw(dataset *agentv1.DatasetKey, epoch int64)
-	// Kept is for how much longer pledges keep the primary role of the newest
-	// grant, for a copy that surely waits for waits.
+	// Kept returns how much longer pledges keep the primary role of the newest grant, for a primary that
+	// certainly waits for the standbys in waits.
 	Kept(dataset *agentv1.DatasetKey, epoch int64, waits []string) time.Duration
-	// Yield returns when this cluster may take part in epoch: it is durable here,
-	// and every pledge given for an older one is over.
+	// Yield returns when this cluster may take part in epoch: the epoch is durable here, and every pledge
+	// for an older epoch has expired.
 	Yield(ctx context.Context, incarnation uint64, dataset *agentv1.DatasetKey, epoch int64) error
-	// Pledgers are whose pledges are needed, and whose are not to be had.
+	// Pledgers returns the clusters whose pledges are required, and those whose pledges are unavailable.
 	Pledgers(dataset *agentv1.DatasetKey) (needed, missing []string)
 }
 
-// Config of an effector.
+// Config configures an Effector.
 type Config struct {
 	Cluster string
 	// Replica is this agent's pod.
@@ -101,20 +101,19 @@ type Config struct {
 	Identity     Identity
 	Certificates CertificateSource
 	Secrets      Secrets
-	// Drills makes copies apart from production; without it drills are refused.
+	// Drills creates copies that are isolated from production. Without it drills are refused.
 	Drills Drills
-	// Pods is nil where databases run in none.
+	// Pods is nil if the databases do not run in pods.
 	Pods Pods
-	// Hubs are HOST:PORT of the hub's members as known now: guards that no agent
-	// answers ask them. Optional.
+	// Hubs returns HOST:PORT of the hub's known members, which guards ask if no agent answers. Optional.
 	Hubs func() []string
-	// Active says whether this replica carries out effects now.
+	// Active reports whether this agent replica is the active one.
 	Active func() bool
-	// Pledges is nil where roles end with the lease and nobody is promised anything.
+	// Pledges may be nil, in which case roles end with the lease and no pledges are given.
 	Pledges Pledges
 	// Serve adds services to the port where guards attach; optional.
 	Serve func(grpc.ServiceRegistrar)
-	// Hurry asks for a heartbeat now, so that a fresh grant comes; optional.
+	// Hurry requests an immediate heartbeat, which brings a fresh grant. Optional.
 	Hurry func()
 	// Catalog holds the drivers that run in this process; the built-in ones when nil.
 	Catalog catalog.List
@@ -122,10 +121,9 @@ type Config struct {
 	Namespace  string
 	RESTConfig *rest.Config
 	Settings   map[string]map[string]string
-	// Drivers, if not nil, are made already and stand in for those of the catalog.
+	// Drivers, if not nil, replace those of the catalog.
 	Drivers map[string]driver.Driver
-	// Sockets are the drivers that run beside the agent: the path of each one's Unix
-	// socket by the name that datasets know it by.
+	// Sockets maps the name of each out-of-process driver to the path of its Unix socket.
 	Sockets map[string]string
 	Tick    time.Duration
 	Log     *slog.Logger
@@ -160,7 +158,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Validate names the first thing that cannot work.
+// Validate returns the first invalid setting.
 func (c Config) Validate() error {
 	switch {
 	case c.Cluster == "":
@@ -175,7 +173,7 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// key is how datasets are told apart in maps.
+// key identifies a dataset.
 type key struct{ namespace, name string }
 
 func (k key) String() string { return k.namespace + "/" + k.name }

@@ -15,17 +15,17 @@ import (
 )
 
 const (
-	// defaultDeadline bounds a directive that has none.
+	// defaultDeadline limits a directive that has no deadline.
 	defaultDeadline = 30 * time.Second
-	// catchUpInterval is how often a replica that catches up is looked at.
+	// catchUpInterval is how often a replica that catches up is polled.
 	catchUpInterval = 20 * time.Millisecond
 )
 
-// Carry does a directive and returns its result. Doing it twice has the effect
-// of doing it once; a result that is final is remembered by the directive's id.
+// Carry executes a directive and returns its result. It is idempotent, and caches a final result by the
+// directive's ID.
 func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.DirectiveResult {
-	began := time.Now()
-	if r := e.answers.to(d.GetId()); r != nil {
+	started := time.Now()
+	if r := e.results.get(d.GetId()); r != nil {
 		return r
 	}
 	timeout := time.Duration(d.GetDeadlineMillis()) * time.Millisecond
@@ -37,7 +37,7 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	if d.GetVerb() == agentv1.Verb_VERB_VERIFY {
 		return verifyForwarder{e}.forward(ctx, d)
 	}
-	o, message, err := e.carry(ctx, d)
+	o, message, err := e.execute(ctx, d)
 	r := &agentv1.DirectiveResult{Id: d.GetId(), Outcome: agentv1.Outcome_OUTCOME_DONE, Message: message}
 	switch {
 	case err == nil:
@@ -51,18 +51,18 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_FAILED, err.Error()
 	}
 	if o != nil {
-		r.Observation = e.keep(e.site(keyOf(d.GetDataset())), *o)
+		r.Observation = e.keep(e.replica(keyOf(d.GetDataset())), *o)
 		r.Position, r.Timeline = o.Position.Text, o.Position.Timeline
 	}
-	r.ElapsedMillis = time.Since(began).Milliseconds()
-	e.answers.keep(r)
+	r.ElapsedMillis = time.Since(started).Milliseconds()
+	e.results.put(r)
 	e.cfg.Log.Info("directive carried out", "run", d.GetRun(), "step", d.GetStep(), "dataset", keyOf(d.GetDataset()).String(),
 		"verb", d.GetVerb().String(), "epoch", d.GetEpoch(), "outcome", r.GetOutcome().String(),
-		"elapsed", time.Since(began), "error", r.GetMessage())
+		"elapsed", time.Since(started), "error", r.GetMessage())
 	return r
 }
 
-// proofInsteadOfWrite is empty unless the directive proves service and its driver tries no write.
+// proofInsteadOfWrite is empty unless the directive proves service and its driver attempts no write.
 func (e *Effector) proofInsteadOfWrite(d *agentv1.Directive) string {
 	drv := e.drivers[d.GetRole().GetDriver()]
 	if drv == nil || d.GetVerb() != agentv1.Verb_VERB_PROMOTE && d.GetVerb() != agentv1.Verb_VERB_PROBE {
@@ -71,7 +71,7 @@ func (e *Effector) proofInsteadOfWrite(d *agentv1.Directive) string {
 	return drv.Identity().Proof
 }
 
-func (e *Effector) carry(ctx context.Context, d *agentv1.Directive) (*driver.Observation, string, error) {
+func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.Observation, string, error) {
 	if !e.cfg.Active() {
 		return nil, "", fmt.Errorf("replica %s of the agent in cluster %s is not the active one", e.cfg.Replica, e.cfg.Cluster)
 	}
@@ -84,13 +84,13 @@ func (e *Effector) carry(ctx context.Context, d *agentv1.Directive) (*driver.Obs
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: %w", err, driver.ErrRefused)
 	}
-	s := e.site(keyOf(d.GetDataset()))
+	s := e.replica(keyOf(d.GetDataset()))
 	revision := d.GetRevision()
-	if question(d.GetVerb()) {
-		revision = 0 // a question undoes nothing
+	if isReadOnly(d.GetVerb()) {
+		revision = 0 // a read-only directive cannot undo anything
 	}
 	if d.GetVerb() == agentv1.Verb_VERB_DRILL_STOP {
-		return e.stopDrill(ctx, d, role) // also of an older epoch: what is left must go
+		return e.stopDrill(ctx, d, role) // at any epoch, because leftovers must be removed
 	}
 	if err := s.admit(d.GetIncarnation(), d.GetEpoch(), revision); err != nil {
 		return nil, "", err
@@ -101,9 +101,9 @@ func (e *Effector) carry(ctx context.Context, d *agentv1.Directive) (*driver.Obs
 	c := e.call(role, d.GetIncarnation())
 	c.Revision = revision
 	if d.GetVerb() == agentv1.Verb_VERB_FENCE {
-		// A fence does not wait for its turn: the guard interrupts, too.
+		// A fence does not wait for the operation lock. The guard interrupts its own work too.
 		s.preempt()
-		w := e.witness(ctx, s, drv, role)
+		w := e.newStopCheck(ctx, s, drv, role)
 		o, err := drv.Fence(ctx, c)
 		return w.stopped(ctx, o, "stopped, and a probe found nobody listening", err)
 	}
@@ -129,7 +129,7 @@ func (e *Effector) carry(ctx context.Context, d *agentv1.Directive) (*driver.Obs
 	case agentv1.Verb_VERB_RECLONE:
 		return e.follow(ctx, s, func(ctx context.Context) (driver.Resynced, error) { return reclone(ctx, drv, c, d.GetCopyId()) })
 	}
-	ctx, done, err := s.take(ctx, ctx)
+	ctx, done, err := s.lock(ctx, ctx)
 	if err != nil {
 		return nil, "", err
 	}
@@ -137,12 +137,11 @@ func (e *Effector) carry(ctx context.Context, d *agentv1.Directive) (*driver.Obs
 	return e.perform(ctx, drv, d, role, c)
 }
 
-// follow resynchronises, and goes on with that after the directive's deadline: a
-// copy of a large database takes longer than any directive. Asked again, the
-// same work is found under way or done.
-func (e *Effector) follow(ctx context.Context, s *site, resync func(context.Context) (driver.Resynced, error)) (*driver.Observation, string, error) {
+// follow resynchronizes, and continues after the directive's deadline, because copying a large database
+// takes longer than any directive. A repeated directive finds the same work running or done.
+func (e *Effector) follow(ctx context.Context, s *replica, resync func(context.Context) (driver.Resynced, error)) (*driver.Observation, string, error) {
 	long, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	work, done, err := s.take(ctx, long)
+	work, done, err := s.lock(ctx, long)
 	if err != nil {
 		cancel()
 		return nil, "", err
@@ -152,7 +151,7 @@ func (e *Effector) follow(ctx context.Context, s *site, resync func(context.Cont
 		err      error
 	}
 	answers := make(chan answer, 1)
-	if !e.goLong(func() {
+	if !e.goBackground(func() {
 		defer cancel()
 		defer done()
 		r, err := resync(work)
@@ -170,14 +169,14 @@ func (e *Effector) follow(ctx context.Context, s *site, resync func(context.Cont
 	}
 }
 
-// goLong runs f beside the directives; Run waits for it, after ending it.
-func (e *Effector) goLong(f func()) bool {
+// goBackground runs f in the background. Run cancels it and waits for it.
+func (e *Effector) goBackground(f func()) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.ended {
 		return false
 	}
-	e.long.Go(f)
+	e.background.Go(f)
 	return true
 }
 
@@ -186,7 +185,7 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 	case agentv1.Verb_VERB_PROMOTE:
 		return e.promote(ctx, drv, role, c)
 	case agentv1.Verb_VERB_CLOSE:
-		w := e.witness(ctx, e.site(keyOf(d.GetDataset())), drv, role)
+		w := e.newStopCheck(ctx, e.replica(keyOf(d.GetDataset())), drv, role)
 		o, err := drv.Demote(ctx, c)
 		return w.stopped(ctx, o, "closed in order", err)
 	case agentv1.Verb_VERB_SET_SYNC_SET:
@@ -210,13 +209,13 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 	return nil, "", fmt.Errorf("verb %v is newer than this agent: %w", d.GetVerb(), driver.ErrRefused)
 }
 
-// promote waits until the guard can be shown a proof: the next grant, which it
-// asks for at once, or the grant at hand if that is of the same epoch.
+// promote waits until the guard can be given a proof: from the current grant if it has the same epoch, or
+// else from the next grant, which it requests immediately.
 func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1.RoleGrant, c driver.Call) (*driver.Observation, string, error) {
 	k := keyOf(role.GetDataset())
 	c.Primary = e.cfg.Cluster
 	e.grants.promote(k, role, time.Now())
-	for hurried := false; ; hurried = true {
+	for urgent := false; ; urgent = true {
 		changed := e.grants.changes()
 		p := e.grants.proof(k, time.Now())
 		if p.GetRole().GetEpoch() > c.Epoch {
@@ -225,7 +224,7 @@ func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1
 		if p.GetRole().GetEpoch() == c.Epoch && p.GetRole().GetRole() == agentv1.Role_ROLE_PRIMARY {
 			break
 		}
-		if !hurried {
+		if !urgent {
 			e.cfg.Hurry()
 		}
 		select {
@@ -234,7 +233,7 @@ func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1
 			return nil, "", fmt.Errorf("dataset %s: no grant names this cluster primary at epoch %d yet: %w", k, c.Epoch, ctx.Err())
 		}
 	}
-	e.links.push()
+	e.guards.push()
 	o, err := drv.Promote(ctx, c)
 	return seen(o, err), "", err
 }
@@ -255,21 +254,21 @@ func (e *Effector) compare(ctx context.Context, drv driver.Driver, d *agentv1.Di
 	return e.catchUp(ctx, drv, c, d.GetPositionBytes())
 }
 
-// catchUp waits until this replica holds the log up to a position.
+// catchUp waits until this replica has the WAL up to a position.
 func (e *Effector) catchUp(ctx context.Context, drv driver.Driver, c driver.Call, position int64) (*driver.Observation, string, error) {
-	look := time.NewTicker(catchUpInterval)
-	defer look.Stop()
+	probe := time.NewTicker(catchUpInterval)
+	defer probe.Stop()
 	for {
 		o := drv.Observe(ctx, c.Dataset)
 		switch {
 		case position <= 0 || o.Role == driver.RolePrimary:
 			return &o, "", fmt.Errorf("dataset %s: only a replica catches up with a position, this is %s and the position is %d: %w",
 				c.Dataset.Key(), o.Role, position, driver.ErrRefused)
-		case answersForItself(o) && o.Position.Bytes >= position:
+		case hasFreshPosition(o) && o.Position.Bytes >= position:
 			return &o, "holds " + o.Position.Text, nil
 		}
 		select {
-		case <-look.C:
+		case <-probe.C:
 		case <-ctx.Done():
 			return &o, "", fmt.Errorf("dataset %s: this copy holds %s (%d), and not %d yet (%s %s): %w",
 				c.Dataset.Key(), o.Position.Text, o.Position.Bytes, position, o.State, o.Message, ctx.Err())
@@ -277,8 +276,8 @@ func (e *Effector) catchUp(ctx context.Context, drv driver.Driver, c driver.Call
 	}
 }
 
-// answersForItself is true for a replica whose position is its own word of now.
-func answersForItself(o driver.Observation) bool {
+// hasFreshPosition reports whether the replica itself has just reported its position.
+func hasFreshPosition(o driver.Observation) bool {
 	running := o.State == driver.StateStreaming || o.State == driver.StateCatchingUp || o.State == driver.StateDetached
 	return o.Role == driver.RoleReplica && running
 }

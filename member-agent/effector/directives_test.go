@@ -126,13 +126,13 @@ func directive(id string, verb agentv1.Verb, epoch, revision int64) *agentv1.Dir
 		Role: &agentv1.RoleGrant{Driver: "counting", Primary: "north-2", PrimaryAddress: "10.0.0.2:5432", SyncSet: []string{"north-1"}}}
 }
 
-func (a *agent) want(t *testing.T, d *agentv1.Directive, want agentv1.Outcome, said string) {
+func (a *agent) want(t *testing.T, d *agentv1.Directive, want agentv1.Outcome, reported string) {
 	t.Helper()
 	if r := a.Carry(context.Background(), d); r.GetOutcome() != want {
 		t.Errorf("%v: %v %s, want %v", d.GetVerb(), r.GetOutcome(), r.GetMessage(), want)
 	}
-	if got := a.driver.said(); got != said {
-		t.Errorf("the driver was told %q, want %q", got, said)
+	if got := a.driver.said(); got != reported {
+		t.Errorf("the driver was told %q, want %q", got, reported)
 	}
 }
 
@@ -187,34 +187,34 @@ func TestAPromotionWaitsForAGrantOfItsEpoch(t *testing.T) {
 
 func TestAReplicaCatchesUpWithAPosition(t *testing.T) {
 	a := newAgent(t)
-	ask := func(id string, position int64) *agentv1.DirectiveResult {
+	request := func(id string, position int64) *agentv1.DirectiveResult {
 		d := directive(id, agentv1.Verb_VERB_CATCH_UP, 2, 0)
 		d.PositionBytes = position
 		return a.Carry(context.Background(), d)
 	}
 	a.driver.held.Store(99)
-	if r := ask("1", 100); r.GetOutcome() != failed || !strings.Contains(r.GetMessage(), "99") {
+	if r := request("1", 100); r.GetOutcome() != failed || !strings.Contains(r.GetMessage(), "99") {
 		t.Errorf("behind: %v %s", r.GetOutcome(), r.GetMessage())
 	}
 	answered := make(chan *agentv1.DirectiveResult)
-	go func() { answered <- ask("2", 100) }()
+	go func() { answered <- request("2", 100) }()
 	a.driver.held.Store(100)
 	if r := <-answered; r.GetOutcome() != done || r.GetObservation().GetPositionBytes() != 100 {
 		t.Errorf("caught up: %v %s", r.GetOutcome(), r.GetMessage())
 	}
 	// What a guard remembers of an earlier stop is no word about now.
 	a.driver.state.Store(driver.StateUnknown)
-	if r := ask("3", 100); r.GetOutcome() != failed {
+	if r := request("3", 100); r.GetOutcome() != failed {
 		t.Errorf("a copy that does not answer: %v %s", r.GetOutcome(), r.GetMessage())
 	}
-	if r := ask("4", 0); r.GetOutcome() != refused {
+	if r := request("4", 0); r.GetOutcome() != refused {
 		t.Errorf("no position: %v %s", r.GetOutcome(), r.GetMessage())
 	}
 	a.driver.state.Store(driver.StateStreaming)
 	if r := a.Carry(context.Background(), directive("5", agentv1.Verb_VERB_SET_SYNC_SET, 3, 0)); r.GetOutcome() != done {
 		t.Fatal(r)
 	}
-	if r := ask("6", 100); r.GetOutcome() != refused {
+	if r := request("6", 100); r.GetOutcome() != refused {
 		t.Errorf("at an epoch that is over: %v %s", r.GetOutcome(), r.GetMessage())
 	}
 }

@@ -11,8 +11,8 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// withoutTaken leaves out the drivers whose names sockets have. Such a driver was built in by a
-// later release than the socket's, and must not take the socket's datasets over by an upgrade.
+// withoutTaken omits the built-in drivers that have the name of a socket driver. A later release added
+// such a driver, and an upgrade must not hand it the socket driver's datasets.
 func withoutTaken(list catalog.List, sockets map[string]string) catalog.List {
 	kept := catalog.List{}
 	for _, entry := range list {
@@ -24,7 +24,7 @@ func withoutTaken(list catalog.List, sockets map[string]string) catalog.List {
 }
 
 // newDrivers makes the drivers of the catalog.
-func newDrivers(cfg Config, guards *links) (map[string]driver.Driver, error) {
+func newDrivers(cfg Config, guards *guardSessions) (map[string]driver.Driver, error) {
 	if cfg.Drivers != nil {
 		return cfg.Drivers, nil
 	}
@@ -45,13 +45,13 @@ func newDrivers(cfg Config, guards *links) (map[string]driver.Driver, error) {
 	return drivers, nil
 }
 
-// mismatch fails when the dataset's guard runs the database of another driver than the role's.
+// mismatch returns an error if the dataset's guard runs the database of another driver.
 func (e *Effector) mismatch(role *agentv1.RoleGrant) error {
 	if e.cfg.Catalog.Find(role.GetDriver()).Guard == nil {
 		return nil
 	}
 	k := keyOf(role.GetDataset())
-	status, _, attached := e.links.Host(k.namespace, k.name).Status()
+	status, _, attached := e.guards.Host(k.namespace, k.name).Status()
 	if runs := cmp.Or(status.GetDriver(), guard.ReleasedDriver); attached && runs != role.GetDriver() {
 		return fmt.Errorf("dataset %s has driver %s, and its guard in cluster %s runs %s: give tripod-guard --driver=%[2]s, or correct spec.driver",
 			k, role.GetDriver(), e.cfg.Cluster, runs)

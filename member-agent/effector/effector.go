@@ -21,27 +21,27 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// Effector is the agent's part for datasets. Its methods are safe for
-// concurrent use; Run owns its goroutines.
+// Effector is the part of the agent that manages datasets. Its methods are safe for concurrent use, and
+// Run owns its goroutines.
 type Effector struct {
 	cfg     Config
 	drivers map[string]driver.Driver
 	grants  *grants
-	links   *links
+	guards  *guardSessions
 	probe   prober
 
 	listener net.Listener
-	answers  *answers
-	// certifying is how many certificates are looked at.
+	results  *resultCache
+	// certifying counts the certificate checks in flight.
 	certifying atomic.Int32
 
-	mu    sync.Mutex
-	sites map[key]*site
-	ended bool
-	long  sync.WaitGroup // work that outlives the directive it began with
+	mu         sync.Mutex
+	replicas   map[key]*replica
+	ended      bool
+	background sync.WaitGroup // work that outlives its directive
 }
 
-// New listens for guards, so that an address that is taken is known at once.
+// New starts listening for guards, so that an address conflict is reported immediately.
 func New(cfg Config) (*Effector, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
@@ -53,13 +53,13 @@ func New(cfg Config) (*Effector, error) {
 	}
 	e := &Effector{
 		cfg: cfg, grants: newGrants(), listener: listener, probe: newProber(),
-		sites: map[key]*site{}, answers: newAnswers(),
+		replicas: map[key]*replica{}, results: newResultCache(),
 	}
-	e.links = newLinks(e)
-	if e.drivers, err = newDrivers(cfg, e.links); err != nil {
+	e.guards = newGuardSessions(e)
+	if e.drivers, err = newDrivers(cfg, e.guards); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	if err := e.beside(cfg.Sockets); err != nil {
+	if err := e.addSocketDrivers(cfg.Sockets); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
 	return e, nil
@@ -68,14 +68,14 @@ func New(cfg Config) (*Effector, error) {
 // Addr is where guards attach.
 func (e *Effector) Addr() net.Addr { return e.listener.Addr() }
 
-// Run serves guards and keeps every copy as its grant says until ctx ends.
+// Run serves guards and reconciles every replica with its grant until ctx ends.
 func (e *Effector) Run(ctx context.Context) error {
 	server := grpc.NewServer(
 		grpc.Creds(credentials.NewTLS(e.serverTLS())),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 5 * time.Second, Timeout: 3 * time.Second}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 2 * time.Second, PermitWithoutStream: true}),
 	)
-	agentv1.RegisterGuardsServer(server, e.links)
+	agentv1.RegisterGuardsServer(server, e.guards)
 	e.cfg.Serve(server)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
@@ -84,7 +84,7 @@ func (e *Effector) Run(ctx context.Context) error {
 		}
 		return nil
 	})
-	group.Go(func() error { e.rounds(ctx); return nil })
+	group.Go(func() error { e.reconcileLoop(ctx); return nil })
 	group.Go(func() error { e.watchSymptoms(ctx); return nil })
 	if secrets, can := e.cfg.Secrets.(GuardSecrets); can {
 		group.Go(func() error { (&sweeper{Effector: e, secrets: secrets}).run(ctx); return nil })
@@ -110,15 +110,15 @@ func (e *Effector) Run(ctx context.Context) error {
 	return err
 }
 
-// end ends the long work and waits for it.
+// end cancels the background work and waits for it.
 func (e *Effector) end() {
 	e.mu.Lock()
 	e.ended = true
-	for _, s := range e.sites {
+	for _, s := range e.replicas {
 		s.preempt()
 	}
 	e.mu.Unlock()
-	e.long.Wait()
+	e.background.Wait()
 }
 
 func (e *Effector) serverTLS() *tls.Config {
@@ -142,7 +142,7 @@ func (e *Effector) serverTLS() *tls.Config {
 	}
 }
 
-// verifyChain leaves the subject to the server, which knows what a guard is.
+// verifyChain does not check the subject, which the server does.
 func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 	if len(chain) == 0 {
 		return errors.New("the peer shows no certificate")
@@ -156,47 +156,49 @@ func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 	return err
 }
 
-// Grant takes in a grant whose lease ends at deadline on this process's clock,
-// counted from when the agent asked.
+// Grant records a grant whose lease ends at deadline. The deadline is on this process's clock, and counts
+// from the agent's request.
 func (e *Effector) Grant(g *agentv1.Grant, deadline time.Time) {
-	if e.grants.take(g, deadline) {
+	if e.grants.update(g, deadline) {
 		e.cfg.Pledges.Granted(g, time.Until(deadline))
-		e.links.push()
+		e.guards.push()
 	}
 }
 
-// Recall takes in the last grant of an earlier life of the agent. Its lease is
-// over; pledges may keep the primaries in it that run. The hub is given a tick to
-// answer before anybody is asked for them. It is called before any Grant.
+// Recall records the last grant of the agent's previous process. Its lease has expired, but pledges may
+// keep its running primaries. The hub gets one tick to answer before pledges are requested. Recall must be
+// called before Grant.
 func (e *Effector) Recall(g *agentv1.Grant) {
 	e.grants.recall(g, time.Now())
 	e.cfg.Pledges.Granted(g, time.Duration(g.GetTtlMillis())*time.Millisecond-e.cfg.Tick)
 }
 
-// rounds observes and reconciles every dataset each tick, and at once those whose role
-// a new grant has changed. A dataset that takes long holds up no other.
-func (e *Effector) rounds(ctx context.Context) {
+// reconcileLoop observes and reconciles every dataset each tick, and immediately when a grant changes its role. A
+// slow dataset delays no other.
+func (e *Effector) reconcileLoop(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
 	tick := time.NewTicker(e.cfg.Tick)
 	defer tick.Stop()
-	// alive: this replica acted on a lease that ran. Else any grant may change every copy.
+	// alive is true if this agent replica acted on a valid lease. Otherwise any grant may change every
+	// replica.
 	whole, alive := true, false
 	seen := map[key]*agentv1.RoleGrant{}
-	many := newTogether(e, &work)
+	many := newBatchObserver(e, &work)
 	for {
 		changed, active, all := e.grants.changes(), e.cfg.Active(), whole || !alive
 		for _, role := range e.grants.roles() {
 			k := keyOf(role.GetDataset())
-			// A passive replica examines the primaries too, because the active one may die with their node.
-			if s := e.site(k); whole && (active || role.GetRole() == agentv1.Role_ROLE_PRIMARY) {
+			// A passive agent replica examines the primaries too, because the active one may die with
+			// their node.
+			if s := e.replica(k); whole && (active || role.GetRole() == agentv1.Role_ROLE_PRIMARY) {
 				once(&s.examining, &work, func() { examiner{e}.examine(ctx, s, role) })
 			}
 			if old := seen[k]; !active || !all && (old == role || proto.Equal(old, role)) {
 				continue
 			}
 			seen[k] = role
-			s := e.site(k)
+			s := e.replica(k)
 			if !all || !many.add(role) {
 				once(&s.observing, &work, func() { e.observe(ctx, s, role) })
 			}
@@ -218,13 +220,12 @@ func (e *Effector) rounds(ctx context.Context) {
 	}
 }
 
-// Observations returns the latest of every dataset of the grant, and how old each is, in
-// milliseconds. One that says what it said before is the same message, and none may be
-// changed.
+// Observations returns the latest observation of every granted dataset, and its age in milliseconds. An
+// unchanged observation is the same message as before, so the caller must not modify it.
 func (e *Effector) Observations() (all []*agentv1.DatasetObservation, agesMillis []int64) {
 	now := time.Now()
 	for _, role := range e.grants.roles() {
-		o, at := e.site(keyOf(role.GetDataset())).observation(e.cfg.Pledges.Pledgers(role.GetDataset()))
+		o, at := e.replica(keyOf(role.GetDataset())).observation(e.cfg.Pledges.Pledgers(role.GetDataset()))
 		if o != nil {
 			all, agesMillis = append(all, o), append(agesMillis, max(0, now.Sub(at)).Milliseconds())
 		}

@@ -271,14 +271,14 @@ func TestPowerLossOfThePrimaryLosesNoAcknowledgedTransfer(t *testing.T) {
 // mustDieAtDeadline grants nothing any more and looks at an open session.
 func (f *fleet) mustDieAtDeadline(l *ledger, name string) {
 	f.t.Helper()
-	began := time.Now()
+	started := time.Now()
 	f.silence(name, true)
 	select {
 	case <-l.done:
 	case <-time.After(f.lease + time.Second):
 		f.t.Fatal("an open session outlived the lease")
 	}
-	if lived := time.Since(began); lived > f.lease {
+	if lived := time.Since(started); lived > f.lease {
 		f.t.Errorf("the session lived %v after the last grant, the lease is %v", lived, f.lease)
 	}
 	f.waitState(name, "Stopped")

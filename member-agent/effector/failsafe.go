@@ -7,31 +7,30 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// proof answers a guard's question at now: with what is left of the lease or, for a
-// primary that holds its role already, of the pledges that keep it. Without a
-// question there is only the lease: whom the copy waits for belongs to the moment
-// of asking. So a standby that was confirmed after it, and that the hub may then
-// promote without a further proof, is promoted only when the answer has run out: the
-// heartbeat that told of it renewed the lease later than the guard asked.
+// proof answers a guard's request with the rest of the lease or, for a primary that already holds its
+// role, the rest of its pledges.
 //
-// A recalled grant keeps a database that runs and starts none: where two people have
-// sworn that the machines are without power, an agent that starts with them must not
-// live on pledges of a role that was given away meanwhile.
-func (e *Effector) proof(k key, ask *agentv1.ProofRequest, now time.Time) *agentv1.Proof {
+// Without a request only the lease counts, because the set of awaited standbys is valid only at the time
+// of the request. The hub may promote a standby that was confirmed later without a further proof, but only
+// after this answer has expired: the heartbeat that reported the standby renewed the lease after the guard
+// asked.
+//
+// A recalled grant keeps a running database and starts none. If two people have attested that the machines
+// are powered off, an agent that starts with them must not use pledges for a role that has moved.
+func (e *Effector) proof(k key, request *agentv1.ProofRequest, now time.Time) *agentv1.Proof {
 	p := e.grants.proof(k, now)
 	role, grant, recalled := e.grants.primary(k)
-	if role.GetFailsafe() == nil || ask.GetHeldEpoch() != role.GetEpoch() || recalled && !ask.GetRunning() {
+	if role.GetFailsafe() == nil || request.GetHeldEpoch() != role.GetEpoch() || recalled && !request.GetRunning() {
 		return p
 	}
-	kept := e.cfg.Pledges.Kept(role.GetDataset(), role.GetEpoch(), ask.GetWaitsFor()).Milliseconds()
+	kept := e.cfg.Pledges.Kept(role.GetDataset(), role.GetEpoch(), request.GetWaitsFor()).Milliseconds()
 	if kept <= p.GetRemainingMillis() {
 		return p
 	}
 	return &agentv1.Proof{RemainingMillis: kept, Incarnation: grant.GetIncarnation(), Revision: grant.GetRevision(), Role: role, Pace: grant.GetPace()}
 }
 
-// primary returns the role that the newest grant names, if it is the primary's, also
-// when its lease is over; and the grant.
+// primary returns the primary role in the newest grant, even if the lease has expired, and the grant.
 func (s *grants) primary(k key) (role *agentv1.RoleGrant, grant *agentv1.Grant, recalled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -41,9 +40,9 @@ func (s *grants) primary(k key) (role *agentv1.RoleGrant, grant *agentv1.Grant, 
 	return nil, nil, false
 }
 
-// recall takes the grant of an earlier life of the agent, before any other.
+// recall records the grant of the agent's previous process, before any other.
 func (s *grants) recall(g *agentv1.Grant, now time.Time) {
-	s.take(g, now)
+	s.update(g, now)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.recalled = true

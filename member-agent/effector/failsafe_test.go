@@ -11,12 +11,12 @@ import (
 // acknowledgesFor looks at an open session for so long.
 func (f *fleet) acknowledgesFor(l *ledger, limit time.Duration) {
 	f.t.Helper()
-	for began := time.Now(); time.Since(began) < limit; {
+	for started := time.Now(); time.Since(started) < limit; {
 		before := l.count()
 		wait(f.t, ttl, "another acknowledged transfer", func() bool { return l.count() > before })
 		select {
 		case <-l.done:
-			f.t.Fatalf("the session ended %v after the hub: %v", time.Since(began), l.end)
+			f.t.Fatalf("the session ended %v after the hub: %v", time.Since(started), l.end)
 		default:
 		}
 	}
@@ -39,14 +39,14 @@ func TestADatabaseOutlivesTheHubOnPledges(t *testing.T) {
 	f.silenceAll(true)
 	f.acknowledgesFor(l, 3*ttl)
 	t.Run("a pledge that is missing ends it at its deadline", func(t *testing.T) {
-		began := time.Now()
+		started := time.Now()
 		f.centers["north-2"].tenure.Store(false)
 		select {
 		case <-l.done:
 		case <-time.After(2 * ttl):
 			t.Fatal("the database outlived the last pledge")
 		}
-		if lived := time.Since(began); lived > ttl {
+		if lived := time.Since(started); lived > ttl {
 			t.Errorf("it lived %v without a pledge, one is for %v", lived, ttl)
 		}
 		f.waitState("north-1", "Stopped")
@@ -63,12 +63,12 @@ func TestADatabaseOutlivesTheHubOnPledges(t *testing.T) {
 			f.silence(name, false)
 		}
 		f.commit(func() { f.primary, f.epoch, f.fencing = "south-1", f.epoch+1, true })
-		began := time.Now()
+		started := time.Now()
 		f.must("north-2", agentv1.Verb_VERB_WITHHOLD, nil)
 		select {
 		case <-l.done:
 		default:
-			t.Errorf("north-2 has acknowledged after %v, and a pledge of it keeps the primary", time.Since(began))
+			t.Errorf("north-2 has acknowledged after %v, and a pledge of it keeps the primary", time.Since(started))
 		}
 		if _, err := f.connect("north-1"); err == nil {
 			t.Error("the old primary still accepts connections")
@@ -91,18 +91,18 @@ func TestAPledgerIsNotPromotedBeforeItsLastPledgeIsOver(t *testing.T) {
 	f.silence("north-2", false)
 	f.commit(func() { f.primary, f.epoch, f.fencing = "north-2", f.epoch+1, true })
 	f.commit(func() { f.fencing = false })
-	began := time.Now()
+	started := time.Now()
 	f.must("north-2", agentv1.Verb_VERB_PROMOTE, func(d *agentv1.Directive) { d.Role.SyncSet = []string{"north-2"} })
 	select {
 	case <-l.done:
 	default:
-		t.Errorf("promoted after %v while the old primary still acknowledged", time.Since(began))
+		t.Errorf("promoted after %v while the old primary still acknowledged", time.Since(started))
 	}
 	close(stop)
 	f.mustHold("north-2", l.acked)
 	times := lease.LAN()
 	times.TTL = ttl
-	if took := time.Since(began); took > times.OverAfter()+5*time.Second {
+	if took := time.Since(started); took > times.OverAfter()+5*time.Second {
 		t.Errorf("the promotion took %v", took)
 	}
 }

@@ -17,7 +17,7 @@ import (
 // less than 1 % of its size.
 const minimumFreeBytes = 16 << 20
 
-// symptoms are the facts of one examination.
+// symptoms are the findings of one examination.
 type symptoms struct {
 	// status is the guard's last report, or nil if no guard is connected. silent is true when
 	// that report is overdue.
@@ -31,9 +31,9 @@ type symptoms struct {
 	previous v1alpha1.FaultReason
 }
 
-// diagnose names a database's fault, or none. answers tries a new connection; diagnose calls it
-// only when it suspects a fault that an answer would rule out. So a full connection pool, a wrong
-// password and a guard that cannot reach the agent are no faults, and neither is a busy database.
+// diagnose returns a database's fault, if any. answers tries a new connection, and is called only for a
+// suspected fault that an answer would rule out. So a full connection pool, a wrong password, a guard that
+// cannot reach the agent, and a busy database are not faults.
 func diagnose(s symptoms, answers func() bool) (reason v1alpha1.FaultReason, message string) {
 	health := s.status.GetHealth()
 	size, free := s.status.GetVolumeBytes(), s.status.GetFreeBytes()
@@ -62,16 +62,16 @@ func diagnose(s symptoms, answers func() bool) (reason v1alpha1.FaultReason, mes
 	return "", ""
 }
 
-// faultHistory measures how long a copy has had a fault without a break.
+// faultHistory measures how long a replica has had a fault without interruption.
 type faultHistory struct {
 	reason          v1alpha1.FaultReason
 	epoch           int64
 	since, examined time.Time
 }
 
-// record notes the result of an examination that ended at now, and returns for how long the fault
-// has lasted. onset is the earliest time to which this examination can date it. A gap of more than
-// maxGap between examinations is a break: the agent itself may have been the one that stood still.
+// record stores the result of an examination that ended at now, and returns the fault's duration. onset is
+// the earliest time to which this examination can date the fault. A gap of more than maxGap between
+// examinations restarts the count, because the agent itself may have stalled.
 func (h *faultHistory) record(reason v1alpha1.FaultReason, epoch int64, onset, now time.Time, maxGap time.Duration) time.Duration {
 	switch {
 	case epoch != h.epoch || now.Sub(h.examined) > maxGap:
@@ -83,21 +83,21 @@ func (h *faultHistory) record(reason v1alpha1.FaultReason, epoch int64, onset, n
 	return now.Sub(h.since)
 }
 
-// examiner finds the faults of guarded databases. It runs beside the observations, which a
-// database that hangs would delay.
+// examiner finds the faults of guarded databases. It runs separately from the observations, which a
+// hanging database would delay.
 type examiner struct{ *Effector }
 
-func (e examiner) examine(ctx context.Context, s *site, role *agentv1.RoleGrant) {
+func (e examiner) examine(ctx context.Context, s *replica, role *agentv1.RoleGrant) {
 	e.examineSince(ctx, s, role, time.Now())
 }
 
-// examineSince dates a new fault to when the guard's symptoms began, but by two ticks at most.
-func (e examiner) examineSince(ctx context.Context, s *site, role *agentv1.RoleGrant, began time.Time) {
+// examineSince dates a new fault back to the start of the guard's symptoms, by two ticks at most.
+func (e examiner) examineSince(ctx context.Context, s *replica, role *agentv1.RoleGrant, started time.Time) {
 	if d := e.drivers[role.GetDriver()]; d == nil || d.Identity().Unfenced || d.Identity().Empty {
 		return
 	}
 	now, overdue := time.Now(), e.overdue()
-	status, age, address := host{e.links, s.key}.lastReport()
+	status, age, address := host{e.guards, s.key}.lastReport()
 	observation, observedAt := s.lastObserved()
 	found := symptoms{
 		status: status, silent: status != nil && age > overdue, previous: s.faults.reason,
@@ -108,9 +108,9 @@ func (e examiner) examineSince(ctx context.Context, s *site, role *agentv1.RoleG
 	case status == nil:
 		address = role.GetAddress()
 	case found.silent:
-		began = now.Add(-age)
+		started = now.Add(-age)
 	}
-	onset := now.Add(-min(now.Sub(began), 2*e.cfg.Tick))
+	onset := now.Add(-min(now.Sub(started), 2*e.cfg.Tick))
 	reason, message := diagnose(found, func() bool { return answersConnection(ctx, address, e.cfg.Tick*3/4) })
 	lasted := s.faults.record(reason, role.GetEpoch(), onset, time.Now(), 3*e.cfg.Tick)
 
@@ -121,9 +121,9 @@ func (e examiner) examineSince(ctx context.Context, s *site, role *agentv1.RoleG
 	}
 }
 
-// ageFault brings the duration of a fault up to now, while the guard's symptoms last. An examination
-// takes most of a tick if the database does not answer, and one that is older than that is not used.
-func (s *site) ageFault(now time.Time, tick time.Duration) {
+// ageFault updates a fault's duration while the guard's symptoms last. An examination takes most of a tick
+// if the database does not answer, and an older one is not used.
+func (s *replica) ageFault(now time.Time, tick time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if since := now.Sub(s.faultExamined); s.fault != nil && since > 0 && since < tick {
@@ -132,7 +132,7 @@ func (s *site) ageFault(now time.Time, tick time.Duration) {
 	}
 }
 
-func (s *site) lastObserved() (*agentv1.DatasetObservation, time.Time) {
+func (s *replica) lastObserved() (*agentv1.DatasetObservation, time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.latest, s.at
@@ -142,8 +142,8 @@ func (s *site) lastObserved() (*agentv1.DatasetObservation, time.Time) {
 // or connection limits. MariaDB sends a greeting or an error on its own.
 var sslRequest = []byte{0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f}
 
-// answersConnection is true when a server sends anything on a new connection. That the connection
-// is accepted is not enough: the kernel does that for a stopped process, and a proxy for none.
+// answersConnection reports whether a server sends anything on a new connection. Accepting the connection
+// is not enough: the kernel does that for a stopped process, and a proxy does it without a backend.
 func answersConnection(ctx context.Context, address string, timeout time.Duration) bool {
 	deadline := time.Now().Add(timeout)
 	conn, err := (&net.Dialer{Deadline: deadline}).DialContext(ctx, "tcp", address)

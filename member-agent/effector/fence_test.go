@@ -15,7 +15,7 @@ import (
 // is to lose nothing.
 func TestADriverWithoutAFenceGetsNoZeroLoss(t *testing.T) {
 	e := &Effector{cfg: Config{Cluster: "north-1"}, drivers: map[string]driver.Driver{postgresql.Name: &postgresql.Driver{}}}
-	if err := e.beside(map[string]string{"shelf": filepath.Join(t.TempDir(), "s")}); err != nil {
+	if err := e.addSocketDrivers(map[string]string{"shelf": filepath.Join(t.TempDir(), "s")}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(e.drivers["shelf"].(*socket.Client).Close)

@@ -12,11 +12,11 @@ import (
 	"tripod.dev/tripod/failover/guard"
 )
 
-// sweepRetry is the pause after a sweep that failed, mostly for want of rights.
+// sweepRetry is the delay after a failed sweep, which usually lacked a permission.
 const sweepRetry = time.Minute
 
-// sweeper deletes the Secrets of guards whose dataset has no copy in this cluster any more. A
-// grant names every copy in every phase, and a Secret is made again when one names the copy again.
+// sweeper deletes the Secrets of guards whose dataset no longer has a replica in this cluster. A grant
+// names every replica in every phase, and a Secret is recreated if a grant names the replica again.
 type sweeper struct {
 	*Effector
 	secrets GuardSecrets
@@ -39,7 +39,8 @@ func (s *sweeper) run(ctx context.Context) {
 	}
 }
 
-// granted are the datasets with a copy here; nil unless this replica acts on a running lease.
+// granted returns the datasets with a replica here. It returns nil unless this agent replica is active and
+// has a valid lease.
 func (s *sweeper) granted() map[key]bool {
 	if !s.cfg.Active() || !s.grants.alive(time.Now()) {
 		return nil
@@ -59,15 +60,15 @@ func (s *sweeper) sweep(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, maintainTimeout)
 	defer cancel()
 	secrets, err := s.secrets.List(ctx)
-	// Asked after the list, so that no listed Secret is newer than the grant.
+	// The grant is read after the list, so that no listed Secret is newer than the grant.
 	s.swept = s.granted()
 	for _, secret := range secrets {
 		if dataset, ours := s.datasetOf(&secret); ours && s.swept != nil && !s.swept[dataset] {
 			err = errors.Join(err, s.secrets.Delete(ctx, &secret))
-			site := s.site(dataset)
-			site.mu.Lock()
-			site.certified = time.Time{}
-			site.mu.Unlock()
+			local := s.replica(dataset)
+			local.mu.Lock()
+			local.certified = time.Time{}
+			local.mu.Unlock()
 		}
 	}
 	if err != nil {
@@ -76,7 +77,7 @@ func (s *sweeper) sweep(ctx context.Context) error {
 	return err
 }
 
-// datasetOf believes the certificate: the agent of another fleet may share the cluster.
+// datasetOf relies on the certificate, because the agent of another fleet may share the cluster.
 func (s *sweeper) datasetOf(secret *corev1.Secret) (dataset key, ours bool) {
 	leaf := leafOf(secret.Data)
 	if leaf == nil {

@@ -9,8 +9,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// promotionGrace is how long a directive may stand in for a grant that names
-// the new role.
+// promotionGrace is how long a directive may substitute for a grant that names the new role.
 const promotionGrace = 10 * time.Second
 
 // grants holds the latest grant, from which proofs are made.
@@ -19,7 +18,7 @@ type grants struct {
 	latest    *agentv1.Grant
 	byKey     map[key]*agentv1.RoleGrant // of latest
 	deadline  time.Time
-	recalled  bool // latest is of an earlier life of the agent
+	recalled  bool // latest is from the agent's previous process
 	promotion map[key]promotion
 	changed   chan struct{}
 	issued    issued
@@ -35,8 +34,8 @@ func newGrants() *grants {
 	return &grants{promotion: map[key]promotion{}, changed: make(chan struct{}), issued: newIssued()}
 }
 
-// take keeps g unless it is older than what is held; it reports whether it did.
-func (s *grants) take(g *agentv1.Grant, deadline time.Time) bool {
+// update stores g unless it is older than the current grant, and reports whether it did.
+func (s *grants) update(g *agentv1.Grant, deadline time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if l := s.latest; l != nil {
@@ -70,29 +69,29 @@ func (s *grants) changes() <-chan struct{} {
 	return s.changed
 }
 
-// alive reports whether the lease of the latest grant runs at now.
+// alive reports whether the latest grant's lease is valid at now.
 func (s *grants) alive(now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return now.Before(s.deadline)
 }
 
-// roles returns the roles last granted, also after the lease has ended: what
-// they say is still the latest committed word about each dataset.
+// roles returns the last granted roles, even after the lease has expired, because they are still the
+// latest committed state.
 func (s *grants) roles() []*agentv1.RoleGrant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.latest.GetRoles()
 }
 
-// epoch is a dataset's in the latest grant, or 0.
+// epoch returns a dataset's epoch in the latest grant, or 0.
 func (s *grants) epoch(k key) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.byKey[k].GetEpoch()
 }
 
-// promote remembers a committed PROMOTE, to stand in for the next grant.
+// promote records a committed PROMOTE, which substitutes for the next grant.
 func (s *grants) promote(k key, role *agentv1.RoleGrant, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,14 +99,13 @@ func (s *grants) promote(k key, role *agentv1.RoleGrant, now time.Time) {
 	s.notifyLocked()
 }
 
-// proof answers for a dataset at now. The role is the grant's.
+// proof returns a dataset's proof at now, for the grant's role.
 //
-// A directive to promote is a committed decision too and comes up to a tick
-// before the grant that names the role. It may stand in for that grant only
-// while the grant held names the dataset at the same epoch: then the lease was
-// renewed before any later epoch was committed, and whoever commits one counts
-// that renewal (docs/safety.md#the-lease, #promotion). So a directive that was held up on
-// its way never makes a lease that was renewed after its epoch was over.
+// A directive to promote is also a committed decision, and arrives up to a tick before the grant that
+// names the role. It may substitute for that grant only while the current grant names the dataset at the
+// same epoch. Then the lease was renewed before any later epoch was committed, and whoever commits one
+// counts that renewal (docs/safety.md#the-lease, #promotion). So a delayed directive never uses a lease
+// that was renewed after its epoch ended.
 func (s *grants) proof(k key, now time.Time) *agentv1.Proof {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -34,7 +34,7 @@ func TestProof(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			g := newGrants()
-			g.take(tt.grant, now.Add(4*time.Second))
+			g.update(tt.grant, now.Add(4*time.Second))
 			if tt.promotion != nil {
 				g.promote(ledgerKey, tt.promotion, now)
 			}
@@ -49,14 +49,14 @@ func TestProof(t *testing.T) {
 func TestAnOlderGrantDoesNotReplaceANewerOne(t *testing.T) {
 	now := time.Now()
 	g := newGrants()
-	g.take(granted(5, 2, agentv1.Role_ROLE_REPLICA), now.Add(2*time.Second))
-	if g.take(granted(4, 1, agentv1.Role_ROLE_PRIMARY), now.Add(5*time.Second)) {
+	g.update(granted(5, 2, agentv1.Role_ROLE_REPLICA), now.Add(2*time.Second))
+	if g.update(granted(4, 1, agentv1.Role_ROLE_PRIMARY), now.Add(5*time.Second)) {
 		t.Error("a grant of an older revision was taken")
 	}
 	if p := g.proof(ledgerKey, now); p.GetRole().GetEpoch() != 2 || p.GetRemainingMillis() > 2000 {
 		t.Errorf("proof is %v", p)
 	}
-	if g.take(&agentv1.Grant{Incarnation: 0, Revision: 9}, now.Add(time.Hour)) {
+	if g.update(&agentv1.Grant{Incarnation: 0, Revision: 9}, now.Add(time.Hour)) {
 		t.Error("a grant of an older incarnation was taken")
 	}
 }

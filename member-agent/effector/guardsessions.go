@@ -23,50 +23,50 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// silence is how old a guard's status may be before it counts as not connected.
-const silence = 5 * time.Second
+// guardSilenceTimeout is the age of a guard's status at which the guard counts as disconnected.
+const guardSilenceTimeout = 5 * time.Second
 
-// stalled is how old it may be before the guard no longer counts as one that
-// enforces: one that stands still kills nobody. The hub has to know before the lease
-// of a fenced primary is over, so it is less than that by more than two ticks.
-const stalled = 2500 * time.Millisecond
+// guardStallTimeout is the age at which the guard no longer counts as enforcing, because a stalled guard stops no
+// database. The hub must know that before a fenced primary's lease expires, so this is more than two ticks
+// shorter.
+const guardStallTimeout = 2500 * time.Millisecond
 
 var errDetached = errors.New("the guard's session ended")
 
-// links are the sessions of this cluster's guards, one for each dataset.
-type links struct {
+// guardSessions holds the sessions of this cluster's guards, one for each dataset.
+type guardSessions struct {
 	agentv1.UnimplementedGuardsServer
 	effector *Effector
 
 	mu   sync.Mutex
-	open map[key]*link
-	// timedOut are the sessions that ended after their guard had fallen silent, until it is back. A
-	// pod that is deleted closes its session instead.
-	timedOut map[key]*link
+	open map[key]*guardSession
+	// timedOut holds the sessions that ended after their guard fell silent, until it reconnects. A deleted
+	// pod closes its session instead.
+	timedOut map[key]*guardSession
 }
 
-func newLinks(e *Effector) *links {
-	return &links{effector: e, open: map[key]*link{}, timedOut: map[key]*link{}}
+func newGuardSessions(e *Effector) *guardSessions {
+	return &guardSessions{effector: e, open: map[key]*guardSession{}, timedOut: map[key]*guardSession{}}
 }
 
-// link is one guard's session.
-type link struct {
-	orders chan *agentv1.GuardOrder
+// guardSession is one guard's session.
+type guardSession struct {
+	outbox chan *agentv1.GuardOrder
 	done   chan struct{}
 
-	mu      sync.Mutex
-	status  *agentv1.GuardStatus
-	heard   time.Time
-	address string
-	ask     *agentv1.ProofRequest // the last one
-	askedAt time.Time             // when it arrived
-	results map[string]chan *agentv1.GuardResult
+	mu          sync.Mutex
+	status      *agentv1.GuardStatus
+	reportedAt  time.Time
+	address     string
+	request     *agentv1.ProofRequest // the last one
+	requestedAt time.Time             // when it arrived
+	results     map[string]chan *agentv1.GuardResult
 }
 
 var commands atomic.Uint64
 
 // Attach serves one guard. The dataset comes from its certificate.
-func (l *links) Attach(stream agentv1.Guards_AttachServer) error {
+func (l *guardSessions) Attach(stream agentv1.Guards_AttachServer) error {
 	k, host, err := l.authenticate(stream.Context())
 	if err != nil {
 		return status.Error(codes.PermissionDenied, err.Error())
@@ -79,12 +79,12 @@ func (l *links) Attach(stream agentv1.Guards_AttachServer) error {
 	if hello == nil {
 		return status.Error(codes.InvalidArgument, "a guard says hello first")
 	}
-	n := &link{orders: make(chan *agentv1.GuardOrder, 64), done: make(chan struct{}), results: map[string]chan *agentv1.GuardResult{}}
+	n := &guardSession{outbox: make(chan *agentv1.GuardOrder, 64), done: make(chan struct{}), results: map[string]chan *agentv1.GuardResult{}}
 	n.address = hello.GetAddress()
 	if h, port, err := net.SplitHostPort(n.address); err == nil && h == "" {
 		n.address = net.JoinHostPort(host, port)
 	}
-	l.hear(k, n, hello.GetStatus())
+	l.recordStatus(k, n, hello.GetStatus())
 	l.add(k, n)
 	defer l.remove(k, n)
 	l.effector.cfg.Log.Info("guard attached", "dataset", k.String(), "address", n.address, "epoch", hello.GetStatus().GetEpoch())
@@ -98,7 +98,7 @@ func (l *links) Attach(stream agentv1.Guards_AttachServer) error {
 
 // authenticate takes the dataset from the certificate and refuses a guard of
 // another cluster.
-func (l *links) authenticate(ctx context.Context) (k key, host string, err error) {
+func (l *guardSessions) authenticate(ctx context.Context) (k key, host string, err error) {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
 		return k, "", errors.New("no peer")
@@ -118,19 +118,19 @@ func (l *links) authenticate(ctx context.Context) (k key, host string, err error
 	return key{id.Namespace, id.Dataset}, host, nil
 }
 
-// offer drops an order that a stuck guard does not take: proofs come again.
-func (n *link) offer(o *agentv1.GuardOrder) {
+// offer drops a message that a stuck guard does not accept. Proofs are sent again.
+func (n *guardSession) offer(o *agentv1.GuardOrder) {
 	select {
-	case n.orders <- o:
+	case n.outbox <- o:
 	default:
 	}
 }
 
-// send is the stream's only sender; a stream that breaks ends its receiver.
-func (n *link) send(stream agentv1.Guards_AttachServer) {
+// send is the stream's only sender. A broken stream also ends its receiver.
+func (n *guardSession) send(stream agentv1.Guards_AttachServer) {
 	for {
 		select {
-		case o := <-n.orders:
+		case o := <-n.outbox:
 			if stream.Send(o) != nil {
 				return
 			}
@@ -140,7 +140,7 @@ func (n *link) send(stream agentv1.Guards_AttachServer) {
 	}
 }
 
-func (l *links) receive(k key, n *link, stream agentv1.Guards_AttachServer) error {
+func (l *guardSessions) receive(k key, n *guardSession, stream agentv1.Guards_AttachServer) error {
 	for {
 		m, err := stream.Recv()
 		if err != nil {
@@ -148,62 +148,62 @@ func (l *links) receive(k key, n *link, stream agentv1.Guards_AttachServer) erro
 		}
 		switch m := m.GetKind().(type) {
 		case *agentv1.GuardMessage_Ask:
-			n.set(func() { n.ask, n.askedAt = m.Ask, time.Now() })
+			n.set(func() { n.request, n.requestedAt = m.Ask, time.Now() })
 			l.prove(k, n)
 		case *agentv1.GuardMessage_Status:
-			l.hear(k, n, m.Status)
+			l.recordStatus(k, n, m.Status)
 		case *agentv1.GuardMessage_Result:
-			l.hear(k, n, m.Result.GetStatus())
+			l.recordStatus(k, n, m.Result.GetStatus())
 			n.answer(m.Result)
 		}
 	}
 }
 
-// prove answers the guard's last request with what is granted now.
-func (l *links) prove(k key, n *link) {
+// prove answers the guard's last request from the current grant.
+func (l *guardSessions) prove(k key, n *guardSession) {
 	n.mu.Lock()
-	ask, received := n.ask, n.askedAt
+	request, received := n.request, n.requestedAt
 	n.mu.Unlock()
-	p := l.effector.proof(k, ask, time.Now())
-	if p == nil || ask.GetSeq() == 0 || !l.effector.grants.issue(recipient{k, n}, p, received) {
+	p := l.effector.proof(k, request, time.Now())
+	if p == nil || request.GetSeq() == 0 || !l.effector.grants.issue(recipient{k, n}, p, received) {
 		return
 	}
-	p.Seq = ask.GetSeq()
+	p.Seq = request.GetSeq()
 	n.offer(&agentv1.GuardOrder{Kind: &agentv1.GuardOrder_Proof{Proof: p}})
 }
 
 // push answers every guard again after a change of the grant.
-func (l *links) push() {
+func (l *guardSessions) push() {
 	for k, n := range l.all() {
 		l.prove(k, n)
 	}
 }
 
 // all returns the sessions that are open now.
-func (l *links) all() map[key]*link {
+func (l *guardSessions) all() map[key]*guardSession {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return maps.Clone(l.open)
 }
 
 // reporting returns the open sessions, and those that have timed out within a minute.
-func (l *links) reporting() map[key]*link {
+func (l *guardSessions) reporting() map[key]*guardSession {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.timedOut, func(_ key, n *link) bool { _, age := n.report(); return age > time.Minute })
+	maps.DeleteFunc(l.timedOut, func(_ key, n *guardSession) bool { _, age := n.report(); return age > time.Minute })
 	all := maps.Clone(l.open)
 	maps.Copy(all, l.timedOut)
 	return all
 }
 
-func (l *links) add(k key, n *link) {
+func (l *guardSessions) add(k key, n *guardSession) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open[k] = n
 	delete(l.timedOut, k)
 }
 
-func (l *links) remove(k key, n *link) {
+func (l *guardSessions) remove(k key, n *guardSession) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.open[k] == n {
@@ -214,45 +214,45 @@ func (l *links) remove(k key, n *link) {
 	}
 }
 
-func (n *link) set(change func()) {
+func (n *guardSession) set(change func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	change()
 }
 
-func (l *links) hear(k key, n *link, s *agentv1.GuardStatus) {
+func (l *guardSessions) recordStatus(k key, n *guardSession, s *agentv1.GuardStatus) {
 	if s != nil {
-		n.set(func() { n.status, n.heard = s, time.Now() })
-		l.effector.grants.void(recipient{k, n}, s)
+		n.set(func() { n.status, n.reportedAt = s, time.Now() })
+		l.effector.grants.invalidate(recipient{k, n}, s)
 		l.effector.cfg.Pledges.Saw(&agentv1.DatasetKey{Namespace: k.namespace, Name: k.name}, s.GetEpoch())
 	}
 }
 
-func (n *link) asked() *agentv1.ProofRequest {
+func (n *guardSession) lastRequest() *agentv1.ProofRequest {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.ask
+	return n.request
 }
 
 // report returns the guard's last status and its age.
-func (n *link) report() (*agentv1.GuardStatus, time.Duration) {
+func (n *guardSession) report() (*agentv1.GuardStatus, time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.status, time.Since(n.heard)
+	return n.status, time.Since(n.reportedAt)
 }
 
-// asked is the last question of a dataset's guard, nil if it is not attached.
-func (l *links) asked(k key) *agentv1.ProofRequest {
+// lastRequest returns the last request of a dataset's guard, or nil if the guard is not attached.
+func (l *guardSessions) lastRequest(k key) *agentv1.ProofRequest {
 	l.mu.Lock()
 	n := l.open[k]
 	l.mu.Unlock()
 	if n == nil {
 		return nil
 	}
-	return n.asked()
+	return n.lastRequest()
 }
 
-func (n *link) answer(r *agentv1.GuardResult) {
+func (n *guardSession) answer(r *agentv1.GuardResult) {
 	n.mu.Lock()
 	reply := n.results[r.GetId()]
 	delete(n.results, r.GetId())
@@ -263,32 +263,34 @@ func (n *link) answer(r *agentv1.GuardResult) {
 }
 
 // Host returns the guard of a dataset, connected or not.
-func (l *links) Host(namespace, name string) guardclient.Host { return host{l, key{namespace, name}} }
+func (l *guardSessions) Host(namespace, name string) guardclient.Host {
+	return host{l, key{namespace, name}}
+}
 
 type host struct {
-	links *links
-	key   key
+	sessions *guardSessions
+	key      key
 }
 
-func (h host) link() *link {
-	h.links.mu.Lock()
-	defer h.links.mu.Unlock()
-	return h.links.open[h.key]
+func (h host) session() *guardSession {
+	h.sessions.mu.Lock()
+	defer h.sessions.mu.Unlock()
+	return h.sessions.open[h.key]
 }
 
-// Status is the guard's latest word, unless it has fallen silent.
+// Status returns the guard's latest status, unless the guard is silent.
 func (h host) Status() (*agentv1.GuardStatus, string, bool) {
-	n := h.link()
+	n := h.session()
 	if n == nil {
 		return nil, "", false
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	age := time.Since(n.heard)
+	age := time.Since(n.reportedAt)
 	switch {
-	case n.status == nil || age > silence:
+	case n.status == nil || age > guardSilenceTimeout:
 		return nil, "", false
-	case age > stalled:
+	case age > guardStallTimeout:
 		s := proto.CloneOf(n.status)
 		s.Enforcing = false
 		return s, n.address, true
@@ -299,9 +301,9 @@ func (h host) Status() (*agentv1.GuardStatus, string, bool) {
 // lastReport returns the guard's last status, its age and the database's address. The status is
 // nil while no guard is connected, unless its session has timed out.
 func (h host) lastReport() (status *agentv1.GuardStatus, age time.Duration, address string) {
-	h.links.mu.Lock()
-	n := cmp.Or(h.links.open[h.key], h.links.timedOut[h.key])
-	h.links.mu.Unlock()
+	h.sessions.mu.Lock()
+	n := cmp.Or(h.sessions.open[h.key], h.sessions.timedOut[h.key])
+	h.sessions.mu.Unlock()
 	if n == nil {
 		return nil, 0, ""
 	}
@@ -311,17 +313,17 @@ func (h host) lastReport() (status *agentv1.GuardStatus, age time.Duration, addr
 
 // Do sends the newest proof and then the command, in this order, and waits.
 func (h host) Do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.GuardResult, error) {
-	n := h.link()
+	n := h.session()
 	if n == nil {
 		return nil, errDetached
 	}
-	cmd.Id = h.links.effector.cfg.Replica + "/" + strconv.FormatInt(started, 36) + "/" + strconv.FormatUint(commands.Add(1), 10)
+	cmd.Id = h.sessions.effector.cfg.Replica + "/" + strconv.FormatInt(started, 36) + "/" + strconv.FormatUint(commands.Add(1), 10)
 	reply := make(chan *agentv1.GuardResult, 1)
 	n.set(func() { n.results[cmd.Id] = reply })
 	defer n.set(func() { delete(n.results, cmd.Id) })
-	h.links.prove(h.key, n)
+	h.sessions.prove(h.key, n)
 	select {
-	case n.orders <- &agentv1.GuardOrder{Kind: &agentv1.GuardOrder_Command{Command: cmd}}:
+	case n.outbox <- &agentv1.GuardOrder{Kind: &agentv1.GuardOrder_Command{Command: cmd}}:
 	default:
 		return nil, errors.New("the guard takes no orders: look at its pod")
 	}
@@ -335,5 +337,5 @@ func (h host) Do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.Guard
 	}
 }
 
-// started tells the commands of two lives of one pod apart.
+// started distinguishes the commands of two processes in the same pod.
 var started = time.Now().UnixNano()

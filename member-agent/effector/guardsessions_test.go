@@ -13,20 +13,20 @@ import (
 func TestAGuardThatStandsStillEnforcesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const lease, tick = 5 * time.Second, time.Second
-		l := newLinks(&Effector{cfg: Config{Pledges: noPledges{}}})
-		n := &link{}
+		l := newGuardSessions(&Effector{cfg: Config{Pledges: noPledges{}}})
+		n := &guardSession{}
 		l.add(ledgerKey, n)
-		l.hear(ledgerKey, n, &agentv1.GuardStatus{Init: true, Enforcing: true})
+		l.recordStatus(ledgerKey, n, &agentv1.GuardStatus{Init: true, Enforcing: true})
 		for _, tt := range []struct {
 			after                time.Duration
 			connected, enforcing bool
 		}{
 			{2 * tick, true, true},
 			{lease - 2*tick, true, false}, // the next heartbeat tells the hub
-			{silence + tick, false, false},
+			{guardSilenceTimeout + tick, false, false},
 		} {
 			n.mu.Lock()
-			heard := n.heard
+			heard := n.reportedAt
 			n.mu.Unlock()
 			<-time.After(time.Until(heard.Add(tt.after))) // the bubble's clock
 			status, _, connected := l.Host("pay", "ledger-db").Status()
@@ -34,7 +34,7 @@ func TestAGuardThatStandsStillEnforcesNothing(t *testing.T) {
 				t.Errorf("after %v: connected %t, enforcing %t, want %t, %t", tt.after, connected, status.GetEnforcing(), tt.connected, tt.enforcing)
 			}
 		}
-		l.hear(ledgerKey, n, &agentv1.GuardStatus{Init: true, Enforcing: true})
+		l.recordStatus(ledgerKey, n, &agentv1.GuardStatus{Init: true, Enforcing: true})
 		if status, _, _ := l.Host("pay", "ledger-db").Status(); !status.GetEnforcing() {
 			t.Error("a guard that asks again does not count")
 		}

@@ -8,8 +8,8 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// issued is the record of the proofs that this process has given. The grants' lock protects it, so
-// that no proof is given from an older grant than an account names.
+// issued records the proofs that this process has issued. The grants' lock protects it, so that no proof
+// is issued from an older grant than a report names.
 type issued struct {
 	process string
 	origin  time.Time
@@ -19,15 +19,15 @@ type issued struct {
 // recipient is one session of a dataset's guard. Another session may be another process.
 type recipient struct {
 	key
-	session *link
+	session *guardSession
 }
 
 func newIssued() issued {
 	return issued{process: rand.Text(), origin: time.Now(), proofs: lease.NewIssued[recipient](lease.LAN())}
 }
 
-// issue records a proof that is about to answer a question which arrived at received. It is false
-// if the proof must not be sent, because a newer grant has ended its role.
+// issue records a proof that is about to answer a request which arrived at received. It returns false if
+// the proof must not be sent, because a newer grant has ended its role.
 func (s *grants) issue(to recipient, p *agentv1.Proof, received time.Time) bool {
 	role := p.GetRole()
 	if role.GetRole() != agentv1.Role_ROLE_PRIMARY {
@@ -42,16 +42,16 @@ func (s *grants) issue(to recipient, p *agentv1.Proof, received time.Time) bool 
 	return true
 }
 
-// namesLocked is true while the newest grant has a dataset at an epoch. A primary loses its role
-// only with the epoch.
+// namesLocked reports whether the newest grant has a dataset at an epoch. A primary loses its role only
+// with the epoch.
 func (s *grants) namesLocked(to recipient, epoch int64) bool {
 	role := s.byKey[to.key]
 	return role != nil && role.GetEpoch() == epoch
 }
 
-// void ends the proofs of earlier epochs that a session was given, if its guard says that it has
-// stopped. That is true even if the guard cannot store the epoch, because it keeps proofs in memory too.
-func (s *grants) void(to recipient, status *agentv1.GuardStatus) {
+// invalidate invalidates a session's proofs of earlier epochs if its guard reports that it has stopped. That
+// holds even if the guard cannot store the epoch, because it also keeps proofs in memory.
+func (s *grants) invalidate(to recipient, status *agentv1.GuardStatus) {
 	if status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_STOPPED || status.GetHeldEpoch() == status.GetEpoch() {
 		return
 	}
@@ -60,8 +60,8 @@ func (s *grants) void(to recipient, status *agentv1.GuardStatus) {
 	s.issued.proofs.Void(to, status.GetEpoch())
 }
 
-// account states which proofs of ended roles may still be valid.
-func (s *grants) account(now time.Time) *agentv1.ProofAccount {
+// proofReport reports which proofs of ended roles may still be valid.
+func (s *grants) proofReport(now time.Time) *agentv1.ProofAccount {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	account := &agentv1.ProofAccount{Process: s.issued.process}
@@ -74,15 +74,16 @@ func (s *grants) account(now time.Time) *agentv1.ProofAccount {
 	return account
 }
 
-// DescribeGuards adds to a heartbeat what every replica of the agent says of its guards, active or not.
+// DescribeGuards adds the state of the guards to a heartbeat. Active and passive agent replicas both
+// report it.
 func (e *Effector) DescribeGuards(beat *agentv1.Heartbeat) {
-	beat.Proofs, beat.ShortLease = e.grants.account(time.Now()), e.links.allFollowPace()
+	beat.Proofs, beat.ShortLease = e.grants.proofReport(time.Now()), e.guards.allFollowPace()
 }
 
 // allFollowPace is true unless a connected guard is too old for a short lease.
-func (l *links) allFollowPace() bool {
+func (l *guardSessions) allFollowPace() bool {
 	for _, n := range l.all() {
-		if ask := n.asked(); ask != nil && !ask.GetFollowsPace() {
+		if request := n.lastRequest(); request != nil && !request.GetFollowsPace() {
 			return false
 		}
 	}

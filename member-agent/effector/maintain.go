@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// maintainTicks pass between two rounds of care for one copy.
+	// maintainTicks is the interval, in ticks, between two maintenance rounds of one replica.
 	maintainTicks = 5
 	// maintainedPerTick bounds those rounds in a cluster with many datasets. Each round reads
 	// Secrets, and a promotion must not queue behind these reads.
@@ -28,11 +28,11 @@ const (
 	maintainTimeout   = 30 * time.Second
 )
 
-// maintainer cares for copies between role changes. It does not take a copy's turn.
+// maintainer maintains replicas between role changes. It does not take the operation lock.
 type maintainer struct{ *Effector }
 
-// care is the maintainer's memory of one copy. It belongs to the one round that runs.
-type care struct {
+// maintenanceState is the maintainer's state for one replica. Only the running round uses it.
+type maintenanceState struct {
 	next    time.Time
 	secret  [sha256.Size]byte
 	failure string
@@ -46,12 +46,12 @@ func credentialsSecret(role *agentv1.RoleGrant) string {
 	return v1alpha1.CredentialsSecretOf(role.GetDataset().GetName(), role.GetParameters())
 }
 
-func (e maintainer) maintain(ctx context.Context, s *site, d driver.Maintainer, role *agentv1.RoleGrant) {
-	if time.Now().Before(s.care.next) {
+func (e maintainer) maintain(ctx context.Context, s *replica, d driver.Maintainer, role *agentv1.RoleGrant) {
+	if time.Now().Before(s.maintenance.next) {
 		return
 	}
 	ticks := max(maintainTicks, len(e.grants.roles())/maintainedPerTick)
-	s.care.next = time.Now().Add(time.Duration(ticks)*e.cfg.Tick - e.cfg.Tick/2)
+	s.maintenance.next = time.Now().Add(time.Duration(ticks)*e.cfg.Tick - e.cfg.Tick/2)
 	ctx, cancel := context.WithTimeout(ctx, maintainTimeout)
 	defer cancel()
 	var peers []string
@@ -64,42 +64,42 @@ func (e maintainer) maintain(ctx context.Context, s *site, d driver.Maintainer, 
 	} else if p := e.grants.proof(s.key, time.Now()); p.GetRole() != nil {
 		err = d.Maintain(ctx, e.call(p.GetRole(), p.GetIncarnation()), peers)
 	}
-	if err != nil && err.Error() != s.care.failure {
+	if err != nil && err.Error() != s.maintenance.failure {
 		e.cfg.Log.Warn("copy is not maintained", "dataset", s.key.String(), "error", err)
 	}
-	s.care.failure = fmt.Sprint(err)
+	s.maintenance.failure = fmt.Sprint(err)
 }
 
-func (e maintainer) maintainGuarded(ctx context.Context, s *site, d driver.Maintainer, role *agentv1.RoleGrant, peers []string) error {
+func (e maintainer) maintainGuarded(ctx context.Context, s *replica, d driver.Maintainer, role *agentv1.RoleGrant, peers []string) error {
 	err := e.maintainPod(ctx, s, role)
-	status, _, attached := e.links.Host(s.key.namespace, s.key.name).Status()
+	status, _, attached := e.guards.Host(s.key.namespace, s.key.name).Status()
 	if attached && status.GetBusy() == "" && status.GetMode() != guardclient.Stopped && status.GetEpoch() == role.GetEpoch() {
 		err = errors.Join(err, d.Maintain(ctx, e.call(role, status.GetIncarnation()), peers))
 	}
 	return err
 }
 
-// maintainPod replaces an outdated pod that holds no database at once: that costs nothing,
-// and the new template may be the remedy.
-func (e maintainer) maintainPod(ctx context.Context, s *site, role *agentv1.RoleGrant) error {
-	pod, err := e.lookAtPod(ctx, s, role)
+// maintainPod immediately replaces an outdated pod that runs no database. That costs nothing, and the new
+// template may fix the pod.
+func (e maintainer) maintainPod(ctx context.Context, s *replica, role *agentv1.RoleGrant) error {
+	pod, err := e.observePod(ctx, s, role)
 	if err != nil || pod.UID == "" {
 		return err
 	}
-	status, _, attached := e.links.Host(s.key.namespace, s.key.name).Status()
+	status, _, attached := e.guards.Host(s.key.namespace, s.key.name).Status()
 	if idle := !attached && pod.Down != "" || attached && !status.GetFormed() && status.GetBusy() == ""; idle && pod.Outdated != "" {
 		return e.cfg.Pods.Replace(ctx, statefulSet(role), pod.UID)
 	}
 	secret, err := e.cfg.Secrets.Secret(ctx, s.key.namespace, credentialsSecret(role))
-	if digest := sha256.Sum256(fmt.Append(nil, secret)); err == nil && digest != s.care.secret {
-		s.care.secret = digest
+	if digest := sha256.Sum256(fmt.Append(nil, secret)); err == nil && digest != s.maintenance.secret {
+		s.maintenance.secret = digest
 		return e.cfg.Pods.Remount(ctx, statefulSet(role))
 	}
 	return err
 }
 
-// lookAtPod keeps the pod's state for the observations. The state is zero without a pod.
-func (e maintainer) lookAtPod(ctx context.Context, s *site, role *agentv1.RoleGrant) (pods.State, error) {
+// observePod stores the pod's state for the observations. The state is zero without a pod.
+func (e maintainer) observePod(ctx context.Context, s *replica, role *agentv1.RoleGrant) (pods.State, error) {
 	if e.cfg.Pods == nil {
 		return pods.State{}, nil
 	}
@@ -111,14 +111,14 @@ func (e maintainer) lookAtPod(ctx context.Context, s *site, role *agentv1.RoleGr
 	return pod, nil
 }
 
-// restart carries out RESTART. The caller has the copy's turn.
+// restart executes RESTART. The caller holds the operation lock.
 func (e maintainer) restart(ctx context.Context, drv driver.Driver, role *agentv1.RoleGrant, c driver.Call) error {
 	o := drv.Observe(ctx, c.Dataset)
 	d, can := drv.(driver.Maintainer)
 	if !can || o.Role == driver.RolePrimary || c.Primary == e.cfg.Cluster {
 		return fmt.Errorf("dataset %s: only a guarded replica is restarted: %w", c.Dataset.Key(), driver.ErrRefused)
 	}
-	switch pod, err := e.lookAtPod(ctx, e.site(keyOf(role.GetDataset())), role); {
+	switch pod, err := e.observePod(ctx, e.replica(keyOf(role.GetDataset())), role); {
 	case err != nil:
 		return err
 	case pod.Outdated != "":

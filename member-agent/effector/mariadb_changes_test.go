@@ -132,9 +132,9 @@ func TestMariaDBChangesItsStandbyUnderLoadAndNeverStopsWaiting(t *testing.T) {
 	f := formedMariaDBs(t, "south-1")
 	ended := f.busy("north-1")
 	for _, standby := range []string{"south-1", "north-2", "south-1"} {
-		began := time.Now()
+		started := time.Now()
 		f.awaits(standby)
-		t.Logf("%s took over as the standby in %v", standby, time.Since(began))
+		t.Logf("%s took over as the standby in %v", standby, time.Since(started))
 		before := len(f.acknowledged())
 		wait(t, 30*time.Second, "transfers go on", func() bool { return len(f.acknowledged()) > before+20 })
 	}
@@ -151,7 +151,7 @@ func TestMariaDBChangesItsStandbyUnderLoadAndNeverStopsWaiting(t *testing.T) {
 // The standby gets the new image first, as in a rollout; south-1 is a new clone of the old primary.
 func TestMariaDBUpgradesToANewerSeriesAndRefusesToGoBack(t *testing.T) {
 	if *newerMariaDB == "" {
-		t.Skip("`make mariadb` runs it")
+		t.Skip("`make test-mariadb` runs it")
 	}
 	f := newMariaDBs(t, "north-1", "north-2", "south-1")
 	newer := []string{"--programs=" + *newerMariaDB}

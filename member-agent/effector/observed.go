@@ -43,11 +43,11 @@ func observedAnswers(a *driver.Answers) *agentv1.Answers {
 	if a == nil {
 		return nil
 	}
-	told := &agentv1.Answers{Enforced: a.Enforced, Early: a.Early, Lowered: a.Lowered, Reason: a.Reason}
+	reported := &agentv1.Answers{Enforced: a.Enforced, Early: a.Early, Lowered: a.Lowered, Reason: a.Reason}
 	if !a.Last.IsZero() {
-		told.LastUnix = a.Last.Unix()
+		reported.LastUnix = a.Last.Unix()
 	}
-	return told
+	return reported
 }
 
 func observedRole(r driver.Role) agentv1.Role {

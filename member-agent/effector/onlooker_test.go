@@ -30,8 +30,8 @@ func TestACopyWithoutAListenerIsLookedForInTheCluster(t *testing.T) {
 		"the cluster shows nothing":       {"", "", nil, false},
 		"no pod, but its address accepts": {address, "no pod", nil, false},
 	} {
-		e := &Effector{sites: map[key]*site{}, probe: sockets{address: accepts}.prober(nil)}
-		w := e.witness(t.Context(), e.site(key{}), &looking{proof: tc.proof, err: tc.err}, &agentv1.RoleGrant{Address: tc.address})
+		e := &Effector{replicas: map[key]*replica{}, probe: sockets{address: accepts}.prober(nil)}
+		w := e.newStopCheck(t.Context(), e.replica(key{}), &looking{proof: tc.proof, err: tc.err}, &agentv1.RoleGrant{Address: tc.address})
 		if _, _, err := w.stopped(t.Context(), driver.Observation{}, "", nil); (err == nil) != tc.believed {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -13,42 +13,38 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// An API that says "fenced" is not believed by itself (docs/safety.md#promotion). Where a
-// guard of Tripod's has killed the database its word is that of whoever did it. A
-// driver without one (driver.Identity.Unfenced) tells what something else has told it;
-// so the agent looks for itself, from outside, at the address where clients and other
-// copies reach the copy:
+// A driver's report that a replica is fenced is not trusted alone (docs/safety.md#promotion). Tripod's
+// guard kills the database itself, so its report is first-hand. A driver without a guard
+// (driver.Identity.Unfenced) only repeats what another system said. So the agent probes the address at
+// which clients and other replicas reach the replica: |- If a connection is accepted, the replica runs,
+// whatever the driver says. |- If every connection is refused, the machine is up and nothing listens, so
+// the replica has stopped. |- Any other result proves nothing, because the replica may still serve others.
 //
-//	accepted           the copy runs, whatever the driver says
-//	refused, each time the machine is there and nobody listens: stopped
-//	anything else      proves nothing: who is cut off from here may serve others
+// A refusal counts only if the address leads to the replica, since nothing ever listens at a wrong
+// address. So the agent also probes before the stop. If nothing accepts there while the driver reports a
+// running replica, later refusals are ignored until a connection to that address is accepted.
 //
-// A refusal is worth something only if the address leads to the copy: nobody listens
-// at a mistaken one, ever. So the agent looks before the stop, too. If nobody accepts
-// there while the driver says that the copy runs, no later refusal is believed, until
-// somebody has accepted at that address.
-//
-// A copy that listens nowhere, such as a volume, is looked for in the cluster's API
-// instead (driver.Onlooker). One that has an address as well must pass both looks.
+// A replica that listens nowhere, such as a volume, is checked in the cluster's API instead
+// (driver.Onlooker). A replica that also has an address must pass both checks.
 const (
-	// probeDials is how many connections must be refused, and probeEvery the time
-	// between two: something that is started again at once is not taken for stopped.
-	probeDials = 5
-	probeEvery = 200 * time.Millisecond
-	// probeTimeout bounds one dial.
+	// Several connections must be refused, at an interval, so that a process that restarts immediately is
+	// not taken for stopped.
+	probeDials    = 5
+	probeInterval = 200 * time.Millisecond
+	// probeTimeout limits one dial.
 	probeTimeout = time.Second
 )
 
-// met is what a dial has met.
-type met int
+// dialResult is the result of a dial.
+type dialResult int
 
 const (
-	metNothing met = iota
-	metListener
-	metRefusal
+	dialInconclusive dialResult = iota
+	dialAccepted
+	dialRefused
 )
 
-// prober dials. Its fields are the network.
+// prober dials addresses. Tests replace its fields.
 type prober struct {
 	resolve func(ctx context.Context, host string) ([]netip.Addr, error)
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
@@ -63,84 +59,83 @@ func newProber() prober {
 	}
 }
 
-// look dials every address that HOST:PORT stands for. It is metRefusal only if all of
-// them refuse, and metListener if one accepts; the error says what else was found.
-func (p prober) look(ctx context.Context, address string) (met, error) {
+// probe dials every address that HOST:PORT resolves to. The result is a refusal only if all of them refuse,
+// and a listener if one accepts. The error describes any other outcome.
+func (p prober) probe(ctx context.Context, address string) (dialResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return metNothing, err
+		return dialInconclusive, err
 	}
 	ips, err := p.resolve(ctx, host)
 	if err != nil {
-		return metNothing, err
+		return dialInconclusive, err
 	}
-	found := metRefusal
+	found := dialRefused
 	var other error
 	for _, ip := range ips {
 		conn, err := p.dial(ctx, "tcp", net.JoinHostPort(ip.Unmap().String(), port))
 		switch {
 		case err == nil:
 			_ = conn.Close()
-			return metListener, nil
+			return dialAccepted, nil
 		case !errors.Is(err, syscall.ECONNREFUSED):
-			found, other = metNothing, err
+			found, other = dialInconclusive, err
 		}
 	}
 	if len(ips) == 0 {
-		return metNothing, fmt.Errorf("%s has no address", host)
+		return dialInconclusive, fmt.Errorf("%s has no address", host)
 	}
 	return found, other
 }
 
-// witness is the agent's own look at one copy that is to be stopped.
-type witness struct {
+// stopCheck is the agent's independent check that one replica has stopped.
+type stopCheck struct {
 	prober
-	site    *site
+	replica *replica
 	drv     driver.Driver
 	dataset driver.Dataset
 	address string
-	seen    bool // somebody accepted there before
+	seen    bool // a connection was accepted before
 }
 
-// witness returns nil for a copy that a guard of Tripod's stops. Otherwise it has
-// looked at the copy before the stop.
-func (e *Effector) witness(ctx context.Context, s *site, drv driver.Driver, role *agentv1.RoleGrant) *witness {
+// newStopCheck returns nil for a replica that Tripod's guard stops. Otherwise it probes the replica before the
+// stop.
+func (e *Effector) newStopCheck(ctx context.Context, s *replica, drv driver.Driver, role *agentv1.RoleGrant) *stopCheck {
 	if !drv.Identity().Unfenced {
 		return nil
 	}
-	w := &witness{prober: e.probe, site: s, drv: drv, dataset: e.dataset(role), address: role.GetAddress()}
+	w := &stopCheck{prober: e.probe, replica: s, drv: drv, dataset: e.dataset(role), address: role.GetAddress()}
 	if w.address == "" {
 		return w
 	}
-	found, _ := w.look(ctx, w.address)
-	if found != metListener && w.runs(ctx) {
-		// It may have been started between the two looks.
-		if found, _ = w.look(ctx, w.address); found != metListener {
-			s.astray(w.address)
+	found, _ := w.probe(ctx, w.address)
+	if found != dialAccepted && w.runs(ctx) {
+		// The replica may have started between the two probes.
+		if found, _ = w.probe(ctx, w.address); found != dialAccepted {
+			s.setUnreachable(w.address)
 		}
 	}
-	if found == metListener {
+	if found == dialAccepted {
 		w.seen = true
-		s.astray("")
+		s.setUnreachable("")
 	}
 	return w
 }
 
-// runs is true for a copy that its driver says is running, in any role. A driver that
-// does not answer in time holds up no stop.
-func (w *witness) runs(ctx context.Context) bool {
+// runs reports whether the driver says that the replica is running, in any role. A driver that does not
+// answer in time delays no stop.
+func (w *stopCheck) runs(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	o := w.drv.Observe(ctx, w.dataset)
-	return o.State == driver.StateRunning || answersForItself(o)
+	return o.State == driver.StateRunning || hasFreshPosition(o)
 }
 
-// stopped is the answer to a directive that stops a copy: what the driver answered,
-// and for one without a guard only if a look from outside confirms it. Nothing that a
-// driver says is kept that is not believed.
-func (w *witness) stopped(ctx context.Context, o driver.Observation, message string, err error) (*driver.Observation, string, error) {
+// stopped returns the result of a directive that stops a replica. Without a guard, it returns the driver's
+// result only if a probe confirms it, and discards an unconfirmed observation.
+func (w *stopCheck) stopped(ctx context.Context, o driver.Observation, message string, err error) (*driver.Observation, string, error) {
 	if err != nil || w == nil {
 		return seen(o, err), message, err
 	}
@@ -148,9 +143,9 @@ func (w *witness) stopped(ctx context.Context, o driver.Observation, message str
 	return seen(o, err), message + "; " + proof, err
 }
 
-// confirm returns how it is known that the copy has stopped, or an error: then it is
-// not known, and may be asked again.
-func (w *witness) confirm(ctx context.Context) (string, error) {
+// confirm returns the evidence that the replica has stopped. After an error the state is unknown, and the
+// call may be repeated.
+func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 	if onlooker, can := w.drv.(driver.Onlooker); can {
 		proof, err := onlooker.Unused(ctx, w.dataset)
 		if err != nil {
@@ -163,18 +158,18 @@ func (w *witness) confirm(ctx context.Context) (string, error) {
 	switch {
 	case w.address == "":
 		return "", w.unproven("nothing says where to look for it: give the member of cluster %s an address in spec.members of the dataset, and see that no member of the hub is older than this agent", w.dataset.Cluster)
-	case w.site.isAstray(w.address):
+	case w.replica.isUnreachable(w.address):
 		return "", w.unproven("nobody accepted a connection at %s while the driver said that the copy runs, so that refusals there prove nothing: correct spec.members[].address of cluster %s, or what keeps the agent from it",
 			w.address, w.dataset.Cluster)
 	}
-	every := time.NewTicker(probeEvery)
+	every := time.NewTicker(probeInterval)
 	defer every.Stop()
 	for n := 1; ; n++ {
-		found, err := w.look(ctx, w.address)
+		found, err := w.probe(ctx, w.address)
 		switch {
-		case found == metListener:
+		case found == dialAccepted:
 			return "", w.unproven("%s accepts connections: stop it there, and whatever starts it again", w.address)
-		case found == metNothing:
+		case found == dialInconclusive:
 			return "", w.unproven("%s neither accepts connections nor refuses them (%w), so it may serve others: stop what runs there, or bring it in reach of the agent", w.address, err)
 		case n == probeDials:
 			return w.proof(), nil
@@ -187,12 +182,12 @@ func (w *witness) confirm(ctx context.Context) (string, error) {
 	}
 }
 
-func (w *witness) unproven(format string, a ...any) error {
+func (w *stopCheck) unproven(format string, a ...any) error {
 	return fmt.Errorf("dataset %s: driver %s says that its copy in %s has stopped, which is not believed: "+format,
 		append([]any{w.dataset.Key(), w.drv.Identity().Name, w.dataset.Cluster}, a...)...)
 }
 
-func (w *witness) proof() string {
+func (w *stopCheck) proof() string {
 	before := "nobody accepted one before, nor did the driver say that it ran"
 	if w.seen {
 		before = "one was accepted before"
@@ -200,16 +195,15 @@ func (w *witness) proof() string {
 	return fmt.Sprintf("%d connections of the agent's own to %s were refused, and %s", probeDials, w.address, before)
 }
 
-// astray remembers the address of a copy that nobody reached it at while it ran; none
-// when somebody did.
-func (s *site) astray(address string) {
+// setUnreachable records an address at which a running replica was unreachable. An empty address clears it.
+func (s *replica) setUnreachable(address string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.elsewhere = address
+	s.unreachableAddr = address
 }
 
-func (s *site) isAstray(address string) bool {
+func (s *replica) isUnreachable(address string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.elsewhere == address
+	return s.unreachableAddr == address
 }

@@ -121,12 +121,12 @@ func TestAFenceIsWorthWhatTheAgentFinds(t *testing.T) {
 						found[k] = does
 					}
 				}
-				e := &Effector{cfg: Config{Cluster: "north-1"}, sites: map[key]*site{}, probe: found.prober(map[string][]string{"two": {"10.0.0.1", "10.0.0.2"}})}
+				e := &Effector{cfg: Config{Cluster: "north-1"}, replicas: map[key]*replica{}, probe: found.prober(map[string][]string{"two": {"10.0.0.1", "10.0.0.2"}})}
 				d := &agentv1.Directive{Epoch: 2, Dataset: &agentv1.DatasetKey{Namespace: "pay", Name: "shelf"}, Verb: agentv1.Verb_VERB_FENCE, DeadlineMillis: 30_000}
 				role := &agentv1.RoleGrant{Dataset: d.GetDataset(), Address: tc.address}
-				s := e.site(keyOf(d.GetDataset()))
-				began := time.Now()
-				w := e.witness(t.Context(), s, drv, role)
+				s := e.replica(keyOf(d.GetDataset()))
+				started := time.Now()
+				w := e.newStopCheck(t.Context(), s, drv, role)
 				o, err := drv.Fence(t.Context(), driver.Call{})
 				seen, message, err := w.stopped(t.Context(), o, "stopped", err)
 				switch {
@@ -137,7 +137,7 @@ func TestAFenceIsWorthWhatTheAgentFinds(t *testing.T) {
 				case tc.want != "" && (!strings.Contains(err.Error(), tc.want) || !strings.Contains(err.Error(), "dataset pay/shelf") || !strings.Contains(err.Error(), tc.address)):
 					t.Errorf("it says %q, want %q", err, tc.want)
 				}
-				if took := time.Since(began); took > 5*time.Second || !drv.fenced {
+				if took := time.Since(started); took > 5*time.Second || !drv.fenced {
 					t.Errorf("fenced: %t, in %v", drv.fenced, took)
 				}
 			})
@@ -171,11 +171,11 @@ func TestAnAddressThatLedNowhereIsNotForgotten(t *testing.T) {
 		const address = "10.0.0.1:7000"
 		found := sockets{address: refuses}
 		drv := &asserting{state: driver.StateRunning, stop: func() {}}
-		e := &Effector{cfg: Config{Cluster: "north-1"}, sites: map[key]*site{}, probe: found.prober(nil)}
+		e := &Effector{cfg: Config{Cluster: "north-1"}, replicas: map[key]*replica{}, probe: found.prober(nil)}
 		role := &agentv1.RoleGrant{Dataset: &agentv1.DatasetKey{Namespace: "pay", Name: "shelf"}, Address: address}
-		s := e.site(keyOf(role.GetDataset()))
+		s := e.replica(keyOf(role.GetDataset()))
 		fence := func() error {
-			w := e.witness(t.Context(), s, drv, role)
+			w := e.newStopCheck(t.Context(), s, drv, role)
 			o, err := drv.Fence(t.Context(), driver.Call{})
 			_, _, err = w.stopped(t.Context(), o, "", err)
 			return err
@@ -199,7 +199,7 @@ func TestAnAddressThatLedNowhereIsNotForgotten(t *testing.T) {
 // A driver with a guard is believed: the guard has killed the process itself.
 func TestWhatAGuardStopsIsNotDialled(t *testing.T) {
 	e := &Effector{probe: sockets{}.prober(nil)}
-	if w := e.witness(t.Context(), nil, guarded{}, &agentv1.RoleGrant{Address: "10.0.0.1:5432"}); w != nil {
+	if w := e.newStopCheck(t.Context(), nil, guarded{}, &agentv1.RoleGrant{Address: "10.0.0.1:5432"}); w != nil {
 		t.Errorf("it is dialled: %+v", w)
 	}
 }

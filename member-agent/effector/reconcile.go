@@ -11,14 +11,13 @@ import (
 
 const divergedPause = 30 * time.Second
 
-// reconciler keeps copies as their grants say.
+// reconciler keeps replicas in the state that their grants describe.
 type reconciler struct{ *Effector }
 
-// reconcile brings the copy to what the grant says, as far as no decision is
-// needed for it: a primary that has stopped is started again at the epoch it
-// holds, a replica follows. A promotion and the sync set come by directive only, and of
-// a copy that has no guard everything.
-func (e reconciler) reconcile(ctx context.Context, s *site, role *agentv1.RoleGrant) {
+// reconcile brings a replica to its granted state where that requires no decision: it restarts a stopped
+// primary at its epoch, and makes a standby follow. Promotions, sync sets, and every change of an
+// unguarded replica require a directive.
+func (e reconciler) reconcile(ctx context.Context, s *replica, role *agentv1.RoleGrant) {
 	d, err := e.driver(role)
 	if d != nil && (d.Identity().Unfenced || d.Identity().Empty) {
 		return
@@ -27,30 +26,30 @@ func (e reconciler) reconcile(ctx context.Context, s *site, role *agentv1.RoleGr
 		e.cfg.Log.Warn("guard has no certificate", "dataset", s.key.String(), "error", err)
 	}
 	if err != nil {
-		return // the observation says so
+		return // the observation reports it
 	}
-	p := e.proof(s.key, e.links.asked(s.key), time.Now())
-	if p.GetRole() == nil || s.resting(time.Now()) {
+	p := e.proof(s.key, e.guards.lastRequest(s.key), time.Now())
+	if p.GetRole() == nil || s.backingOff(time.Now()) {
 		return
 	}
 	if s.admit(p.GetIncarnation(), role.GetEpoch(), 0) != nil {
 		return
 	}
-	status, _, ok := e.links.Host(s.key.namespace, s.key.name).Status()
+	status, _, ok := e.guards.Host(s.key.namespace, s.key.name).Status()
 	if !ok || status.GetBusy() != "" {
 		return
 	}
-	act := e.need(d, role, status, p.GetIncarnation())
+	act := e.action(d, role, status, p.GetIncarnation())
 	if act == nil {
 		return
 	}
-	ctx, done, err := s.take(ctx, ctx)
+	ctx, done, err := s.lock(ctx, ctx)
 	if err != nil {
 		return
 	}
 	defer done()
 	err = act(ctx)
-	s.rest(time.Now(), err)
+	s.backOff(time.Now(), err)
 	var diverged *driver.Diverged
 	if errors.As(err, &diverged) {
 		s.mu.Lock()
@@ -63,33 +62,33 @@ func (e reconciler) reconcile(ctx context.Context, s *site, role *agentv1.RoleGr
 	e.observe(ctx, s, role)
 }
 
-// need returns the act that the copy needs, or nil.
-func (e reconciler) need(d driver.Driver, role *agentv1.RoleGrant, status *agentv1.GuardStatus, incarnation uint64) func(context.Context) error {
+// action returns the action that the replica requires, or nil.
+func (e reconciler) action(d driver.Driver, role *agentv1.RoleGrant, status *agentv1.GuardStatus, incarnation uint64) func(context.Context) error {
 	c := e.call(role, incarnation)
 	switch role.GetRole() {
 	case agentv1.Role_ROLE_PRIMARY:
-		return e.needPrimary(d, c, status)
+		return e.primaryAction(d, c, status)
 	case agentv1.Role_ROLE_REPLICA:
-		if c.Primary == "" || c.Primary == e.cfg.Cluster || c.PrimaryAddress == "" || e.followsWell(c, status) {
+		if c.Primary == "" || c.Primary == e.cfg.Cluster || c.PrimaryAddress == "" || e.isStreaming(c, status) {
 			return nil
 		}
 		return func(ctx context.Context) error {
-			_, err := e.site(key{c.Dataset.Namespace, c.Dataset.Name}).resync(ctx, d, c, false)
+			_, err := e.replica(key{c.Dataset.Namespace, c.Dataset.Name}).resync(ctx, d, c, false)
 			return err
 		}
 	}
 	return nil
 }
 
-func (e reconciler) needPrimary(d driver.Driver, c driver.Call, status *agentv1.GuardStatus) func(context.Context) error {
+func (e reconciler) primaryAction(d driver.Driver, c driver.Call, status *agentv1.GuardStatus) func(context.Context) error {
 	if status.GetHeldEpoch() != c.Epoch || status.GetFenced() || status.GetClosed() {
 		return nil
 	}
 	if status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
 		return nil
 	}
-	// Whom it waits for at this epoch the guard remembers; the grant may still
-	// say whom the primary before it waited for.
+	// The guard remembers the sync set of this epoch. The grant may still name that of the previous
+	// primary.
 	c.Primary, c.SyncSet = e.cfg.Cluster, []string{e.cfg.Cluster}
 	return func(ctx context.Context) error {
 		_, err := d.Promote(ctx, c)
@@ -97,14 +96,13 @@ func (e reconciler) needPrimary(d driver.Driver, c driver.Call, status *agentv1.
 	}
 }
 
-// followsWell spares a replica that receives its log the questions of a resync,
-// once they have been answered at this epoch: an address says little about who is
-// behind it now.
-func (e reconciler) followsWell(c driver.Call, status *agentv1.GuardStatus) bool {
+// isStreaming reports whether a streaming replica can skip the checks of a resync, because it has passed
+// them at this epoch. An address alone does not identify the server behind it.
+func (e reconciler) isStreaming(c driver.Call, status *agentv1.GuardStatus) bool {
 	if status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_REPLICA || status.GetFollows() != c.PrimaryAddress {
 		return false
 	}
-	s := e.site(key{c.Dataset.Namespace, c.Dataset.Name})
+	s := e.replica(key{c.Dataset.Namespace, c.Dataset.Name})
 	if !s.follows(c.Epoch) || status.GetSettings().GetBelowPrimary() {
 		return false
 	}

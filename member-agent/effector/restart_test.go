@@ -66,7 +66,7 @@ func (f *fleet) mustTurnAway(name string, id int) {
 // letIn waits until a client can read.
 func (f *fleet) letIn(name string) (took time.Duration) {
 	f.t.Helper()
-	began := time.Now()
+	started := time.Now()
 	wait(f.t, 20*time.Second, name+" lets clients in", func() bool {
 		conn, err := f.connect(name)
 		if err == nil {
@@ -74,7 +74,7 @@ func (f *fleet) letIn(name string) (took time.Duration) {
 		}
 		return err == nil
 	})
-	return time.Since(began)
+	return time.Since(started)
 }
 
 // PostgreSQL's recovery makes every commit visible, also one that still waited for a standby.

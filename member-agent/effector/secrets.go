@@ -15,8 +15,8 @@ import (
 
 var madeByAgent = labels.Set{"app.kubernetes.io/managed-by": "tripod-agent"}
 
-// ClusterSecrets are the Secrets of the agent's own cluster. What was read once
-// is answered from memory while the API server does not answer.
+// ClusterSecrets accesses the Secrets of the agent's own cluster. It answers from memory while the API
+// server is unavailable.
 type ClusterSecrets struct {
 	client kubernetes.Interface
 

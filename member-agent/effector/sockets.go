@@ -8,13 +8,13 @@ import (
 	"tripod.dev/tripod/failover/driver/socket"
 )
 
-// socketEvery is how often, in ticks, a driver that runs beside the agent is asked
-// whether it is there. Its calls find out for themselves; this is for the log.
-const socketEvery = 5
+// socketPingTicks is how often, in ticks, an out-of-process driver is pinged. The ping serves only the log,
+// because calls detect a missing driver themselves.
+const socketPingTicks = 5
 
-// beside adds the drivers that are reached by a socket. The released one keeps its name:
-// what it drives must not change hands by a line of configuration.
-func (e *Effector) beside(sockets map[string]string) error {
+// addSocketDrivers adds the drivers that are reached through a socket. The released built-in driver keeps its name,
+// so that a line of configuration cannot hand its datasets to another driver.
+func (e *Effector) addSocketDrivers(sockets map[string]string) error {
 	for name, path := range sockets {
 		if e.drivers[name] != nil {
 			return fmt.Errorf("effector: driver %s is built in: give the one at %s another name", name, path)
@@ -28,19 +28,18 @@ func (e *Effector) beside(sockets map[string]string) error {
 	return nil
 }
 
-// watchSockets says at start, and when it changes, which drivers answer, until ctx
-// ends.
+// watchSockets logs which drivers answer, at start and on each change, until ctx ends.
 func (e *Effector) watchSockets(ctx context.Context) {
 	if len(e.cfg.Sockets) == 0 {
 		return
 	}
-	every := time.NewTicker(socketEvery * e.cfg.Tick)
+	every := time.NewTicker(socketPingTicks * e.cfg.Tick)
 	defer every.Stop()
-	said := map[string]string{}
+	reported := map[string]string{}
 	for {
 		for name := range e.cfg.Sockets {
 			if client, ok := e.drivers[name].(*socket.Client); ok {
-				said[name] = e.sayDriver(ctx, client, said[name])
+				reported[name] = e.logDriver(ctx, client, reported[name])
 			}
 		}
 		select {
@@ -51,7 +50,7 @@ func (e *Effector) watchSockets(ctx context.Context) {
 	}
 }
 
-func (e *Effector) sayDriver(ctx context.Context, client *socket.Client, before string) string {
+func (e *Effector) logDriver(ctx context.Context, client *socket.Client, before string) string {
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.Tick)
 	defer cancel()
 	err := client.Check(ctx)

@@ -15,7 +15,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var standstill = flag.Duration("standstill", 0, "how long a replay, a base copy and a reader stand still; `make patience` sets it")
+var standstill = flag.Duration("standstill", 0, "how long a replay, a base copy and a reader stand still; `make test-stalled-transfers` sets it")
 
 func (f *fleet) volume(name string, path ...string) string {
 	return filepath.Join(append([]string{f.centers[name].dir, "volume"}, path...)...)

@@ -24,10 +24,10 @@ func (f *fleet) decide(change func()) func(*agentv1.Directive) {
 // closeDown closes a primary under load and proves that the target has all of it.
 func (f *fleet) closeDown(source, target string, l *ledger) {
 	f.t.Helper()
-	began := time.Now()
+	started := time.Now()
 	r := f.must(source, agentv1.Verb_VERB_CLOSE, f.decide(func() {}))
 	final := r.GetObservation()
-	f.t.Logf("closed %s in %v at %s", source, time.Since(began), final.GetPosition())
+	f.t.Logf("closed %s in %v at %s", source, time.Since(started), final.GetPosition())
 	select {
 	case <-l.done:
 	case <-time.After(5 * time.Second):
@@ -103,11 +103,11 @@ func TestAPlannedSwitchoverLosesNothingWhetherItReturnsOrNot(t *testing.T) {
 	})
 	t.Run("done, the target has everything and the source follows", func(t *testing.T) {
 		f.start(l, "north-1")
-		began := time.Now()
+		started := time.Now()
 		f.closeDown("north-1", "north-2", l)
 		f.takeOver("north-1", "north-2")
 		f.openAlone("north-2")
-		t.Logf("from the order to open: %v", time.Since(began))
+		t.Logf("from the order to open: %v", time.Since(started))
 		stop := f.start(l, "north-2")
 		f.waitState("north-1", "Streaming")
 		f.waitState("south-1", "Streaming")

@@ -39,11 +39,11 @@ func (e *Effector) watchSymptoms(ctx context.Context) {
 	}
 }
 
-// round examines those primaries and asks for a heartbeat. A passive replica asks too, and also
-// after the role has ended: the fence of a silent guard waits for the account of every replica.
+// round examines those primaries and requests a heartbeat. A passive agent replica does so too, even after
+// the role has ended, because the fence of a silent guard waits for every agent replica's report.
 func (u *urgency) round(ctx context.Context, work *sync.WaitGroup) {
 	now, since := time.Now(), map[key]time.Time{}
-	for k, n := range u.links.reporting() {
+	for k, n := range u.guards.reporting() {
 		status, age := n.report()
 		if !showsSymptoms(status, age > u.overdue()) {
 			continue
@@ -55,8 +55,8 @@ func (u *urgency) round(ctx context.Context, work *sync.WaitGroup) {
 			continue
 		}
 		if role, _, _ := u.grants.primary(k); role != nil {
-			s, began := u.site(k), since[k]
-			once(&s.examining, work, func() { examiner{u.Effector}.examineSince(ctx, s, role, began) })
+			s, started := u.replica(k), since[k]
+			once(&s.examining, work, func() { examiner{u.Effector}.examineSince(ctx, s, role, started) })
 			s.ageFault(now, u.cfg.Tick)
 			if u.cfg.Active() {
 				once(&s.reconciling, work, func() { reconciler{u.Effector}.reconcile(ctx, s, role) })

@@ -11,7 +11,7 @@ import (
 )
 
 // verifyForwarder passes the steps of a verification to the dataset's guard. It does not take the
-// dataset's turn, so no role change waits for it. It neither logs nor caches results, because a
+// operation lock, so no role change waits for it. It neither logs nor caches results, because a
 // verification has thousands of steps.
 type verifyForwarder struct{ *Effector }
 
@@ -32,7 +32,7 @@ func (e verifyForwarder) ask(ctx context.Context, d *agentv1.Directive) (*agentv
 	if name := d.GetRole().GetDriver(); e.cfg.Catalog.Find(name).Guard == nil || d.GetVerify() == nil {
 		return nil, fmt.Errorf("verification is not supported by driver %q: %w", name, driver.ErrRefused)
 	}
-	g, err := guardclient.Begin(e.links, driver.Call{Incarnation: d.GetIncarnation(), Epoch: d.GetEpoch(), Dataset: set})
+	g, err := guardclient.Begin(e.guards, driver.Call{Incarnation: d.GetIncarnation(), Epoch: d.GetEpoch(), Dataset: set})
 	if err != nil {
 		return nil, err
 	}

@@ -94,18 +94,18 @@ func (r *verifyRig) measureVerify(name, key string) {
 	resting := func(ctx context.Context, request *agentv1.VerifyRequest) (*agentv1.VerifyResponse, error) {
 		if request.GetStep() == agentv1.VerifyStep_VERIFY_STEP_PREPARE { // no snapshot is open
 			<-time.After(benchSettle)
-			before, began := commits.Load(), time.Now()
+			before, started := commits.Load(), time.Now()
 			<-time.After(benchRest)
-			idleCommits, idle = idleCommits+commits.Load()-before, idle+time.Since(began)
+			idleCommits, idle = idleCommits+commits.Load()-before, idle+time.Since(started)
 		}
 		return replica(ctx, request)
 	}
 	row := verifyBenchRow{Bench: "verify/" + name, TableMB: *verifyBenchMegabytes,
 		Goal: fmt.Sprintf("one changed row in 1024 MB is found, and writes slow down by less than %d%%", benchSlowdownPercent)}
 	<-time.After(benchWarmUp)
-	before, began := commits.Load(), time.Now()
+	before, started := commits.Load(), time.Now()
 	report := verify.Compare(r.t.Context(), r.guardOf("north-1"), resting, verify.Options{})
-	during := (time.Since(began) - idle).Seconds()
+	during := (time.Since(started) - idle).Seconds()
 	row.WritesDuring, row.Seconds = tenths(float64(commits.Load()-before-idleCommits)/during), tenths(during)
 	row.WritesIdle = tenths(float64(idleCommits) / idle.Seconds())
 	row.Slowdown = tenths(100 * (1 - row.WritesDuring/row.WritesIdle))

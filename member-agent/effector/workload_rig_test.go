@@ -112,7 +112,7 @@ func (r *workloadRig) round(fault string) {
 	if !known {
 		r.t.Fatalf("there is no fault %q", fault)
 	}
-	began, db := time.Now(), r.family.client(r.primary)
+	started, db := time.Now(), r.family.client(r.primary)
 	defer db.Close()
 	ctx, cancel := context.WithCancel(r.t.Context())
 	defer cancel()
@@ -131,7 +131,7 @@ func (r *workloadRig) round(fault string) {
 	r.awaitReplication()
 	r.poll("interrupted statements are repeated", r.repeatNonAtomic)
 	r.compare()
-	r.t.Logf("%s: %d operations were acknowledged, and all servers agree after %v", fault, r.run.Acknowledged(), time.Since(began).Round(time.Second))
+	r.t.Logf("%s: %d operations were acknowledged, and all servers agree after %v", fault, r.run.Acknowledged(), time.Since(started).Round(time.Second))
 }
 
 func (r *workloadRig) repeatNonAtomic() error {

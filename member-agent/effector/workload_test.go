@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	workloadSeeds   = flag.Int("workload.seeds", 0, "run the workload under every fault with this many seeds, as `make workload` does")
+	workloadSeeds   = flag.Int("workload.seeds", 0, "run the workload under every fault with this many seeds, as `make test-workload` does")
 	workloadSeed    = flag.Uint64("workload.seed", 1, "the first seed of the workload")
 	workloadFaults  = flag.String("workload.faults", "", "run only these faults, separated by commas, in this order")
 	workloadTimeout = flag.Duration("workload.timeout", 3*time.Minute, "how long each recovery may take, a re-clone on a busy machine included")

@@ -1,5 +1,5 @@
 // Package pods tells whether a database's pod is as its StatefulSet wants it, and replaces
-// the pod. The hub says when: see failover/rollout.go.
+// the pod. The hub says when: see failover/internal/protection/rollout.go.
 package pods
 
 import (

@@ -16,11 +16,11 @@ import (
 
 // describeAvailability sets the condition Available: each workload that wants pods has a ready one
 // in a cluster that is not lost.
-func (n *namespace) describeAvailability(b *book, p *v1alpha1.Placement) {
+func (n *namespace) describeAvailability(b *placementState, p *v1alpha1.Placement) {
 	var lost []string
 	suspects := sets.New[delta.ID]()
 	for _, share := range p.Status.Decisions {
-		suspects = suspects.Union(sets.KeySet(b.tallies[share.Cluster].troubled))
+		suspects = suspects.Union(sets.KeySet(b.counters[share.Cluster].troubled))
 		if n.cluster(share.Cluster).Lease == placement.LeaseOver {
 			lost = append(lost, share.Cluster)
 		}
@@ -47,12 +47,12 @@ func (n *namespace) describeAvailability(b *book, p *v1alpha1.Placement) {
 	}
 }
 
-// lacksPods is true if a workload wants pods and surely has no ready one. A cluster that has
+// lacksPods reports whether a workload wants pods and certainly has no ready one. A cluster that has
 // reported no status may have one.
-func (n *namespace) lacksPods(b *book, p *v1alpha1.Placement, id delta.ID, lost []string) bool {
+func (n *namespace) lacksPods(b *placementState, p *v1alpha1.Placement, id delta.ID, lost []string) bool {
 	wanted := false
 	for _, share := range p.Status.Decisions {
-		switch c := b.tallies[share.Cluster].counted[id]; {
+		switch c := b.counters[share.Cluster].counted[id]; {
 		case slices.Contains(lost, share.Cluster):
 			// A new leader has no report from a lost cluster, so the share says whether it had pods.
 			wanted = wanted || c.desiredPods > 0 || share.Replicas != nil && *share.Replicas > 0 || share.Templates[id.Kind+"/"+id.Name] > 0

@@ -1,7 +1,7 @@
-// Package controller carries placement decisions into the hub's store. It runs on the leader,
-// keeps a book of each placement in memory, and looks only at the objects that events name.
-// A step commits tombstones, then slices, then the status. A leader that dies between two of
-// these leaves a state from which the next leader repeats the step with the same effect.
+// Package controller writes placement decisions to the hub's store. It runs on the leader, keeps the state
+// of each placement in memory, and looks only at the objects that events name. A step commits tombstones,
+// then slices, then the status. If a leader dies in between, the next leader repeats the step with the
+// same effect.
 package controller
 
 import (
@@ -23,27 +23,27 @@ import (
 	"tripod.dev/tripod/placement/catalog"
 )
 
-// Config of a Controller.
+// Config configures a Controller.
 type Config struct {
 	// RESTConfig reaches the member's own API server.
 	RESTConfig *rest.Config
-	// Catalog is the member's, kept running also while it does not lead.
+	// Catalog is the member's catalog, which also runs on followers.
 	Catalog *catalog.Catalog
-	// Reports is the member's.
+	// Reports holds the clusters' reports at this member.
 	Reports *Reports
-	// WriteStatus writes a status below the API's handlers. Optional.
+	// WriteStatus writes a status without passing the API's handlers. Optional.
 	WriteStatus func(context.Context, client.Object) error
-	// OlderMembers is true while a member may run that knows no PlacementSlices. Optional.
+	// OlderMembers reports whether a member that does not know PlacementSlices may be running. Optional.
 	OlderMembers func() bool
-	// HandOver is how long what runs waits for another placement when its own lets it
-	// go, though its template is there. 5 s by default.
+	// HandOver is how long running objects wait for another placement when their own releases them while
+	// the template still exists. The default is 5 s.
 	HandOver time.Duration
-	// Now is wall time for people (conditions). time.Now by default.
+	// Now returns the wall time for conditions. The default is time.Now.
 	Now func() time.Time
 	Log *slog.Logger
 }
 
-// Validate says what is missing.
+// Validate returns an error that names a missing field.
 func (c Config) Validate() error {
 	switch {
 	case c.RESTConfig == nil:
@@ -111,13 +111,13 @@ func (c *Controller) Run(ctx context.Context) error {
 	defer events.Shutdown()
 	events.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: c.core.Events("")})
 	t := newTerm(c, events.NewRecorder(c.client.Scheme(), corev1.EventSource{Component: "tripod-placement"}))
-	defer c.catalog.Subscribe(t.hear)()
-	defer c.reports.subscribe(t.hearReport)()
-	t.hearAll()
+	defer c.catalog.Subscribe(t.enqueue)()
+	defer c.reports.subscribe(t.enqueueReport)()
+	t.enqueueAll()
 	return t.queue.Run(ctx, workers, t.reconcile)
 }
 
-// create makes an object in the hub's own namespace, and that namespace if there is none.
+// create creates an object in the hub's own namespace, and the namespace if it is missing.
 func (c *Controller) create(ctx context.Context, object client.Object) error {
 	err := c.client.Create(ctx, object)
 	if !apierrors.IsNotFound(err) {

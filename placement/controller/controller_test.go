@@ -59,9 +59,9 @@ func TestFromTemplateToTombstone(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.tombstones("settings@n1", "settings@n2")
-	buried := h.state("n1", "api", "settings")
-	if buried.Burials[0].Revision <= first.Objects[0].Revision {
-		t.Errorf("the burial at %d is not newer than the object at %d", buried.Burials[0].Revision, first.Objects[0].Revision)
+	pruned := h.state("n1", "api", "settings")
+	if pruned.Burials[0].Revision <= first.Objects[0].Revision {
+		t.Errorf("the burial at %d is not newer than the object at %d", pruned.Burials[0].Revision, first.Objects[0].Revision)
 	}
 
 	// It comes back before n2 has carried the burial out.
@@ -70,8 +70,8 @@ func TestFromTemplateToTombstone(t *testing.T) {
 	h.create(settings("settings"))
 	h.tombstones()
 	again := h.state("n2", "settings api", "")
-	if again.Objects[0].Revision <= buried.Burials[0].Revision {
-		t.Errorf("the object at %d is not newer than its burial at %d", again.Objects[0].Revision, buried.Burials[0].Revision)
+	if again.Objects[0].Revision <= pruned.Burials[0].Revision {
+		t.Errorf("the object at %d is not newer than its burial at %d", again.Objects[0].Revision, pruned.Burials[0].Revision)
 	}
 
 	// A cluster is deselected while nobody leads; the next leader buries there.
@@ -278,8 +278,8 @@ func TestACustomKindIsPlacedOnceItIsServed(t *testing.T) {
 	}}
 	h.create(queue)
 	h.shares("ledger", "n1=3")
-	told := h.state("n1", "orders", "")
-	if manifest := string(told.Objects[0].Manifest); !strings.Contains(manifest, `"size":"big"`) || !strings.Contains(manifest, `"replicas":3`) {
+	update := h.state("n1", "orders", "")
+	if manifest := string(update.Objects[0].Manifest); !strings.Contains(manifest, `"size":"big"`) || !strings.Contains(manifest, `"replicas":3`) {
 		t.Errorf("rendered as %s", manifest)
 	}
 }

@@ -18,18 +18,18 @@ import (
 	"tripod.dev/tripod/proto/agent/delta"
 )
 
-func (b *book) previous() placement.Previous {
+func (b *placementState) previous() placement.Previous {
 	return placement.Previous{Shares: b.p.Status.Decisions, Left: b.p.Status.Left}
 }
 
-// schedule makes the book's next decision.
-func (n *namespace) schedule(ctx context.Context, b *book) (err error) {
+// schedule computes the placement's next decision.
+func (n *namespace) schedule(ctx context.Context, b *placementState) (err error) {
 	previous := n.inherited(b)
 	if b.required, err = n.requiredClusters(ctx, b, previous); err != nil {
 		return err
 	}
 	var scaled []placement.Template
-	for _, d := range b.demands {
+	for _, d := range b.requirements {
 		if d.Replicas != nil && b.p.Spec.Replicas.Strategy == v1alpha1.StrategyDivide {
 			scaled = append(scaled, d.Template)
 		}
@@ -41,8 +41,8 @@ func (n *namespace) schedule(ctx context.Context, b *book) (err error) {
 	return nil
 }
 
-// commit writes what is out of date of one placement.
-func (n *namespace) commit(ctx context.Context, b *book) (err error) {
+// commit writes the stale parts of one placement.
+func (n *namespace) commit(ctx context.Context, b *placementState) (err error) {
 	switch {
 	case b.pending():
 		return nil
@@ -51,15 +51,15 @@ func (n *namespace) commit(ctx context.Context, b *book) (err error) {
 	case b.undescribed:
 		err = n.writeStatus(ctx, b, b.p.DeepCopy())
 	}
-	if err == nil && b.ends() {
+	if err == nil && b.deleting() {
 		return n.release(ctx, b)
 	}
 	return err
 }
 
 // decide commits the next decision: tombstones, slices, status.
-func (n *namespace) decide(ctx context.Context, b *book) error {
-	left, postponed, err := n.bury(ctx, b)
+func (n *namespace) decide(ctx context.Context, b *placementState) error {
+	left, postponed, err := n.prune(ctx, b)
 	if err == nil {
 		err = n.raiseFloors(ctx, &b.p.Status, b.next.Shares)
 	}
@@ -72,34 +72,34 @@ func (n *namespace) decide(ctx context.Context, b *book) error {
 	s.Basis, s.Digest, s.LeftBehind = basisOf(p, revision), b.versions.String(), addLeft(s.LeftBehind, left)
 	reshared := b.reshared()
 	for id := range b.changed.Difference(postponed).Union(reshared) {
-		n.enter(b, s, id, revision, reshared.Has(id))
-		n.untended.Insert(id)
-		for _, t := range b.tallies {
+		n.updateEntry(b, s, id, revision, reshared.Has(id))
+		n.staleTombstones.Insert(id)
+		for _, t := range b.counters {
 			t.stale.Insert(id)
 		}
-		n.tryOut(b, id)
+		n.tryRender(b, id)
 	}
 	rebased := !equality.Semantic.DeepEqual(before.Basis, s.Basis)
 	if rebased || b.placed.changed() || before.Digest != s.Digest {
 		s.Revision = revision
 	}
 	if rebased {
-		maps.Copy(n.untended, sets.KeySet(n.tombstones))
+		maps.Copy(n.staleTombstones, sets.KeySet(n.tombstones))
 	}
-	s.Templates, s.Needs = int32(len(b.placed.entries)), needs(s.Decisions, maps.Values(b.demands))
+	s.Templates, s.Needs = int32(len(b.placed.entries)), needs(s.Decisions, maps.Values(b.requirements))
 	n.setScheduled(p, b.next.Reason, n.scheduledMessage(p, b.next))
 	n.describeMaintenance(b, p)
-	b.changed, b.undecided, b.lettingGo = postponed, len(postponed) > 0, time.Time{}
+	b.changed, b.undecided, b.releasingSince = postponed, len(postponed) > 0, time.Time{}
 	if err = n.writeSlices(ctx, p, b.placed); err == nil {
 		err = n.writeStatus(ctx, b, p)
 	}
 	if err != nil {
-		b.placed = nil // the store knows how much of it was written
+		b.placed = nil // only the store knows how much was written
 	}
 	return err
 }
 
-// basisOf keeps the revisions of the clusters whose objects are rendered as before.
+// basisOf keeps the revisions of the clusters whose objects render as before.
 func basisOf(p *v1alpha1.Placement, revision int64) *v1alpha1.DecisionBasis {
 	basis := &v1alpha1.DecisionBasis{Generation: p.Generation, Policy: render.Policy(&p.Spec), Since: map[string]int64{}}
 	var kept map[string]int64
@@ -112,15 +112,15 @@ func basisOf(p *v1alpha1.Placement, revision int64) *v1alpha1.DecisionBasis {
 	return basis
 }
 
-// reshared are the templates of which the next decision gives a cluster another number of replicas.
-func (b *book) reshared() sets.Set[delta.ID] {
+// reshared returns the templates whose replica count in some cluster changes with the next decision.
+func (b *placementState) reshared() sets.Set[delta.ID] {
 	ids := sets.New[delta.ID]()
 	for _, next := range b.next.Shares {
 		had, held := v1alpha1.ShareOf(b.p.Status.Decisions, next.Cluster)
 		if !held || reflect.DeepEqual(had, next) {
 			continue
 		}
-		for id, d := range b.demands {
+		for id, d := range b.requirements {
 			if d.Replicas != nil && !ptr.Equal(placement.ReplicasFor(had, d.Ref), placement.ReplicasFor(next, d.Ref)) {
 				ids.Insert(id)
 			}
@@ -129,9 +129,9 @@ func (b *book) reshared() sets.Set[delta.ID] {
 	return ids
 }
 
-// enter makes a template's entry as the next status wants it. The entry gets the decision's revision
-// only if its objects are to be rendered otherwise, or are to outrank a tombstone.
-func (n *namespace) enter(b *book, next *v1alpha1.PlacementStatus, id delta.ID, revision int64, reshared bool) {
+// updateEntry updates a template's entry for the next status. The entry gets the decision's revision only if its
+// objects render differently, or must outrank a tombstone.
+func (n *namespace) updateEntry(b *placementState, next *v1alpha1.PlacementStatus, id delta.ID, revision int64, reshared bool) {
 	template := b.selected[id]
 	if template == nil {
 		b.placed.remove(id)
@@ -143,22 +143,22 @@ func (n *namespace) enter(b *book, next *v1alpha1.PlacementStatus, id delta.ID, 
 	if had.UID != "" && had.UID != entry.UID {
 		entry.Replaces = placement.FateOf(b.p.Spec.WhenRemoved, had.TemplateReference, had.WhenRemoved).Stays == ""
 	}
-	buried := false
+	pruned := false
 	for _, t := range n.tombstones[id] {
 		for _, cluster := range t.Spec.Clusters {
 			_, wanted := v1alpha1.ShareOf(next.Decisions, cluster)
 			entry.Replaces = entry.Replaces || wanted || had.UID != entry.UID
-			buried = buried || wanted && t.Spec.Revision >= next.RevisionOf(had, cluster)
+			pruned = pruned || wanted && t.Spec.Revision >= next.RevisionOf(had, cluster)
 		}
 	}
-	if halfWritten := had.Since > b.p.Status.Revision; entry != had || reshared || buried || halfWritten {
+	if halfWritten := had.Since > b.p.Status.Revision; entry != had || reshared || pruned || halfWritten {
 		entry.Since = revision
 	}
-	entry.WhenRemoved = markOf(template)
+	entry.WhenRemoved = retentionAnnotation(template)
 	b.placed.put(entry)
 }
 
-// raiseFloors serves the clusters that are about to lose their share.
+// raiseFloors raises the revision floor of the clusters that are about to lose their share.
 func (t *term) raiseFloors(ctx context.Context, s *v1alpha1.PlacementStatus, next []v1alpha1.PlacementDecision) error {
 	for _, share := range s.Decisions {
 		if _, stays := v1alpha1.ShareOf(next, share.Cluster); stays {

@@ -19,7 +19,7 @@ const evacuationRetry = 3 * time.Second
 
 // requiredClusters says, by evacuated cluster, why a database still needs a placement's objects
 // there. It reads the datasets from the store: a deletion must not rest on a cache.
-func (n *namespace) requiredClusters(ctx context.Context, b *book, previous placement.Previous) (map[string]string, error) {
+func (n *namespace) requiredClusters(ctx context.Context, b *placementState, previous placement.Previous) (map[string]string, error) {
 	required := map[string]string{}
 	evacuated := slices.Clone(previous.Left)
 	for _, share := range previous.Shares {
@@ -48,7 +48,7 @@ func (n *namespace) requiredClusters(ctx context.Context, b *book, previous plac
 
 // runs is true if the placement selects an object of a dataset's database. An operator's database is a
 // custom resource that has the dataset's name, or is named in its parameters.
-func (b *book) runs(d *v1alpha1.Dataset) bool {
+func (b *placementState) runs(d *v1alpha1.Dataset) bool {
 	names := []string{d.Name}
 	for _, m := range d.Spec.Members {
 		names = slices.AppendSeq(names, maps.Values(m.Parameters))

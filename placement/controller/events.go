@@ -13,47 +13,47 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// tell writes an Event in the background. Events are for people: too many are dropped.
-func (t *term) tell(p *v1alpha1.Placement, kind, reason, message string) {
+// recordEvent writes an Event in the background. Excess Events are dropped.
+func (t *term) recordEvent(p *v1alpha1.Placement, kind, reason, message string) {
 	t.events.Event(p, kind, reason, strings.ToValidUTF8(message[:min(len(message), 1024)], ""))
 }
 
-func (t *term) tellLeft(p *v1alpha1.Placement, left []v1alpha1.LeftObject) {
+func (t *term) recordLeftBehindEvent(p *v1alpha1.Placement, left []v1alpha1.LeftObject) {
 	if len(left) > 0 {
 		t.config.Log.Info("left objects behind", "placement", p.Namespace+"/"+p.Name, "objects", len(left), "message", leftMessage(left))
-		t.tell(p, corev1.EventTypeNormal, v1alpha1.ConditionLeftBehind, leftMessage(left))
+		t.recordEvent(p, corev1.EventTypeNormal, v1alpha1.ConditionLeftBehind, leftMessage(left))
 	}
 }
 
-// tellChanges tells what is news in p, the next version of the book's placement. A rollout that
-// merely takes its time is none.
-func (t *term) tellChanges(b *book, p *v1alpha1.Placement) {
+// recordChangeEvents writes Events for what is new in p, the placement's next version. A rollout that is merely
+// slow causes none.
+func (t *term) recordChangeEvents(b *placementState, p *v1alpha1.Placement) {
 	before := &b.p.Status
-	if t.tellLeft(p, addedLeft(before.LeftBehind, p.Status.LeftBehind)); b.ends() {
+	if t.recordLeftBehindEvent(p, addedLeft(before.LeftBehind, p.Status.LeftBehind)); b.deleting() {
 		return
 	}
 	if names := p.Status.ClusterNames; names != before.ClusterNames && names != "" {
-		t.tell(p, corev1.EventTypeNormal, v1alpha1.ConditionScheduled, "placed in "+names)
+		t.recordEvent(p, corev1.EventTypeNormal, v1alpha1.ConditionScheduled, "placed in "+names)
 	}
 	for _, c := range p.Status.Conditions {
 		bad := c.Type == v1alpha1.ConditionScheduled && c.Status == metav1.ConditionFalse ||
 			slices.Contains([]string{v1alpha1.ConditionConflict, v1alpha1.ConditionNamesTaken, v1alpha1.ConditionNotice}, c.Type)
 		if had := meta.FindStatusCondition(before.Conditions, c.Type); bad && (had == nil || had.Message != c.Message) {
-			t.tell(p, corev1.EventTypeWarning, c.Reason, c.Message)
+			t.recordEvent(p, corev1.EventTypeWarning, c.Reason, c.Message)
 		}
 	}
 	for _, now := range p.Status.Clusters {
-		had, stuck := statusIn(before, now.Cluster), b.tallies[now.Cluster].stuck()
+		had, stuck := statusIn(before, now.Cluster), b.counters[now.Cluster].stuck()
 		for _, failure := range now.Failures {
 			if stuck.Has(failure) && !slices.Contains(had.Failures, failure) {
-				t.tell(p, corev1.EventTypeWarning, "Stuck", "in cluster "+now.Cluster+": "+failure)
+				t.recordEvent(p, corev1.EventTypeWarning, "Stuck", "in cluster "+now.Cluster+": "+failure)
 			}
 		}
 	}
 }
 
-// stuck are the failures that name a cause.
-func (t *tally) stuck() sets.Set[string] {
+// stuck returns the failures that name a cause.
+func (t *clusterCounter) stuck() sets.Set[string] {
 	failures := sets.New(slices.Collect(maps.Values(t.refused))...)
 	for _, o := range t.troubled {
 		if o.GetStuck() && o.GetHolder() == "" {

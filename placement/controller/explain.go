@@ -20,8 +20,8 @@ import (
 	"tripod.dev/tripod/placement/render"
 )
 
-// Explain says what became of each object of a placement, by this member's catalog and reports, whether
-// it leads or not. It is nil if there is no such placement.
+// Explain reports the state of each object of a placement, from this member's catalog and reports. It
+// works on followers too, and returns nil if the placement does not exist.
 func (c *Controller) Explain(namespace, name string) *explanation.Placement {
 	all := c.catalog.PlacementsIn(namespace)
 	i := slices.IndexFunc(all, func(p *v1alpha1.Placement) bool { return p.Namespace == namespace && p.Name == name })
@@ -34,7 +34,7 @@ func (c *Controller) Explain(namespace, name string) *explanation.Placement {
 		return placement.CompareReferences(a.TemplateReference, b.TemplateReference)
 	})
 	for _, share := range p.Status.Decisions {
-		e.Decisions = append(e.Decisions, explanation.Decision{Cluster: share.Cluster, Chosen: true, Because: because(p, share)})
+		e.Decisions = append(e.Decisions, explanation.Decision{Cluster: share.Cluster, Chosen: true, Because: placementReason(p, share)})
 	}
 	for _, r := range p.Status.Rejected {
 		e.Decisions = append(e.Decisions, explanation.Decision{Cluster: r.Cluster, Because: strings.Join(r.Reasons, "; ")})
@@ -52,7 +52,7 @@ func (c *Controller) Explain(namespace, name string) *explanation.Placement {
 	return e
 }
 
-func because(p *v1alpha1.Placement, share v1alpha1.PlacementDecision) string {
+func placementReason(p *v1alpha1.Placement, share v1alpha1.PlacementDecision) string {
 	if !meta.IsStatusConditionTrue(p.Status.Conditions, v1alpha1.ConditionScheduled) {
 		return "an earlier decision stands, see condition Scheduled"
 	}
@@ -79,9 +79,9 @@ func (c *Controller) explainObject(p *v1alpha1.Placement, entry v1alpha1.PlacedT
 		return e
 	}
 	o, cluster := c.reports.of(share.Cluster, catalog.IDOf(entry.TemplateReference)).GetObject(), placement.ClusterFrom(object)
-	if e.Sent = answers(o, p.Namespace+"/"+p.Name, &p.Status, p.Status.RevisionOf(entry, share.Cluster), render.Content(template)); e.Sent {
+	if e.Sent = isCurrent(o, p.Namespace+"/"+p.Name, &p.Status, p.Status.RevisionOf(entry, share.Cluster), render.Content(template)); e.Sent {
 		e.Applied, e.Healthy, e.Missing = o.GetApplied(), o.GetHealthy(), o.GetMessage()
-	} else if err := c.refusal(p, template, cluster, share); err != nil {
+	} else if err := c.renderError(p, template, cluster, share); err != nil {
 		e.Missing = err.Error()
 		return e
 	} else {
@@ -93,8 +93,8 @@ func (c *Controller) explainObject(p *v1alpha1.Placement, entry v1alpha1.PlacedT
 	return e
 }
 
-// refusal renders a template as the members do, and says why that fails.
-func (c *Controller) refusal(p *v1alpha1.Placement, template *unstructured.Unstructured, cluster placement.Cluster, share v1alpha1.PlacementDecision) error {
+// renderError renders a template as the members do, and returns the error.
+func (c *Controller) renderError(p *v1alpha1.Placement, template *unstructured.Unstructured, cluster placement.Cluster, share v1alpha1.PlacementDecision) error {
 	target := render.TargetOf(p, cluster)
 	target.Share, target.Admit = share, podsecurity.For(p, c.catalog.Namespace(p.Namespace))
 	_, err := render.Render(template, target)
@@ -118,7 +118,7 @@ func decidingPart(c *v1alpha1.Cluster) v1alpha1.Cluster {
 	return part
 }
 
-// unmatched speaks of the selectors by name that pick nothing: their objects are there, or are not.
+// unmatched lists the selectors by name that select nothing, split by whether their objects exist.
 func (c *Controller) unmatched(p *v1alpha1.Placement) (withheld, absent []string) {
 	for _, s := range p.Spec.Resources {
 		ref := c.catalog.Named(p, s)
@@ -133,7 +133,7 @@ func (c *Controller) unmatched(p *v1alpha1.Placement) (withheld, absent []string
 	return withheld, absent
 }
 
-// scheduledMessage adds to a decision's message the objects that are named and not picked.
+// scheduledMessage adds the named but unselected objects to a decision's message.
 func (c *Controller) scheduledMessage(p *v1alpha1.Placement, d placement.Decision) string {
 	withheld, absent := c.unmatched(p)
 	switch {

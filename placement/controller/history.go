@@ -78,7 +78,7 @@ func historyMeta(owner metav1.Object, kind schema.GroupVersionKind, pods any, po
 	}
 }
 
-// replicaSetOf counts as ready only the pods that are so beyond all old ones.
+// replicaSetOf counts as ready only the pods beyond all old ones.
 func replicaSetOf(d *appsv1.Deployment) *appsv1.ReplicaSet {
 	s := d.Status
 	if s.ObservedGeneration < d.Generation {
@@ -92,7 +92,7 @@ func replicaSetOf(d *appsv1.Deployment) *appsv1.ReplicaSet {
 	}
 }
 
-// writeReplicaSet writes what differs. stored has no name if there is none.
+// writeReplicaSet writes the differences. stored has no name if it does not exist.
 func (c *Controller) writeReplicaSet(ctx context.Context, stored, wanted *appsv1.ReplicaSet) (err error) {
 	switch {
 	case stored.Name == "":

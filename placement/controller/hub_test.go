@@ -189,10 +189,10 @@ func (h *hub) shares(name, want string) {
 }
 
 // state waits until the cluster is told the objects and burials given.
-func (h *hub) state(cluster, objects, burials string) *agentv1.DesiredState {
+func (h *hub) state(cluster, objects, deletions string) *agentv1.DesiredState {
 	h.t.Helper()
 	var s *agentv1.DesiredState
-	h.within(fmt.Sprintf("%s is told %q and buries %q", cluster, objects, burials), func() (bool, any) {
+	h.within(fmt.Sprintf("%s is told %q and buries %q", cluster, objects, deletions), func() (bool, any) {
 		s = h.states.State(cluster)
 		var have, gone []string
 		for _, o := range s.Objects {
@@ -201,7 +201,7 @@ func (h *hub) state(cluster, objects, burials string) *agentv1.DesiredState {
 		for _, b := range s.Burials {
 			gone = append(gone, b.Key.Name)
 		}
-		return s.Complete && strings.Join(have, " ") == objects && strings.Join(gone, " ") == burials, s
+		return s.Complete && strings.Join(have, " ") == objects && strings.Join(gone, " ") == deletions, s
 	})
 	return s
 }

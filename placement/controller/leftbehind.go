@@ -13,14 +13,14 @@ import (
 	"tripod.dev/tripod/placement/catalog"
 )
 
-// maxLeft bounds status.leftBehind, as its schema does.
+// maxLeft limits status.leftBehind, as its schema does.
 const maxLeft = 100
 
 func sameLeft(a, b v1alpha1.LeftObject) bool {
 	return a.Cluster == b.Cluster && placement.SameObject(a.Object, b.Object)
 }
 
-// addedLeft are those of now that were not there before.
+// addedLeft returns the entries of now that are not in before.
 func addedLeft(before, now []v1alpha1.LeftObject) []v1alpha1.LeftObject {
 	var out []v1alpha1.LeftObject
 	for _, o := range now {
@@ -36,9 +36,8 @@ func addLeft(list, more []v1alpha1.LeftObject) []v1alpha1.LeftObject {
 	return list[:min(len(list), maxLeft)]
 }
 
-// describeLeft drops what is placed again or no longer there from the list of what was
-// left behind, and sets the condition.
-func (n *namespace) describeLeft(b *book, p *v1alpha1.Placement) {
+// describeLeft removes from the left-behind list what is placed again or deleted, and sets the condition.
+func (n *namespace) describeLeft(b *placementState, p *v1alpha1.Placement) {
 	p.Status.LeftBehind = slices.DeleteFunc(p.Status.LeftBehind, func(o v1alpha1.LeftObject) bool {
 		return n.catalog.Cluster(o.Cluster) == nil || n.placedAgain(b, p, o) || n.gone(p, o)
 	})
@@ -50,9 +49,10 @@ func (n *namespace) describeLeft(b *book, p *v1alpha1.Placement) {
 	n.set(p, v1alpha1.ConditionLeftBehind, metav1.ConditionTrue, "NoLongerPlaced", leftMessage(p.Status.LeftBehind))
 }
 
-// placedAgain tells whether any placement has the object there again; p is the next version of b's.
-func (n *namespace) placedAgain(b *book, p *v1alpha1.Placement, left v1alpha1.LeftObject) bool {
-	return slices.ContainsFunc(n.books, func(other *book) bool {
+// placedAgain reports whether any placement places the object there again. p is the next version of b's
+// placement.
+func (n *namespace) placedAgain(b *placementState, p *v1alpha1.Placement, left v1alpha1.LeftObject) bool {
+	return slices.ContainsFunc(n.placements, func(other *placementState) bool {
 		shares := other.p.Status.Decisions
 		if other == b {
 			shares = p.Status.Decisions
@@ -63,47 +63,47 @@ func (n *namespace) placedAgain(b *book, p *v1alpha1.Placement, left v1alpha1.Le
 	})
 }
 
-// gone tells whether the cluster has said that the object is no longer there, or no
-// longer Tripod's. Silence says nothing.
+// gone reports whether the cluster has said that the object is deleted or no longer Tripod's. A missing
+// report proves nothing.
 func (c *Controller) gone(p *v1alpha1.Placement, left v1alpha1.LeftObject) bool {
 	o := c.reports.of(left.Cluster, catalog.IDOf(left.Object)).GetLeft()
 	return o.GetPlacement() == p.Namespace+"/"+p.Name && o.GetRevision() >= p.Status.Revision && !o.GetThere()
 }
 
-// stayed notes on a placement, if there still is one, that objects of its tombstones were left in clusters.
-func (n *namespace) stayed(ctx context.Context, key string, left []v1alpha1.LeftObject) error {
-	i := slices.IndexFunc(n.books, func(b *book) bool { return b.key() == key && !b.ends() })
+// recordLeftBehind records on a placement, if it still exists, that objects of its tombstones were left in clusters.
+func (n *namespace) recordLeftBehind(ctx context.Context, key string, left []v1alpha1.LeftObject) error {
+	i := slices.IndexFunc(n.placements, func(b *placementState) bool { return b.key() == key && !b.deleting() })
 	if i < 0 || len(left) == 0 {
 		p := &v1alpha1.Placement{}
 		p.Namespace, p.Name, _ = strings.Cut(key, "/")
-		n.tellLeft(p, left)
+		n.recordLeftBehindEvent(p, left)
 		return nil
 	}
-	b := n.books[i]
+	b := n.placements[i]
 	if b.err != nil || b.pending() {
-		return fmt.Errorf("placement %s: %w", key, errChanging)
+		return fmt.Errorf("placement %s: %w", key, errStaleCache)
 	}
 	p := b.p.DeepCopy()
 	p.Status.LeftBehind = addLeft(p.Status.LeftBehind, left)
 	return n.writeStatus(ctx, b, p)
 }
 
-// leftMessage names the first of what was left behind, and how to delete it.
+// leftMessage names the first objects that were left behind, and how to delete them.
 func leftMessage(left []v1alpha1.LeftObject) string {
-	const most = 5
+	const maximum = 5
 	var parts []string
-	for _, o := range left[:min(len(left), most)] {
+	for _, o := range left[:min(len(left), maximum)] {
 		kind := o.Object.GroupVersionKind()
 		parts = append(parts, fmt.Sprintf("%s %s in cluster %s %s (delete it with: %s delete %s)", o.Object.Kind, o.Object.Name, o.Cluster, o.Reason,
 			kubectl(o.Cluster, o.Object.Namespace), v1alpha1.KubectlName(kind.Group, kind.Kind, o.Object.Name)))
 	}
-	if more := len(left) - most; more > 0 {
+	if more := len(left) - maximum; more > 0 {
 		parts = append(parts, fmt.Sprintf("%d more: `tripodctl left-behind` lists them", more))
 	}
 	return "no longer placed, and still there: " + strings.Join(parts, "; ")
 }
 
-// kubectl is the beginning of a command for one cluster.
+// kubectl returns the start of a kubectl command for one cluster.
 func kubectl(cluster, namespace string) string {
 	if namespace == "" {
 		return "kubectl --context " + cluster

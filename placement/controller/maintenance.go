@@ -11,7 +11,7 @@ import (
 
 // describeMaintenance sets the condition Maintenance of a placement that divides replicas. The
 // maintenance run waits for its reason, which is the stage that the decision was made for.
-func (n *namespace) describeMaintenance(b *book, p *v1alpha1.Placement) {
+func (n *namespace) describeMaintenance(b *placementState, p *v1alpha1.Placement) {
 	i := slices.IndexFunc(n.fleet, func(c placement.Cluster) bool {
 		_, holds := v1alpha1.ShareOf(b.next.Shares, c.Name)
 		return c.Maintenance != "" && (holds || slices.Contains(b.next.Left, c.Name))

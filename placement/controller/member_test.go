@@ -60,9 +60,9 @@ func (h *hub) carryChanges(ctx context.Context, name string, a *applier.Applier)
 	var telling sync.WaitGroup
 	defer telling.Wait()
 	telling.Go(func() {
-		_ = a.Tell(ctx, func(told *agentv1.ObjectOutcomes) error {
-			h.line.Add(int64(proto.Size(told)))
-			h.reports.Outcomes(name, "agent", told)
+		_ = a.Tell(ctx, func(update *agentv1.ObjectOutcomes) error {
+			h.line.Add(int64(proto.Size(update)))
+			h.reports.Outcomes(name, "agent", update)
 			return nil
 		})
 	})

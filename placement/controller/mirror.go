@@ -20,14 +20,14 @@ import (
 	"tripod.dev/tripod/proto/agent/delta"
 )
 
-// mirror gives the templates the status that their copies have together. An older member would take
-// a status for a change of the template.
-func (n *namespace) mirror(ctx context.Context, b *book) error {
+// mirror gives the templates the aggregated status of their copies. An older member would take a status
+// for a change of the template.
+func (n *namespace) mirror(ctx context.Context, b *placementState) error {
 	switch {
-	case len(b.unmirrored) == 0 || b.undecided || b.tallies == nil:
+	case len(b.unmirrored) == 0 || b.undecided || b.counters == nil:
 		return nil
 	case n.config.OlderMembers():
-		return again{poll}
+		return retryAfter{pollInterval}
 	}
 	var mu sync.Mutex
 	var failed error
@@ -53,14 +53,14 @@ func (n *namespace) mirror(ctx context.Context, b *book) error {
 		}
 		return nil
 	})
-	maps.Copy(b.selected, written) // the next status is compared with this one, before its event has come
+	maps.Copy(b.selected, written) // the next status is compared with this one before its event arrives
 	return failed
 }
 
-// withStatus is a copy of a template with its next status; nil if it has that already.
-func (n *namespace) withStatus(b *book, id delta.ID) *unstructured.Unstructured {
+// withStatus returns a copy of a template with its next status, or nil if the status is current.
+func (n *namespace) withStatus(b *placementState, id delta.ID) *unstructured.Unstructured {
 	template := b.selected[id]
-	if template == nil || template.Object["spec"] == nil || actsInTheHub(id.Group) {
+	if template == nil || template.Object["spec"] == nil || hasHubStatus(id.Group) {
 		return nil
 	}
 	divided := b.p.Spec.Replicas.Strategy == v1alpha1.StrategyDivide
@@ -92,8 +92,8 @@ func (n *namespace) writeTemplateStatus(ctx context.Context, template *unstructu
 	return n.client.Status().Update(ctx, template, client.FieldOwner(v1alpha1.FieldManager))
 }
 
-// actsInTheHub is true for the groups whose objects have a status of the hub's own.
-func actsInTheHub(group string) bool {
+// hasHubStatus reports whether the hub itself writes the status of a group's objects.
+func hasHubStatus(group string) bool {
 	return slices.Contains([]string{"apiextensions.k8s.io", "admissionregistration.k8s.io", "flowcontrol.apiserver.k8s.io"}, group)
 }
 
@@ -103,17 +103,17 @@ func lacksAddress(template *unstructured.Unstructured) bool {
 	return template.GetAPIVersion() == "v1" && template.GetKind() == "Service" && spec["clusterIP"] == nil && spec["externalName"] == nil
 }
 
-// copiesOf is empty until every cluster has the template as it is now. A cluster that is lost does
-// not count, or no rollout would end during a disaster.
-func (n *namespace) copiesOf(b *book, id delta.ID) (copies []mirror.Copy) {
+// copiesOf returns nothing until every cluster has the current template. A lost cluster does not count, or
+// no rollout would end during a disaster.
+func (n *namespace) copiesOf(b *placementState, id delta.ID) (copies []mirror.Copy) {
 	entry, _ := b.placed.get(id)
 	for _, share := range b.p.Status.Decisions {
 		o := n.reports.of(share.Cluster, id).GetObject()
 		switch {
 		case n.cluster(share.Cluster).Lease == placement.LeaseOver:
-		case !o.GetApplied() || !answers(o, b.key(), &b.p.Status, b.p.Status.RevisionOf(entry, share.Cluster), b.contents[id]):
+		case !o.GetApplied() || !isCurrent(o, b.key(), &b.p.Status, b.p.Status.RevisionOf(entry, share.Cluster), b.contents[id]):
 			return nil
-		case len(o.GetState()) == 0 && (o.GetVersion() != 0 || !o.GetHealthy()): // an older agent tells no status
+		case len(o.GetState()) == 0 && (o.GetVersion() != 0 || !o.GetHealthy()): // an older agent reports no status
 			return nil
 		default:
 			copies = append(copies, mirror.Copy{Healthy: o.GetHealthy(), State: o.GetState()})
@@ -124,14 +124,14 @@ func (n *namespace) copiesOf(b *book, id delta.ID) (copies []mirror.Copy) {
 
 // unappliedCopies returns the copies in reachable clusters as they are, and the reason why the
 // template's status cannot follow them. The reason is empty while an update is merely under way.
-func (n *namespace) unappliedCopies(b *book, id delta.ID) (copies []mirror.Copy, why string) {
+func (n *namespace) unappliedCopies(b *placementState, id delta.ID) (copies []mirror.Copy, why string) {
 	for _, share := range b.p.Status.Decisions {
 		if n.cluster(share.Cluster).Lease == placement.LeaseOver {
 			continue
 		}
 		o := n.reports.of(share.Cluster, id).GetObject()
 		copies = append(copies, mirror.Copy{State: o.GetState()})
-		if t := b.tallies[share.Cluster]; why == "" && (o != nil && !o.GetApplied() || t != nil && t.refused[id] != "") {
+		if t := b.counters[share.Cluster]; why == "" && (o != nil && !o.GetApplied() || t != nil && t.refused[id] != "") {
 			why = "the template is not applied in cluster " + share.Cluster
 		}
 	}

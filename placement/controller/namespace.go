@@ -19,24 +19,24 @@ import (
 	"tripod.dev/tripod/proto/agent/delta"
 )
 
-// namespace is the unit of work: its placements compete for templates, and hand them over.
-// One worker has it at a time, but for news.
+// namespace is the unit of work, because its placements compete for templates and hand them over. One
+// worker owns it at a time, except for the pending events.
 type namespace struct {
 	*term
 	name string
-	// news is guarded by term.mu, and nil while there is none.
-	news *news
+	// pending is guarded by term.mu, and is nil while there are no events.
+	pending *pendingEvents
 
-	// books are sorted by age.
-	books []*book
-	// tombstones are those of the namespace's objects, by object and NAMESPACE/NAME.
+	// placements are sorted by age.
+	placements []*placementState
+	// tombstones holds the tombstones of the namespace's objects, by object and NAMESPACE/NAME.
 	tombstones map[delta.ID]map[string]*v1alpha1.Tombstone
-	// untended are the objects whose tombstones may be ready to go.
-	untended sets.Set[delta.ID]
-	// unassigned are the templates that another book may have to get.
+	// staleTombstones are the objects whose tombstones may be ready for deletion.
+	staleTombstones sets.Set[delta.ID]
+	// unassigned are the templates that may belong to another placement now.
 	unassigned sets.Set[delta.ID]
 
-	// fleet are the clusters that this step decides by.
+	// fleet holds the clusters that this step uses.
 	fleet         []placement.Cluster
 	failed, wrote bool
 	pausedUntil   time.Time
@@ -45,59 +45,59 @@ type namespace struct {
 func newNamespace(t *term, name string) *namespace {
 	return &namespace{
 		term: t, name: name, tombstones: map[delta.ID]map[string]*v1alpha1.Tombstone{},
-		untended: sets.New[delta.ID](), unassigned: sets.New[delta.ID](),
+		staleTombstones: sets.New[delta.ID](), unassigned: sets.New[delta.ID](),
 	}
 }
 
-// step brings the store in line with the news. A placement that fails holds up no other one.
-func (n *namespace) step(ctx context.Context, heard *news) {
-	n.followPlacements(ctx)
-	for _, b := range n.books {
-		b.err = n.open(ctx, b)
-		n.applyNews(b, heard)
+// step reconciles the store with the pending events. A failing placement delays no other.
+func (n *namespace) step(ctx context.Context, events *pendingEvents) {
+	n.syncPlacements(ctx)
+	for _, b := range n.placements {
+		b.err = n.load(ctx, b)
+		n.applyEvents(b, events)
 	}
-	maps.Copy(n.unassigned, heard.templates)
+	maps.Copy(n.unassigned, events.templates)
 	for id := range n.unassigned {
-		n.assign(id, heard.lastWords)
+		n.assign(id, events.lastRetention)
 	}
 	n.unassigned = sets.New[delta.ID]()
-	n.followTombstones(heard)
-	// Heirs commit before the placements that they inherit from.
-	var takers, givers []*book
-	for _, b := range n.books {
+	n.applyTombstoneEvents(events)
+	// Successors commit before the placements that they take over from.
+	var successors, predecessors []*placementState
+	for _, b := range n.placements {
 		if b.due() {
 			b.err = cmp.Or(b.err, n.schedule(ctx, b))
 		}
 		if b.due() && len(b.unselected()) > 0 {
-			givers = append(givers, b)
+			predecessors = append(predecessors, b)
 		} else {
-			takers = append(takers, b)
+			successors = append(successors, b)
 		}
 	}
-	for _, b := range append(takers, givers...) {
+	for _, b := range append(successors, predecessors...) {
 		if b.err == nil {
 			b.err = n.commit(ctx, b)
 		}
-		if n.settle(ctx, b.err); b.err == nil {
-			n.settle(ctx, n.mirror(ctx, b))
+		if n.scheduleRetry(ctx, b.err); b.err == nil {
+			n.scheduleRetry(ctx, n.mirror(ctx, b))
 		}
 	}
-	n.settle(ctx, n.tendTombstones(ctx))
+	n.scheduleRetry(ctx, n.reconcileTombstones(ctx))
 }
 
-// again says that a part of a step is to be repeated after a while.
-type again struct{ after time.Duration }
+// retryAfter requests that a part of a step is repeated after a delay.
+type retryAfter struct{ after time.Duration }
 
-func (a again) Error() string { return fmt.Sprintf("to be repeated in %s", a.after) }
+func (a retryAfter) Error() string { return fmt.Sprintf("to be repeated in %s", a.after) }
 
-// settle has a part of a step that has failed repeated.
-func (n *namespace) settle(ctx context.Context, err error) {
-	var later again
+// scheduleRetry schedules the retry of a failed part of a step.
+func (n *namespace) scheduleRetry(ctx context.Context, err error) {
+	var later retryAfter
 	switch {
 	case err == nil || ctx.Err() != nil:
 	case errors.As(err, &later):
 		n.queue.AddAfter(n.name, later.after)
-	case apierrors.IsConflict(err), errors.Is(err, errChanging):
+	case apierrors.IsConflict(err), errors.Is(err, errStaleCache):
 		n.failed = true
 	default:
 		n.failed = true
@@ -105,48 +105,48 @@ func (n *namespace) settle(ctx context.Context, err error) {
 	}
 }
 
-// followPlacements keeps one book for each placement of the catalog.
-func (n *namespace) followPlacements(ctx context.Context) {
+// syncPlacements keeps one state for each placement in the catalog.
+func (n *namespace) syncPlacements(ctx context.Context) {
 	now := map[types.UID]*v1alpha1.Placement{}
 	for _, p := range n.catalog.PlacementsIn(n.name) {
 		now[p.UID] = p
 	}
-	n.books = slices.DeleteFunc(n.books, func(b *book) bool {
+	n.placements = slices.DeleteFunc(n.placements, func(b *placementState) bool {
 		p := now[b.p.UID]
 		if delete(now, b.p.UID); p == nil {
-			n.settle(ctx, n.discard(ctx, b))
+			n.scheduleRetry(ctx, n.discard(ctx, b))
 		} else if catalog.Revision(p) > catalog.Revision(b.p) {
-			b.edited(p)
+			b.setPlacement(p)
 		}
 		return p == nil
 	})
 	for _, p := range now {
-		n.books = append(n.books, newBook(p))
+		n.placements = append(n.placements, newPlacementState(p))
 	}
-	slices.SortFunc(n.books, func(a, b *book) int { return placement.ByAge(a.p, b.p) })
+	slices.SortFunc(n.placements, func(a, b *placementState) int { return placement.ByAge(a.p, b.p) })
 }
 
-// applyNews marks what of a book the news puts out of date.
-func (n *namespace) applyNews(b *book, heard *news) {
-	if b.reselect || len(heard.kinds) > 0 && heard.kinds.HasAny(b.kinds()...) {
+// applyEvents marks the parts of a placement's state that the events make stale.
+func (n *namespace) applyEvents(b *placementState, events *pendingEvents) {
+	if b.reselect || len(events.kinds) > 0 && events.kinds.HasAny(b.kinds()...) {
 		n.reselect(b)
 	}
-	if heard.clusters || len(b.required) > 0 || heard.capacity && b.p.Spec.Replicas.By == v1alpha1.DivideByFreeCapacity {
+	if events.clusters || len(b.required) > 0 || events.capacity && b.p.Spec.Replicas.By == v1alpha1.DivideByFreeCapacity {
 		b.undecided = true
 	}
-	if heard.clusters || b.tallies == nil { // a cluster that is lost or dropped counts no longer
+	if events.clusters || b.counters == nil { // a lost or dropped cluster no longer counts
 		maps.Copy(b.unmirrored, sets.KeySet(b.selected))
 	}
-	if heard.labels || heard.clusters && len(b.p.Spec.Overrides) > 0 {
-		b.tallies = nil
+	if events.labels || events.clusters && len(b.p.Spec.Overrides) > 0 {
+		b.counters = nil
 	}
-	b.undescribed = b.undescribed || heard.firstReport || b.tallies == nil || len(b.p.Status.LeftBehind) > 0
-	for id, clusters := range heard.reported {
+	b.undescribed = b.undescribed || events.firstReport || b.counters == nil || len(b.p.Status.LeftBehind) > 0
+	for id, clusters := range events.reported {
 		if _, placed := b.placed.get(id); !placed {
 			continue
 		}
 		for cluster := range clusters {
-			if t := b.tallies[cluster]; t != nil {
+			if t := b.counters[cluster]; t != nil {
 				t.stale.Insert(id)
 				b.undescribed = true
 			}
@@ -154,7 +154,7 @@ func (n *namespace) applyNews(b *book, heard *news) {
 	}
 }
 
-// cluster is the zero value for a name that the fleet has not.
+// cluster returns the zero value for an unknown name.
 func (n *namespace) cluster(name string) placement.Cluster {
 	if i, known := findCluster(n.fleet, name); known {
 		return n.fleet[i]

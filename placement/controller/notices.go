@@ -18,12 +18,12 @@ import (
 )
 
 // describeNotices sets condition Notice, from the agents' notices, from divided budgets and from postponed evacuations.
-func (c *Controller) describeNotices(b *book, p *v1alpha1.Placement) {
+func (c *Controller) describeNotices(b *placementState, p *v1alpha1.Placement) {
 	notices := sets.New(b.blockedDrains(p)...)
 	for cluster, why := range b.required {
 		notices.Insert("cluster " + cluster + " is not evacuated yet: " + why)
 	}
-	for cluster, t := range b.tallies {
+	for cluster, t := range b.counters {
 		for _, o := range t.troubled {
 			if o.GetNotice() != "" {
 				notices.Insert("in cluster " + cluster + " " + o.GetNotice())
@@ -39,8 +39,8 @@ func (c *Controller) describeNotices(b *book, p *v1alpha1.Placement) {
 
 // budget is a PodDisruptionBudget with a number in minAvailable.
 type budget struct {
-	least int32
-	pods  labels.Selector
+	minAvailable int32
+	pods         labels.Selector
 }
 
 func budgetOf(o *unstructured.Unstructured) *budget {
@@ -49,33 +49,33 @@ func budgetOf(o *unstructured.Unstructured) *budget {
 		return nil
 	}
 	pods, err := metav1.LabelSelectorAsSelector(written.Spec.Selector)
-	if least := written.Spec.MinAvailable; err == nil && least != nil && least.Type == intstr.Int {
-		return &budget{least.IntVal, pods}
+	if minimum := written.Spec.MinAvailable; err == nil && minimum != nil && minimum.Type == intstr.Int {
+		return &budget{minimum.IntVal, pods}
 	}
 	return nil
 }
 
-// blockedDrains names the budgets that allow an eviction among all replicas, and none in a cluster's
-// share. A budget is not divided: shares of it that let every cluster drain would together allow more
-// evictions than its author has.
-func (b *book) blockedDrains(p *v1alpha1.Placement) (notices []string) {
-	for id, d := range b.demands {
+// blockedDrains names the budgets that allow an eviction among all replicas, but none in a cluster's
+// share. A budget is not divided, because shares that let every cluster drain would together allow more
+// evictions than its author intended.
+func (b *placementState) blockedDrains(p *v1alpha1.Placement) (notices []string) {
+	for id, d := range b.requirements {
 		if d.budget == nil || p.Overrides(id.Kind) {
 			continue
 		}
 		all := b.podsOf(d.budget, v1alpha1.PlacementDecision{})
 		for _, share := range p.Status.Decisions {
-			if here := b.podsOf(d.budget, share); here > 0 && here <= d.budget.least && d.budget.least < all {
+			if here := b.podsOf(d.budget, share); here > 0 && here <= d.budget.minAvailable && d.budget.minAvailable < all {
 				notices = append(notices, fmt.Sprintf("PodDisruptionBudget %s has minAvailable %d, and cluster %s runs %d of the %d pods, so no drain ends there: "+
-					"write maxUnavailable or a percentage, which hold in each cluster", id.Name, d.budget.least, share.Cluster, here, all))
+					"write maxUnavailable or a percentage, which hold in each cluster", id.Name, d.budget.minAvailable, share.Cluster, here, all))
 			}
 		}
 	}
 	return notices
 }
 
-func (b *book) podsOf(of *budget, share v1alpha1.PlacementDecision) (n int32) {
-	for _, d := range b.demands {
+func (b *placementState) podsOf(of *budget, share v1alpha1.PlacementDecision) (n int32) {
+	for _, d := range b.requirements {
 		if d.Replicas != nil && of.pods.Matches(d.podLabels) {
 			n += *cmp.Or(placement.ReplicasFor(share, d.Ref), d.Replicas)
 		}

@@ -11,33 +11,33 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// Reports holds what every cluster has last said of each of its orders. Every hub member
-// keeps one, so that a new leader can write what it has heard at once.
+// Reports holds the latest outcome of each object in every cluster. Every hub member keeps one, so a new
+// leader can write statuses immediately.
 type Reports struct {
 	mu     sync.Mutex
 	latest map[string]outcomes
-	// tellers are the replicas whose changes count, by cluster.
-	tellers map[string]*teller
+	// sources holds, by cluster, the agent replica whose changes count.
+	sources map[string]*reportSource
 	notify  func(cluster string, changed []delta.ID, first bool)
 }
 
 type outcomes map[delta.ID]*agentv1.ObjectOutcome
 
-type teller struct {
+type reportSource struct {
 	replica string
-	// gathered is nil once the replica has told all outcomes.
+	// gathered is nil once the replica has sent all outcomes.
 	gathered outcomes
 }
 
-// burialID stands for the object of a tombstone, which a whole status does not name.
-func burialID(tombstone string) delta.ID { return delta.ID{Name: tombstone} }
+// tombstoneID stands for the object of a tombstone, which a whole status does not name.
+func tombstoneID(tombstone string) delta.ID { return delta.ID{Name: tombstone} }
 
 // NewReports returns an empty Reports.
 func NewReports() *Reports {
-	return &Reports{latest: map[string]outcomes{}, tellers: map[string]*teller{}}
+	return &Reports{latest: map[string]outcomes{}, sources: map[string]*reportSource{}}
 }
 
-// Applied takes a cluster's whole status in.
+// Applied records a cluster's full status.
 func (r *Reports) Applied(cluster string, status *agentv1.AppliedStatus) {
 	all := outcomes{}
 	for _, o := range status.GetLeft() {
@@ -47,30 +47,30 @@ func (r *Reports) Applied(cluster string, status *agentv1.AppliedStatus) {
 		all[delta.IDOf(o.GetKey())] = &agentv1.ObjectOutcome{Object: o}
 	}
 	for _, tombstone := range status.GetBuried() {
-		all[burialID(tombstone)] = &agentv1.ObjectOutcome{Buried: tombstone}
+		all[tombstoneID(tombstone)] = &agentv1.ObjectOutcome{Buried: tombstone}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.tellers, cluster)
+	delete(r.sources, cluster)
 	r.replaceLocked(cluster, all)
 }
 
-// Outcomes takes changes in. It is false if another replica has told all outcomes meanwhile: this
-// replica must then begin anew.
-func (r *Reports) Outcomes(cluster, replica string, told *agentv1.ObjectOutcomes) bool {
+// Outcomes records changes. It returns false if another agent replica has sent all outcomes meanwhile, in
+// which case this replica must start again.
+func (r *Reports) Outcomes(cluster, replica string, update *agentv1.ObjectOutcomes) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if told.GetBegins() {
-		r.tellers[cluster] = &teller{replica, outcomes{}}
+	if update.GetBegins() {
+		r.sources[cluster] = &reportSource{replica, outcomes{}}
 	}
-	from := r.tellers[cluster]
+	from := r.sources[cluster]
 	switch {
 	case from == nil || from.replica != replica:
 		return false
 	case from.gathered == nil:
-		r.notifyLocked(cluster, r.latest[cluster].take(told), false)
+		r.notifyLocked(cluster, r.latest[cluster].merge(update), false)
 	default:
-		if from.gathered.take(told); told.GetWhole() {
+		if from.gathered.merge(update); update.GetWhole() {
 			r.replaceLocked(cluster, from.gathered)
 			from.gathered = nil
 		}
@@ -78,8 +78,8 @@ func (r *Reports) Outcomes(cluster, replica string, told *agentv1.ObjectOutcomes
 	return true
 }
 
-func (all outcomes) take(told *agentv1.ObjectOutcomes) (changed []delta.ID) {
-	for _, o := range told.GetOutcomes() {
+func (all outcomes) merge(update *agentv1.ObjectOutcomes) (changed []delta.ID) {
+	for _, o := range update.GetOutcomes() {
 		id := delta.IDOf(o.GetKey())
 		if all[id], changed = o, append(changed, id); o.GetObject() == nil && o.GetLeft() == nil && o.GetBuried() == "" {
 			delete(all, id)
@@ -106,7 +106,7 @@ func (r *Reports) notifyLocked(cluster string, changed []delta.ID, first bool) {
 	}
 }
 
-// Latest is the whole status of a cluster, or nil. Its parts must not be changed.
+// Latest returns a cluster's full status, or nil. The caller must not modify its parts.
 func (r *Reports) Latest(cluster string) *agentv1.AppliedStatus {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -116,29 +116,29 @@ func (r *Reports) Latest(cluster string) *agentv1.AppliedStatus {
 	return delta.Status(maps.Values(r.latest[cluster]))
 }
 
-// heard is true once a cluster has reported.
-func (r *Reports) heard(cluster string) bool {
+// hasReported reports whether a cluster has sent a report.
+func (r *Reports) hasReported(cluster string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.latest[cluster] != nil
 }
 
-// of is an object's outcome, or nil.
+// of returns an object's outcome, or nil.
 func (r *Reports) of(cluster string, id delta.ID) *agentv1.ObjectOutcome {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.latest[cluster][id]
 }
 
-// deleted is true when a cluster has carried a tombstone out, and has not kept its object.
+// deleted reports whether a cluster has executed a tombstone and has not kept the object.
 func (r *Reports) deleted(cluster string, id delta.ID, tombstone string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	all := r.latest[cluster]
-	return (all[id].GetBuried() == tombstone || all[burialID(tombstone)] != nil) && all[id].GetLeft().GetTombstone() != tombstone
+	return (all[id].GetBuried() == tombstone || all[tombstoneID(tombstone)] != nil) && all[id].GetLeft().GetTombstone() != tombstone
 }
 
-// subscribe has notify called, under the lock, until stop is.
+// subscribe calls notify, under the lock, until stop is called.
 func (r *Reports) subscribe(notify func(cluster string, changed []delta.ID, first bool)) (stop func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

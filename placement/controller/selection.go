@@ -18,7 +18,7 @@ import (
 	"tripod.dev/tripod/proto/agent/delta"
 )
 
-// Reasons of condition Scheduled beside those of placement.Decision.
+// These are the reasons of the condition Scheduled, in addition to those of placement.Decision.
 const (
 	reasonKindUnknown      placement.Reason = "KindUnknown"
 	reasonKindNotPlaceable placement.Reason = "KindNotPlaceable"
@@ -27,37 +27,37 @@ const (
 // selection is what a placement selects now.
 type selection struct {
 	selected map[delta.ID]*unstructured.Unstructured
-	// contents are the digests of the selected templates, and versions is that of all.
+	// contents are the digests of the selected templates, and versions is their combined digest.
 	contents map[delta.ID]uint64
 	versions render.Versions
-	// demands are those of the selected templates that ask anything of a cluster.
-	demands map[delta.ID]demand
-	// conflicts name, by template, the older placement that has it.
+	// requirements holds the requirements of the selected templates.
+	requirements map[delta.ID]requirement
+	// conflicts names, by template, the older placement that owns it.
 	conflicts map[delta.ID]string
-	// changed are the templates that no decision has looked at since they came, went or changed.
+	// changed are the templates that were added, removed or changed since the last decision.
 	changed sets.Set[delta.ID]
-	// hindrance, if any, forbids deciding: what was decided stands.
-	hindrance *hindrance
+	// blocker, if set, forbids a new decision, so the current one remains.
+	blocker *blocker
 }
 
-// hindrance has no reason while a kind is still being read, and nothing can be said.
-type hindrance struct {
+// blocker has no reason while a kind is still loading.
+type blocker struct {
 	reason  placement.Reason
 	message string
 }
 
-func (s *selection) pending() bool { return s.hindrance != nil && s.hindrance.reason == "" }
+func (s *selection) pending() bool { return s.blocker != nil && s.blocker.reason == "" }
 
 func newSelection() selection {
 	return selection{
-		selected: map[delta.ID]*unstructured.Unstructured{}, demands: map[delta.ID]demand{},
+		selected: map[delta.ID]*unstructured.Unstructured{}, requirements: map[delta.ID]requirement{},
 		contents: map[delta.ID]uint64{}, conflicts: map[delta.ID]string{}, changed: sets.New[delta.ID](),
 	}
 }
 
-// reselect has all templates assigned again that a placement has had, or may have now.
-func (n *namespace) reselect(b *book) {
-	b.reselect, b.undecided, b.tallies, b.hindrance = false, true, nil, n.hindranceOf(b)
+// reselect reassigns every template that a placement had, or may have now.
+func (n *namespace) reselect(b *placementState) {
+	b.reselect, b.undecided, b.counters, b.blocker = false, true, nil, n.blockerOf(b)
 	maps.Copy(n.unassigned, sets.KeySet(b.selected))
 	maps.Copy(n.unassigned, sets.KeySet(b.conflicts))
 	if b.placed != nil {
@@ -65,7 +65,7 @@ func (n *namespace) reselect(b *book) {
 	}
 	for _, s := range b.p.Spec.Resources {
 		ref := n.catalog.Named(b.p, s)
-		n.reach(catalog.IDOf(ref))
+		n.subscribeClusterScoped(catalog.IDOf(ref))
 		if n.unassigned.Insert(catalog.IDOf(ref)); s.LabelSelector == nil {
 			continue
 		}
@@ -77,8 +77,8 @@ func (n *namespace) reselect(b *book) {
 	}
 }
 
-// kinds are those of the selectors, in their order, and then those that are placed.
-func (b *book) kinds() (kinds []schema.GroupVersionKind) {
+// kinds returns the selectors' kinds in order, and then those that are placed.
+func (b *placementState) kinds() (kinds []schema.GroupVersionKind) {
 	for _, s := range b.p.Spec.Resources {
 		kinds = append(kinds, schema.FromAPIVersionAndKind(s.APIVersion, s.Kind))
 	}
@@ -88,29 +88,29 @@ func (b *book) kinds() (kinds []schema.GroupVersionKind) {
 	return kinds
 }
 
-// hindranceOf finds, above all, a kind that is not served or not read yet: an absent answer must
-// not be taken for absent templates.
-func (n *namespace) hindranceOf(b *book) *hindrance {
+// blockerOf mainly finds a kind that is not served or not loaded yet. A missing answer must not be taken
+// for missing templates.
+func (n *namespace) blockerOf(b *placementState) *blocker {
 	for i, gvk := range b.kinds() {
 		switch state := n.catalog.Kind(gvk); {
 		case state == catalog.KindPending:
-			return &hindrance{}
-		case b.ends():
+			return &blocker{}
+		case b.deleting():
 		case v1alpha1.NeverPlaced(gvk.GroupKind()) || state == catalog.KindNotPlaceable:
-			return &hindrance{reasonKindNotPlaceable, fmt.Sprintf(
+			return &blocker{reasonKindNotPlaceable, fmt.Sprintf(
 				"placement %s selects %s, which is the hub's own: take it out of spec.resources", b.key(), gvk.Kind)}
 		case state == catalog.KindUnknown:
-			return &hindrance{reasonKindUnknown, fmt.Sprintf(
+			return &blocker{reasonKindUnknown, fmt.Sprintf(
 				"placement %s names %s %s, which the hub does not serve: install its CRD in the hub or correct spec.resources; what runs is left as it is",
 				b.key(), gvk.GroupVersion(), gvk.Kind)}
 		case i < len(b.p.Spec.Resources) && n.catalog.ClusterWide(gvk) && !b.p.MayPlaceClusterWide(gvk.GroupKind()) && !b.p.PlacesLabelledRights(gvk.GroupKind()):
-			return &hindrance{reasonKindNotPlaceable, fmt.Sprintf("placement %s selects %s, whose objects are in no namespace. A person with the verb place on them "+
+			return &blocker{reasonKindNotPlaceable, fmt.Sprintf("placement %s selects %s, whose objects are in no namespace. A person with the verb place on them "+
 				"allows that by `kubectl -n %s annotate placement %s %s=ask --overwrite`", b.key(), gvk.Kind, n.name, b.p.Name, v1alpha1.AnnotationClusterWide)}
 		}
 	}
 	for _, s := range b.p.Spec.Resources {
-		if _, err := metav1.LabelSelectorAsSelector(s.LabelSelector); err != nil && !b.ends() {
-			return &hindrance{placement.ReasonInvalid, fmt.Sprintf(
+		if _, err := metav1.LabelSelectorAsSelector(s.LabelSelector); err != nil && !b.deleting() {
+			return &blocker{placement.ReasonInvalid, fmt.Sprintf(
 				"placement %s: read the label selector for %s: %v: correct spec.resources", b.key(), s.Kind, err)}
 		}
 	}
@@ -118,9 +118,9 @@ func (n *namespace) hindranceOf(b *book) *hindrance {
 }
 
 // assign gives a template to the oldest placement that selects it.
-func (n *namespace) assign(id delta.ID, lastWords map[types.UID]v1alpha1.Retention) {
+func (n *namespace) assign(id delta.ID, lastRetention map[types.UID]v1alpha1.Retention) {
 	owner := ""
-	for _, b := range n.books {
+	for _, b := range n.placements {
 		template, conflict := n.templateOf(b, id), ""
 		switch {
 		case template != nil && owner != "":
@@ -134,21 +134,22 @@ func (n *namespace) assign(id delta.ID, lastWords map[types.UID]v1alpha1.Retenti
 				delete(b.conflicts, id)
 			}
 		}
-		b.choose(id, template)
-		// The status names an object that is named and not picked.
+		b.setSelected(id, template)
+		// The status names an object that is named but not selected.
 		b.undecided = b.undecided || template == nil &&
 			slices.ContainsFunc(b.p.Spec.Resources, func(s v1alpha1.ResourceSelector) bool { return s.Name == id.Name && s.Kind == id.Kind })
-		// A template that is marked and then deleted at once is never decided with its mark.
+		// A template that is annotated and then deleted immediately never reaches a decision with its
+		// annotation.
 		entry, placed := b.placed.get(id)
-		if mark, deleted := lastWords[entry.UID]; placed && deleted {
+		if mark, deleted := lastRetention[entry.UID]; placed && deleted {
 			entry.WhenRemoved = mark
 			b.placed.put(entry)
 		}
 	}
 }
 
-// templateOf is the template in the version in which a placement selects it, or nil.
-func (n *namespace) templateOf(b *book, id delta.ID) *unstructured.Unstructured {
+// templateOf returns the template in the version that a placement selects, or nil.
+func (n *namespace) templateOf(b *placementState, id delta.ID) *unstructured.Unstructured {
 	for _, s := range b.p.Spec.Resources {
 		ref := v1alpha1.TemplateReference{APIVersion: s.APIVersion, Kind: s.Kind, Namespace: id.Namespace, Name: id.Name}
 		if s.LabelSelector == nil && s.Name != id.Name || catalog.IDOf(ref) != id {
@@ -165,7 +166,7 @@ func matches(p *v1alpha1.Placement, template *unstructured.Unstructured) bool {
 	if !alive(template) || p.DeletionTimestamp != nil {
 		return false
 	}
-	selected, _ := placement.Matches(p, template) // a selector that cannot be read is a hindrance
+	selected, _ := placement.Matches(p, template) // an invalid selector is reported as a blocker
 	return selected
 }
 
@@ -173,9 +174,9 @@ func alive(template *unstructured.Unstructured) bool {
 	return template != nil && template.GetDeletionTimestamp() == nil
 }
 
-// choose puts a template into the selection; nil takes it out.
-func (b *book) choose(id delta.ID, template *unstructured.Unstructured) {
-	// The book is ahead of the catalog for a moment after it has written a status.
+// setSelected adds a template to the selection. A nil template removes it.
+func (b *placementState) setSelected(id delta.ID, template *unstructured.Unstructured) {
+	// After a status write, the state is briefly ahead of the catalog.
 	if had := b.selected[id]; had == template || had != nil && template != nil && had.GetAPIVersion() == template.GetAPIVersion() && catalog.Revision(template) <= catalog.Revision(had) {
 		return
 	}
@@ -183,30 +184,30 @@ func (b *book) choose(id delta.ID, template *unstructured.Unstructured) {
 	if b.selected[id] = template; template != nil {
 		content = render.Content(template)
 	}
-	if content == b.contents[id] { // its status has changed
+	if content == b.contents[id] { // only its status has changed
 		return
 	}
 	b.touch(id)
 	b.versions ^= render.Versions(b.contents[id] ^ content)
-	if delete(b.demands, id); template == nil {
+	if delete(b.requirements, id); template == nil {
 		delete(b.selected, id)
 		delete(b.contents, id)
 		return
 	}
 	b.contents[id] = content
-	if d, asks := demandOf(template); asks {
-		b.demands[id] = d
+	if d, asks := requirementOf(template); asks {
+		b.requirements[id] = d
 	}
 }
 
-// touch has the next decision look at a template.
-func (b *book) touch(id delta.ID) {
+// touch makes the next decision look at a template.
+func (b *placementState) touch(id delta.ID) {
 	b.changed.Insert(id)
 	b.undecided = true
 }
 
-// unselected are the templates that are placed and no longer selected.
-func (b *book) unselected() (refs []v1alpha1.TemplateReference) {
+// unselected returns the templates that are placed but no longer selected.
+func (b *placementState) unselected() (refs []v1alpha1.TemplateReference) {
 	for id := range b.changed {
 		if entry, placed := b.placed.get(id); placed && b.selected[id] == nil {
 			refs = append(refs, entry.TemplateReference)

@@ -17,8 +17,8 @@ import (
 	"tripod.dev/tripod/proto/agent/delta"
 )
 
-// pages are the templates of a decision as they are stored: the first page in the status, each
-// other one in a PlacementSlice. An entry stays on its page, so that a change writes one page.
+// pages holds a decision's templates as they are stored: the first page in the status, and each other page
+// in a PlacementSlice. An entry stays on its page, so a change writes one page.
 type pages struct {
 	entries map[delta.ID]*page
 	list    []*page
@@ -28,7 +28,7 @@ type pages struct {
 
 type page struct {
 	entries map[delta.ID]v1alpha1.PlacedTemplate
-	// version is the resource version of its slice; empty if there is none.
+	// version is the resource version of the page's slice, or empty if there is none.
 	version string
 	changed bool
 }
@@ -59,7 +59,7 @@ func (ps *pages) addPage() *page {
 	return ps.list[len(ps.list)-1]
 }
 
-// get finds nothing in nil.
+// get accepts a nil receiver.
 func (ps *pages) get(id delta.ID) (v1alpha1.PlacedTemplate, bool) {
 	if ps == nil || ps.entries[id] == nil {
 		return v1alpha1.PlacedTemplate{}, false
@@ -67,7 +67,7 @@ func (ps *pages) get(id delta.ID) (v1alpha1.PlacedTemplate, bool) {
 	return ps.entries[id].entries[id], true
 }
 
-// put changes an entry, or adds it to the first page with room.
+// put changes an entry, or adds it to the first page that has space.
 func (ps *pages) put(entry v1alpha1.PlacedTemplate) {
 	id := catalog.IDOf(entry.TemplateReference)
 	on := ps.entries[id]
@@ -138,8 +138,8 @@ func (t *term) readSlices(ctx context.Context, p *v1alpha1.Placement) (stored []
 	}
 }
 
-// writeSlices commits the pages that have changed, but for the first, which it puts into p's
-// status. Slices are made from the front and deleted from the end, so their numbers have no gap.
+// writeSlices commits the changed pages, except the first, which it puts in p's status. Slices are created
+// from the front and deleted from the end, so their numbers have no gap.
 func (t *term) writeSlices(ctx context.Context, p *v1alpha1.Placement, ps *pages) error {
 	for last := len(ps.list) - 1; last > 0 && len(ps.list[last].entries) == 0; last-- {
 		err := t.client.Delete(ctx, sliceOf(p, last), client.Preconditions{ResourceVersion: &ps.list[last].version})

@@ -17,7 +17,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-// maxFailures bounds what a status says of one cluster.
+// maxFailures limits the failures that a status lists for one cluster.
 const maxFailures = 8
 
 func (c *Controller) setScheduled(p *v1alpha1.Placement, reason placement.Reason, message string) {
@@ -42,12 +42,11 @@ func (c *Controller) unset(p *v1alpha1.Placement, kind string) {
 	meta.RemoveStatusCondition(&p.Status.Conditions, kind)
 }
 
-// writeStatus fills in what became of p's decision in the clusters, and commits the status unless
-// the store has it already.
-func (n *namespace) writeStatus(ctx context.Context, b *book, p *v1alpha1.Placement) error {
+// writeStatus adds the clusters' outcomes to p's status, and commits it if it has changed.
+func (n *namespace) writeStatus(ctx context.Context, b *placementState, p *v1alpha1.Placement) error {
 	p.Status.ObservedGeneration = p.Generation
-	if b.hindrance != nil {
-		n.setScheduled(p, b.hindrance.reason, b.hindrance.message)
+	if b.blocker != nil {
+		n.setScheduled(p, b.blocker.reason, b.blocker.message)
 	}
 	n.count(b, &p.Status)
 	n.describeConflicts(b, p)
@@ -58,7 +57,7 @@ func (n *namespace) writeStatus(ctx context.Context, b *book, p *v1alpha1.Placem
 	var clusters []v1alpha1.PlacementClusterStatus
 	for _, share := range p.Status.Decisions {
 		names = append(names, share.Cluster)
-		clusters = append(clusters, n.clusterStatus(p, share.Cluster, b.tallies[share.Cluster]))
+		clusters = append(clusters, n.clusterStatus(p, share.Cluster, b.counters[share.Cluster]))
 	}
 	p.Status.Clusters, p.Status.ClusterNames = clusters, strings.Join(names, ",")
 	n.summarize(p, int32(len(b.placed.entries)))
@@ -68,14 +67,14 @@ func (n *namespace) writeStatus(ctx context.Context, b *book, p *v1alpha1.Placem
 			return fmt.Errorf("commit the status of placement %s: %w", b.key(), err)
 		}
 		n.observe(catalog.Revision(p))
-		n.tellChanges(b, p)
+		n.recordChangeEvents(b, p)
 		b.p, n.wrote = p, true
 	}
 	b.undescribed = false
 	return nil
 }
 
-func (c *Controller) describeConflicts(b *book, p *v1alpha1.Placement) {
+func (c *Controller) describeConflicts(b *placementState, p *v1alpha1.Placement) {
 	var conflicts []string
 	for id, owner := range b.conflicts {
 		conflicts = append(conflicts, fmt.Sprintf("%s %s (placement %s)", id.Kind, id.Name, owner))
@@ -88,11 +87,11 @@ func (c *Controller) describeConflicts(b *book, p *v1alpha1.Placement) {
 		"an older placement has "+strings.Join(conflicts, ", ")+": select each template in one placement only")
 }
 
-// clusterStatus is a tally as people read it. Without a report the last committed counts stand,
-// with their age.
-func (c *Controller) clusterStatus(p *v1alpha1.Placement, cluster string, t *tally) v1alpha1.PlacementClusterStatus {
+// clusterStatus converts the counts to their API form. Without a report it keeps the last committed
+// counts, with their age.
+func (c *Controller) clusterStatus(p *v1alpha1.Placement, cluster string, t *clusterCounter) v1alpha1.PlacementClusterStatus {
 	old := statusIn(&p.Status, cluster)
-	if !t.heard && len(t.refused) == 0 {
+	if !t.reported && len(t.refused) == 0 {
 		return old
 	}
 	now := v1alpha1.PlacementClusterStatus{Cluster: cluster, Applied: t.sum.applied, Healthy: t.sum.healthy, Adopted: t.sum.adopted, Failures: t.failures(),

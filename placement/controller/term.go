@@ -19,21 +19,21 @@ import (
 )
 
 const (
-	// workers is how many namespaces take a step at once, and requests how many requests one step
-	// has under way.
+	// workers is the number of namespaces that are reconciled concurrently, and requests is the number of
+	// concurrent requests in one step.
 	workers  = 16
 	requests = 4
-	// gather is how long a namespace at rest waits for more events.
-	gather = 10 * time.Millisecond
-	// After a step that has written, a namespace pauses four times as long as the step took, within
-	// these bounds: a burst is decided in few steps.
-	leastPause, mostPause = 100 * time.Millisecond, 500 * time.Millisecond
+	// debounce is how long an idle namespace waits for more events.
+	debounce = 10 * time.Millisecond
+	// After a step that has written, a namespace pauses four times as long as the step took, within these
+	// limits, so a burst takes few steps.
+	minPause, maxPause = 100 * time.Millisecond, 500 * time.Millisecond
 )
 
-// errChanging: what was read does not fit together yet; it will in a moment.
-var errChanging = errors.New("the catalog is behind the store")
+// errStaleCache means that the cache and the store disagree for a moment.
+var errStaleCache = errors.New("the catalog is behind the store")
 
-// term is the controller's memory while its member leads.
+// term is the controller's state while its member leads.
 type term struct {
 	*Controller
 	events record.EventRecorder
@@ -41,9 +41,9 @@ type term struct {
 
 	mu         sync.Mutex
 	namespaces map[string]*namespace
-	// reaching are the namespaces that hear of objects without a namespace.
-	reaching sets.Set[string]
-	// clusters are as of their last event. The list is replaced, never changed.
+	// clusterScoped are the namespaces that are notified of cluster-scoped objects.
+	clusterScoped sets.Set[string]
+	// clusters reflects the last cluster events. The slice is replaced, never modified.
 	clusters []placement.Cluster
 	// clock is the highest revision of the store that was seen.
 	clock int64
@@ -55,19 +55,19 @@ type term struct {
 
 func newTerm(c *Controller, events record.EventRecorder) *term {
 	return &term{
-		Controller: c, events: events, reaching: sets.New[string](), namespaces: map[string]*namespace{}, floors: map[types.UID]int64{},
+		Controller: c, events: events, clusterScoped: sets.New[string](), namespaces: map[string]*namespace{}, floors: map[types.UID]int64{},
 		queue: workloop.New[string]("placement", workloop.DefaultBackoff),
 	}
 }
 
-// observe sets the clock forward.
+// observe advances the clock.
 func (t *term) observe(revision int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.clock = max(t.clock, revision)
 }
 
-// nextRevision is newer than all that was observed, and not newer than the next commit. So of a
+// nextRevision is newer than every observed revision, and not newer than the next commit. So of a
 // tombstone and a decision, the one that was committed later has the higher revision.
 func (t *term) nextRevision() int64 {
 	t.mu.Lock()
@@ -75,26 +75,26 @@ func (t *term) nextRevision() int64 {
 	return t.clock + 1
 }
 
-// reconcile takes one namespace a step further.
+// reconcile runs one step of a namespace.
 func (t *term) reconcile(ctx context.Context, name string) error {
-	n, heard := t.take(name)
+	n, events := t.take(name)
 	switch {
 	case n == nil:
 		return nil
-	case heard == nil: // It pauses, which does not reset its back-off.
+	case events == nil: // It pauses, which does not reset its back-off.
 		return n.retry()
 	}
 	begun := time.Now()
 	n.failed, n.wrote = false, false
-	n.step(ctx, heard)
+	n.step(ctx, events)
 	if n.wrote {
-		n.pausedUntil = time.Now().Add(min(max(4*time.Since(begun), leastPause), mostPause))
+		n.pausedUntil = time.Now().Add(min(max(4*time.Since(begun), minPause), maxPause))
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(n.books)+len(n.tombstones) == 0 && n.news == nil {
+	if len(n.placements)+len(n.tombstones) == 0 && n.pending == nil {
 		delete(t.namespaces, name)
-		t.reaching.Delete(name)
+		t.clusterScoped.Delete(name)
 	}
 	return n.retry()
 }
@@ -106,8 +106,9 @@ func (n *namespace) retry() error {
 	return nil
 }
 
-// take returns a namespace, or nil if it has nothing placed, and its events, or nil while it pauses.
-func (t *term) take(name string) (*namespace, *news) {
+// take returns a namespace, or nil if it has nothing placed, and its events, which are nil while it
+// pauses.
+func (t *term) take(name string) (*namespace, *pendingEvents) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n := t.namespaces[name]
@@ -118,13 +119,13 @@ func (t *term) take(name string) (*namespace, *news) {
 		t.queue.AddAfter(name, rest)
 		return n, nil
 	}
-	heard := cmp.Or(n.news, &news{})
-	n.news, n.fleet = nil, t.clusters
-	return n, heard
+	events := cmp.Or(n.pending, &pendingEvents{})
+	n.pending, n.fleet = nil, t.clusters
+	return n, events
 }
 
-// raiseFloor has a cluster keep a revision that a tombstone or a share is about to take away with
-// it, so that the cluster's next state is not an older one. One write serves all revisions so far.
+// raiseFloor stores in a Cluster a revision that would disappear with a tombstone or a share, so that the
+// cluster's next desired state is not older. One write covers all revisions so far.
 func (t *term) raiseFloor(ctx context.Context, name string, revision int64) error {
 	t.floorsMu.Lock()
 	defer t.floorsMu.Unlock()
@@ -141,7 +142,7 @@ func (t *term) raiseFloor(ctx context.Context, name string, revision int64) erro
 	return nil
 }
 
-// inParallel does a request for each item, and ends at the first error.
+// inParallel calls do for each item, and stops at the first error.
 func inParallel[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(requests)

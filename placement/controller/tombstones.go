@@ -16,9 +16,9 @@ import (
 	"tripod.dev/tripod/proto/agent/delta"
 )
 
-// poll is how often a namespace looks at what no event of its own tells: whether older members
-// still run, and what other namespaces have decided.
-const poll = 5 * time.Second
+// pollInterval is how often a namespace checks what none of its own events reports: whether older members still
+// run, and what other namespaces have decided.
+const pollInterval = 5 * time.Second
 
 func keyOf(t *v1alpha1.Tombstone) string { return t.Namespace + "/" + t.Name }
 
@@ -28,8 +28,8 @@ func (n *namespace) remember(t *v1alpha1.Tombstone) {
 		n.tombstones[id] = map[string]*v1alpha1.Tombstone{}
 	}
 	n.tombstones[id][keyOf(t)] = t
-	n.untended.Insert(id)
-	n.reach(id)
+	n.staleTombstones.Insert(id)
+	n.subscribeClusterScoped(id)
 	n.observe(catalog.Revision(t))
 }
 
@@ -40,49 +40,49 @@ func (n *namespace) forget(t *v1alpha1.Tombstone) {
 	}
 }
 
-// followTombstones takes the news of tombstones in. A tombstone may name an object that is wanted:
-// the leader that made it has died before its decision, and the cause has gone since.
-func (n *namespace) followTombstones(heard *news) {
-	for _, e := range heard.tombstones {
+// applyTombstoneEvents applies the tombstones' events. A tombstone may name a wanted object, if its leader
+// died before the decision and the cause has gone since.
+func (n *namespace) applyTombstoneEvents(events *pendingEvents) {
+	for _, e := range events.tombstones {
 		t, _ := e.Object.(*v1alpha1.Tombstone)
 		if e.Deleted || n.catalog.Tombstone(keyOf(t)) == nil {
 			n.forget(t)
 			continue
 		}
 		n.remember(t)
-		for _, b := range n.books {
+		for _, b := range n.placements {
 			if id := catalog.IDOf(t.Spec.Object); b.selected[id] != nil {
 				b.touch(id)
 			}
 		}
 	}
-	maps.Copy(n.untended, sets.KeySet(heard.reported))
-	if heard.clusters {
-		maps.Copy(n.untended, sets.KeySet(n.tombstones))
+	maps.Copy(n.staleTombstones, sets.KeySet(events.reported))
+	if events.clusters {
+		maps.Copy(n.staleTombstones, sets.KeySet(n.tombstones))
 	}
 }
 
-// progress is how far a tombstone has come.
+// progress is the state of a tombstone's execution.
 type progress struct {
 	*v1alpha1.Tombstone
 	acknowledged []string
-	// left says where the object has stayed, of the acknowledgements that are new.
+	// left lists the new acknowledgements in which the object was kept.
 	left []v1alpha1.LeftObject
-	// open is true while a cluster is still to be told.
+	// open is true while a cluster has still to receive the tombstone.
 	open bool
 }
 
-// tendTombstones notes which tombstones the clusters have carried out, and removes those that no
-// cluster is to be told any more.
-func (n *namespace) tendTombstones(ctx context.Context) error {
-	if slices.ContainsFunc(n.books, func(b *book) bool { return b.placed == nil }) {
+// reconcileTombstones records which tombstones the clusters have executed, and deletes those that no cluster
+// needs any more.
+func (n *namespace) reconcileTombstones(ctx context.Context) error {
+	if slices.ContainsFunc(n.placements, func(b *placementState) bool { return b.placed == nil }) {
 		return nil // the step is repeated
 	}
 	var all []progress
 	left, older := map[string][]v1alpha1.LeftObject{}, n.config.OlderMembers()
-	for id := range n.untended {
+	for id := range n.staleTombstones {
 		for _, t := range n.tombstones[id] {
-			if homeOf(t) != n.name {
+			if namespaceOf(t) != n.name {
 				continue
 			}
 			p := n.progressOf(t, older)
@@ -90,7 +90,7 @@ func (n *namespace) tendTombstones(ctx context.Context) error {
 		}
 	}
 	for key, objects := range left {
-		if err := n.stayed(ctx, key, objects); err != nil {
+		if err := n.recordLeftBehind(ctx, key, objects); err != nil {
 			return err
 		}
 	}
@@ -103,16 +103,16 @@ func (n *namespace) tendTombstones(ctx context.Context) error {
 			n.wrote = true
 		}
 	}
-	if maps.DeleteFunc(n.untended, func(id delta.ID, _ sets.Empty) bool { return n.tombstones[id] == nil || !older && id.Namespace != "" }); len(n.untended) > 0 {
-		return again{poll}
+	if maps.DeleteFunc(n.staleTombstones, func(id delta.ID, _ sets.Empty) bool { return n.tombstones[id] == nil || !older && id.Namespace != "" }); len(n.staleTombstones) > 0 {
+		return retryAfter{pollInterval}
 	}
-	n.untended = sets.New[delta.ID]()
+	n.staleTombstones = sets.New[delta.ID]()
 	return nil
 }
 
-// progressOf owes nothing to a cluster that has left the fleet, or that a newer decision gives the
-// object. A tombstone stays open while an older decision names its object, and while an older member
-// may go on telling its last rendering.
+// progressOf does not wait for a cluster that has left the fleet, or that gets the object from a newer
+// decision. A tombstone stays open while an older decision names its object, and while an older member may
+// still send its last rendering.
 func (n *namespace) progressOf(t *v1alpha1.Tombstone, olderMembers bool) progress {
 	p, id := progress{Tombstone: t}, catalog.IDOf(t.Spec.Object)
 	for _, cluster := range t.Spec.Clusters {
@@ -135,16 +135,16 @@ func (n *namespace) progressOf(t *v1alpha1.Tombstone, olderMembers bool) progres
 	return p
 }
 
-// placedAt is the revision of the newest committed decision that puts an object into a cluster, or 0.
+// placedAt returns the revision of the newest committed decision that places an object in a cluster, or 0.
 func (n *namespace) placedAt(id delta.ID, cluster string) (revision int64) {
-	for _, b := range n.books {
+	for _, b := range n.placements {
 		if entry, placed := b.placed.get(id); placed {
 			if _, has := v1alpha1.ShareOf(b.p.Status.Decisions, cluster); has {
 				revision = max(revision, min(b.p.Status.RevisionOf(entry, cluster), b.p.Status.Revision))
 			}
 		}
 	}
-	for _, e := range n.elsewhere(id, cluster) {
+	for _, e := range n.otherDecisions(id, cluster) {
 		revision = max(revision, e.Placement.Status.RevisionOf(e.PlacedTemplate, cluster))
 	}
 	return revision

@@ -32,7 +32,7 @@ spec:
 // fluxWaits has Flux's kustomize-controller deploy from the cluster south to the hub.
 func (f *fleet) fluxWaits(t *testing.T) {
 	if !*gitops {
-		t.Skip("run `make arrive-releases`")
+		t.Skip("run `make test-charts`")
 	}
 	namespace := f.newNamespace(t)
 	home := "flux-" + namespace

@@ -32,7 +32,7 @@ func filesOf(t *testing.T, folder string) (files []string) {
 		err = fmt.Errorf("%s has no manifest", folder)
 	}
 	if err != nil {
-		t.Fatalf("%v: name a folder with .yaml, .yml or .json files, as in `make arrive FOLDER=test/arrive/testdata/manifests`", err)
+		t.Fatalf("%v: name a folder with .yaml, .yml or .json files, as in `make test-manifests FOLDER=test/arrive/testdata/manifests`", err)
 	}
 	return files
 }

@@ -21,7 +21,7 @@ import (
 var (
 	folder   = flag.String("folder", "", "folder of manifests for TestFolder")
 	releases = flag.String("releases", "", "folder of rendered charts for TestReleases")
-	gitops   = flag.Bool("gitops", false, "also ask Flux, kstatus and Argo CD, which `make arrive-releases` builds")
+	gitops   = flag.Bool("gitops", false, "also ask Flux, kstatus and Argo CD, which `make test-charts` builds")
 	kept     = flag.String("fleet", "", "folder with the kubeconfigs of a fleet that TestKeepFleet runs")
 	patience = flag.Duration("patience", 2*time.Minute, "how long each wait may take; the machine may be busy")
 )
@@ -67,7 +67,7 @@ func TestArrive(t *testing.T) {
 
 func TestFolder(t *testing.T) {
 	if *folder == "" {
-		t.Skip("run `make arrive`")
+		t.Skip("run `make test-manifests`")
 	}
 	files, results := filesOf(t, *folder), newTally()
 	// A difference fails the test after the servers have ended, so that their logs do not bury the report.

@@ -12,7 +12,7 @@ import (
 
 func TestReleases(t *testing.T) {
 	if *releases == "" {
-		t.Skip("run `make arrive-releases`")
+		t.Skip("run `make test-charts`")
 	}
 	files, arrived := filesOf(t, *releases), 0
 	f := openFleet(t, bookkeepers)

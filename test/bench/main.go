@@ -22,9 +22,6 @@ import (
 	"tripod.dev/tripod/test/storefleet"
 )
 
-// kineVersion is set by the linker.
-var kineVersion = "unknown"
-
 func main() { os.Exit(run()) }
 
 func run() int {
@@ -98,7 +95,6 @@ func benchStore() *cobra.Command {
 		err := store.Run(ctx, store.Config{Plan: m.plan, Folder: m.folder, Duration: m.duration, Kills: kills,
 			Ours: storefleet.Ours{Program: filepath.Join(m.bin, "storemember")}, Peer: storefleet.Etcd{Program: filepath.Join(m.bin, "kubernode")},
 			Further: []store.Further{
-				{Kind: storefleet.Kine{Program: filepath.Join(m.bin, "kine"), Version: kineVersion}, Members: 1, Rows: apiServersRows},
 				{Kind: storefleet.Etcd{Program: filepath.Join(m.bin, "kubernode"), OnePort: true}, Members: 3, Rows: plainRows},
 			}})
 		if err != nil {
@@ -111,8 +107,6 @@ func benchStore() *cobra.Command {
 }
 
 var (
-	// apiServersRows are what an API server asks of its store: no plain put.
-	apiServersRows = regexp.MustCompile(`^store/(txn/1/c=(1|16|256)/|get-linearizable/1/c=(1|16|256)/|range/1/)`)
 	// plainRows are those in which it matters how etcd serves gRPC.
 	plainRows = regexp.MustCompile(`^store/(put|txn|get-linearizable|get-serializable)/3/c=(1|256)/256B`)
 )

@@ -34,7 +34,7 @@ func prepare(t *testing.T) settings {
 	return settings{program: program, folder: folder}
 }
 
-// TestRounds is a short slice of `make robustness`; its seeds have faults of every
+// TestRounds is a short slice of `make test-robustness`; its seeds have faults of every
 // sort.
 func TestRounds(t *testing.T) {
 	s := prepare(t)

@@ -36,8 +36,6 @@ const (
 	// rowBandwidthProxy is beside what has the tunnel's second hop, and no tunnel.
 	rowBandwidthProxy = "tunnel/bandwidth/proxy"
 	rowStalled        = "tunnel/stalled-stream/p99"
-	rowBandwidthPeer  = "tunnel/bandwidth/remotedialer"
-	rowStalledPeer    = "tunnel/stalled-stream/p99/remotedialer"
 	rowIdle           = "tunnel/idle-agent-memory"
 	rowIdleAgent      = "tunnel/idle-agent-memory/with-session"
 	rowReconnect      = "tunnel/reconnect/1000"
@@ -55,7 +53,7 @@ func Run(ctx context.Context, c Config) error {
 			return err
 		}
 	}
-	if wants(rowBandwidth, rowStalled, rowBandwidthPeer, rowStalledPeer, rowIdle, rowIdleAgent, rowReconnect, rowReturn) {
+	if wants(rowBandwidth, rowStalled, rowIdle, rowIdleAgent, rowReconnect, rowReturn) {
 		return c.tunnels(ctx)
 	}
 	return nil

@@ -46,7 +46,7 @@ func (c Config) tunnels(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, e.close()) }()
-	if slices.ContainsFunc([]string{rowBandwidth, rowBandwidthProxy, rowStalled, rowBandwidthPeer, rowStalledPeer}, c.Wants) {
+	if slices.ContainsFunc([]string{rowBandwidth, rowBandwidthProxy, rowStalled}, c.Wants) {
 		if err := c.oneTunnel(ctx, e); err != nil {
 			return err
 		}
@@ -88,9 +88,6 @@ func (c Config) oneTunnel(ctx context.Context, e *end) error {
 		if err := c.run(ctx, row, "MB/s", report.Higher, ours, peer); err != nil {
 			return err
 		}
-	}
-	if err := c.besideRemotedialer(ctx, e, through); err != nil {
-		return err
 	}
 	if !c.Wants(rowStalled) {
 		return nil

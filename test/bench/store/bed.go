@@ -73,20 +73,10 @@ func (b *bed) write(ctx context.Context, n int, name func(int) string) error {
 	return nil
 }
 
-// commit writes in one transaction, or one by one where only what an API server
-// does is understood.
+// commit writes in one transaction.
 func (b *bed) commit(ctx context.Context, c *clientv3.Client, puts []clientv3.Op) error {
-	if _, simple := b.fleet.Kind.(storefleet.Kine); !simple {
-		_, err := c.Txn(ctx).Then(puts...).Commit()
-		return err
-	}
-	for _, put := range puts {
-		created := clientv3.Compare(clientv3.ModRevision(string(put.KeyBytes())), "=", 0)
-		if _, err := c.Txn(ctx).If(created).Then(put).Commit(); err != nil {
-			return err
-		}
-	}
-	return nil
+	_, err := c.Txn(ctx).Then(puts...).Commit()
+	return err
 }
 
 // fillTo makes sure that there are at least n objects.

@@ -46,20 +46,11 @@ func Sent(ctx context.Context, plan report.Plan, folder string) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, peer := range []struct{ name, line string }{
-		{"btrfs send", "btrfs send -q -p before after | wc -c"},
-		{"rsync", "cp --reflink before/file copy && rsync --stats --no-h --no-whole-file --inplace -I after/file copy | grep '^Total bytes' && cmp after/file copy"},
-		{"rsync, blocks of 4 KiB", "cp --reflink before/file copy && rsync --stats --no-h --no-whole-file --inplace -I -B 4096 after/file copy | grep '^Total bytes'"},
-	} {
-		theirs, err := from.count(ctx, peer.line)
-		if err == nil {
-			err = report.Row{Bench: sentRow, Ours: ours / 1e6, Peer: peer.name, Theirs: theirs / 1e6, Unit: "MB", Better: report.Lower}.Print(plan.Out)
-		}
-		if err != nil {
-			return err
-		}
+	theirs, err := from.count(ctx, "btrfs send -q -p before after | wc -c")
+	if err != nil {
+		return err
 	}
-	return nil
+	return report.Row{Bench: sentRow, Ours: ours / 1e6, Peer: "btrfs send", Theirs: theirs / 1e6, Unit: "MB", Better: report.Lower}.Print(plan.Out)
 }
 
 // mirrorChange mirrors a file, changes it, and returns what the second synchronisation took. It

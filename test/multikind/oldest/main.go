@@ -1,7 +1,7 @@
 // Command oldest is kubernode for the oldest Kubernetes that Tripod supports: the
 // upstream entry points of the version in this folder's go.mod, chosen by the first
 // argument. etcd and kubectl are left to kubernode-newest beside this program.
-// `make compat` boots a lab with it.
+// `make test-oldest-kubernetes` boots a lab with it.
 package main
 
 import (

@@ -87,10 +87,12 @@ func decode(t *testing.T, content []byte) []*types.Package {
 // breaks lists the incompatible changes, sorted by name. A name looks like "hub.Config.Name".
 func breaks(was, now []*types.Package) (broken []released.Break) {
 	report := apidiff.ModuleChanges(&apidiff.Module{Path: module, Packages: was}, &apidiff.Module{Path: module, Packages: now})
+	moves := newMoves(was, now)
+	broken = moves.breaks()
 	for _, change := range report.Changes {
-		if !change.Compatible {
-			name, problem, _ := strings.Cut(change.Message, ": ")
-			broken = append(broken, released.Break{Name: strings.TrimPrefix(name, "./"), Problem: problem})
+		name, problem, _ := strings.Cut(change.Message, ": ")
+		if b := (released.Break{Name: strings.TrimPrefix(name, "./"), Problem: problem}); !change.Compatible && !moves.explains(b) {
+			broken = append(broken, b)
 		}
 	}
 	slices.SortFunc(broken, func(a, b released.Break) int { return strings.Compare(a.String(), b.String()) })

@@ -52,3 +52,26 @@ func TestPlantedBreaksAreFoundAndCompatibleChangesAreNot(t *testing.T) {
 		t.Errorf("the check finds other breaks (-want +got):\n%s", diff)
 	}
 }
+
+func TestAMovedTypeIsComparedThroughItsAlias(t *testing.T) {
+	was := moduleOf(t, map[string]string{"api": `
+		type Intact struct{ Next *Intact }; func (Intact) Copy() []Intact { return nil }; func Open(Intact) {}; func Dial(Intact) {}
+		type Damaged struct{ Name string; Port int }; func (*Damaged) Close() {}
+		type Driver interface{ Promote() }; type Phase string; const Steady, Lost Phase = "Steady", "Lost"`,
+	})
+	now := moduleOf(t, map[string]string{
+		"api": `import "` + module + `/api/internal"
+			type (Intact = internal.Renamed; Damaged = internal.Damaged; Driver = internal.Driver; Phase = internal.Phase)
+			func Open(Intact) {}; func Dial(Damaged) {}; const Steady, Lost Phase = "Steady", "Gone"`,
+		"api/internal": `type Renamed struct{ Next *Renamed }; func (Renamed) Copy() []Renamed { return nil }
+			type Damaged struct{ Port string }; type Driver interface{ Promote(); Verify() }; type Phase string`,
+	})
+	var got []string
+	for _, b := range breaks(decode(t, encode(t, was)), now) {
+		got = append(got, b.Name)
+	}
+	want := []string{"api.Damaged.Close", "api.Damaged.Name", "api.Damaged.Port", "api.Dial", "api.Driver.Verify", "api.Lost"}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("the check finds other breaks (-want +got):\n%s", diff)
+	}
+}

@@ -60,7 +60,7 @@ var recipes = map[Set]recipe{
 		"e2fsprogs etcd-client findutils gzip hostname iproute2 iptables jq mawk mount netbase nftables procps runc tar util-linux"},
 	Compiler: {release: debian12, packages: "gcc libc6-dev"},
 	Tests: {release: debian12, packages: "bsdutils gcc git libc6-dev make mariadb-client mariadb-server-core openssl " +
-		"patchelf pgbackrest postgresql-15 rsync unbound-host xz-utils"},
+		"patchelf pgbackrest postgresql-15 unbound-host xz-utils"},
 	Peers: {release: debian12, packages: "etcd-server openssl patroni pg-auto-failover-cli postgresql-15 " +
 		"postgresql-15-auto-failover postgresql-15-repmgr python3-etcd"},
 

@@ -1,5 +1,0 @@
-package main
-
-import "tripod.dev/tripod/hub/api/buildversion"
-
-func init() { version = buildversion.Complete(version) }

@@ -1,0 +1,29 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+
+	"tripod.dev/tripod/failover"
+)
+
+// Restorer restores a backup beside its application, and returns when the restore or ctx has ended. A
+// repeated call continues the same restore. The outcome Refused is final.
+type Restorer func(ctx context.Context, b failover.Beside) failover.Result
+
+// restoreBeside starts an attempt unless it is in flight or has a result.
+func (c *Controller) restoreBeside(ctx context.Context, b failover.Beside) {
+	if !c.sender.begin(b.ID) {
+		return
+	}
+	c.recorder.note(failover.Note{Run: b.Run, Kind: failover.NoteCommand, Subject: b.Cluster, Text: fmt.Sprintf("%s restore backup %s beside namespace %s", b.ID, b.Backup, b.Namespace)})
+	c.sender.running.Go(func() {
+		bounded, cancel := context.WithTimeout(ctx, b.Bound)
+		defer cancel()
+		result := failover.Result{Outcome: failover.Refused, Message: "this hub restores nothing"}
+		if c.cfg.Restorer != nil {
+			result = c.cfg.Restorer(bounded, b)
+		}
+		c.sender.answered(ctx, b.ID, result)
+	})
+}

@@ -1,0 +1,6 @@
+package postgresql
+
+// ParameterSecret is the member parameter that names the Secret with the credentials.
+//
+// Deprecated: every driver shares the parameter; see docs/drivers.md.
+const ParameterSecret = "credentialsSecret"

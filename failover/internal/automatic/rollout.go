@@ -1,0 +1,92 @@
+package automatic
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"tripod.dev/tripod/failover/driver/traits"
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/outages"
+	"tripod.dev/tripod/failover/internal/planning"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/targetchecks"
+	"tripod.dev/tripod/failover/internal/targets"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// rolloutPause is the write pause limit of a rollout's switchover.
+const rolloutPause = 2 * time.Second
+
+// rolloutSwitchover returns the run that moves the role away from an outdated primary, or nil.
+func rolloutSwitchover(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application) *v1alpha1.RecoveryRun {
+	datasets := s.DatasetsOf(app)
+	for _, d := range datasets {
+		r, from := replicas.RolloutOf(d), d.Status.Primary
+		if r == nil || s.Now.Sub(r.Since.Time).Abs() < replicas.RolloutSettleTime || !slices.Contains(replicas.Outdated(s, d), from) {
+			continue
+		}
+		if to, _ := RolloutTarget(s, det, app, from); to != "" {
+			name := freeName(s, fmt.Sprintf("%s.%s.rollout-%d", app.Namespace, app.Name, snapshot.NextEpoch(datasets)))
+			run := NewRun(s, name, app, v1alpha1.ActionSwitchover, from, to)
+			if plan := snapshot.AutomaticPlanFor(s, app); plan != nil { // the plan's hooks may direct clients to the target
+				run.Spec.Plan = plan.Name
+			}
+			return run
+		}
+	}
+	return nil
+}
+
+// RolloutTarget returns where the engine would move an application for a rollout now, or is
+// empty. how is the explanation for users. The engine moves only to a cluster to which it would fail over
+// automatically.
+func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, from string) (to, how string) {
+	if app == nil {
+		return "", "a switchover needs an Application that lists this dataset; to restart the primary in place, delete its pod"
+	}
+	manual := func(why string) (string, string) {
+		return "", fmt.Sprintf("%s. To move the primary by hand: tripodctl switchover %s", why, snapshot.Key(app))
+	}
+	if plan := planning.MandatoryPlan(s, app); plan != nil {
+		return "", fmt.Sprintf("plan %s is mandatory. To move the primary: tripodctl switchover %s --plan %[1]s", plan.Name, snapshot.Key(app))
+	}
+	moving := planning.LeavingDatasets(s, s.DatasetsOf(app), v1alpha1.Place{Center: s.CenterOf(from), Cluster: from}, v1alpha1.Place{})
+	for _, d := range moving {
+		r := replicas.RolloutOf(d)
+		if d.Status.Phase != v1alpha1.DatasetSteady || r != nil && r.Restarting+r.StandIn != "" ||
+			replicas.NotInSync(s, d) != "" || len(replicas.Without(replicas.Outdated(s, d), d.Status.Primary)) > 0 {
+			return "", "the switchover waits for the standbys of dataset " + d.Name
+		}
+	}
+	for _, d := range moving {
+		for _, c := range s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: from}].Checks {
+			if c.Name == traits.GuardCheck && c.Problem != "" {
+				return manual(c.Problem)
+			}
+		}
+	}
+	if last := outages.LastRun(s, app); last != nil && last.Status.Phase == v1alpha1.RunAborted && last.Spec.Action == v1alpha1.ActionSwitchover && last.Spec.Requester == "" {
+		return manual("run " + last.Name + " was aborted, and is not repeated")
+	}
+	target, why := targets.Choose(s, det, app, moving)
+	if why == "" && s.UnderMaintenance(target.Cluster) {
+		return manual(snapshot.MaintenanceHold(target.Cluster))
+	}
+	if why != "" || target.NeedsApproval != "" || !det.Automatic() {
+		return manual("no standby may take over without a person now")
+	}
+	for _, d := range moving {
+		if replicas.WhyPauseTooLong(s, det, d, target.Cluster, rolloutPause) != "" {
+			return manual(fmt.Sprintf("the switchover waits until it would pause writes for less than %v", rolloutPause))
+		}
+	}
+	checks, _ := targetchecks.Replicas(s, app, moving)
+	for _, c := range append(checks, targetchecks.Resources(s, app, s.ServicesOf(app), from, target.Cluster)...) {
+		if c.Target == target.Cluster && c.Result == v1alpha1.PreflightFailed {
+			return manual(fmt.Sprintf("the switchover waits for check %s of %s (%s)", c.Check, c.Target, c.Message))
+		}
+	}
+	return target.Cluster, "a switchover to " + target.Cluster + " comes first"
+}

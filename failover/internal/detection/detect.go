@@ -1,0 +1,179 @@
+// Package detection classifies each cluster as healthy, silent or lost, and opens the circuit breaker when
+// several centers fail together.
+package detection
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+)
+
+// Class is the liveness of a cluster (docs/safety.md#detection).
+type Class string
+
+// Classes. Only Lost may lead to an automatic action.
+const (
+	Healthy      Class = "Healthy"
+	Unobservable Class = "Unobservable" // heard, but its agent cannot observe
+	Silent       Class = "Silent"       // not heard, not yet or not surely lost
+	Lost         Class = "Lost"         // silent past the lease, from enough centers
+)
+
+// Loss is the outage of one cluster.
+type Loss struct {
+	Cluster, Center string
+	// At is when the lease expired, on the leader's monotonic clock.
+	At time.Duration
+}
+
+// Detection is the classified fleet. The leader passes the last one to the next Detect, because it holds
+// the outages that ended within the breaker window.
+type Detection struct {
+	Classes map[string]Class
+	Reasons map[string]string
+	// Losses are the outages that continue, or that began within the breaker window.
+	Losses []Loss
+	// Breaker explains why no automatic action is taken, or is empty.
+	Breaker string
+	// Waiting explains why an outage is not acted upon yet, or is empty: a cluster in another center is
+	// silent too.
+	Waiting string
+}
+
+// Detect classifies the fleet at uptime, the leader's monotonic clock. Outages that ended within the
+// window come from prev, or from the lease table if another member was the leader then.
+func Detect(c Config, prev Detection, f Fleet, uptime time.Duration) Detection {
+	d := Detection{Classes: map[string]Class{}, Reasons: map[string]string{}}
+	silent := map[string][]string{} // center -> clusters
+	for _, cl := range f.Clusters {
+		class, reason := classify(c, f, cl)
+		d.Classes[cl.Name], d.Reasons[cl.Name] = class, reason
+		if cl.ExpectedDown {
+			continue
+		}
+		if class == Silent {
+			silent[cl.Center] = append(silent[cl.Center], cl.Name)
+		}
+		// An expired lease that too few centers can confirm does not justify acting on that cluster, but
+		// it does prevent acting on another.
+		if class == Lost || class == Silent && f.Sightings[cl.Name].LeaseOver && f.silenceCounts(c, cl) {
+			d.Losses = append(d.Losses, outageOf(prev, cl, f.Sightings[cl.Name], uptime))
+		}
+	}
+	for _, l := range prev.Losses {
+		if !d.hasOutage(l.Cluster) && uptime-l.At < c.BreakerWindow {
+			d.Losses = append(d.Losses, l)
+		}
+	}
+	for _, cl := range f.Clusters {
+		s := f.Sightings[cl.Name]
+		if s.Lapsed > 0 && s.Lapsed < c.BreakerWindow && !d.hasOutage(cl.Name) && !cl.ExpectedDown {
+			d.Losses = append(d.Losses, Loss{Cluster: cl.Name, Center: cl.Center, At: uptime - s.Lapsed})
+		}
+	}
+	d.Breaker = whyBreakerOpen(c, d.Losses)
+	d.Waiting = whyWaiting(d.Losses, d.Classes, silent)
+	return d
+}
+
+// classify classifies one cluster. It ignores hub members whose report is old, because a disconnected
+// member observes nothing.
+func classify(c Config, f Fleet, cl Cluster) (Class, string) {
+	s := f.Sightings[cl.Name]
+	missing := map[string]bool{}
+	for _, m := range f.Members {
+		if m.Reported > c.VantageAge {
+			continue
+		}
+		age, ever := s.HeardBy[m.Name]
+		if ever && age <= c.Suspect {
+			if s.Unobservable != "" {
+				return Unobservable, s.Unobservable
+			}
+			return Healthy, ""
+		}
+		if m.Center != cl.Center || s.LeaseOver && f.witnessExpectedDown(c, cl.Center) {
+			missing[m.Center] = true
+		}
+	}
+	if s.Silent <= c.Suspect && !s.LeaseOver {
+		return Healthy, ""
+	}
+	if !s.LeaseOver {
+		return Silent, fmt.Sprintf("not heard for %v; its lease still runs", s.Silent.Round(100*time.Millisecond))
+	}
+	if !f.observedLongEnough(c) {
+		return Silent, "its lease is over, but this leader has not watched for long enough to tell a loss from an outage of the hub, or who else is silent"
+	}
+	if len(missing) < c.VantageCenters {
+		return Silent, fmt.Sprintf("its lease is over, but only %d of %d centers other than %s can confirm that it is gone",
+			len(missing), c.VantageCenters, cl.Center)
+	}
+	return Lost, fmt.Sprintf("its lease is over and hub members in %s do not hear it", strings.Join(SortedKeys(missing), ", "))
+}
+
+// outageOf keeps the start time of a known outage, so that it does not drift with each turn.
+func outageOf(prev Detection, cl Cluster, s Sighting, uptime time.Duration) Loss {
+	if c := prev.Classes[cl.Name]; c == Lost || c == Silent {
+		for _, l := range prev.Losses {
+			if l.Cluster == cl.Name {
+				return l
+			}
+		}
+	}
+	// The last renewal sorts outages as well as the lease's expiry does, and a new leader knows it too.
+	return Loss{Cluster: cl.Name, Center: cl.Center, At: uptime - s.Silent}
+}
+
+// whyBreakerOpen opens when outages began in two centers within the window.
+func whyBreakerOpen(c Config, losses []Loss) string {
+	sort.Slice(losses, func(i, j int) bool {
+		if losses[i].At != losses[j].At {
+			return losses[i].At < losses[j].At
+		}
+		return losses[i].Cluster < losses[j].Cluster
+	})
+	for i, a := range losses {
+		for _, b := range losses[i+1:] {
+			if a.Center != b.Center && b.At-a.At < c.BreakerWindow {
+				return fmt.Sprintf("clusters %s (%s) and %s (%s) were lost within %v: no automatic action is taken, a person decides",
+					a.Cluster, a.Center, b.Cluster, b.Center, c.BreakerWindow)
+			}
+		}
+	}
+	return ""
+}
+
+func whyWaiting(losses []Loss, classes map[string]Class, silent map[string][]string) string {
+	for _, l := range losses {
+		if classes[l.Cluster] != Lost {
+			continue
+		}
+		for _, center := range SortedKeys(silent) {
+			if center != l.Center {
+				return fmt.Sprintf("cluster %s is lost, but %s in center %s is silent too: waiting until it is heard or lost",
+					l.Cluster, strings.Join(silent[center], ", "), center)
+			}
+		}
+	}
+	return ""
+}
+
+// hasOutage is true if the cluster's outage is already recorded.
+func (d Detection) hasOutage(cluster string) bool {
+	return slices.ContainsFunc(d.Losses, func(l Loss) bool { return l.Cluster == cluster })
+}
+
+// Automatic is true when the engine may act on outages without a user.
+func (d Detection) Automatic() bool { return d.Breaker == "" && d.Waiting == "" }
+
+func SortedKeys[V any](m map[string]V) []string {
+	keys := make([]string, 0, len(m))
+	for k := range m {
+		keys = append(keys, k)
+	}
+	slices.Sort(keys)
+	return keys
+}

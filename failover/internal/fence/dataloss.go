@@ -1,0 +1,163 @@
+package fence
+
+import (
+	"fmt"
+	"time"
+
+	"tripod.dev/tripod/failover/internal/approvals"
+	"tripod.dev/tripod/failover/internal/backups"
+	"tripod.dev/tripod/failover/internal/planning"
+	"tripod.dev/tripod/failover/internal/runstate"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/targets"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// dataLoss is the data loss of a promotion once the old primary is proven stopped, and can acknowledge nothing
+// more.
+type dataLoss struct {
+	// found is the data loss if it was not known before. The next field is set if it exceeds what was
+	// accepted.
+	found, grown *v1alpha1.LossEstimate
+	// question delays the promotion until the greater data loss is accepted, or is empty.
+	question string
+	accepted string // the accepted data loss, or empty
+}
+
+// finalLoss bounds what the new primary lacks, once the old one is proven stopped. The old primary's
+// role ended with the commit at revision.
+func finalLoss(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64) v1alpha1.LossEstimate {
+	target := d.Status.Primary
+	if c.TraitsOf(d).FromBackup {
+		return backups.FinalLoss(c.Snapshot, d)
+	}
+	if d.Status.UnsettledAfter > 0 {
+		return finalLossAfterUnresolved(c, d, cluster)
+	}
+	if snapshot.InSyncSet(d, target) {
+		return v1alpha1.LossEstimate{}
+	}
+	since := c.SinceRenewal(cluster, revision)
+	lacks, known := targets.ReportedLag(c.Snapshot, d, target)
+	o, seen := c.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: target}]
+	trailed := seen && o.Held != nil
+	if trailed {
+		lacks, known = *o.Held+c.Config.Transit(), true
+	}
+	switch outlives := targets.WhyOutlivesLease(c.Snapshot, d, cluster); {
+	case !trailed && outlives != "" && since > c.Config.LeaseBound():
+		return snapshot.UnboundedLoss(outlives + fmt.Sprintf("; that was for %v after it was last heard with its role", since.Round(time.Second)))
+	case !known:
+		return snapshot.UnboundedLoss(fmt.Sprintf("%s may have gone on writing after that was accepted, and %s does not tell how far it is behind", cluster, target))
+	case outlives == "":
+		// This uses the latest renewal, whatever it named. For a cluster that has reconnected, the lease
+		// table may overstate the age of older renewals.
+		_, silent := c.Fence(cluster, 0)
+		lacks -= max(0, silent-c.Config.LeaseBound())
+	}
+	return v1alpha1.LossEstimate{Possible: true, Seconds: max(0, snapshot.CeilSeconds(lacks))}
+}
+
+// DescribeRPO describes the data loss: the bound that was found when the old primaries were proven stopped, and
+// what was accepted before. A target in the sync set has every acknowledged write.
+func DescribeRPO(st *v1alpha1.RecoveryRunStatus) string {
+	l := st.Loss
+	worst, possible := st.PossibleLoss()
+	if !possible {
+		return "0" + ackDoubts(st)
+	}
+	if worst >= snapshot.UnknownLoss {
+		return "unknown, accepted by approval"
+	}
+	return fmt.Sprintf("at most %d s (%d bytes when last observed); %s accepted by approval", worst, l.Bytes, snapshot.DescribeLoss(l))
+}
+
+// ackDoubts describes the doubts that the old primaries left about acknowledged writes. After a clean
+// shutdown the target has every write, whatever the clients' settings were.
+func ackDoubts(st *v1alpha1.RecoveryRunStatus) string {
+	for _, rd := range st.Datasets {
+		if rd.Unenforced != "" && st.Timeline.ClosingAt == nil {
+			return " of what had waited for the sync set; " + rd.Unenforced
+		}
+	}
+	return ""
+}
+
+// dataLossOf returns the data loss of promoting d now, and whether it exceeds what was accepted
+// (invariant I2). revision is that of the fence.
+func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64) dataLoss {
+	st, run, target := c.Committed.Run.Status, c.Committed.Run, d.Status.Primary
+	if c.IsPlanned() || st.Loss == nil && snapshot.InSyncSet(d, target) && d.Status.UnsettledAfter == 0 && !c.TraitsOf(d).FromBackup {
+		return dataLoss{}
+	}
+	if snapshot.Compared(d) {
+		return dataLoss{found: &v1alpha1.LossEstimate{}}
+	}
+	if st.Loss == nil { // the journal was reconstructed from the dataset, so no accepted data loss is known
+		st.Loss = &v1alpha1.LossEstimate{}
+	}
+	if asked := snapshot.FindStep(&st, snapshot.StepLoss, d.Name); asked != nil { // the data loss cannot grow, because the old primary had stopped
+		if approvals.CountApprovals(c.Snapshot, planning.ApprovalPolicy(c.Snapshot, run), run.Name, snapshot.StepResume, &run.Spec, asked.StartedAt.Time, st.Loss).Enough {
+			return dataLoss{accepted: asked.Message}
+		}
+		return dataLoss{question: describeExcess(c, d, st.Loss, asked.Message)}
+	}
+	loss := finalLoss(c, d, cluster, revision)
+	if d.Status.Quorum != nil && !st.Loss.Possible { // an estimate cannot replace the comparison
+		loss.Seconds = max(1, loss.Seconds)
+	}
+	if st.Loss.Extent == v1alpha1.LossUnknown || loss.Seconds <= st.Loss.Seconds {
+		return dataLoss{found: &loss}
+	}
+	grown, found := loss, snapshot.DescribeLoss(&loss)
+	if loss.Message != "" {
+		found = loss.Message
+	}
+	grown.Bytes = st.Loss.Bytes
+	grown.Message = fmt.Sprintf("the loss at %s is %s, and not within the %s that were accepted: %s goes without what %s acknowledged until it stopped", target, found, snapshot.DescribeLoss(st.Loss), target, cluster)
+	return dataLoss{found: &loss, grown: &grown, question: describeExcess(c, d, &grown, grown.Message)}
+}
+
+func describeExcess(c *runstate.Case, d *v1alpha1.Dataset, loss *v1alpha1.LossEstimate, text string) string {
+	accept := fmt.Sprint(loss.Seconds)
+	if loss.Extent == v1alpha1.LossUnknown {
+		accept = snapshot.DescribeLoss(loss)
+	}
+	return fmt.Sprintf("dataset %s: %s%s --accept-loss %s", snapshot.Key(d), text, c.ResumeHint(), accept)
+}
+
+// recordDataLoss records the data loss of a promotion, for the RPO and for approvers.
+func recordDataLoss(j *runstate.Journal, d *v1alpha1.Dataset, t dataLoss) {
+	st := j.Status()
+	if t.accepted != "" {
+		j.Finish(snapshot.StepLoss, d.Status.Primary, d.Name, t.accepted+"; accepted")
+	}
+	if t.found != nil && t.found.Extent != v1alpha1.LossUnknown { // an unknown data loss has no bound
+		for i := range st.Datasets {
+			if rd := &st.Datasets[i]; rd.Name == d.Name {
+				rd.LossSeconds = &t.found.Seconds
+				j.Note(snapshot.NoteObservation, snapshot.Key(d).String(), fmt.Sprintf("%s lacks at most what %s acknowledged in %d s", rd.Target, rd.PreviousPrimary, t.found.Seconds), 0)
+			}
+		}
+	}
+	if t.grown != nil {
+		j.Begin(snapshot.StepLoss, d.Status.Primary, d.Name)
+		snapshot.FindStep(st, snapshot.StepLoss, d.Name).Message = t.grown.Message
+		st.Loss = t.grown
+	}
+}
+
+// finalLossAfterUnresolved bounds the same data loss once the last designated primary, cluster, is proven
+// stopped.
+func finalLossAfterUnresolved(c *runstate.Case, d *v1alpha1.Dataset, cluster string) v1alpha1.LossEstimate {
+	target := d.Status.Primary
+	lacks, known := targets.LagAfterUnresolved(c.Snapshot, d, target)
+	if !known {
+		return snapshot.UnboundedLoss(fmt.Sprintf("%s was named the primary and may have acknowledged writes, and this leader has not seen what %s holds", cluster, target))
+	}
+	if snapshot.InSyncSet(d, target) && targets.WhyOutlivesLease(c.Snapshot, d, cluster) == "" {
+		_, silent := c.Fence(cluster, 0)
+		lacks -= max(0, silent-c.Config.LeaseBound())
+	}
+	return v1alpha1.LossEstimate{Possible: true, Seconds: max(0, snapshot.CeilSeconds(lacks))}
+}

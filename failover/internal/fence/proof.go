@@ -1,0 +1,209 @@
+// Package fence looks for the proof that an old primary has stopped, and bounds what its promotion loses.
+package fence
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"tripod.dev/tripod/failover/internal/approvals"
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/planning"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/runstate"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Result is what is known about whether a former primary has stopped.
+type Result struct {
+	Proof v1alpha1.FenceProof
+	// Reason is set if no automatic proof is possible.
+	Reason, Text string
+	// Requests holds the commands whose results would be a proof.
+	Requests []request
+	// dataLoss is the data loss of a promotion on this proof. The attestations are those that the proof relies
+	// on.
+	dataLoss     dataLoss
+	attestations []*v1alpha1.Approval
+}
+
+// request is a command of a step.
+type request struct {
+	step    string
+	command snapshot.Command
+}
+
+// Prove looks for the proof that the replica in cluster has stopped (docs/safety.md#promotion).
+// Its role ended with the commit at revision. name is the name of the fence step.
+func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64, name string) Result {
+	elapsed := leaseExpired(c, d, cluster, revision)
+	guarded := replicas.IsGuarded(c.Snapshot, d, cluster)
+	var kept Result
+	if elapsed != "" && guarded {
+		if kept = stopPledges(c, d, cluster, name); kept.Text == "" {
+			asks := kept.Requests
+			kept = withinAcceptedLoss(c, d, cluster, revision, Result{Proof: v1alpha1.FenceElapsed,
+				Text: elapsed + " and every writer was guarded" + whyPledgesExpired(c, d, cluster)})
+			if kept.Requests = asks; kept.Proof != v1alpha1.FenceNone {
+				return kept
+			}
+		}
+	}
+	if class := c.Detection.Classes[cluster]; class == detection.Lost || class == "" {
+		if attested := Attestations(c, cluster); attested.Enough {
+			attested := withinAcceptedLoss(c, d, cluster, revision, byAttestation(c, cluster, attested))
+			attested.Requests = kept.Requests
+			return attested
+		}
+		switch {
+		case kept.Text != "":
+		case !guarded:
+			kept.Reason, kept.Text = snapshot.ReasonFenceUnproven, fmt.Sprintf("%s is not heard and dataset %s was not fully guarded there, so nothing proves that it has stopped: "+
+				"bring %s back in reach; it is then fenced and the run goes on%s", cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
+		default:
+			kept.Text = fmt.Sprintf("waiting for the lease of %s to be surely over", cluster)
+		}
+		return kept
+	}
+	asks := append(slices.Clip(kept.Requests), request{name, snapshot.Command{Cluster: cluster, Dataset: snapshot.Key(d), Verb: snapshot.VerbFence, Epoch: d.Status.Epoch, Primary: d.Status.Primary}})
+	found := Result{dataLoss: kept.dataLoss}
+	switch result, done := c.Result(name, d.Name); {
+	case done && result.Outcome == snapshot.Done:
+		found = withinAcceptedLoss(c, d, cluster, revision, Result{Proof: v1alpha1.FenceAcknowledged, Text: result.Message})
+	case done && result.Outcome == snapshot.Refused:
+		found.Reason, found.Text = snapshot.ReasonRefused, fmt.Sprintf("%s refused the fence of %s at epoch %d: %s%s", cluster, snapshot.Key(d), d.Status.Epoch, result.Message, c.ResumeHint())
+	default:
+		found.Text = whyNotFenced(c, d, cluster, name)
+	}
+	found.Requests = asks
+	return found
+}
+
+// leaseExpired explains why an enforcing guard must have stopped its primary by now, or is empty.
+func leaseExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64) string {
+	// It takes an agent most of a full lease to report a guard that has stopped enforcing.
+	if over, age := c.Fence(cluster, revision); over && (c.Detection.Classes[cluster] == detection.Lost || age >= c.Config.Lease) {
+		return "every lease that named the role is surely over"
+	}
+	former := snapshot.Copy{Dataset: snapshot.Key(d), Cluster: cluster}
+	if o := c.Observed[former]; o.Fault.DefeatsFence() && o.Age <= c.Config.Fresh && c.ProofsOver != nil && c.ProofsOver(former, revision) {
+		return "every proof of the role that its guard was given is surely over"
+	}
+	return ""
+}
+
+// withinAcceptedLoss returns the proof, or a request for approval if the promotion would lose more data
+// than was accepted.
+func withinAcceptedLoss(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64, proof Result) Result {
+	proof.dataLoss = dataLossOf(c, d, cluster, revision)
+	if proof.dataLoss.question == "" {
+		return proof
+	}
+	return Result{Reason: snapshot.ReasonLossGrown, Text: proof.dataLoss.question, dataLoss: proof.dataLoss}
+}
+
+// whyNotFenced explains why a connected replica is not proven stopped yet, and what else would prove
+// it. It is empty until an attempt has failed. The text remains during later attempts, so that users can
+// read it.
+func whyNotFenced(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) string {
+	why := c.StepError(name, d.Name)
+	if why == "" {
+		return ""
+	}
+	if replicas.IsGuarded(c.Snapshot, d, cluster) {
+		return fmt.Sprintf("%s did not acknowledge the fence (%s): waiting until its guard's lease is surely over", cluster, why)
+	}
+	return fmt.Sprintf("%s is not proven stopped, and asked again: %s%s", cluster, why, attestHint(c, cluster))
+}
+
+// Combine combines the proof that the last target has stopped with the state of the primary before it, which
+// may be running on that target's pledge.
+func (f Result) Combine(earlier Result, former, last string) Result {
+	if earlier.Proof != v1alpha1.FenceNone {
+		f.Text += fmt.Sprintf("; and %s by %s: %s", former, earlier.Proof, earlier.Text)
+		return f
+	}
+	if earlier.Text == "" {
+		earlier.Text = fmt.Sprintf("%s may live on a pledge of %s: waiting for the proof that it has stopped, too", former, last)
+	}
+	return earlier
+}
+
+// Record records what a result relies on, and sends the commands that it still needs.
+func Record(x *runstate.Step, d *v1alpha1.Dataset, f Result) {
+	for _, r := range f.Requests {
+		x.Send(r.step, r.command)
+		if result, done := x.Result(r.step, d.Name); done && result.Outcome == snapshot.Done && r.command.Verb == snapshot.VerbWithhold {
+			x.Finish(r.step, r.command.Cluster, d.Name, result.Message)
+		}
+	}
+	recordDataLoss(x.Journal, d, f.dataLoss)
+	for _, a := range f.attestations {
+		x.Note(snapshot.NoteApproval, a.Spec.Approver, fmt.Sprintf("attests in %s that %s is without power: %s", a.Name, a.Spec.PoweredOff, a.Spec.Comment), 0)
+	}
+}
+
+// byAttestation is the proof by attestation.
+func byAttestation(c *runstate.Case, cluster string, attested approvals.Approved) Result {
+	f := Result{Proof: v1alpha1.FenceAttested, Text: fmt.Sprintf("%s attest that every machine of %s is without power", strings.Join(attested.By, " and "), cluster)}
+	for _, a := range c.Index().Approvals[c.Committed.Run.Name] {
+		if approvals.Attests(a, cluster) && slices.Contains(attested.By, a.Spec.Approver) {
+			f.attestations = append(f.attestations, a)
+		}
+	}
+	return f
+}
+
+// whyProvable explains why a proof that a former primary has stopped has become possible, or is empty.
+func whyProvable(c *runstate.Case, d *v1alpha1.Dataset, cluster string) string {
+	if class := c.Detection.Classes[cluster]; class == detection.Healthy || class == detection.Unobservable {
+		return cluster + " is heard again"
+	}
+	if attested := Attestations(c, cluster); attested.Enough {
+		return fmt.Sprintf("%s attest that %s is without power", strings.Join(attested.By, " and "), cluster)
+	}
+	if canStopPledges(c, d, cluster) {
+		return "everybody whose pledges may keep " + cluster + " alive is heard again"
+	}
+	return ""
+}
+
+// WhyProvableNow does the same for the old primaries of a paused run.
+func WhyProvableNow(c *runstate.Case) string {
+	for _, rd := range c.Committed.Run.Status.Datasets {
+		d := c.Committed.Dataset(rd.Name)
+		if d == nil {
+			continue
+		}
+		why := whyProvable(c, d, rd.PreviousPrimary)
+		if runstate.EarlierPrimaryMayRun(d, &rd) && why != "" {
+			why = whyProvable(c, d, d.Status.Lingers)
+		}
+		if why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+// Attestations looks for the last proof of docs/safety.md#promotion: attestations that the old
+// primary's cluster is powered off. A connected cluster has power, whatever anybody attests.
+func Attestations(c *runstate.Case, cluster string) approvals.Approved {
+	if class := c.Detection.Classes[cluster]; class != detection.Lost && class != "" {
+		return approvals.Approved{Missing: cluster + " is heard"}
+	}
+	run := c.Committed.Run
+	since := run.CreationTimestamp.Time
+	for _, j := range run.Status.Steps {
+		if j.Name == snapshot.StepFence && j.StartedAt.After(since) {
+			since = j.StartedAt.Time
+		}
+	}
+	return approvals.CountAttestations(c.Snapshot, planning.ApprovalPolicy(c.Snapshot, run), run.Name, cluster, &run.Spec, since)
+}
+
+// attestHint tells the user how to attest when no other proof is possible.
+func attestHint(c *runstate.Case, cluster string) string {
+	return fmt.Sprintf("; or, if every machine of %s is without power, two people swear it, neither of whom requested the run: tripodctl attest %s", cluster, c.Committed.Run.Name)
+}

@@ -1,0 +1,56 @@
+package phases
+
+import (
+	"slices"
+
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/fence"
+	"tripod.dev/tripod/failover/internal/runstate"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// paused is the phase of a run that cannot continue automatically.
+type paused struct{ *runstate.Step }
+
+// advance resumes the run when the cause is gone, or when a user resumes it.
+func (x paused) advance() {
+	why := whyPauseEnds(x.Case)
+	if why == "" {
+		return
+	}
+	if x.Committed.Run.Status.Reason == snapshot.ReasonBreaker {
+		x.Status().Automatic = false // a user has decided
+	}
+	for _, a := range runstate.PendingActions(x.Step, v1alpha1.StepResume) { // an action ends only one pause
+		x.RecordAction(a)
+	}
+	if x.Committed.Run.Status.Reason == snapshot.ReasonHookFailed {
+		x.AdoptFixedHooks(x.Committed.Run)
+	}
+	x.Resume(why)
+}
+
+// whyPauseEnds explains why a paused run may continue, or is empty.
+func whyPauseEnds(c *runstate.Case) string {
+	st := c.Committed.Run.Status
+	switch st.Reason {
+	case snapshot.ReasonFenceUnproven:
+		return fence.WhyProvableNow(c)
+	case snapshot.ReasonTargetLost:
+		for _, rd := range st.Datasets {
+			if c.Detection.Classes[rd.Target] != detection.Healthy {
+				return ""
+			}
+		}
+		return "the target is heard again"
+	case snapshot.ReasonLossGrown:
+		if slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Run == c.Committed.Run.Name && comparable(c, d) }) {
+			return "every standby of the quorum is available again"
+		}
+	}
+	if answers := c.CountResumes(); answers.Enough {
+		return "approved by " + answers.Describe()
+	}
+	return ""
+}

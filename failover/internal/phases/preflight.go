@@ -1,0 +1,109 @@
+package phases
+
+import (
+	"fmt"
+	"strings"
+
+	"tripod.dev/tripod/failover/internal/approvals"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/runstate"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/targets"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// preflight is the phase before the first change.
+type preflight struct{ *runstate.Step }
+
+// advance decides whether the run may start. Nothing has changed yet, so the run may end here without
+// affecting the datasets.
+func (x preflight) advance() {
+	moving := runstate.MovingDatasets(x.Case)
+	if o := runstate.StartBlocker(x.Case, moving); o != nil {
+		x.Apply(o)
+		return
+	}
+	target, why := runstate.ChooseTarget(x.Case, moving)
+	if why != "" {
+		x.Apply(&runstate.Blocker{Action: runstate.WaitInPreflight, Reason: snapshot.ReasonNoTarget, Message: why})
+		return
+	}
+	if o := runstate.ParentPaused(x.Case); o != nil {
+		x.Apply(o)
+		return
+	}
+	recordMoves(x.Step, moving, target)
+	if target.NeedsApproval != "" {
+		accepted := runstate.ApprovedByParent(x.Case, target, moving)
+		if accepted == nil {
+			x.requestApproval(target)
+			return
+		}
+		x.approvedWith(x.Committed.Run.Spec.Parent, accepted)
+	}
+	x.Status().Automatic = x.Committed.Run.Spec.Requester == "" && target.NeedsApproval == ""
+	makeFirstChange(x.Step, moving, target.Cluster)
+}
+
+// resumeUnrecorded continues a run whose first change an earlier leader committed but did not record in the journal.
+func (x preflight) resumeUnrecorded() {
+	if x.IsPlanned() {
+		x.Enter(v1alpha1.RunClosing)
+	} else {
+		x.Enter(v1alpha1.RunFencing)
+	}
+	x.RecordMoves()
+}
+
+// recordMoves records the source and target of each dataset.
+func recordMoves(x *runstate.Step, moving []*v1alpha1.Dataset, target targets.Target) {
+	st := x.Status()
+	st.Datasets = nil
+	for _, d := range moving {
+		st.Datasets = append(st.Datasets, v1alpha1.RunDataset{Name: d.Name, PreviousPrimary: d.Status.Primary,
+			Target: target.Cluster, PreviousEpoch: d.Status.Epoch, Epoch: d.Status.Epoch + 1, Unenforced: replicas.AckDoubt(d)})
+		if open := replicas.AckDoubt(d); open != "" {
+			x.Note(snapshot.NoteObservation, snapshot.Key(d).String(), open, 0)
+		}
+		since := x.SinceRenewal(d.Status.Primary, 0)
+		x.Note(snapshot.NoteObservation, d.Status.Primary, fmt.Sprintf("%s is %s: %s; sync set of %s is [%s] at epoch %d", d.Status.Primary,
+			x.Detection.Classes[d.Status.Primary], x.Detection.Reasons[d.Status.Primary], snapshot.Key(d), strings.Join(d.Status.SyncSet, " ")+replicas.QuorumText(d), d.Status.Epoch), since)
+	}
+	x.RecordRequest()
+	x.NoteDecision()
+	x.Note(snapshot.NoteDecision, target.Cluster, fmt.Sprintf("target %s; approval: %s; possible loss: %v", target.Cluster, snapshot.OrNone(target.NeedsApproval), target.Loss.Possible), 0)
+}
+
+// makeFirstChange makes the first change: the new epoch, or closing writes for a switchover.
+func makeFirstChange(x *runstate.Step, moving []*v1alpha1.Dataset, target string) {
+	if x.IsPlanned() {
+		x.Enter(v1alpha1.RunClosing)
+		x.Status().Timeline.ClosingAt = x.Timestamp()
+		for _, d := range moving {
+			x.CloseWrites(x.Next.Dataset(d.Name), target)
+			x.Begin(snapshot.StepClose, d.Status.Primary, d.Name)
+		}
+		return
+	}
+	x.Enter(v1alpha1.RunFencing)
+	for _, d := range moving {
+		x.RevokeRole(x.Next.Dataset(d.Name), target)
+		x.Begin(snapshot.StepFence, d.Status.Primary, d.Name)
+	}
+}
+
+// requestApproval shows the possible data loss of a move to target, and waits for approvals.
+func (x preflight) requestApproval(target targets.Target) {
+	x.Enter(v1alpha1.RunAwaitingApproval)
+	x.Status().Timeline.AwaitingSince = x.Timestamp()
+	x.Status().Loss = runstate.ShownLoss(target)
+	x.Wait(snapshot.ReasonApproval, runstate.ApprovalText(x.Case, target))
+	x.Begin(snapshot.StepApprove, "", "")
+}
+
+// approvedWith records the approval of the parent run as this run's approval.
+func (x preflight) approvedWith(parent string, accepted *v1alpha1.LossEstimate) {
+	x.Status().Loss, x.Status().Timeline.ApprovedAt = accepted, x.Timestamp()
+	x.Finish(snapshot.StepApprove, "", "", "approved with run "+parent)
+	x.Note(snapshot.NoteApproval, parent, fmt.Sprintf("approved with run %s; %s", parent, approvals.DescribeAcceptance(accepted)), 0)
+}

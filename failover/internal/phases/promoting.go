@@ -1,0 +1,184 @@
+package phases
+
+import (
+	"fmt"
+
+	"tripod.dev/tripod/failover/internal/backups"
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/hooks"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/runstate"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// promoting is the phase in which the target becomes the primary.
+type promoting struct{ *runstate.Step }
+
+// advance promotes each dataset whose permission to promote is committed, and starts routing when a test
+// write has succeeded on all of them.
+func (x promoting) advance() {
+	if o := runstate.RollbackBlocker(x.Case); o != nil {
+		x.Apply(o)
+		return
+	}
+	refuseAbort(x.Step)
+	all := true
+	for i := range x.Status().Datasets {
+		rd := &x.Status().Datasets[i]
+		d := x.Committed.Dataset(rd.Name)
+		if o := runstate.Overtaken(x.Case, d, rd); o != nil {
+			x.Apply(o)
+			return
+		}
+		switch {
+		case d.Status.Phase == v1alpha1.DatasetSteady && d.Status.Epoch == rd.Epoch:
+			x.recordEarlierSteps(d, rd)
+			rd.Promoted = true
+			x.Finish(snapshot.StepPromote, rd.Target, rd.Name, "promoted")
+		case d.Status.Phase == v1alpha1.DatasetPromoting:
+			if x.promote(d, rd); !x.InPhase(v1alpha1.RunPromoting) {
+				return
+			}
+		}
+		all = all && rd.Promoted
+	}
+	if all && len(x.Status().Datasets) > 0 {
+		x.promoted()
+	}
+}
+
+// recordEarlierSteps records the steps that the dataset shows were done before the promotion, in case the leader died
+// before it recorded them.
+func (x promoting) recordEarlierSteps(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
+	rd.FenceProof = d.Status.FenceProof
+	x.Finish(snapshot.StepFence, rd.PreviousPrimary, d.Name, string(rd.FenceProof))
+	if !x.IsPlanned() {
+		return
+	}
+	closed, caught := "closed in order", "nothing is missing"
+	if c := d.Status.CatchUp; c != nil {
+		closed, caught = closed+"; its log ends at "+c.FinalPosition, "holds "+c.TargetPosition+": "+caught
+	}
+	x.Finish(snapshot.StepClose, rd.PreviousPrimary, d.Name, closed)
+	x.Finish(snapshot.StepCatchUp, rd.Target, d.Name, caught)
+}
+
+// promote carries out one promotion, or leaves the phase if that is impossible.
+func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
+	x.recordEarlierSteps(d, rd)
+	catchUp := d.Status.CatchUp
+	switch {
+	case catchUp != nil && !catchUp.Proven():
+		x.StartRollback(snapshot.ReasonNotClosed, fmt.Sprintf("%s is not proven to hold all of dataset %s: it has the log up to %q, and the source has ended at %q",
+			rd.Target, snapshot.Key(d), catchUp.TargetPosition, catchUp.FinalPosition))
+		return
+	case x.Detection.Classes[rd.Target] == detection.Lost && catchUp == nil:
+		x.Pause(snapshot.ReasonTargetLost, fmt.Sprintf("%s was lost before it was promoted: the run goes on when it is back%s", rd.Target, runstate.ReplacementHint(x.Case)))
+		return
+	case rd.Promoted:
+		return // the dataset waits for the run's other datasets
+	}
+	c := snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbPromote, Epoch: d.Status.Epoch, Primary: rd.Target,
+		SyncSet: append([]string{rd.Target}, replicas.FirstStandbys(d)...), Parameters: backups.Parameters(x.Snapshot, d)}
+	if catchUp != nil {
+		// Until the target is opened, it acknowledges nothing that the source lacks, so the run can still
+		// roll back without data loss.
+		c.SyncSet = []string{rd.Target, rd.PreviousPrimary}
+	}
+	x.Send(snapshot.StepPromote, c)
+	x.attachFirstStandby(d)
+	result, done := x.Result(snapshot.StepPromote, d.Name)
+	refused := fmt.Sprintf("%s refused to be promoted for %s at epoch %d: %s", rd.Target, snapshot.Key(d), rd.Epoch, result.Message)
+	switch {
+	case done && result.Outcome == snapshot.Refused && catchUp != nil:
+		x.StartRollback(snapshot.ReasonRefused, refused)
+	case done && result.Outcome == snapshot.Refused:
+		x.Pause(snapshot.ReasonRefused, refused+x.ResumeHint()+runstate.ReplacementHint(x.Case))
+	case done && result.Outcome == snapshot.Done:
+		x.recordPromotion(d, rd, result)
+	case catchUp == nil:
+		if why := x.StepError(snapshot.StepPromote, d.Name); why != "" { // the message remains during the next attempt
+			x.Wait("", fmt.Sprintf("%s is not the primary of %s yet, and asked again: %s%s", rd.Target, snapshot.Key(d), why, runstate.ReplacementHint(x.Case)))
+		}
+	}
+}
+
+// recordPromotion records a promotion that a test write has proven. That ends a failover's role change, so the
+// standbys follow and the next outage is handled, whatever the run still does.
+func (x promoting) recordPromotion(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, result snapshot.Result) {
+	if d.Status.CatchUp == nil {
+		replicas.FinishRoleChange(x.Next.Dataset(d.Name), x.Timestamp())
+	}
+	rd.Promoted = true
+	text := proofOfService(result)
+	x.Finish(snapshot.StepPromote, rd.Target, d.Name, text)
+	x.Milestone(snapshot.MarkPromoted, snapshot.NoteResult, rd.Target, text, x.SinceDown(rd))
+}
+
+// commitProven ends the role changes of a paused failover whose promotion is proven.
+func (x promoting) commitProven() {
+	for i := range x.Status().Datasets {
+		rd := &x.Status().Datasets[i]
+		d := x.Next.Dataset(rd.Name)
+		if d == nil || d.Status.Epoch != rd.Epoch || d.Status.Phase != v1alpha1.DatasetPromoting {
+			continue
+		}
+		if rd.Promoted {
+			replicas.FinishRoleChange(d, x.Timestamp())
+		} else if result, done := x.Result(snapshot.StepPromote, rd.Name); done && result.Outcome == snapshot.Done {
+			x.recordPromotion(d, rd, result)
+		}
+	}
+}
+
+// promoted records the promotion and, after its hooks, writes the routes.
+func (x promoting) promoted() {
+	st := x.Status()
+	rd := st.Datasets[0]
+	since := x.SinceDown(&rd)
+	if st.Timeline.PromotedAt == nil {
+		st.Timeline.PromotedAt = x.Timestamp()
+		st.Measured.PromoteSeconds = snapshot.FormatSeconds(since - snapshot.SumSeconds(st.Measured.DetectSeconds, st.Measured.FenceSeconds))
+	}
+	// If no service points to the application, there is no route to wait for.
+	const direct = "nothing leads here by a name"
+	unrouted := len(x.Committed.Services) == 0 && !x.IsPlanned()
+	if unrouted {
+		recordRestored(x.Step, direct)
+	}
+	hook := hooks.Next(x.Case, v1alpha1.RunRouting)
+	if hook == nil || !x.IsPlanned() { // a switchover accepts no writes yet, and its hooks may still roll it back
+		finishRoleChanges(x.Step)
+	}
+	if hook != nil {
+		if x.IsPlanned() || roleChangesFinished(x.Case) {
+			hooks.Run(x.Step, hook, snapshot.StepHook+hook.Name)
+		}
+		return
+	}
+	x.Enter(v1alpha1.RunRouting)
+	writeRoutes(x.Step)
+	if unrouted && hooks.Next(x.Case, v1alpha1.RunVerifying) == nil {
+		startVerifying(x.Step, direct)
+	}
+}
+
+// finishRoleChanges ends the role change of every dataset. The journal may be ahead of a dataset if one of two
+// parallel writes was lost.
+func finishRoleChanges(x *runstate.Step) {
+	for _, rd := range x.Status().Datasets {
+		d := x.Next.Dataset(rd.Name)
+		if d != nil && d.Status.Epoch == rd.Epoch && d.Status.Phase == v1alpha1.DatasetPromoting {
+			replicas.FinishRoleChange(d, x.Timestamp())
+		}
+	}
+}
+
+// proofOfService describes how a promotion was proven.
+func proofOfService(result snapshot.Result) string {
+	if result.Proof != "" {
+		return fmt.Sprintf("proven without a write, in %v: %s", result.Elapsed, result.Proof)
+	}
+	return fmt.Sprintf("proven by a write at %s, timeline %d, in %v", result.Position, result.Timeline, result.Elapsed)
+}

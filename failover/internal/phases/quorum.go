@@ -1,0 +1,109 @@
+package phases
+
+import (
+	"fmt"
+	"slices"
+
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/runstate"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// A failover away from a primary with a quorum compares the quorum's standbys (docs/decisions/0042). Each
+// stops following and reports where its WAL ends. If one is ahead of the target, the target fetches the
+// rest from it. The target then has every acknowledged write, and joins the sync set.
+
+// comparable is true while a failover's target is not proven to have every write, and a comparison can
+// prove it. A comparison that has exceeded the command timeout is not retried.
+func comparable(c *runstate.Case, d *v1alpha1.Dataset) bool {
+	step := snapshot.FindStep(&c.Committed.Run.Status, snapshot.StepCompare, d.Name)
+	overdue := step != nil && step.State == v1alpha1.StepFailed && step.FinishedAt.Sub(step.StartedAt.Time) >= c.Config.Directive
+	return d.Status.Phase == v1alpha1.DatasetFencing && !c.IsPlanned() && d.Status.UnsettledAfter == 0 && !overdue &&
+		!snapshot.InSyncSet(d, d.Status.Primary) && replicas.Lossless(c.Snapshot, c.Detection, d, d.Status.Primary)
+}
+
+// compare advances the comparison of a dataset's quorum by one step, and says what it waits for. The
+// result is empty when the comparison has succeeded, or when the run must continue without one and accept
+// data loss.
+func (x fencing) compare(d *v1alpha1.Dataset) (waits string) {
+	target, step := d.Status.Primary, snapshot.FindStep(x.Status(), snapshot.StepCompare, d.Name)
+	switch {
+	case !comparable(x.Case, d):
+		if step != nil && step.State == v1alpha1.StepRunning && !snapshot.InSyncSet(d, target) {
+			x.Fail(snapshot.StepCompare, d.Name, replicas.AbsentFromQuorum(x.Snapshot, x.Detection, d)+" is unavailable")
+		}
+		return ""
+	case step == nil:
+		x.Begin(snapshot.StepCompare, target, d.Name)
+	case step.State == v1alpha1.StepFailed:
+		step.State, step.Attempt, step.StartedAt, step.FinishedAt = v1alpha1.StepRunning, step.Attempt+1, *x.Timestamp(), nil
+	}
+	ends, waits := x.detach(d)
+	if waits == "" {
+		waits = x.fetch(d, ends)
+	}
+	if waits != "" && step != nil && x.Now.Sub(step.StartedAt.Time) > x.Config.Directive {
+		x.Fail(snapshot.StepCompare, d.Name, "timed out "+waits)
+	}
+	return waits
+}
+
+// detach asks all standbys of the quorum in parallel for the end of their WAL.
+func (x fencing) detach(d *v1alpha1.Dataset) (ends map[string]snapshot.Result, waits string) {
+	ends = map[string]snapshot.Result{}
+	for _, name := range d.Status.Quorum.Members() {
+		step := snapshot.StepDetach + "." + name
+		x.Send(step, snapshot.Command{Cluster: name, Dataset: snapshot.Key(d), Verb: snapshot.VerbDetach, Epoch: d.Status.Epoch, Primary: d.Status.Primary})
+		if result, done := x.Result(step, d.Name); done && result.Outcome == snapshot.Done {
+			ends[name] = result
+		} else {
+			waits = fmt.Sprintf("waiting for %s to stop following %s%s", name, d.Status.PreviousPrimary, x.LastError(step, d.Name))
+		}
+	}
+	return ends, waits
+}
+
+// fetch brings the target up to the standby that is furthest ahead, and adds it to the sync set.
+func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]snapshot.Result) (waits string) {
+	target, ahead := d.Status.Primary, d.Status.Primary
+	for _, name := range d.Status.Quorum.Members() {
+		x.Finish(snapshot.StepDetach+"."+name, name, d.Name, "its log ends at "+ends[name].Position)
+		if ends[name].PositionBytes > ends[ahead].PositionBytes {
+			ahead = name
+		}
+	}
+	end := ends[ahead]
+	if ahead != target {
+		x.Send(snapshot.StepFetch, snapshot.Command{Cluster: target, Dataset: snapshot.Key(d), Verb: snapshot.VerbFetch, Epoch: d.Status.Epoch, Primary: ahead, PositionBytes: end.PositionBytes})
+		if result, done := x.Result(snapshot.StepFetch, d.Name); !done || result.Outcome != snapshot.Done || result.PositionBytes < end.PositionBytes {
+			return fmt.Sprintf("waiting for %s to fetch the log up to %s from %s%s", target, end.Position, ahead, x.LastError(snapshot.StepFetch, d.Name))
+		}
+		x.Finish(snapshot.StepFetch, target, d.Name, fmt.Sprintf("fetched %d bytes from %s", end.PositionBytes-ends[target].PositionBytes, ahead))
+	}
+	text := fmt.Sprintf("%s has the log up to %s, and no standby of the quorum has more", target, end.Position)
+	for _, step := range []string{snapshot.StepCompare, snapshot.StepFetch, snapshot.StepLoss} {
+		if step == snapshot.StepCompare || snapshot.FindStep(x.Status(), step, d.Name) != nil {
+			x.Finish(step, target, d.Name, text)
+		}
+	}
+	x.Note(snapshot.NoteResult, snapshot.Key(d).String(), text, 0)
+	next := &x.Next.Dataset(d.Name).Status
+	next.SyncSet = append(next.SyncSet, target)
+	return ""
+}
+
+// attachFirstStandby has a compared standby follow the target while that is promoted. It then needs
+// neither a measurement nor a restart, for which the new primary's first commits would wait. Nothing
+// depends on the result: a standby that has not attached follows later, as any replica does.
+func (x promoting) attachFirstStandby(d *v1alpha1.Dataset) {
+	first := d.Status.FirstStandby
+	if first == nil || first.Epoch != d.Status.Epoch || !slices.Contains(d.Status.Quorum.Members(), first.Cluster) || !x.Succeeded(snapshot.StepCompare, d.Name) {
+		return
+	}
+	c := snapshot.Command{Cluster: first.Cluster, Dataset: snapshot.Key(d), Verb: snapshot.VerbFetch, Epoch: d.Status.Epoch, Primary: d.Status.Primary, Revision: snapshot.Revision(d),
+		PositionBytes: max(1, x.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: first.Cluster}].PositionBytes), Run: x.Committed.Run.Name,
+		Step: fmt.Sprintf("%s.%s.%d", snapshot.StepAttach, d.Name, d.Status.Epoch), Every: x.Config.Directive, Bound: x.Config.Fresh}
+	c.ID = snapshot.WithUID(c.Run+"/"+c.Step, d)
+	x.Commands = append(x.Commands, c)
+}

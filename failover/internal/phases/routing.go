@@ -1,0 +1,107 @@
+package phases
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"tripod.dev/tripod/failover/internal/fence"
+	"tripod.dev/tripod/failover/internal/hooks"
+	"tripod.dev/tripod/failover/internal/routes"
+	"tripod.dev/tripod/failover/internal/runstate"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// routing is the phase in which the routes follow the primary.
+type routing struct{ *runstate.Step }
+
+// advance ends when every route is committed, and a switchover's target open.
+func (x routing) advance() {
+	if o := runstate.RollbackStarted(x.Case); o != nil {
+		x.Apply(o)
+		return
+	}
+	reportTooLate(x.Step)
+	if finishRoleChanges(x.Step); !roleChangesFinished(x.Case) {
+		return
+	}
+	writeRoutes(x.Step)
+	x.openTargets()
+	if !routesCommitted(x.Case) || !runstate.AllOpened(x.Case) {
+		return
+	}
+	recordRestored(x.Step, "routes are committed")
+	if h := hooks.Next(x.Case, v1alpha1.RunVerifying); h != nil {
+		hooks.Run(x.Step, h, snapshot.StepHook+h.Name)
+		return
+	}
+	startVerifying(x.Step, "routes are committed")
+}
+
+// roleChangesFinished is true when the end of every role change is committed.
+func roleChangesFinished(c *runstate.Case) bool {
+	return !slices.ContainsFunc(c.Committed.Run.Status.Datasets, func(rd v1alpha1.RunDataset) bool {
+		d := c.Committed.Dataset(rd.Name)
+		return d != nil && d.Status.Epoch == rd.Epoch && d.Status.Phase == v1alpha1.DatasetPromoting
+	})
+}
+
+// routesCommitted is true if every committed route points to the datasets' primaries.
+func routesCommitted(c *runstate.Case) bool {
+	return !slices.ContainsFunc(c.Committed.Services, func(g *v1alpha1.GlobalService) bool {
+		return routes.Route(c.Snapshot, c.Detection, c.Committed.Datasets, g) != nil
+	})
+}
+
+// writeRoutes writes the routes that do not point to the primaries yet.
+func writeRoutes(x *runstate.Step) {
+	x.Begin(snapshot.StepRoute, x.Status().Datasets[0].Target, "")
+	for i, g := range x.Committed.Services {
+		if next := routes.Route(x.Snapshot, x.Detection, x.Next.Datasets, g); next != nil {
+			x.Next.Services[i] = next
+			x.Note(snapshot.NoteDecision, g.Name, fmt.Sprintf("%s now leads to %s", g.Spec.Host, strings.Join(next.Status.Answers, ", ")), 0)
+		}
+	}
+}
+
+// recordRestored records, once, that clients can write again. Hooks that follow do not add to the RTO.
+func recordRestored(x *runstate.Step, how string) {
+	st := x.Status()
+	if st.Timeline.RoutedAt != nil {
+		return
+	}
+	since := x.SinceDown(&st.Datasets[0])
+	st.Timeline.RoutedAt = x.Timestamp()
+	st.Measured.RouteSeconds = snapshot.FormatSeconds(since - snapshot.SumSeconds(st.Measured.DetectSeconds, st.Measured.FenceSeconds, st.Measured.PromoteSeconds))
+	st.Measured.RTOSeconds = snapshot.FormatSeconds(since)
+	st.Measured.RPO = fence.DescribeRPO(st)
+	x.Milestone(snapshot.MarkRouted, snapshot.NoteResult, x.Committed.Run.Name, how+"; RPO "+st.Measured.RPO, since)
+}
+
+// startVerifying ends the routing and begins the verification.
+func startVerifying(x *runstate.Step, how string) {
+	st := x.Status()
+	for i := range st.Datasets {
+		st.Datasets[i].Routed = true
+		x.Begin(snapshot.StepVerify, st.Datasets[i].Target, st.Datasets[i].Name)
+	}
+	x.Finish(snapshot.StepRoute, st.Datasets[0].Target, "", how)
+	x.Enter(v1alpha1.RunVerifying)
+}
+
+// openTargets makes the targets of a switchover stop waiting for the source.
+func (x routing) openTargets() {
+	if !x.IsPlanned() {
+		return
+	}
+	for _, rd := range x.Status().Datasets {
+		d := x.Committed.Dataset(rd.Name)
+		if d != nil && d.Status.Epoch <= rd.Epoch && !x.Succeeded(snapshot.StepOpen, rd.Name) {
+			x.Open(d, rd.Target, snapshot.StepOpen, snapshot.Command{Verb: snapshot.VerbSetSyncSet})
+		}
+	}
+	if runstate.AllOpened(x.Case) {
+		x.RecordPauseEnd()
+	}
+}

@@ -1,0 +1,101 @@
+package phases
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"tripod.dev/tripod/failover/internal/backups"
+	"tripod.dev/tripod/failover/internal/runstate"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// A drill that names a backup restores it beside the application, into a separate namespace that remains:
+//
+//	Preflight → AwaitingApproval → Drilling → Completed or Aborted
+//
+// Users recover data from before a mistake this way. The run stops nothing and moves no role, so it needs
+// no fence and does not interact with moves. It requires an approval, because it copies data to another
+// location.
+
+// sideRestore implements the phases of a restore beside the application.
+type sideRestore struct{ *runstate.Step }
+
+func (x sideRestore) advance() {
+	run := x.Committed.Run
+	b, why := sideRestoreBackup(x.Case)
+	switch by := x.AbortedBy(); {
+	case by != "" && run.Changed():
+		x.Abort(snapshot.ReasonAborted, "aborted by "+by+": what was restored so far stays, in the namespace with the label tripod.dev/restored="+run.Spec.Backup)
+	case by != "":
+		x.Apply(runstate.AbortedBeforeStart(x.Case))
+	case run.Changed():
+		x.restore(b)
+	case why != "":
+		x.Abort(snapshot.ReasonNoTarget, fmt.Sprintf("target %s %s: nothing was changed", run.Spec.To.Cluster, why))
+	case run.Status.Phase != v1alpha1.RunAwaitingApproval:
+		x.RecordRequest()
+		x.Enter(v1alpha1.RunAwaitingApproval)
+		x.Status().Timeline.AwaitingSince = x.Timestamp()
+		x.Wait(snapshot.ReasonApproval, fmt.Sprintf("backup %s of %s is to be restored in %s, beside the application, which goes on", b.Name, b.StartedAt.UTC().Format(time.RFC3339), run.Spec.To.Cluster))
+		x.Begin(snapshot.StepApprove, "", "")
+	default:
+		x.await(b)
+	}
+}
+
+// sideRestoreBackup returns the backup that the run names, or the reason why its target cannot restore
+// it.
+func sideRestoreBackup(c *runstate.Case) (backups.Stored, string) {
+	spec := c.Committed.Run.Spec
+	// Admission has authorized the requester only for the members of the datasets.
+	if len(c.Committed.Datasets) == 0 || snapshot.Member(c.Committed.Datasets[0], spec.To.Cluster) == nil {
+		return backups.Stored{}, "is no member of the application's first dataset"
+	}
+	return backups.Choose(c.Snapshot, c.Committed.Datasets[0], spec.To.Cluster, spec.Backup)
+}
+
+func (x sideRestore) await(b backups.Stored) {
+	switch attested := runstate.CountApprovals(x.Case, nil); {
+	case attested.Rejected != "":
+		x.Abort(snapshot.ReasonRejected, "rejected by "+attested.Rejected)
+	case attested.Enough:
+		for _, by := range attested.By {
+			x.Note(snapshot.NoteApproval, by, "approved", 0)
+		}
+		x.Status().Timeline.ApprovedAt = x.Timestamp()
+		x.Finish(snapshot.StepApprove, "", "", "approved by "+strings.Join(attested.By, ", "))
+		x.Enter(v1alpha1.RunDrilling)
+		x.Begin(snapshot.StepRestore, x.Committed.Run.Spec.To.Cluster, "")
+		x.Note(snapshot.NoteDecision, x.Committed.Run.Spec.To.Cluster, fmt.Sprintf("restores backup %s of store %s, which has passed its check in %s", b.Name, b.Store, b.CheckedIn), 0)
+	}
+}
+
+// restore repeats the request until the restore has ended. b is empty while the store is unreachable.
+func (x sideRestore) restore(b backups.Stored) {
+	run := x.Committed.Run
+	attempt := snapshot.FindStep(&run.Status, snapshot.StepRestore, "")
+	switch result, done := x.Result(snapshot.StepRestore, ""); {
+	case attempt == nil: // an older leader has started the run as an ordinary drill
+		x.Abort(snapshot.ReasonOvertaken, "nothing was restored: order it again when every hub member is upgraded")
+	case attempt.State == v1alpha1.StepFailed:
+		x.Retry(attempt, x.Config.Retry)
+	case !done && b.Backup != nil:
+		x.Besides = append(x.Besides, snapshot.Beside{ID: x.AttemptID(snapshot.StepRestore, attempt), Run: run.Name, RunUID: run.UID, Cluster: run.Spec.To.Cluster, Namespace: x.Committed.App.Namespace,
+			Backup: b.Name, Classes: x.StorageClasses[run.Spec.To.Cluster].Changes(x.StorageClasses[b.Cluster]), Bound: x.Config.Directive})
+	case !done:
+		x.Wait(snapshot.ReasonNoTarget, fmt.Sprintf("%s does not reach backup %s now", run.Spec.To.Cluster, run.Spec.Backup))
+	case result.Outcome == snapshot.Done:
+		x.Finish(snapshot.StepRestore, attempt.Cluster, "", result.Message)
+		x.Note(snapshot.NoteResult, attempt.Cluster, result.Message, 0)
+		x.Complete()
+		x.Wait("", result.Message)
+	case result.Outcome == snapshot.Refused:
+		x.Fail(snapshot.StepRestore, "", result.Message)
+		x.Abort(snapshot.ReasonRefused, result.Message)
+	default:
+		x.Fail(snapshot.StepRestore, "", result.Message)
+		x.Wait("", result.Message)
+	}
+}

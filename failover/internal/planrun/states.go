@@ -1,0 +1,171 @@
+package planrun
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/outages"
+	"tripod.dev/tripod/failover/internal/planning"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// state is the state of one application, derived from its run.
+type state struct {
+	v1alpha1.RunApplicationState
+	run             string
+	reason, message string
+	ready           bool // waits only for its wave
+}
+
+// progressTracker derives and records the progress of each application in a plan run.
+type progressTracker struct{ *Run }
+
+// observe derives the state of every application. Each application is listed after its dependencies.
+func (x progressTracker) observe() {
+	all := x.Status().Applications
+	at := make(map[string]int, len(all))
+	x.states = make([]state, len(all))
+	for i := range all {
+		a := &all[i]
+		at[a.Key()] = i
+		s := x.stateOf(a)
+		if s.RunApplicationState == v1alpha1.ApplicationWaiting {
+			s = x.waiting(a, at)
+		}
+		stopped := s.RunApplicationState == v1alpha1.ApplicationHeld || s.RunApplicationState == v1alpha1.ApplicationFailed
+		if stopped || x.IsAutomatic() && s.run == "" && s.RunApplicationState != v1alpha1.ApplicationCompleted {
+			if reason, message := x.nothingLeft(a); reason != "" {
+				s = state{RunApplicationState: v1alpha1.ApplicationCompleted, run: a.Run, reason: reason, message: message}
+			}
+		}
+		x.states[i] = s
+	}
+}
+
+// stateOf derives the state of one application from its child run.
+func (x progressTracker) stateOf(a *v1alpha1.RunApplication) state {
+	if a.State == v1alpha1.ApplicationCompleted || a.State == v1alpha1.ApplicationFailed {
+		return state{RunApplicationState: a.State, run: a.Run, reason: a.Reason, message: a.Message}
+	}
+	s := state{run: childName(x.Committed.Run.Name, a)}
+	r := x.FindRun(s.run)
+	if r == nil {
+		s.run = ""
+		return s
+	}
+	s.reason, s.message = r.Status.Reason, r.BareMessage()
+	s.RunApplicationState = v1alpha1.ApplicationRunning
+	switch phase := r.Status.Phase; {
+	case x.Index().ParentOf(r) != x.Committed.Run || r.Spec.Application.Name != a.Name || r.Spec.Application.Namespace != a.Namespace:
+		s.RunApplicationState, s.reason = v1alpha1.ApplicationFailed, snapshot.ReasonNameTaken
+		s.message = fmt.Sprintf("another run is named %s: tripodctl run retry %s takes another name", s.run, x.Committed.Run.Name)
+	case phase == v1alpha1.RunCompleted,
+		phase == v1alpha1.RunAborted && (s.reason == snapshot.ReasonNothingToDo || s.reason == snapshot.ReasonSourceBack):
+		s.RunApplicationState = v1alpha1.ApplicationCompleted
+	case phase == v1alpha1.RunAborted:
+		yielded := slices.Contains([]string{snapshot.ReasonOtherRun, v1alpha1.ReasonSameOrder, snapshot.ReasonReplaced}, s.reason)
+		if other := x.otherRun(a); !yielded || other == nil || x.stuck(other) {
+			s.RunApplicationState = v1alpha1.ApplicationFailed
+		}
+	case x.stuck(r):
+		s.RunApplicationState = v1alpha1.ApplicationStuck
+		if s.reason == "" {
+			s.reason = snapshot.ReasonSlow
+		}
+	}
+	return s
+}
+
+// stuck is true for a run that the next wave no longer waits for.
+func (x progressTracker) stuck(r *v1alpha1.RecoveryRun) bool {
+	phase, age := r.Status.Phase, x.Now.Sub(r.CreationTimestamp.Time)
+	return phase == v1alpha1.RunPaused || phase == v1alpha1.RunAwaitingApproval ||
+		phase == v1alpha1.RunPreflight && age > planning.TargetTimeout || age > x.timeoutFor(r.Spec.Action)
+}
+
+// timeoutFor is how long the next wave waits for a run. A drill gets longer, because it clones a whole
+// dataset.
+func (x progressTracker) timeoutFor(action v1alpha1.Action) time.Duration {
+	if action == v1alpha1.ActionDrill {
+		return x.Config.Drill
+	}
+	return planning.RunTimeout
+}
+
+// waiting says what an application without a run waits for.
+func (x progressTracker) waiting(a *v1alpha1.RunApplication, at map[string]int) state {
+	s := state{ready: true, reason: snapshot.ReasonWaitsForTurn}
+	for _, dep := range a.After {
+		i, known := at[dep]
+		if !known {
+			continue
+		}
+		switch d := x.states[i]; d.RunApplicationState {
+		case v1alpha1.ApplicationCompleted:
+		case v1alpha1.ApplicationStuck, v1alpha1.ApplicationHeld, v1alpha1.ApplicationFailed:
+			return state{RunApplicationState: v1alpha1.ApplicationHeld, reason: snapshot.ReasonDependency,
+				message: fmt.Sprintf("depends on %s, which is %s: %s", dep, d.RunApplicationState, d.reason)}
+		default:
+			s.ready, s.reason, s.message = false, snapshot.ReasonWaitsForOther, "waits for "+dep
+		}
+	}
+	if !s.ready {
+		return s
+	}
+	if a.NeedsApproval != "" && x.Committed.Run.Status.Timeline.ApprovedAt == nil {
+		return state{RunApplicationState: v1alpha1.ApplicationStuck, reason: snapshot.ReasonApproval, message: a.NeedsApproval}
+	}
+	if r := x.otherRun(a); r != nil && !x.displaces(a, r) {
+		s = state{reason: snapshot.ReasonOtherRun, message: "run " + r.Name + " is under way"}
+		if x.stuck(r) {
+			s.RunApplicationState = v1alpha1.ApplicationStuck
+		}
+	}
+	return s
+}
+
+// otherRun returns another run that is moving the application, or nil. The waves wait for it as for a
+// child run.
+func (x progressTracker) otherRun(a *v1alpha1.RunApplication) *v1alpha1.RecoveryRun {
+	app := x.applicationNamed(a)
+	if app == nil {
+		return nil
+	}
+	if x.Committed.Run.Spec.Action == v1alpha1.ActionDrill {
+		return cmp.Or(outages.ActiveRun(x.Snapshot, app), cmp.Or(outages.DrillsOf(x.Snapshot, app)...))
+	}
+	return outages.ActiveRun(x.Snapshot, app)
+}
+
+// displaces is true if the child run would replace another run. An automatic run yields only to a request
+// for the same outage.
+func (x progressTracker) displaces(a *v1alpha1.RunApplication, other *v1alpha1.RecoveryRun) bool {
+	if outages.HasChanged(x.Snapshot, other) || !x.child(a).Spec.Displaces(&other.Spec) {
+		return false
+	}
+	if snapshot.IsAutomaticFailover(other) {
+		return x.awaits(x.applicationNamed(a))
+	}
+	return !x.Committed.Run.CreationTimestamp.Before(&other.CreationTimestamp)
+}
+
+// nothingLeft explains why an application no longer needs to move, or is empty: another run has moved it,
+// or the outage that caused this automatic run has ended.
+func (x progressTracker) nothingLeft(a *v1alpha1.RunApplication) (reason, message string) {
+	run, app := x.Committed.Run, x.applicationNamed(a)
+	if app == nil || run.Spec.Action == v1alpha1.ActionDrill {
+		return "", ""
+	}
+	switch datasets := x.DatasetsOf(app); {
+	case slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Phase != v1alpha1.DatasetSteady }):
+	case len(planning.MovedBy(x.Snapshot, run, datasets)) == 0:
+		return snapshot.ReasonMoved, "it is not in " + detection.SiteName(run.Spec.From) + " any more"
+	case x.IsAutomatic() && !x.awaits(app):
+		return snapshot.ReasonSourceBack, "the lost side is heard again"
+	}
+	return "", ""
+}

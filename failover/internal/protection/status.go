@@ -1,0 +1,234 @@
+package protection
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/failover/internal/backups"
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// members reports the latest observation of each replica. Values that change constantly (position, lag,
+// age) are written along with other changes, and otherwise rarely.
+func (p *reconciler) members() {
+	var next []v1alpha1.DatasetMemberStatus
+	for _, m := range p.committed.Spec.Members {
+		ms := v1alpha1.DatasetMemberStatus{Cluster: m.Cluster, Role: p.roleOf(m.Cluster), State: v1alpha1.StateUnknown, Guarded: v1alpha1.GuardUnknown}
+		if old := snapshot.MemberStatus(p.next, m.Cluster); old != nil {
+			ms = *old.DeepCopy()
+			ms.Role = p.roleOf(m.Cluster)
+		}
+		if o, ok := p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed), Cluster: m.Cluster}]; ok && o.Age <= p.Config.Fresh {
+			ms = MemberStatusFrom(p.Snapshot, ms, o)
+		} else if ms.State != v1alpha1.StateUnknown && p.detection.Classes[m.Cluster] != detection.Healthy {
+			// The guard's last known coverage is kept, because fencing needs it.
+			ms.State, ms.Waits, ms.Message = v1alpha1.StateUnknown, "", "not observed: the cluster is "+snapshot.OrUnknown(p.detection.Classes[m.Cluster])
+		}
+		f, _ := replicas.CurrentFault(p.Snapshot, p.committed, m.Cluster)
+		ms.Fault = f.Reason
+		next = append(next, ms)
+	}
+	p.recordFormerMembers()
+	p.next.Status.Members = next
+}
+
+// UpdateStatus updates the roles and conditions of a dataset that a run changes, which saves a separate write.
+func UpdateStatus(s *snapshot.Snapshot, det detection.Detection, was, now *v1alpha1.Dataset) {
+	p := &reconciler{Snapshot: s, detection: det, committed: was, next: now}
+	for i := range now.Status.Members {
+		ms := &now.Status.Members[i]
+		ms.Role = p.roleOf(ms.Cluster)
+	}
+	p.conditions()
+}
+
+// recordFormerMembers records the former members of this epoch. The primary's last grant may name one as a pledger,
+// until a role change has outlived that grant.
+func (p *reconciler) recordFormerMembers() {
+	st := &p.next.Status
+	st.FormerMembers = slices.DeleteFunc(st.FormerMembers, func(name string) bool { return snapshot.Member(p.committed, name) != nil })
+	for _, ms := range st.Members {
+		if snapshot.Member(p.committed, ms.Cluster) == nil && !slices.Contains(st.FormerMembers, ms.Cluster) {
+			st.FormerMembers = append(st.FormerMembers, ms.Cluster)
+		}
+	}
+}
+
+// OnlyObservationsDiffer is true if two statuses differ only in observations that no decision waits for, and that any
+// later turn writes as well. A volume's state and a guard's coverage are not such observations, because
+// the next leader relies on them.
+func OnlyObservationsDiffer(now, was *v1alpha1.DatasetStatus) bool {
+	if len(now.Members) != len(was.Members) {
+		return false
+	}
+	same := now.DeepCopy()
+	same.Conditions, same.ObservedGeneration = was.Conditions, was.ObservedGeneration
+	for i := range same.Members {
+		ms, old := &same.Members[i], &was.Members[i]
+		ms.State, ms.Epoch, ms.Timeline, ms.Message, ms.ObservedAt = old.State, old.Epoch, old.Timeline, old.Message, old.ObservedAt
+		ms.Position, ms.LagBytes, ms.LagSeconds, ms.Acknowledges = old.Position, old.LagBytes, old.LagSeconds, old.Acknowledges
+		ms.Waits, ms.Fault, ms.LagHistory = old.Waits, old.Fault, old.LagHistory
+	}
+	return !snapshot.Differ(same, was)
+}
+
+func equal(a, b *int64) bool {
+	return a == nil && b == nil || a != nil && b != nil && *a == *b
+}
+
+func (p *reconciler) roleOf(cluster string) v1alpha1.Role {
+	st := p.next.Status
+	switch {
+	case st.Primary == cluster && st.Phase != v1alpha1.DatasetForming && st.Phase != v1alpha1.DatasetFencing:
+		return v1alpha1.RolePrimary
+	case st.Phase == v1alpha1.DatasetForming, st.Phase == v1alpha1.DatasetFencing && st.PreviousPrimary == cluster:
+		return v1alpha1.RoleNone
+	}
+	return v1alpha1.RoleReplica
+}
+
+func (p *reconciler) conditions() {
+	available, reason, message := p.available()
+	p.condition(v1alpha1.ConditionAvailable, available, reason, message)
+	p.reportWritesWait()
+	protected, reason, message := p.protected()
+	p.condition(v1alpha1.ConditionProtected, protected, reason, message)
+	waitReporter{p}.upToDate()
+	verification{p}.report()
+	if names := p.diverged(); len(names) > 0 {
+		p.condition("Diverged", true, "NeedsApproval", fmt.Sprintf("%s holds writes that the primary does not have; to keep them aside and copy it anew: tripodctl approve %s",
+			names[0], DiscardSubject(p.committed, names[0])))
+	} else {
+		meta.RemoveStatusCondition(&p.next.Status.Conditions, "Diverged")
+	}
+}
+
+func (p *reconciler) condition(kind string, is bool, reason, message string) {
+	status := metav1.ConditionFalse
+	if is {
+		status = metav1.ConditionTrue
+	}
+	p.conditionAs(kind, status, reason, message)
+}
+
+func (p *reconciler) conditionAs(kind string, status metav1.ConditionStatus, reason, message string) {
+	old := meta.FindStatusCondition(p.next.Status.Conditions, kind)
+	c := metav1.Condition{Type: kind, Status: status, Reason: reason, Message: message, ObservedGeneration: p.committed.Generation,
+		LastTransitionTime: metav1.NewTime(p.Now)}
+	if old != nil && old.Status == status {
+		c.LastTransitionTime = old.LastTransitionTime
+	}
+	meta.SetStatusCondition(&p.next.Status.Conditions, c)
+}
+
+func (p *reconciler) available() (bool, string, string) {
+	st := p.next.Status
+	if st.Phase != v1alpha1.DatasetSteady {
+		phase := string(st.Phase)
+		if phase == "" {
+			phase = "Forming"
+		}
+		if st.Phase == v1alpha1.DatasetClosing {
+			return false, phase, fmt.Sprintf("a switchover has closed %s for writing: see run %s", st.Primary, st.Run)
+		}
+		if p.refusal != "" {
+			return false, "FormationRefused", fmt.Sprintf("%s does not begin as the first primary: %s; if an earlier dataset of this name was there, give this one another name",
+				st.Primary, p.refusal)
+		}
+		if ms := snapshot.MemberStatus(p.next, st.Primary); ms != nil && ms.Waits != "" {
+			return false, phase, "writes wait for the next primary: " + waitReporter{p}.describe(st.Primary)
+		}
+		return false, phase, fmt.Sprintf("no primary serves while the dataset is %s; the next one is %q", phase, st.Primary)
+	}
+	if class := p.detection.Classes[st.Primary]; class == "" {
+		return false, "PrimaryLost", fmt.Sprintf("the primary's cluster %s is not in the fleet: let it join again, or order tripodctl failover", st.Primary)
+	} else if class == detection.Lost || class == detection.Silent {
+		return false, "Primary" + string(class), fmt.Sprintf("the primary's cluster %s is %s", st.Primary, class)
+	}
+	if f, _ := replicas.CurrentFault(p.Snapshot, p.committed, st.Primary); st.Epoch == p.committed.Status.Epoch && replicas.PrimaryFailed(p.Snapshot, p.detection, p.committed) {
+		return false, "PrimaryFailed", fmt.Sprintf("the primary in %s has failed (%s)", st.Primary, f.Describe())
+	}
+	ms := snapshot.MemberStatus(p.next, st.Primary)
+	if ms == nil || ms.State != v1alpha1.StateRunning || ms.Epoch != st.Epoch {
+		return false, "PrimaryNotRunning", fmt.Sprintf("%s does not report a running primary at epoch %d: %s", st.Primary, st.Epoch, waitReporter{p}.describe(st.Primary))
+	}
+	if o := p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed), Cluster: st.Primary}]; len(o.ClientsAwait) > 0 {
+		return false, "ClientsAwaitStandby", fmt.Sprintf("%s has started, and lets clients in when %s has everything that they could read there: bring that cluster back%s",
+			st.Primary, strings.Join(o.ClientsAwait, ", "), p.removalHint())
+	}
+	if absent := (waitReporter{p}).absentStandbys(); len(absent) > 0 {
+		return false, "WritesAwaitStandby", fmt.Sprintf("writes are waiting for %s (%s): bring the standby back%s", strings.Join(absent, ", "), waitReporter{p}.describe(absent[0]), p.removalHint())
+	}
+	return true, "PrimaryRuns", st.Primary + " serves"
+}
+
+// removalHint tells the user how to make a primary stop waiting for an absent standby.
+func (p *reconciler) removalHint() string {
+	if names := p.next.Status.CurrentReplacement().StandIns; len(names) > 0 && !snapshot.InSyncSet(p.next, names[0]) {
+		return ", or wait until " + names[0] + " has taken its place"
+	}
+	if p.committed.Spec.Protection == v1alpha1.ZeroLoss {
+		return ", or set spec.protection to MaxAvailability to go on without it: " + snapshot.LowerProtection(p.committed)
+	}
+	return "; the hub leaves it out by itself when it stays away"
+}
+
+func (p *reconciler) protected() (bool, string, string) {
+	if p.TraitsOf(p.committed).FromBackup {
+		return backups.Protects(p.Snapshot, p.committed, p.app)
+	}
+	if p.committed.Spec.Protection == v1alpha1.Asynchronous {
+		return true, "Asynchronous", "no sync set is declared"
+	}
+	if st := p.next.Status; st.Phase == v1alpha1.DatasetFencing || st.Phase == v1alpha1.DatasetPromoting {
+		return false, "SyncSetIncomplete", fmt.Sprintf("the role moves to %s, and no standby has joined its sync set yet", st.Primary)
+	}
+	missing := waitReporter{p}.absentStandbys()
+	for _, m := range p.committed.Spec.Members {
+		if m.Link != v1alpha1.LinkAsynchronous && !snapshot.Synchronous(p.next, m.Cluster) {
+			missing = append(missing, m.Cluster)
+		}
+		if m.Cluster != p.next.Status.Primary && snapshot.Synchronous(p.next, m.Cluster) && p.detection.Classes[m.Cluster] != detection.Healthy {
+			missing = append(missing, m.Cluster)
+		}
+	}
+	sort.Strings(missing)
+	missing = slices.Compact(missing)
+	standIns := slices.DeleteFunc(slices.Clone(p.next.Status.CurrentReplacement().StandIns), func(name string) bool { return !snapshot.InSyncSet(p.next, name) })
+	if len(missing) > len(standIns) || slices.ContainsFunc(missing, func(name string) bool { return snapshot.InSyncSet(p.next, name) }) {
+		return false, "SyncSetIncomplete", fmt.Sprintf("new writes get no synchronous copy in %s (%s)", strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
+	}
+	open := replicas.AckDoubt(p.next)
+	if c := meta.FindStatusCondition(p.next.Status.Conditions, v1alpha1.ConditionWritesWait); c != nil && c.Reason == snapshot.ReasonLowered {
+		return false, snapshot.ReasonLowered, open
+	}
+	if len(missing) > 0 {
+		return true, v1alpha1.ReasonStandIn, fmt.Sprintf("%s stands in for %s (%s), so commits wait for that round trip",
+			strings.Join(standIns, ", "), strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
+	}
+	if q := p.next.Status.Quorum; q != nil && open == "" {
+		return true, "SyncSetComplete", "every acknowledged write is also on " + strings.Join(q.Standbys, " or ")
+	}
+	if open != "" {
+		return true, "SyncSetComplete", "every synchronous member has every write that waited for it; but " + open
+	}
+	return true, "SyncSetComplete", "every synchronous member has every acknowledged write"
+}
+
+func (p *reconciler) diverged() []string {
+	var names []string
+	for _, ms := range p.next.Status.Members {
+		if ms.State == v1alpha1.StateDiverged {
+			names = append(names, ms.Cluster)
+		}
+	}
+	return names
+}

@@ -1,0 +1,62 @@
+package protection
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// waitReporter describes what a dataset waits for.
+type waitReporter struct{ *reconciler }
+
+// describe describes the state of one replica.
+func (p waitReporter) describe(cluster string) string {
+	ms := snapshot.MemberStatus(p.next, cluster)
+	switch class := p.detection.Classes[cluster]; {
+	case class != detection.Healthy:
+		return cluster + " is " + snapshot.OrUnknown(class)
+	case ms == nil:
+		return cluster + " has not reported yet"
+	case ms.Fault != "" && ms.Waits == "":
+		f, _ := replicas.CurrentFault(p.Snapshot, p.committed, cluster)
+		return cluster + " has the fault " + f.Describe()
+	case ms.Waits != "":
+		return cluster + " " + ms.Waits
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", cluster, ms.State, ms.Message), ": ")
+}
+
+// absentStandbys returns the members of the sync set to which the primary sends no WAL, or a whole quorum
+// to which it sends none.
+func (p waitReporter) absentStandbys() []string {
+	primary, ok := p.primary()
+	if !ok || p.next.Status.Epoch != p.committed.Status.Epoch {
+		return nil
+	}
+	if quorum := p.next.Status.Quorum.Members(); len(quorum) > 0 && !slices.ContainsFunc(quorum, standbys{p.reconciler, primary}.streams) {
+		return slices.Clone(quorum)
+	}
+	return slices.DeleteFunc(slices.Clone(primary.Acknowledges), func(name string) bool {
+		return !snapshot.InSyncSet(p.next, name) || slices.Contains(primary.Streaming, name)
+	})
+}
+
+// upToDate sets the condition UpToDate, which reports a rollout or a replica that is not in sync.
+func (p waitReporter) upToDate() {
+	st := &p.next.Status
+	switch i := slices.IndexFunc(st.Members, func(ms v1alpha1.DatasetMemberStatus) bool { return ms.Waits != "" }); {
+	case p.rolling != "":
+		p.condition(v1alpha1.ConditionUpToDate, false, "Rollout", p.rolling)
+	case i >= 0:
+		p.condition(v1alpha1.ConditionUpToDate, false, "CopyWaits", p.describe(st.Members[i].Cluster))
+	default:
+		meta.RemoveStatusCondition(&st.Conditions, v1alpha1.ConditionUpToDate)
+	}
+}

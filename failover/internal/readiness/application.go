@@ -1,0 +1,336 @@
+// Package readiness assesses applications and plans before a disaster: preflight checks, health and
+// objectives. No decision depends on its results.
+package readiness
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"tripod.dev/tripod/failover/internal/automatic"
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/outages"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/targetchecks"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Assess writes an application's status: where it is active, whether it is available and protected, and
+// whether the next outage would fail over automatically. blocked explains why a current outage is not
+// acted upon, or is empty.
+func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService, run *v1alpha1.RecoveryRun, blocked string) {
+	st := &app.Status
+	st.ObservedGeneration = app.Generation
+	st.Active = activeClusters(datasets, services, st.Active)
+	assessReachable(s, app)
+	health := &healthCheck{Snapshot: s, detection: det, app: app}
+	health.checkServing(services)
+	available, reason, message := combineConditions(s, app, v1alpha1.ConditionAvailable, datasets, "every dataset has a primary that serves")
+	if p := health.outage(); p != nil && available {
+		available, reason, message = false, p.Reason, p.Message
+	}
+	setCondition(s, app, v1alpha1.ConditionAvailable, available, reason, message)
+	exposed := ""
+	if len(app.DatasetNames()) == 0 {
+		exposed = singleCenter(s, app, services)
+	}
+	protected, reason, message := combineConditions(s, app, v1alpha1.ConditionProtected, datasets, "every dataset is protected as declared")
+	if exposed != "" {
+		protected, reason, message = false, "SingleCenter", exposed
+	}
+	setCondition(s, app, v1alpha1.ConditionProtected, protected, reason, message)
+	st.Preflight = preflightChecks(s, det, app, datasets, services)
+	deciding, advisory := targetchecks.Replicas(s, app, datasets)
+	lacking, noted := targetchecks.Standby(app)
+	st.Preflight = slices.Concat(st.Preflight, deciding, lacking)
+	ready, reason, message := readyCondition(st.Preflight, run, blocked, len(datasets))
+	if reason == "FenceCoverage" && s.TraitsOf(datasets[0]).NeverGuarded {
+		reason, message = restoreReadiness(st.Preflight, datasets[0])
+	}
+	if ready && exposed != "" {
+		ready, reason, message = false, "NoTargetReady", exposed
+	}
+	st.Preflight = slices.Concat(st.Preflight, advisory, noted, backupChecks(s, app))
+	assessHubOutage(s, det, app, datasets)
+	assessUpToDate(s, app, datasets)
+	assessReplicasEqual(s, app, datasets)
+	assessObjectives(s, app, datasets)
+	if ready {
+		if why := whyNotAutomatic(s, det, app, datasets); why != nil {
+			ready, reason, message = false, why.Reason, why.Message
+		}
+	} else if reason != "RunInProgress" {
+		message += ". See tripodctl preflight " + snapshot.Key(app).String()
+	}
+	setCondition(s, app, v1alpha1.ConditionReady, ready, reason, message)
+	if last := outages.LastRun(s, app); last != nil {
+		st.LastRun = &v1alpha1.LastRun{Name: last.Name, Phase: string(last.Status.Phase), RTOSeconds: last.Status.Measured.RTO()}
+		if m := last.Status.Measured; m != nil {
+			st.LastRun.RPO = m.RPO
+		}
+	} else if st.LastRun != nil && s.FindRun(st.LastRun.Name) != nil { // the run has been refused since
+		st.LastRun = nil
+	}
+	st.LastDrill = lastDrill(s, app)
+	assessDrillSchedule(s, app)
+	health.conclude(datasets, run)
+}
+
+func activeClusters(datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService, old []string) []string {
+	var out []string
+	for _, d := range datasets {
+		if d.Status.Phase != v1alpha1.DatasetSteady {
+			return old
+		}
+		out = append(out, d.Status.Primary)
+	}
+	if len(datasets) == 0 {
+		for _, g := range services {
+			out = append(out, g.Status.Active...)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// combineConditions is true when a condition is true on every dataset.
+func combineConditions(s *snapshot.Snapshot, app *v1alpha1.Application, kind string, datasets []*v1alpha1.Dataset, good string) (is bool, reason, message string) {
+	reason = "AsDeclared"
+	if len(datasets) == 0 {
+		good = "the application has no dataset"
+	}
+	for _, d := range datasets {
+		c := meta.FindStatusCondition(d.Status.Conditions, kind)
+		if c == nil {
+			return false, "NotReported", "dataset " + d.Name + " has not been assessed yet"
+		}
+		if c.Status != metav1.ConditionTrue {
+			return false, c.Reason, "dataset " + d.Name + ": " + c.Message
+		}
+		if c.Reason == v1alpha1.ReasonStandIn {
+			reason, good = c.Reason, "dataset "+d.Name+": "+c.Message
+		}
+	}
+	if missing := missingDatasets(s, app); missing != "" {
+		return false, "DatasetMissing", missing
+	}
+	return true, reason, good
+}
+
+func missingDatasets(s *snapshot.Snapshot, app *v1alpha1.Application) string {
+	for _, name := range app.DatasetNames() {
+		if s.FindDataset(types.NamespacedName{Namespace: app.Namespace, Name: name}) == nil {
+			return fmt.Sprintf("dataset %s/%s does not exist: create it or remove it from spec.datasets", app.Namespace, name)
+		}
+	}
+	return ""
+}
+
+func setCondition(s *snapshot.Snapshot, app *v1alpha1.Application, kind string, is bool, reason, message string) {
+	status := metav1.ConditionFalse
+	if is {
+		status = metav1.ConditionTrue
+	}
+	meta.SetStatusCondition(&app.Status.Conditions, metav1.Condition{Type: kind, Status: status, Reason: reason, Message: message,
+		ObservedGeneration: app.Generation, LastTransitionTime: transitionTime(app.Status.Conditions, kind, status, s)})
+}
+
+func transitionTime(conditions []metav1.Condition, kind string, status metav1.ConditionStatus, s *snapshot.Snapshot) metav1.Time {
+	if old := meta.FindStatusCondition(conditions, kind); old != nil && old.Status == status {
+		return old.LastTransitionTime
+	}
+	return metav1.NewTime(s.Now)
+}
+
+// preflightChecks checks every other member for what a recovery to it would require.
+func preflightChecks(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService) []v1alpha1.PreflightCheck {
+	var checks []v1alpha1.PreflightCheck
+	asked := map[string]bool{}
+	for _, d := range datasets {
+		if d.Status.Primary == "" {
+			continue
+		}
+		checks = append(checks, fenceCoverageCheck(s, d))
+		for _, m := range d.Spec.Members {
+			if m.Cluster == d.Status.Primary {
+				continue
+			}
+			checks = append(checks, reachableCheck(det, m.Cluster), syncMemberCheck(s, d, m), lagCheck(s, d, m.Cluster))
+			checks = append(checks, contentsCheck(d, m.Cluster)...)
+			if !asked[m.Cluster] {
+				asked[m.Cluster] = true
+				checks = append(checks, heldCheck(s, app, d, m.Cluster))
+				checks = append(checks, targetchecks.Resources(s, app, services, d.Status.Primary, m.Cluster)...)
+			}
+		}
+	}
+	return checks
+}
+
+func fenceCoverageCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset) v1alpha1.PreflightCheck {
+	c := v1alpha1.PreflightCheck{Check: "FenceCoverage", Target: d.Status.Primary, Result: v1alpha1.PreflightPassed}
+	if s.TraitsOf(d).NeverGuarded {
+		c.Result, c.Message = v1alpha1.PreflightWarning, "no guard can stop the application: if its cluster is lost, two people attest that it is without power"
+	} else if !replicas.IsGuarded(s, d, d.Status.Primary) {
+		c.Result = v1alpha1.PreflightFailed
+		c.Message = fmt.Sprintf("not every process that can write to %s at %s is guarded: elapsed time could not prove that it stopped", d.Name, d.Status.Primary)
+	}
+	return c
+}
+
+func reachableCheck(det detection.Detection, cluster string) v1alpha1.PreflightCheck {
+	c := v1alpha1.PreflightCheck{Check: "TargetReachable", Target: cluster, Result: v1alpha1.PreflightPassed}
+	if class := det.Classes[cluster]; class != detection.Healthy {
+		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("%s is %s", cluster, snapshot.OrUnknown(class))
+	}
+	return c
+}
+
+func syncMemberCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset, m v1alpha1.DatasetMember) v1alpha1.PreflightCheck {
+	c := v1alpha1.PreflightCheck{Check: "SyncSet", Target: m.Cluster, Result: v1alpha1.PreflightPassed}
+	switch {
+	case snapshot.Synchronous(d, m.Cluster):
+	case s.TraitsOf(d).FromBackup:
+		c.Result, c.Message = v1alpha1.PreflightWarning, "it would restore a backup: a recovery to it needs an approval that accepts the loss"
+	case m.Link == v1alpha1.LinkAsynchronous || d.Spec.Protection == v1alpha1.Asynchronous:
+		c.Result, c.Message = v1alpha1.PreflightWarning, "an asynchronous copy: a recovery to it needs an approval that accepts the loss"
+	default:
+		c.Result, c.Message = v1alpha1.PreflightFailed, "not in the sync set yet: a recovery to it could lose acknowledged writes"
+	}
+	return c
+}
+
+func lagCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) v1alpha1.PreflightCheck {
+	c := v1alpha1.PreflightCheck{Check: "ReplicationLag", Target: cluster, Result: v1alpha1.PreflightPassed}
+	ms := snapshot.MemberStatus(d, cluster)
+	switch {
+	case ms == nil || ms.State == v1alpha1.StateUnknown:
+		c.Result, c.Message = v1alpha1.PreflightFailed, "not observed"
+	case replicas.WhyIncomplete(s, d, cluster) != "":
+		c.Result, c.Message = v1alpha1.PreflightFailed, replicas.WhyIncomplete(s, d, cluster)
+	case ms.State != v1alpha1.StateStreaming:
+		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("is %s, not Streaming", ms.State)
+	}
+	return c
+}
+
+// readyCondition is true when at least one target could take over without an approval.
+func readyCondition(checks []v1alpha1.PreflightCheck, run *v1alpha1.RecoveryRun, blocked string, datasets int) (bool, string, string) {
+	switch {
+	case blocked != "":
+		return false, "NotActing", blocked
+	case run != nil:
+		phase := string(run.Status.Phase)
+		if phase == "" {
+			phase = "Pending"
+		}
+		return false, "RunInProgress", fmt.Sprintf("run %s is %s. See tripodctl run %[1]s", run.Name, strings.TrimSpace(phase+" "+run.Status.Message))
+	case datasets == 0:
+		return true, "Stateless", "nothing has to be fenced or promoted"
+	}
+	passed, failed := map[string]bool{}, map[string]bool{}
+	var why []string
+	for _, c := range checks {
+		if c.Result == v1alpha1.PreflightPassed {
+			passed[c.Target] = true
+			continue
+		}
+		failed[c.Target] = true
+		why = append(why, fmt.Sprintf("%s %s: %s", c.Target, c.Check, c.Message))
+		if c.Check == "FenceCoverage" {
+			return false, "FenceCoverage", c.Message
+		}
+	}
+	for _, c := range checks {
+		if c.Check != "FenceCoverage" && passed[c.Target] && !failed[c.Target] {
+			return true, "TargetReady", c.Target + " could take over now"
+		}
+	}
+	if len(why) == 0 {
+		why = []string{"no dataset has a primary yet"}
+	}
+	return false, "NoTargetReady", strings.Join(why, "; ")
+}
+
+// lastDrill summarizes the latest drill of an application.
+func lastDrill(s *snapshot.Snapshot, app *v1alpha1.Application) *v1alpha1.LastDrill {
+	var last *v1alpha1.RecoveryRun
+	for _, r := range s.Index().RunsOf[snapshot.Key(app)] {
+		if r.Spec.Action == v1alpha1.ActionDrill && r.Spec.Backup == "" {
+			last = automatic.Later(last, r)
+		}
+	}
+	if last == nil {
+		return app.Status.LastDrill
+	}
+	st := last.Status
+	out := &v1alpha1.LastDrill{Name: last.Name, Phase: string(st.Phase), Reason: st.Reason, Result: st.Message, FinishedAt: st.Timeline.FinishedAt}
+	if st.Measured != nil {
+		out.EstimatedRTOSeconds = st.Measured.EstimatedRTOSeconds
+	}
+	var results []string
+	for _, rd := range st.Datasets {
+		out.Cluster = rd.Target
+		if j := snapshot.FindStep(&st, snapshot.StepDrill, rd.Name); j != nil && j.State == v1alpha1.StepSucceeded {
+			results = append(results, rd.Name+": "+j.Message)
+		}
+	}
+	if st.Message == "" {
+		out.Result = strings.Join(results, "; ")
+	}
+	return out
+}
+
+// heldCheck reports that a held target can only be chosen by a user.
+func heldCheck(s *snapshot.Snapshot, app *v1alpha1.Application, d *v1alpha1.Dataset, cluster string) v1alpha1.PreflightCheck {
+	c := targetchecks.NewCheck("Hold", cluster)
+	if held, ok := s.Fleet.Cluster(cluster); ok && held.Hold != "" || held.Maintenance && !replicas.OnlyLosslessTarget(s, []*v1alpha1.Dataset{d}, cluster) {
+		c.Result, c.Message = v1alpha1.PreflightWarning, replicas.WhyHeld(s, app, []*v1alpha1.Dataset{d}, cluster)
+	} else if ms := snapshot.MemberStatus(d, cluster); ms != nil && ms.HeldSince != nil {
+		// The message omits the remaining time, which would change the status every second.
+		c.Result = v1alpha1.PreflightWarning
+		c.Message = fmt.Sprintf("%s is held after a change until it has been stable for %v", cluster, replicas.HoldTime(app))
+	}
+	return c
+}
+
+// contentsCheck is the preflight check of a replica that has been verified.
+func contentsCheck(d *v1alpha1.Dataset, cluster string) []v1alpha1.PreflightCheck {
+	c := targetchecks.NewCheck(v1alpha1.ConditionReplicasEqual, cluster)
+	if why, _ := replicas.WhyContentsDiffer(d, cluster); why != "" {
+		targetchecks.Fail(&c, why)
+	} else if r := d.Status.Verification.Replica(cluster); r == nil || r.Result != v1alpha1.VerificationEqual {
+		return nil
+	}
+	return []v1alpha1.PreflightCheck{c}
+}
+
+// assessReplicasEqual gives the application the worst of its datasets' conditions.
+func assessReplicasEqual(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) {
+	for _, status := range []metav1.ConditionStatus{metav1.ConditionFalse, metav1.ConditionUnknown, metav1.ConditionTrue} {
+		for _, d := range datasets {
+			if c := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionReplicasEqual); c != nil && c.Status == status {
+				meta.SetStatusCondition(&app.Status.Conditions, metav1.Condition{Type: c.Type, Status: status, Reason: c.Reason,
+					Message: "dataset " + d.Name + ": " + c.Message, ObservedGeneration: app.Generation,
+					LastTransitionTime: transitionTime(app.Status.Conditions, c.Type, status, s)})
+				return
+			}
+		}
+	}
+	meta.RemoveStatusCondition(&app.Status.Conditions, v1alpha1.ConditionReplicasEqual)
+}
+
+func assessUpToDate(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) {
+	for _, d := range datasets {
+		if c := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionUpToDate); c != nil {
+			setCondition(s, app, c.Type, false, c.Reason, "dataset "+d.Name+": "+c.Message)
+			return
+		}
+	}
+	meta.RemoveStatusCondition(&app.Status.Conditions, v1alpha1.ConditionUpToDate)
+}

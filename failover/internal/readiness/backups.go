@@ -1,0 +1,53 @@
+package readiness
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/failover/internal/backups"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/targetchecks"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// backupChecks returns the preflight checks of an application's backup policies.
+func backupChecks(s *snapshot.Snapshot, app *v1alpha1.Application) (all []v1alpha1.PreflightCheck) {
+	for _, p := range s.Index().Policies[snapshot.Key(app)] {
+		age, stores := targetchecks.NewCheck("BackupAge", "policy "+p.Name), targetchecks.NewCheck("BackupStores", "policy "+p.Name)
+		if last := p.Status.LastGood; last == nil {
+			targetchecks.Fail(&age, "no backup outside the application's center has passed its check: see tripodctl backups "+snapshot.Key(app).String())
+		} else if age.Message = "the newest good backup is of " + last.UTC().Format(time.RFC3339); backups.Age(s, *last) > p.Spec.MaxAge() {
+			targetchecks.Fail(&age, fmt.Sprintf("%s, more than %v ago: see tripodctl backups %s", age.Message, p.Spec.MaxAge(), snapshot.Key(app)))
+		}
+		if c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionStored); c != nil && c.Status != metav1.ConditionTrue {
+			stores.Result, stores.Message = v1alpha1.PreflightWarning, c.Message
+		}
+		all = append(all, age, stores)
+	}
+	return all
+}
+
+// restoreReadiness explains why an application that moves by restore is not Ready. At best the reason is
+// that its move requires an approval.
+func restoreReadiness(checks []v1alpha1.PreflightCheck, d *v1alpha1.Dataset) (reason, message string) {
+	var faults []string
+	for _, m := range d.Spec.Members {
+		i := slices.IndexFunc(checks, func(c v1alpha1.PreflightCheck) bool {
+			return c.Target == m.Cluster && c.Result == v1alpha1.PreflightFailed
+		})
+		switch {
+		case m.Cluster == d.Status.Primary:
+		case i < 0:
+			return snapshot.ReasonApproval, m.Cluster + " could restore a good backup, after an approval that accepts the loss"
+		default:
+			faults = append(faults, fmt.Sprintf("%s %s: %s", m.Cluster, checks[i].Check, checks[i].Message))
+		}
+	}
+	return "NoTargetReady", cmp.Or(strings.Join(faults, "; "), "the dataset has no other member")
+}

@@ -1,0 +1,116 @@
+package readiness
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"tripod.dev/tripod/failover/internal/planning"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/targetchecks"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// hookCheck checks whether a hook could run. The result is only a warning if the hook's failure
+// would not stop the run.
+func hookCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapshot.Runbook, h *v1alpha1.PlanHook) v1alpha1.PreflightCheck {
+	c := targetchecks.NewCheck("Hook", h.Name)
+	warn := func(format string, args ...any) {
+		c.Result, c.Message = v1alpha1.PreflightWarning, fmt.Sprintf(format, args...)
+	}
+	fault := cmp.Or(validateHook(h), s.HookFaults[snapshot.HookRef{Plan: plan.Name, Generation: plan.Generation, Hook: h.Name}])
+	gates := plan.Spec.Use == v1alpha1.PlanAutomatic && gatesFailover(h)
+	site := h.Site()
+	switch unknown := planning.UnknownName(s, plan, runbook, h); {
+	case unknown != "" && fault == "":
+		targetchecks.Fail(&c, unknown)
+	case fault != "" && h.OnFailure == v1alpha1.HookContinue:
+		warn("%s", fault)
+	case fault != "":
+		targetchecks.Fail(&c, fault)
+	case gates && site.In == v1alpha1.HookActive:
+		targetchecks.Fail(&c, "its "+site.Object+" runs where the primary is, which is lost when the plan is used by itself: give it onFailure: Continue, or another place")
+	case (site.In == v1alpha1.HookTarget || h.Weights != nil && h.Weights.Target != nil) && slices.Contains([]v1alpha1.HookPoint{"BeforeRun", "BeforeClose", "BeforeFence"}, h.At):
+		warn("at %s the target is known only if the order names it, or somebody approved: have the hook run later, or order with --to", h.At)
+	case h.Wait != nil && strings.Contains(h.Wait.Condition, string(v1alpha1.DatasetSteady)) && (h.At == "AfterPromote" || h.At == "BeforeRoute"):
+		warn("at %s the datasets of a switchover are not Steady yet, so that it can return: wait for that at AfterRoute", h.At)
+	case gates:
+		warn("if it fails at %s, a loss waits for a person: give it onFailure: Continue unless that is meant", h.At)
+	}
+	return c
+}
+
+// gatesFailover is true for a hook whose failure stops a failover before clients are served.
+func gatesFailover(h *v1alpha1.PlanHook) bool {
+	endless := h.Ask != nil && h.Ask.WithinSeconds == 0 && !planning.IsFinalHook(h)
+	return h.BelongsTo(v1alpha1.ActionFailover) && (endless || !planning.MayFail(h)) && !slices.Contains([]v1alpha1.HookPoint{"BeforeClose", "AfterClose", "AfterRoute", "BeforeVerify"}, h.At)
+}
+
+// validateHook describes an error in the hook's own definition, or is empty.
+func validateHook(h *v1alpha1.PlanHook) string {
+	if h.Applications != nil {
+		if _, err := snapshot.NewMatcher(*h.Applications); err != nil {
+			return fmt.Sprintf("it concerns nobody: applications: %v", err)
+		}
+	}
+	wave := h.At == planning.BeforeWave || h.At == planning.AfterWave
+	whole, site := h.OfWholePlan(), h.Site()
+	switch {
+	case h.Wave != "" && !wave:
+		return fmt.Sprintf("it names wave %s and runs at %s: a wave's hook is at BeforeWave or AfterWave", h.Wave, h.At)
+	case whole && site.In != "" && site.In != v1alpha1.HookNamed:
+		return fmt.Sprintf("at %s there is no %s cluster: a plan's run is of many; name a cluster with in: Named", h.At, site.In)
+	case whole && site.Field != "" && site.Namespace == "":
+		return fmt.Sprintf("at %s there is no application whose namespace its %s could take: give %s.namespace", h.At, site.Object, site.Field)
+	case whole && h.Weights != nil && (h.Weights.Active != nil || h.Weights.Target != nil):
+		return fmt.Sprintf("at %s there is no active cluster and no target: a plan's run is of many; give weights.clusters", h.At)
+	}
+	return ""
+}
+
+// JobPlace is a cluster and namespace in which a hook's Job or workload may have to run.
+type JobPlace struct{ Cluster, Namespace string }
+
+// maxJobLocations limits the locations that are checked for one hook.
+const maxJobLocations = 64
+
+// JobPlaces returns the locations of a plan's hook: the namespace of each application that it applies to,
+// in each cluster with a replica. It returns only the first ones if there are many.
+func JobPlaces(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, h *v1alpha1.PlanHook) []JobPlace {
+	runbook, no := snapshot.ParsePlan(plan)
+	if no != nil || h.Site().In == "" || validateHook(h) != "" {
+		return nil
+	}
+	found := map[JobPlace]bool{}
+	concerned := snapshot.Matcher{}
+	if h.Applications != nil {
+		concerned, _ = snapshot.NewMatcher(*h.Applications) // the selector has been validated
+	}
+	for _, app := range s.Applications {
+		if !runbook.Applications.Selects(app) || !concerned.Selects(app) {
+			continue
+		}
+		p := JobPlace{Cluster: h.Site().Cluster, Namespace: h.Site().Namespace}
+		if p.Namespace == "" {
+			p.Namespace = app.Namespace
+		}
+		if p.Cluster != "" {
+			found[p] = true
+			continue
+		}
+		for _, d := range s.DatasetsOf(app) {
+			for _, m := range d.Spec.Members {
+				found[JobPlace{m.Cluster, p.Namespace}] = true
+			}
+		}
+	}
+	locations := make([]JobPlace, 0, len(found))
+	for p := range found {
+		locations = append(locations, p)
+	}
+	slices.SortFunc(locations, func(a, b JobPlace) int {
+		return strings.Compare(a.Cluster+"/"+a.Namespace, b.Cluster+"/"+b.Namespace)
+	})
+	return locations[:min(len(locations), maxJobLocations)]
+}

@@ -1,0 +1,81 @@
+package readiness
+
+import (
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/targetchecks"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// hubOutageCheck is the preflight check of whether a primary keeps accepting writes while the hub
+// is down. It only warns, because it says nothing about whether a failover would succeed.
+const hubOutageCheck = "HubOutage"
+
+// outageRisk is why a primary would stop without the hub (False), or might (Unknown).
+type outageRisk struct {
+	status          metav1.ConditionStatus
+	reason, message string
+}
+
+// assessHubOutage adds a check for each guarded primary, and sets the condition SurvivesHubOutage.
+func assessHubOutage(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) {
+	worst := outageRisk{metav1.ConditionTrue, "PledgersReachable", "every primary's agent reaches the agents whose pledges it needs"}
+	guarded := false
+	for _, d := range datasets {
+		if !s.Config.Pledges || !replicas.IsGuarded(s, d, d.Status.Primary) {
+			continue
+		}
+		guarded = true
+		c := targetchecks.NewCheck(hubOutageCheck, d.Status.Primary)
+		if risk := hubOutageRisk(s.Fleet, det, d); risk != nil {
+			c.Result, c.Message = v1alpha1.PreflightWarning, risk.message
+			if worst.status != metav1.ConditionFalse {
+				worst = *risk
+			}
+		}
+		app.Status.Preflight = append(app.Status.Preflight, c)
+	}
+	const kind = v1alpha1.ConditionSurvivesHubOutage
+	if !guarded {
+		meta.RemoveStatusCondition(&app.Status.Conditions, kind)
+		return
+	}
+	meta.SetStatusCondition(&app.Status.Conditions, metav1.Condition{Type: kind, Status: worst.status, Reason: worst.reason, Message: worst.message,
+		ObservedGeneration: app.Generation, LastTransitionTime: transitionTime(app.Status.Conditions, kind, worst.status, s)})
+}
+
+// hubOutageRisk returns nil if pledges would keep the primary of d. The messages hold no addresses
+// or errors, so that a change of those does not rewrite the status of every application.
+func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Dataset) *outageRisk {
+	stops := func(reason, why string) *outageRisk {
+		return &outageRisk{metav1.ConditionFalse, reason, "dataset " + d.Name + " would stop without the hub: " + why}
+	}
+	primary, pledgers := d.Status.Primary, replicas.Pledgers(f, d)
+	if len(pledgers) == 0 {
+		return stops("NoPledger", "it has no replica in another cluster. Add one to its spec.members")
+	}
+	var unverified *outageRisk
+	for _, name := range pledgers {
+		cluster, _ := f.Cluster(name)
+		switch reached, probed := f.AgentProbes[detection.AgentPair{From: primary, To: name}]; {
+		case det.Classes[name] == detection.Lost || det.Classes[name] == "":
+			return stops("PledgerDisconnected", "it needs pledges from "+name+", which is disconnected. See tripodctl clusters")
+		case !cluster.HasAgentAddress:
+			return stops("NoAgentAddress", "the agent of "+name+" has no address. Upgrade that agent, or set one: "+
+				"tripodctl agent-manifest "+name+" --upgrade --agent-address HOST:PORT")
+		case !probed:
+			unverified = &outageRisk{metav1.ConditionUnknown, "NotVerified", "dataset " + d.Name + " might stop without the hub: the agent of " +
+				primary + " has not probed the agent of " + name + " yet. If this lasts, upgrade it: tripodctl agent-manifest " + primary + " --upgrade"}
+		case !reached:
+			return stops("AgentUnreachable", "the agent of "+primary+" cannot reach the agent of "+name+". For the addresses and the error, see tripodctl clusters")
+		}
+	}
+	if unverified == nil && !d.Status.Failsafe {
+		return stops("PledgesNotEnabled", "pledges are not enabled for it yet. If this lasts, upgrade all hub members and agents: see tripodctl hub members")
+	}
+	return unverified
+}

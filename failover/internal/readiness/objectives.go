@@ -1,0 +1,66 @@
+package readiness
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/failover/internal/backups"
+	"tripod.dev/tripod/failover/internal/outages"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// assessObjectives writes the condition ObjectivesMet, which no decision reads.
+func assessObjectives(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) {
+	if app.Spec.Objectives == (v1alpha1.Objectives{}) {
+		meta.RemoveStatusCondition(&app.Status.Conditions, v1alpha1.ConditionObjectivesMet)
+		return
+	}
+	c := metav1.Condition{Type: v1alpha1.ConditionObjectivesMet, ObservedGeneration: app.Generation, LastTransitionTime: metav1.NewTime(s.Now)}
+	c.Status, c.Reason, c.Message = evaluateObjectives(s, app, datasets)
+	meta.SetStatusCondition(&app.Status.Conditions, c)
+}
+
+func evaluateObjectives(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) (status metav1.ConditionStatus, reason, message string) {
+	rto, rpo := app.Spec.Objectives.RTOSeconds, app.Spec.Objectives.RPOSeconds
+	for _, d := range datasets {
+		if rpo != nil && !hasCopyWithin(s, d, int64(*rpo)) {
+			return metav1.ConditionFalse, "RPOAtRisk", fmt.Sprintf("no other copy of dataset %s is within the objective of %d s: tripodctl preflight %s", d.Name, *rpo, snapshot.Key(app))
+		}
+	}
+	run := outages.LastMeasuredMove(s, app)
+	switch {
+	case run == nil && rto > 0:
+		return metav1.ConditionUnknown, "NotMeasured", fmt.Sprintf("no move was measured yet: tripodctl switchover %s makes one", snapshot.Key(app))
+	case run == nil:
+		return metav1.ConditionTrue, "Met", "every dataset has a copy within the objective"
+	}
+	m := run.Status.Measured
+	took := m.RTO()
+	switch {
+	case rpo != nil && run.Status.LostMoreThan(int64(*rpo)):
+		return metav1.ConditionFalse, "RPOMissed", fmt.Sprintf("the objective is %d s, and the loss of the last move was %s: tripodctl report %s", *rpo, m.RPO, run.Name)
+	case rto > 0 && snapshot.ParseSeconds(took) > time.Duration(rto)*time.Second:
+		return metav1.ConditionFalse, "RTOMissed", fmt.Sprintf("the objective is %d s, and the last move took %s s: tripodctl report %s", rto, took, run.Name)
+	}
+	return metav1.ConditionTrue, "Met", fmt.Sprintf("run %s took %s s, with RPO %s", run.Name, took, m.RPO)
+}
+
+// hasCopyWithin is true if a standby is in the sync set, or lags by at most the given seconds. Only the
+// sync set guarantees 0.
+func hasCopyWithin(s *snapshot.Snapshot, d *v1alpha1.Dataset, seconds int64) bool {
+	if app := s.ApplicationOf(d); s.TraitsOf(d).FromBackup && app != nil {
+		return slices.ContainsFunc(s.Index().Policies[snapshot.Key(app)], func(p *v1alpha1.BackupPolicy) bool {
+			return backups.Within(s, p, time.Duration(seconds)*time.Second)
+		})
+	}
+	return slices.ContainsFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool {
+		o, fresh := snapshot.FreshObservation(s, d, m.Cluster)
+		lag := o.SecondsBehind()
+		return m.Cluster != d.Status.Primary && (snapshot.Synchronous(d, m.Cluster) || seconds > 0 && fresh && lag != nil && *lag <= seconds)
+	})
+}

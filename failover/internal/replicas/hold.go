@@ -1,0 +1,52 @@
+package replicas
+
+import (
+	"fmt"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// A hold damps flapping. A cluster that was lost, or that a failover has left, is not a target for an
+// automatic failover or a failback until it has been connected for the hold time. A flapping link
+// therefore moves a role only once. A planned move starts no hold, because its source has shown that it is
+// healthy by shutting down cleanly.
+
+// defaultHold applies to a dataset that belongs to no application.
+const defaultHold = 600 * time.Second
+
+func HoldTime(app *v1alpha1.Application) time.Duration {
+	if app == nil {
+		return defaultHold
+	}
+	return time.Duration(app.Spec.Failover.HoldSeconds) * time.Second
+}
+
+// WhyHeld explains why a cluster should not take over the datasets now, or is empty.
+func WhyHeld(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, cluster string) string {
+	if c, ok := s.Fleet.Cluster(cluster); ok && c.Hold != "" {
+		return fmt.Sprintf("%s is held by a person (%s): to end that: tripodctl hold %s --clear", cluster, c.Hold, cluster)
+	}
+	if s.UnderMaintenance(cluster) && !OnlyLosslessTarget(s, datasets, cluster) {
+		return snapshot.MaintenanceHold(cluster)
+	}
+	for _, d := range datasets {
+		ms := snapshot.MemberStatus(d, cluster)
+		if ms == nil || ms.HeldSince == nil {
+			continue
+		}
+		hold := HoldTime(app)
+		return fmt.Sprintf("%s is held after a change until it has been stable for %v, which it will be in %v at the earliest", cluster, hold,
+			HoldRemaining(s, ms.HeldSince, cluster, hold).Round(time.Second))
+	}
+	return ""
+}
+
+// HoldRemaining is the minimum remaining time of a hold. Both clocks count: a new leader has seen
+// every cluster only briefly, and a cluster that was connected during a failover has had no gap.
+func HoldRemaining(s *snapshot.Snapshot, since *metav1.MicroTime, cluster string, hold time.Duration) time.Duration {
+	return max(0, hold-s.Fleet.Sightings[cluster].Stable, hold-s.Now.Sub(since.Time))
+}

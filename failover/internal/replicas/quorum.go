@@ -1,0 +1,43 @@
+package replicas
+
+import (
+	"slices"
+	"strings"
+
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// AbsentFromQuorum returns a standby of the quorum that cannot be compared, or is empty. One that is
+// only silent may answer yet.
+func AbsentFromQuorum(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset) string {
+	for _, name := range d.Status.Quorum.Members() {
+		_, failed := Failure(s, d, name)
+		if class := det.Classes[name]; class != detection.Healthy && class != detection.Silent || failed || snapshot.Member(d, name) == nil || WhyIncomplete(s, d, name) != "" {
+			return name
+		}
+	}
+	return ""
+}
+
+// Lossless is true for a target that has every acknowledged write, or can fetch them.
+func Lossless(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.Dataset, target string) bool {
+	return snapshot.InSyncSet(d, target) || slices.Contains(d.Status.Quorum.Members(), target) && AbsentFromQuorum(s, det, d) == ""
+}
+
+// QuorumText continues a list of the sync set, or is empty.
+func QuorumText(d *v1alpha1.Dataset) string {
+	if d.Status.Quorum == nil {
+		return ""
+	}
+	return " and one of " + strings.Join(d.Status.Quorum.Standbys, " ")
+}
+
+// NoteLossless records an epoch whose primary is about to begin with every acknowledged write.
+func NoteLossless(d *v1alpha1.Dataset) {
+	st := &d.Status
+	if d.Spec.Protection == v1alpha1.ZeroLoss && st.CatchUp == nil && st.UnsettledAfter == 0 && snapshot.InSyncSet(d, st.Primary) {
+		st.LosslessEpochs = append(st.LosslessEpochs[max(0, len(st.LosslessEpochs)+1-snapshot.LosslessEpochsKept):], st.Epoch)
+	}
+}

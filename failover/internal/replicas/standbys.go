@@ -1,0 +1,25 @@
+package replicas
+
+import (
+	"slices"
+
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// OnlyLosslessTarget is true while a cluster is in every sync set, and no standby in service is.
+// A failover to it then needs no approval, because the maintenance has not released the cluster.
+func OnlyLosslessTarget(s *snapshot.Snapshot, datasets []*v1alpha1.Dataset, cluster string) bool {
+	return !slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool {
+		return !snapshot.Synchronous(d, cluster) || slices.ContainsFunc(d.Status.Synchronous(), func(other string) bool {
+			return other != d.Status.Primary && !s.UnderMaintenance(other)
+		})
+	})
+}
+
+// MayBeAwaited is true for a member that the hub may choose for a primary to wait for.
+func MayBeAwaited(s *snapshot.Snapshot, d *v1alpha1.Dataset, m v1alpha1.DatasetMember) bool {
+	c, _ := s.Fleet.Cluster(m.Cluster)
+	refused := m.Link == v1alpha1.LinkAsynchronous && d.Spec.StandIn == v1alpha1.StandInNever
+	return !refused && !c.Maintenance && !Recloning(d, m.Cluster) && contentDifference(d, m.Cluster) == nil
+}

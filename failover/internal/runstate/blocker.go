@@ -1,0 +1,203 @@
+package runstate
+
+import (
+	"fmt"
+	"slices"
+
+	"tripod.dev/tripod/failover/internal/automatic"
+	"tripod.dev/tripod/failover/internal/outages"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Blocker is something that keeps a run from continuing, and what the run does about it.
+type Blocker struct {
+	Action          action
+	Reason, Message string
+}
+
+type action int
+
+const (
+	Suspend         action = iota // does nothing and reports nothing
+	Wait                          // stays in its phase and reports why
+	WaitInPreflight               // waits in Preflight
+	pause                         // pauses until the cause is gone or a user acts
+	rollBack                      // rolls back to its source
+	resume                        // continues, because the cause of its pause is gone
+	Abort                         // is aborted
+	Complete                      // has finished its move, and skips its last hooks
+)
+
+// Final is true if the run ends.
+func (o *Blocker) Final() bool { return o != nil && (o.Action == Abort || o.Action == Complete) }
+
+// FirstBlocker returns the first argument that is not nil.
+func FirstBlocker(all ...*Blocker) *Blocker {
+	for _, o := range all {
+		if o != nil {
+			return o
+		}
+	}
+	return nil
+}
+
+// Apply applies a blocker's action to the run.
+func (x *Step) Apply(o *Blocker) {
+	switch o.Action {
+	case Suspend:
+	case Wait:
+		x.Wait(o.Reason, o.Message)
+	case WaitInPreflight:
+		if x.Committed.Run.Status.Phase != v1alpha1.RunPreflight {
+			x.Enter(v1alpha1.RunPreflight)
+		}
+		x.Wait(o.Reason, o.Message)
+	case pause:
+		x.Pause(o.Reason, o.Message)
+	case rollBack:
+		x.StartRollback(o.Reason, o.Message)
+	case resume:
+		x.Resume(o.Message)
+	case Abort:
+		x.Abort(o.Reason, o.Message)
+	case Complete:
+		x.Complete()
+		x.Wait(o.Reason, o.Message)
+	}
+}
+
+// StartBlocker returns what keeps a run from starting after precedence has allowed it.
+func StartBlocker(c *Case, moving []*v1alpha1.Dataset) *Blocker {
+	return FirstBlocker(awaitReplacedRun(c), NothingToMove(c, moving), outageUnconfirmed(c, moving), FailbackBlocker(c, moving))
+}
+
+// AbortedBeforeStart ends a run that a user has aborted before its first change.
+func AbortedBeforeStart(c *Case) *Blocker {
+	by := c.AbortedBy()
+	if by == "" {
+		return nil
+	}
+	return &Blocker{Abort, snapshot.ReasonAborted, "aborted by " + by + ": nothing was changed"}
+}
+
+// NothingToMove ends a run that has nothing to move.
+func NothingToMove(c *Case, moving []*v1alpha1.Dataset) *Blocker {
+	if len(moving) > 0 {
+		return nil
+	}
+	spec, message := c.Committed.Run.Spec, ""
+	switch {
+	case spec.Backup != "":
+		message = fmt.Sprintf("%s/%s has no formed dataset that moves by restore, which a backup could replace: nothing was changed",
+			spec.Application.Namespace, spec.Application.Name)
+	case spec.InsteadOf != "":
+		message = fmt.Sprintf("no dataset of %s/%s waits for the target of run %s: nothing was changed", spec.Application.Namespace, spec.Application.Name, spec.InsteadOf)
+	case spec.Action == v1alpha1.ActionFailback:
+		message = fmt.Sprintf("every dataset of %s/%s is at home: nothing was changed", spec.Application.Namespace, spec.Application.Name)
+	default:
+		message = fmt.Sprintf("no dataset of %s/%s has its primary in %s%s: nothing was changed",
+			spec.Application.Namespace, spec.Application.Name, spec.From.Cluster, spec.From.Center)
+	}
+	return &Blocker{Abort, snapshot.ReasonNothingToDo, message}
+}
+
+// OutageEnded ends an automatic run whose outage has ended before its first change.
+func OutageEnded(c *Case, moving []*v1alpha1.Dataset) *Blocker {
+	if slices.ContainsFunc(moving, func(d *v1alpha1.Dataset) bool {
+		return c.Detection.Classes[d.Status.Primary] != "" && !outages.Connected(c.Snapshot, d.Status.Primary) || replicas.PrimaryFaulty(c.Snapshot, d)
+	}) {
+		return nil
+	}
+	return SourceBack()
+}
+
+func SourceBack() *Blocker {
+	return &Blocker{Abort, snapshot.ReasonSourceBack, "the lost side is heard again: nothing was changed"}
+}
+
+// outageUnconfirmed delays an automatic run while the outage is unconfirmed, or is not the only one.
+func outageUnconfirmed(c *Case, moving []*v1alpha1.Dataset) *Blocker {
+	switch {
+	case !c.IsAutomatic():
+		return nil
+	case !c.Detection.Automatic():
+		return &Blocker{Wait, snapshot.ReasonBreaker, fmt.Sprintf("%s%s. To move it now: tripodctl failover %s", c.Detection.Breaker, c.Detection.Waiting, snapshot.Key(c.Committed.App))}
+	case !c.AnyDown(moving): // a new leader has not observed the fleet for long enough
+		return &Blocker{Action: Suspend}
+	}
+	return nil
+}
+
+// ParentPaused delays a run before its first change while a user has paused its parent.
+func ParentPaused(c *Case) *Blocker {
+	for _, p := range c.Ancestors()[1:] {
+		if p.Status.Phase == v1alpha1.RunPaused && p.Status.Reason == snapshot.ReasonPausedByPerson {
+			return &Blocker{Wait, snapshot.ReasonParentPaused, fmt.Sprintf("run %s is paused: %s", p.Name, p.BareMessage())}
+		}
+	}
+	return nil
+}
+
+// Overtaken ends the run if another role change has taken over its dataset, or if the dataset is
+// deleted (nil).
+func Overtaken(c *Case, d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) *Blocker {
+	if d != nil && (d.Status.Epoch < rd.Epoch || d.Status.Epoch == rd.Epoch && d.Status.Primary == rd.Target) &&
+		slices.Contains([]string{"", c.Committed.Run.Name, c.Committed.Run.Spec.InsteadOf}, d.Status.Run) {
+		return nil
+	}
+	return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("dataset %s was taken over by another role change: nothing more is done", rd.Name)}
+}
+
+// DecisionOutdated ends or delays an automatic run whose epoch was never committed and whose outage no
+// longer exists. The leader that decided it may have died long ago, together with the quorum.
+func DecisionOutdated(c *Case, moves []v1alpha1.RunDataset) *Blocker {
+	if !c.IsAutomatic() {
+		return nil
+	}
+	var moving []*v1alpha1.Dataset
+	for _, rd := range moves {
+		d := c.Committed.Dataset(rd.Name)
+		if d == nil || d.Status.Phase != v1alpha1.DatasetSteady || d.Status.Epoch != rd.PreviousEpoch {
+			return nil // a run that has changed something is completed
+		}
+		moving = append(moving, d)
+	}
+	if o := FirstBlocker(OutageEnded(c, moving), outageUnconfirmed(c, moving)); o != nil {
+		return o
+	}
+	for _, rd := range moves {
+		if c.Committed.Run.Status.Timeline.ApprovedAt == nil && !replicas.Lossless(c.Snapshot, c.Detection, c.Committed.Dataset(rd.Name), rd.Target) {
+			return &Blocker{Abort, snapshot.ReasonNoTarget, rd.Target + " has left the sync set of " + rd.Name + ": nothing was changed"}
+		}
+	}
+	return nil
+}
+
+// OutageSpread pauses an automatic run if, before any promotion, the outages turn out to span more than
+// one center (invariant I4).
+func OutageSpread(c *Case) *Blocker {
+	if !c.Committed.Run.Status.Automatic || c.IsPlanned() || c.Detection.Breaker == "" {
+		return nil
+	}
+	if slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool {
+		return d.Status.Run == c.Committed.Run.Name && d.Status.Phase != v1alpha1.DatasetFencing
+	}) {
+		return nil
+	}
+	return &Blocker{pause, snapshot.ReasonBreaker, c.Detection.Breaker + c.ResumeHint()}
+}
+
+// FailbackBlocker ends a failback whose preconditions fail. It ignores other runs.
+func FailbackBlocker(c *Case, moving []*v1alpha1.Dataset) *Blocker {
+	run := c.Committed.Run
+	if run.Spec.Action != v1alpha1.ActionFailback || len(moving) == 0 {
+		return nil
+	}
+	reason, message := automatic.WhyNoFailback(c.Snapshot, c.Detection, c.Committed.App, moving, run.Spec.To.Cluster)
+	if reason == "" {
+		return nil
+	}
+	return &Blocker{Abort, reason, message + ": nothing was changed"}
+}

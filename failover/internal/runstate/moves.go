@@ -1,0 +1,224 @@
+package runstate
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"tripod.dev/tripod/failover/internal/approvals"
+	"tripod.dev/tripod/failover/internal/backups"
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/planning"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/failover/internal/targetchecks"
+	"tripod.dev/tripod/failover/internal/targets"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// ApprovalText returns the text of the approval request for a target.
+func ApprovalText(c *Case, t targets.Target) string {
+	text := t.NeedsApproval
+	if t.Loss.Possible {
+		text += fmt.Sprintf("; possible loss (%s): %s", snapshot.DescribeLoss(&t.Loss), t.Loss.Message)
+	}
+	return fmt.Sprintf("%s. Approve with: tripodctl approve %s", text, c.Committed.Run.Name)
+}
+
+// moves returns the datasets that the run moves, from its journal. If a leader died between the
+// first change and the journal's commit, they are derived from the datasets. A run that required an
+// approval always has a journal.
+func moves(c *Case) []v1alpha1.RunDataset {
+	if all := c.Committed.Run.Status.Datasets; len(all) > 0 {
+		return all
+	}
+	var all []v1alpha1.RunDataset
+	for _, d := range c.Committed.Datasets {
+		if d.Status.Run != c.Committed.Run.Name {
+			continue
+		}
+		rd := v1alpha1.RunDataset{Name: d.Name, PreviousPrimary: d.Status.PreviousPrimary,
+			Target: d.Status.Primary, PreviousEpoch: d.Status.Epoch - 1, Epoch: d.Status.Epoch, Unenforced: replicas.AckDoubt(d)}
+		if cu := d.Status.CatchUp; cu != nil && cu.Target != d.Status.Primary {
+			rd.PreviousPrimary, rd.Target, rd.PreviousEpoch, rd.Epoch = d.Status.Primary, cu.Target, d.Status.Epoch, d.Status.Epoch+1
+		}
+		all = append(all, rd)
+	}
+	if len(all) == 0 || !c.IsPlanned() && c.Committed.Run.Spec.InsteadOf == "" {
+		return all
+	}
+	// Other datasets may have lost their first change together with the journal. Each of them still needs
+	// its own proof.
+	target := all[0].Target
+	for _, d := range MovingDatasets(c) {
+		if snapshot.Member(d, target) != nil && d.Status.Primary != target {
+			all = append(all, v1alpha1.RunDataset{Name: d.Name, PreviousPrimary: d.Status.Primary, Target: target,
+				PreviousEpoch: d.Status.Epoch, Epoch: d.Status.Epoch + 1})
+		}
+	}
+	return all
+}
+
+// MovingDatasets returns the datasets whose primary is in the site that the run leaves.
+func MovingDatasets(c *Case) []*v1alpha1.Dataset {
+	run := c.Committed.Run
+	if run.Spec.Action == v1alpha1.ActionFailback {
+		return slices.DeleteFunc(snapshot.AwayFromHome(c.Committed.Datasets), func(d *v1alpha1.Dataset) bool { return snapshot.ReturnedBy(d, run) })
+	}
+	if run.Spec.Backup != "" {
+		return restoredDatasets(c)
+	}
+	if run.Spec.InsteadOf != "" && !replacedRunEnded(c) {
+		return inheritedDatasets(c)
+	}
+	all := planning.LeavingDatasets(c.Snapshot, c.Committed.Datasets, run.Spec.From, run.Spec.To)
+	return slices.DeleteFunc(all, func(d *v1alpha1.Dataset) bool {
+		return d.Status.Phase != v1alpha1.DatasetSteady || snapshot.ReturnedBy(d, run)
+	})
+}
+
+// ChooseTarget returns the requested target if the spec names one, and otherwise the best one.
+func ChooseTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, string) {
+	to := c.Committed.Run.Spec.To
+	if c.IsPlanned() {
+		return switchoverTarget(c, moving)
+	}
+	if c.Committed.Run.Spec.Backup != "" {
+		return restoreTarget(c, moving)
+	}
+	if to.Cluster != "" {
+		t, why := targets.Evaluate(c.Snapshot, c.Detection, c.Committed.App, moving, to.Cluster)
+		if why != "" {
+			return targets.Target{}, fmt.Sprintf("target %s %s: the run waits for it, or abort the run and name another one", to.Cluster, why)
+		}
+		if c.Committed.Run.Spec.Parent == "" { // otherwise the plan run has requested the approval
+			t.NeedsApproval = cmp.Or(t.NeedsApproval, c.ViolatedSafetyRule())
+		}
+		return t.Target, ""
+	}
+	t, why := targets.ChooseBetween(c.Snapshot, c.Detection, c.Committed.App, moving, c.Committed.Run.Spec.From, to)
+	if t.NeedsApproval != "" { // the approval applies to the target that was shown
+		if asked, gone := targets.Evaluate(c.Snapshot, c.Detection, c.Committed.App, moving, ShownTarget(c)); gone == "" {
+			return asked.Target, ""
+		}
+	}
+	return t.Target, why
+}
+
+// ShownTarget returns the target that a run has shown to approvers before its first change, or is
+// empty.
+func ShownTarget(c *Case) string {
+	if planned := c.Committed.Run.Status.Datasets; len(planned) > 0 {
+		return planned[0].Target
+	}
+	return ""
+}
+
+// ApprovedByParent returns the data loss that was approved for the parent run, if that approval
+// covers this run: the same target, no more data loss, and no role change since. Otherwise it returns nil.
+func ApprovedByParent(c *Case, target targets.Target, moving []*v1alpha1.Dataset) *v1alpha1.LossEstimate {
+	parent := c.parent()
+	if parent == nil || parent.Status.Timeline.ApprovedAt == nil {
+		return nil
+	}
+	i := slices.IndexFunc(parent.Status.Applications, func(a v1alpha1.RunApplication) bool {
+		return a.Namespace == c.Committed.App.Namespace && a.Name == c.Committed.App.Name
+	})
+	if i < 0 {
+		return nil
+	}
+	a, loss := parent.Status.Applications[i], v1alpha1.LossEstimate{}
+	if a.Loss != nil {
+		loss = *a.Loss
+	}
+	more := target.Loss.Possible && (!loss.Possible || target.SoFar > parent.Status.Loss.Seconds)
+	if a.NeedsApproval == "" || a.Target != target.Cluster || a.Epoch != snapshot.NextEpoch(moving) || more {
+		return nil
+	}
+	return &loss
+}
+
+// CountApprovals counts the approvals that were given since the run requested them.
+func CountApprovals(c *Case, loss *v1alpha1.LossEstimate) approvals.Approved {
+	run, since := c.Committed.Run, time.Time{}
+	if at := run.Status.Timeline.AwaitingSince; at != nil {
+		since = at.Time
+	}
+	return approvals.CountApprovals(c.Snapshot, planning.ApprovalPolicy(c.Snapshot, run), run.Name, snapshot.StepApprove, &run.Spec, since, loss)
+}
+
+// GrownLoss returns the target if the data loss now exceeds what approvers saw, or nil. A source that
+// is not lost, or that outlives its lease, keeps writing while approvers decide.
+func GrownLoss(c *Case, moving []*v1alpha1.Dataset) *targets.Target {
+	if c.IsPlanned() {
+		return nil
+	}
+	st := c.Committed.Run.Status
+	target, why := ChooseTarget(c, moving)
+	if why != "" || st.Loss == nil || target.Cluster != st.Datasets[0].Target || target.SoFar <= st.Loss.Seconds {
+		return nil
+	}
+	return &target
+}
+
+// switchoverTarget returns the requested target, or the best one, once a switchover to it would be
+// short: the source runs, and every replica that it waits for at shutdown has nearly caught up. The
+// catch-up proof replaces the requirement to be in the sync set.
+func switchoverTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, string) {
+	name := c.Committed.Run.Spec.To.Cluster
+	if c.Committed.Run.Spec.Action == v1alpha1.ActionFailback {
+		name = moving[0].Home()
+	}
+	if name == "" {
+		best, why := targets.ChooseBetween(c.Snapshot, c.Detection, c.Committed.App, moving, c.Committed.Run.Spec.From, c.Committed.Run.Spec.To)
+		if why != "" {
+			return targets.Target{}, why
+		}
+		name = best.Cluster
+	}
+	t, why := targets.Evaluate(c.Snapshot, c.Detection, c.Committed.App, moving, name)
+	why = cmp.Or(why, targetchecks.WhyStandbyCannotStart(c.Committed.App, name))
+	for _, d := range moving {
+		if why == "" {
+			why = replicas.WhyPauseTooLong(c.Snapshot, c.Detection, d, name, c.Committed.Run.Spec.PauseLimit())
+		}
+	}
+	if why != "" {
+		return targets.Target{}, fmt.Sprintf("target %s %s: the run waits, nothing is changed; to give up: tripodctl run abort %s", name, why, c.Committed.Run.Name)
+	}
+	to, _ := c.Fleet.Cluster(name)
+	t.Sync, t.Loss = true, v1alpha1.LossEstimate{Message: "none: the target is proven to hold everything before it takes over"}
+	t.NeedsApproval = targets.NeedsApproval(c.Committed.App, t, to)
+	return t.Target, ""
+}
+
+// restoredDatasets returns the datasets that a restore moves, wherever their primary is.
+func restoredDatasets(c *Case) []*v1alpha1.Dataset {
+	return slices.DeleteFunc(slices.Clone(c.Committed.Datasets), func(d *v1alpha1.Dataset) bool {
+		done := slices.ContainsFunc(c.Committed.Run.Status.Datasets, func(rd v1alpha1.RunDataset) bool { return rd.Name == d.Name && rd.Epoch <= d.Status.Epoch })
+		return !c.TraitsOf(d).FromBackup || d.Status.Phase != v1alpha1.DatasetSteady || done
+	})
+}
+
+// restoreTarget returns the cluster that a restore names, which may be the primary's. It always
+// requires another user's approval.
+func restoreTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, string) {
+	spec := c.Committed.Run.Spec
+	t, why := targets.Target{Cluster: spec.To.Cluster, NeedsApproval: "a restore gives up what was written after its backup"}, ""
+	for _, d := range moving {
+		switch class := c.Detection.Classes[t.Cluster]; {
+		case class != detection.Healthy:
+			why = "is " + snapshot.OrUnknown(class)
+		case snapshot.Member(d, t.Cluster) == nil:
+			why = "is no member of dataset " + snapshot.Key(d).String()
+		default:
+			why = backups.WhyUnusable(c.Snapshot, d, t.Cluster, spec.Backup)
+		}
+		if why != "" {
+			return targets.Target{}, fmt.Sprintf("target %s %s. The run waits, and nothing is changed", t.Cluster, why)
+		}
+		t.Loss, t.SoFar = backups.EstimateLoss(c.Snapshot, d, t.Cluster, spec.Backup)
+	}
+	return t, ""
+}

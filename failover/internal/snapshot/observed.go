@@ -1,0 +1,172 @@
+package snapshot
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Answers describes what a primary has told its clients: whether a write may have been acknowledged, or
+// read, before every member of the sync set had it.
+type Answers struct {
+	// Enforced is true if no client setting can cause an early acknowledgement.
+	Enforced bool
+	// Early counts the known early acknowledgements in the primary's epoch. There may be more.
+	Early int64
+	// Lowered names the roles and databases whose settings weaken synchronous commit.
+	Lowered []string
+	// Reason explains why synchronous commit is not enforced.
+	Reason string
+}
+
+// Reasons of the condition WritesWait.
+const (
+	reasonEnforced    = "Enforced"
+	reasonNotKnown    = "NotKnown"
+	ReasonLowered     = "SettingsLetOff"
+	reasonEarly       = "AcknowledgedEarly"
+	reasonNotEnforced = "NotEnforced"
+)
+
+func (a *Answers) Condition(primary string) (status metav1.ConditionStatus, reason, message string) {
+	switch {
+	case a == nil:
+		return metav1.ConditionUnknown, reasonNotKnown, fmt.Sprintf("%s does not tell whether a write was acknowledged before the sync set had it: its guard or driver does not count that, or did not from the beginning of the epoch; update it", primary)
+	case a.Enforced:
+		return metav1.ConditionTrue, reasonEnforced, "no write is acknowledged, or can be read, before the sync set has it"
+	case len(a.Lowered) > 0:
+		return metav1.ConditionFalse, ReasonLowered, fmt.Sprintf("writes at %s do not wait for the sync set, by a setting for %s: reset it and have its sessions connect anew%s", primary, strings.Join(a.Lowered, ", "), a.why())
+	case a.Early > 0:
+		return metav1.ConditionFalse, reasonEarly, fmt.Sprintf("%d writes at %s were acknowledged, or could be read, before the sync set had them, because their wait was cancelled%s", a.Early, primary, a.why())
+	}
+	return metav1.ConditionFalse, reasonNotEnforced, fmt.Sprintf("a client at %s that cancels a commit, or lowers its settings, is told of a write that the sync set lacks%s", primary, a.why())
+}
+
+func (a *Answers) why() string {
+	if a.Reason == "" {
+		return ""
+	}
+	return "; that is not prevented, because " + a.Reason
+}
+
+// FailedCheck returns the problem of the first of the named checks that a copy has failed, or "".
+func (o Observed) FailedCheck(names ...string) string {
+	for _, c := range o.Checks {
+		if c.Problem != "" && !c.Advisory && slices.Contains(names, c.Name) {
+			return c.Problem
+		}
+	}
+	return ""
+}
+
+// FreshObservation returns the observation of a replica if it is recent enough to act upon.
+func FreshObservation(s *Snapshot, d *v1alpha1.Dataset, cluster string) (Observed, bool) {
+	o, ok := s.Observed[Copy{Key(d), cluster}]
+	return o, ok && o.Age <= s.Config.Fresh
+}
+
+// SecondsBehind returns a standby's lag in seconds, or nil. Replicated storage reports only which state each
+// replica holds, so its lag is the time since the primary had that state.
+func (o Observed) SecondsBehind() *int64 {
+	if o.LagSeconds != nil || o.Held == nil || o.Role == v1alpha1.RolePrimary {
+		return o.LagSeconds
+	}
+	return new(int64(math.Ceil(o.Held.Seconds())))
+}
+
+// CopyCheck is the result of one check that an agent runs on its replica. Problem is empty if the check
+// has passed. An Advisory problem would not block a promotion.
+type CopyCheck struct {
+	Name, Problem string
+	Advisory      bool
+}
+
+// Fault describes why a database does not work.
+type Fault struct {
+	Reason  v1alpha1.FaultReason
+	Message string
+	// Lasted is how long the agent has seen a fault without a break, at Epoch.
+	Lasted time.Duration
+	Epoch  int64
+}
+
+// Gone is true when neither the guard nor the database answers.
+func (f Fault) Gone() bool {
+	return f.Reason == v1alpha1.FaultUnreachable || f.Reason == v1alpha1.FaultPodMissing
+}
+
+// DefeatsFence is true when the guard cannot acknowledge a fence: it is gone, or cannot store the epoch.
+func (f Fault) DefeatsFence() bool {
+	return f.Gone() || f.Reason == v1alpha1.FaultStorageError || f.Reason == v1alpha1.FaultDiskFull
+}
+
+func (f Fault) Describe() string { return fmt.Sprintf("%s: %s", f.Reason, f.Message) }
+
+// Copy identifies one member's replica of a dataset.
+type Copy struct {
+	Dataset types.NamespacedName
+	Cluster string
+}
+
+// Observed is the latest observation of one replica.
+type Observed struct {
+	Role          v1alpha1.Role
+	State         v1alpha1.MemberState
+	Epoch         int64
+	Position      string
+	PositionBytes int64
+	Timeline      int64
+	LagBytes      *int64
+	LagSeconds    *int64
+	Guarded       v1alpha1.GuardCoverage
+	// Copy is the state of the volume as its guard reports it, or is empty.
+	Copy v1alpha1.CopyState
+	// Acknowledges, Streaming and CaughtUp name clusters. Only a primary reports them.
+	Acknowledges, Streaming, CaughtUp []string
+	// Quorum names the standbys of which a primary waits for any one. Stalled are those of Streaming
+	// that have stopped acknowledging.
+	Quorum, Stalled []string
+	// SupportsQuorum is true if the replica's driver, guard and parameters allow a quorum.
+	SupportsQuorum bool
+	// ClientsAwait lists the standbys that must receive the WAL written before the primary's last start,
+	// before the primary accepts connections.
+	ClientsAwait []string
+	// Answers is nil if nothing is known.
+	Answers *Answers
+	Message string
+	// Waits describes the work or fault that keeps the replica from its role. It continues a sentence that
+	// begins with the cluster's name.
+	Waits  string
+	Checks []CopyCheck
+	// ReplayMillis is how long a replica needs to replay the WAL that it has received. SendMillis is how
+	// long a primary needs to bring each receiver up to date. Some drivers report neither.
+	ReplayMillis *int64
+	SendMillis   map[string]int64
+	// Outdated names the planned change for which the replica must restart, or is empty.
+	Outdated string
+	// KnownSyncSet is the sync set that is stored on a replica's volume.
+	KnownSyncSet []string
+	// CopyID changes whenever the replica is cloned from its primary. It is empty if it is unknown.
+	CopyID string
+	// Fault is empty while the database works, as far as its agent knows. Crashes counts a primary's
+	// unexpected exits within the last minute.
+	Fault   Fault
+	Crashes int32
+	// GuardSilent is true when the replica is Unguarded only because its guard's report is overdue.
+	GuardSilent bool
+	// Age is the time since the agent made the observation, on the leader's clock.
+	Age time.Duration
+	// Runs is how long the replica had continuously reported running before this observation, or 0 if it
+	// is not running.
+	Runs time.Duration
+	// Held is the time since the replica last certainly had every acknowledged write (failover/trail),
+	// without a heartbeat's time in flight. It is nil if that is unknown.
+	Held *time.Duration
+}

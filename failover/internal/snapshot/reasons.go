@@ -1,0 +1,89 @@
+package snapshot
+
+import "tripod.dev/tripod/hub/api/v1alpha1"
+
+// Reasons of a run's status.
+const (
+	ReasonRejected      = "Rejected"
+	ReasonSourceBack    = "SourceIsBack"
+	ReasonOvertaken     = "Overtaken"
+	ReasonNothingToDo   = "NothingToDo"
+	ReasonNoTarget      = "NoTarget"
+	ReasonApproval      = "ApprovalNeeded"
+	ReasonBreaker       = "BreakerOpen"
+	ReasonFenceUnproven = v1alpha1.ReasonFenceUnproven
+	ReasonLossGrown     = v1alpha1.ReasonLossGrown
+	ReasonTargetLost    = v1alpha1.ReasonTargetLost
+	ReasonRefused       = "Refused"
+	ReasonUnverified    = "Unverified"
+	ReasonAborted       = "AbortedByPerson"
+	ReasonTooLate       = "TooLateToAbort"
+	ReasonPauseLimit    = "PauseLimit"
+	ReasonSourceLost    = "SourceLost"
+	ReasonNotClosed     = "NotClosed"
+	ReasonReturns       = "Returns"
+	ReasonHeld          = "Held"
+	ReasonHomeAway      = "HomeNotHealthy"
+	ReasonNotCaughtUp   = "HomeNotCaughtUp"
+	ReasonNoHome        = "NoHome"
+)
+
+// Reasons why a drill ends.
+const (
+	ReasonGivesWay    = "GivesWay"
+	ReasonDrillFailed = "DrillFailed"
+)
+
+// ReasonHookFailed is the reason of a run that a hook has stopped.
+const ReasonHookFailed = v1alpha1.ReasonHookFailed
+
+// Reasons of a run that replaces another, and of the replaced run.
+const (
+	ReasonReplaced  = v1alpha1.ReasonReplaced
+	ReasonInsteadOf = "WaitsForOtherRun"
+)
+
+// Reasons of a run that a user has paused or aborted.
+const (
+	ReasonPausedByPerson = v1alpha1.ReasonPausedByPerson
+	ReasonParentPaused   = "ParentPaused"
+	ReasonAborting       = "Aborting"
+)
+
+// Reasons why an application is not Ready although a replica could take over: its next outage would wait
+// for a user. ReasonManual, ReasonApproval and ReasonBreaker belong to this group, too.
+const (
+	ReasonTooFewVantages     = "TooFewVantages"
+	ReasonDependencyNotReady = "DependencyNotReady"
+	ReasonPlanWouldStop      = "PlanWouldStop"
+)
+
+// Reasons why a plan cannot run as written.
+const (
+	ReasonPlanMissing  = "PlanMissing"
+	ReasonPlanSelector = "PlanSelector"
+)
+
+// Refusal is why something does not start, as a status reason and a message. It is a problem of the plan
+// or the request, not an error of the engine.
+type Refusal struct{ Reason, Message string }
+
+// ReasonPlanNames ends a request whose plan names something that does not exist.
+const ReasonPlanNames = "PlanNames"
+
+// ReasonStarting means that the workloads of a standby application are not available at the run's target
+// yet.
+const ReasonStarting = "WorkloadsStarting"
+
+// Reasons of a plan run and of its applications.
+const (
+	ReasonSomeFailed    = v1alpha1.ReasonSomeFailed
+	ReasonManual        = "Manual"
+	ReasonDependency    = "DependencyNotRecovered"
+	ReasonOtherRun      = v1alpha1.ReasonOtherRun
+	ReasonNameTaken     = "NameTaken"
+	ReasonMoved         = "MovedAlready"
+	ReasonSlow          = "Slow"
+	ReasonWaitsForTurn  = "WaitsForTurn"
+	ReasonWaitsForOther = "WaitsForDependency"
+)

@@ -1,0 +1,33 @@
+package targetchecks
+
+import "tripod.dev/tripod/hub/api/v1alpha1"
+
+// Standby returns what the standby controller has found in each target. A target that lacks
+// something is not ready. Warnings are advisory.
+func Standby(app *v1alpha1.Application) (deciding, advisory []v1alpha1.PreflightCheck) {
+	if app.Spec.Standby == nil || app.Status.Standby == nil {
+		return nil, nil
+	}
+	for _, cluster := range app.Status.Standby.Clusters {
+		for _, c := range cluster.Checks {
+			if c.Result == v1alpha1.PreflightFailed {
+				deciding = append(deciding, c)
+			} else {
+				advisory = append(advisory, c)
+			}
+		}
+	}
+	return deciding, advisory
+}
+
+// WhyStandbyCannotStart explains why a planned move would stop an application that the target cannot start, or is
+// empty. A failover skips this check, because its source has stopped anyway.
+func WhyStandbyCannotStart(app *v1alpha1.Application, target string) string {
+	lacking, _ := Standby(app)
+	for _, c := range lacking {
+		if c.Target == target {
+			return "could not run the application (" + c.Message + ")"
+		}
+	}
+	return ""
+}

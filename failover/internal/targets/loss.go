@@ -1,0 +1,168 @@
+package targets
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"tripod.dev/tripod/failover/internal/backups"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// A promotion may lose what the old primary acknowledged between two instants: the last at which the
+// target certainly had everything (Observed.Held), and the first at which the old primary had certainly
+// stopped. Both are measured on the leader's monotonic clock. The second is unknown while the old primary
+// may still write, so approvers see the data loss so far, plus time for approvals and fencing. Once the
+// fence is proven, the actual bound must not exceed what they accepted. The accepted bound therefore
+// holds, whatever kept the old primary running.
+
+// EstimateLoss bounds the data loss of promoting target, for approvers to accept.
+func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) v1alpha1.LossEstimate {
+	loss, _ := estimate(s, d, target)
+	return loss
+}
+
+// estimate also returns the data loss so far in seconds. An approval request that showed at least
+// that much is still valid.
+func estimate(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) (v1alpha1.LossEstimate, int64) {
+	if s.TraitsOf(d).FromBackup {
+		return backups.EstimateLoss(s, d, target, "")
+	}
+	if snapshot.PromotionUnresolved(d) {
+		return lossAfterUnresolved(s, d, target)
+	}
+	over, silent := s.Fence(d.Status.Primary, 0)
+	outlives := WhyOutlivesLease(s, d, d.Status.Primary)
+	if silent <= s.Config.Suspect {
+		outlives = ""
+	}
+	if outlives == "" && replicas.PrimaryFaulty(s, d) {
+		outlives = "it has a fault, and may recover before it is fenced"
+	}
+	o, seen := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: target}]
+	switch {
+	case seen && o.Held != nil:
+		return lossByTrail(s, d, target, *o.Held, silent, outlives)
+	case over && outlives == "":
+		return lossByLag(s, d, target, outlives), 0 // the primary has stopped, but the target's reported lag keeps growing
+	}
+	loss := lossByLag(s, d, target, outlives)
+	return loss, loss.Seconds
+}
+
+// lossByTrail applies to a target that certainly had every write some time ago.
+func lossByTrail(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string, held, silent time.Duration, outlives string) (v1alpha1.LossEstimate, int64) {
+	loss := v1alpha1.LossEstimate{Possible: true, Bytes: missingBytes(s, d, target)}
+	if outlives == "" {
+		soFar := max(0, held-silent) + s.Config.Transit()
+		loss.Seconds = snapshot.CeilSeconds(soFar + s.Config.LeaseBound())
+		loss.Message = fmt.Sprintf("dataset %s: %s may lack what was acknowledged in %d s, and %d bytes when both were last observed", snapshot.Key(d), target, loss.Seconds, loss.Bytes)
+		return loss, snapshot.CeilSeconds(soFar)
+	}
+	soFar := snapshot.CeilSeconds(held + s.Config.Transit())
+	loss.Seconds = snapshot.CeilSeconds(held + s.Config.Transit() + s.Config.LeaseBound() + s.Config.Answer)
+	loss.Message = fmt.Sprintf("dataset %s: %s may lack what was acknowledged in %d s so far, and what is until %s is proven stopped, because %s; the bound is kept if that takes no longer than %v, else the run asks again",
+		snapshot.Key(d), target, soFar, d.Status.Primary, outlives, s.Config.Answer)
+	return loss, soFar
+}
+
+// WhyOutlivesLease explains why a silent primary may keep writing after its lease has expired, or is
+// empty.
+func WhyOutlivesLease(s *snapshot.Snapshot, d *v1alpha1.Dataset, primary string) string {
+	switch {
+	case !replicas.IsGuarded(s, d, primary):
+		return fmt.Sprintf("not every process that can write to %s at %s is guarded, so it may go on writing", snapshot.Key(d), primary)
+	case replicas.InFailsafe(s, d):
+		return fmt.Sprintf("%s is not heard, and may go on writing to %s for as long as others pledge to it", primary, snapshot.Key(d))
+	}
+	return ""
+}
+
+// missingBytes is how many bytes of the primary's WAL the target lacked when both were last observed.
+func missingBytes(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) int64 {
+	t, seen := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: target}]
+	if p, ok := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: d.Status.Primary}]; ok && seen {
+		return max(0, p.PositionBytes-t.PositionBytes)
+	}
+	if t.LagBytes != nil {
+		return *t.LagBytes
+	}
+	return 0
+}
+
+// lossByLag uses the target's own report, for a leader that has not had reports from both
+// replicas since it started. It cannot bound a primary that outlives its lease.
+func lossByLag(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, outlives string) v1alpha1.LossEstimate {
+	behind, known := ReportedLag(s, d, target)
+	if !known {
+		return snapshot.UnboundedLoss(fmt.Sprintf("%s does not tell how far it is behind, and this leader has not seen it level with %s", target, d.Status.Primary))
+	}
+	// The lease counts for a connected primary too: it may fall silent just as the approval is given, and
+	// the target then stops following it.
+	loss := v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(s.Config.LeaseBound() + behind), Bytes: missingBytes(s, d, target)}
+	loss.Message = fmt.Sprintf("dataset %s: %s was %d s and %d bytes behind at most when last observed", snapshot.Key(d), target, loss.Seconds, loss.Bytes)
+	if outlives != "" {
+		return snapshot.UnboundedLoss(outlives + "; " + loss.Message)
+	}
+	return loss
+}
+
+// ReportedLag bounds the time since a replica last had every write, by its own report, and returns false
+// without one. A reported lag of zero covers only the WAL that has arrived, so the time in flight of the
+// WAL and of the report is added.
+func ReportedLag(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) (time.Duration, bool) {
+	if t, seen := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: target}]; seen && t.LagSeconds != nil {
+		return time.Duration(*t.LagSeconds)*time.Second + t.Age + s.Config.Transit(), true
+	}
+	ms := snapshot.MemberStatus(d, target)
+	if ms == nil || ms.LagSeconds == nil {
+		return 0, false
+	}
+	return time.Duration(*ms.LagSeconds)*time.Second + max(0, s.Now.Sub(ms.ObservedAt.Time)) + s.Config.Transit(), true
+}
+
+// LagAfterUnresolved bounds the time since a replica last had every acknowledged write, and returns
+// false if that is unknown. A member of the committed sync set has everything that was acknowledged before
+// the failed promotions. So has the old primary, which had stopped.
+func LagAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) (time.Duration, bool) {
+	if snapshot.InSyncSet(d, target) && d.Status.UnsettledAfter > 0 {
+		age, known := ageOf(s, d.Status.UnsettledAfter)
+		return age + s.Config.Transit(), known
+	}
+	if o, seen := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: target}]; seen && o.Held != nil {
+		return *o.Held + s.Config.Transit(), true
+	}
+	return 0, false
+}
+
+// ageOf bounds the age of a commit by the last renewal of any cluster that was applied before
+// it. It returns false if this member has not applied renewals promptly since then.
+func ageOf(s *snapshot.Snapshot, revision int64) (time.Duration, bool) {
+	youngest := time.Duration(math.MaxInt64)
+	for _, c := range s.Fleet.Clusters {
+		_, age := s.Fence(c.Name, revision)
+		youngest = min(youngest, age)
+	}
+	return youngest, youngest < s.Fleet.Prompt
+}
+
+// lossAfterUnresolved estimates for approvers what was acknowledged until the last designated primary
+// stopped.
+func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) (v1alpha1.LossEstimate, int64) {
+	named := d.Status.Primary
+	lacks, known := LagAfterUnresolved(s, d, target)
+	if !known {
+		loss := snapshot.UnboundedLoss(fmt.Sprintf("%s was named the primary of %s and may have acknowledged writes, and this leader has not seen what %s holds of what came before", named, snapshot.Key(d), target))
+		return loss, loss.Seconds
+	}
+	stopsBy, soFar := s.Config.LeaseBound()+s.Config.Answer, lacks
+	if _, silent := s.Fence(named, 0); silent > s.Config.Suspect && WhyOutlivesLease(s, d, named) == "" && snapshot.InSyncSet(d, target) {
+		stopsBy, soFar = s.Config.LeaseBound(), max(0, lacks-silent)
+	}
+	loss := v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(soFar + stopsBy), Bytes: missingBytes(s, d, target)}
+	loss.Message = fmt.Sprintf("dataset %s: %s may lack what %s, which was named the primary, acknowledged until it is proven stopped: %d s at most if that takes no longer than %v, else the run asks again",
+		snapshot.Key(d), target, named, loss.Seconds, s.Config.Answer)
+	return loss, snapshot.CeilSeconds(soFar)
+}

@@ -1,0 +1,153 @@
+// Package targets chooses the cluster that takes over, and estimates the data loss.
+package targets
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/replicas"
+	"tripod.dev/tripod/failover/internal/snapshot"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Target is a cluster that could take over, and under which conditions.
+type Target struct {
+	Cluster string
+	// NeedsApproval explains why an approval is required, or is empty.
+	NeedsApproval string
+	Loss          v1alpha1.LossEstimate
+	// SoFar is Loss without the allowance for approvals and fencing, in seconds.
+	SoFar int64
+}
+
+// Candidate ranks one cluster for all datasets of an application.
+type Candidate struct {
+	Target
+	Sync, SameRegion, restores bool
+	// unresolved is the last designated primary, which may have acknowledged writes that this candidate
+	// lacks, or is empty. The next field is true if the candidate can lack nothing else.
+	unresolved string
+	inSet      bool
+	Held       string // why it should not take over now, or empty
+	// absent is a standby of the quorum that this one cannot be compared with, or empty.
+	absent string
+	// differs describes a replica that may be promoted although it differs from its primary, or is empty.
+	differs string
+}
+
+// Choose returns the best target for datasets that move together, or why there is none. A target in the
+// committed sync set and the same region may be automatic. Every other one requires an approval
+// (docs/safety.md#the-sync-set, #detection).
+func Choose(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) (Target, string) {
+	c, why := ChooseBetween(s, det, app, datasets, v1alpha1.Place{}, v1alpha1.Place{})
+	return c.Target, why
+}
+
+// ChooseBetween is Choose among the clusters that a run between two sites may use.
+func ChooseBetween(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, from, to v1alpha1.Place) (Candidate, string) {
+	var found []Candidate
+	why := ""
+	for _, m := range datasets[0].Spec.Members {
+		c, reason := Evaluate(s, det, app, datasets, m.Cluster)
+		if site, _ := s.Fleet.Cluster(m.Cluster); reason == "" && !detection.MayTarget(site, from, to) {
+			reason = "is not where the run goes to"
+		}
+		if reason != "" {
+			if m.Cluster != datasets[0].Status.Primary {
+				why += fmt.Sprintf("%s: %s; ", m.Cluster, reason)
+			}
+			continue
+		}
+		found = append(found, c)
+	}
+	if len(found) == 0 {
+		return Candidate{}, "no target: " + why + "bring one of them back, or add a member"
+	}
+	slices.SortStableFunc(found, func(a, b Candidate) int {
+		return cmp.Or(snapshot.TrueFirst(a.differs == "", b.differs == ""), snapshot.TrueFirst(a.Sync, b.Sync), snapshot.TrueFirst(a.inSet, b.inSet),
+			snapshot.TrueFirst(!s.UnderMaintenance(a.Cluster), !s.UnderMaintenance(b.Cluster)), snapshot.TrueFirst(a.SameRegion, b.SameRegion), snapshot.TrueFirst(a.Held == "", b.Held == ""),
+			cmp.Compare(a.Loss.Bytes, b.Loss.Bytes))
+	})
+	return found[0], ""
+}
+
+// Evaluate evaluates one cluster as the target of all datasets, or says why it cannot be one.
+func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, name string) (Candidate, string) {
+	c := Candidate{Target: Target{Cluster: name}, Sync: true, SameRegion: true, inSet: true}
+	to, ok := s.Fleet.Cluster(name)
+	if !ok {
+		return c, "is not an accepted cluster"
+	}
+	if class := det.Classes[name]; class != detection.Healthy {
+		return c, "is " + string(class)
+	}
+	for _, d := range datasets {
+		if snapshot.Member(d, name) == nil {
+			return c, "holds no copy of dataset " + snapshot.Key(d).String()
+		}
+		if d.Status.Primary == name {
+			return c, "is the primary"
+		}
+		if o, ok := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: name}]; ok && o.State == v1alpha1.StateDiverged {
+			return c, "has diverged"
+		}
+		if f, failed := replicas.Failure(s, d, name); failed {
+			return c, "has failed (" + f.Describe() + ")"
+		}
+		if why, allowed := replicas.WhyContentsDiffer(d, name); allowed {
+			c.differs = cmp.Or(c.differs, why)
+		} else if why != "" {
+			return c, why
+		}
+		if why := replicas.CollationMismatch(s, d, name); why != "" {
+			return c, why
+		}
+		if why := replicas.WhyIncomplete(s, d, name); why != "" {
+			return c, why
+		}
+		if why := replicas.WhyNotFollowing(s, det, d, name); why != "" {
+			return c, why
+		}
+		from, known := s.Fleet.Cluster(d.Status.Primary)
+		c.SameRegion = c.SameRegion && known && from.Region == to.Region
+		if snapshot.PromotionUnresolved(d) {
+			c.unresolved = d.Status.Primary
+		}
+		c.inSet, c.restores = c.inSet && snapshot.InSyncSet(d, name), c.restores || s.TraitsOf(d).FromBackup
+		if !replicas.Lossless(s, det, d, name) || snapshot.PromotionUnresolved(d) {
+			if c.Sync = false; slices.Contains(d.Status.Quorum.Members(), name) {
+				c.absent = replicas.AbsentFromQuorum(s, det, d)
+			}
+			loss, soFar := estimate(s, d, name)
+			c.Loss, c.SoFar = snapshot.WorseLoss(c.Loss, loss), max(c.SoFar, soFar)
+		}
+	}
+	c.Held = replicas.WhyHeld(s, app, datasets, name)
+	c.NeedsApproval = NeedsApproval(app, c, to)
+	return c, ""
+}
+
+func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster) string {
+	policy := app.Spec.Failover
+	switch {
+	case c.differs != "":
+		return c.Cluster + " " + c.differs + ": its promotion makes that difference permanent"
+	case c.restores:
+		return c.Cluster + " would begin with a backup: what was written after it is lost"
+	case c.unresolved != "" && c.inSet:
+		return fmt.Sprintf("%s was named the primary before %s: what it may have acknowledged may be lost", c.unresolved, c.Cluster)
+	case !c.Sync && c.absent != "":
+		return fmt.Sprintf("%s is unavailable, and may have acknowledged writes that %s lacks: they may be lost", c.absent, c.Cluster)
+	case !c.Sync:
+		return fmt.Sprintf("%s is not in the committed sync set: acknowledged writes may be lost", c.Cluster)
+	case !c.SameRegion && policy.AcrossRegions != v1alpha1.FailoverAutomatic:
+		return fmt.Sprintf("%s is in another region, %s", c.Cluster, to.Region)
+	case c.SameRegion && (policy.WithinRegion == v1alpha1.FailoverApproval || policy.WithinRegion == v1alpha1.FailoverManual):
+		return "the application's policy withinRegion asks for approval"
+	case c.Held != "":
+		return c.Held
+	}
+	return ""
+}

@@ -1,0 +1,6 @@
+package gateway
+
+// Standing was renamed.
+//
+// Deprecated: use ApplicationState.
+type Standing = ApplicationState

@@ -1,0 +1,31 @@
+package identity
+
+import (
+	"crypto/tls"
+	"fmt"
+	"slices"
+)
+
+// Plan was renamed.
+//
+// Deprecated: use CASet.
+type Plan = CASet
+
+// Plan was renamed.
+//
+// Deprecated: use CASet.
+func (i *Identity) Plan() Plan { return i.CASet() }
+
+// RequirePeer returns the peer of a verified connection, or an error unless it is of one of the kinds.
+//
+// Deprecated: use PeerTLS, which checks the kind during the handshake.
+func RequirePeer(state tls.ConnectionState, kinds ...Kind) (Peer, error) {
+	if len(state.PeerCertificates) == 0 {
+		return Peer{}, fmt.Errorf("identity: the peer has no certificate, want one of %q", kinds)
+	}
+	peer, err := ParsePeer(state.PeerCertificates[0])
+	if err == nil && !slices.Contains(kinds, peer.Kind) {
+		return Peer{}, fmt.Errorf("identity: the peer is %q, want one of %q", peer.CommonName(), kinds)
+	}
+	return peer, err
+}

@@ -1,0 +1,160 @@
+package access
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	rbacv1 "k8s.io/api/rbac/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"tripod.dev/tripod/hub/api/accessreview"
+	"tripod.dev/tripod/internal/cli/exit"
+	"tripod.dev/tripod/internal/cli/hubconn"
+	"tripod.dev/tripod/internal/cli/output"
+)
+
+func newAccessReviewCommand(conn *hubconn.Connection, namespace *string) *cobra.Command {
+	var format string
+	c := &cobra.Command{
+		Use:   "review",
+		Short: "List what the rules of access refuse or would refuse, for whom, and the smallest grant",
+		Long: `List what the rules of access refuse or would refuse, for whom, and the smallest grant.
+
+Each object is judged as if it were written again, once for every user, group and
+service account that may change it. Nothing that runs is stopped by a line here:
+the next change is refused. A person in several groups may have by one group what
+another group lacks; the hub does not know who is in which.
+
+-o yaml prints the grants as roles and bindings. Take out those that you do not
+want to give, and apply the rest. Exit code 2 means that something is listed.`,
+		Example: "  tripodctl access review\n  tripodctl access review -n pay -o yaml > grants.yaml",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			review, err := readReview(cmd.Context(), conn)
+			if err != nil {
+				return err
+			}
+			review.Findings = slices.DeleteFunc(review.Findings, func(f accessreview.Finding) bool {
+				return *namespace != "" && !strings.Contains(f.Object, " "+*namespace+"/")
+			})
+			switch format {
+			case "json":
+				err = output.JSON(cmd.OutOrStdout(), review)
+			case "yaml":
+				err = printGrants(cmd.OutOrStdout(), review.Findings)
+			default:
+				err = printReview(cmd.OutOrStdout(), cmd.ErrOrStderr(), review)
+			}
+			if err == nil && len(review.Findings) > 0 {
+				return exit.ErrNotReady
+			}
+			return err
+		},
+	}
+	output.Flag(c, &format, "table", "json", "yaml")
+	return c
+}
+
+func readReview(ctx context.Context, conn *hubconn.Connection) (review accessreview.Review, err error) {
+	switch err := conn.GetJSON(ctx, accessreview.Path, &review); {
+	case apierrors.IsNotFound(err):
+		return review, errors.New("this hub member is older than the rules of access: upgrade every member first")
+	case apierrors.IsForbidden(err):
+		return review, fmt.Errorf("%w; role tripod:auditor has that right", err)
+	default:
+		return review, err
+	}
+}
+
+// printReview prints one row for the verbs of each grant.
+func printReview(table, notes io.Writer, review accessreview.Review) error {
+	var merged []accessreview.Finding
+	verbs := map[accessreview.Finding][]string{}
+	for _, f := range review.Findings {
+		verb := f.Grant.Verb
+		if f.Grant.Verb = ""; verbs[f] == nil {
+			merged = append(merged, f)
+		}
+		verbs[f] = append(verbs[f], verb)
+	}
+	var rows [][]string
+	for _, f := range merged {
+		subject, grant := "everybody", ""
+		if f.Subject.Name != "" {
+			subject = subjectText(f.Subject)
+		}
+		if f.Grant.Verb = strings.Join(verbs[f], ","); f.Grant.Verb != "" {
+			grant = f.Grant.String()
+		}
+		rows = append(rows, []string{f.Object, subject, grant, f.Reason})
+	}
+	if len(rows) == 0 {
+		fmt.Fprintln(notes, "the rules refuse nothing of what the hub has")
+	} else if err := output.Table(table, []string{"OBJECT", "REFUSED-TO", "SMALLEST-GRANT", "WHY"}, rows); err != nil {
+		return err
+	}
+	if !review.Enforced {
+		fmt.Fprintln(notes, "the rules only warn until `tripodctl access enforce`")
+	}
+	return nil
+}
+
+// printGrants writes a role and its binding for each subject and namespace. Their names derive from their
+// content, so the grants of a later review never replace those of an earlier one.
+func printGrants(out io.Writer, findings []accessreview.Finding) error {
+	type grantee struct {
+		subject   rbacv1.Subject
+		namespace string
+	}
+	var grantees []grantee
+	permissions := map[grantee][]accessreview.Right{}
+	for _, f := range findings {
+		to := grantee{f.Subject, f.Grant.Namespace}
+		if f.Grant.Verb == "" || slices.Contains(permissions[to], f.Grant) {
+			continue
+		}
+		if permissions[to] == nil {
+			grantees = append(grantees, to)
+		}
+		permissions[to] = append(permissions[to], f.Grant)
+	}
+	for _, to := range grantees {
+		for _, object := range grantOf(to.subject, to.namespace, permissions[to]) {
+			text, err := yaml.Marshal(object)
+			if err != nil {
+				return fmt.Errorf("write the grant for %s: %w", subjectText(to.subject), err)
+			}
+			fmt.Fprintf(out, "---\n%s", text)
+		}
+	}
+	return nil
+}
+
+// grantOf returns a Role and a RoleBinding. Without a namespace it returns the cluster-wide kinds, which
+// have the same fields.
+func grantOf(subject rbacv1.Subject, namespace string, permissions []accessreview.Right) []any {
+	kind := metav1.TypeMeta{APIVersion: rbacv1.SchemeGroupVersion.String(), Kind: "Role"}
+	if namespace == "" {
+		kind.Kind = "ClusterRole"
+	}
+	name := metav1.ObjectMeta{Namespace: namespace, Name: fmt.Sprintf("reviewed-%.6x", sha256.Sum256(fmt.Append(nil, subject, permissions)))}
+	role := rbacv1.Role{TypeMeta: kind, ObjectMeta: name}
+	for _, r := range permissions {
+		rule := rbacv1.PolicyRule{Verbs: []string{r.Verb}, APIGroups: []string{r.Group}, Resources: []string{r.Resource}}
+		if r.Name != "" {
+			rule.ResourceNames = []string{r.Name}
+		}
+		role.Rules = append(role.Rules, rule)
+	}
+	kind.Kind += "Binding"
+	return []any{role, rbacv1.RoleBinding{TypeMeta: kind, ObjectMeta: name, Subjects: []rbacv1.Subject{subject},
+		RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: role.Kind, Name: role.Name}}}
+}

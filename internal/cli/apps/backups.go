@@ -1,0 +1,124 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/duration"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/exit"
+	"tripod.dev/tripod/internal/cli/hubconn"
+	"tripod.dev/tripod/internal/cli/output"
+)
+
+func NewBackupsCommand(conn *hubconn.Connection) *cobra.Command {
+	return &cobra.Command{
+		Use:   "backups [NAMESPACE/APPLICATION]",
+		Short: "Show how old the good backups are, or list those of one application",
+		Long: `Show how old the newest good backup of each policy is, or list the backups of one
+application. A backup is good when it was restored in another cluster and has passed
+its check. The exit code is 2 when a policy is not Fresh or not Stored.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := conn.Client()
+			if err != nil {
+				return err
+			}
+			policies, err := policiesOf(cmd.Context(), api, args)
+			if err != nil {
+				return err
+			}
+			return printBackups(cmd.OutOrStdout(), policies, len(args) > 0, time.Now())
+		},
+	}
+}
+
+// policiesOf returns the backup policies of the application in args, or all of them.
+func policiesOf(ctx context.Context, api client.Client, args []string) ([]v1alpha1.BackupPolicy, error) {
+	if _, err := hubconn.ApplicationName(args); err != nil {
+		return nil, err
+	}
+	namespace, name, one := strings.Cut(strings.Join(args, ""), "/")
+	var list v1alpha1.BackupPolicyList
+	if err := api.List(ctx, &list, client.InNamespace(namespace)); err != nil {
+		return nil, fmt.Errorf("list the backup policies: %w", err)
+	}
+	policies := slices.DeleteFunc(list.Items, func(p v1alpha1.BackupPolicy) bool { return one && p.Spec.Application != name })
+	if one && len(policies) == 0 {
+		return nil, fmt.Errorf("no BackupPolicy names application %s: `tripodctl backups` lists the policies", args[0])
+	}
+	return policies, nil
+}
+
+func printBackups(w io.Writer, policies []v1alpha1.BackupPolicy, each bool, now time.Time) error {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	var faults []string
+	fmt.Fprintln(table, "APPLICATION\tPOLICY\tLAST GOOD\tALLOWED\tSTORES")
+	for _, p := range policies {
+		age := "none"
+		if last := p.Status.LastGood; last != nil {
+			age = duration.HumanDuration(now.Sub(last.Time)) + " ago"
+		}
+		fmt.Fprintf(table, "%s/%s\t%s\t%s\t%s\t%s\n", p.Namespace, p.Spec.Application, p.Name, age, duration.HumanDuration(p.Spec.MaxAge()), strings.Join(p.Spec.Stores, ","))
+		for _, c := range p.Status.Conditions {
+			if c.Status != metav1.ConditionTrue {
+				faults = append(faults, fmt.Sprintf("%s/%s is not %s: %s", p.Namespace, p.Name, c.Type, output.OneLine(c.Message)))
+			}
+		}
+	}
+	if each {
+		fmt.Fprintln(table, "\nBACKUP\tPHASE\tBEGUN (UTC)\tEXPIRES IN\tTAKEN IN\tSTORE\tCHECKED IN\tMESSAGE")
+		for _, p := range policies {
+			for _, b := range slices.Backward(p.Status.Backups) {
+				expires := "retained"
+				if b.ExpiresAt.After(now) {
+					expires = duration.HumanDuration(b.ExpiresAt.Sub(now))
+				}
+				fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", b.Name, b.Phase, b.StartedAt.UTC().Format(time.DateTime),
+					expires, b.Cluster, b.Store, cmp.Or(b.CheckedIn, "-"), output.OneLine(b.Message))
+			}
+		}
+	}
+	if err := table.Flush(); err != nil || len(faults) == 0 {
+		return err
+	}
+	fmt.Fprintf(w, "\n%s\n", strings.Join(faults, "\n"))
+	return exit.ErrNotReady
+}
+
+func NewBackupCommand(conn *hubconn.Connection) *cobra.Command {
+	return &cobra.Command{
+		Use:   "backup NAMESPACE/APPLICATION",
+		Short: "Have an application backed up now, beside its schedules",
+		Long: `Have an application backed up now to each of its stores, beside its schedules. The
+backups are kept as long as those of the policy's first schedule. The command does not
+wait: "tripodctl backups" shows how far they have come.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := conn.Client()
+			if err != nil {
+				return err
+			}
+			policies, err := policiesOf(cmd.Context(), api, args)
+			for i := range policies {
+				p, before := &policies[i], policies[i].DeepCopy()
+				metav1.SetMetaDataAnnotation(&p.ObjectMeta, v1alpha1.AnnotationBackupRequest, time.Now().UTC().Format(time.RFC3339Nano))
+				if err := api.Patch(cmd.Context(), p, client.MergeFrom(before)); err != nil {
+					return fmt.Errorf("ask policy %s for a backup: %w", p.Name, err)
+				}
+				fmt.Fprintf(cmd.OutOrStdout(), "policy %s is asked for a backup: tripodctl backups %s\n", p.Name, args[0])
+			}
+			return err
+		},
+	}
+}

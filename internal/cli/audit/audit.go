@@ -1,0 +1,195 @@
+// Package audit has the commands for auditors: audit logs, evidence, reports and compliance.
+package audit
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/failover/evidence"
+	"tripod.dev/tripod/hub/api/audittrail"
+	"tripod.dev/tripod/hub/api/textfile"
+	"tripod.dev/tripod/internal/cli/exit"
+	"tripod.dev/tripod/internal/cli/hubconn"
+	"tripod.dev/tripod/internal/cli/output"
+)
+
+// Heads is what an audit log is verified against. `tripodctl audit heads` prints it for verification
+// without the hub.
+type Heads struct {
+	// Key is the public key (PEM, PKIX) of the hub's signatures.
+	Key string `json:"key"`
+	// Heads are indexed by audittrail.Head.Key.
+	Heads map[string]audittrail.Head `json:"heads"`
+}
+
+func (h Heads) Public() (ed25519.PublicKey, error) {
+	block, _ := pem.Decode([]byte(h.Key))
+	if block == nil {
+		return nil, errors.New("the hub's public key is not PEM")
+	}
+	key, err := x509.ParsePKIXPublicKey(block.Bytes)
+	if err != nil {
+		return nil, fmt.Errorf("read the hub's public key: %w", err)
+	}
+	public, ok := key.(ed25519.PublicKey)
+	if !ok {
+		return nil, fmt.Errorf("the hub's public key is a %T: expected Ed25519", key)
+	}
+	return public, nil
+}
+
+func NewCommand(conn *hubconn.Connection) *cobra.Command {
+	c := &cobra.Command{Use: "audit", Short: "Check the audit logs of hub members"}
+	c.AddCommand(newAuditVerifyCommand(conn), newHeadsCommand(conn))
+	return c
+}
+
+func newHeadsCommand(conn *hubconn.Connection) *cobra.Command {
+	return &cobra.Command{
+		Use:   "heads",
+		Short: "Print the hub's public key and the published heads of its audit logs",
+		Long: `Print the hub's public key and the published heads of its audit logs, as JSON.
+
+Take them together with a copy of the files, and before it:
+"tripodctl audit verify --heads FILE" then needs no hub.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			heads, err := fetchHeads(cmd.Context(), conn)
+			if err != nil {
+				return err
+			}
+			return output.JSON(cmd.OutOrStdout(), heads)
+		},
+	}
+}
+
+func newAuditVerifyCommand(conn *hubconn.Connection) *cobra.Command {
+	var format, from string
+	c := &cobra.Command{
+		Use:   "verify FILE ...",
+		Short: "Verify audit logs: nothing was edited, removed, reordered or cut off",
+		Long: `Verify audit logs: nothing was edited, removed, reordered or cut off.
+
+Give all files of a member, or of several, in any order: DATADIR/apiserver/audit/*.log.
+Each record is hashed again, the hub's signatures are checked, and the logs are
+compared with the heads that the hub has published in its own store, here and not at
+the hub. Exit code 2 means that a log does not hold: each place is named.
+
+Records after the last signature (SIGNED) are a few seconds' worth in the log of a
+member that runs, or of one that was killed. Old files that rotation has deleted are
+not missed.`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			// The heads are read before the files, so the files reach at least as far.
+			heads, err := ReadHeads(cmd.Context(), conn, from)
+			if err != nil {
+				return err
+			}
+			public, err := heads.Public()
+			if err != nil {
+				return err
+			}
+			result, err := audittrail.Verify(Files(args), public, heads.Heads)
+			if err != nil {
+				return err
+			}
+			if format == "json" {
+				err = output.JSON(cmd.OutOrStdout(), result)
+			} else {
+				err = PrintResult(cmd.OutOrStdout(), result)
+			}
+			if err == nil && !result.Good() {
+				err = exit.ErrNotReady
+			}
+			return err
+		},
+	}
+	c.Flags().StringVar(&from, "heads", "", "file that `tripodctl audit heads` has printed, instead of asking the hub")
+	output.Flag(c, &format, "table", "json")
+	return c
+}
+
+func Files(paths []string) []audittrail.File {
+	var files []audittrail.File
+	for _, path := range paths {
+		files = append(files, audittrail.File{Name: path, Open: func() (io.ReadCloser, error) { return os.Open(path) }})
+	}
+	return files
+}
+
+func ReadHeads(ctx context.Context, conn *hubconn.Connection, path string) (Heads, error) {
+	if path == "" {
+		return fetchHeads(ctx, conn)
+	}
+	text, err := textfile.Read(path)
+	if err != nil {
+		return Heads{}, fmt.Errorf("read the published heads: %w", err)
+	}
+	var heads Heads
+	if err := json.Unmarshal(text, &heads); err != nil {
+		return Heads{}, fmt.Errorf("read the published heads in %s: %w; make the file with `tripodctl audit heads`", path, err)
+	}
+	return heads, nil
+}
+
+func fetchHeads(ctx context.Context, conn *hubconn.Connection) (Heads, error) {
+	api, err := conn.Client()
+	if err != nil {
+		return Heads{}, err
+	}
+	var key, published corev1.ConfigMap
+	if err := api.Get(ctx, client.ObjectKey{Namespace: evidence.Namespace, Name: evidence.KeyConfigMap}, &key); err != nil {
+		return Heads{}, fmt.Errorf("read the hub's public key: %w", err)
+	}
+	heads := Heads{Key: key.Data[evidence.KeyConfigMapKey], Heads: map[string]audittrail.Head{}}
+	err = api.Get(ctx, client.ObjectKey{Namespace: audittrail.Namespace, Name: audittrail.ConfigMap}, &published)
+	if apierrors.IsNotFound(err) {
+		return heads, nil // a new hub has not published any heads yet
+	}
+	if err != nil {
+		return Heads{}, fmt.Errorf("read the published heads: %w", err)
+	}
+	for name, text := range published.Data {
+		var head audittrail.Head
+		if err := json.Unmarshal([]byte(text), &head); err != nil {
+			return Heads{}, fmt.Errorf("read the published head %s: %w", name, err)
+		}
+		heads.Heads[name] = head
+	}
+	return heads, nil
+}
+
+func PrintResult(w io.Writer, result audittrail.Result) error {
+	var rows [][]string
+	problems := result.Problems
+	for _, t := range result.Trails {
+		state := "open"
+		if t.Ended {
+			state = "ended"
+		}
+		rows = append(rows, []string{t.Member, t.Trail, fmt.Sprint(len(t.Files)), fmt.Sprintf("%d-%d", t.First, t.Last),
+			fmt.Sprintf("%d (%s)", t.Signed, t.SignedAt.Format("2006-01-02 15:04:05Z")), fmt.Sprint(t.Published), state, fmt.Sprint(len(t.Problems))})
+		problems = append(problems, t.Problems...)
+	}
+	if err := output.Table(w, []string{"MEMBER", "TRAIL", "FILES", "RECORDS", "SIGNED", "PUBLISHED", "END", "PROBLEMS"}, rows); err != nil {
+		return err
+	}
+	for _, p := range problems {
+		if _, err := fmt.Fprintln(w, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+// Package clusters has the commands that join, list and hold member clusters.
+package clusters
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/exit"
+	"tripod.dev/tripod/internal/cli/hubconn"
+	"tripod.dev/tripod/internal/cli/output"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
+)
+
+func NewCommand(conn *hubconn.Connection) *cobra.Command {
+	var format string
+	c := &cobra.Command{
+		Use:   "clusters",
+		Short: "List the member clusters and who hears them",
+		Args:  cobra.NoArgs,
+		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, _ []string) error {
+			all, err := hubconn.AllPages[v1alpha1.Cluster](func(token string) ([]*hubv1.Cluster, string, error) {
+				page, err := api.ListClusters(cmd.Context(), &hubv1.ListClustersRequest{PageToken: token, View: hubv1.View_FULL})
+				return page.GetClusters(), page.GetNextPageToken(), err
+			})
+			if err != nil {
+				return fmt.Errorf("list clusters: %w", err)
+			}
+			if format == "json" {
+				return output.JSON(cmd.OutOrStdout(), all)
+			}
+			if len(all) == 0 {
+				fmt.Fprintln(cmd.ErrOrStderr(), "no cluster yet: `tripodctl agent-manifest NAME --region R --center C | kubectl apply -f -` lets one join")
+				return nil
+			}
+			if err := printClusters(cmd, all, format == "wide"); err != nil {
+				return err
+			}
+			noteAgentNetwork(cmd.ErrOrStderr(), all)
+			for _, cl := range all {
+				if !meta.IsStatusConditionTrue(cl.Status.Conditions, v1alpha1.ConditionReady) {
+					return exit.ErrNotReady
+				}
+			}
+			return nil
+		}),
+	}
+	output.Flag(c, &format, "table", "wide", "json")
+	return c
+}
+
+func printClusters(cmd *cobra.Command, clusters []v1alpha1.Cluster, wide bool) error {
+	header := []string{"NAME", "REGION", "CENTER", "READY", "LEASED", "VERSION", "NODES", "AGE"}
+	if wide {
+		header = append(header, "HEARD-BY", "CPU-REQUESTED", "MEMORY-REQUESTED")
+	}
+	var rows [][]string
+	for _, cl := range clusters {
+		row := []string{
+			cl.Name, cl.Spec.Region, cl.Spec.Center,
+			output.Condition(cl.Status.Conditions, v1alpha1.ConditionReady),
+			output.Condition(cl.Status.Conditions, v1alpha1.ConditionLeased),
+		}
+		k := cl.Status.Kubernetes
+		if k == nil {
+			k = &v1alpha1.KubernetesStatus{}
+		}
+		row = append(row, k.Version, fmt.Sprintf("%d/%d", k.ReadyNodes, k.Nodes), output.Age(cl.CreationTimestamp.Time))
+		if wide {
+			row = append(row, connectedMembers(cl),
+				k.Requested.CPU.String()+" of "+k.Allocatable.CPU.String(),
+				output.Bytes(k.Requested.Memory)+" of "+output.Bytes(k.Allocatable.Memory))
+		}
+		rows = append(rows, row)
+	}
+	return output.Table(cmd.OutOrStdout(), header, rows)
+}
+
+func connectedMembers(cl v1alpha1.Cluster) string {
+	var members []string
+	for _, v := range cl.Status.Vantages {
+		if v.Connected {
+			members = append(members, v.Member)
+		}
+	}
+	return strings.Join(members, ",")
+}

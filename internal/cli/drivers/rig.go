@@ -1,0 +1,118 @@
+package drivers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"k8s.io/client-go/tools/clientcmd"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/builtin"
+	"tripod.dev/tripod/failover/driver/catalog"
+	"tripod.dev/tripod/failover/driver/conformance"
+	"tripod.dev/tripod/failover/driver/hook"
+	"tripod.dev/tripod/failover/driver/socket"
+)
+
+// driverUnderTest holds the flags of `driver test`.
+type driverUnderTest struct {
+	name, socket, hooks, kubeconfig, context string
+	dataset, cluster, address, restart       string
+	parameters                               []string
+	timeout                                  time.Duration
+	log                                      *slog.Logger
+}
+
+func (s driverUnderTest) rig(ctx context.Context) (rig conformance.Rig, err error) {
+	rig = conformance.Rig{Name: s.name, Address: s.address, Patience: s.timeout}
+	if s.timeout <= 0 {
+		return rig, errors.New("--patience must be above 0")
+	}
+	if rig.Dataset, err = s.replica(); err != nil {
+		return rig, err
+	}
+	forgets := false // the driver has no process that outlives a call
+	switch {
+	case s.socket != "" && s.hooks != "":
+		err = errors.New("give --socket or --hooks, not both")
+	case s.socket != "":
+		rig.Driver, err = s.behindSocket()
+	case s.hooks != "":
+		rig.Driver, forgets, err = s.declaredHook()
+	default:
+		rig.Driver, err = s.builtIn()
+	}
+	if forgets {
+		rig.Lapse = func() {}
+	}
+	if err != nil || s.restart == "" {
+		return rig, err
+	}
+	_, err = exec.LookPath(s.restart)
+	rig.Lapse = func() {
+		if err := exec.CommandContext(ctx, s.restart).Run(); err != nil {
+			s.log.Error("the program of --restart failed, so the next rule proves nothing", "error", err)
+		}
+	}
+	return rig, err
+}
+
+func (s driverUnderTest) replica() (driver.Dataset, error) {
+	d := driver.Dataset{Cluster: s.cluster, Parameters: map[string]string{}}
+	if d.Namespace, d.Name, _ = strings.Cut(s.dataset, "/"); d.Namespace == "" || d.Name == "" {
+		return d, fmt.Errorf("--dataset is %q: give NAMESPACE/NAME of a copy that was made for this test", s.dataset)
+	}
+	for _, parameter := range s.parameters {
+		name, value, ok := strings.Cut(parameter, "=")
+		if !ok || name == "" {
+			return d, fmt.Errorf("--parameter is %q: give NAME=VALUE", parameter)
+		}
+		d.Parameters[name] = value
+	}
+	return d, nil
+}
+
+func (s driverUnderTest) behindSocket() (driver.Driver, error) {
+	path, err := filepath.Abs(s.socket)
+	if err != nil {
+		return nil, err
+	}
+	return socket.New(s.name, path)
+}
+
+// declaredHook returns the bare hook, because the agent's checks would hide its faults.
+func (s driverUnderTest) declaredHook() (_ driver.Driver, isCommand bool, _ error) {
+	hooks, err := hook.Load(s.hooks)
+	if err != nil {
+		return nil, false, err
+	}
+	declared, ok := hooks[s.name]
+	if !ok {
+		return nil, false, fmt.Errorf("%s declares no hook %q", s.hooks, s.name)
+	}
+	opened, err := declared.Open(s.name)
+	return opened, len(declared.Command) > 0, err
+}
+
+func (s driverUnderTest) builtIn() (driver.Driver, error) {
+	entry := builtin.Drivers().Find(s.name)
+	switch {
+	case entry.New == nil || entry.Name == hook.Name:
+		return nil, fmt.Errorf("say where driver %q is, with --socket or --hooks", s.name)
+	case entry.Guard != nil:
+		return nil, fmt.Errorf("driver %s acts only through a guard that a hub gives its role: try it with `tripodctl drill`", s.name)
+	}
+	rules := clientcmd.NewDefaultClientConfigLoadingRules()
+	rules.ExplicitPath = s.kubeconfig
+	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &clientcmd.ConfigOverrides{CurrentContext: s.context}).ClientConfig()
+	if err != nil {
+		return nil, fmt.Errorf("find the cluster of the copy: %w", err)
+	}
+	return entry.New(catalog.Agent{Cluster: s.cluster, Namespace: "tripod-system", RESTConfig: config, Log: s.log})
+}

@@ -1,0 +1,141 @@
+// Package drivers has the command that runs the conformance suite on a dataset driver.
+package drivers
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"tripod.dev/tripod/failover/driver"
+	"tripod.dev/tripod/failover/driver/conformance"
+	"tripod.dev/tripod/internal/cli/exit"
+)
+
+const driverTestHelp = `Run the conformance suite against a dataset driver, and report each rule.
+
+The suite promotes, fences and closes one copy, so give it one that was made for
+the test. It refuses a copy that has had an epoch. It needs no hub.
+
+The driver is one of:
+  NAME --socket PATH   a driver that serves tripod.driver.v1 at a Unix socket
+  NAME --hooks FILE    a hook in an agent's file of hooks: HTTP, gRPC or a command
+  NAME                 a built-in driver without a guard, in the cluster of --kubeconfig
+
+The suite does not try replication between two copies, divergence or a loss of power.
+The exit code is 2 if a rule was broken.`
+
+func NewCommand(version string) *cobra.Command {
+	c := &cobra.Command{Use: "driver", Short: "Check dataset drivers"}
+	c.AddCommand(newDriverTestCommand(version))
+	return c
+}
+
+func newDriverTestCommand(version string) *cobra.Command {
+	var subject driverUnderTest
+	var output string
+	c := &cobra.Command{
+		Use: "test NAME --dataset NAMESPACE/NAME", Short: "Run the conformance suite against a driver", Long: driverTestHelp,
+		Example: "  tripodctl driver test array --hooks hooks.yaml --dataset test/one --parameter lun=17\n" +
+			"  tripodctl driver test csi-addons --dataset test/one --parameter claims=data --parameter replicationClass=mirror",
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if output != "text" && output != "json" {
+				return fmt.Errorf("--output is %q: use text or json", output)
+			}
+			subject.name, subject.kubeconfig, subject.context = args[0], cmd.Flag("kubeconfig").Value.String(), cmd.Flag("context").Value.String()
+			subject.log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+			rig, err := subject.rig(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return testDriver(cmd.Context(), cmd.OutOrStdout(), rig, version, output == "json")
+		},
+	}
+	set := c.Flags()
+	set.StringVar(&subject.socket, "socket", "", "path of the driver's Unix socket")
+	set.StringVar(&subject.hooks, "hooks", "", "file that declares the hook")
+	set.StringVar(&subject.dataset, "dataset", "", "NAMESPACE/NAME that the driver is told (required)")
+	set.StringVar(&subject.cluster, "cluster", "test", "name of the cluster that the driver is told")
+	set.StringArrayVar(&subject.parameters, "parameter", nil, "NAME=VALUE of the copy; may be repeated")
+	set.StringVar(&subject.address, "address", "", "HOST:PORT where the copy listens: it must refuse connections after a stop")
+	set.StringVar(&subject.restart, "restart", "", "program that kills the driver and starts it again, for the rules about its death")
+	set.DurationVar(&subject.timeout, "patience", 30*time.Second, "how long a call that fails is asked again")
+	set.StringVarP(&output, "output", "o", "text", "text or json")
+	return c
+}
+
+// DriverReport is the result of the conformance suite.
+type DriverReport struct {
+	Driver  string               `json:"driver"`
+	Version string               `json:"version"`
+	Dataset string               `json:"dataset"`
+	Suite   string               `json:"suite"`
+	Results []conformance.Result `json:"results"`
+}
+
+// testDriver prints text as results arrive, or JSON at the end.
+func testDriver(ctx context.Context, out io.Writer, rig conformance.Rig, version string, asJSON bool) error {
+	if err := checkUnused(ctx, rig); err != nil {
+		return err
+	}
+	report := DriverReport{Driver: rig.Name, Version: rig.Driver.Identity().Version, Dataset: rig.Dataset.Key(), Suite: version}
+	text := out
+	if asJSON {
+		text = io.Discard
+	}
+	fmt.Fprintf(text, "Driver %s %s, dataset %s, suite of tripodctl %s\n\n", report.Driver, report.Version, report.Dataset, report.Suite)
+	count := map[conformance.Verdict]int{}
+	for result := range conformance.Run(ctx, rig) {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		report.Results = append(report.Results, result)
+		count[result.Verdict]++
+		printRule(text, result)
+	}
+	fmt.Fprintf(text, "\n%d passed, %d failed, %d skipped.\n", count[conformance.Passed], count[conformance.Failed], count[conformance.Skipped])
+	var err error
+	if asJSON {
+		encoder := json.NewEncoder(out)
+		encoder.SetIndent("", "  ")
+		err = encoder.Encode(report)
+	}
+	if count[conformance.Failed] > 0 {
+		return errors.Join(err, exit.ErrNotReady)
+	}
+	return err
+}
+
+// checkUnused refuses to run the suite on a replica that a fleet uses.
+func checkUnused(ctx context.Context, rig conformance.Rig) error {
+	ctx, cancel := context.WithTimeout(ctx, rig.Patience)
+	defer cancel()
+	switch o := rig.Driver.Observe(ctx, rig.Dataset); {
+	case o.State == driver.StateUnknown:
+		return fmt.Errorf("nothing was tried, because the copy cannot be observed: %s", o.Message)
+	case o.State == "":
+		return errors.New(`nothing was tried, because Observe names no state: a new copy answers {"role": "ROLE_NONE", "state": "Stopped"}`)
+	case o.Epoch != 0:
+		return fmt.Errorf("nothing was tried, because dataset %s has had epoch %d: the suite stops the copy, so give it a new one", rig.Dataset.Key(), o.Epoch)
+	}
+	return nil
+}
+
+func printRule(out io.Writer, r conformance.Result) {
+	const indent = "\n           "
+	switch r.Verdict {
+	case conformance.Passed:
+		fmt.Fprintf(out, "  passed   %s (%.1f s)\n", r.Rule, r.Seconds)
+	case conformance.Skipped:
+		fmt.Fprintf(out, "  skipped  %s: %s\n", r.Rule, r.Found)
+	default:
+		fmt.Fprintf(out, "  FAILED   %s%s%s%sWhy it matters: %s.\n", r.Rule, indent, strings.ReplaceAll(r.Found, "\n", indent), indent, r.Why)
+	}
+}

@@ -1,0 +1,91 @@
+// Package protection has the commands that put a database under protection and remove Tripod again.
+package protection
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"golang.org/x/term"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/hubconn"
+	"tripod.dev/tripod/internal/cli/takeover"
+)
+
+func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
+	var r takeover.Request
+	var confirmed bool
+	var output string
+	var limit time.Duration
+	c := &cobra.Command{
+		Use:   "protect NAMESPACE/STATEFULSET --cluster CLUSTER [--to CLUSTER]",
+		Short: "Take a running PostgreSQL over in place, and give it copies in other clusters",
+		Long: `Look at a PostgreSQL that runs in a cluster's StatefulSet, and say what is missing or what
+will be done. --yes does it, at the cost of one restart; after an interruption, enter it again.
+If the database does not come up after the restart, or you interrupt the restart, the command
+rolls back to the original StatefulSet. --rollback abandons an unfinished takeover.
+-o yaml prints the manifests for the hub instead, for kubectl or Git. They leave the running
+database alone: --yes then does the rest. tripodctl remove protection is the way back.`,
+		Example: "  tripodctl protect shop/postgres --cluster north-1 --to north-2,south-1 --host db.shop.example.test",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			r.Set.Namespace, r.Set.Name, _ = strings.Cut(args[0], "/")
+			switch {
+			case r.Set.Namespace == "" || r.Set.Name == "":
+				return fmt.Errorf("%q is not NAMESPACE/STATEFULSET: `kubectl --context fleet get statefulsets -A` lists them", args[0])
+			case output != "" && (output != "yaml" || confirmed):
+				return fmt.Errorf("-o is yaml, and changes nothing: leave out -o %s, or --yes", output)
+			}
+			if cmd.Flags().Changed("timeout") && !cmd.Flags().Changed("restart-timeout") {
+				r.RestartTimeout = limit
+			}
+			hub, err := conn.SingleMemberConfig(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if in, ok := cmd.InOrStdin().(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+				r.Terminal = &takeover.Terminal{In: in, Out: cmd.ErrOrStderr()}
+			}
+			t, err := takeover.Prepare(cmd.Context(), hub, r)
+			switch {
+			case err != nil:
+				return err
+			case confirmed:
+				return t.Run(cmd.Context(), cmd.OutOrStdout(), max(limit, r.RestartTimeout))
+			case output == "":
+				t.Steps().Print(cmd.OutOrStdout())
+				return nil
+			}
+			t.Steps().Print(cmd.ErrOrStderr())
+			return t.PrintManifests(cmd.OutOrStdout())
+		},
+	}
+	fs := c.Flags()
+	addTakeoverFlags(fs, &r)
+	fs.StringVarP(&output, "output", "o", "", "yaml prints the manifests")
+	fs.BoolVar(&confirmed, "yes", false, "carry the steps out; without it they are only printed")
+	fs.DurationVar(&limit, "timeout", 5*time.Minute, "the most that one step may take")
+	_ = c.MarkFlagRequired("cluster") // the flag exists
+	return c
+}
+
+func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
+	fs.StringVar(&r.Cluster, "cluster", "", "the cluster in which the database runs")
+	fs.StringSliceVar(&r.To, "to", nil, "the clusters that get a copy: synchronous in the same region, asynchronous in another (default: ask on the terminal)")
+	fs.StringVar((*string)(&r.Protection), "protection", string(v1alpha1.ZeroLoss), "ZeroLoss, MaxAvailability or Asynchronous")
+	fs.StringVar(&r.Host, "host", "", "the name that leads clients to the primary, in one of the hub's zones")
+	fs.Int32Var(&r.Port, "port", 30432, "the node port of every copy")
+	fs.StringToStringVar(&r.Addresses, "address", nil, "CLUSTER=IP at which a cluster's node ports are reached (default: one of its nodes)")
+	fs.StringVar(&r.TLSSecret, "tls-secret", "", `a Secret with the tls.crt and tls.key for clients, or "none" for a self-signed certificate`)
+	fs.StringVar(&r.GuardImage, "guard-image", "", "the image of tripod-guard (default: beside the agent's)")
+	fs.StringVar(&r.Data, "pgdata", "", "the database's folder, where the container's environment does not name it")
+	fs.StringVar(&r.Image, "image", "", "the database's image for every copy (default: the running image, pinned by its digest)")
+	fs.DurationVar(&r.RestartTimeout, "restart-timeout", 2*time.Minute, "how long the database may take to come up under the guard before the takeover is rolled back; follows --timeout if only that is given")
+	fs.DurationVar(&r.RTO, "rto", 30*time.Second, "the application's recovery time objective; 0 declares none")
+	fs.DurationVar(&r.RPO, "rpo", time.Minute, "the application's recovery point objective if no copy is synchronous; with one it is 0")
+	fs.BoolVar(&r.Rollback, "rollback", false, "abandon an unfinished takeover, and restore the original StatefulSet")
+}

@@ -1,0 +1,166 @@
+package removal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/procedure"
+)
+
+// unreadyWithin is how long the agent's pods may still count as ready without a session.
+const unreadyWithin = 30 * time.Second
+
+// agent is Tripod in one cluster.
+type agent struct {
+	api       client.Client
+	kinds     []schema.GroupVersionKind
+	namespace string
+	// release is the Helm release that installed the agent, or zero.
+	release client.ObjectKey
+}
+
+// Agent takes Tripod out of the cluster whose own API server config names.
+func Agent(ctx context.Context, config *rest.Config, namespace string) (*Steps, error) {
+	api, err := procedure.NewClient(config)
+	if err != nil {
+		return nil, err
+	}
+	served, err := discovery.NewDiscoveryClientForConfig(config)
+	if err != nil {
+		return nil, err
+	}
+	s := &Steps{}
+	resources, err := served.ServerPreferredResources()
+	if discovery.IsGroupDiscoveryFailedError(err) {
+		s.Note("Not looked at: %v", err)
+	} else if err != nil {
+		return nil, fmt.Errorf("ask the cluster for its kinds: %w", err)
+	}
+	a := &agent{api: api, kinds: scannable(resources), namespace: namespace}
+	return s, a.prepare(ctx, s)
+}
+
+func (a *agent) prepare(ctx context.Context, s *Steps) error {
+	if slices.Contains(a.kinds, v1alpha1.GroupVersion.WithKind("Dataset")) {
+		return errors.New("this context leads to the hub: give the cluster's own --kubeconfig and --context")
+	}
+	if err := a.stopFormerCopies(ctx, s); err != nil {
+		return err
+	}
+	if err := a.stop(ctx, s); err != nil {
+		return err
+	}
+	found, err := a.scan(ctx)
+	if err != nil {
+		return err
+	}
+	if len(found.marked) > 0 {
+		s.Add(a.unmarkAll, "take Tripod's labels and annotations from %d objects, which stay and are not restarted", len(found.marked))
+	}
+	if len(found.own) > 0 {
+		slices.Reverse(found.own) // Helm's Secrets before the Deployment that names them
+		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, found.own...) }, "delete Tripod's own objects:%s", listed(found.own))
+	}
+	var namespace corev1.Namespace
+	err = a.api.Get(ctx, client.ObjectKey{Name: a.namespace}, &namespace)
+	switch {
+	case err != nil:
+	case len(found.tenants) > 0:
+		s.Note("Namespace %s stays, for objects that are not the agent's:%s", a.namespace, listed(found.tenants))
+	case a.namespace == v1alpha1.NamespaceSystem || namespace.Labels["app.kubernetes.io/name"] == agentName:
+		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, &namespace) }, "delete namespace %s", a.namespace)
+	}
+	if s.Empty() {
+		s.Note("The cluster has nothing of Tripod.")
+	}
+	return client.IgnoreNotFound(err)
+}
+
+// stopFormerCopies refuses while a guard has its Secret, which goes only when the hub has taken
+// the copy out of its dataset.
+func (a *agent) stopFormerCopies(ctx context.Context, s *Steps) error {
+	var sets appsv1.StatefulSetList
+	refusals := []error{a.api.List(ctx, &sets)}
+	for _, set := range sets.Items {
+		volume := guardVolume(&set.Spec.Template.Spec)
+		if volume == nil || set.Spec.Replicas != nil && *set.Spec.Replicas == 0 {
+			continue
+		}
+		secret := volume.Secret.SecretName
+		err := a.api.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: secret}, &corev1.Secret{})
+		if err == nil {
+			err = fmt.Errorf("StatefulSet %s/%s runs a database that needs the agent. First `tripodctl remove protection %[1]s/%[3]s`, or `tripodctl remove cluster`. "+
+				"If the cluster was away when it left the fleet: kubectl -n %[1]s scale statefulset %[2]s --replicas=0", set.Namespace, set.Name, strings.TrimPrefix(secret, v1alpha1.GuardSecretPrefix))
+		}
+		if !apierrors.IsNotFound(err) {
+			refusals = append(refusals, err)
+		}
+		s.Add(func(ctx context.Context) error {
+			return procedure.Edit(ctx, a.api, &set, func() error {
+				if claims := set.Spec.PersistentVolumeClaimRetentionPolicy; claims != nil {
+					claims.WhenScaled = appsv1.RetainPersistentVolumeClaimRetentionPolicyType
+				}
+				set.Spec.Replicas = new(int32(0))
+				return nil
+			})
+		}, "scale StatefulSet %s/%s, a former copy of a dataset, to 0; its volume stays", set.Namespace, set.Name)
+	}
+	return errors.Join(refusals...)
+}
+
+// stop makes the agent's end the first step: a running agent repairs what is changed.
+func (a *agent) stop(ctx context.Context, s *Steps) error {
+	var agents appsv1.DeploymentList
+	if err := a.api.List(ctx, &agents, client.MatchingLabels{"app.kubernetes.io/name": agentName}); err != nil {
+		return err
+	}
+	for _, d := range agents.Items {
+		if d.Namespace != a.namespace {
+			return fmt.Errorf("an agent runs in namespace %s: give --namespace %[1]s. If that agent is another fleet's and stays, it needs the roles and marks: delete only namespace %s", d.Namespace, a.namespace)
+		}
+		bounded, cancel := context.WithTimeout(ctx, unreadyWithin)
+		err := procedure.AwaitObject(bounded, a.api, &d, "the agent has no session", func() bool { return d.Status.ReadyReplicas == 0 })
+		cancel()
+		if err != nil {
+			return errors.New("the agent has a session with its hub, so the cluster is in a fleet. First: tripodctl remove cluster CLUSTER")
+		}
+		a.release = client.ObjectKey{Namespace: d.Annotations["meta.helm.sh/release-namespace"], Name: d.Annotations["meta.helm.sh/release-name"]}
+		s.AddFirst("stop the agent", func(ctx context.Context) error {
+			if err := procedure.Edit(ctx, a.api, &d, func() error { d.Spec.Replicas = new(int32(0)); return nil }); err != nil {
+				return err
+			}
+			return procedure.Await(ctx, "the agent's pods have ended", func() (bool, error) {
+				var pods corev1.PodList
+				err := a.api.List(ctx, &pods, client.InNamespace(a.namespace), client.MatchingLabels{"app.kubernetes.io/name": agentName})
+				return !slices.ContainsFunc(pods.Items, func(p corev1.Pod) bool { return p.Status.Phase == corev1.PodRunning }), err
+			})
+		})
+	}
+	return nil
+}
+
+// unmarkAll looks again until nothing is marked: controllers copy marks to the objects that they own.
+func (a *agent) unmarkAll(ctx context.Context) error {
+	for {
+		found, err := a.scan(ctx)
+		for _, o := range found.marked {
+			err = errors.Join(err, client.IgnoreNotFound(procedure.Edit(ctx, a.api, o, func() error { unmark(o); return nil })))
+		}
+		if err != nil || len(found.marked) == 0 {
+			return err
+		}
+	}
+}

@@ -1,0 +1,26 @@
+// Package removal holds the ways out of Tripod (docs/leaving.md). Each way reads what is there,
+// and returns a refusal or the steps. Every step may be repeated, and the object that names the
+// work goes last, so an interrupted removal is entered again.
+package removal
+
+import (
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/internal/cli/procedure"
+)
+
+// Steps are the changes of one removal.
+type Steps = procedure.Steps
+
+// Hub is the hub's API, and its clusters' through the gateway, with the caller's own rights.
+type Hub struct {
+	api    client.Client
+	config *rest.Config
+}
+
+// NewHub asks nothing yet.
+func NewHub(config *rest.Config) (*Hub, error) {
+	api, err := procedure.NewClient(config)
+	return &Hub{api, config}, err
+}

@@ -1,0 +1,285 @@
+package removal
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"reflect"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/failover/guard/unguarded"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/procedure"
+	"tripod.dev/tripod/internal/cli/takeover"
+)
+
+// database is a dataset on its way to a plain PostgreSQL. No copy can be promoted any more before
+// the primary loses its guard, and the plain command starts on the primary's volume alone.
+type database struct {
+	hub     *Hub
+	dataset v1alpha1.Dataset
+	primary string
+	epoch   int64
+	// there is the primary's cluster, with the StatefulSet set.
+	there client.Client
+	set   appsv1.StatefulSet
+	// placement is nil for a StatefulSet that people keep in the cluster themselves.
+	placement *v1alpha1.Placement
+	plain     unguarded.Database
+}
+
+// Protection lets a dataset's primary go on without Tripod, at the cost of one restart.
+func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, error) {
+	db := &database{hub: h}
+	if err := db.read(ctx, key); err != nil {
+		return nil, err
+	}
+	if err := db.askGuard(ctx); err != nil {
+		return nil, err
+	}
+	s := &Steps{}
+	s.Add(db.dropStandbys, "keep only the copy in %s in Dataset %s: no failover is possible from then on", db.primary, key)
+	if db.placement != nil {
+		s.Add(db.stopStandbys, "scale StatefulSet %s to 0 in the other clusters, by an override in Placement %s", db.set.Name, db.placement.Name)
+	} else {
+		s.Note("No placement runs the standbys: stop them yourself.")
+	}
+	s.Add(db.restartPlain, "restart pod %s as a plain PostgreSQL, without Tripod's roles, slots and files: clients have to connect again", db.pod().Name)
+	s.Add(db.dropGuard, "take the guard out of StatefulSet %s, without another restart", db.set.Name)
+	if err := errors.Join(db.removeBudget(ctx, s), db.leaveApplications(ctx, s)); err != nil {
+		return nil, err
+	}
+	s.Add(db.deleteDataset, "delete Dataset %s; the agents delete its guards' Secrets", key)
+	s.Note("The standbys' volumes hold outdated copies: they are yours to delete.")
+	if takeover.TookOver(&db.set) {
+		s.Note("The database returns to its own folder, command and configuration files: the Dataset's parameters end, and ALTER SYSTEM stays.")
+	}
+	s.Note("If Git has these objects, stop their syncing first and copy the changes there: the old StatefulSet does not start the database.")
+	return s, nil
+}
+
+func (db *database) read(ctx context.Context, key client.ObjectKey) (err error) {
+	d := &db.dataset
+	if err := db.hub.api.Get(ctx, key, d); err != nil {
+		return fmt.Errorf("%w: `kubectl --context hub get dset -A` lists the datasets", err)
+	}
+	if err := steady(d); err != nil {
+		return err
+	}
+	db.primary, db.epoch = d.Status.Primary, d.Status.Epoch
+	if d.Spec.Driver != "postgresql" || d.Member(db.primary) == nil {
+		return fmt.Errorf("dataset %s has no primary under Tripod's PostgreSQL guard: annotate it with %s=true, and delete it", key, v1alpha1.AnnotationRetire)
+	}
+	if db.there, err = procedure.NewClient(procedure.Gateway(db.hub.config, db.primary)); err != nil {
+		return err
+	}
+	key.Name = v1alpha1.StatefulSetOf(d.Name, d.Member(db.primary).Parameters)
+	if err := db.there.Get(ctx, key, &db.set); err != nil {
+		return fmt.Errorf("read the primary's StatefulSet in %s: %w", db.primary, err)
+	}
+	if by := db.set.Annotations[v1alpha1.AnnotationPlacement]; by != "" && db.set.Labels[v1alpha1.LabelManagedBy] != "" {
+		var p v1alpha1.Placement
+		if err := db.hub.api.Get(ctx, client.ObjectKey{Namespace: key.Namespace, Name: path.Base(by)}, &p); err != nil {
+			return client.IgnoreNotFound(err)
+		}
+		db.placement = &p
+	}
+	return nil
+}
+
+// askGuard finds out, before anything is changed, that the pod can be released and restarted.
+func (db *database) askGuard(ctx context.Context) error {
+	pod := db.pod()
+	if guardWith("run", db.set.Spec.Template.Spec.Containers) == nil {
+		if guardVolume(&db.set.Spec.Template.Spec) != nil || len(db.dataset.Spec.Members) > 1 {
+			return fmt.Errorf("StatefulSet %s has no container with the command `tripod-guard run`: write it so, without a shell around it", db.set.Name)
+		}
+		return nil // an earlier attempt has come so far
+	}
+	if err := errors.Join(db.there.Get(ctx, client.ObjectKeyFromObject(pod), pod), db.there.Delete(ctx, db.pod(), client.DryRunAll)); err != nil {
+		return err
+	}
+	c := guardWith("run", pod.Spec.Containers)
+	if c == nil || pod.Labels[appsv1.StatefulSetRevisionLabel] != db.set.Status.UpdateRevision {
+		return fmt.Errorf("pod %s has not run its StatefulSet's present template yet. First let the rollout end: tripodctl apps", pod.Name)
+	}
+	out, err := procedure.Exec(ctx, db.hub.config, db.primary, client.ObjectKeyFromObject(pod), c.Name, append(releaseCommand(c, db.epoch), "--check"))
+	if err != nil {
+		return fmt.Errorf("ask the guard, which must be of this version: %w", err)
+	}
+	return json.Unmarshal(out, &db.plain)
+}
+
+func (db *database) pod() *corev1.Pod {
+	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: db.set.Namespace, Name: db.set.Name + "-0"}}
+}
+
+func (db *database) unmoved() error {
+	if st := db.dataset.Status; st.Epoch != db.epoch {
+		return fmt.Errorf("the primary has moved from %s to %s meanwhile", db.primary, st.Primary)
+	}
+	return steady(&db.dataset)
+}
+
+func (db *database) dropStandbys(ctx context.Context) error {
+	d := &db.dataset
+	if err := procedure.Edit(ctx, db.hub.api, d, func() error {
+		d.Spec.Members = slices.DeleteFunc(d.Spec.Members, func(m v1alpha1.DatasetMember) bool { return m.Cluster != db.primary })
+		return db.unmoved()
+	}); err != nil {
+		return err
+	}
+	if err := db.hub.awaitSyncSet(ctx, d); err != nil {
+		return err
+	}
+	return db.unmoved()
+}
+
+// stopStandbys takes nothing else from their clusters: clients there may need the credentials.
+func (db *database) stopStandbys(ctx context.Context) error {
+	p := db.placement
+	return procedure.Edit(ctx, db.hub.api, p, func() error {
+		others := sets.New(p.Status.Left...)
+		for _, decision := range p.Status.Decisions {
+			others.Insert(decision.Cluster)
+		}
+		stop := v1alpha1.Override{
+			Clusters: v1alpha1.ClusterSelector{Names: sets.List(others.Delete(db.primary))},
+			Patches: []v1alpha1.OverridePatch{{Kind: "StatefulSet", Name: db.set.Name,
+				JSONPatch: []v1alpha1.JSONPatchOperation{{Op: "add", Path: "/spec/replicas", Value: &apiextensionsv1.JSON{Raw: []byte("0")}}}}},
+		}
+		if claims := db.set.Spec.PersistentVolumeClaimRetentionPolicy; claims != nil && claims.WhenScaled == appsv1.DeletePersistentVolumeClaimRetentionPolicyType {
+			stop.Patches[0].JSONPatch = append(stop.Patches[0].JSONPatch, v1alpha1.JSONPatchOperation{
+				Op: "add", Path: "/spec/persistentVolumeClaimRetentionPolicy/whenScaled", Value: &apiextensionsv1.JSON{Raw: []byte(`"Retain"`)}})
+		}
+		// Without names the override would be for every cluster.
+		if len(others) > 0 && !slices.ContainsFunc(p.Spec.Overrides, func(o v1alpha1.Override) bool { return reflect.DeepEqual(o, stop) }) {
+			p.Spec.Overrides = append(p.Spec.Overrides, stop)
+		}
+		return nil
+	})
+}
+
+// editTemplate changes the StatefulSet where people keep it, and waits until the primary's cluster
+// has the change. No pod is replaced.
+func (db *database) editTemplate(ctx context.Context, change func(*appsv1.StatefulSet) error) error {
+	home, set := db.there, db.set.DeepCopy()
+	if db.placement != nil {
+		home = db.hub.api
+	}
+	if err := procedure.Edit(ctx, home, set, func() error {
+		set.Spec.UpdateStrategy = appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType}
+		return change(set)
+	}); err != nil {
+		return err
+	}
+	releases := func(s *appsv1.StatefulSet) bool {
+		return guardWith("release", s.Spec.Template.Spec.InitContainers) != nil
+	}
+	return procedure.AwaitObject(ctx, db.there, &db.set, db.primary+" has the changed StatefulSet (see its placement's conditions and overrides)", func() bool {
+		return db.set.Status.ObservedGeneration == db.set.Generation && releases(&db.set) == releases(set) && guardWith("run", db.set.Spec.Template.Spec.Containers) == nil
+	})
+}
+
+// unguard gives a database that was taken over its own container back.
+func (db *database) unguard(set *appsv1.StatefulSet) error {
+	c := guardWith("run", set.Spec.Template.Spec.Containers)
+	if c == nil {
+		return nil
+	}
+	unguard(&set.Spec.Template.Spec, db.epoch, db.plain)
+	return takeover.Restore(set, c)
+}
+
+func (db *database) dropGuard(ctx context.Context) error {
+	return db.editTemplate(ctx, func(set *appsv1.StatefulSet) error {
+		dropGuard(&set.Spec.Template.Spec)
+		takeover.Forget(set)
+		return nil
+	})
+}
+
+func (db *database) restartPlain(ctx context.Context) error {
+	if len(db.plain.Start) > 0 {
+		if err := db.editTemplate(ctx, db.unguard); err != nil {
+			return err
+		}
+	}
+	key := client.ObjectKeyFromObject(db.pod())
+	return procedure.Await(ctx, fmt.Sprintf("the database is ready (kubectl --context %s -n %s logs %s --all-containers)", db.primary, key.Namespace, key.Name), func() (bool, error) {
+		var pod corev1.Pod
+		if err := db.there.Get(ctx, key, &pod); err != nil || pod.DeletionTimestamp != nil {
+			return false, err
+		}
+		if guardWith("run", pod.Spec.Containers) != nil {
+			return false, db.there.Delete(ctx, &pod, client.Preconditions{UID: &pod.UID})
+		}
+		return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+		}), nil
+	})
+}
+
+// removeBudget deletes the PodDisruptionBudget that protect has added. Without Tripod, nothing
+// would move the pod, and the budget would block every drain of its node.
+func (db *database) removeBudget(ctx context.Context, s *Steps) error {
+	key := client.ObjectKeyFromObject(&db.set)
+	added, err := takeover.BudgetObjects(ctx, db.hub.api, key)
+	if len(added) > 0 {
+		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, added...) }, "delete PodDisruptionBudget %s, which protect has added", key)
+	} else if db.there.Get(ctx, key, &policyv1.PodDisruptionBudget{}) == nil {
+		s.Note("PodDisruptionBudget %s stays, and Tripod no longer moves the pod for a node drain: delete the budget if drains are to complete.", key)
+	}
+	return err
+}
+
+// leaveApplications pins the names of an application that loses its last dataset: at the next
+// loss they would move to a cluster without the database.
+func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
+	var apps v1alpha1.ApplicationList
+	var services v1alpha1.GlobalServiceList
+	name, in := db.dataset.Name, client.InNamespace(db.dataset.Namespace)
+	err := errors.Join(db.hub.api.List(ctx, &apps, in), db.hub.api.List(ctx, &services, in))
+	for _, app := range apps.Items {
+		if !slices.Contains(app.Spec.Datasets, name) {
+			continue
+		}
+		for _, g := range services.Items {
+			if len(app.Spec.Datasets) == 1 && slices.Contains(app.Spec.Services, g.Name) && g.Spec.Mode != v1alpha1.AllHealthy {
+				db.hub.dropEndpoints(s, &g, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster != db.primary })
+			}
+		}
+		if len(app.Spec.Datasets) == 1 && takeover.CreatedByProtect(&app) {
+			s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, &app) }, "delete Application %s, which protect has created", app.Name)
+			continue
+		}
+		s.Add(func(ctx context.Context) error {
+			return procedure.Edit(ctx, db.hub.api, &app, func() error {
+				app.Spec.Datasets = slices.DeleteFunc(app.Spec.Datasets, func(d string) bool { return d == name })
+				return nil
+			})
+		}, "take the dataset out of Application %s", app.Name)
+	}
+	return err
+}
+
+func (db *database) deleteDataset(ctx context.Context) error {
+	d := &db.dataset
+	if err := procedure.Edit(ctx, db.hub.api, d, func() error {
+		metav1.SetMetaDataAnnotation(&d.ObjectMeta, v1alpha1.AnnotationRetire, "true")
+		return nil
+	}); err != nil {
+		return err
+	}
+	return procedure.DeleteAndAwait(ctx, db.hub.api, d)
+}

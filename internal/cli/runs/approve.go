@@ -1,0 +1,97 @@
+package runs
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/hubconn"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
+)
+
+func NewApproveCommand(conn *hubconn.Connection) *cobra.Command {
+	var reject bool
+	var comment string
+	var acceptLoss string
+	c := &cobra.Command{
+		Use:   "approve RUN [STEP]",
+		Short: "Approve or reject a recovery run that waits for a person",
+		Long: `Approve or reject a recovery run that waits for a person.
+
+The hub stamps who approved from the identity it authenticated; the one who
+requested a run cannot approve it, but may withdraw it with --reject. Where the promotion may lose writes, the
+approval must accept at least the loss that "tripodctl run RUN" shows: a number of seconds,
+or the word unknown where nothing bounds it.
+
+STEP names a later question: resume, or hook.NAME of a hook that asks. A word that
+would not count is refused, with the words that would.
+
+A word counts for this run, and for no later run of its name. The rejection of a
+failover stands until the lost cluster is heard again: the next loss is answered anew.
+
+A copy that has diverged from its primary waits for a person, too: its dataset's
+condition Diverged names what to give for RUN. For a replica whose table contents
+differ, "tripodctl verify" and the condition ReplicasEqual name it.`,
+		Args: cobra.RangeArgs(1, 2),
+		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
+			loss, err := acceptedLoss(acceptLoss)
+			if err != nil {
+				return err
+			}
+			step := strings.Join(args[1:], "")
+			if _, discard := v1alpha1.ParseDiscard(args[0]); discard {
+				return decideOnReplica(cmd, conn, v1alpha1.ApprovalSpec{Run: args[0], Step: step, Decision: decisionOf(reject), Comment: comment})
+			}
+			approval, err := sendAnswer(cmd.Context(), api, reject, &hubv1.AnswerRunRequest{Name: hubconn.RunName(args[0]), Step: step, Comment: comment, AcceptLoss: loss})
+			return printRecorded(api, cmd.OutOrStdout(), string(decisionOf(reject)), approval, err)
+		}),
+	}
+	c.Flags().BoolVar(&reject, "reject", false, "reject instead: the run is aborted")
+	c.Flags().StringVar(&comment, "comment", "", "why, for the evidence")
+	c.Flags().StringVar(&acceptLoss, "accept-loss", "", "accept the loss of at most this many seconds of writes, or of an `unknown` number")
+	return c
+}
+
+// lossUnknown is the flag value for a data loss without an upper bound.
+const lossUnknown = "unknown"
+
+// acceptedLoss parses --accept-loss.
+func acceptedLoss(text string) (*hubv1.Loss, error) {
+	switch text {
+	case "":
+		return nil, nil
+	case lossUnknown:
+		return &hubv1.Loss{Unknown: true}, nil
+	}
+	seconds, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || seconds < 0 {
+		return nil, fmt.Errorf("--accept-loss %s: give a number of seconds, or the word %s", text, lossUnknown)
+	}
+	return &hubv1.Loss{Seconds: seconds}, nil
+}
+
+func sendAnswer(ctx context.Context, api hubconn.API, reject bool, request *hubv1.AnswerRunRequest) (*hubv1.Word, error) {
+	if reject {
+		return api.RejectRun(ctx, request)
+	}
+	return api.ApproveRun(ctx, request)
+}
+
+// decideOnReplica records the decision about a diverged replica, which has no run.
+func decideOnReplica(cmd *cobra.Command, conn *hubconn.Connection, spec v1alpha1.ApprovalSpec) error {
+	objects, err := conn.Client()
+	if err != nil {
+		return err
+	}
+	approval := &v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{GenerateName: spec.Run + "-"}, Spec: spec}
+	if err := objects.Create(cmd.Context(), approval); err != nil {
+		return fmt.Errorf("record the approval of %s: %w", spec.Run, err)
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "%s of run %s recorded as %s by %s\n", spec.Decision, spec.Run, approval.Name, approval.Spec.Approver)
+	return nil
+}

@@ -1,0 +1,174 @@
+package runs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"tripod.dev/tripod/automation/hubclient"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/exit"
+	"tripod.dev/tripod/internal/cli/hubconn"
+	"tripod.dev/tripod/internal/cli/output"
+	hubv1 "tripod.dev/tripod/proto/hub/v1"
+)
+
+// exitCodesHelp is in the help of each command that follows a run.
+const exitCodesHelp = `Exit codes: 0 the run is completed; 2 it has ended without that, or applications of
+a plan have failed; 3 it waits for a person: a hook has stopped it, or a question is
+open at --timeout or with --until-asked; 4 the time is over or the hub is gone, and
+the run may go on; 1 an error. The end of this command never ends the run.`
+
+// follower holds the flags of a command that waits for a run.
+type follower struct {
+	timeout         time.Duration
+	untilUserNeeded bool
+	output          string
+	// until, if set, ends the wait before the run has ended.
+	until func(*hubv1.Run) bool
+	// afterRetry, if set, names the Approval of a retry. Until the run shows it, a failure belongs to the
+	// previous attempt.
+	afterRetry string
+}
+
+func (f *follower) flags(c *cobra.Command) {
+	c.Flags().DurationVar(&f.timeout, "timeout", 0, "wait no longer than this, for instance 10m; the run goes on (default no limit)")
+	c.Flags().BoolVar(&f.untilUserNeeded, "until-asked", false, "exit with 3 as soon as the run waits for a person")
+	output.Flag(c, &f.output, "text", "json")
+	checkOutput := c.PreRunE
+	c.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if f.timeout < 0 {
+			return fmt.Errorf("--timeout %s: give a time above 0, or leave it out", f.timeout)
+		}
+		return checkOutput(cmd, args)
+	}
+}
+
+// begin starts the command's timeout.
+func (f *follower) begin(cmd *cobra.Command) (end func()) {
+	if f.timeout == 0 {
+		return func() {}
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
+	cmd.SetContext(ctx)
+	return cancel
+}
+
+// progress returns the writer for progress lines, which must not mix with JSON.
+func (f *follower) progress(cmd *cobra.Command) io.Writer {
+	if f.output == "json" {
+		return cmd.ErrOrStderr()
+	}
+	return cmd.OutOrStdout()
+}
+
+func (f *follower) print(cmd *cobra.Command, run *hubv1.Run) error {
+	switch object, err := hubconn.ObjectOf[v1alpha1.RecoveryRun](run); {
+	case f.output == "json":
+		return output.Message(cmd.OutOrStdout(), run)
+	case err != nil || run.GetObject() == nil:
+		return err
+	default:
+		return PrintRun(cmd.OutOrStdout(), object)
+	}
+}
+
+// follow prints a line for each new phase, and the run when the wait ends. The error is nil only if the
+// run is in the wanted state.
+func (f *follower) follow(cmd *cobra.Command, api hubconn.API, run *hubv1.Run, wanted hubv1.Run_State) error {
+	run, err := f.wait(cmd, api, run, wanted)
+	return cmp.Or(f.print(cmd, run), err)
+}
+
+func (f *follower) wait(cmd *cobra.Command, api hubconn.API, run *hubv1.Run, wanted hubv1.Run_State) (*hubv1.Run, error) {
+	var seen string
+	ctx, name := cmd.Context(), hubconn.ObjectName(run.GetName())
+	run, err := watch(ctx, api, run, func(now *hubv1.Run) bool {
+		if line := progressLine(now); line != seen && line != "" {
+			fmt.Fprintf(f.progress(cmd), "%s  %s\n", time.Now().Format("15:04:05.000"), line)
+			seen = line
+		}
+		if f.until != nil && f.until(now) {
+			return true
+		}
+		return wanted == hubv1.Run_COMPLETED && now.GetState() == hubv1.Run_WAITING_FOR_PERSON && f.retryApplied(now) && (f.untilUserNeeded || stoppedByFailure(ctx, api, now))
+	})
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil { // the last observed state may be stale
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), hubconn.ProbeTimeout)
+		defer cancel()
+		run, err = watch(last, api, run, func(*hubv1.Run) bool { return true })
+	}
+	switch state := run.GetState(); {
+	case err != nil:
+		return run, fmt.Errorf("%w what has become of run %s: %w; `tripodctl run %[2]s -w` follows it", exit.ErrUnknown, name, err)
+	case state == wanted:
+		return run, nil
+	case state == hubv1.Run_RUNNING:
+		return run, fmt.Errorf("%w yet: run %s goes on after %v; `tripodctl run %[2]s -w` follows it", exit.ErrUnknown, name, f.timeout)
+	case state == hubv1.Run_WAITING_FOR_PERSON && run.GetReason() != v1alpha1.ReasonSomeFailed:
+		return run, fmt.Errorf("run %s %w; after that `tripodctl run %[1]s -w` follows it", name, exit.ErrNeedsUser)
+	}
+	return run, exit.ErrNotReady
+}
+
+func (f *follower) retryApplied(run *hubv1.Run) bool {
+	if f.afterRetry == "" {
+		return true
+	}
+	object, err := hubconn.ObjectOf[v1alpha1.RecoveryRun](run)
+	return err != nil || slices.ContainsFunc(object.Status.Orders, func(o v1alpha1.RunOrder) bool { return o.Approval == f.afterRetry })
+}
+
+// stoppedByFailure reports whether the run does nothing but wait for a user after a failure.
+func stoppedByFailure(ctx context.Context, api hubconn.API, run *hubv1.Run) bool {
+	calls := slices.ContainsFunc(run.GetSteps(), func(s *hubv1.Run_Step) bool { return slices.Contains(run.GetWaitingRuns(), s.GetRun()) })
+	busy := slices.ContainsFunc(run.GetParts(), func(p *hubv1.Run_Part) bool {
+		return p.GetState() == string(v1alpha1.ApplicationRunning) || p.GetState() == "Waiting"
+	})
+	return (calls || !busy || run.GetPhase() == string(v1alpha1.RunPaused)) && failedWithin(ctx, api, run)
+}
+
+// failedWithin reports whether a failure has paused the run, or a run that it waits for.
+func failedWithin(ctx context.Context, api hubconn.API, run *hubv1.Run) bool {
+	return run.GetReason() == v1alpha1.ReasonHookFailed || run.GetReason() == v1alpha1.ReasonSomeFailed ||
+		slices.ContainsFunc(run.GetWaitingRuns(), func(name string) bool {
+			part, err := api.Run(ctx, name)
+			return err == nil && failedWithin(ctx, api, part)
+		})
+}
+
+func progressLine(run *hubv1.Run) string {
+	line := strings.TrimSpace(output.OneLine(fmt.Sprintf("%s %s %s", run.GetPhase(), run.GetReason(), run.GetMessage())))
+	for _, b := range run.GetMaintenance().GetBlockers() {
+		if b.GetCommand() != "" {
+			line += fmt.Sprintf("\n              %s   # %s %s", output.OneLine(b.GetCommand()), b.GetObject(), output.OneLine(b.GetMessage()))
+		}
+	}
+	if run.GetState() == hubv1.Run_WAITING_FOR_PERSON {
+		for _, path := range run.GetWays() {
+			line += fmt.Sprintf("\n              %s   # %s", path.GetCommand(), output.OneLine(path.GetWho()))
+		}
+	}
+	return line
+}
+
+// watch returns the run when it has ended or reached returns true. With an error it returns the last
+// observed state.
+func watch(ctx context.Context, api hubconn.API, run *hubv1.Run, reached func(*hubv1.Run) bool) (*hubv1.Run, error) {
+	for event, err := range hubclient.Watch(ctx, api.WatchRun, &hubv1.WatchRunRequest{Name: run.GetName(), Uid: run.GetUid(), View: hubv1.View_FULL}) {
+		if err != nil {
+			return run, hubconn.APIError{Err: err}
+		}
+		if run = event.GetRun(); reached(run) {
+			break
+		}
+	}
+	return run, nil
+}

@@ -1,0 +1,224 @@
+package takeover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/procedure"
+)
+
+// Steps try everything on the standbys before they touch the database.
+func (t *Takeover) Steps() *procedure.Steps {
+	if t.rollingBack {
+		return t.rollbackSteps()
+	}
+	s := &procedure.Steps{}
+	s.Add(t.lend, "lend namespace %s in %s to the hub's namespace of that name", t.Set.Namespace, strings.Join(t.all(), ", "))
+	if len(t.objects) > 0 {
+		var names []string
+		for _, o := range t.objects {
+			names = append(names, o.GetKind()+" "+o.GetName())
+		}
+		s.Add(t.create, "make in the hub what -o yaml prints: %s", strings.Join(names, ", "))
+	}
+	s.Add(t.awaitStandbys, "wait until a guard runs in %s", strings.Join(t.To, " and "))
+	s.Add(t.handOver, "replace StatefulSet %s in %s by the hub's; its pod and its volume stay", t.Set.Name, t.Cluster)
+	s.Add(t.restart, "restart pod %s under the guard, which adds its roles and renames the database's folder: clients have to connect again. If it does not come up, roll back", t.pod().Name)
+	s.Add(t.verifyArchiving, "if WAL archiving is on, check that it still works")
+	for _, note := range t.notes {
+		s.Note("%s", note)
+	}
+	return s
+}
+
+// create leaves what is there: the passwords of an earlier attempt may be in use.
+func (t *Takeover) create(ctx context.Context) error {
+	for _, o := range t.objects {
+		if err := t.createOnce(ctx, o); err != nil {
+			return fmt.Errorf("make %s %s: %w", o.GetKind(), o.GetName(), err)
+		}
+	}
+	return nil
+}
+
+// createOnce asks again while the hub refuses: it hears of a lent namespace a moment late.
+func (t *Takeover) createOnce(ctx context.Context, o client.Object) error {
+	if err := t.hub.Get(ctx, client.ObjectKeyFromObject(o), o); !apierrors.IsNotFound(err) {
+		return err
+	}
+	return retry.OnError(wait.Backoff{Steps: 40, Duration: 500 * time.Millisecond}, apierrors.IsForbidden, func() error {
+		return client.IgnoreAlreadyExists(t.hub.Create(ctx, o))
+	})
+}
+
+// lend comes first: the hub takes no Dataset for a cluster's own namespace.
+func (t *Takeover) lend(ctx context.Context) error {
+	ours := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: t.Set.Namespace}}
+	if err := t.createOnce(ctx, ours); err != nil {
+		return err
+	}
+	for cluster, api := range t.clusters {
+		theirs := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ours.Name}}
+		err := api.Get(ctx, client.ObjectKeyFromObject(theirs), theirs)
+		if err == nil && !(v1alpha1.HubNamespace{Name: ours.Name, UID: ours.UID}).Has(theirs.Labels) {
+			err = procedure.Edit(ctx, api, theirs, func() error {
+				metav1.SetMetaDataLabel(&theirs.ObjectMeta, v1alpha1.LabelHubNamespace, string(ours.UID))
+				return nil
+			})
+		}
+		if client.IgnoreNotFound(err) != nil { // the agent makes a namespace that is missing
+			return fmt.Errorf("in %s: %w", cluster, err)
+		}
+	}
+	return nil
+}
+
+// awaitMembers returns when the Dataset's copies in the clusters are as met wants them.
+func (t *Takeover) awaitMembers(ctx context.Context, clusters []string, what string, met func(*v1alpha1.Dataset, v1alpha1.DatasetMemberStatus) bool) error {
+	return procedure.Await(ctx, what, func() (bool, error) {
+		var d v1alpha1.Dataset
+		if err := t.hub.Get(ctx, t.Set, &d); err != nil {
+			return false, err
+		}
+		for _, cluster := range clusters {
+			i := slices.IndexFunc(d.Status.Members, func(m v1alpha1.DatasetMemberStatus) bool { return m.Cluster == cluster })
+			if i < 0 {
+				return false, nil
+			}
+			if m := d.Status.Members[i]; !met(&d, m) {
+				return false, fmt.Errorf("%s: %s %s (tripodctl explain placement %s)", cluster, m.Message, m.Waits, t.Set)
+			}
+		}
+		return true, nil
+	})
+}
+
+// awaitStandbys proves image, volume and rights of the new pod where no client depends on it.
+func (t *Takeover) awaitStandbys(ctx context.Context) error {
+	if t.sizeKiB == 0 {
+		return nil // the restart has begun, and a standby must not hold up its rollback
+	}
+	err := t.awaitMembers(ctx, t.To, "the standbys' guards run", func(_ *v1alpha1.Dataset, m v1alpha1.DatasetMemberStatus) bool {
+		return m.Guarded == v1alpha1.Guarded
+	})
+	if err == nil {
+		err = t.checkStandbyVolumes(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; the database has not been touched, and --rollback abandons the takeover", err)
+	}
+	return nil
+}
+
+// handOver deletes the cluster's own StatefulSet without its pod, and the agent makes the hub's.
+// One that the agent adopted would keep the probes, which the template does not name.
+func (t *Takeover) handOver(ctx context.Context) error {
+	there := t.clusters[t.Cluster]
+	return procedure.Await(ctx, fmt.Sprintf("%s has the hub's objects (tripodctl explain placement %s)", t.Cluster, t.Set), func() (bool, error) {
+		for _, name := range []string{t.credentials(), v1alpha1.GuardSecretPrefix + t.Set.Name} {
+			if err := there.Get(ctx, client.ObjectKey{Namespace: t.Set.Namespace, Name: name}, &corev1.Secret{}); err != nil {
+				return false, err
+			}
+		}
+		var set appsv1.StatefulSet
+		if err := there.Get(ctx, t.Set, &set); err != nil || set.DeletionTimestamp != nil {
+			return false, err
+		}
+		if !TookOver(&set) || set.Labels[v1alpha1.LabelManagedBy] != v1alpha1.ManagedByTripod {
+			return false, there.Delete(ctx, &set, client.Preconditions{UID: &set.UID}, client.PropagationPolicy(metav1.DeletePropagationOrphan))
+		}
+		var pod corev1.Pod
+		err := there.Get(ctx, t.pod(), &pod)
+		return apierrors.IsNotFound(err) || metav1.IsControlledBy(&pod, &set), client.IgnoreNotFound(err)
+	})
+}
+
+// restart records its failure, for which Run rolls back.
+func (t *Takeover) restart(ctx context.Context) error {
+	err := t.stopOriginal(ctx)
+	if err == nil {
+		err = t.awaitPrimary(ctx)
+	}
+	t.restartFailure = err
+	return err
+}
+
+// stopOriginal writes the buffers out first, and asks for a fast shutdown: the signal of a deletion may
+// make PostgreSQL wait for its clients. Without either the restart takes longer, and is as safe.
+func (t *Takeover) stopOriginal(ctx context.Context) error {
+	there := t.clusters[t.Cluster]
+	return procedure.Await(ctx, "the original pod has stopped", func() (bool, error) {
+		var pod corev1.Pod
+		if err := there.Get(ctx, t.pod(), &pod); err != nil {
+			return true, client.IgnoreNotFound(err)
+		}
+		if !runsOriginal(&pod) {
+			return pod.DeletionTimestamp == nil, nil
+		}
+		_, _ = t.script(ctx, t.Cluster, inside, t.layout.data, "CHECKPOINT")
+		err := there.Delete(ctx, &pod, client.Preconditions{UID: &pod.UID})
+		if err == nil {
+			_, _ = t.script(ctx, t.Cluster, inside, t.layout.data, "stop")
+		}
+		return false, err
+	})
+}
+
+// awaitPrimary explains a timeout with the state of the pod, which a rollback is about to delete.
+func (t *Takeover) awaitPrimary(ctx context.Context) error {
+	bounded := ctx
+	if t.RestartTimeout > 0 {
+		var cancel context.CancelFunc
+		bounded, cancel = context.WithTimeout(ctx, t.RestartTimeout)
+		defer cancel()
+	}
+	var problem string
+	err := procedure.Await(bounded, "the database runs", func() (bool, error) {
+		var d v1alpha1.Dataset
+		if err := t.hub.Get(bounded, t.Set, &d); err != nil || d.Status.Phase == v1alpha1.DatasetSteady {
+			return true, err
+		}
+		var pod corev1.Pod
+		if err := t.clusters[t.Cluster].Get(bounded, t.pod(), &pod); bounded.Err() == nil {
+			problem = startProblem(&d, t.Cluster, &pod, err)
+		}
+		return false, nil
+	})
+	if err != nil && problem != "" {
+		return fmt.Errorf("%s (%w)", problem, err)
+	}
+	return err
+}
+
+// startProblem says why the guarded pod does not serve the database yet.
+func startProblem(d *v1alpha1.Dataset, cluster string, pod *corev1.Pod, noPod error) string {
+	if noPod != nil {
+		return noPod.Error() + "; see the Events of the StatefulSet"
+	}
+	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if w := status.State.Waiting; w != nil && w.Reason != "PodInitializing" {
+			return strings.TrimSpace(fmt.Sprintf("container %s is in state %s %s", status.Name, w.Reason, w.Message))
+		}
+	}
+	if pod.Status.Phase != corev1.PodRunning {
+		return fmt.Sprintf("pod %s is %s; see its Events", pod.Name, pod.Status.Phase)
+	}
+	for _, m := range d.Status.Members {
+		if m.Cluster == cluster {
+			return strings.TrimSpace(m.Message + " " + m.Waits)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,249 @@
+// Package takeover brings a PostgreSQL that runs in a cluster under Tripod, in place
+// (docs/protect-a-database.md). The database runs on untouched until the last step restarts it.
+package takeover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/procedure"
+)
+
+// Request is what a person asks for; the flags of tripodctl protect explain the fields.
+type Request struct {
+	Set        client.ObjectKey
+	Cluster    string
+	To         []string
+	Protection v1alpha1.Protection
+	Host       string
+	Port       int32
+	Addresses  map[string]string
+	TLSSecret  string
+	GuardImage string
+	Data       string
+	// Image replaces the database's image, which is otherwise pinned to the running digest.
+	Image string
+	// RestartTimeout is how long the guarded pod may take to start the database; 0 leaves it to the step's limit.
+	RestartTimeout time.Duration
+	// RTO and RPO are the Application's objectives. RPO applies only if no copy is synchronous.
+	RTO, RPO time.Duration
+	// Rollback abandons an unfinished takeover.
+	Rollback bool
+	// Terminal is asked if To is empty; nil asks nobody.
+	Terminal *Terminal
+}
+
+// findings are what keeps a database from being taken over, and what a person should know.
+type findings struct{ missing, notes []string }
+
+func (f *findings) miss(format string, values ...any) {
+	f.missing = append(f.missing, fmt.Sprintf(format, values...))
+}
+
+func (f *findings) note(format string, values ...any) {
+	f.notes = append(f.notes, fmt.Sprintf(format, values...))
+}
+
+// Takeover is one that nothing is missing for.
+type Takeover struct {
+	Request
+	findings
+	hub      client.Client
+	clusters map[string]client.Client
+	// objects are for the hub; there are none when an earlier attempt, or a person, has applied them.
+	objects []*unstructured.Unstructured
+	// container is the database's.
+	container string
+	// guarded is the hub's StatefulSet, and layout what it tells the guard.
+	guarded *appsv1.StatefulSet
+	layout  layout
+	// sizeKiB is the size of the database, or 0 when the restart has begun.
+	sizeKiB int64
+	// rollingBack is true when the steps are those of a rollback.
+	rollingBack bool
+	// restartFailure is why the database has not come up under the guard.
+	restartFailure error
+	// exec runs a command in the database's container in one cluster.
+	exec func(ctx context.Context, cluster string, command []string) ([]byte, error)
+}
+
+// Prepare reads what is there, and changes nothing. Its error lists all that is missing.
+func Prepare(ctx context.Context, hub *rest.Config, r Request) (t *Takeover, err error) {
+	t = &Takeover{Request: r, clusters: map[string]client.Client{}}
+	t.exec = func(ctx context.Context, cluster string, command []string) ([]byte, error) {
+		return procedure.Exec(ctx, hub, cluster, t.pod(), t.container, command)
+	}
+	if t.hub, err = procedure.NewClient(hub); err != nil {
+		return nil, err
+	}
+	begun, err := t.resume(ctx)
+	if err == nil && !begun {
+		err = t.askForClusters(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, cluster := range t.all() {
+		if t.clusters[cluster], err = procedure.NewClient(procedure.Gateway(hub, cluster)); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case t.rollingBack:
+	case begun:
+		err = t.recheck(ctx)
+	default:
+		err = t.plan(ctx)
+	}
+	if err == nil && len(t.missing) > 0 {
+		err = fmt.Errorf("%s cannot be protected yet, and nothing was changed:\n- %s", t.Set, strings.Join(t.missing, "\n- "))
+	}
+	return t, err
+}
+
+// resume is true when the hub has the objects. They count then, and not the flags.
+func (t *Takeover) resume(ctx context.Context) (bool, error) {
+	var set appsv1.StatefulSet
+	var d v1alpha1.Dataset
+	noSet, noDataset := t.hub.Get(ctx, t.Set, &set), t.hub.Get(ctx, t.Set, &d)
+	canRollBack, err := t.findRollback(ctx)
+	switch err := errors.Join(err, client.IgnoreNotFound(noSet), client.IgnoreNotFound(noDataset)); {
+	case err != nil:
+		return false, err
+	case noDataset == nil && (d.Home() != t.Cluster || d.Member(t.Cluster).Parameters["credentialsSecret"] != t.credentials()):
+		return false, fmt.Errorf("the hub has a Dataset %s already, which is not of a takeover in %s", t.Set, t.Cluster)
+	case t.Rollback && !canRollBack:
+		return false, fmt.Errorf("the hub has no unfinished takeover of %s to roll back", t.Set)
+	case noSet != nil, TookOver(&set) && noDataset != nil && !t.rollingBack:
+		return t.rollingBack, nil
+	case !TookOver(&set):
+		return false, fmt.Errorf("the hub has a StatefulSet %s already. First give its placement whenRemoved: KeepAll, and delete that placement and the hub's StatefulSet", t.Set)
+	}
+	t.To, t.container = nil, set.Spec.Template.Spec.Containers[0].Name
+	t.guarded, t.layout = &set, layoutOf(&set)
+	for _, m := range d.Spec.Members[min(1, len(d.Spec.Members)):] {
+		t.To = append(t.To, m.Cluster)
+	}
+	return true, nil
+}
+
+func (t *Takeover) plan(ctx context.Context) error {
+	members, err := t.members(ctx)
+	if err != nil {
+		return err
+	}
+	var was appsv1.StatefulSet
+	if err := t.clusters[t.Cluster].Get(ctx, t.Set, &was); err != nil {
+		return t.explainMissing(ctx, err)
+	}
+	db, err := t.preflight(ctx, &was)
+	if err != nil {
+		return err
+	}
+	s := db.survey
+	s.check(t.Request, &t.findings)
+	t.checkStatefulSet(&was)
+	if app := new(v1alpha1.Application); t.hub.Get(ctx, t.Set, app) == nil && !slices.Contains(app.Spec.Datasets, t.Set.Name) {
+		t.miss("the hub's Application %s would not move the database: add %s to its datasets and placements", t.Set, t.Set.Name)
+	}
+	if t.GuardImage == "" {
+		t.GuardImage = t.guardImage(ctx)
+	}
+	set := guarded(&was, db, t.Request)
+	t.guarded, t.layout = set, db.layout
+	if t.GuardImage != "" {
+		t.checkAdmission(ctx, set)
+	}
+	given := s.parameters(&t.findings)
+	given["credentialsSecret"] = t.credentials()
+	for i, m := range members {
+		t.checkCluster(ctx, m.Cluster, set)
+		members[i].Parameters, members[i].Address = given, net.JoinHostPort(t.address(ctx, m.Cluster), fmt.Sprint(t.Port))
+	}
+	needs, err := t.copyNeeds(ctx, set)
+	if err != nil {
+		return err
+	}
+	t.note("PostgreSQL %d has %s in %s, which each standby copies while writes go on: tripodctl apps shows how far.", s.Version/10000, s.Size, s.Data)
+	t.note("While the hub is down, the database accepts writes only if the agents reach each other: see the check HubOutage of tripodctl preflight %s.", t.Set)
+	t.note("A Service of one cluster leads to that cluster's copy, which takes no writes after a move: give clients %s, port %d.",
+		cmp.Or(t.Host, "every member's address and target_session_attrs=read-write"), t.Port)
+	for _, o := range t.manifests(set, s, members, needs, t.budgetManifests(ctx, set)...) {
+		u, err := written(t.hub, o)
+		if err != nil {
+			return err
+		}
+		t.objects = append(t.objects, u)
+	}
+	return nil
+}
+
+// members are the copies, linked by their regions.
+func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMember, _ error) {
+	regions := map[string]string{}
+	for _, name := range t.all() {
+		var c v1alpha1.Cluster
+		switch err := t.hub.Get(ctx, client.ObjectKey{Name: name}, &c); {
+		case apierrors.IsNotFound(err), regions[name] != "":
+			return nil, fmt.Errorf("%s is not in the fleet, or is named twice: `tripodctl clusters` lists the clusters", name)
+		case err != nil:
+			return nil, err
+		}
+		regions[name] = c.Spec.Region
+		if len(c.AgentAddresses()) == 0 {
+			t.note("WARNING: the agent of %s has no address, so the database can stop while the hub is down. "+
+				"Set one: tripodctl agent-manifest %[1]s --upgrade --agent-address HOST:PORT | kubectl apply -f -", name)
+		}
+		members = append(members, v1alpha1.DatasetMember{Cluster: name, Link: link(regions[t.Cluster], c.Spec.Region)})
+	}
+	near := slices.ContainsFunc(members[1:], func(m v1alpha1.DatasetMember) bool { return m.Link == v1alpha1.LinkSynchronous })
+	switch {
+	case len(t.To) == 0:
+		t.miss("name the clusters that get a copy by --to: `tripodctl clusters` lists them")
+	case !slices.Contains([]v1alpha1.Protection{v1alpha1.ZeroLoss, v1alpha1.MaxAvailability, v1alpha1.Asynchronous}, t.Protection):
+		t.miss("--protection is ZeroLoss, MaxAvailability or Asynchronous")
+	case !near && t.Protection != v1alpha1.Asynchronous:
+		t.miss("%s needs a second cluster in region %s: add one to --to, or say --protection Asynchronous", t.Protection, regions[t.Cluster])
+	}
+	return members, nil
+}
+
+// survey asks each container until one has the database.
+func (t *Takeover) survey(ctx context.Context, set *appsv1.StatefulSet) (s survey, container int, err error) {
+	for i, c := range set.Spec.Template.Spec.Containers {
+		t.container = c.Name
+		answer, refusal := t.inside(ctx, surveyQuery)
+		if refusal == nil {
+			s, err = parseSurvey(answer)
+			return s, i, err
+		}
+		err = errors.Join(err, refusal)
+	}
+	return s, 0, fmt.Errorf("ask the database, which must run: %w", err)
+}
+
+func (t *Takeover) pod() client.ObjectKey {
+	return client.ObjectKey{Namespace: t.Set.Namespace, Name: t.Set.Name + "-0"}
+}
+
+func (t *Takeover) inside(ctx context.Context, what string) ([]byte, error) {
+	return t.script(ctx, t.Cluster, inside, t.Data, what)
+}
+
+// script runs a shell script in the database's container in one cluster.
+func (t *Takeover) script(ctx context.Context, cluster, script string, arguments ...string) ([]byte, error) {
+	return t.exec(ctx, cluster, append([]string{"sh", "-c", script, "sh"}, arguments...))
+}

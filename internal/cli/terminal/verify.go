@@ -1,0 +1,164 @@
+package terminal
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"tripod.dev/tripod/hub/api/audittrail"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/audit"
+	"tripod.dev/tripod/internal/cli/exit"
+	"tripod.dev/tripod/internal/cli/hubconn"
+)
+
+// checkpoint is an audit record that covers a prefix of a recording.
+type checkpoint struct {
+	bytes        int64
+	digest       string
+	last, signed bool
+}
+
+func newTerminalVerifyCommand(conn *hubconn.Connection) *cobra.Command {
+	var heads, saved string
+	c := &cobra.Command{
+		Use:   "verify SESSION AUDITFILE ...",
+		Short: "Verify a recording against the signed audit log",
+		Long: `Verify a recording against the signed audit log.
+
+Give the audit files of the member that served the session. They are verified as by
+"tripodctl audit verify", and the recording is compared with every digest in them.
+With --recording and --heads no hub is needed.
+
+Exit code 2 means that the signatures do not vouch for the whole session.`,
+		Args: cobra.MinimumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			checkpoints, err := signedCheckpoints(cmd, conn, heads, args[0], args[1:])
+			if err != nil {
+				return err
+			}
+			var recording io.ReadCloser
+			if saved != "" {
+				recording, err = os.Open(saved)
+			} else {
+				recording, err = openRecording(cmd.Context(), conn, args[0], false)
+			}
+			if err != nil {
+				return err
+			}
+			defer func() { _ = recording.Close() }() // the stream was only read
+			verdict, err := verifyRecording(recording, checkpoints)
+			if verdict != "" {
+				fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", args[0], verdict)
+			}
+			return err
+		},
+	}
+	c.Flags().StringVar(&heads, "heads", "", "file that `tripodctl audit heads` has printed, instead of asking the hub")
+	c.Flags().StringVar(&saved, "recording", "", "file that `tripodctl terminal play -o cast` has printed, instead of asking the hub")
+	return c
+}
+
+func signedCheckpoints(cmd *cobra.Command, conn *hubconn.Connection, headsFile, session string, files []string) (all []checkpoint, err error) {
+	heads, err := audit.ReadHeads(cmd.Context(), conn, headsFile)
+	if err != nil {
+		return nil, err
+	}
+	public, err := heads.Public()
+	if err != nil {
+		return nil, err
+	}
+	result, err := audittrail.Verify(audit.Files(files), public, heads.Heads)
+	if err != nil {
+		return nil, err
+	}
+	if !result.Good() {
+		return nil, errors.Join(exit.ErrNotReady, audit.PrintResult(cmd.OutOrStdout(), result))
+	}
+	for _, trail := range result.Trails {
+		for _, file := range trail.Files {
+			found, err := checkpointsIn(file, session, trail.Signed)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, found...)
+		}
+	}
+	// An attempt that the cluster refused also leaves records, so only the last start counts.
+	for i, v := range slices.Backward(all) {
+		if i < len(all)-1 && v.last {
+			return all[i+1:], nil
+		}
+	}
+	return all, nil
+}
+
+func checkpointsIn(path, session string, signed uint64) (found []checkpoint, err error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }() // the file was only read
+	for lines := bufio.NewReader(file); ; {
+		line, err := lines.ReadBytes('\n')
+		if errors.Is(err, io.EOF) {
+			return found, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		var event struct {
+			Verb        string            `json:"verb"`
+			Annotations map[string]string `json:"annotations"`
+		}
+		if !bytes.Contains(line, []byte(session)) || json.Unmarshal(line, &event) != nil || event.Verb != "record" {
+			continue
+		}
+		message := event.Annotations
+		size, unsized := strconv.ParseInt(message[v1alpha1.AnnotationTerminalBytes], 10, 64)
+		sequence, unchained := strconv.ParseUint(message[audittrail.AnnotationSequence], 10, 64)
+		if message[v1alpha1.AnnotationTerminalSession] == session && cmp.Or(unsized, unchained) == nil {
+			found = append(found, checkpoint{size, message[v1alpha1.AnnotationTerminalDigest], message[v1alpha1.AnnotationTerminalStage] == "end", sequence <= signed})
+		}
+	}
+}
+
+// verifyRecording returns a not-ready error with every verdict except the good one.
+func verifyRecording(recording io.Reader, checkpoints []checkpoint) (verdict string, err error) {
+	hash := sha256.New()
+	var last checkpoint
+	for _, v := range checkpoints {
+		if !v.signed {
+			break
+		}
+		if _, err := io.CopyN(hash, recording, v.bytes-last.bytes); err != nil && !errors.Is(err, io.EOF) {
+			return "", err
+		}
+		if fmt.Sprintf("sha256:%x", hash.Sum(nil)) != v.digest {
+			return fmt.Sprintf("NOT what was recorded: it was changed or cut between bytes %d and %d", last.bytes, v.bytes), exit.ErrNotReady
+		}
+		last = v
+	}
+	more, err := io.Copy(io.Discard, recording)
+	switch {
+	case err != nil:
+		return "", err
+	case last.digest == "":
+		return "these files have no signed record of it: give the audit log of the member that served it", exit.ErrNotReady
+	case !last.last:
+		return fmt.Sprintf("the first %d bytes are signed; %d more and the end are not: it runs, has just ended, or its member was killed", last.bytes, more), exit.ErrNotReady
+	case more > 0:
+		return fmt.Sprintf("NOT what was recorded: %d bytes follow its end", more), exit.ErrNotReady
+	}
+	return fmt.Sprintf("verified: all %d bytes are signed, %s", last.bytes, last.digest), nil
+}

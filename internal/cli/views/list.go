@@ -1,0 +1,91 @@
+package views
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/hubconn"
+	"tripod.dev/tripod/internal/cli/output"
+	"tripod.dev/tripod/internal/kinds"
+)
+
+func NewListCommand(conn *hubconn.Connection) *cobra.Command {
+	var namespace, selector string
+	resources := kinds.Resources(func(kinds.Kind) bool { return true })
+	c := &cobra.Command{
+		Use:       "list KIND",
+		Short:     "List the objects of one of Tripod's kinds",
+		Long:      "List the objects of one of Tripod's kinds, with the columns of kubectl get.\n\nKinds: " + strings.Join(resources, ", "),
+		Example:   "  tripodctl list datasets -n pay",
+		Args:      cobra.ExactArgs(1),
+		ValidArgs: resources,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			i := slices.IndexFunc(kinds.Table, func(k kinds.Kind) bool {
+				return strings.EqualFold(k.Resource, args[0]) || strings.EqualFold(k.Name(), args[0])
+			})
+			if i < 0 {
+				return fmt.Errorf("there is no kind %q: use one of %s", args[0], strings.Join(resources, ", "))
+			}
+			kind := kinds.Table[i]
+			config, err := conn.RESTConfig()
+			if err != nil {
+				return err
+			}
+			hub, err := kubernetes.NewForConfig(config)
+			if err != nil {
+				return err
+			}
+			result := hub.RESTClient().Get().AbsPath("/apis", v1alpha1.GroupVersion.String()).
+				NamespaceIfScoped(namespace, kind.Namespaced && namespace != "").Resource(kind.Resource).Param("labelSelector", selector).
+				SetHeader("Accept", "application/json;as=Table;v=v1;g=meta.k8s.io").Do(cmd.Context())
+			body, err := result.Raw()
+			if err != nil {
+				return result.Error()
+			}
+			return printServerTable(cmd.OutOrStdout(), body, kind.Namespaced && namespace == "")
+		},
+	}
+	c.Flags().StringVarP(&namespace, "namespace", "n", "", "only this namespace (default: all)")
+	c.Flags().StringVarP(&selector, "selector", "l", "", "only objects with these labels")
+	return c
+}
+
+func printServerTable(w io.Writer, body []byte, withNamespace bool) error {
+	var table metav1.Table
+	if err := json.Unmarshal(body, &table); err != nil {
+		return fmt.Errorf("read the hub's table: %w", err)
+	}
+	line := func(namespace string, cell func(column int) string) (cells []string) {
+		if withNamespace {
+			cells = append(cells, namespace)
+		}
+		for i, column := range table.ColumnDefinitions {
+			if column.Priority == 0 {
+				cells = append(cells, cell(i))
+			}
+		}
+		return cells
+	}
+	var rows [][]string
+	for _, row := range table.Rows {
+		var object metav1.PartialObjectMetadata
+		if err := json.Unmarshal(row.Object.Raw, &object); err != nil {
+			return fmt.Errorf("read a row of the hub's table: %w", err)
+		}
+		rows = append(rows, line(object.Namespace, func(i int) string {
+			if i >= len(row.Cells) || row.Cells[i] == nil {
+				return ""
+			}
+			return output.OneLine(fmt.Sprint(row.Cells[i]))
+		}))
+	}
+	return output.Table(w, line("NAMESPACE", func(i int) string { return strings.ToUpper(table.ColumnDefinitions[i].Name) }), rows)
+}

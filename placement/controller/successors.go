@@ -1,0 +1,68 @@
+package controller
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/placement"
+	"tripod.dev/tripod/placement/catalog"
+)
+
+// successorOf returns the other placement that now selects a template and can decide, or nil. Where the
+// successor has a share, the object stays unchanged.
+func (n *namespace) successorOf(b *placementState, ref v1alpha1.TemplateReference) *placementState {
+	id := catalog.IDOf(ref)
+	for _, other := range n.placements {
+		if other != b && other.selected[id] != nil && (other.blocker == nil || other.pending()) {
+			return other
+		}
+	}
+	return nil
+}
+
+// awaitSuccessors briefly delays a decision that would remove running objects whose template still exists.
+// Renaming a placement in Git is a deletion and a creation, in either order, and so is moving a template
+// between placements. The objects must keep running, in the same clusters.
+func (n *namespace) awaitSuccessors(b *placementState, deletions []placement.Burial) error {
+	orphaned := false
+	for _, deletion := range deletions {
+		successor := n.successorOf(b, deletion.Object)
+		if successor != nil && (successor.err != nil || successor.pending()) {
+			return fmt.Errorf("placement %s has yet to take %s over: %w", successor.key(), placement.TemplateKey(deletion.Object), errStaleCache)
+		}
+		template := n.catalog.Template(deletion.Object)
+		orphaned = orphaned || successor == nil && alive(template) && !matches(b.p, template)
+	}
+	if !orphaned {
+		return nil
+	}
+	b.releasingSince = cmp.Or(b.releasingSince, time.Now())
+	if rest := n.config.HandOver - time.Since(b.releasingSince); rest > 0 {
+		return retryAfter{rest}
+	}
+	return nil
+}
+
+// inherited returns the decision that a placement starts from: its own, or that of the placement whose
+// templates it takes over, so that they stay where they run.
+func (n *namespace) inherited(b *placementState) placement.Previous {
+	if own := b.previous(); len(own.Shares) > 0 || len(own.Left) > 0 {
+		return own
+	}
+	newest := &v1alpha1.PlacementStatus{}
+	for _, other := range n.placements {
+		s := &other.p.Status
+		for id := range b.changed {
+			if _, placed := other.placed.get(id); placed && b.selected[id] != nil && len(s.Decisions) > 0 && s.Revision > newest.Revision {
+				newest = s
+			}
+		}
+	}
+	return placement.Previous{
+		Shares: slices.DeleteFunc(slices.Clone(newest.Decisions), func(d v1alpha1.PlacementDecision) bool { return !b.p.MayUse(d.Cluster) }),
+		Left:   slices.DeleteFunc(slices.Clone(newest.Left), func(cluster string) bool { return !b.p.MayUse(cluster) }),
+	}
+}

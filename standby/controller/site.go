@@ -1,0 +1,306 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/dynamic"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/standby"
+	"tripod.dev/tripod/syncer"
+)
+
+const (
+	notReadYet = "the hub has not read the cluster yet"
+	// reachEvery is the pause before a cluster that was not seen is tried again, and
+	// servedEvery that before a resource is asked for which a cluster does not have.
+	reachEvery  = time.Second
+	servedEvery = 5 * time.Second
+	// ofNamespace is the checkpoint that holds the namespace's UID: the others are good for that namespace alone.
+	ofNamespace = "namespace"
+)
+
+var namespaces = corev1.SchemeGroupVersion.WithResource("namespaces")
+
+// site mirrors an application's namespace in one cluster. It is safe for concurrent use.
+type site struct {
+	config    Config
+	cluster   string
+	namespace string
+	selection standby.Selection
+	// resources are the application's, and the classes; by their names in keys.
+	resources map[string]schema.GroupVersionResource
+	classes   []string
+	changed   func()
+	writer    *writer
+
+	mu sync.Mutex
+	// api is nil, and unseen says why, while the cluster is not watched.
+	api    dynamic.Interface
+	unseen string
+	held   standby.Holdings
+	// served has an entry for each resource that was read, false if the cluster does not have it.
+	served      map[string]bool
+	deleted     []standby.Deletion
+	checkpoints map[string]string
+}
+
+func newSite(c *Controller, app *v1alpha1.Application, cluster string, changed func()) *site {
+	s := &site{config: c.config, cluster: cluster, namespace: app.Namespace, selection: standby.SelectionOf(app, nil), changed: changed,
+		resources: map[string]schema.GroupVersionResource{}, unseen: notReadYet, checkpoints: map[string]string{}}
+	for _, r := range app.Spec.Standby.Resources() {
+		s.resources[r.GroupResource().String()] = r
+	}
+	for _, r := range standby.Classes {
+		if name := r.GroupResource().String(); s.resources[name].Empty() {
+			s.resources[name], s.classes = r, append(s.classes, name)
+		}
+	}
+	if status := app.Status.Standby; status != nil && status.Active == cluster {
+		maps.Copy(s.checkpoints, status.Checkpoints)
+	}
+	s.writer = newWriter(s, c.writes, c.config.Log.With("application", app.Namespace+"/"+app.Name, "cluster", cluster))
+	return s
+}
+
+// snapshot is what is known now, and whether that shows every write that was made.
+func (s *site) snapshot() (_ standby.Site, settled bool) {
+	written, refused, busy := s.writer.state()
+	known := standby.Site{Cluster: s.config.Catalog.Cluster(s.cluster), Refused: refused}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	known.Unseen, known.Deleted = s.unseen, slices.Clone(s.deleted)
+	if s.api == nil || len(s.served) < len(s.resources) {
+		return known, false
+	}
+	known.Objects, known.Unseen, known.Checkpoints = maps.Clone(s.held), "", maps.Clone(s.checkpoints)
+	for resource, served := range s.served {
+		if !served {
+			known.Unserved = append(known.Unserved, resource)
+		}
+		busy = busy || served && before(s.checkpoints[resource], written[resource])
+	}
+	maps.DeleteFunc(known.Checkpoints, func(resource, _ string) bool { return slices.Contains(s.classes, resource) })
+	return known, !busy
+}
+
+// dropDeleted forgets the first n deletions.
+func (s *site) dropDeleted(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.deleted = slices.Delete(s.deleted, 0, n)
+}
+
+// change runs under the lock, and then tells the keeper.
+func (s *site) change(do func()) {
+	defer s.changed()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	do()
+}
+
+// run watches until ctx ends. A cluster is seen whole or not at all.
+func (s *site) run(ctx context.Context) {
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		err := s.watch(ctx)
+		s.change(func() { s.api, s.held, s.served, s.unseen = nil, nil, nil, explain(err) })
+		s.writer.forget()
+	}, reachEvery)
+}
+
+// refusal is an error whose words are for people as they are.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+// explain gives one sentence for all that can go wrong on the way, so that the status stands still.
+func explain(err error) string {
+	var plain refusal
+	switch {
+	case errors.As(err, &plain):
+		return string(plain)
+	case apierrors.IsForbidden(err):
+		return reasonOf(err, false)
+	}
+	return "the hub does not reach the cluster's API server: see tripodctl clusters"
+}
+
+func (s *site) watch(ctx context.Context) error {
+	config, client, err := s.config.Reach(s.cluster)
+	if err != nil {
+		return err
+	}
+	defer client.CloseIdleConnections()
+	api, err := dynamic.NewForConfigAndClient(config, client)
+	if err != nil {
+		return err
+	}
+	uid, err := s.enter(ctx, api)
+	if err != nil {
+		return err
+	}
+	s.change(func() {
+		if s.checkpoints[ofNamespace] != uid {
+			s.checkpoints = map[string]string{ofNamespace: uid}
+		}
+		s.api, s.held, s.served = api, standby.Holdings{}, map[string]bool{}
+	})
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error {
+		source := &feed{ctx: ctx, resource: api.Resource(namespaces), fields: "metadata.name=" + s.namespace}
+		defer source.close()
+		return syncer.Drain(source, "", syncer.Limit{}, sink(func(syncer.Batch) error { return s.stillOurs(ctx, api, uid) }), func(string) error { return nil })
+	})
+	for resource := range s.resources {
+		group.Go(func() error { return s.follow(ctx, api, resource, uid) })
+	}
+	return group.Wait()
+}
+
+// sink is a function as a syncer.Sink.
+type sink func(syncer.Batch) error
+
+func (s sink) Put(batch syncer.Batch) error { return s(batch) }
+
+func (s *site) client(api dynamic.Interface, resource string) dynamic.ResourceInterface {
+	if slices.Contains(s.classes, resource) {
+		return api.Resource(s.resources[resource])
+	}
+	return api.Resource(s.resources[resource]).Namespace(s.namespace)
+}
+
+// follow mirrors one resource, and waits for one that the cluster does not have.
+func (s *site) follow(ctx context.Context, api dynamic.Interface, resource, uid string) error {
+	return wait.PollUntilContextCancel(ctx, servedEvery, true, func(ctx context.Context) (bool, error) {
+		source := &feed{ctx: ctx, resource: s.client(api, resource)}
+		defer source.close()
+		s.mu.Lock()
+		from := s.checkpoints[resource]
+		s.mu.Unlock()
+		err := syncer.Drain(source, from, syncer.Limit{},
+			sink(func(batch syncer.Batch) error {
+				return s.take(resource, batch, func() error { return s.stillOurs(ctx, api, uid) })
+			}),
+			func(version string) error { s.change(func() { s.checkpoints[resource] = version }); return nil })
+		if source.listed == "" && apierrors.IsNotFound(err) {
+			s.change(func() { s.served[resource] = false })
+			return false, nil
+		}
+		return false, err
+	})
+}
+
+// take mirrors a batch. A deletion counts only while the namespace stands: the loss of a whole
+// namespace is a disaster to recover from, and none to copy.
+func (s *site) take(resource string, batch syncer.Batch, stands func() error) error {
+	upserts, badUpsert := s.decode(batch.Upserts)
+	deleted, badDeletion := s.decode(batch.Deleted)
+	if err := errors.Join(badUpsert, badDeletion); err != nil {
+		return err
+	}
+	deleted = slices.DeleteFunc(deleted, func(o *unstructured.Unstructured) bool { return !s.selection.Concerns(o) })
+	if len(deleted) > 0 {
+		if err := stands(); err != nil {
+			return err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.served[resource] = true
+	for _, key := range batch.Deletes {
+		delete(s.held, standby.Key{Resource: resource, Name: key.Name})
+	}
+	for _, o := range upserts {
+		s.held[standby.Key{Resource: resource, Name: o.GetName()}] = o
+	}
+	for _, o := range deleted {
+		s.deleted = append(s.deleted, standby.Deletion{Key: standby.Key{Resource: resource, Name: o.GetName()}, Object: withoutValues(o)})
+	}
+	return nil
+}
+
+// decode keeps no values of the Secrets and ConfigMaps that are not the application's.
+func (s *site) decode(encoded []syncer.Object) (all []*unstructured.Unstructured, _ error) {
+	for _, object := range encoded {
+		o := &unstructured.Unstructured{}
+		if o.UnmarshalJSON(object.Body) != nil { // the error would quote the object
+			return nil, fmt.Errorf("object %s cannot be read", object.Key.Name)
+		}
+		if !s.selection.Concerns(o) {
+			withoutValues(o)
+		}
+		all = append(all, o)
+	}
+	return all, nil
+}
+
+func withoutValues(o *unstructured.Unstructured) *unstructured.Unstructured {
+	if o.GetAPIVersion() == "v1" {
+		delete(o.Object, "data")
+		delete(o.Object, "binaryData")
+		unstructured.RemoveNestedField(o.Object, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
+	}
+	return o
+}
+
+// enter returns the UID of the cluster's namespace, if the hub may read it. It makes a namespace that is missing.
+func (s *site) enter(ctx context.Context, api dynamic.Interface) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestLimit)
+	defer cancel()
+	inHub := s.config.Catalog.Namespace(s.namespace)
+	switch {
+	case v1alpha1.ReservedNamespace(s.namespace):
+		return "", refusal("namespace " + s.namespace + " has rights over whole clusters, and is never copied")
+	case inHub == nil || s.config.Catalog.Cluster(s.cluster) == nil:
+		return "", refusal("the hub has no such cluster: let it join, or correct spec.standby.clusters")
+	}
+	there, err := api.Resource(namespaces).Get(ctx, s.namespace, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		there, err = api.Resource(namespaces).Create(ctx, standby.Namespace(inHub), metav1.CreateOptions{FieldManager: standby.FieldManager})
+	}
+	if err != nil {
+		return "", err
+	}
+	return string(there.GetUID()), s.lent(there)
+}
+
+// stillOurs asks the cluster whether the namespace that was entered is there, and lent.
+func (s *site) stillOurs(ctx context.Context, api dynamic.Interface, uid string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestLimit)
+	defer cancel()
+	there, err := api.Resource(namespaces).Get(ctx, s.namespace, metav1.GetOptions{})
+	switch {
+	case apierrors.IsNotFound(err) || err == nil && string(there.GetUID()) != uid:
+		return refusal("namespace " + s.namespace + " was deleted")
+	case err != nil:
+		return err
+	}
+	return s.lent(there)
+}
+
+func (s *site) lent(there *unstructured.Unstructured) error {
+	ours := v1alpha1.HubNamespace{Name: s.namespace}
+	if inHub := s.config.Catalog.Namespace(s.namespace); inHub != nil {
+		ours.UID = inHub.UID
+	}
+	switch {
+	case there.GetDeletionTimestamp() != nil:
+		return refusal("namespace " + s.namespace + " is being deleted, and its copies are kept")
+	case !ours.Has(there.GetLabels()):
+		return refusal(ours.Refusal(there.GetLabels()))
+	}
+	return nil
+}

@@ -1,0 +1,262 @@
+package controller
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	jsonpatch "github.com/evanphx/json-patch/v5"
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/dynamic"
+
+	"tripod.dev/tripod/hub/api/halt"
+	"tripod.dev/tripod/standby"
+)
+
+const (
+	// atOnce is how many objects of one resource are written at one time.
+	atOnce = 8
+	// retryAfter is the pause before a write that has failed is made again. repeatAfter is that
+	// before a copy is put right again which something in its cluster keeps changing.
+	retryAfter  = 2 * time.Second
+	repeatAfter = 10 * time.Second
+)
+
+// writer carries out the writes of one site, one plan at a time. It is safe for concurrent use.
+type writer struct {
+	site    *site
+	counted *prometheus.CounterVec
+	log     *slog.Logger
+
+	mu   sync.Mutex
+	busy bool
+	// written is the latest resource version that a write has made, by resource.
+	written  map[string]string
+	attempts map[standby.Key]attempt
+}
+
+// attempt is the last write of an object.
+type attempt struct {
+	write standby.Write
+	at    time.Time
+	// version is what the write has left. A cluster's defaults and webhooks may have had their
+	// say, so the object need not be as wanted, and would not be after another write.
+	version string
+	// outrun: the object had changed since it was read. refused is why the write has failed otherwise.
+	outrun  bool
+	refused string
+}
+
+func newWriter(s *site, counted *prometheus.CounterVec, log *slog.Logger) *writer {
+	w := &writer{site: s, counted: counted, log: log}
+	w.forget()
+	return w
+}
+
+// forget is for a cluster that is read anew: it may have been restored, with lower versions.
+func (w *writer) forget() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.written, w.attempts = map[string]string{}, map[standby.Key]attempt{}
+}
+
+func (w *writer) state() (written map[string]string, refused map[standby.Key]string, busy bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	refused = map[standby.Key]string{}
+	for key, a := range w.attempts {
+		if a.refused != "" {
+			refused[key] = a.refused
+		}
+	}
+	return maps.Clone(w.written), refused, w.busy
+}
+
+// due are the writes of a plan that are worth making now.
+func (w *writer) due(writes []standby.Write) []standby.Write {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	planned := map[standby.Key]bool{}
+	for _, write := range writes {
+		planned[write.Key] = true
+	}
+	maps.DeleteFunc(w.attempts, func(key standby.Key, a attempt) bool { return !planned[key] && time.Since(a.at) > repeatAfter })
+	return slices.DeleteFunc(slices.Clone(writes), func(write standby.Write) bool { return w.attempts[write.Key].covers(write) })
+}
+
+func (a attempt) covers(w standby.Write) bool {
+	same, age := versionOf(w.Live) == versionOf(a.write.Live), time.Since(a.at)
+	switch {
+	case a.write.Act != w.Act || !reflect.DeepEqual(a.write.Wanted, w.Wanted):
+		return false
+	case a.refused != "":
+		return age < retryAfter
+	case a.outrun || w.Act != standby.Copy || w.Live == nil:
+		return same && age < retryAfter
+	}
+	return versionOf(w.Live) == a.version || age < repeatAfter
+}
+
+func versionOf(o *unstructured.Unstructured) string {
+	if o == nil {
+		return ""
+	}
+	return o.GetResourceVersion()
+}
+
+// start makes the writes in their order, if confirm lets it. The site is not settled until they are made.
+func (w *writer) start(ctx context.Context, running *sync.WaitGroup, writes []standby.Write, confirm func(context.Context) error) {
+	w.setBusy(true)
+	running.Go(func() {
+		var err error
+		for len(writes) > 0 && err == nil {
+			n := 1
+			for n < min(len(writes), atOnce) && writes[n].Act == writes[0].Act && writes[n].Key.Resource == writes[0].Key.Resource {
+				n++
+			}
+			err, writes = w.together(ctx, writes[:n], confirm), writes[n:]
+		}
+		if w.setBusy(false); err == nil { // else the keeper's next look tries again
+			w.site.changed()
+		}
+	})
+}
+
+func (w *writer) setBusy(busy bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.busy = busy
+}
+
+// together fails if the writes after these should not be made. A cluster's refusal is no such failure.
+func (w *writer) together(ctx context.Context, writes []standby.Write, confirm func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, requestLimit)
+	defer cancel()
+	w.site.mu.Lock()
+	api := w.site.api
+	w.site.mu.Unlock()
+	if api == nil {
+		return errOutdated
+	}
+	if err := confirm(ctx); err != nil {
+		return err
+	}
+	var group errgroup.Group
+	for _, write := range writes {
+		group.Go(func() error {
+			version, err := carryOut(ctx, w.site.client(api, write.Key.Resource), write)
+			w.note(write, version, err)
+			return ctx.Err()
+		})
+	}
+	return group.Wait()
+}
+
+func (w *writer) note(write standby.Write, version string, err error) {
+	a, result := attempt{write: write, at: time.Now(), version: version}, "done"
+	switch {
+	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err), apierrors.IsNotFound(err) && write.Live != nil:
+		a.outrun, result = true, "outrun"
+	case err != nil:
+		a.refused, result = reasonOf(err, write.Key.Resource == "secrets"), "failed"
+	case write.Act == standby.Bury || write.Act != standby.Copy && halt.Workload(write.Live):
+		w.log.Info("a standby application's object was changed", "act", write.Act, "object", write.Key.String())
+	}
+	w.counted.WithLabelValues(w.site.cluster, string(write.Act), result).Inc()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.attempts[write.Key] = a
+	if latest := w.written[write.Key.Resource]; latest == "" || before(latest, version) {
+		w.written[write.Key.Resource] = version
+	}
+}
+
+// reasonOf words a cluster's answer. Of a Secret it tells the fields alone: validation and
+// webhooks quote values, and more people read an application's status than its Secrets.
+func reasonOf(err error, secret bool) string {
+	var answer apierrors.APIStatus
+	switch {
+	case !errors.As(err, &answer):
+		return "the cluster's API server does not answer"
+	case apierrors.IsForbidden(err) && strings.Contains(answer.Status().Message, " cannot "):
+		return "the agent lacks the right: give it the feature standby, or a ClusterRole with the label tripod.dev/aggregate-to-agent for a resource of your own"
+	case !secret:
+		return answer.Status().Message
+	}
+	reason := fmt.Sprintf("the cluster answers %d %s", answer.Status().Code, answer.Status().Reason)
+	if details := answer.Status().Details; details != nil {
+		for _, cause := range details.Causes {
+			reason += ", at " + cause.Field
+		}
+	}
+	return reason
+}
+
+// carryOut returns the resource version that the write has left, also if a later part of it has failed.
+func carryOut(ctx context.Context, api dynamic.ResourceInterface, w standby.Write) (version string, err error) {
+	var made *unstructured.Unstructured
+	switch {
+	case w.Act == standby.Bury:
+		return "", api.Delete(ctx, w.Key.Name, metav1.DeleteOptions{
+			Preconditions:     &metav1.Preconditions{UID: new(w.Live.GetUID()), ResourceVersion: new(w.Live.GetResourceVersion())},
+			PropagationPolicy: new(metav1.DeletePropagationBackground),
+		})
+	case w.Live == nil:
+		made, err = api.Create(ctx, w.Wanted, metav1.CreateOptions{FieldManager: standby.FieldManager})
+	default:
+		made, err = change(ctx, api, w)
+	}
+	if err != nil || len(w.Managers) == 0 {
+		return versionOf(made), err
+	}
+	// The API server takes a list of managers as it is only from a write that changes nothing else.
+	handed, err := patch(ctx, api, w.Key.Name, map[string]any{"metadata": map[string]any{"uid": made.GetUID(), "managedFields": w.Managers}})
+	if err != nil {
+		return versionOf(made), err
+	}
+	return versionOf(handed), nil
+}
+
+// change sends the difference, so that what the cluster keeps beside the content stays.
+func change(ctx context.Context, api dynamic.ResourceInterface, w standby.Write) (*unstructured.Unstructured, error) {
+	wanted := w.Wanted.DeepCopy()
+	wanted.SetResourceVersion(w.Live.GetResourceVersion())
+	if w.Act == standby.Start && w.Key.Resource == "cronjobs.batch" && len(halt.Holders(w.Live)) > 0 {
+		// Else it would make up for its last turn, which the cluster before has run.
+		marked, err := patch(ctx, api, w.Key.Name, map[string]any{
+			"metadata": map[string]any{"resourceVersion": w.Live.GetResourceVersion()}, "status": map[string]any{"lastScheduleTime": metav1.Now()},
+		}, "status")
+		if err != nil {
+			return nil, err
+		}
+		wanted.SetResourceVersion(marked.GetResourceVersion())
+	}
+	from, badLive := json.Marshal(standby.Content(w.Live))
+	to, badWanted := json.Marshal(wanted)
+	difference, err := jsonpatch.CreateMergePatch(from, to)
+	if err := errors.Join(badLive, badWanted, err); err != nil {
+		return nil, err
+	}
+	return patch(ctx, api, w.Key.Name, json.RawMessage(difference))
+}
+
+func patch(ctx context.Context, api dynamic.ResourceInterface, name string, merged any, subresource ...string) (*unstructured.Unstructured, error) {
+	body, err := json.Marshal(merged)
+	if err != nil {
+		return nil, err
+	}
+	return api.Patch(ctx, name, types.MergePatchType, body, metav1.PatchOptions{FieldManager: standby.FieldManager}, subresource...)
+}

@@ -1,0 +1,120 @@
+package standby
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// maxTombstones bounds the status. The objects of tombstones that give way are left, and reported.
+const maxTombstones = 1000
+
+// Hold is why nothing is written in any cluster for now.
+type Hold struct{ Reason, Message string }
+
+// Direct is the status with the direction that the datasets give, and with a tombstone for each
+// deletion in the active cluster. Plan may be given a World only when that is committed.
+func Direct(w World) (v1alpha1.StandbyStatus, *Hold) {
+	committed := statusOf(w.App)
+	next := *committed.DeepCopy()
+	primary, hold := primaryOf(w)
+	if hold != nil {
+		return next, hold
+	}
+	newest, where := newestMark(w)
+	switch {
+	case next.Active == "":
+		next.Active, next.Epoch = primary, 1
+	case next.Active != primary: // a move outranks all that clusters hold
+		next.Former = append(slices.DeleteFunc(next.Former, func(name string) bool { return name == primary }), next.Active)
+		next.Active, next.Epoch, next.Checkpoints, next.Clusters = primary, max(next.Epoch, newest.epoch)+1, nil, nil
+		return next, nil
+	}
+	if newest.epoch >= next.Epoch && newest.active != next.Active {
+		next.Clusters = nil // what was found before must not hold up the remedy
+		return next, &Hold{"Overtaken", fmt.Sprintf("%s says that the application ran in %s at epoch %d, so the objects in %s may be older. To go on with the newer ones: tripodctl switchover %s/%s --to %[2]s",
+			where, newest.active, newest.epoch, next.Active, w.App.Namespace, w.App.Name)}
+	}
+	next.Epoch = max(next.Epoch, newest.epoch)
+	witness(w, &next)
+	return next, nil
+}
+
+// primaryOf is the cluster in which all datasets have their primary.
+func primaryOf(w World) (string, *Hold) {
+	if _, err := metav1.LabelSelectorAsSelector(&w.App.Spec.Standby.Selector); err != nil {
+		return "", &Hold{"Invalid", "correct spec.standby.selector: " + err.Error()}
+	}
+	primary := ""
+	for _, name := range w.App.DatasetNames() {
+		i := slices.IndexFunc(w.Datasets, func(d *v1alpha1.Dataset) bool { return d.Name == name })
+		if i < 0 {
+			return "", &Hold{"NoPrimary", fmt.Sprintf("dataset %s does not exist yet", name)}
+		}
+		switch status := w.Datasets[i].Status; {
+		case status.Run != "" && status.Phase != v1alpha1.DatasetSteady && status.Phase != v1alpha1.DatasetClosing:
+			return "", &Hold{"Moving", fmt.Sprintf("dataset %s moves to %s: see tripodctl run %s", name, status.Primary, status.Run)}
+		case status.Phase != v1alpha1.DatasetSteady && status.Phase != v1alpha1.DatasetClosing:
+			return "", &Hold{"NoPrimary", fmt.Sprintf("dataset %s has no primary yet: see its conditions", name)}
+		case primary != "" && status.Primary != primary:
+			return "", &Hold{"Divided", fmt.Sprintf("the datasets have their primaries in %s and in %s: move them to one cluster", primary, status.Primary)}
+		default:
+			primary = status.Primary
+		}
+	}
+	if !slices.Contains(w.App.Spec.Standby.ClusterNames(), primary) {
+		return "", &Hold{"Invalid", fmt.Sprintf("the application is active in %s: add that cluster to spec.standby.clusters", primary)}
+	}
+	return primary, nil
+}
+
+// newestMark is the latest word of the application on any object that is seen, and where that is.
+// Of two at one epoch it is the one that contradicts the committed direction.
+func newestMark(w World) (newest mark, where string) {
+	active := statusOf(w.App).Active
+	for _, cluster := range w.App.Spec.Standby.ClusterNames() {
+		objects := w.Sites[cluster].Objects
+		for _, key := range objects.keys() {
+			m := markOf(objects[key])
+			if m.app == w.App.Name && (m.epoch > newest.epoch || m.epoch == newest.epoch && newest.active == active) {
+				newest, where = m, fmt.Sprintf("%s in %s", key, cluster)
+			}
+		}
+	}
+	return newest, where
+}
+
+// witness makes tombstones of the deletions in the active cluster. An object that is merely
+// absent there makes none, and neither does the deletion of a copy that had not been started.
+func witness(w World, next *v1alpha1.StandbyStatus) {
+	site, selection, clusters := w.Sites[next.Active], SelectionOf(w.App, w.Datasets), w.App.Spec.Standby.ClusterNames()
+	others := slices.DeleteFunc(slices.Clone(clusters), func(name string) bool { return name == next.Active })
+	for _, d := range site.Deleted {
+		m, uid := markOf(d.Object), string(d.Object.GetUID())
+		ours := m.app == w.App.Name && m.epoch == next.Epoch ||
+			m.app == "" && (selection.picks(d.Key, d.Object) || releaseRecorded(d.Object) != "")
+		if ours && !local(d.Object) && !slices.ContainsFunc(next.Tombstones, func(t v1alpha1.StandbyTombstone) bool { return t.UID == uid }) {
+			next.Tombstones = slices.DeleteFunc(next.Tombstones, func(t v1alpha1.StandbyTombstone) bool { return keyOf(t) == d.Key })
+			next.Tombstones = append(next.Tombstones, v1alpha1.StandbyTombstone{Resource: d.Key.Resource, Name: d.Key.Name, UID: uid, Clusters: slices.Clone(others)})
+		}
+	}
+	next.Tombstones = next.Tombstones[max(0, len(next.Tombstones)-maxTombstones):]
+	forget(next, func(_ Key, cluster string) bool { return !slices.Contains(clusters, cluster) })
+	if site.Objects != nil {
+		next.Checkpoints = maps.Clone(site.Checkpoints)
+	}
+}
+
+// forget takes clusters out of tombstones, and drops the tombstones that no cluster is left in.
+func forget(status *v1alpha1.StandbyStatus, done func(key Key, cluster string) bool) {
+	for i, t := range status.Tombstones {
+		status.Tombstones[i].Clusters = slices.DeleteFunc(t.Clusters, func(cluster string) bool { return done(keyOf(t), cluster) })
+	}
+	status.Tombstones = slices.DeleteFunc(status.Tombstones, func(t v1alpha1.StandbyTombstone) bool { return len(t.Clusters) == 0 })
+}
+
+func keyOf(t v1alpha1.StandbyTombstone) Key { return Key{t.Resource, t.Name} }

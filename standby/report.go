@@ -1,0 +1,137 @@
+package standby
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Checks of a cluster, as the preflight names them.
+const (
+	checkObjects    = "StandbyObjects"
+	checkKinds      = "StandbyKinds"
+	checkClasses    = "StandbyClasses"
+	checkImages     = "StandbyImages"
+	checkReferences = "StandbyReferences"
+	checkData       = "StandbyData"
+	checkLeftovers  = "StandbyLeftovers"
+	// checkRunning is asked of the active cluster alone.
+	checkRunning = "Running"
+)
+
+var (
+	// deciding checks fail a target, in the order in which they are told; advisory ones warn.
+	deciding = []string{checkKinds, checkClasses, checkReferences, checkImages, checkObjects}
+	advisory = []string{checkData, checkLeftovers}
+)
+
+// findings are sentences by check.
+type findings map[string][]string
+
+func (f findings) add(check, sentence string) { f[check] = append(f[check], sentence) }
+
+// say is the first sentences of some checks; empty if they have none.
+func (f findings) say(checks ...string) string {
+	const most, longest = 3, 600
+	var all []string
+	for _, check := range checks {
+		all = append(all, slices.Compact(slices.Sorted(slices.Values(f[check])))...)
+	}
+	if len(all) > most {
+		all = append(all[:most], fmt.Sprintf("and %d more", len(all)-most))
+	}
+	for i := range all {
+		all[i] = fmt.Sprintf("%.*s", longest, all[i])
+	}
+	return strings.Join(all, "; ")
+}
+
+// Report writes into a status how the clusters stand, and returns the application's conditions
+// without their times. settled says of a cluster whether its Site shows every write that was made there.
+func Report(w World, status *v1alpha1.StandbyStatus, works map[string]*Work, settled func(cluster string) bool) []metav1.Condition {
+	forget(status, func(key Key, cluster string) bool {
+		return settled(cluster) && slices.Contains(works[cluster].buried, key)
+	})
+	ready := condition(v1alpha1.ConditionStandbyReady, true, "Ready", "every other cluster holds the objects of "+status.Active+", and what they need")
+	status.Clusters = nil
+	for _, cluster := range w.App.Spec.Standby.ClusterNames() {
+		work := works[cluster]
+		entry := v1alpha1.StandbyClusterStatus{Name: cluster, Objects: int32(work.objects)}
+		if cluster != status.Active {
+			entry.Checks = work.findings.checks(cluster)
+		}
+		status.Clusters = append(status.Clusters, entry)
+		if i := slices.IndexFunc(entry.Checks, failed); i >= 0 && ready.Status == metav1.ConditionTrue {
+			ready = condition(ready.Type, false, entry.Checks[i].Check, "in "+cluster+": "+entry.Checks[i].Message)
+		}
+	}
+	running := runningOf(w, status.Active, works[status.Active])
+	if running.Status == metav1.ConditionUnknown || works[status.Active].objects == 0 {
+		ready = condition(ready.Type, false, running.Reason, running.Message)
+	}
+	return []metav1.Condition{ready, running, conflictOf(works)}
+}
+
+// Conditions are the application's while it is held.
+func (h *Hold) Conditions() []metav1.Condition {
+	running := condition(v1alpha1.ConditionRunning, false, h.Reason, h.Message)
+	running.Status = metav1.ConditionUnknown
+	return []metav1.Condition{condition(v1alpha1.ConditionStandbyReady, false, h.Reason, h.Message), running}
+}
+
+func failed(c v1alpha1.PreflightCheck) bool { return c.Result == v1alpha1.PreflightFailed }
+
+func (f findings) checks(cluster string) (checks []v1alpha1.PreflightCheck) {
+	for _, name := range slices.Concat(deciding, advisory) {
+		c := v1alpha1.PreflightCheck{Check: name, Target: cluster, Result: v1alpha1.PreflightPassed, Message: f.say(name)}
+		switch warns := slices.Contains(advisory, name); {
+		case warns && c.Message == "":
+			continue
+		case warns:
+			c.Result = v1alpha1.PreflightWarning
+		case c.Message != "":
+			c.Result = v1alpha1.PreflightFailed
+		}
+		checks = append(checks, c)
+	}
+	return checks
+}
+
+func runningOf(w World, active string, work *Work) metav1.Condition {
+	const kind = v1alpha1.ConditionRunning
+	switch problem := work.findings.say(checkObjects, checkRunning); {
+	case w.Sites[active].Objects == nil:
+		return metav1.Condition{Type: kind, Status: metav1.ConditionUnknown, Reason: "SourceUnseen", Message: "in " + active + ": " + problem}
+	case work.objects == 0:
+		return condition(kind, false, "NothingSelected", fmt.Sprintf("namespace %s in %s has no object for the application: deploy there, or correct spec.standby.selector", w.App.Namespace, active))
+	case problem != "":
+		return condition(kind, false, "Starting", "in "+active+": "+problem)
+	}
+	return condition(kind, true, "Available", "the workloads are available in "+active)
+}
+
+func conflictOf(works map[string]*Work) metav1.Condition {
+	found := findings{}
+	for work := range maps.Values(works) {
+		for key, rival := range work.rivals {
+			found.add(checkObjects, fmt.Sprintf("application %s has %s", rival, key))
+		}
+	}
+	if len(found) == 0 {
+		return condition(v1alpha1.ConditionConflict, false, "Alone", "no other application has one of its objects")
+	}
+	return condition(v1alpha1.ConditionConflict, true, "SelectedTwice", found.say(checkObjects)+": an object moves with one application, so narrow one of the selectors")
+}
+
+func condition(kind string, is bool, reason, message string) metav1.Condition {
+	c := metav1.Condition{Type: kind, Status: metav1.ConditionFalse, Reason: reason, Message: message}
+	if is {
+		c.Status = metav1.ConditionTrue
+	}
+	return c
+}

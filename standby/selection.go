@@ -1,0 +1,137 @@
+package standby
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// madeByClusters are in every namespace, with each cluster's own content.
+var madeByClusters = []Key{{"serviceaccounts", "default"}, {"configmaps", "kube-root-ca.crt"}, {"configmaps", "openshift-service-ca.crt"}}
+
+// Selection is what an application's spec picks.
+type Selection struct {
+	app       *v1alpha1.Application
+	labels    labels.Selector
+	resources []string
+	datasets  []*v1alpha1.Dataset
+}
+
+// SelectionOf picks nothing by a selector that cannot be read. What datasets run on is left out.
+func SelectionOf(app *v1alpha1.Application, datasets []*v1alpha1.Dataset) Selection {
+	s := Selection{app: app, labels: labels.Nothing(), datasets: datasets}
+	if selector, err := metav1.LabelSelectorAsSelector(&app.Spec.Standby.Selector); err == nil {
+		s.labels = selector
+	}
+	for _, r := range app.Spec.Standby.Resources() {
+		s.resources = append(s.resources, r.GroupResource().String())
+	}
+	return s
+}
+
+// Concerns is false for an object of which only the name and the metadata can ever matter.
+func (s Selection) Concerns(o *unstructured.Unstructured) bool {
+	return s.labels.Matches(labels.Set(o.GetLabels())) || markOf(o).app == s.app.Name || releaseRecorded(o) != ""
+}
+
+// picks judges an object by itself.
+func (s Selection) picks(key Key, o *unstructured.Unstructured) bool {
+	return slices.Contains(s.resources, key.Resource) && s.labels.Matches(labels.Set(o.GetLabels())) && portable(key, o) && !s.ofDataset(key, o)
+}
+
+// in are the objects that are picked in a cluster. Helm's records of their releases go with
+// them, so that `helm upgrade` works wherever the application runs.
+func (s Selection) in(all Holdings) Holdings {
+	picked, releases, made := Holdings{}, map[string]bool{}, claimsOfSets(all)
+	for key, o := range all {
+		if s.picks(key, o) && (key.Resource != claims || !made[ordinal.ReplaceAllString(key.Name, "")]) {
+			picked[key] = o
+			releases[text(o.Object, "metadata", "annotations", "meta.helm.sh/release-name")] = true
+		}
+	}
+	for key, o := range all {
+		if release := releaseRecorded(o); release != "" && releases[release] && portable(key, o) && slices.Contains(s.resources, secrets) {
+			picked[key] = o
+		}
+	}
+	return picked
+}
+
+// ordinal ends the name of a claim that a StatefulSet has made.
+var ordinal = regexp.MustCompile(`-[0-9]+$`)
+
+// claimsOfSets are the names, without ordinals, of the claims that StatefulSets make by themselves.
+func claimsOfSets(all Holdings) map[string]bool {
+	made := map[string]bool{}
+	for key, o := range all {
+		if key.Resource == statefulSets {
+			for _, template := range list(o.Object, "spec", "volumeClaimTemplates") {
+				made[text(template, "metadata", "name")+"-"+key.Name] = true
+			}
+		}
+	}
+	return made
+}
+
+// portable is false for an object that a controller, a placement or the cluster itself makes.
+func portable(key Key, o *unstructured.Unstructured) bool {
+	switch {
+	case local(o), placed(o), metav1.GetControllerOfNoCopy(o) != nil, slices.Contains(madeByClusters, key):
+		return false
+	case key.Resource == secrets:
+		return text(o.Object, "type") != "kubernetes.io/service-account-token" && !strings.HasPrefix(key.Name, v1alpha1.GuardSecretPrefix)
+	}
+	return true
+}
+
+func local(o *unstructured.Unstructured) bool {
+	return strings.EqualFold(text(o.Object, "metadata", "labels", v1alpha1.LabelLocal), "true")
+}
+
+func placed(o *unstructured.Unstructured) bool {
+	return text(o.Object, "metadata", "labels", v1alpha1.LabelManagedBy) != ""
+}
+
+// ofDataset is true for what a dataset's copy runs on in every cluster: a replica must not be stopped.
+func (s Selection) ofDataset(key Key, o *unstructured.Unstructured) bool {
+	return slices.ContainsFunc(s.datasets, func(d *v1alpha1.Dataset) bool {
+		if named := claimsOf(d); len(named) > 0 {
+			return key.Resource == claims && slices.Contains(named, key.Name)
+		}
+		return d.Spec.Driver != v1alpha1.DriverPlace && !d.MovesByRestore() && d.RunsOn(o.GetKind(), key.Name)
+	})
+}
+
+// claimsOf are the claims of a dataset of volumes.
+func claimsOf(d *v1alpha1.Dataset) (names []string) {
+	for _, m := range d.Spec.Members {
+		names = append(names, strings.Fields(strings.ReplaceAll(m.Parameters["claims"], ",", " "))...)
+	}
+	return names
+}
+
+// releaseRecorded is the Helm release of which a Secret holds one revision, or empty.
+func releaseRecorded(o *unstructured.Unstructured) string {
+	if o.GetKind() != "Secret" || text(o.Object, "type") != "helm.sh/release.v1" {
+		return ""
+	}
+	return text(o.Object, "metadata", "labels", "name")
+}
+
+// older says which of two applications has an object that both pick.
+func older(a, b *v1alpha1.Application) bool {
+	return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name)) < 0
+}
+
+// ranIn is true for a cluster in which an application is active or was, or may be about to be.
+func ranIn(app *v1alpha1.Application, cluster string) bool {
+	status := statusOf(app)
+	return slices.Contains(app.Spec.Standby.ClusterNames(), cluster) && (status.Active == "" || status.Active == cluster || slices.Contains(status.Former, cluster))
+}
