@@ -140,7 +140,7 @@ RELEASE ?= $(shell git rev-parse --short=7 HEAD)
 
 .PHONY: release-surface
 release-surface: programs ## Record this commit's public interfaces in test/released/RELEASE (docs/checklists/release.md)
-	TRIPOD_PROGRAMS=$(CURDIR)/bin TRIPOD_RELEASE_FOLDER=$(CURDIR)/test/released/$(RELEASE) $(GO) test -count 1 -run '^TestReleased' ./backup/... ./cmd/... ./failover/... ./hub/... ./member-agent/... ./test/released/...
+	TRIPOD_PROGRAMS=$(CURDIR)/bin TRIPOD_RELEASE_FOLDER=$(CURDIR)/test/released/$(RELEASE) $(GO) test -count 1 -run '^TestReleased' ./backup/... ./cmd/... ./failover/... ./hub/... ./internal/cli/... ./member-agent/... ./test/released/...
 
 ##@ Test, as CI does
 
