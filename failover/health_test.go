@@ -112,6 +112,25 @@ func TestAFailedCheckOfTheNearStandbyDegradesTheApplication(t *testing.T) {
 	}
 }
 
+// The guard renews its lease without the agent, so clients still write.
+func TestAPrimaryThatCannotBeObservedIsUnknownAndNotUnavailable(t *testing.T) {
+	d := newDay(t)
+	sighting := d.s.Fleet.Sightings["north-1"]
+	sighting.Unobservable = "the agent is down"
+	d.s.Fleet.Sightings["north-1"] = sighting
+	delete(d.s.Observed, Copy{Dataset: snapshot.Key(d.db()), Cluster: "north-1"})
+	d.turn()
+	d.turn()
+	for _, conditions := range [][]metav1.Condition{d.db().Status.Conditions, d.app().Status.Conditions} {
+		if c := meta.FindStatusCondition(conditions, v1alpha1.ConditionAvailable); c.Status != metav1.ConditionUnknown {
+			t.Errorf("Available is %+v, want Unknown", c)
+		}
+	}
+	if health := d.app().Status.Health; health.State == v1alpha1.HealthUnavailable || health.State == v1alpha1.HealthHealthy {
+		t.Errorf("the health is %+v", health)
+	}
+}
+
 func TestASwitchoverIsNoOutage(t *testing.T) {
 	d := newDay(t)
 	d.move("one", v1alpha1.ActionSwitchover, "north-2", "")

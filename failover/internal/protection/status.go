@@ -97,7 +97,11 @@ func (p *reconciler) roleOf(cluster string) v1alpha1.Role {
 
 func (p *reconciler) conditions() {
 	available, reason, message := p.available()
-	p.condition(v1alpha1.ConditionAvailable, available, reason, message)
+	if reason == snapshot.ReasonPrimaryUnobservable {
+		p.conditionAs(v1alpha1.ConditionAvailable, metav1.ConditionUnknown, reason, message)
+	} else {
+		p.condition(v1alpha1.ConditionAvailable, available, reason, message)
+	}
 	p.reportWritesWait()
 	protected, reason, message := p.protected()
 	p.condition(v1alpha1.ConditionProtected, protected, reason, message)
@@ -157,6 +161,11 @@ func (p *reconciler) available() (bool, string, string) {
 		return false, "PrimaryFailed", fmt.Sprintf("the primary in %s has failed (%s)", st.Primary, f.Describe())
 	}
 	ms := snapshot.MemberStatus(p.next, st.Primary)
+	// A guard renews its own lease while the agent is down, so the primary may well accept writes.
+	if ms != nil && ms.State == v1alpha1.StateUnknown && p.detection.Classes[st.Primary] == detection.Unobservable {
+		return false, snapshot.ReasonPrimaryUnobservable,
+			fmt.Sprintf("cluster %s is connected but cannot report the state of the primary: %s", st.Primary, p.detection.Reasons[st.Primary])
+	}
 	if ms == nil || ms.State != v1alpha1.StateRunning || ms.Epoch != st.Epoch {
 		return false, "PrimaryNotRunning", fmt.Sprintf("%s does not report a running primary at epoch %d: %s", st.Primary, st.Epoch, waitReporter{p}.describe(st.Primary))
 	}

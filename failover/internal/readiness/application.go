@@ -31,7 +31,7 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	health := &healthCheck{Snapshot: s, detection: det, app: app}
 	health.checkServing(services)
 	available, reason, message := combineConditions(s, app, v1alpha1.ConditionAvailable, datasets, "every dataset has a primary that serves")
-	if p := health.outage(); p != nil && available {
+	if p := health.outage(); p != nil && (available || reason == snapshot.ReasonPrimaryUnobservable) {
 		available, reason, message = false, p.Reason, p.Message
 	}
 	setCondition(s, app, v1alpha1.ConditionAvailable, available, reason, message)
@@ -135,6 +135,8 @@ func setCondition(s *snapshot.Snapshot, app *v1alpha1.Application, kind string, 
 	status := metav1.ConditionFalse
 	if is {
 		status = metav1.ConditionTrue
+	} else if reason == snapshot.ReasonPrimaryUnobservable {
+		status = metav1.ConditionUnknown
 	}
 	meta.SetStatusCondition(&app.Status.Conditions, metav1.Condition{Type: kind, Status: status, Reason: reason, Message: message,
 		ObservedGeneration: app.Generation, LastTransitionTime: transitionTime(app.Status.Conditions, kind, status, s)})

@@ -143,6 +143,8 @@ func (h *healthCheck) checkDatasets(datasets []*v1alpha1.Dataset) {
 		case c == nil:
 			h.add(v1alpha1.HealthProgressing, "Forming", "Dataset", d.Name, "dataset "+d.Name+" has not been assessed yet")
 		case c.Status == metav1.ConditionTrue:
+		case c.Status == metav1.ConditionUnknown:
+			h.add(v1alpha1.HealthUnknown, c.Reason, "Dataset", d.Name, "dataset "+d.Name+": "+c.Message)
 		case c.Reason == "Forming" || snapshot.Bootstrapping(d):
 			h.add(v1alpha1.HealthProgressing, "Forming", "Dataset", d.Name, "dataset "+d.Name+": "+c.Message)
 		default:

@@ -87,3 +87,7 @@ const (
 	ReasonWaitsForTurn  = "WaitsForTurn"
 	ReasonWaitsForOther = "WaitsForDependency"
 )
+
+// ReasonPrimaryUnobservable means that the primary's cluster is connected, but its agent cannot report on the
+// database. The condition Available is then Unknown, and the time does not count towards an RTO.
+const ReasonPrimaryUnobservable = "PrimaryUnobservable"
