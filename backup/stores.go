@@ -69,7 +69,8 @@ func (t turn) unwritable(store string) string {
 	case !found:
 		return fmt.Sprintf("cluster %s has no BackupStorageLocation velero/%s: install Velero there, and create it", cluster, store)
 	case l.Center == "":
-		return fmt.Sprintf("it is not offered to policies in cluster %s: there, kubectl -n velero label backupstoragelocation %s %s=CENTER", cluster, store, LabelCenter)
+		return fmt.Sprintf("it is not offered to policies in cluster %s: there, kubectl -n velero label backupstoragelocation %s %s=CENTER",
+			cluster, store, LabelCenter)
 	case l.Fault != "":
 		return fmt.Sprintf("Velero in cluster %s does not reach it: %s", cluster, l.Fault)
 	case l.ReadOnly:
@@ -127,8 +128,9 @@ func (t turn) misstored() (reason, message string) {
 		case store.Failures > 0 && failed != nil:
 			return "BackupsFail", fmt.Sprintf("backup %s has failed: %s", failed.Name, failed.Message)
 		case int64(store.LockedDays)*24 < int64(longest):
-			return "NotLocked", fmt.Sprintf("backups are kept for %d hours, and store %s locks them for %d days (%s): give its bucket a default retention in COMPLIANCE mode of %d days",
-				longest, name, store.LockedDays, cmp.Or(t.Locations[t.Source.Cluster][name].LockNote, "no agent has asked it yet"), (longest+23)/24)
+			return "NotLocked",
+				fmt.Sprintf("backups are kept for %d hours, and store %s locks them for %d days (%s): give its bucket a default retention in COMPLIANCE mode of %d days",
+					longest, name, store.LockedDays, cmp.Or(t.Locations[t.Source.Cluster][name].LockNote, "no agent has asked it yet"), (longest+23)/24)
 		}
 		centers[store.Center] = true
 	}

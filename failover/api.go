@@ -145,7 +145,8 @@ const (
 )
 
 // CountApprovals calls [approvals.CountApprovals].
-func CountApprovals(s *Snapshot, policy v1alpha1.ApprovalPolicy, subject, step string, request *v1alpha1.RecoveryRunSpec, since time.Time, loss *v1alpha1.LossEstimate) Approved {
+func CountApprovals(s *Snapshot, policy v1alpha1.ApprovalPolicy, subject, step string, request *v1alpha1.RecoveryRunSpec,
+	since time.Time, loss *v1alpha1.LossEstimate) Approved {
 	return approvals.CountApprovals(s, policy, subject, step, request, since, loss)
 }
 
@@ -195,7 +196,8 @@ func Protect(s *Snapshot, det Detection, d *v1alpha1.Dataset) (*v1alpha1.Dataset
 }
 
 // Assess calls [readiness.Assess].
-func Assess(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService, run *v1alpha1.RecoveryRun, blocked string) {
+func Assess(s *Snapshot, det Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService,
+	run *v1alpha1.RecoveryRun, blocked string) {
 	readiness.Assess(s, det, app, datasets, services, run, blocked)
 }
 

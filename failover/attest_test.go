@@ -26,7 +26,8 @@ func unproven(t *testing.T) *world {
 	w := newWorld(t).steady()
 	w.livesOnPledges()
 	w.remote("north-1", "north-2")
-	if run := w.run(); run.Status.Phase != v1alpha1.RunPaused || run.Status.Reason != ReasonFenceUnproven || !strings.Contains(run.Status.Message, "tripodctl attest "+run.Name) {
+	if run := w.run(); run.Status.Phase != v1alpha1.RunPaused || run.Status.Reason != ReasonFenceUnproven ||
+		!strings.Contains(run.Status.Message, "tripodctl attest "+run.Name) {
 		t.Fatalf("run is %s (%s: %s)", run.Status.Phase, run.Status.Reason, run.Status.Message)
 	}
 	return w

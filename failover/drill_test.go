@@ -140,7 +140,8 @@ func TestADrillEndsWithTheClusterOfItsCopy(t *testing.T) {
 		t.Fatalf("run is %s: %s", run.Status.Phase, run.Status.Message)
 	}
 	w.lose("south-1")
-	if run := w.planned(); run.Status.Phase != v1alpha1.RunCleaning || run.Status.Reason != ReasonDrillFailed || !strings.Contains(run.Status.Message, "south-1, where the copy of dataset ledger-db is drilled, is Lost") {
+	if run := w.planned(); run.Status.Phase != v1alpha1.RunCleaning || run.Status.Reason != ReasonDrillFailed ||
+		!strings.Contains(run.Status.Message, "south-1, where the copy of dataset ledger-db is drilled, is Lost") {
 		t.Fatalf("the drill is %s %s: %s", run.Status.Phase, run.Status.Reason, run.Status.Message)
 	}
 	gone = false

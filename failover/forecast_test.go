@@ -17,9 +17,11 @@ func TestReadySaysWhetherTheNextLossIsAnswered(t *testing.T) {
 		prepare      func(*day)
 		reason, says string
 	}{
-		"all is well":                     {prepare: func(*day) {}},
-		"Manual":                          {func(d *day) { d.app().Spec.Failover.WithinRegion = v1alpha1.FailoverManual }, ReasonManual, "tripodctl failover pay/ledger --to north-2"},
-		"by approval":                     {func(d *day) { d.app().Spec.Failover.WithinRegion = v1alpha1.FailoverApproval }, ReasonApproval, `{"withinRegion":"Automatic"}`},
+		"all is well": {prepare: func(*day) {}},
+		"Manual": {func(d *day) { d.app().Spec.Failover.WithinRegion = v1alpha1.FailoverManual },
+			ReasonManual, "tripodctl failover pay/ledger --to north-2"},
+		"by approval": {func(d *day) { d.app().Spec.Failover.WithinRegion = v1alpha1.FailoverApproval },
+			ReasonApproval, `{"withinRegion":"Automatic"}`},
 		"a far standby":                   {func(d *day) { d.s.Fleet.Clusters[1].Region = "east" }, ReasonApproval, `{"acrossRegions":"Automatic"}`},
 		"a hold":                          {func(d *day) { d.s.Fleet.Clusters[1].Hold = "work" }, "NoTargetReady", "tripodctl hold north-2 --clear"},
 		"a hub member is away":            {func(d *day) { d.s.Fleet.Members[2].Reported = time.Hour }, "TooFewVantages", "tripodctl hub status"},

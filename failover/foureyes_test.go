@@ -50,7 +50,8 @@ func TestTheEvidenceHasTheRuleAndBothNames(t *testing.T) {
 
 func TestAJobIsToldThatItsPlanSelectsOthers(t *testing.T) {
 	d := newDay(t)
-	d.writePlan("city", v1alpha1.RecoveryPlanSpec{Applications: named("other"), Hooks: []v1alpha1.PlanHook{{Name: "check", At: "BeforeRun", Job: &v1alpha1.JobHook{}}}})
+	d.writePlan("city",
+		v1alpha1.RecoveryPlanSpec{Applications: named("other"), Hooks: []v1alpha1.PlanHook{{Name: "check", At: "BeforeRun", Job: &v1alpha1.JobHook{}}}})
 	d.s.Plans[0].Annotations = map[string]string{v1alpha1.AnnotationJudged: "true"}
 	d.move("one", v1alpha1.ActionFailover, "north-2", "city")
 	d.play(time.Second)

@@ -18,8 +18,10 @@ const calledRun = "one.hook.first.1"
 func calling(t *testing.T) *day {
 	d := newDay(t)
 	d.add("shop")
-	d.writePlan("data", v1alpha1.RecoveryPlanSpec{Applications: named("ledger"), Hooks: []v1alpha1.PlanHook{asks}, Approvals: v1alpha1.ApprovalPolicy{Required: 2}})
-	d.writePlan("city", v1alpha1.RecoveryPlanSpec{Applications: named("shop"), Hooks: []v1alpha1.PlanHook{{Name: "first", At: planning.BeforePlan, Plan: &v1alpha1.CallHook{Name: "data"}}}})
+	d.writePlan("data",
+		v1alpha1.RecoveryPlanSpec{Applications: named("ledger"), Hooks: []v1alpha1.PlanHook{asks}, Approvals: v1alpha1.ApprovalPolicy{Required: 2}})
+	d.writePlan("city", v1alpha1.RecoveryPlanSpec{Applications: named("shop"),
+		Hooks: []v1alpha1.PlanHook{{Name: "first", At: planning.BeforePlan, Plan: &v1alpha1.CallHook{Name: "data"}}}})
 	d.evacuate("one", v1alpha1.ActionSwitchover, "city")
 	d.play(3 * time.Second)
 	d.word(calledRun+".1.pay.ledger", "hook.ask", v1alpha1.DecisionApprove)

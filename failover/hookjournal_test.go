@@ -45,8 +45,10 @@ func TestNoHookStaysRunning(t *testing.T) {
 func TestAHookSaysWhetherItBelongsToDrills(t *testing.T) {
 	for action, want := range map[v1alpha1.Action]string{v1alpha1.ActionDrill: "staff smoke copy ", v1alpha1.ActionFailover: "customers smoke batch "} {
 		d := newDay(t)
-		d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "customers", At: planning.BeforePlan}, v1alpha1.PlanHook{Name: "staff", At: planning.BeforePlan, Drills: v1alpha1.DrillsOnly},
-			v1alpha1.PlanHook{Name: "copy", At: "AfterPromote", Drills: v1alpha1.DrillsOnly}, v1alpha1.PlanHook{Name: "smoke", At: "BeforeRun", Drills: v1alpha1.DrillsAlso},
+		d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "customers", At: planning.BeforePlan},
+			v1alpha1.PlanHook{Name: "staff", At: planning.BeforePlan, Drills: v1alpha1.DrillsOnly},
+			v1alpha1.PlanHook{Name: "copy", At: "AfterPromote", Drills: v1alpha1.DrillsOnly},
+			v1alpha1.PlanHook{Name: "smoke", At: "BeforeRun", Drills: v1alpha1.DrillsAlso},
 			v1alpha1.PlanHook{Name: "batch", At: "AfterRun", Drills: v1alpha1.DrillsNever})
 		d.evacuate("one", action, "city")
 		d.play(5 * time.Second)

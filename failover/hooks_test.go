@@ -57,8 +57,10 @@ func (h *hooking) until(phase v1alpha1.RunPhase) *v1alpha1.RecoveryRun {
 
 func TestHooksRunBeforeAndAfterEveryPhaseInTheirOrder(t *testing.T) {
 	h := newHooking(t, v1alpha1.PlanHook{Name: "end", At: "AfterRun"}, v1alpha1.PlanHook{Name: "fenced", At: "AfterFence"},
-		v1alpha1.PlanHook{Name: "first", At: "BeforeRun"}, v1alpha1.PlanHook{Name: "promote", At: "BeforePromote"}, v1alpha1.PlanHook{Name: "promote-2", At: "BeforePromote"},
-		v1alpha1.PlanHook{Name: "route", At: "BeforeRoute"}, v1alpha1.PlanHook{Name: "other", At: "BeforeRun", Applications: &v1alpha1.ApplicationSelector{Names: named("b").Names}})
+		v1alpha1.PlanHook{Name: "first", At: "BeforeRun"}, v1alpha1.PlanHook{Name: "promote", At: "BeforePromote"},
+		v1alpha1.PlanHook{Name: "promote-2", At: "BeforePromote"},
+		v1alpha1.PlanHook{Name: "route", At: "BeforeRoute"},
+		v1alpha1.PlanHook{Name: "other", At: "BeforeRun", Applications: &v1alpha1.ApplicationSelector{Names: named("b").Names}})
 	promoted := 0
 	h.answer = func(c HookCall) (Result, bool) {
 		if c.Hook.At == "BeforePromote" {
@@ -87,11 +89,16 @@ func TestAHookThatFailsDoesWhatThePlanSays(t *testing.T) {
 		calls int
 		at    string
 	}{
-		"Continue goes on after its attempts":      {v1alpha1.PlanHook{At: "BeforeFence", Attempts: 3, OnFailure: v1alpha1.HookContinue}, v1alpha1.ActionFailover, v1alpha1.RunCompleted, 3, "north-2"},
-		"Pause before anything was changed":        {v1alpha1.PlanHook{At: "BeforeRun", OnFailure: v1alpha1.HookPause}, v1alpha1.ActionFailover, v1alpha1.RunPaused, 1, "north-1"},
-		"Abort before anything was changed":        {v1alpha1.PlanHook{At: "BeforeFence", OnFailure: v1alpha1.HookAbort}, v1alpha1.ActionFailover, v1alpha1.RunAborted, 1, "north-1"},
-		"Abort of a failover that has fenced":      {v1alpha1.PlanHook{At: "BeforePromote", OnFailure: v1alpha1.HookAbort}, v1alpha1.ActionFailover, v1alpha1.RunPaused, 1, "north-2"},
-		"Pause while a switchover has writes shut": {v1alpha1.PlanHook{At: "AfterClose", OnFailure: v1alpha1.HookPause}, v1alpha1.ActionSwitchover, v1alpha1.RunAborted, 1, "north-1"},
+		"Continue goes on after its attempts": {v1alpha1.PlanHook{At: "BeforeFence", Attempts: 3, OnFailure: v1alpha1.HookContinue},
+			v1alpha1.ActionFailover, v1alpha1.RunCompleted, 3, "north-2"},
+		"Pause before anything was changed": {v1alpha1.PlanHook{At: "BeforeRun", OnFailure: v1alpha1.HookPause},
+			v1alpha1.ActionFailover, v1alpha1.RunPaused, 1, "north-1"},
+		"Abort before anything was changed": {v1alpha1.PlanHook{At: "BeforeFence", OnFailure: v1alpha1.HookAbort},
+			v1alpha1.ActionFailover, v1alpha1.RunAborted, 1, "north-1"},
+		"Abort of a failover that has fenced": {v1alpha1.PlanHook{At: "BeforePromote", OnFailure: v1alpha1.HookAbort},
+			v1alpha1.ActionFailover, v1alpha1.RunPaused, 1, "north-2"},
+		"Pause while a switchover has writes shut": {v1alpha1.PlanHook{At: "AfterClose", OnFailure: v1alpha1.HookPause},
+			v1alpha1.ActionSwitchover, v1alpha1.RunAborted, 1, "north-1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.hook.Name = "tell"
@@ -105,7 +112,8 @@ func TestAHookThatFailsDoesWhatThePlanSays(t *testing.T) {
 			if len(h.calls) != tc.calls || h.dbOf("a").Status.Primary != tc.at {
 				t.Errorf("calls %v, primary %s", h.calls, h.dbOf("a").Status.Primary)
 			}
-			if tc.phase != v1alpha1.RunCompleted && (run.Status.Reason != ReasonHookFailed || !strings.Contains(run.Status.Message, "hook tell (") || !strings.Contains(run.Status.Message, "503")) {
+			if tc.phase != v1alpha1.RunCompleted &&
+				(run.Status.Reason != ReasonHookFailed || !strings.Contains(run.Status.Message, "hook tell (") || !strings.Contains(run.Status.Message, "503")) {
 				t.Errorf("%s: %s", run.Status.Reason, run.Status.Message)
 			}
 			if run.Status.Phase != v1alpha1.RunPaused {

@@ -109,8 +109,10 @@ func TestTheThirdLegIsProtectedAnewInOrder(t *testing.T) {
 		t.Errorf("the third leg was told to follow %d times", w.count(VerbFollow))
 	}
 	zero := int64(0)
-	w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming, Epoch: 2, LagBytes: &zero, LagSeconds: &zero, Runs: time.Minute}
-	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: 2, Guarded: v1alpha1.Guarded,
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming,
+		Epoch: 2, LagBytes: &zero, LagSeconds: &zero, Runs: time.Minute}
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning,
+		Epoch: 2, Guarded: v1alpha1.Guarded,
 		Streaming: []string{"south-1"}, CaughtUp: []string{"south-1"}}
 	w.turns(2)
 	if c, why := targets.Evaluate(&w.s, w.det, w.app(), w.s.Datasets, "south-1"); why != "" || c.Sync || c.NeedsApproval == "" {
@@ -187,7 +189,8 @@ func TestBothLegsAreProtectedAnewEachByItself(t *testing.T) {
 	w.lose("north-1")
 	w.turns(4)
 	zero := int64(0)
-	whole := Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming, Epoch: 2, LagBytes: &zero, LagSeconds: &zero, Guarded: v1alpha1.Guarded, Runs: time.Minute}
+	whole := Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming, Epoch: 2, LagBytes: &zero, LagSeconds: &zero,
+		Guarded: v1alpha1.Guarded, Runs: time.Minute}
 	primary := func(streams ...string) {
 		w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: 2,
 			Guarded: v1alpha1.Guarded, Streaming: streams, CaughtUp: streams}

@@ -34,13 +34,15 @@ func TestTheLossIsBoundedByWhatTheTargetSurelyHolds(t *testing.T) {
 		want         int64 // a lease bound of 7.5 s, and 5 s for a heartbeat under way
 		message      string
 	}{
-		"a primary that is heard":                        {time.Second, 0, func(*world) {}, 15, "in 15 s"},
-		"one that fell silent with the copy's stream":    {20 * time.Second, 20 * time.Second, func(*world) {}, 14, "in 14 s"},
-		"one that was cut off from the copy before":      {50 * time.Second, 20 * time.Second, func(*world) {}, 44, "in 44 s"},
-		"one that pledges may keep":                      {20 * time.Second, 20 * time.Second, (*world).livesOnPledges, 334, "in 26 s so far, and what is until north-1 is proven stopped"},
-		"one that nothing guards":                        {20 * time.Second, 20 * time.Second, (*world).unguarded, 334, "not every process"},
-		"one that pledges may keep, and that is heard":   {2 * time.Second, 0, (*world).livesOnPledges, 16, "in 16 s"},
-		"one that nobody has seen level with the target": {-1, 20 * time.Second, (*world).livesOnPledges, snapshot.UnknownLoss, "unknown, because north-1 is not heard"},
+		"a primary that is heard":                     {time.Second, 0, func(*world) {}, 15, "in 15 s"},
+		"one that fell silent with the copy's stream": {20 * time.Second, 20 * time.Second, func(*world) {}, 14, "in 14 s"},
+		"one that was cut off from the copy before":   {50 * time.Second, 20 * time.Second, func(*world) {}, 44, "in 44 s"},
+		"one that pledges may keep": {20 * time.Second, 20 * time.Second, (*world).livesOnPledges,
+			334, "in 26 s so far, and what is until north-1 is proven stopped"},
+		"one that nothing guards":                      {20 * time.Second, 20 * time.Second, (*world).unguarded, 334, "not every process"},
+		"one that pledges may keep, and that is heard": {2 * time.Second, 0, (*world).livesOnPledges, 16, "in 16 s"},
+		"one that nobody has seen level with the target": {-1, 20 * time.Second, (*world).livesOnPledges, snapshot.UnknownLoss,
+			"unknown, because north-1 is not heard"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()
@@ -114,7 +116,8 @@ func TestWhatASilentCityWritesIsNotMoreThanWasAccepted(t *testing.T) {
 				return
 			}
 			run := w.run()
-			if run.Status.Reason != ReasonLossGrown || run.Status.Loss.Seconds <= shown.Seconds || !strings.Contains(run.Status.Message, "--accept-loss 4") || w.count(VerbPromote) != 0 {
+			if run.Status.Reason != ReasonLossGrown || run.Status.Loss.Seconds <= shown.Seconds ||
+				!strings.Contains(run.Status.Message, "--accept-loss 4") || w.count(VerbPromote) != 0 {
 				t.Fatalf("run is %s %s: %s, loss %+v", run.Status.Phase, run.Status.Reason, run.Status.Message, run.Status.Loss)
 			}
 			w.approve("ben", shown.Seconds) // what was shown before

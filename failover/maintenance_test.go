@@ -196,7 +196,8 @@ func TestAMaintenanceNamesWhatPreventsThePowerOff(t *testing.T) {
 		}, []string{"no replica elsewhere", "kubectl -n pay edit dataset ledger-db"}},
 		"a ZeroLoss dataset with two replicas": {func(w *world) {
 			d := w.dbOf("ledger")
-			d.Spec.Members, d.Status.SyncSet, d.Status.SyncTarget = []v1alpha1.DatasetMember{{Cluster: "north-1"}, {Cluster: "north-2"}}, d.Status.SyncSet[:2], []string{"north-2"}
+			d.Spec.Members, d.Status.SyncSet, d.Status.SyncTarget = []v1alpha1.DatasetMember{{Cluster: "north-1"}, {Cluster: "north-2"}},
+				d.Status.SyncSet[:2], []string{"north-2"}
 		}, []string{"Dataset pay/ledger-db", "could stand in", "MaxAvailability"}},
 		"a dataset that refuses a stand-in": {func(w *world) {
 			d := w.dbOf("ledger")
@@ -205,7 +206,8 @@ func TestAMaintenanceNamesWhatPreventsThePowerOff(t *testing.T) {
 		"a switchover that needs an approval": {func(w *world) { w.app().Spec.Failover.WithinRegion = v1alpha1.FailoverApproval },
 			[]string{"tripodctl approve works.switch-over"}},
 		"a hub member that is down elsewhere": {func(w *world) {
-			w.s.Fleet.Voters = []HubVoter{{Name: "hub-north-1", Center: "north-1", Leader: false}, {Name: "hub-north-2", Center: "north-2", Leader: true}, {Name: "hub-south-1", Center: "south-1", Leader: false}}
+			w.s.Fleet.Voters = []HubVoter{{Name: "hub-north-1", Center: "north-1", Leader: false},
+				{Name: "hub-north-2", Center: "north-2", Leader: true}, {Name: "hub-south-1", Center: "south-1", Leader: false}}
 			w.powerOff("south-1")
 		}, []string{"majority", "tripodctl hub status"}},
 	} {
@@ -230,7 +232,8 @@ func TestAStandbyApplicationInTwoClustersNeedsNoStandIn(t *testing.T) {
 
 func TestTheLeadershipLeavesAfterThePrimaries(t *testing.T) {
 	w := maintenanceWorld(t, "ledger")
-	w.s.Fleet.Voters = []HubVoter{{Name: "hub-north-1", Center: "north-1", Leader: true}, {Name: "hub-north-2", Center: "north-2", Leader: false}, {Name: "hub-south-1", Center: "south-1", Leader: false}}
+	w.s.Fleet.Voters = []HubVoter{{Name: "hub-north-1", Center: "north-1", Leader: true}, {Name: "hub-north-2", Center: "north-2", Leader: false},
+		{Name: "hub-south-1", Center: "south-1", Leader: false}}
 	w.startMaintenance("works", "north-1")
 	transfer := ""
 	for range 100 {

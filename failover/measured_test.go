@@ -76,7 +76,8 @@ func TestADrillEstimatesTheRTOAndMeasuresNone(t *testing.T) {
 	d.move("one", v1alpha1.ActionDrill, "north-2", "")
 	d.play(3 * time.Second)
 	want := snapshot.FormatSeconds(d.s.Config.Transit() + 1500*time.Millisecond)
-	if m := d.s.FindRun("one").Status.Measured; m == nil || m.RTO() != "" || m.EstimatedRTOSeconds != want || d.app().Status.LastDrill.EstimatedRTOSeconds != want {
+	if m := d.s.FindRun("one").Status.Measured; m == nil || m.RTO() != "" || m.EstimatedRTOSeconds != want ||
+		d.app().Status.LastDrill.EstimatedRTOSeconds != want {
 		d.failf("the drill has measured %+v, want an estimate of %s s", m, want)
 	}
 }

@@ -58,7 +58,8 @@ func TestANameSaysWhetherItLeadsAnywhere(t *testing.T) {
 	if w.turn(); !meta.IsStatusConditionTrue(w.name().Status.Conditions, v1alpha1.ConditionReady) || w.name().Status.Epoch != epoch {
 		t.Errorf("want Ready at epoch %d: %+v", epoch, w.name().Status)
 	}
-	meta.SetStatusCondition(&w.name().Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionSwitched, Status: metav1.ConditionFalse, Reason: "UnknownDriver"})
+	meta.SetStatusCondition(&w.name().Status.Conditions,
+		metav1.Condition{Type: v1alpha1.ConditionSwitched, Status: metav1.ConditionFalse, Reason: "UnknownDriver"})
 	if w.turn(); w.name().Status.Conditions[0].Reason != "UnknownDriver" {
 		t.Errorf("with a driver that does not exist: %+v", w.name().Status)
 	}

@@ -64,7 +64,8 @@ func TestAPlanGoesHomeWhereTheGateIsOpen(t *testing.T) {
 		w.beat(1)
 	}
 	run := w.s.FindRun("home")
-	if run.Status.Reason != ReasonSomeFailed || w.entry("home", "ledger").Reason != ReasonNotCaughtUp || w.entry("home", "core").State != v1alpha1.ApplicationHeld ||
+	if run.Status.Reason != ReasonSomeFailed || w.entry("home", "ledger").Reason != ReasonNotCaughtUp ||
+		w.entry("home", "core").State != v1alpha1.ApplicationHeld ||
 		w.dbOf("other").Status.Primary != "north-1" {
 		t.Fatalf("%s %s; ledger %+v", run.Status.Phase, run.Status.Message, w.entry("home", "ledger"))
 	}
@@ -120,7 +121,8 @@ func TestHooksAroundAPlanAndItsWaves(t *testing.T) {
 	h := &hooking{world: newPlanWorld(t)}
 	h.add("a")
 	h.add("b")
-	hooks := []v1alpha1.PlanHook{{Name: "tell", At: "BeforePlan"}, {Name: "told", At: "AfterPlan"}, {Name: "wave", At: "BeforeWave"}, {Name: "waved", At: "AfterWave", Wave: "first"}}
+	hooks := []v1alpha1.PlanHook{{Name: "tell", At: "BeforePlan"}, {Name: "told", At: "AfterPlan"}, {Name: "wave", At: "BeforeWave"},
+		{Name: "waved", At: "AfterWave", Wave: "first"}}
 	h.writePlan("p", v1alpha1.RecoveryPlanSpec{Hooks: hooks, Waves: []v1alpha1.PlanWave{{Name: "first", Applications: named("a")}}})
 	fails := map[string]bool{"one/hook.wave.rest/1": true}
 	where := func() string {

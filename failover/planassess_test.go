@@ -13,7 +13,8 @@ import (
 func city() *v1alpha1.RecoveryPlan {
 	p := &v1alpha1.RecoveryPlan{ObjectMeta: metav1.ObjectMeta{Name: "city", Generation: 3}}
 	p.Spec.Use = v1alpha1.PlanAutomatic
-	p.Spec.Waves = []v1alpha1.PlanWave{{Name: "data", Applications: v1alpha1.ApplicationSelector{Names: []v1alpha1.ApplicationReference{{Namespace: "pay", Name: "ledger"}}}}}
+	p.Spec.Waves = []v1alpha1.PlanWave{{Name: "data",
+		Applications: v1alpha1.ApplicationSelector{Names: []v1alpha1.ApplicationReference{{Namespace: "pay", Name: "ledger"}}}}}
 	p.Spec.Hooks = []v1alpha1.PlanHook{{Name: "check", At: "BeforeVerify", Wait: &v1alpha1.WaitHook{Condition: "true"}}}
 	p.Spec.Safety = v1alpha1.SafetyPolicy{MinActiveCenters: 2, MinVantageCenters: 2}
 	p.Spec.Approvals = v1alpha1.ApprovalPolicy{Required: 2, Groups: []string{"dr"}}
@@ -83,23 +84,27 @@ func TestWhatWouldStopAPlanIsNamedBeforehand(t *testing.T) {
 			app.Spec.Failover.WithinRegion, app.Spec.Failover.AcrossRegions = v1alpha1.FailoverManual, v1alpha1.FailoverManual
 			replace(w.s.Applications, app)
 		}, "Application", "leaves it out"},
-		"a hook that could not run":           {fault(3), "Hook", "check: condition is not valid"},
-		"one of an older form of the plan":    {fault(2), "PlanReady", ""},
-		"one whose failure stops nothing":     {both(fault(3), func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Hooks[0].OnFailure = v1alpha1.HookContinue }), "PlanReady", "condition is not valid"},
-		"a hook of a wave that is not there":  {at("BeforeWave", "later"), "Hook", "would never run"},
-		"a wave at a phase's point":           {at("BeforeFence", "data"), "Hook", "at BeforeWave or AfterWave"},
-		"a plan's Job without a cluster":      {both(job(v1alpha1.JobHook{In: v1alpha1.HookActive, Namespace: "pay"}), at("BeforePlan", "")), "Hook", "no Active cluster"},
-		"a plan's Job without a namespace":    {both(job(v1alpha1.JobHook{In: v1alpha1.HookNamed, Cluster: "north-1"}), at("AfterWave", "data")), "Hook", "give job.namespace"},
+		"a hook that could not run":        {fault(3), "Hook", "check: condition is not valid"},
+		"one of an older form of the plan": {fault(2), "PlanReady", ""},
+		"one whose failure stops nothing": {both(fault(3), func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Hooks[0].OnFailure = v1alpha1.HookContinue }),
+			"PlanReady", "condition is not valid"},
+		"a hook of a wave that is not there": {at("BeforeWave", "later"), "Hook", "would never run"},
+		"a wave at a phase's point":          {at("BeforeFence", "data"), "Hook", "at BeforeWave or AfterWave"},
+		"a plan's Job without a cluster": {both(job(v1alpha1.JobHook{In: v1alpha1.HookActive, Namespace: "pay"}), at("BeforePlan", "")),
+			"Hook", "no Active cluster"},
+		"a plan's Job without a namespace": {both(job(v1alpha1.JobHook{In: v1alpha1.HookNamed, Cluster: "north-1"}), at("AfterWave", "data")),
+			"Hook", "give job.namespace"},
 		"a Job at a target that is not known": {both(job(v1alpha1.JobHook{In: v1alpha1.HookTarget}), at("BeforeFence", "")), "PlanReady", "order with --to"},
-		"groups of machines":                  {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Approvals.Groups = []string{"tripod:agents"} }, "Approvals", "groups of people"},
-		"a right that nobody has":             {people(1), "Approvals", "bind the ClusterRole tripod:approver"},
-		"more than there are":                 {people(2, "ann"), "Approvals", "2 people must agree, and the hub gives the right to 1: ann"},
-		"as many as there are":                {people(2, "ann", "ben"), "PlanReady", "one more"},
-		"enough":                              {people(2, "ann", "ben", "cat"), "PlanReady", ""},
-		"a group, whoever is in it":           {func(w *world, _ *v1alpha1.RecoveryPlan) { w.s.Approvers = &Approvers{Groups: []string{"dr"}} }, "PlanReady", ""},
-		"more centers than there are":         {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinActiveCenters = 3 }, "Safety", "minActiveCenters 3"},
-		"more vantages than there are":        {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinVantageCenters = 3 }, "Safety", "minVantageCenters 3"},
-		"a fraction that one center exceeds":  {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MaxLostFraction = "0.1" }, "Safety", "maxLostFraction"},
+		"groups of machines": {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Approvals.Groups = []string{"tripod:agents"} },
+			"Approvals", "groups of people"},
+		"a right that nobody has":            {people(1), "Approvals", "bind the ClusterRole tripod:approver"},
+		"more than there are":                {people(2, "ann"), "Approvals", "2 people must agree, and the hub gives the right to 1: ann"},
+		"as many as there are":               {people(2, "ann", "ben"), "PlanReady", "one more"},
+		"enough":                             {people(2, "ann", "ben", "cat"), "PlanReady", ""},
+		"a group, whoever is in it":          {func(w *world, _ *v1alpha1.RecoveryPlan) { w.s.Approvers = &Approvers{Groups: []string{"dr"}} }, "PlanReady", ""},
+		"more centers than there are":        {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinActiveCenters = 3 }, "Safety", "minActiveCenters 3"},
+		"more vantages than there are":       {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinVantageCenters = 3 }, "Safety", "minVantageCenters 3"},
+		"a fraction that one center exceeds": {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MaxLostFraction = "0.1" }, "Safety", "maxLostFraction"},
 		"and of no concern to one that is ordered": {func(_ *world, p *v1alpha1.RecoveryPlan) {
 			p.Spec.Use, p.Spec.Safety.MinVantageCenters = v1alpha1.PlanOrdered, 3
 		}, "PlanReady", ""},
@@ -140,7 +145,8 @@ func TestAPlanAsksForTheRoomOfAllTogether(t *testing.T) {
 		if c := condition(w.app(), v1alpha1.ConditionReady); c.Status != metav1.ConditionTrue {
 			t.Fatalf("the first alone: %s", c.Message)
 		}
-		if ready := w.assessed(city()).Conditions[0]; ready.Reason != want || want == "Capacity" && !strings.Contains(ready.Message, "north-2: with all that the plan brings there from center north-1 it would lack 1 of cpu") {
+		if ready := w.assessed(city()).Conditions[0]; ready.Reason != want || want == "Capacity" &&
+			!strings.Contains(ready.Message, "north-2: with all that the plan brings there from center north-1 it would lack 1 of cpu") {
 			t.Errorf("%s: %s", ready.Reason, ready.Message)
 		}
 	}
@@ -149,7 +155,8 @@ func TestAPlanAsksForTheRoomOfAllTogether(t *testing.T) {
 func TestAPlanThatRunsIsNotReady(t *testing.T) {
 	w := newWorld(t).steady()
 	w.turns(2)
-	r := &v1alpha1.RecoveryRun{ObjectMeta: metav1.ObjectMeta{Name: "city.1"}, Spec: v1alpha1.RecoveryRunSpec{Plan: "city", Action: v1alpha1.ActionFailover, From: v1alpha1.Place{Center: "north-1"}, Requester: "ann"}}
+	r := &v1alpha1.RecoveryRun{ObjectMeta: metav1.ObjectMeta{Name: "city.1"},
+		Spec: v1alpha1.RecoveryRunSpec{Plan: "city", Action: v1alpha1.ActionFailover, From: v1alpha1.Place{Center: "north-1"}, Requester: "ann"}}
 	r.Status.Phase = v1alpha1.RunPaused
 	w.s.Runs = append(w.s.Runs, r)
 	if ready := w.assessed(city()).Conditions[0]; ready.Reason != "RunInProgress" || !strings.Contains(ready.Message, "city.1") {

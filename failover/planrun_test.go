@@ -183,7 +183,8 @@ func TestOneRoundOfApprovalsCoversTheApplications(t *testing.T) {
 	w.add("core", "ledger")
 	w.add("ledger")
 	w.writePlan("region", v1alpha1.RecoveryPlanSpec{Approvals: v1alpha1.ApprovalPolicy{Required: 2, Groups: []string{"dr"}}})
-	w.start("out", v1alpha1.RecoveryRunSpec{Plan: "region", Action: v1alpha1.ActionFailover, From: v1alpha1.Place{Region: "north"}, To: v1alpha1.Place{Region: "south"}})
+	w.start("out",
+		v1alpha1.RecoveryRunSpec{Plan: "region", Action: v1alpha1.ActionFailover, From: v1alpha1.Place{Region: "north"}, To: v1alpha1.Place{Region: "south"}})
 	run := w.until("out", v1alpha1.RunAwaitingApproval)
 	if l := run.Status.Loss; !l.Possible || l.Seconds < 7 || l.Bytes != 0 && l.Bytes < 1000 ||
 		!strings.Contains(l.Message, "2 applications may lose writes") || !strings.Contains(l.Message, "pay/core 21 s") {
@@ -243,7 +244,8 @@ func TestAnAutomaticPlanAsksOnlyForThoseThatNeedIt(t *testing.T) {
 	w.add("ledger")
 	w.add("archive")
 	w.dbOf("archive").Status.SyncSet = []string{"north-1"}
-	w.s.Observed[Copy{Dataset: snapshot.Key(w.dbOf("archive")), Cluster: "north-1"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: 1, Guarded: v1alpha1.Guarded}
+	w.s.Observed[Copy{Dataset: snapshot.Key(w.dbOf("archive")), Cluster: "north-1"}] = Observed{Role: v1alpha1.RolePrimary,
+		State: v1alpha1.StateRunning, Epoch: 1, Guarded: v1alpha1.Guarded}
 	w.writePlan("city", v1alpha1.RecoveryPlanSpec{Use: v1alpha1.PlanAutomatic})
 	w.lose("north-1")
 	w.beat(30, "north-1")
@@ -312,7 +314,8 @@ func TestWhatFailedIsTriedAgainUnderAnotherName(t *testing.T) {
 	}
 	w.start("out", spec)
 	run := w.until("out", v1alpha1.RunPaused)
-	if run.Status.Reason != ReasonSomeFailed || !strings.Contains(run.Status.Message, "pay/a is Failed: NotClosed") || !strings.Contains(run.Status.Message, "pay/b is Held") {
+	if run.Status.Reason != ReasonSomeFailed || !strings.Contains(run.Status.Message, "pay/a is Failed: NotClosed") ||
+		!strings.Contains(run.Status.Message, "pay/b is Held") {
 		t.Fatalf("%s: %s", run.Status.Reason, run.Status.Message)
 	}
 	w.say("out", v1alpha1.StepRetry, v1alpha1.DecisionApprove, "ann")

@@ -36,7 +36,8 @@ type schedule struct {
 }
 
 func planSchedule(t *testing.T, seed uint64) {
-	c := &schedule{world: newPlanWorld(t), chance: rand.New(rand.NewPCG(seed, 1)), needs: map[string][]string{}, failing: map[string]bool{}, epochs: map[string]int64{}}
+	c := &schedule{world: newPlanWorld(t), chance: rand.New(rand.NewPCG(seed, 1)), needs: map[string][]string{},
+		failing: map[string]bool{}, epochs: map[string]int64{}}
 	var names []string
 	for i := range 3 + c.chance.IntN(6) {
 		name := fmt.Sprintf("app%d", i)

@@ -26,7 +26,8 @@ func (w *world) add(name string, dependsOn ...string) *v1alpha1.Application {
 	d := &v1alpha1.Dataset{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: name + "-db"}}
 	d.Spec = v1alpha1.DatasetSpec{Driver: "postgresql", Protection: v1alpha1.ZeroLoss, Members: []v1alpha1.DatasetMember{
 		{Cluster: "north-1"}, {Cluster: "north-2"}, {Cluster: "south-1", Link: v1alpha1.LinkAsynchronous}}}
-	d.Status = v1alpha1.DatasetStatus{Phase: v1alpha1.DatasetSteady, Primary: "north-1", Epoch: 1, SyncSet: []string{"north-1", "north-2"}, SyncTarget: []string{"north-2"},
+	d.Status = v1alpha1.DatasetStatus{Phase: v1alpha1.DatasetSteady, Primary: "north-1", Epoch: 1,
+		SyncSet: []string{"north-1", "north-2"}, SyncTarget: []string{"north-2"},
 		Members: []v1alpha1.DatasetMemberStatus{{Cluster: "north-1", Guarded: v1alpha1.Guarded}, {Cluster: "north-2", Guarded: v1alpha1.Guarded}}}
 	w.stamp(d)
 	app := &v1alpha1.Application{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: name, Labels: map[string]string{"app": name}}}
@@ -51,11 +52,13 @@ func (w *world) observe(d *v1alpha1.Dataset) {
 			if m.Cluster == "south-1" {
 				lagBytes, lagSeconds = 1000, 7
 			}
-			w.s.Observed[Copy{Dataset: snapshot.Key(d), Cluster: m.Cluster}] = Observed{Role: v1alpha1.RoleReplica, State: v1alpha1.StateStreaming, Epoch: d.Status.Epoch,
+			w.s.Observed[Copy{Dataset: snapshot.Key(d), Cluster: m.Cluster}] = Observed{Role: v1alpha1.RoleReplica,
+				State: v1alpha1.StateStreaming, Epoch: d.Status.Epoch,
 				LagBytes: &lagBytes, LagSeconds: &lagSeconds, Guarded: v1alpha1.Guarded}
 		}
 	}
-	w.s.Observed[Copy{Dataset: snapshot.Key(d), Cluster: d.Status.Primary}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: d.Status.Epoch,
+	w.s.Observed[Copy{Dataset: snapshot.Key(d), Cluster: d.Status.Primary}] = Observed{Role: v1alpha1.RolePrimary,
+		State: v1alpha1.StateRunning, Epoch: d.Status.Epoch,
 		Guarded: v1alpha1.Guarded, Streaming: standbys, CaughtUp: standbys, Acknowledges: d.Status.SyncTarget, PositionBytes: 1000, Answers: &Answers{Enforced: true}}
 }
 

@@ -216,7 +216,8 @@ func TestARemoteTargetWaitsUntilThePledgersWithhold(t *testing.T) {
 		w.pass(100*time.Millisecond, "north-1")
 		w.turn()
 	}
-	if run := w.run(); run.Status.Phase != v1alpha1.RunCompleted || run.Status.Datasets[0].FenceProof != v1alpha1.FenceElapsed || w.db().Status.Primary != "south-1" {
+	if run := w.run(); run.Status.Phase != v1alpha1.RunCompleted || run.Status.Datasets[0].FenceProof != v1alpha1.FenceElapsed ||
+		w.db().Status.Primary != "south-1" {
 		t.Fatalf("run is %s (%s), primary %s", run.Status.Phase, run.Status.Message, w.db().Status.Primary)
 	}
 }
@@ -229,7 +230,8 @@ func TestASilentCityIsNotReplacedByTimeAlone(t *testing.T) {
 		w.turn()
 	}
 	run := w.run()
-	if run.Status.Phase != v1alpha1.RunPaused || run.Status.Reason != ReasonFenceUnproven || !strings.Contains(run.Status.Message, "north-2") || w.count(VerbPromote) != 0 {
+	if run.Status.Phase != v1alpha1.RunPaused || run.Status.Reason != ReasonFenceUnproven ||
+		!strings.Contains(run.Status.Message, "north-2") || w.count(VerbPromote) != 0 {
 		t.Fatalf("run is %s (%s: %s), %d promotions", run.Status.Phase, run.Status.Reason, run.Status.Message, w.count(VerbPromote))
 	}
 	for range 20 {

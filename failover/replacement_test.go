@@ -151,7 +151,8 @@ func TestARunGoesOnWhenNobodyTakesItsPlace(t *testing.T) {
 	w.abort("ann")
 	w.s.Approvals[len(w.s.Approvals)-1].Spec.Run = next
 	w.beats(12)
-	if old, run := w.s.FindRun(first), w.s.FindRun(next); old.Status.Phase != v1alpha1.RunCompleted || run.Status.Phase != v1alpha1.RunAborted || w.db().Status.Primary != "north-2" {
+	if old, run := w.s.FindRun(first), w.s.FindRun(next); old.Status.Phase != v1alpha1.RunCompleted ||
+		run.Status.Phase != v1alpha1.RunAborted || w.db().Status.Primary != "north-2" {
 		t.Errorf("the first is %s %s, the other %s %s, primary %s", old.Status.Phase, old.Status.Message, run.Status.Phase, run.Status.Message, w.db().Status.Primary)
 	}
 }
@@ -232,8 +233,10 @@ func TestEveryLostWriteOfARunInsteadOfAnotherIsMadeUp(t *testing.T) {
 			}
 		}
 		old, run, st := w.s.FindRun(first), w.s.FindRun(next), w.db().Status
-		if run.Status.Phase != v1alpha1.RunCompleted || old.Status.Phase != v1alpha1.RunAborted || st.Primary != "north-1" || st.Epoch != 3 || st.Phase != v1alpha1.DatasetSteady {
-			t.Fatalf("without writes %d and %d: run %s %s (%s), the first %s, dataset %+v", n+1, n+2, run.Status.Phase, run.Status.Reason, run.Status.Message, old.Status.Phase, st)
+		if run.Status.Phase != v1alpha1.RunCompleted || old.Status.Phase != v1alpha1.RunAborted || st.Primary != "north-1" ||
+			st.Epoch != 3 || st.Phase != v1alpha1.DatasetSteady {
+			t.Fatalf("without writes %d and %d: run %s %s (%s), the first %s, dataset %+v", n+1, n+2, run.Status.Phase,
+				run.Status.Reason, run.Status.Message, old.Status.Phase, st)
 		}
 	}
 }
@@ -270,7 +273,8 @@ func TestAPrimaryOnPledgesIsProvenStoppedBeforeAThirdCopyIsTaken(t *testing.T) {
 			w.silence(15*time.Second, tc.silent...)
 			run := w.s.FindRun(next)
 			if tc.proof == "" {
-				if run.Status.Phase != v1alpha1.RunPaused || run.Status.Reason != ReasonFenceUnproven || !strings.Contains(run.Status.Message, "north-1") || w.promoted("south-1") {
+				if run.Status.Phase != v1alpha1.RunPaused || run.Status.Reason != ReasonFenceUnproven ||
+					!strings.Contains(run.Status.Message, "north-1") || w.promoted("south-1") {
 					t.Fatalf("run is %s %s: %s", run.Status.Phase, run.Status.Reason, run.Status.Message)
 				}
 				return

@@ -21,8 +21,10 @@ func placed(t *testing.T) *world {
 	app.Spec.Placements = []string{"ledger"}
 	w.stamp(app)
 	replace(w.s.Applications, app)
-	w.s.Placements = []*v1alpha1.Placement{{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "ledger"}, Spec: v1alpha1.PlacementSpec{WhenLost: v1alpha1.WhenLostMove},
-		Status: v1alpha1.PlacementStatus{Needs: &v1alpha1.PlacementNeeds{StorageClasses: []string{"fast"}, CustomKinds: []string{"Cache.example.test"}, Images: []string{"ledger:1"},
+	w.s.Placements = []*v1alpha1.Placement{{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "ledger"},
+		Spec: v1alpha1.PlacementSpec{WhenLost: v1alpha1.WhenLostMove},
+		Status: v1alpha1.PlacementStatus{Needs: &v1alpha1.PlacementNeeds{StorageClasses: []string{"fast"},
+			CustomKinds: []string{"Cache.example.test"}, Images: []string{"ledger:1"},
 			Shares: []v1alpha1.ShareRequests{{Cluster: "north-1", Requests: amount("2", "2Gi")}, {Cluster: "north-2", Requests: amount("2", "2Gi")}}}}}}
 	w.s.Kubernetes = map[string]*v1alpha1.KubernetesStatus{}
 	for _, c := range []string{"north-1", "north-2", "south-1"} {
@@ -39,8 +41,10 @@ func TestWhatATargetLacksIsNamedBeforehand(t *testing.T) {
 		check, want string
 		change      func(w *world, k *v1alpha1.KubernetesStatus)
 	}{
-		"memory":                 {"Capacity", "1Gi of memory", func(_ *world, k *v1alpha1.KubernetesStatus) { k.Requested = amount("4", "15Gi") }},
-		"cpu and memory":         {"Capacity", "500m of cpu and 1Gi of memory", func(_ *world, k *v1alpha1.KubernetesStatus) { k.Requested = amount("6500m", "15Gi") }},
+		"memory": {"Capacity", "1Gi of memory", func(_ *world, k *v1alpha1.KubernetesStatus) { k.Requested = amount("4", "15Gi") }},
+		"cpu and memory": {"Capacity", "500m of cpu and 1Gi of memory", func(_ *world, k *v1alpha1.KubernetesStatus) {
+			k.Requested = amount("6500m", "15Gi")
+		}},
 		"room for what is there": {"Capacity", "no room there already", func(_ *world, k *v1alpha1.KubernetesStatus) { k.Crowded = []string{"pay"} }},
 		"a storage class":        {"StorageClass", "storage class fast", func(_ *world, k *v1alpha1.KubernetesStatus) { k.StorageClasses = []string{"slow"} }},
 		"the class that serves one of the fleet": {"StorageClass", "storage class ceph-ssd", func(w *world, _ *v1alpha1.KubernetesStatus) {

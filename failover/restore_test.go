@@ -21,7 +21,8 @@ func shelvedWorld(t *testing.T) *world {
 	w := newWorld(t)
 	w.s.Traits = map[string]traits.Set{"tapes": {FromBackup: true, WholeNamespace: true, NeverGuarded: true}}
 	w.db().Spec.Driver, w.db().Spec.Protection = "tapes", v1alpha1.Asynchronous
-	p := &v1alpha1.BackupPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "daily"}, Spec: v1alpha1.BackupPolicySpec{Application: "ledger", MaxAgeSeconds: 7200}}
+	p := &v1alpha1.BackupPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "daily"},
+		Spec: v1alpha1.BackupPolicySpec{Application: "ledger", MaxAgeSeconds: 7200}}
 	everywhere := []string{"north-1", "north-2", "south-1"}
 	p.Status.Stores = []v1alpha1.BackupStore{{Name: "near", Center: "north-1", AvailableIn: everywhere}, {Name: "far", Center: "south-1", AvailableIn: everywhere}}
 	add := func(name, store string, age time.Duration, phase v1alpha1.BackupPhase) {
@@ -138,7 +139,8 @@ func TestALostCenterIsAnsweredWithTheNewestBackupThatHasNotBurnt(t *testing.T) {
 	w.turns(10)
 	w.wantRun(v1alpha1.RunCompleted, "")
 	promote := w.sent[slices.IndexFunc(w.sent, func(c Command) bool { return c.Verb == VerbPromote })]
-	if lost := *w.run().Status.Datasets[0].LossSeconds; promote.Parameters["backup"] != "far" || promote.Parameters["class.fast"] != "ssd" || lost < 3600 || lost > 3620 {
+	if lost := *w.run().Status.Datasets[0].LossSeconds; promote.Parameters["backup"] != "far" ||
+		promote.Parameters["class.fast"] != "ssd" || lost < 3600 || lost > 3620 {
 		t.Errorf("promoted with %v, and %d s are lost", promote.Parameters, lost)
 	}
 }
@@ -253,7 +255,8 @@ func TestTheAgeOfBackupsIsPartOfThePreflight(t *testing.T) {
 		return w.app().Status.Preflight[slices.IndexFunc(w.app().Status.Preflight, func(c v1alpha1.PreflightCheck) bool { return c.Check == "BackupAge" })].Result
 	}
 	protected := func() bool { return meta.IsStatusConditionTrue(w.app().Status.Conditions, v1alpha1.ConditionProtected) }
-	if ready := meta.FindStatusCondition(w.app().Status.Conditions, v1alpha1.ConditionReady); age() != v1alpha1.PreflightPassed || !protected() || ready.Reason != ReasonApproval {
+	if ready := meta.FindStatusCondition(w.app().Status.Conditions, v1alpha1.ConditionReady); age() != v1alpha1.PreflightPassed ||
+		!protected() || ready.Reason != ReasonApproval {
 		t.Errorf("with a backup of an hour ago: %+v", w.app().Status)
 	}
 	w.pass(61 * time.Minute)

@@ -73,11 +73,13 @@ func TestAResumedRunAdoptsOnlyTheFixOfAFailedHook(t *testing.T) {
 
 func TestARunSendsHeadersThatItDoesNotStore(t *testing.T) {
 	d := newDay(t)
-	d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "notify", At: "AfterRun", HTTP: &v1alpha1.HTTPHook{URL: "https://a.test", Headers: map[string]string{"X-Key": "s3cret"}}})
+	d.runbook(v1alpha1.PlanOrdered,
+		v1alpha1.PlanHook{Name: "notify", At: "AfterRun", HTTP: &v1alpha1.HTTPHook{URL: "https://a.test", Headers: map[string]string{"X-Key": "s3cret"}}})
 	d.move("one", v1alpha1.ActionFailover, "north-2", "city")
 	d.play(3 * time.Second)
 	stored, _ := json.Marshal(d.s.FindRun("one"))
-	if got := d.calls[0].Hook.HTTP.Headers["X-Key"]; got != "s3cret" || strings.Contains(string(stored), got) || !strings.Contains(string(stored), "https://a.test") {
+	if got := d.calls[0].Hook.HTTP.Headers["X-Key"]; got != "s3cret" || strings.Contains(string(stored), got) ||
+		!strings.Contains(string(stored), "https://a.test") {
 		t.Errorf("the hook has sent %q, and the run is %s", got, stored)
 	}
 }

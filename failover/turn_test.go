@@ -44,7 +44,8 @@ func TestTheLossOfOneCenterIsAutomatic(t *testing.T) {
 	st := w.db().Status
 	want := v1alpha1.DatasetStatus{Phase: v1alpha1.DatasetSteady, Primary: "north-2", PreviousPrimary: "north-1", Epoch: 2,
 		SyncSet: []string{"north-2"}, FenceProof: v1alpha1.FenceElapsed}
-	got := v1alpha1.DatasetStatus{Phase: st.Phase, Primary: st.Primary, PreviousPrimary: st.PreviousPrimary, Epoch: st.Epoch, SyncSet: st.SyncSet, FenceProof: st.FenceProof, Run: st.Run}
+	got := v1alpha1.DatasetStatus{Phase: st.Phase, Primary: st.Primary, PreviousPrimary: st.PreviousPrimary, Epoch: st.Epoch,
+		SyncSet: st.SyncSet, FenceProof: st.FenceProof, Run: st.Run}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("dataset: %s", diff)
 	}
@@ -116,7 +117,8 @@ func TestTheReturnedPrimaryFollowsAndIsHeld(t *testing.T) {
 	w.turns(4)
 	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = Observed{Role: v1alpha1.RoleNone, State: v1alpha1.StateFenced, Epoch: 1, Guarded: v1alpha1.Guarded}
 	st := w.db().Status
-	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning, Epoch: st.Epoch, Guarded: v1alpha1.Guarded}
+	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{Role: v1alpha1.RolePrimary, State: v1alpha1.StateRunning,
+		Epoch: st.Epoch, Guarded: v1alpha1.Guarded}
 	w.pass(time.Second)
 	w.turn()
 	if !slices.ContainsFunc(w.sent, func(c Command) bool { return c.Verb == VerbFollow && c.Cluster == "north-1" && c.Epoch == 2 }) {
@@ -332,7 +334,8 @@ func TestTheLossOfAnUnguardedPrimaryIsUnknown(t *testing.T) {
 	o := w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}]
 	o.Guarded = v1alpha1.Unguarded
 	w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = o
-	if loss := EstimateLoss(&w.s, w.db(), "south-1"); loss.Seconds < snapshot.UnknownLoss || !strings.Contains(loss.Message, "may go on writing; dataset") || !strings.Contains(loss.Message, "when last observed") {
+	if loss := EstimateLoss(&w.s, w.db(), "south-1"); loss.Seconds < snapshot.UnknownLoss ||
+		!strings.Contains(loss.Message, "may go on writing; dataset") || !strings.Contains(loss.Message, "when last observed") {
 		t.Errorf("of one that is not guarded: %+v", loss)
 	}
 }
@@ -405,7 +408,8 @@ func TestEveryLostWriteIsMadeUp(t *testing.T) {
 			w.turn()
 		}
 		if got := w.run().Status; got.Phase != v1alpha1.RunCompleted || w.db().Status.Phase != v1alpha1.DatasetSteady || w.name().Status.Answers[0] != "10.210.0.12" {
-			t.Fatalf("without writes %d and %d the run is %s (%s), dataset %q, answers %v", n+1, n+2, got.Phase, got.Message, w.db().Status.Phase, w.name().Status.Answers)
+			t.Fatalf("without writes %d and %d the run is %s (%s), dataset %q, answers %v", n+1, n+2, got.Phase, got.Message,
+				w.db().Status.Phase, w.name().Status.Answers)
 		}
 		if w.db().Status.Epoch != 2 {
 			t.Fatalf("without writes %d and %d the epoch is %d", n+1, n+2, w.db().Status.Epoch)

@@ -35,7 +35,8 @@ func TestARunSaysWhyItsTargetIsNotPromoted(t *testing.T) {
 		w.turn()
 	}
 	run = w.run()
-	if run.Status.Phase != v1alpha1.RunPaused || run.Status.Reason != ReasonRefused || !strings.Contains(run.Status.Message, "no whole copy") || !strings.Contains(run.Status.Message, "tripodctl approve") {
+	if run.Status.Phase != v1alpha1.RunPaused || run.Status.Reason != ReasonRefused || !strings.Contains(run.Status.Message, "no whole copy") ||
+		!strings.Contains(run.Status.Message, "tripodctl approve") {
 		t.Errorf("run is %s %s: %q", run.Status.Phase, run.Status.Reason, run.Status.Message)
 	}
 }

@@ -81,7 +81,8 @@ func TestEveryWordThatIsTakenCounts(t *testing.T) {
 				d, before := halted()
 				d.say("one", step, word.Decision, by)
 				d.play(3 * time.Second)
-				if st := d.s.FindRun("one").Status; st.Phase == before.Status.Phase && len(st.Orders) == len(before.Status.Orders) || step == "abort" && st.Phase != v1alpha1.RunAborted {
+				if st := d.s.FindRun("one").Status; st.Phase == before.Status.Phase && len(st.Orders) == len(before.Status.Orders) ||
+					step == "abort" && st.Phase != v1alpha1.RunAborted {
 					t.Errorf("%s: %s of %s has left the run %s %s", name, step, by, st.Phase, st.Message)
 				}
 			}
@@ -103,7 +104,8 @@ func TestTheRequesterResumesOnlyBeforeTheFirstChange(t *testing.T) {
 
 func TestAQuestionSaysItsCountAndIsToldOf(t *testing.T) {
 	d := newDay(t)
-	d.writePlan("city", v1alpha1.RecoveryPlanSpec{Hooks: []v1alpha1.PlanHook{{Name: "fails", At: "BeforeRun"}}, Approvals: v1alpha1.ApprovalPolicy{Required: 2, ExpireSeconds: 5}})
+	d.writePlan("city",
+		v1alpha1.RecoveryPlanSpec{Hooks: []v1alpha1.PlanHook{{Name: "fails", At: "BeforeRun"}}, Approvals: v1alpha1.ApprovalPolicy{Required: 2, ExpireSeconds: 5}})
 	d.move("one", v1alpha1.ActionFailover, "south-1", "city")
 	d.play(time.Second)
 	d.word("one", "", v1alpha1.DecisionApprove)

@@ -35,7 +35,8 @@ type whereabouts struct {
 // ApplicationState implements gateway.Applications.
 func (w *whereabouts) ApplicationState(ctx context.Context, namespace, name string, strict bool) (gateway.ApplicationState, error) {
 	if err := w.confirm(ctx, strict); err != nil {
-		return gateway.ApplicationState{}, fmt.Errorf("this hub member cannot ask a majority of the hub where it is active: %w; ask another member, or go to /clusters/NAME", err)
+		return gateway.ApplicationState{},
+			fmt.Errorf("this hub member cannot ask a majority of the hub where it is active: %w; ask another member, or go to /clusters/NAME", err)
 	}
 	state, err := w.committed.Application(ctx, namespace, name)
 	if err != nil {

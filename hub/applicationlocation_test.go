@@ -29,10 +29,11 @@ func TestAMemberThatIsCutOffDoesNotSayWhereAnApplicationIs(t *testing.T) {
 	now, asked := time.Hour, 0
 	var cut error
 	clock := func() time.Duration { return now }
-	w := &whereabouts{committed: fleetstate.NewCommitted(emptyStore{}, fleetstate.DefaultPrefix, clock, nil), clock: clock, linearize: func(context.Context) error {
-		asked++
-		return cut
-	}}
+	w := &whereabouts{committed: fleetstate.NewCommitted(emptyStore{}, fleetstate.DefaultPrefix, clock, nil), clock: clock,
+		linearize: func(context.Context) error {
+			asked++
+			return cut
+		}}
 	ask := func(strict bool) error {
 		_, err := w.ApplicationState(t.Context(), "pay", "ledger", strict)
 		return err

@@ -38,5 +38,6 @@ func (m *Member) newNotices() (*notice.Sender, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make the client of notices: %w", err)
 	}
-	return notice.New(notice.Config{Hub: api, Runs: m.services.engine.Runs, Dialer: net.Dialer{Control: reach.Control(m.limits.Step)}, Registerer: m.metrics, Log: m.logger})
+	return notice.New(notice.Config{Hub: api, Runs: m.services.engine.Runs, Dialer: net.Dialer{Control: reach.Control(m.limits.Step)},
+		Registerer: m.metrics, Log: m.logger})
 }

@@ -40,7 +40,8 @@ func remedy(err error, self MemberConfig) error {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%w: another process has this port; is a tripod-hub running already? `ss -tulpn` tells", err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("%w: the address of %s in members (%s) must be one of this machine, or else listen must be; `ip address` lists them", err, self.Name, self.Address)
+		return fmt.Errorf("%w: the address of %s in members (%s) must be one of this machine, or else listen must be; `ip address` lists them",
+			err, self.Name, self.Address)
 	case errors.Is(err, syscall.EACCES):
 		return fmt.Errorf("%w: ports below 1024 need root or CAP_NET_BIND_SERVICE, files need to be this user's", err)
 	default:

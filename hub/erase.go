@@ -30,7 +30,8 @@ func Erase(_ context.Context, config Config, confirmed bool, out io.Writer) erro
 			return err
 		}
 		if len(names) > 0 {
-			return fmt.Errorf("the hub still has %d %s (%s): start its members, and run `tripodctl remove hub` first. If the hub goes on without this member, empty %s by hand",
+			return fmt.Errorf(
+				"the hub still has %d %s (%s): start its members, and run `tripodctl remove hub` first. If the hub goes on without this member, empty %s by hand",
 				len(names), resource, strings.Join(names[:min(5, len(names))], ", "), config.DataDir)
 		}
 	}

@@ -267,7 +267,8 @@ func (w *writer) write(t *testing.T, what string) {
 	t.Helper()
 	var err error
 	for range 50 { // of leaders that change, not of certificates
-		_, err = w.client.CoreV1().ConfigMaps("default").Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "w-"}}, metav1.CreateOptions{})
+		_, err = w.client.CoreV1().ConfigMaps("default").Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "w-"}},
+			metav1.CreateOptions{})
 		if err == nil || strings.Contains(err.Error(), "x509") || strings.Contains(err.Error(), "tls") {
 			break
 		}
@@ -293,7 +294,8 @@ func (f *fleet) writer(p *process) *writer {
 // of agents and of the store's API; and that it takes none at the API server.
 func (a *fakeAgent) refused(p *process, pair tls.Certificate) error {
 	for _, port := range []string{RPCPort, EtcdPort} {
-		conn, err := tls.Dial("tcp", net.JoinHostPort(p.Address, port), &tls.Config{Certificates: []tls.Certificate{pair}, InsecureSkipVerify: true, NextProtos: []string{"h2"}})
+		conn, err := tls.Dial("tcp", net.JoinHostPort(p.Address, port),
+			&tls.Config{Certificates: []tls.Certificate{pair}, InsecureSkipVerify: true, NextProtos: []string{"h2"}})
 		if err == nil {
 			_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
 			_, err = conn.Read(make([]byte, 1)) // TLS 1.3 tells a client only then

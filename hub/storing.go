@@ -37,7 +37,8 @@ func understood() (uint32, error) {
 
 // newStore opens the replicated store and the etcd v3 API over it. leases is told
 // of every renewal that is applied.
-func newStore(c Config, who *identity.Identity, leases *fleetstate.Leases, metrics prometheus.Registerer, logger *slog.Logger) (*hubstore.Store, *etcdapi.Server, error) {
+func newStore(c Config, who *identity.Identity, leases *fleetstate.Leases, metrics prometheus.Registerer,
+	logger *slog.Logger) (*hubstore.Store, *etcdapi.Server, error) {
 	level, err := understood()
 	if err != nil {
 		return nil, nil, err

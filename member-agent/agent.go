@@ -67,7 +67,8 @@ func New(config Config) (*Agent, error) {
 	if err != nil {
 		return nil, fmt.Errorf("agent: make the datasets' client of this cluster: %w", err)
 	}
-	a := &Agent{leaseMargins: newLeaseMargins(), config: config, local: client, datasets: datasets, credentials: newCredentials(guardsSettle), memory: newMemory(client, config.Namespace, config.Logger),
+	a := &Agent{leaseMargins: newLeaseMargins(), config: config, local: client, datasets: datasets,
+		credentials: newCredentials(guardsSettle), memory: newMemory(client, config.Namespace, config.Logger),
 		lastGrant: newLastGrant(client, config.Namespace, config.Logger), directory: directory.NewStore(client.CoreV1().ConfigMaps(config.Namespace), config.Logger)}
 	a.probe = newProbe(client.CoreV1().RESTClient())
 	a.enrolment = &enrolment{
@@ -180,8 +181,9 @@ func (a *Agent) assemble(incarnation uint64, revision int64) (*assembled, error)
 	}
 	hall.applier, hall.margin = orders, a.leaseMargins.Observe
 	sessions, err := session.New(session.Config{
-		Dial: config.dialHub, Members: config.Hub, Told: a.memory.told(), Addresses: func(hubs []string) { tunnels.Follow(hubs); a.setHubs(hubs) }, RememberMembers: a.memory.rememberMembers,
-		Replica: config.Replica, Version: config.Version, TLS: a.credentials.clientTLS(),
+		Dial: config.dialHub, Members: config.Hub, Told: a.memory.told(), Addresses: func(hubs []string) { tunnels.Follow(hubs); a.setHubs(hubs) },
+		RememberMembers: a.memory.rememberMembers,
+		Replica:         config.Replica, Version: config.Version, TLS: a.credentials.clientTLS(),
 		Incarnation: incarnation, Revision: revision, Remember: a.memory.remember,
 		Heartbeat: hall.heartbeat, Receiver: hall, Orders: orders, Directory: a.directory, Logger: log,
 		Authorities: func(said *agentv1.HubAuthorities) { a.credentials.heed(said) },

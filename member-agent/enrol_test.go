@@ -135,7 +135,8 @@ func TestTwoReplicasJoinWithOneTokenAndOneRequest(t *testing.T) {
 	if name := first.certificate.Leaf.Subject.CommonName; name != "tripod:agent:north-1" {
 		t.Errorf("the certificate names %q", name)
 	}
-	if _, err := first.certificate.Leaf.Verify(x509.VerifyOptions{Roots: replicas[0].credentials.Authority(), DNSName: "a.tripod-agent-replicas.tripod-system.svc"}); err != nil {
+	if _, err := first.certificate.Leaf.Verify(x509.VerifyOptions{Roots: replicas[0].credentials.Authority(),
+		DNSName: "a.tripod-agent-replicas.tripod-system.svc"}); err != nil {
 		t.Error(err)
 	}
 	// A third life of a replica needs no hub and no token.

@@ -29,7 +29,8 @@ func TestTheLastGrantSurvivesTheAgent(t *testing.T) {
 		t.Fatal(err)
 	}
 	g, err := lagging.load(t.Context())
-	if err != nil || g.GetRevision() != 10 || g.GetRoles()[0].GetEpoch() != 3 || g.GetTtlMillis() != 5000 || g.GetRoles()[0].GetFailsafe().GetPledgers()[0] != "north-2" {
+	if err != nil || g.GetRevision() != 10 || g.GetRoles()[0].GetEpoch() != 3 || g.GetTtlMillis() != 5000 ||
+		g.GetRoles()[0].GetFailsafe().GetPledgers()[0] != "north-2" {
 		t.Errorf("recalled %v, %v", g, err)
 	}
 	// A revision alone is not worth a write.

@@ -146,7 +146,8 @@ func sleep(ctx context.Context, d time.Duration) error {
 func hubWithToken(config Config, token jointoken.Token, ca func(*x509.Certificate)) (kubernetes.Interface, error) {
 	return hubClient(&rest.Config{
 		BearerToken: token.Bearer(),
-		Transport:   &http.Transport{TLSClientConfig: token.TLS(endpoint.ServerName, ca), DialContext: config.HubProxy.Dialer(config.HubAPI), IdleConnTimeout: time.Minute},
+		Transport: &http.Transport{TLSClientConfig: token.TLS(endpoint.ServerName, ca), DialContext: config.HubProxy.Dialer(config.HubAPI),
+			IdleConnTimeout: time.Minute},
 	})
 }
 

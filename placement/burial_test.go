@@ -35,7 +35,8 @@ func TestBurials(t *testing.T) {
 			map[string][]string{"api": {"s1"}, "web": {"s1"}},
 		},
 		"nothing is buried in a cluster that was lost": {
-			placement.Transition{Placed: both, Templates: both, Previous: previous(all), Next: decided(map[string]int32{"n1": 1, "n2": 1}, "s1"), Clusters: fleet()}, nil,
+			placement.Transition{Placed: both, Templates: both, Previous: previous(all), Next: decided(map[string]int32{"n1": 1, "n2": 1}, "s1"),
+				Clusters: fleet()}, nil,
 		},
 		"nothing is ordered of a cluster that left the fleet": {
 			placement.Transition{Placed: both, Templates: both, Previous: previous(all), Next: decided(map[string]int32{"n1": 1, "n2": 1}), Clusters: fleet()[:2]}, nil,

@@ -14,7 +14,8 @@ func TestAMaintenanceMovesDividedReplicasWithoutADipInCapacity(t *testing.T) {
 		policy                 *v1alpha1.Placement
 		normal, surge, drained map[string]int32
 	}{
-		"by weight": {policy(divide), map[string]int32{"n1": 2, "n2": 2, "s1": 2}, map[string]int32{"n1": 2, "n2": 3, "s1": 3}, map[string]int32{"n1": 0, "n2": 3, "s1": 3}},
+		"by weight": {policy(divide), map[string]int32{"n1": 2, "n2": 2, "s1": 2}, map[string]int32{"n1": 2, "n2": 3, "s1": 3},
+			map[string]int32{"n1": 0, "n2": 3, "s1": 3}},
 		"the maintenance is the loss that is survived": {policy(divide, survive(1)),
 			map[string]int32{"n1": 3, "n2": 3, "s1": 3}, map[string]int32{"n1": 3, "n2": 3, "s1": 3}, map[string]int32{"n1": 0, "n2": 3, "s1": 3}},
 	} {

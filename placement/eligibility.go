@@ -50,8 +50,9 @@ func rejections(p *v1alpha1.Placement, c Cluster, holds bool) ([]string, error) 
 		return nil, err
 	}
 	if !p.MayUse(c.Name) {
-		reasons = append(reasons, fmt.Sprintf("the placement's author may not use it: with the verb %s on the Cluster, `kubectl -n %s annotate placement %s '%s=%s' --overwrite` asks again",
-			v1alpha1.VerbUse, p.Namespace, p.Name, v1alpha1.AnnotationClusters, v1alpha1.AllClusters))
+		reasons = append(reasons,
+			fmt.Sprintf("the placement's author may not use it: with the verb %s on the Cluster, `kubectl -n %s annotate placement %s '%s=%s' --overwrite` asks again",
+				v1alpha1.VerbUse, p.Namespace, p.Name, v1alpha1.AnnotationClusters, v1alpha1.AllClusters))
 	}
 	for _, t := range c.Taints {
 		if t.Effect == v1alpha1.TaintEvacuate || !holds {

@@ -53,7 +53,8 @@ func Withheld(p *v1alpha1.Placement, s v1alpha1.ResourceSelector, obj *unstructu
 		return unlabelled
 	case wide && !labelled && !p.MayPlaceClusterWide(kind):
 		return "is in no namespace, and the placement's author had not the verb place for it"
-	case kind.Group == v1alpha1.GroupRights && (wide || p.Judged()) && !meant && s.LabelSelector != nil && s.LabelSelector.MatchLabels[v1alpha1.LabelRelease] == "":
+	case kind.Group == v1alpha1.GroupRights && (wide || p.Judged()) && !meant && s.LabelSelector != nil &&
+		s.LabelSelector.MatchLabels[v1alpha1.LabelRelease] == "":
 		return unlabelled
 	}
 	return ""

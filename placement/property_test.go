@@ -19,8 +19,9 @@ func drawSnapshot(t *rapid.T) placement.Snapshot {
 		clusters = append(clusters, placement.Cluster{
 			Name: fmt.Sprintf("c%d", i), Region: center[:1], Center: center,
 			Accepted: rapid.IntRange(0, 9).Draw(t, "accepted") > 0,
-			Lease:    rapid.SampledFrom([]placement.LeaseState{placement.LeaseHeld, placement.LeaseHeld, placement.LeaseHeld, placement.LeaseUnknown, placement.LeaseOver}).Draw(t, "lease"),
-			Free:     &placement.Amount{MilliCPU: rapid.Int64Range(0, 50000).Draw(t, "free")},
+			Lease: rapid.SampledFrom([]placement.LeaseState{placement.LeaseHeld, placement.LeaseHeld, placement.LeaseHeld,
+				placement.LeaseUnknown, placement.LeaseOver}).Draw(t, "lease"),
+			Free: &placement.Amount{MilliCPU: rapid.Int64Range(0, 50000).Draw(t, "free")},
 		})
 	}
 	p := policy(divide, survive(rapid.Int32Range(0, 2).Draw(t, "survive")))

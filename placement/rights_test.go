@@ -39,7 +39,8 @@ func TestRightsInWholeClustersAreSelected(t *testing.T) {
 			if tc.selector != nil {
 				selected.Name = ""
 			}
-			p := &v1alpha1.Placement{ObjectMeta: metav1.ObjectMeta{Namespace: tc.namespace, Name: "access"}, Spec: v1alpha1.PlacementSpec{Resources: []v1alpha1.ResourceSelector{selected}}}
+			p := &v1alpha1.Placement{ObjectMeta: metav1.ObjectMeta{Namespace: tc.namespace, Name: "access"},
+				Spec: v1alpha1.PlacementSpec{Resources: []v1alpha1.ResourceSelector{selected}}}
 			if got, err := placement.Matches(p, o); err != nil || got != tc.want {
 				t.Errorf("got %v, %v, want %v", got, err, tc.want)
 			}

@@ -36,7 +36,8 @@ func Direct(w World) (v1alpha1.StandbyStatus, *Hold) {
 	}
 	if newest.epoch >= next.Epoch && newest.active != next.Active {
 		next.Clusters = nil // what was found before must not hold up the remedy
-		return next, &Hold{"Overtaken", fmt.Sprintf("%s says that the application ran in %s at epoch %d, so the objects in %s may be older. To go on with the newer ones: tripodctl switchover %s/%s --to %[2]s",
+		return next, &Hold{"Overtaken", fmt.Sprintf(
+			"%s says that the application ran in %s at epoch %d, so the objects in %s may be older. To go on with the newer ones: tripodctl switchover %s/%s --to %[2]s",
 			where, newest.active, newest.epoch, next.Active, w.App.Namespace, w.App.Name)}
 	}
 	next.Epoch = max(next.Epoch, newest.epoch)

@@ -60,7 +60,8 @@ func TestStandbyObjectsOnAReplicatedVolume(t *testing.T) {
 }
 
 func TestObjectsThatArgoCDManages(t *testing.T) {
-	const tracked = "metadata: {labels: {app: shop, app.kubernetes.io/instance: shop}, annotations: {argocd.argoproj.io/tracking-id: 'shop:apps/Deployment:shop/web'}}, "
+	const tracked = "metadata: {labels: {app: shop, app.kubernetes.io/instance: shop}, annotations: " +
+		"{argocd.argoproj.io/tracking-id: 'shop:apps/Deployment:shop/web'}}, "
 	run(t, map[string]func(*fleet){
 		"a copy is tracked like its source, and follows it": func(f *fleet) {
 			f.put("a", web, tracked+three)

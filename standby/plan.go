@@ -206,7 +206,8 @@ func (p planner) follow() {
 	}
 	for _, key := range p.picked.keys() {
 		if p.source[key] == nil && p.yielded[key] == "" && !p.busy[key] && p.ours(key, p.all[key]) {
-			p.findings.add(checkLeftovers, fmt.Sprintf("%s is not the application's in %s, and would be after a move here: delete it here unless it is wanted", key, p.status.Active))
+			p.findings.add(checkLeftovers,
+				fmt.Sprintf("%s is not the application's in %s, and would be after a move here: delete it here unless it is wanted", key, p.status.Active))
 		}
 	}
 }
@@ -242,7 +243,8 @@ func (p planner) copy(key Key, wanted *unstructured.Unstructured) {
 func awaitsManagers(live, source *unstructured.Unstructured) bool {
 	byHub := func(entry map[string]any) bool { return entry["manager"] == FieldManager }
 	byOthers := func(entry map[string]any) bool { return !byHub(entry) && entry["subresource"] != "status" }
-	return slices.ContainsFunc(list(live.Object, "metadata", "managedFields"), byHub) && slices.ContainsFunc(list(source.Object, "metadata", "managedFields"), byOthers)
+	return slices.ContainsFunc(list(live.Object, "metadata", "managedFields"), byHub) &&
+		slices.ContainsFunc(list(source.Object, "metadata", "managedFields"), byOthers)
 }
 
 func (p planner) refuse(key Key, facts *ownership.Facts) {

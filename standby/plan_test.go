@@ -58,7 +58,8 @@ func TestDirection(t *testing.T) {
 			}
 		},
 		"another holder keeps a workload stopped, and is not carried along": func(f *fleet) {
-			f.put("a", web, `metadata: {labels: {app: shop}, annotations: {tripod.dev/stopped-by: volume, tripod.dev/stopped-from: '{"replicas":2}'}}, spec: {replicas: 0}`)
+			f.put("a", web,
+				`metadata: {labels: {app: shop}, annotations: {tripod.dev/stopped-by: volume, tripod.dev/stopped-from: '{"replicas":2}'}}, spec: {replicas: 0}`)
 			f.settle()
 			f.move("b")
 			f.has("b", web, "spec.replicas", "2")
@@ -129,10 +130,12 @@ func TestWhatIsCopied(t *testing.T) {
 				f.app.Spec.Standby.Clusters[i].Hosts = map[string]v1alpha1.StandbyName{"web": v1alpha1.StandbyName(name + ".test")}
 				f.clusters[clusterNames[i]].Cluster.Spec.StorageClasses = v1alpha1.StorageClasses{{Name: "fast", Local: name + "-ssd"}}
 			}
-			const north = "{hosts: [north.test, '*.north.test', farnorth.test], pods: [{image: 'north:5000/web:1'}, {image: 'north:50001/web'}], storageClassName: north-ssd}"
+			const north = "{hosts: [north.test, '*.north.test', farnorth.test], pods: [{image: 'north:5000/web:1'}, {image: " +
+				"'north:50001/web'}], storageClassName: north-ssd}"
 			f.put("a", "Ingress in", "spec: "+north)
 			f.settle()
-			f.has("b", "Ingress in", "spec", "{hosts: [south.test, '*.south.test', farnorth.test], pods: [{image: 'south:5000/web:1'}, {image: 'north:50001/web'}], storageClassName: south-ssd}")
+			f.has("b", "Ingress in", "spec",
+				"{hosts: [south.test, '*.south.test', farnorth.test], pods: [{image: 'south:5000/web:1'}, {image: 'north:50001/web'}], storageClassName: south-ssd}")
 			f.move("b")
 			f.has("a", "Ingress in", "spec", north)
 		},
@@ -159,7 +162,8 @@ func TestWhatIsCopied(t *testing.T) {
 			f.has("a", "StatefulSet db", "spec.replicas", "1")
 		},
 		"a claim is not bound to the source's volume": func(f *fleet) {
-			f.put("a", "PersistentVolumeClaim data", "metadata: {labels: {app: shop}, annotations: {pv.kubernetes.io/bind-completed: 'yes'}}, spec: {volumeName: pv, volumeMode: Block}")
+			f.put("a", "PersistentVolumeClaim data",
+				"metadata: {labels: {app: shop}, annotations: {pv.kubernetes.io/bind-completed: 'yes'}}, spec: {volumeName: pv, volumeMode: Block}")
 			f.settle()
 			f.has("b", "PersistentVolumeClaim data", "spec", "{volumeMode: Block}")
 			f.has("b", "PersistentVolumeClaim data", "metadata.annotations", "{tripod.dev/standby: shop/1/a}")

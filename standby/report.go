@@ -108,7 +108,8 @@ func runningOf(w World, active string, work *Work) metav1.Condition {
 	case w.Sites[active].Objects == nil:
 		return metav1.Condition{Type: kind, Status: metav1.ConditionUnknown, Reason: "SourceUnseen", Message: "in " + active + ": " + problem}
 	case work.objects == 0:
-		return condition(kind, false, "NothingSelected", fmt.Sprintf("namespace %s in %s has no object for the application: deploy there, or correct spec.standby.selector", w.App.Namespace, active))
+		return condition(kind, false, "NothingSelected",
+			fmt.Sprintf("namespace %s in %s has no object for the application: deploy there, or correct spec.standby.selector", w.App.Namespace, active))
 	case problem != "":
 		return condition(kind, false, "Starting", "in "+active+": "+problem)
 	}
@@ -125,7 +126,8 @@ func conflictOf(works map[string]*Work) metav1.Condition {
 	if len(found) == 0 {
 		return condition(v1alpha1.ConditionConflict, false, "Alone", "no other application has one of its objects")
 	}
-	return condition(v1alpha1.ConditionConflict, true, "SelectedTwice", found.say(checkObjects)+": an object moves with one application, so narrow one of the selectors")
+	return condition(v1alpha1.ConditionConflict, true, "SelectedTwice",
+		found.say(checkObjects)+": an object moves with one application, so narrow one of the selectors")
 }
 
 func condition(kind string, is bool, reason, message string) metav1.Condition {

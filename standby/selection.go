@@ -133,5 +133,6 @@ func older(a, b *v1alpha1.Application) bool {
 // ranIn is true for a cluster in which an application is active or was, or may be about to be.
 func ranIn(app *v1alpha1.Application, cluster string) bool {
 	status := statusOf(app)
-	return slices.Contains(app.Spec.Standby.ClusterNames(), cluster) && (status.Active == "" || status.Active == cluster || slices.Contains(status.Former, cluster))
+	return slices.Contains(app.Spec.Standby.ClusterNames(), cluster) &&
+		(status.Active == "" || status.Active == cluster || slices.Contains(status.Former, cluster))
 }

@@ -111,7 +111,8 @@ func markOf(o *unstructured.Unstructured) mark {
 }
 
 func (m mark) put(o *unstructured.Unstructured) {
-	_ = unstructured.SetNestedField(o.Object, fmt.Sprintf("%s/%d/%s", m.app, m.epoch, m.active), "metadata", "annotations", v1alpha1.AnnotationStandby) // metadata is a map
+	// metadata is a map
+	_ = unstructured.SetNestedField(o.Object, fmt.Sprintf("%s/%d/%s", m.app, m.epoch, m.active), "metadata", "annotations", v1alpha1.AnnotationStandby)
 }
 
 // text is a string field of an object, or empty.

@@ -60,12 +60,14 @@ type opening struct {
 	led context.Context //nolint:containedctx // calls end with it
 }
 
-var errNoLeader = service.Failure(codes.Unavailable, hubv1.ReasonNoLeader, "this member of the hub has no leader: `tripodctl hub status` tells which members it lacks")
+var errNoLeader = service.Failure(codes.Unavailable, hubv1.ReasonNoLeader,
+	"this member of the hub has no leader: `tripodctl hub status` tells which members it lacks")
 
 // New makes an Entrance.
 func New(ctx context.Context, cfg Config) (e *Entrance, err error) {
 	e = &Entrance{cfg: cfg, health: health.NewServer(), quotas: quotas{of: map[string]*quota{}},
-		calls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_api_calls_total", Help: "Calls of Fleet and Recovery that have ended."}, []string{"method", "code"})}
+		calls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_api_calls_total", Help: "Calls of Fleet and Recovery that have ended."},
+			[]string{"method", "code"})}
 	if e.services, err = service.Connect(&rest.Config{Host: "http://hub", Transport: relay{&e.api}}); err != nil {
 		return nil, err
 	}
@@ -169,5 +171,6 @@ func (e *Entrance) authenticate(ctx context.Context, who *caller) (string, error
 		return answer.User.GetName(), nil
 	}
 	e.services.Routes.Get().AbsPath(prefix).Do(ctx) // the API server audits the refusal
-	return "", service.Failure(codes.Unauthenticated, "", "the hub does not accept these credentials: show a bearer token, or a client certificate as in a member's admin.kubeconfig")
+	return "", service.Failure(codes.Unauthenticated, "",
+		"the hub does not accept these credentials: show a bearer token, or a client certificate as in a member's admin.kubeconfig")
 }

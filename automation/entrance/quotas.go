@@ -40,7 +40,8 @@ func (q *quotas) take(person string, watch bool) (release func(), _ error) {
 	}
 	switch {
 	case !own.calls.Allow():
-		return nil, service.Failure(codes.ResourceExhausted, hubv1.ReasonRateLimited, "%s makes more than %d calls a second: wait, or watch instead of asking", person, callsPerSecond)
+		return nil, service.Failure(codes.ResourceExhausted, hubv1.ReasonRateLimited,
+			"%s makes more than %d calls a second: wait, or watch instead of asking", person, callsPerSecond)
 	case !watch:
 		return func() {}, nil
 	case own.watches >= mostWatches:

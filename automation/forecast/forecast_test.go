@@ -26,7 +26,8 @@ func TestPartsTakeWhatTheyTookWithoutPeople(t *testing.T) {
 	apps := []v1alpha1.Application{{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "a"}, Spec: v1alpha1.ApplicationSpec{Datasets: []string{"a"}}}}
 	got := Of(plan, apps, []v1alpha1.RecoveryRun{whole, paused, aborted, run("a", "a", "Failover", 101, 104), run("b", "b", "Failover", 103, 108),
 		run("1", "a", "Drill", 0, 20), run("2", "a", "Drill", 0, 50), run("3", "a", "Drill", 0, 10)})
-	const want = "[{plan Failover 1 10s 10s} {wave data Failover 1 7s 7s} {application pay/a Drill 3 20s 50s} {application pay/a Failover 1 3s 3s} {hook tell Failover 1 1s 1s} {hook new  0 0s 0s}]"
+	const want = "[{plan Failover 1 10s 10s} {wave data Failover 1 7s 7s} {application pay/a Drill 3 20s 50s} " +
+		"{application pay/a Failover 1 3s 3s} {hook tell Failover 1 1s 1s} {hook new  0 0s 0s}]"
 	if fmt.Sprint(got) != want {
 		t.Errorf("got %v\nwant %s", got, want)
 	}

@@ -29,10 +29,12 @@ func (as impersonation) into(ctx context.Context) context.Context {
 	return ctx
 }
 
-func (as impersonation) unary(ctx context.Context, method string, request, answer any, conn *grpc.ClientConn, call grpc.UnaryInvoker, options ...grpc.CallOption) error {
+func (as impersonation) unary(ctx context.Context, method string, request, answer any, conn *grpc.ClientConn,
+	call grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	return call(as.into(ctx), method, request, answer, conn, options...)
 }
 
-func (as impersonation) stream(ctx context.Context, kind *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption) (grpc.ClientStream, error) {
+func (as impersonation) stream(ctx context.Context, kind *grpc.StreamDesc, conn *grpc.ClientConn, method string,
+	open grpc.Streamer, options ...grpc.CallOption) (grpc.ClientStream, error) {
 	return open(as.into(ctx), kind, conn, method, options...)
 }

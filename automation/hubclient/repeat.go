@@ -65,7 +65,8 @@ func again(ctx context.Context, err error, failures int) bool {
 
 // Watch yields the events of a method such as Client.WatchRun, and begins the watch anew on another
 // member when its member is lost. It ends with the stream, or with one error: a refusal, or the end of ctx.
-func Watch[Request, Event any](ctx context.Context, method func(context.Context, *Request, ...grpc.CallOption) (grpc.ServerStreamingClient[Event], error), request *Request) iter.Seq2[*Event, error] {
+func Watch[Request, Event any](ctx context.Context, method func(context.Context, *Request, ...grpc.CallOption) (grpc.ServerStreamingClient[Event], error),
+	request *Request) iter.Seq2[*Event, error] {
 	return func(yield func(*Event, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()

@@ -102,8 +102,9 @@ func TestReadEvidence(t *testing.T) {
 			}
 			api := fake.NewClientBuilder().WithScheme(scheme).WithObjects(run,
 				&corev1.ConfigMap{
-					ObjectMeta: metav1.ObjectMeta{Namespace: evidence.Namespace, Name: evidence.ConfigMap("run-1", 1), Annotations: map[string]string{evidence.RunUID: test.owner}},
-					Data:       map[string]string{evidence.ConfigMapKey: string(text)},
+					ObjectMeta: metav1.ObjectMeta{Namespace: evidence.Namespace, Name: evidence.ConfigMap("run-1", 1),
+						Annotations: map[string]string{evidence.RunUID: test.owner}},
+					Data: map[string]string{evidence.ConfigMapKey: string(text)},
 				},
 				&corev1.ConfigMap{
 					ObjectMeta: metav1.ObjectMeta{Namespace: evidence.Namespace, Name: evidence.KeyConfigMap},

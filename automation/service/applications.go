@@ -35,8 +35,9 @@ func (r *recovery) GetApplication(ctx context.Context, asked *hubv1.GetApplicati
 	shown := showApplication(app, asked.GetView())
 	datasets, err := r.datasetsOf(ctx, app)
 	for _, d := range datasets {
-		shown.Datasets = append(shown.Datasets, &hubv1.Dataset{Name: d.Name, Protection: string(d.Spec.Protection), Primary: d.Status.Primary, Members: membersOf(d), SyncSet: d.Status.SyncSet,
-			Quorum: d.Status.Quorum.Members()})
+		shown.Datasets = append(shown.Datasets,
+			&hubv1.Dataset{Name: d.Name, Protection: string(d.Spec.Protection), Primary: d.Status.Primary, Members: membersOf(d), SyncSet: d.Status.SyncSet,
+				Quorum: d.Status.Quorum.Members()})
 	}
 	return shown, err
 }

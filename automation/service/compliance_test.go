@@ -50,7 +50,8 @@ func TestComplianceCountsOnlyItsTimeRange(t *testing.T) {
 		h.addBackups(stored.Policies)
 		row := h.compliance(&stored.App, hubv1.View_BASIC)
 		got := fmt.Sprintf("%s: %d of %d missed, last %v, longest %v, estimate %v, backup %v", row.GetResult(), row.GetMissedCount(), row.GetMoveCount(),
-			row.GetLastMove().GetRto().AsDuration(), row.GetLongestRto().AsDuration(), row.GetLastDrill().GetEstimatedRto().AsDuration(), row.GetBackupAge().AsDuration())
+			row.GetLastMove().GetRto().AsDuration(), row.GetLongestRto().AsDuration(), row.GetLastDrill().GetEstimatedRto().AsDuration(),
+			row.GetBackupAge().AsDuration())
 		if got != want {
 			t.Errorf("%v:\n got %s\nwant %s", months, got, want)
 		}

@@ -109,7 +109,8 @@ func (f *fleet) resolve(ctx context.Context, q *hubv1.ObjectQuery) (viewRequest,
 		selector = strings.TrimPrefix(fmt.Sprintf("%s,%s in (%s)", selector, v1alpha1.AnnotationCluster, strings.Join(names, ",")), ",")
 	}
 	return func() *rest.Request {
-		return f.Routes.Get().AbsPath(route).Namespace(q.GetNamespace()).Resource(resource).Param("labelSelector", selector).Param("fieldSelector", q.GetFieldSelector())
+		return f.Routes.Get().AbsPath(route).Namespace(q.GetNamespace()).Resource(resource).Param("labelSelector",
+			selector).Param("fieldSelector", q.GetFieldSelector())
 	}, nil
 }
 

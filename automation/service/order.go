@@ -104,7 +104,8 @@ func (o *order) ofApplication(ctx context.Context) error {
 	case len(app.DatasetNames()) == 0:
 		return Failure(codes.FailedPrecondition, "", "application %s has no dataset, so no role moves: its routes follow what is healthy by themselves", name)
 	case len(datasets) == 0 || datasets[0].Status.Primary == "":
-		return Failure(codes.FailedPrecondition, "", "dataset %s of application %s does not exist, or has no primary yet: see its conditions", app.DatasetNames()[0], name)
+		return Failure(codes.FailedPrecondition, "", "dataset %s of application %s does not exist, or has no primary yet: see its conditions",
+			app.DatasetNames()[0], name)
 	}
 	from, to, already := datasets[0].Status.Primary, o.asked.GetTo(), "application %s is active in %s already"
 	for _, d := range datasets {

@@ -24,7 +24,8 @@ func (r *recovery) GetPlan(ctx context.Context, asked *hubv1.GetPlanRequest) (*h
 }
 
 func showPlan(p *v1alpha1.RecoveryPlan, view hubv1.View) *hubv1.Plan {
-	shown := &hubv1.Plan{Mandatory: p.Spec.Enforcement == v1alpha1.PlanMandatory, Name: named(plans, p.Name), Use: string(p.Spec.Use), Conditions: each(p.Status.Conditions, view, showCondition), Object: whole(p, view),
+	shown := &hubv1.Plan{Mandatory: p.Spec.Enforcement == v1alpha1.PlanMandatory, Name: named(plans, p.Name),
+		Use: string(p.Spec.Use), Conditions: each(p.Status.Conditions, view, showCondition), Object: whole(p, view),
 		Ready: p.Status.ObservedGeneration == p.Generation && meta.IsStatusConditionTrue(p.Status.Conditions, v1alpha1.ConditionReady)}
 	for _, w := range p.Spec.Waves {
 		shown.Waves = append(shown.Waves, w.Name)

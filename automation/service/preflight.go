@@ -49,7 +49,8 @@ func (r *recovery) Preflight(ctx context.Context, asked *hubv1.PreflightRequest)
 
 // showChecks has passed when there are checks and none has failed.
 func showChecks(checks []v1alpha1.PreflightCheck, conditions []metav1.Condition) *hubv1.PreflightResponse {
-	answer := &hubv1.PreflightResponse{Passed: len(checks) > 0, Ready: showCondition(meta.FindStatusCondition(conditions, v1alpha1.ConditionReady), hubv1.View_BASIC)}
+	answer := &hubv1.PreflightResponse{Passed: len(checks) > 0,
+		Ready: showCondition(meta.FindStatusCondition(conditions, v1alpha1.ConditionReady), hubv1.View_BASIC)}
 	for _, c := range checks {
 		answer.Checks = append(answer.Checks, &hubv1.PreflightResponse_Check{Check: c.Check, Target: c.Target, Result: string(c.Result), Message: c.Message})
 		answer.Passed = answer.Passed && c.Result != v1alpha1.PreflightFailed

@@ -31,7 +31,8 @@ func (r *recovery) GetReport(ctx context.Context, asked *hubv1.GetReportRequest)
 	if err != nil || next < 0 || next > len(e.Chain) {
 		return nil, invalid("page_token", "the page token is not one of this report: begin without one")
 	}
-	shown := &hubv1.Report{Name: named(runs, run.Name) + "/report", Run: showRun(run, hubv1.View_BASIC), Verified: e.Verified, Problem: e.Problem, Head: e.Head, Signature: e.Signature}
+	shown := &hubv1.Report{Name: named(runs, run.Name) + "/report", Run: showRun(run, hubv1.View_BASIC), Verified: e.Verified,
+		Problem: e.Problem, Head: e.Head, Signature: e.Signature}
 	if m := e.Measured; m != nil {
 		shown.Rto, shown.Rpo = durationpb.New(time.Duration(m.RTO*float64(time.Second))), m.RPO
 		if loss, bounded := evidence.LossBound(m.RPO); bounded {

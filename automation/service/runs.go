@@ -102,7 +102,8 @@ func (c Config) followRun(ctx context.Context, name, uid string, see func(*v1alp
 }
 
 // await returns a run when it has ended or reached is true of it, or as it was last seen.
-func (c Config) await(ctx context.Context, run *v1alpha1.RecoveryRun, limit time.Duration, reached func(*v1alpha1.RecoveryRun) bool) (*v1alpha1.RecoveryRun, error) {
+func (c Config) await(ctx context.Context, run *v1alpha1.RecoveryRun, limit time.Duration,
+	reached func(*v1alpha1.RecoveryRun) bool) (*v1alpha1.RecoveryRun, error) {
 	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err := c.followRun(waiting, named(runs, run.Name), string(run.UID), func(now *v1alpha1.RecoveryRun) error {

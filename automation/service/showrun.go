@@ -75,7 +75,8 @@ func showRun(run *v1alpha1.RecoveryRun, view hubv1.View) *hubv1.Run {
 			IdempotencyKey: s.Key, Message: s.Message, StartTime: showTime(&s.StartedAt), EndTime: showTime(s.FinishedAt), Run: named(runs, s.Run)})
 	}
 	for _, q := range run.Questions() {
-		question := &hubv1.Run_Question{Step: q.Step, Text: cmp.Or(q.Text, shown.Message), RequiredCount: int32(q.Required), Agreed: q.Agreed, Groups: run.ApprovalPolicy(nil).Groups}
+		question := &hubv1.Run_Question{Step: q.Step, Text: cmp.Or(q.Text, shown.Message), RequiredCount: int32(q.Required),
+			Agreed: q.Agreed, Groups: run.ApprovalPolicy(nil).Groups}
 		if !q.Loss.AcceptedBy(nil) {
 			question.Loss = &hubv1.Loss{Seconds: q.Loss.Seconds, Unknown: q.Loss.Extent == v1alpha1.LossUnknown}
 		}
@@ -85,7 +86,8 @@ func showRun(run *v1alpha1.RecoveryRun, view hubv1.View) *hubv1.Run {
 		shown.Ways = append(shown.Ways, &hubv1.Run_Way{Step: way.Step, Who: way.Who, Command: way.Command})
 	}
 	for _, a := range st.Applications {
-		part := &hubv1.Run_Part{Application: ApplicationName(a.Namespace, a.Name), State: cmp.Or(string(a.State), "Waiting"), Reason: a.Reason, Run: named(runs, a.Run)}
+		part := &hubv1.Run_Part{Application: ApplicationName(a.Namespace, a.Name), State: cmp.Or(string(a.State), "Waiting"),
+			Reason: a.Reason, Run: named(runs, a.Run)}
 		if int(a.Wave) < len(st.Waves) {
 			part.Wave = st.Waves[a.Wave].Name
 		}

@@ -76,8 +76,9 @@ func draft(asked *hubv1.StartRunRequest) (run *v1alpha1.RecoveryRun, err error) 
 		}
 		return name
 	}
-	spec := v1alpha1.RecoveryRunSpec{Action: actions[asked.GetAction()], From: v1alpha1.Place{Center: asked.GetFromCenter(), Region: asked.GetFromRegion(), Cluster: asked.GetFromCluster()},
-		To: v1alpha1.Place{Cluster: asked.GetTo()}, PauseLimitSeconds: int32(asked.GetPauseLimit().GetSeconds()),
+	spec := v1alpha1.RecoveryRunSpec{Action: actions[asked.GetAction()],
+		From: v1alpha1.Place{Center: asked.GetFromCenter(), Region: asked.GetFromRegion(), Cluster: asked.GetFromCluster()},
+		To:   v1alpha1.Place{Cluster: asked.GetTo()}, PauseLimitSeconds: int32(asked.GetPauseLimit().GetSeconds()),
 		Plan: optional(plans, "plan", asked.GetPlan()), InsteadOf: optional(runs, "instead_of", asked.GetInsteadOf()), Backup: asked.GetBackup()}
 	prefix := cmp.Or(spec.Plan, nameOfPlace(spec.From)) + ".ordered-"
 	if spec.Action == v1alpha1.ActionMaintenance {
@@ -96,7 +97,8 @@ func draft(asked *hubv1.StartRunRequest) (run *v1alpha1.RecoveryRun, err error) 
 	}
 	justify(&spec, asked)
 	run = &v1alpha1.RecoveryRun{Spec: spec}
-	run.Annotations = map[string]string{annotationRequest: digest(spec.Action, spec.Plan, spec.From.Center, spec.From.Region, asked.GetTo()+spec.From.Cluster, spec.InsteadOf+spec.Backup, spec.PauseLimit())}
+	run.Annotations = map[string]string{annotationRequest: digest(spec.Action, spec.Plan, spec.From.Center, spec.From.Region,
+		asked.GetTo()+spec.From.Cluster, spec.InsteadOf+spec.Backup, spec.PauseLimit())}
 	run.Name, err = keyedName(prefix, asked.GetRequestId())
 	return run, err
 }

@@ -39,7 +39,8 @@ type retentionRig struct {
 
 func newRetentionRig(t *testing.T) *retentionRig {
 	r := &retentionRig{t: t, policy: &v1alpha1.BackupPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: "files", Name: "papers", UID: "policy-uid"}}}
-	r.policy.Spec = v1alpha1.BackupPolicySpec{Application: "papers", Stores: []string{"a", "b"}, Schedules: []v1alpha1.BackupSchedule{{Cron: "@yearly", KeepHours: 1}}}
+	r.policy.Spec = v1alpha1.BackupPolicySpec{Application: "papers", Stores: []string{"a", "b"},
+		Schedules: []v1alpha1.BackupSchedule{{Cron: "@yearly", KeepHours: 1}}}
 	scheme := runtime.NewScheme()
 	r.must(errors.Join(v1alpha1.AddToScheme(scheme), corev1.AddToScheme(scheme), velerov1.AddToScheme(scheme)))
 	north := &v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "north"}, Status: v1alpha1.ClusterStatus{Kubernetes: &v1alpha1.KubernetesStatus{}}}

@@ -72,7 +72,8 @@ func newWorld(t *testing.T, p *everystep.Play, stores ...string) *world {
 		c.Put("files/persistentvolumeclaims/data", "status: {phase: Bound}")
 		c.Put("namespaces/tripod-check-of-people", "")
 		for _, store := range stores {
-			c.Put("velero/backupstoragelocations/"+store, "metadata: {labels: {tripod.dev/center: %s}, annotations: {tripod.dev/locked-days: '2'}}, status: {phase: Available}", store)
+			c.Put("velero/backupstoragelocations/"+store,
+				"metadata: {labels: {tripod.dev/center: %s}, annotations: {tripod.dev/locked-days: '2'}}, status: {phase: Available}", store)
 		}
 	}
 	return w

@@ -84,7 +84,8 @@ func (c Cluster) whole(ctx context.Context, policy *v1alpha1.BackupPolicy, b *ve
 		expected := claim.Status.Phase == corev1.ClaimBound && claim.DeletionTimestamp == nil &&
 			claim.CreationTimestamp.Before(&b.CreationTimestamp) && claim.Labels[velerov1.ExcludeFromBackupLabel] != "true"
 		if expected && !slices.ContainsFunc(uploads, func(u velerov2.DataUpload) bool { return u.Spec.SourcePVC == claim.Name }) {
-			return failed("the backup lacks the data of claim %s: its volume needs a CSI driver with snapshots, and Velero the feature EnableCSI; to go without it, label the claim %s=true",
+			return failed("the backup lacks the data of claim %s: its volume needs a CSI driver with snapshots, "+
+				"and Velero the feature EnableCSI; to go without it, label the claim %s=true",
 				claim.Name, velerov1.ExcludeFromBackupLabel), nil
 		}
 	}

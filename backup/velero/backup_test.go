@@ -32,7 +32,8 @@ func TestCompletedIsBelievedOnlyWithEveryVolumeAndHook(t *testing.T) {
 	} {
 		now, b := time.Now(), v1alpha1.Backup{Name: "papers-1"}
 		f := facts{policy: &v1alpha1.BackupPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: "files"}},
-			claim:  &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "files", Name: "data", CreationTimestamp: metav1.NewTime(now.Add(-time.Hour))}},
+			claim: &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "files", Name: "data",
+				CreationTimestamp: metav1.NewTime(now.Add(-time.Hour))}},
 			upload: &velerov2.DataUpload{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: "u", Labels: map[string]string{velerov1.BackupNameLabel: b.Name}}}}
 		f.taken = backupOf(f.policy, b)
 		f.taken.CreationTimestamp, f.taken.Status.Phase = metav1.NewTime(now), velerov1.BackupPhaseCompleted

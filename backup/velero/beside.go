@@ -24,7 +24,8 @@ type Beside struct {
 // and quotas of the application's, and says how far that has come. The namespace stays.
 func (c Cluster) RestoreBeside(ctx context.Context, b Beside) (backup.Report, error) {
 	sum := sha256.Sum256([]byte(b.Key))
-	apart, err := c.isolate(ctx, fmt.Sprintf("%.44s-restored-%x", b.Namespace, sum[:4]), b.Restricted, map[string]string{labelRestored: b.Backup, LabelNamespace: b.Namespace})
+	apart, err := c.isolate(ctx, fmt.Sprintf("%.44s-restored-%x", b.Namespace, sum[:4]), b.Restricted,
+		map[string]string{labelRestored: b.Backup, LabelNamespace: b.Namespace})
 	if err != nil {
 		return backup.Report{}, err
 	}

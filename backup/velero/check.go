@@ -45,11 +45,13 @@ func CheckNamespace(b v1alpha1.Backup) string {
 // Check restores a backup into a namespace apart, runs the policy's program on it, and says how
 // far that has come. EndCheck removes what it makes.
 func (c Cluster) Check(ctx context.Context, check Check) (backup.Report, error) {
-	apart, err := c.isolate(ctx, CheckNamespace(check.Backup), check.Restricted, map[string]string{labelCheck: check.Backup.Name, LabelNamespace: check.Policy.Namespace})
+	apart, err := c.isolate(ctx, CheckNamespace(check.Backup), check.Restricted,
+		map[string]string{labelCheck: check.Backup.Name, LabelNamespace: check.Policy.Namespace})
 	if err != nil {
 		return backup.Report{}, err
 	}
-	restore, claimed, err := c.Restore(ctx, Order{Name: apart.Name, Backup: check.Backup.Name, Namespace: check.Policy.Namespace, Apart: apart, Classes: check.Classes})
+	restore, claimed, err := c.Restore(ctx,
+		Order{Name: apart.Name, Backup: check.Backup.Name, Namespace: check.Policy.Namespace, Apart: apart, Classes: check.Classes})
 	if err != nil || !claimed || restore.Outcome == backup.Failed {
 		return restore, err
 	}
@@ -75,7 +77,8 @@ func (c Cluster) isolate(ctx context.Context, name string, restricted bool, mark
 	if restricted {
 		level = psa.LevelRestricted
 	}
-	apart, err := Ensure(ctx, c, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels.Merge(marks, labels.Set{psa.EnforceLevelLabel: string(level)})}})
+	apart, err := Ensure(ctx, c,
+		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels.Merge(marks, labels.Set{psa.EnforceLevelLabel: string(level)})}})
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("make namespace %s: %w", name, err)

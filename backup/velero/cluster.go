@@ -47,7 +47,8 @@ type Cluster struct{ client.Client }
 // Connect asks the cluster nothing.
 func Connect(config *rest.Config) (Cluster, error) {
 	scheme := runtime.NewScheme()
-	kinds := runtime.NewSchemeBuilder(velerov1.AddToScheme, velerov2.AddToScheme, corev1.AddToScheme, appsv1.AddToScheme, batchv1.AddToScheme, networkingv1.AddToScheme)
+	kinds := runtime.NewSchemeBuilder(velerov1.AddToScheme, velerov2.AddToScheme, corev1.AddToScheme, appsv1.AddToScheme,
+		batchv1.AddToScheme, networkingv1.AddToScheme)
 	if err := kinds.AddToScheme(scheme); err != nil {
 		return Cluster{}, fmt.Errorf("register the kinds of backups: %w", err)
 	}

@@ -26,16 +26,18 @@ func clusterWith(t *testing.T, objects ...client.Object) Cluster {
 func TestOnlyALockThatNobodyCanLiftCounts(t *testing.T) {
 	const keys = "\ufeff[other]\r\naws_access_key_id=wrong\r\n[default]\r\nAWS_ACCESS_KEY_ID = right\r\naws_secret_access_key = secret\r\n"
 	retention := func(rule string) string {
-		return "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>" + rule + "</DefaultRetention></Rule></ObjectLockConfiguration>"
+		return "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>" + rule +
+			"</DefaultRetention></Rule></ObjectLockConfiguration>"
 	}
 	for name, c := range map[string]struct {
 		keys, answer string
 		status       int
 		days         int32
 	}{
-		"compliance":                   {keys, retention("<Mode>COMPLIANCE</Mode><Days>30</Days>"), 200, 30},
-		"compliance in years":          {keys, retention("<Mode>COMPLIANCE</Mode><Years>2</Years>"), 200, 730},
-		"keys in quotes, with remarks": {"[ default ] # ours\naws_access_key_id=\"right\" ; of 2026\naws_secret_access_key='s'", retention("<Mode>COMPLIANCE</Mode><Days>3</Days>"), 200, 3},
+		"compliance":          {keys, retention("<Mode>COMPLIANCE</Mode><Days>30</Days>"), 200, 30},
+		"compliance in years": {keys, retention("<Mode>COMPLIANCE</Mode><Years>2</Years>"), 200, 730},
+		"keys in quotes, with remarks": {"[ default ] # ours\naws_access_key_id=\"right\" ; of 2026\naws_secret_access_key='s'",
+			retention("<Mode>COMPLIANCE</Mode><Days>3</Days>"), 200, 3},
 		"governance":                   {keys, retention("<Mode>GOVERNANCE</Mode><Days>30</Days>"), 200, 0},
 		"no default":                   {keys, retention(""), 200, 0},
 		"no lock":                      {keys, "<Error><Code>ObjectLockConfigurationNotFoundError</Code></Error>", 404, 0},
@@ -49,10 +51,12 @@ func TestOnlyALockThatNobodyCanLiftCounts(t *testing.T) {
 			w.WriteHeader(c.status)
 			io.WriteString(w, c.answer)
 		}))
-		l := &velerov1.BackupStorageLocation{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: "far", Annotations: map[string]string{AnnotationLockedDays: "7"}}}
+		l := &velerov1.BackupStorageLocation{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: "far",
+			Annotations: map[string]string{AnnotationLockedDays: "7"}}}
 		l.Spec.Provider, l.Spec.ObjectStorage = "aws", &velerov1.ObjectStorageLocation{Bucket: "backups"}
 		l.Spec.Config = map[string]string{"s3Url": store.URL, "s3ForcePathStyle": "true"}
-		cluster := clusterWith(t, l, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: "cloud-credentials"}, Data: map[string][]byte{"cloud": []byte(c.keys)}})
+		cluster := clusterWith(t, l,
+			&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: "cloud-credentials"}, Data: map[string][]byte{"cloud": []byte(c.keys)}})
 		err := cluster.NoteLock(t.Context(), l)
 		store.Close()
 		if seen, _ := cluster.Locations(t.Context()); seen["far"].LockedDays != c.days || seen["far"].LockNote == "" || (err != nil) != (c.status == 503) {

@@ -71,7 +71,8 @@ func runCommand() *cobra.Command {
 
 func (f *flags) addTo(c *cobra.Command) {
 	fs := c.Flags()
-	fs.StringSliceVar(&f.guard.Agents, "agents", []string{"tripod-agent-replicas.tripod-system.svc:7443"}, "HOST:PORT of every replica of the agent; names are resolved again and again")
+	fs.StringSliceVar(&f.guard.Agents, "agents", []string{"tripod-agent-replicas.tripod-system.svc:7443"},
+		"HOST:PORT of every replica of the agent; names are resolved again and again")
 	fs.StringSliceVar(&f.guard.Hubs, "hubs", nil, "HOST:PORT of hub members to ask while no agent answers, beside those that the agent writes to the credentials")
 	fs.StringVar(&f.guard.Address, "address", os.Getenv("POD_IP"), "address where pods of this cluster reach the database; the port is added when missing")
 	fs.StringVar(&f.guard.Pod, "pod", os.Getenv("HOSTNAME"), "this pod's name")

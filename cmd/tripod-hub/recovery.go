@@ -74,7 +74,8 @@ func found(ctx context.Context, action string, args []string, out io.Writer) err
 	if err != nil {
 		return err
 	}
-	f := hub.Founding{Config: config, Incarnation: with.incarnation, Backup: with.backup, Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))}
+	f := hub.Founding{Config: config, Incarnation: with.incarnation, Backup: with.backup,
+		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))}
 	if with.lost != "" {
 		f.Lost = strings.Split(with.lost, ",")
 	}
@@ -126,7 +127,8 @@ func newBackUpFlags(config, file *string) *flag.FlagSet {
 	flags.StringVar(config, "config", "", "this member's configuration file (required)")
 	flags.StringVar(file, "backup", "", "the file to write (required)")
 	flags.Usage = func() {
-		fmt.Fprint(flags.Output(), "tripod-hub backup writes a backup of this member, which must not run.\nFor one that runs, use `tripodctl hub backup FILE`.\n\nFlags:\n")
+		fmt.Fprint(flags.Output(),
+			"tripod-hub backup writes a backup of this member, which must not run.\nFor one that runs, use `tripodctl hub backup FILE`.\n\nFlags:\n")
 		flags.PrintDefaults()
 	}
 	return flags
@@ -147,7 +149,8 @@ func backUp(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s: hub %s, incarnation %d, revision %d, %d bytes, sha256 %s\n", file, facts.Hub, facts.Incarnation, facts.Revision, facts.Bytes, facts.SHA256)
+	fmt.Fprintf(out, "%s: hub %s, incarnation %d, revision %d, %d bytes, sha256 %s\n", file, facts.Hub, facts.Incarnation,
+		facts.Revision, facts.Bytes, facts.SHA256)
 	return nil
 }
 

@@ -64,7 +64,8 @@ func TestTheManifestIsWhatKubernetesReads(t *testing.T) {
 				t.Errorf("the token is %q", got)
 			}
 		case *appsv1.Deployment:
-			want := []string{"--cluster=north-1", "--hub=10.0.0.1:6444,hub-b.example:16444,[fd00::3]:6444", "--join-token-file=/etc/tripod/join/token", "--log-level=info"}
+			want := []string{"--cluster=north-1", "--hub=10.0.0.1:6444,hub-b.example:16444,[fd00::3]:6444",
+				"--join-token-file=/etc/tripod/join/token", "--log-level=info"}
 			if diff := cmp.Diff(want, o.Spec.Template.Spec.Containers[0].Args); diff != "" {
 				t.Error(diff)
 			}
@@ -81,7 +82,8 @@ func TestTheManifestIsWhatKubernetesReads(t *testing.T) {
 			}
 		}
 	}
-	want := map[string]int{"Namespace": 1, "ServiceAccount": 1, "ClusterRole": 10, "ClusterRoleBinding": 10, "Role": 1, "RoleBinding": 1, "Secret": 1, "ResourceQuota": 1, "Service": 4, "PodDisruptionBudget": 1, "Deployment": 1}
+	want := map[string]int{"Namespace": 1, "ServiceAccount": 1, "ClusterRole": 10, "ClusterRoleBinding": 10, "Role": 1,
+		"RoleBinding": 1, "Secret": 1, "ResourceQuota": 1, "Service": 4, "PodDisruptionBudget": 1, "Deployment": 1}
 	if diff := cmp.Diff(want, kinds); diff != "" {
 		t.Error(diff)
 	}
@@ -100,17 +102,20 @@ func TestBackupsAreLeftOutWithAnyRightThatTheyWouldGiveBack(t *testing.T) {
 // TestTheAgentHasTheRightsOfItsFeatures: one that only shows its cluster may
 // neither change it nor be anybody.
 func TestTheAgentHasTheRightsOfItsFeatures(t *testing.T) {
-	constrained := []string{"impersonate:user-info", "impersonate-on:user-info:get", "impersonate-on:user-info:list", "impersonate-on:user-info:watch", "impersonate-on:user-info:create",
+	constrained := []string{"impersonate:user-info", "impersonate-on:user-info:get", "impersonate-on:user-info:list",
+		"impersonate-on:user-info:watch", "impersonate-on:user-info:create",
 		"impersonate-on:user-info:update", "impersonate-on:user-info:patch", "impersonate-on:user-info:delete", "impersonate-on:user-info:deletecollection"}
 	constrained = slices.Clip(constrained)
 	for name, tc := range map[string]struct {
 		without []string
 		verbs   []string // that the agent has in the whole cluster
 	}{
-		"everything":        {nil, slices.Sorted(slices.Values(append(constrained, "bind", "create", "delete", "escalate", "get", "impersonate", "list", "patch", "update", "watch")))},
+		"everything": {nil,
+			slices.Sorted(slices.Values(append(constrained, "bind", "create", "delete", "escalate", "get", "impersonate", "list", "patch", "update", "watch")))},
 		"without a gateway": {[]string{"gateway"}, []string{"bind", "create", "delete", "escalate", "get", "list", "patch", "update", "watch"}},
-		"without roles":     {[]string{"roles"}, slices.Sorted(slices.Values(append(constrained, "create", "delete", "get", "impersonate", "list", "patch", "update", "watch")))},
-		"only the view":     {Features, []string{"get", "list", "watch"}},
+		"without roles": {[]string{"roles"},
+			slices.Sorted(slices.Values(append(constrained, "create", "delete", "get", "impersonate", "list", "patch", "update", "watch")))},
+		"only the view": {Features, []string{"get", "list", "watch"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			manifest, err := Render(Params{Cluster: "north-1", Hub: []string{"10.0.0.1"}, Token: token, Without: tc.without})
@@ -179,8 +184,9 @@ func TestBadParamsAreRefused(t *testing.T) {
 		params Params
 		want   string
 	}{
-		"a token of another cluster":          {Params{Cluster: "north-2", Hub: []string{"a"}, Token: token}, `for cluster "north-1", this is "north-2"`},
-		"mode Direct without the gateway":     {Params{Cluster: "north-1", Hub: []string{"a"}, Token: token, Values: Values{"direct": true}, Without: []string{"gateway"}}, "give one of the two"},
+		"a token of another cluster": {Params{Cluster: "north-2", Hub: []string{"a"}, Token: token}, `for cluster "north-1", this is "north-2"`},
+		"mode Direct without the gateway": {Params{Cluster: "north-1", Hub: []string{"a"}, Token: token,
+			Values: Values{"direct": true}, Without: []string{"gateway"}}, "give one of the two"},
 		"half a token":                        {Params{Cluster: "north-1", Hub: []string{"a"}, Token: "north-1.abcdef"}, "malformed"},
 		"a feature that is none":              {Params{Cluster: "north-1", Hub: []string{"a"}, Token: token, Without: []string{"x"}}, `no feature "x"`},
 		"no hub":                              {Params{Cluster: "north-1", Token: token}, "no hub member"},

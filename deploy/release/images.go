@@ -48,7 +48,8 @@ func (i images) write(out string) error {
 		// containerd and Docker read the first name, skopeo reads the second.
 		names := map[string]string{"io.containerd.image.name": reference, "org.opencontainers.image.ref.name": i.version}
 		path := filepath.Join(out, "tripod-"+part+"_"+i.version+".oci.tar")
-		if err := writeArchive(path, mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: index, Descriptor: v1.Descriptor{Annotations: names}})); err != nil {
+		if err := writeArchive(path,
+			mutate.AppendManifests(empty.Index, mutate.IndexAddendum{Add: index, Descriptor: v1.Descriptor{Annotations: names}})); err != nil {
 			return fmt.Errorf("write %s: %w", path, err)
 		}
 		fmt.Printf("%s\t%s\n", reference, path)

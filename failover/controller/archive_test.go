@@ -31,7 +31,8 @@ type anArchive struct {
 
 func newAnArchive(t *testing.T) *anArchive {
 	a := &anArchive{t: t, Client: fake.NewClientBuilder().WithScheme(Scheme()).WithStatusSubresource(&v1alpha1.RecoveryRun{}).Build()}
-	a.archive = &archive{client: a.Client, statuses: throughClient{a.Client}, clock: func() time.Duration { return a.now }, log: slog.New(slog.NewTextHandler(t.Output(), nil)), wrote: func(*v1alpha1.RecoveryRun) {}, stuck: newMetrics().unarchived}
+	a.archive = &archive{client: a.Client, statuses: throughClient{a.Client}, clock: func() time.Duration { return a.now },
+		log: slog.New(slog.NewTextHandler(t.Output(), nil)), wrote: func(*v1alpha1.RecoveryRun) {}, stuck: newMetrics().unarchived}
 	a.reset()
 	return a
 }
@@ -285,9 +286,10 @@ func TestEvidenceThatCannotBeArchivedIsCounted(t *testing.T) {
 	a := newAnArchive(t)
 	a.run("first", v1alpha1.RunCompleted, 1)
 	works := a.client
-	a.client = interceptor.NewClient(a.Client.(client.WithWatch), interceptor.Funcs{Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
-		return errors.New("no")
-	}})
+	a.client = interceptor.NewClient(a.Client.(client.WithWatch),
+		interceptor.Funcs{Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
+			return errors.New("no")
+		}})
 	if a.play(); testutil.ToFloat64(a.stuck) != 1 {
 		t.Errorf("%v runs are stuck, want 1", testutil.ToFloat64(a.stuck))
 	}

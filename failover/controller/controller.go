@@ -88,11 +88,12 @@ func New(cfg Config) (*Controller, error) {
 		return nil, fmt.Errorf("make client: %w", err)
 	}
 	var c *Controller // Warm creates the informers
-	ca, err := cache.New(rc, cache.Options{Scheme: scheme, NewInformer: func(_ toolscache.ListerWatcher, obj runtime.Object, resync time.Duration, indexers toolscache.Indexers) toolscache.SharedIndexInformer {
-		informer := toolscache.NewSharedIndexInformer(source(cfg.Feeds, obj), obj, resync, indexers)
-		c.objects.informed(obj, informer.GetStore())
-		return informer
-	}})
+	ca, err := cache.New(rc, cache.Options{Scheme: scheme,
+		NewInformer: func(_ toolscache.ListerWatcher, obj runtime.Object, resync time.Duration, indexers toolscache.Indexers) toolscache.SharedIndexInformer {
+			informer := toolscache.NewSharedIndexInformer(source(cfg.Feeds, obj), obj, resync, indexers)
+			c.objects.informed(obj, informer.GetStore())
+			return informer
+		}})
 	if err != nil {
 		return nil, fmt.Errorf("make cache: %w", err)
 	}
@@ -103,7 +104,8 @@ func New(cfg Config) (*Controller, error) {
 
 func newController(cfg Config, cl client.Client, cached client.Reader) *Controller {
 	cfg.defaults()
-	c := &Controller{cfg: cfg, log: cfg.Log, client: cl, objects: newObjects(cached, cl), started: time.Now(), concurrency: newConcurrency(), announced: map[string]v1alpha1.RunPhase{},
+	c := &Controller{cfg: cfg, log: cfg.Log, client: cl, objects: newObjects(cached, cl), started: time.Now(),
+		concurrency: newConcurrency(), announced: map[string]v1alpha1.RunPhase{},
 		woken: make(chan struct{}, 1), events: make(chan struct{}, maxConcurrentEvents), metrics: newMetrics()}
 	c.sender = newSender(cfg.Directives, c.uptime, c.Wake, c.metrics)
 	c.readiness = &readiness{metrics: c.metrics, announce: c.recordAbout, known: map[types.NamespacedName]published{}, plans: map[string]string{}}
@@ -112,7 +114,9 @@ func newController(cfg Config, cl client.Client, cached client.Reader) *Controll
 	c.clients.Authorize = cfg.AuthorizeProbe
 	c.recorder = recorder{member: cfg.Member, signer: cfg.Signer}
 	c.recorder.reset()
-	c.archive = &archive{client: cl, statuses: cfg.Statuses, clock: c.uptime, log: c.log, stuck: c.metrics.unarchived, wrote: func(r *v1alpha1.RecoveryRun) { c.objects.remember(r, false) }}
+	c.archive = &archive{client: cl, statuses: cfg.Statuses, clock: c.uptime, log: c.log, stuck: c.metrics.unarchived, wrote: func(r *v1alpha1.RecoveryRun) {
+		c.objects.remember(r, false)
+	}}
 	return c
 }
 

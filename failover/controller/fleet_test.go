@@ -220,9 +220,11 @@ func newHub(t *testing.T) *hub {
 		&v1alpha1.Dataset{ObjectMeta: at, Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Protection: v1alpha1.ZeroLoss, Members: []v1alpha1.DatasetMember{
 			{Cluster: "north-1", Address: "10.0.0.1:5432"}, {Cluster: "north-2", Address: "10.0.0.2:5432"}, {Cluster: "south-1", Link: v1alpha1.LinkAsynchronous}}}},
 		&v1alpha1.Application{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "ledger"}, Spec: v1alpha1.ApplicationSpec{
-			Datasets: []string{"ledger-db"}, Services: []string{"ledger"}, Failover: v1alpha1.FailoverPolicy{WithinRegion: v1alpha1.FailoverAutomatic, AcrossRegions: v1alpha1.FailoverApproval, HoldSeconds: 1}}},
-		&v1alpha1.GlobalService{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "ledger"}, Spec: v1alpha1.GlobalServiceSpec{Host: "ledger.example.test", Mode: v1alpha1.ActiveOnly,
-			Endpoints: []v1alpha1.ServiceEndpoint{{Cluster: "north-1", Address: "10.210.0.11"}, {Cluster: "north-2", Address: "10.210.0.12"}}}})
+			Datasets: []string{"ledger-db"}, Services: []string{"ledger"},
+			Failover: v1alpha1.FailoverPolicy{WithinRegion: v1alpha1.FailoverAutomatic, AcrossRegions: v1alpha1.FailoverApproval, HoldSeconds: 1}}},
+		&v1alpha1.GlobalService{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "ledger"},
+			Spec: v1alpha1.GlobalServiceSpec{Host: "ledger.example.test", Mode: v1alpha1.ActiveOnly,
+				Endpoints: []v1alpha1.ServiceEndpoint{{Cluster: "north-1", Address: "10.210.0.11"}, {Cluster: "north-2", Address: "10.210.0.12"}}}})
 	cl := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(objects...).WithStatusSubresource(
 		&v1alpha1.Dataset{}, &v1alpha1.Application{}, &v1alpha1.GlobalService{}, &v1alpha1.RecoveryRun{}, &v1alpha1.Cluster{}).Build()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -233,8 +235,10 @@ func newHub(t *testing.T) *hub {
 }
 
 func (h *hub) member(name string, cl client.Client) *Controller {
-	cfg := Config{Member: name, Incarnation: func() uint64 { return 1 }, Term: func() uint64 { return 7 }, Applied: func() int64 { return 1 << 40 }, HubPledges: func() bool { return true }, Leases: h.fleet, Vantages: h.fleet,
-		Observations: h.fleet, Directives: h.fleet, Statuses: judged{throughClient{cl}, h.t}, Signer: h.key, Tick: 5 * time.Millisecond, Log: slog.New(slog.DiscardHandler)}
+	cfg := Config{Member: name, Incarnation: func() uint64 { return 1 }, Term: func() uint64 { return 7 },
+		Applied: func() int64 { return 1 << 40 }, HubPledges: func() bool { return true }, Leases: h.fleet, Vantages: h.fleet,
+		Observations: h.fleet, Directives: h.fleet, Statuses: judged{throughClient{cl}, h.t}, Signer: h.key,
+		Tick: 5 * time.Millisecond, Log: slog.New(slog.DiscardHandler)}
 	// Long in office: no outage to wait for.
 	cfg.Engine = failover.DefaultConfig(time.Second, 5*time.Second)
 	cfg.Engine.Suspect, cfg.Engine.Grace = 10*time.Millisecond, time.Nanosecond

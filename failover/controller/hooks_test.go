@@ -33,8 +33,10 @@ func TestHooksOfARunAreDoneAndInItsEvidence(t *testing.T) {
 	h := newHub(t)
 	h.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: "token"}, Data: map[string][]byte{"Authorization": []byte("Bearer x")}})
 	h.create(&v1alpha1.RecoveryPlan{ObjectMeta: metav1.ObjectMeta{Name: "city"}, Spec: v1alpha1.RecoveryPlanSpec{Hooks: []v1alpha1.PlanHook{
-		{Name: "tell", At: "BeforePromote", HTTP: &v1alpha1.HTTPHook{URL: server.URL, HeaderSecret: "token"}, TimeoutSeconds: 5, Attempts: 2, OnFailure: v1alpha1.HookPause},
-		{Name: "there", At: "AfterVerify", Wait: &v1alpha1.WaitHook{Condition: `datasets.exists(d, d.metadata.name == "ledger-db" && d.status.primary == "north-2")`}, TimeoutSeconds: 5, Attempts: 1}}}})
+		{Name: "tell", At: "BeforePromote", HTTP: &v1alpha1.HTTPHook{URL: server.URL, HeaderSecret: "token"}, TimeoutSeconds: 5,
+			Attempts: 2, OnFailure: v1alpha1.HookPause},
+		{Name: "there", At: "AfterVerify", Wait: &v1alpha1.WaitHook{Condition: `datasets.exists(d, d.metadata.name == "ledger-db" && d.status.primary == "north-2")`},
+			TimeoutSeconds: 5, Attempts: 1}}}})
 	stop := h.lead(h.member("hub-north-2", h.Client))
 	defer stop()
 	h.until("formed and protected", h.protected)
@@ -52,7 +54,8 @@ func TestHooksOfARunAreDoneAndInItsEvidence(t *testing.T) {
 		texts = append(texts, r.Text)
 	}
 	all := strings.Join(texts, "\n")
-	for _, want := range []string{"one/hook.tell/1 http hook at BeforePromote", "one/hook.tell/1 failed (BeforePromote)", "one/hook.tell/2 attempt 2 (BeforePromote): 200 OK", "one/hook.there/1 attempt 1 (AfterVerify): the condition is true"} {
+	for _, want := range []string{"one/hook.tell/1 http hook at BeforePromote", "one/hook.tell/1 failed (BeforePromote)",
+		"one/hook.tell/2 attempt 2 (BeforePromote): 200 OK", "one/hook.there/1 attempt 1 (AfterVerify): the condition is true"} {
 		if !strings.Contains(all, want) {
 			t.Errorf("the evidence does not say %q:\n%s", want, all)
 		}

@@ -36,7 +36,8 @@ func newMetrics() *metrics {
 		breaker: prometheus.NewGauge(prometheus.GaugeOpts{Name: "tripod_failover_breaker_open",
 			Help: "1 while losses in several centers stop every automatic action."}),
 		losses: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_failover_recent_losses",
-			Help: "Clusters of a center that are lost, or were within the last minute: a loss in another center now opens the breaker. Told by the leader."}, []string{"center"}),
+			Help: "Clusters of a center that are lost, or were within the last minute: a loss in another center now opens the breaker. Told by the leader."},
+			[]string{"center"}),
 		failedWrites: prometheus.NewCounter(prometheus.CounterOpts{Name: "tripod_failover_failed_writes_total",
 			Help: "Writes of the engine that failed other than by a conflict."}),
 		unarchived: prometheus.NewGauge(prometheus.GaugeOpts{Name: "tripod_failover_evidence_not_archived",
@@ -44,7 +45,8 @@ func newMetrics() *metrics {
 		ready: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_application_ready",
 			Help: "1 while the next loss of the application would be answered without a person. Told by the leader."}, []string{"namespace", "application"}),
 		objectives: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_application_objectives_met",
-			Help: "1 while the application meets its RTO and RPO, 0 while it does not; absent while that is unknown. Told by the leader."}, []string{"namespace", "application"}),
+			Help: "1 while the application meets its RTO and RPO, 0 while it does not; absent while that is unknown. Told by the leader."},
+			[]string{"namespace", "application"}),
 		preflight: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_preflight_result",
 			Help: "0 for a check that passed, 1 for a warning, 2 for a failure. Told by the leader."}, []string{"namespace", "application", "check", "target"}),
 		planReady: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_plan_ready",
@@ -55,7 +57,8 @@ func newMetrics() *metrics {
 }
 
 func (m *metrics) all() []prometheus.Collector {
-	return []prometheus.Collector{m.turns, m.directives, m.phases, m.classes, m.breaker, m.losses, m.failedWrites, m.unarchived, m.ready, m.objectives, m.preflight, m.planReady, m.planPreflight}
+	return []prometheus.Collector{m.turns, m.directives, m.phases, m.classes, m.breaker, m.losses, m.failedWrites,
+		m.unarchived, m.ready, m.objectives, m.preflight, m.planReady, m.planPreflight}
 }
 
 // begin resets the fleet's metrics, which a follower does not report.

@@ -46,8 +46,9 @@ func (h *hub) second() {
 		o.Dataset = &agentv1.DatasetKey{Namespace: "pay", Name: "core-db"}
 		h.fleet.copies[at(c, "core-db")] = o
 	}
-	h.create(&v1alpha1.Dataset{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "core-db"}, Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Protection: v1alpha1.ZeroLoss,
-		Members: []v1alpha1.DatasetMember{{Cluster: "north-1"}, {Cluster: "north-2"}}}})
+	h.create(&v1alpha1.Dataset{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "core-db"},
+		Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Protection: v1alpha1.ZeroLoss,
+			Members: []v1alpha1.DatasetMember{{Cluster: "north-1"}, {Cluster: "north-2"}}}})
 	h.create(&v1alpha1.Application{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "core"}, Spec: v1alpha1.ApplicationSpec{Datasets: []string{"core-db"},
 		Failover: v1alpha1.FailoverPolicy{WithinRegion: v1alpha1.FailoverAutomatic, AcrossRegions: v1alpha1.FailoverApproval, HoldSeconds: 1}}})
 	var ledger v1alpha1.Application
@@ -112,7 +113,8 @@ func (h *hub) judgePlan(t *testing.T, n int64) {
 		h.chain(t, r.Name)
 	}
 	core, ledger := byName["out.1.pay.core"], byName["out.1.pay.ledger"]
-	if len(byName) != 3 || core.Status.Phase != v1alpha1.RunCompleted || ledger.Status.Phase != v1alpha1.RunCompleted || byName["out"].Status.Phase != v1alpha1.RunCompleted {
+	if len(byName) != 3 || core.Status.Phase != v1alpha1.RunCompleted || ledger.Status.Phase != v1alpha1.RunCompleted ||
+		byName["out"].Status.Phase != v1alpha1.RunCompleted {
 		t.Errorf("leader died after write %d: runs %+v", n, byName)
 		return
 	}

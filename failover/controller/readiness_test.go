@@ -22,7 +22,8 @@ func TestReadinessIsTold(t *testing.T) {
 	at := func(version string, ready metav1.ConditionStatus, result v1alpha1.PreflightResult) *v1alpha1.Application {
 		app := &v1alpha1.Application{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "ledger", ResourceVersion: version}}
 		app.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: ready, Reason: "Why", Message: "because"}}
-		app.Status.Preflight = []v1alpha1.PreflightCheck{{Check: "Capacity", Target: "north-2", Result: v1alpha1.PreflightPassed}, {Check: "Capacity", Target: "north-2", Result: result}}
+		app.Status.Preflight = []v1alpha1.PreflightCheck{{Check: "Capacity", Target: "north-2", Result: v1alpha1.PreflightPassed},
+			{Check: "Capacity", Target: "north-2", Result: result}}
 		return app
 	}
 	good, bad := at("1", metav1.ConditionTrue, v1alpha1.PreflightPassed), at("2", metav1.ConditionFalse, v1alpha1.PreflightFailed)
@@ -63,12 +64,14 @@ func TestReadinessOfPlansIsTold(t *testing.T) {
 	at := func(version string, ready metav1.ConditionStatus, result v1alpha1.PreflightResult) *v1alpha1.RecoveryPlan {
 		plan := &v1alpha1.RecoveryPlan{ObjectMeta: metav1.ObjectMeta{Name: "city", ResourceVersion: version}}
 		plan.Status.Conditions = []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: ready, Reason: "Why", Message: "because"}}
-		plan.Status.Preflight = []v1alpha1.PreflightCheck{{Check: "Hook", Target: "a", Result: result}, {Check: "Hook", Target: "b", Result: v1alpha1.PreflightPassed}}
+		plan.Status.Preflight = []v1alpha1.PreflightCheck{{Check: "Hook", Target: "a", Result: result},
+			{Check: "Hook", Target: "b", Result: v1alpha1.PreflightPassed}}
 		return plan
 	}
 	ctx := context.Background()
 	gauges := func() [2]float64 {
-		return [2]float64{testutil.ToFloat64(r.metrics.planReady.WithLabelValues("city")), testutil.ToFloat64(r.metrics.planPreflight.WithLabelValues("city", "Hook"))}
+		return [2]float64{testutil.ToFloat64(r.metrics.planReady.WithLabelValues("city")),
+			testutil.ToFloat64(r.metrics.planPreflight.WithLabelValues("city", "Hook"))}
 	}
 	good, bad := at("1", metav1.ConditionTrue, v1alpha1.PreflightPassed), at("2", metav1.ConditionFalse, v1alpha1.PreflightFailed)
 	r.publishPlans(ctx, []*v1alpha1.RecoveryPlan{good}, []*v1alpha1.RecoveryPlan{bad})

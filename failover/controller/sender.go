@@ -114,8 +114,9 @@ func (s *sender) deliver(ctx context.Context, c failover.Command, d *agentv1.Dir
 	if err != nil {
 		result.Message = err.Error()
 	} else {
-		result = failover.Result{Outcome: outcomes[r.GetOutcome()], Message: r.GetMessage(), Position: r.GetPosition(), PositionBytes: r.GetObservation().GetPositionBytes(),
-			Timeline: r.GetTimeline(), Proof: r.GetProof(), Elapsed: time.Duration(r.GetElapsedMillis()) * time.Millisecond, At: s.uptime(),
+		result = failover.Result{Outcome: outcomes[r.GetOutcome()], Message: r.GetMessage(), Position: r.GetPosition(),
+			PositionBytes: r.GetObservation().GetPositionBytes(),
+			Timeline:      r.GetTimeline(), Proof: r.GetProof(), Elapsed: time.Duration(r.GetElapsedMillis()) * time.Millisecond, At: s.uptime(),
 			Promotion: time.Duration(r.GetPromotionMillis()) * time.Millisecond}
 	}
 	s.metrics.directives.WithLabelValues(string(c.Verb), string(result.Outcome)).Observe((s.uptime() - start).Seconds())

@@ -16,7 +16,8 @@ func (c *Controller) restoreBeside(ctx context.Context, b failover.Beside) {
 	if !c.sender.begin(b.ID) {
 		return
 	}
-	c.recorder.note(failover.Note{Run: b.Run, Kind: failover.NoteCommand, Subject: b.Cluster, Text: fmt.Sprintf("%s restore backup %s beside namespace %s", b.ID, b.Backup, b.Namespace)})
+	c.recorder.note(failover.Note{Run: b.Run, Kind: failover.NoteCommand, Subject: b.Cluster,
+		Text: fmt.Sprintf("%s restore backup %s beside namespace %s", b.ID, b.Backup, b.Namespace)})
 	c.sender.running.Go(func() {
 		bounded, cancel := context.WithTimeout(ctx, b.Bound)
 		defer cancel()

@@ -194,7 +194,8 @@ func fromWire(d *agentv1.DatasetObservation, age time.Duration) failover.Observe
 		LagBytes: d.LagBytes, LagSeconds: d.LagSeconds, Guarded: v1alpha1.GuardUnknown,
 		Acknowledges: d.GetAcknowledges(), Streaming: d.GetStreaming(), CaughtUp: d.GetCaughtUp(), Message: d.GetMessage(), Age: age,
 		Copy: v1alpha1.CopyState(d.GetCopy()), ClientsAwait: d.GetClientsAwait(),
-		CopyID: d.GetCopyId(), Waits: d.GetWaits(), Outdated: d.GetOutdated(), KnownSyncSet: d.GetKnownSyncSet(), ReplayMillis: d.ReplayMillis, SendMillis: d.GetSendMillis()}
+		CopyID: d.GetCopyId(), Waits: d.GetWaits(), Outdated: d.GetOutdated(), KnownSyncSet: d.GetKnownSyncSet(),
+		ReplayMillis: d.ReplayMillis, SendMillis: d.GetSendMillis()}
 	o.Quorum, o.Stalled, o.SupportsQuorum = d.GetQuorum(), d.GetStalled(), d.GetSupportsQuorum()
 	o.Crashes, o.GuardSilent = d.GetCrashes(), d.GetGuardSilent()
 	if f := d.GetFault(); f != nil {

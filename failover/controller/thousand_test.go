@@ -88,7 +88,8 @@ func appName(i int) string { return fmt.Sprintf("app%04d", i) }
 func newMany(t testing.TB, n int) *many {
 	f := newFleet("north-1", "north-2", "south-1")
 	f.t = t
-	m := &many{fleet: f, store: newMemory(), n: n, reports: map[client.ObjectKey]*agentv1.DatasetObservation{}, needs: map[string][]string{}, ended: map[string]int{}}
+	m := &many{fleet: f, store: newMemory(), n: n, reports: map[client.ObjectKey]*agentv1.DatasetObservation{},
+		needs: map[string][]string{}, ended: map[string]int{}}
 	create := func(o client.Object) {
 		if err := m.store.Create(context.Background(), o); err != nil {
 			t.Fatal(err)
@@ -123,9 +124,11 @@ func newMany(t testing.TB, n int) *many {
 
 func manyDataset(name string) *v1alpha1.Dataset {
 	return &v1alpha1.Dataset{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: name + "-db"},
-		Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Protection: v1alpha1.ZeroLoss, Members: []v1alpha1.DatasetMember{{Cluster: "north-1"}, {Cluster: "north-2"}}},
-		Status: v1alpha1.DatasetStatus{Phase: v1alpha1.DatasetSteady, Primary: "north-1", Epoch: 1, SyncSet: []string{"north-1", "north-2"}, SyncTarget: []string{"north-2"},
-			Members: []v1alpha1.DatasetMemberStatus{{Cluster: "north-1", Guarded: v1alpha1.Guarded}, {Cluster: "north-2", Guarded: v1alpha1.Guarded}}}}
+		Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Protection: v1alpha1.ZeroLoss,
+			Members: []v1alpha1.DatasetMember{{Cluster: "north-1"}, {Cluster: "north-2"}}},
+		Status: v1alpha1.DatasetStatus{Phase: v1alpha1.DatasetSteady, Primary: "north-1", Epoch: 1, SyncSet: []string{"north-1", "north-2"},
+			SyncTarget: []string{"north-2"},
+			Members:    []v1alpha1.DatasetMemberStatus{{Cluster: "north-1", Guarded: v1alpha1.Guarded}, {Cluster: "north-2", Guarded: v1alpha1.Guarded}}}}
 }
 
 func (m *many) observe(dataset, cluster string, role agentv1.Role, state string, epoch int64) {
@@ -192,8 +195,10 @@ func (m *many) controller(t testing.TB) *Controller {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := Config{Member: "hub-north-2", Incarnation: func() uint64 { return 1 }, Term: func() uint64 { return 7 }, Applied: func() int64 { return 1 << 40 }, HubPledges: func() bool { return true }, Leases: m, Vantages: m,
-		Observations: m, Directives: m, Statuses: judged{throughClient{m.store}, t}, Signer: key, Tick: 50 * time.Millisecond, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
+	cfg := Config{Member: "hub-north-2", Incarnation: func() uint64 { return 1 }, Term: func() uint64 { return 7 },
+		Applied: func() int64 { return 1 << 40 }, HubPledges: func() bool { return true }, Leases: m, Vantages: m,
+		Observations: m, Directives: m, Statuses: judged{throughClient{m.store}, t}, Signer: key, Tick: 50 * time.Millisecond,
+		Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
 	cfg.Engine = failover.DefaultConfig(time.Second, 5*time.Second)
 	cfg.Engine.Suspect, cfg.Engine.Grace = 10*time.Millisecond, time.Nanosecond
 	return newController(cfg, m.store, m.store)

@@ -50,21 +50,26 @@ func TestCheck(t *testing.T) {
 		"an answer to an earlier request does not shorten the deadline": {
 			steps: []step{{2 * time.Second, proofOf(asPrimary, 1, 1, 5*time.Second)}, {0, proofOf(asPrimary, 1, 1, 5*time.Second)}}, now: 6 * time.Second},
 		"a newer epoch that is another's kills at once": {
-			steps: []step{{0, proofOf(asPrimary, 1, 1, 5*time.Second)}, {0, proofOf(asNone, 2, 2, 5*time.Second)}}, now: time.Second, want: "the primary role is another cluster's"},
+			steps: []step{{0, proofOf(asPrimary, 1, 1, 5*time.Second)}, {0, proofOf(asNone, 2, 2, 5*time.Second)}},
+			now:   time.Second, want: "the primary role is another cluster's"},
 		"an older agent's word after that does not bring the role back": {
-			steps: []step{{0, proofOf(asNone, 2, 2, 5*time.Second)}, {time.Second, proofOf(asPrimary, 1, 1, 5*time.Second)}}, now: 2 * time.Second, want: "the primary role is another cluster's"},
+			steps: []step{{0, proofOf(asNone, 2, 2, 5*time.Second)}, {time.Second, proofOf(asPrimary, 1, 1, 5*time.Second)}},
+			now:   2 * time.Second, want: "the primary role is another cluster's"},
 		"an agent that has heard less does not take the role away at its epoch": {
 			steps: []step{{0, proofOf(asPrimary, 1, 5, 5*time.Second)}, {time.Second, proofOf(asReplica, 1, 4, 5*time.Second)}}, now: 4 * time.Second},
 		"and does not lengthen it": {
-			steps: []step{{0, proofOf(asPrimary, 1, 5, 5*time.Second)}, {3 * time.Second, proofOf(asReplica, 1, 4, 5*time.Second)}}, now: 5 * time.Second, want: "the proof of the primary role ran out"},
+			steps: []step{{0, proofOf(asPrimary, 1, 5, 5*time.Second)}, {3 * time.Second, proofOf(asReplica, 1, 4, 5*time.Second)}},
+			now:   5 * time.Second, want: "the proof of the primary role ran out"},
 		"the promotion at an epoch follows its replica's proof": {
 			steps: []step{{0, proofOf(asReplica, 2, 2, 5*time.Second)}, {time.Second, proofOf(asPrimary, 2, 3, 4*time.Second)}}, now: 4 * time.Second},
 		"a grant that does not name the dataset is no instruction": {
 			steps: []step{{0, proofOf(asPrimary, 1, 1, 5*time.Second)}, {time.Second, &agentv1.Proof{Incarnation: 1, Revision: 2}}}, now: 4 * time.Second},
 		"the volume's epoch outlives the guard": {
-			memory: Memory{Incarnation: 1, Epoch: 3}, steps: []step{{0, proofOf(asPrimary, 2, 9, 5*time.Second)}}, now: time.Second, want: "no proof of the primary role"},
+			memory: Memory{Incarnation: 1, Epoch: 3}, steps: []step{{0, proofOf(asPrimary, 2, 9, 5*time.Second)}}, now: time.Second,
+			want: "no proof of the primary role"},
 		"an older incarnation of the hub proves nothing": {
-			memory: Memory{Incarnation: 2, Epoch: 3}, steps: []step{{0, proofOf(asPrimary, 3, 9, 5*time.Second)}}, now: time.Second, want: "no proof of the primary role"},
+			memory: Memory{Incarnation: 2, Epoch: 3}, steps: []step{{0, proofOf(asPrimary, 3, 9, 5*time.Second)}}, now: time.Second,
+			want: "no proof of the primary role"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -111,7 +116,8 @@ func command(epoch, revision int64, work any) *agentv1.GuardCommand {
 }
 
 func TestAdmit(t *testing.T) {
-	const running, standing, none = agentv1.DatabaseMode_DATABASE_MODE_PRIMARY, agentv1.DatabaseMode_DATABASE_MODE_REPLICA, agentv1.DatabaseMode_DATABASE_MODE_STOPPED
+	const running, standing, none = agentv1.DatabaseMode_DATABASE_MODE_PRIMARY, agentv1.DatabaseMode_DATABASE_MODE_REPLICA,
+		agentv1.DatabaseMode_DATABASE_MODE_STOPPED
 	tests := map[string]struct {
 		memory Memory
 		mode   agentv1.DatabaseMode
@@ -124,7 +130,8 @@ func TestAdmit(t *testing.T) {
 		"without a proof it does not": {
 			memory: Memory{Formed: true, Held: 1}, mode: none, cmd: command(1, 0, &agentv1.StartPrimary{}), want: ErrNoProof},
 		"with the proof of another epoch it does not": {
-			memory: Memory{Formed: true, Held: 1}, mode: none, proof: proofOf(asPrimary, 1, 1, time.Minute), cmd: command(2, 0, &agentv1.StartPrimary{}), want: ErrNoProof},
+			memory: Memory{Formed: true, Held: 1}, mode: none, proof: proofOf(asPrimary, 1, 1, time.Minute),
+			cmd: command(2, 0, &agentv1.StartPrimary{}), want: ErrNoProof},
 		"a replica's proof is no primary's": {
 			memory: Memory{Formed: true}, mode: none, proof: proofOf(asReplica, 1, 1, time.Minute), cmd: command(1, 0, &agentv1.StartPrimary{}), want: ErrNoProof},
 		"an empty volume forms at epoch 1": {
@@ -132,7 +139,8 @@ func TestAdmit(t *testing.T) {
 		"an empty volume at epoch 2 has lost its data and does not form": {
 			mode: none, proof: proofOf(asPrimary, 2, 1, time.Minute), cmd: command(2, 0, &agentv1.StartPrimary{Form: true}), want: ErrRefused},
 		"a volume with a copy is not formed again": {
-			memory: Memory{Formed: true}, mode: none, proof: proofOf(asPrimary, 1, 1, time.Minute), cmd: command(1, 0, &agentv1.StartPrimary{Form: true}), want: ErrRefused},
+			memory: Memory{Formed: true}, mode: none, proof: proofOf(asPrimary, 1, 1, time.Minute),
+			cmd: command(1, 0, &agentv1.StartPrimary{Form: true}), want: ErrRefused},
 		"a torn copy is not started": {
 			memory: Memory{Formed: true, Torn: true}, mode: none, cmd: command(1, 0, &agentv1.StartReplica{}), want: ErrRefused},
 		"a running primary does not become a replica by a start": {
@@ -150,7 +158,8 @@ func TestAdmit(t *testing.T) {
 		"revisions start anew with an epoch": {
 			memory: Memory{Incarnation: 1, Epoch: 2, Revision: 40}, mode: running, cmd: command(3, 39, &agentv1.FenceDatabase{})},
 		"and with an incarnation: a restored hub counts from its backup": {
-			memory: Memory{Incarnation: 1, Epoch: 2, Revision: 40}, mode: running, cmd: &agentv1.GuardCommand{Incarnation: 2, Epoch: 2, Revision: 39, Work: &agentv1.GuardCommand_Fence{Fence: &agentv1.FenceDatabase{}}}},
+			memory: Memory{Incarnation: 1, Epoch: 2, Revision: 40}, mode: running,
+			cmd: &agentv1.GuardCommand{Incarnation: 2, Epoch: 2, Revision: 39, Work: &agentv1.GuardCommand_Fence{Fence: &agentv1.FenceDatabase{}}}},
 		"a new incarnation's hub opens what the old one closed": {
 			memory: Memory{Incarnation: 1, Epoch: 1, Formed: true, Held: 1, Revision: 7, Closed: 7}, mode: none,
 			proof: &agentv1.Proof{Incarnation: 2, Revision: 3, RemainingMillis: 60000, Role: &agentv1.RoleGrant{Role: asPrimary, Epoch: 1, Primary: "north-1"}},

@@ -146,7 +146,8 @@ func TestKilledTheMarginBeforeTheDeadline(t *testing.T) {
 		go g.watch(ctx)
 		prove(t, g, asPrimary, 1, 5*time.Second)
 		began := time.Now()
-		if r := (worker{g}).do(ctx, command(1, 0, &agentv1.StartPrimary{Form: true, Settings: &agentv1.DatabaseSettings{}})); r.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
+		if r := (worker{g}).do(ctx,
+			command(1, 0, &agentv1.StartPrimary{Form: true, Settings: &agentv1.DatabaseSettings{}})); r.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
 			t.Fatal(r.GetMessage())
 		}
 		<-time.After(10 * time.Second) // the bubble's clock
@@ -193,7 +194,8 @@ func TestAReplicaThatBecameWritableIsKilled(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		go g.watch(ctx)
-		if r := (worker{g}).do(ctx, command(1, 0, &agentv1.StartReplica{Settings: &agentv1.DatabaseSettings{PrimaryAddress: "10.0.0.2:5432"}})); r.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
+		if r := (worker{g}).do(ctx,
+			command(1, 0, &agentv1.StartReplica{Settings: &agentv1.DatabaseSettings{PrimaryAddress: "10.0.0.2:5432"}})); r.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
 			t.Fatal(r.GetMessage())
 		}
 		<-time.After(time.Minute)
@@ -272,7 +274,8 @@ func TestAClosedPrimaryStaysClosedWhateverHappensToItsGuard(t *testing.T) {
 				t.Fatal(got)
 			}
 			r := (worker{g}).do(t.Context(), command(1, 7, &agentv1.CloseDatabase{}))
-			if r.GetOutcome() != tc.outcome || d.killed() != tc.kills || !r.GetStatus().GetClosed() || r.GetStatus().GetMode() != agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
+			if r.GetOutcome() != tc.outcome || d.killed() != tc.kills || !r.GetStatus().GetClosed() ||
+				r.GetStatus().GetMode() != agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
 				t.Fatalf("%v after %d kills", r, d.killed())
 			}
 			if position := r.GetStatus().GetPosition(); tc.stop == nil && position == "" {
@@ -296,7 +299,8 @@ func TestAClosedPrimaryStaysClosedWhateverHappensToItsGuard(t *testing.T) {
 func TestAPromotionRemembersWhomItWasToldToWaitFor(t *testing.T) {
 	d := &database{saved: []Memory{{Incarnation: 1, Epoch: 1, Formed: true, Standby: true}}}
 	g := newGuard(t, d)
-	if r := (worker{g}).do(t.Context(), command(1, 0, &agentv1.StartReplica{Settings: &agentv1.DatabaseSettings{PrimaryAddress: "10.0.0.2:5432"}})); r.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
+	if r := (worker{g}).do(t.Context(),
+		command(1, 0, &agentv1.StartReplica{Settings: &agentv1.DatabaseSettings{PrimaryAddress: "10.0.0.2:5432"}})); r.GetOutcome() != agentv1.Outcome_OUTCOME_DONE {
 		t.Fatal(r)
 	}
 	prove(t, g, asPrimary, 2, time.Minute)

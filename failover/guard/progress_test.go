@@ -21,7 +21,8 @@ func (d *database) Progress() (*agentv1.WorkProgress, bool) {
 }
 
 func TestLongWorkEndsOnlyWhenItStandsStill(t *testing.T) {
-	for _, work := range []any{&agentv1.FreshCopy{}, &agentv1.StartReplica{Settings: &agentv1.DatabaseSettings{}}, &agentv1.PromoteReplica{Settings: &agentv1.DatabaseSettings{}}} {
+	for _, work := range []any{&agentv1.FreshCopy{}, &agentv1.StartReplica{Settings: &agentv1.DatabaseSettings{}},
+		&agentv1.PromoteReplica{Settings: &agentv1.DatabaseSettings{}}} {
 		for _, how := range []string{"bytes grow", "processes work", "nothing moves"} {
 			synctest.Test(t, func(t *testing.T) {
 				d := &database{saved: []Memory{{Formed: true, Standby: true}}, starting: make(chan struct{})}

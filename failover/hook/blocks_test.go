@@ -23,7 +23,8 @@ import (
 )
 
 func callTo(h v1alpha1.PlanHook) failover.HookCall {
-	run := &v1alpha1.RecoveryRun{ObjectMeta: metav1.ObjectMeta{Name: "one"}, Spec: v1alpha1.RecoveryRunSpec{From: v1alpha1.Place{Cluster: "north-1"}, To: v1alpha1.Place{Cluster: "north-2"}}}
+	run := &v1alpha1.RecoveryRun{ObjectMeta: metav1.ObjectMeta{Name: "one"},
+		Spec: v1alpha1.RecoveryRunSpec{From: v1alpha1.Place{Cluster: "north-1"}, To: v1alpha1.Place{Cluster: "north-2"}}}
 	return failover.HookCall{Hook: h, Run: run, Application: v1alpha1.ApplicationReference{Namespace: "pay", Name: "ledger"}, Bound: time.Minute}
 }
 
@@ -37,7 +38,8 @@ func TestScaleWaitsForTheReplicasThatItMaySet(t *testing.T) {
 	for says, tc := range map[string]struct {
 		lentTo, manager string
 		unselected      bool
-	}{"3 of 3 replicas are available": {"ours", "kubectl", false}, "would set them back": {"ours", "tripod", false}, "no right to its namespace": {"", "kubectl", false}, "does not select": {"ours", "kubectl", true}} {
+	}{"3 of 3 replicas are available": {"ours", "kubectl", false}, "would set them back": {"ours", "tripod", false},
+		"no right to its namespace": {"", "kubectl", false}, "does not select": {"ours", "kubectl", true}} {
 		var wanted, available atomic.Int32
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
@@ -80,7 +82,8 @@ func TestAConditionSeesTheRunAsItIsNow(t *testing.T) {
 	c := callTo(v1alpha1.PlanHook{Wait: &v1alpha1.WaitHook{Condition: `run.metadata.annotations.go == "yes"`}})
 	now := c.Run.DeepCopy()
 	now.Annotations = map[string]string{"go": "yes"}
-	if got := New(Config{Hub: hubWith(now), View: func(context.Context) (map[string]any, error) { return nil, nil }}).Do(t.Context(), c); got.Outcome != failover.Done {
+	if got := New(Config{Hub: hubWith(now), View: func(context.Context) (map[string]any, error) { return nil, nil }}).Do(t.Context(),
+		c); got.Outcome != failover.Done {
 		t.Errorf("%+v", got)
 	}
 }

@@ -54,14 +54,15 @@ func TestAHookThatCouldNotRunIsNamedBeforehand(t *testing.T) {
 		places []failover.JobPlace
 		want   string
 	}{
-		"a condition that is right":            {wait("datasets.all(d, d.status.phase == 'Steady')"), nil, ""},
-		"one that does not compile":            {wait("datasets.al("), nil, "condition is not valid"},
-		"one that is no truth value":           {wait("size(datasets)"), nil, "want a bool"},
-		"headers that are there":               {v1alpha1.PlanHook{HTTP: &v1alpha1.HTTPHook{HeaderSecret: "there"}}, nil, ""},
-		"headers that are not":                 {v1alpha1.PlanHook{Message: &v1alpha1.MessageHook{HeaderSecret: "gone"}}, nil, "not there"},
-		"authorities that are none":            {v1alpha1.PlanHook{GRPC: &v1alpha1.GRPCHook{CABundle: "x"}}, nil, "PEM"},
-		"a Job where the agent may make it":    {job, []failover.JobPlace{{Cluster: "north-1", Namespace: "pay"}}, ""},
-		"a Job where it may not":               {job, []failover.JobPlace{{Cluster: "north-1", Namespace: "pay"}, {Cluster: "north-2", Namespace: "closed"}}, "namespace closed of cluster north-2"},
+		"a condition that is right":         {wait("datasets.all(d, d.status.phase == 'Steady')"), nil, ""},
+		"one that does not compile":         {wait("datasets.al("), nil, "condition is not valid"},
+		"one that is no truth value":        {wait("size(datasets)"), nil, "want a bool"},
+		"headers that are there":            {v1alpha1.PlanHook{HTTP: &v1alpha1.HTTPHook{HeaderSecret: "there"}}, nil, ""},
+		"headers that are not":              {v1alpha1.PlanHook{Message: &v1alpha1.MessageHook{HeaderSecret: "gone"}}, nil, "not there"},
+		"authorities that are none":         {v1alpha1.PlanHook{GRPC: &v1alpha1.GRPCHook{CABundle: "x"}}, nil, "PEM"},
+		"a Job where the agent may make it": {job, []failover.JobPlace{{Cluster: "north-1", Namespace: "pay"}}, ""},
+		"a Job where it may not": {job, []failover.JobPlace{{Cluster: "north-1", Namespace: "pay"}, {Cluster: "north-2", Namespace: "closed"}},
+			"namespace closed of cluster north-2"},
 		"a Job in a cluster that is not heard": {job, []failover.JobPlace{{Cluster: "silent", Namespace: "closed"}}, ""},
 		"a Job among Kubernetes' own":          {job, []failover.JobPlace{{Cluster: "north-1", Namespace: "kube-system"}}, "belongs to Kubernetes"},
 	} {

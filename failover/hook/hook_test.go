@@ -29,7 +29,8 @@ func called(h v1alpha1.PlanHook) failover.HookCall {
 	run.Name = "out.1.pay.ledger"
 	run.Spec.Application = v1alpha1.ApplicationReference{Namespace: "pay", Name: "ledger"}
 	run.Status.Datasets = []v1alpha1.RunDataset{{Name: "ledger-db", Target: "north-2", Epoch: 8}}
-	return failover.HookCall{ID: run.Name + "/hook.tell/2", Key: run.Name + "/hook.tell/2", Hook: h, Run: run, Application: run.Spec.Application, Attempt: 2, Bound: 5 * time.Second}
+	return failover.HookCall{ID: run.Name + "/hook.tell/2", Key: run.Name + "/hook.tell/2", Hook: h, Run: run,
+		Application: run.Spec.Application, Attempt: 2, Bound: 5 * time.Second}
 }
 
 func TestHTTPTellsTheRunAndTakes2xxAsSuccess(t *testing.T) {
@@ -118,7 +119,8 @@ func TestAConditionIsAwaited(t *testing.T) {
 		call.Bound = bound
 		return r.Do(t.Context(), call)
 	}
-	if res := wait(`datasets.exists(d, d.metadata.name == "ledger-db" && d.status.state == "Running") && run.metadata.name == "out.1.pay.ledger"`, time.Minute); res.Outcome != failover.Done || asked.Load() < 4 {
+	if res := wait(`datasets.exists(d, d.metadata.name == "ledger-db" && d.status.state == "Running") && run.metadata.name == "out.1.pay.ledger"`,
+		time.Minute); res.Outcome != failover.Done || asked.Load() < 4 {
 		t.Errorf("%+v after %d looks", res, asked.Load())
 	}
 	for condition, want := range map[string]string{

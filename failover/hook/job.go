@@ -131,7 +131,8 @@ func placeOf(c failover.HookCall, in v1alpha1.HookPlace) (string, error) {
 	if datasets := c.Run.Status.Datasets; len(datasets) > 0 {
 		active = datasets[0].PreviousPrimary
 	}
-	cluster := map[v1alpha1.HookPlace]string{v1alpha1.HookActive: active, v1alpha1.HookTarget: c.Run.Destination().Cluster, v1alpha1.HookNamed: c.Hook.Site().Cluster}[in]
+	cluster := map[v1alpha1.HookPlace]string{v1alpha1.HookActive: active, v1alpha1.HookTarget: c.Run.Destination().Cluster,
+		v1alpha1.HookNamed: c.Hook.Site().Cluster}[in]
 	if cluster == "" {
 		return "", fmt.Errorf("the cluster %s is not known at %s: name one, or have the hook run later", in, c.Hook.At)
 	}
@@ -160,7 +161,8 @@ func jobOf(c failover.HookCall) *batchv1.Job {
 
 func environment(c failover.HookCall) []corev1.EnvVar {
 	values := map[string]string{"TRIPOD_IDEMPOTENCY_KEY": c.Key, "TRIPOD_RUN": c.Run.Name, "TRIPOD_HOOK": c.Hook.Name, "TRIPOD_AT": string(c.Hook.At),
-		"TRIPOD_TO": c.Run.Destination().Name(), "TRIPOD_ACTION": string(c.Run.Spec.Action), "TRIPOD_PLAN": c.Run.Spec.Plan, "TRIPOD_NAMESPACE": c.Application.Namespace, "TRIPOD_APPLICATION": c.Application.Name}
+		"TRIPOD_TO": c.Run.Destination().Name(), "TRIPOD_ACTION": string(c.Run.Spec.Action), "TRIPOD_PLAN": c.Run.Spec.Plan,
+		"TRIPOD_NAMESPACE": c.Application.Namespace, "TRIPOD_APPLICATION": c.Application.Name}
 	for name, value := range c.Hook.Job.Env {
 		values[name] = value
 	}

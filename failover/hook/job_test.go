@@ -72,7 +72,8 @@ func TestAJobIsMadeOnceAndItsEndIsTheResult(t *testing.T) {
 			}
 			m.ends(t, c, as)
 			for range 2 {
-				if got := <-results; got.Outcome != want || !strings.Contains(got.Message, "in cluster north-2") || !strings.Contains(got.Message, "the end of its log: fake logs") {
+				if got := <-results; got.Outcome != want || !strings.Contains(got.Message, "in cluster north-2") ||
+					!strings.Contains(got.Message, "the end of its log: fake logs") {
 					t.Errorf("%s: %+v", as, got)
 				}
 			}
@@ -81,7 +82,8 @@ func TestAJobIsMadeOnceAndItsEndIsTheResult(t *testing.T) {
 				t.Fatalf("%d Jobs, %v", len(jobs.Items), err)
 			}
 			spec := jobs.Items[0].Spec
-			if *spec.BackoffLimit != 0 || *spec.ActiveDeadlineSeconds != 5 || *spec.TTLSecondsAfterFinished != 600 || spec.Template.Spec.RestartPolicy != corev1.RestartPolicyNever {
+			if *spec.BackoffLimit != 0 || *spec.ActiveDeadlineSeconds != 5 || *spec.TTLSecondsAfterFinished != 600 ||
+				spec.Template.Spec.RestartPolicy != corev1.RestartPolicyNever {
 				t.Errorf("%+v", spec)
 			}
 			env := ""

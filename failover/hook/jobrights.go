@@ -31,7 +31,8 @@ var (
 
 // refused is true for an error that asking again does not mend.
 func refused(err error) bool {
-	return errors.Is(err, errNameTaken) || errors.Is(err, errNotLent) || errors.Is(err, errPlacedReplicas) || apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err)
+	return errors.Is(err, errNameTaken) || errors.Is(err, errNotLent) || errors.Is(err, errPlacedReplicas) ||
+		apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err)
 }
 
 // ownJob returns the attempt's Job, which this leader or an earlier one has made. A Job that

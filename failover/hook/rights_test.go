@@ -103,7 +103,8 @@ func TestAJobMeetsThePodSecurityOfItsNamespace(t *testing.T) {
 			t.Fatal(err)
 		}
 		pod := job.Spec.Template
-		if got := policy.AggregateCheckResults(evaluator.EvaluatePod(psa.LevelVersion{Level: level, Version: psa.LatestVersion()}, &pod.ObjectMeta, &pod.Spec)); !got.Allowed {
+		if got := policy.AggregateCheckResults(evaluator.EvaluatePod(psa.LevelVersion{Level: level, Version: psa.LatestVersion()},
+			&pod.ObjectMeta, &pod.Spec)); !got.Allowed {
 			t.Errorf("%s: %s", level, got.ForbiddenDetail())
 		}
 	}

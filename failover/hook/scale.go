@@ -21,7 +21,8 @@ import (
 // fieldManager owns the fields that hooks set.
 const fieldManager = "tripod-hook"
 
-var errPlacedReplicas = errors.New("its placement sets its replicas, and would set them back: leave replicas out of the template, or out of the hook to only wait")
+var errPlacedReplicas = errors.New(
+	"its placement sets its replicas, and would set them back: leave replicas out of the template, or out of the hook to only wait")
 
 // workload is what Deployments and StatefulSets have in common.
 type workload struct {

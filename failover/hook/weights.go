@@ -32,7 +32,9 @@ func (r *Runner) weights(ctx context.Context, c failover.HookCall) (string, erro
 		before := len(patch)
 		for i, e := range g.Spec.Endpoints {
 			if e.Cluster == cluster {
-				patch = append(patch, fmt.Sprintf(`{"op":"test","path":"/spec/endpoints/%d/cluster","value":%q},{"op":"add","path":"/spec/endpoints/%[1]d/weight","value":%[3]d}`, i, cluster, wanted[cluster]))
+				patch = append(patch,
+					fmt.Sprintf(`{"op":"test","path":"/spec/endpoints/%d/cluster","value":%q},{"op":"add","path":"/spec/endpoints/%[1]d/weight","value":%[3]d}`,
+						i, cluster, wanted[cluster]))
 				changes = append(changes, fmt.Sprintf("%s from %d to %d", cluster, e.Weight, wanted[cluster]))
 			}
 		}
@@ -40,7 +42,8 @@ func (r *Runner) weights(ctx context.Context, c failover.HookCall) (string, erro
 			return "", fmt.Errorf("GlobalService %s has no endpoint in cluster %s: no weight was changed", name, cluster)
 		}
 	}
-	if err := r.cfg.Hub.Patch(ctx, g, client.RawPatch(types.JSONPatchType, []byte("["+strings.Join(patch, ",")+"]")), client.FieldOwner(fieldManager)); err != nil {
+	if err := r.cfg.Hub.Patch(ctx, g, client.RawPatch(types.JSONPatchType, []byte("["+strings.Join(patch, ",")+"]")),
+		client.FieldOwner(fieldManager)); err != nil {
 		return "", fmt.Errorf("set the weights of GlobalService %s: %w", name, err)
 	}
 	return fmt.Sprintf("weights of GlobalService %s: %s", name, strings.Join(changes, ", ")), nil

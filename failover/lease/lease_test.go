@@ -214,13 +214,17 @@ func TestBook(t *testing.T) {
 		over bool
 		past bool
 	}{
-		"an unknown cluster counts from the member's start":          {func(b *Book) {}, wait - 1, 5, false, false},
-		"an unknown cluster is over a wait after the start":          {func(b *Book) {}, wait, 5, true, true},
-		"a renewal moves the lease":                                  {func(b *Book) { b.Applied([]string{"a"}, 3, 0, time.Second) }, wait, 5, false, false},
-		"a renewal of another cluster does not":                      {func(b *Book) { b.Applied([]string{"b"}, 3, 0, time.Second) }, wait, 5, true, true},
-		"a renewal at the fencing revision cannot name the role":     {func(b *Book) { b.Applied([]string{"a"}, 5, 0, time.Second) }, wait, 5, false, true},
-		"a renewal below the fencing revision can":                   {func(b *Book) { b.Applied([]string{"a"}, 4, 0, time.Second) }, wait, 5, false, false},
-		"two renewals at one revision count as the later":            {func(b *Book) { b.Applied([]string{"a"}, 4, 0, 1); b.Applied([]string{"a"}, 4, 0, time.Second) }, wait + 1, 5, false, false},
+		"an unknown cluster counts from the member's start":      {func(b *Book) {}, wait - 1, 5, false, false},
+		"an unknown cluster is over a wait after the start":      {func(b *Book) {}, wait, 5, true, true},
+		"a renewal moves the lease":                              {func(b *Book) { b.Applied([]string{"a"}, 3, 0, time.Second) }, wait, 5, false, false},
+		"a renewal of another cluster does not":                  {func(b *Book) { b.Applied([]string{"b"}, 3, 0, time.Second) }, wait, 5, true, true},
+		"a renewal at the fencing revision cannot name the role": {func(b *Book) { b.Applied([]string{"a"}, 5, 0, time.Second) }, wait, 5, false, true},
+		"a renewal below the fencing revision can":               {func(b *Book) { b.Applied([]string{"a"}, 4, 0, time.Second) }, wait, 5, false, false},
+		"two renewals at one revision count as the later": {func(b *Book) {
+			b.Applied([]string{"a"}, 4, 0,
+				1)
+			b.Applied([]string{"a"}, 4, 0, time.Second)
+		}, wait + 1, 5, false, false},
 		"a restored snapshot may hold renewals, so all starts again": {func(b *Book) { b.Restored(time.Second) }, wait, 5, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -247,7 +251,8 @@ func TestABookTellsHowSteadilyTheHubRenews(t *testing.T) {
 		"a member that was told nothing knows its own time": {func(*Book) {}, second, second},
 		"the first renewal of a hub begins the count":       {func(b *Book) { b.Applied(a, 1, 0, second) }, 3 * second, 2 * second},
 		"a young member takes an older one's word":          {func(b *Book) { b.Applied(a, 1, 60*second, second) }, 3 * second, 62 * second},
-		"a replayed renewal says nothing":                   {func(b *Book) { b.Applied(a, 1, 60*second, second); b.Applied(a, 1, 0, second) }, 3 * second, 2 * second},
+		"a replayed renewal says nothing": {func(b *Book) { b.Applied(a, 1, 60*second, second); b.Applied(a, 1, 0, second) },
+			3 * second, 2 * second},
 		"a renewal of nobody counts":                        {func(b *Book) { b.Applied(nil, 1, 60*second, second) }, 3 * second, 62 * second},
 		"a pause as long as every lease ends it":            {func(b *Book) { b.Applied(a, 1, 60*second, second) }, 6*second + 1, 0},
 		"what came before a restored snapshot is not known": {func(b *Book) { b.Applied(a, 1, 60*second, second); b.Restored(second) }, 2 * second, second},

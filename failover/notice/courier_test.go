@@ -65,7 +65,8 @@ func TestANoticeIsSentUntilItIsTakenWhoeverLeads(t *testing.T) {
 		for _, term := range []struct {
 			refuses, taken, problem string
 			receipts                int
-		}{{"a", "b-1 b-2", "the answer is 502, want 2xx", 1}, {"a", "b-1 b-2", "the answer is 502, want 2xx", 1}, {"", "b-1 b-2 a-1 a-2", "", 0}, {"", "b-1 b-2 a-1 a-2", "", 0}} {
+		}{{"a", "b-1 b-2", "the answer is 502, want 2xx", 1}, {"a", "b-1 b-2", "the answer is 502, want 2xx", 1},
+			{"", "b-1 b-2 a-1 a-2", "", 0}, {"", "b-1 b-2 a-1 a-2", "", 0}} {
 			c := &courier{Sender: sender, secret: secret}
 			p.refuses, p.refused = term.refuses, 0
 			for range 3600 {

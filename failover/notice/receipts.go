@@ -37,7 +37,8 @@ type receipts struct {
 func loadReceipts(ctx context.Context, hub kubernetes.Interface, secret *corev1.Secret) (*receipts, error) {
 	owner := metav1.NewControllerRef(secret, corev1.SchemeGroupVersion.WithKind("Secret"))
 	r := &receipts{Since: secret.CreationTimestamp.Time, Taken: map[types.UID]int32{}, changed: true,
-		stored: &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: secret.Namespace, Name: "notices-" + secret.Name, OwnerReferences: []metav1.OwnerReference{*owner}}}}
+		stored: &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: secret.Namespace, Name: "notices-" + secret.Name,
+			OwnerReferences: []metav1.OwnerReference{*owner}}}}
 	found, err := hub.CoreV1().ConfigMaps(secret.Namespace).Get(ctx, r.stored.Name, metav1.GetOptions{})
 	var read receipts
 	switch {

@@ -51,8 +51,10 @@ type Sender struct {
 // New makes a Sender.
 func New(cfg Config) (*Sender, error) {
 	s := &Sender{cfg: cfg,
-		pending:  prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_notices_pending", Help: "Notices that an address has not taken yet."}, []string{"address"}),
-		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_notice_attempts_total", Help: "Notices that were sent, by whether they were taken."}, []string{"address", "taken"})}
+		pending: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_notices_pending", Help: "Notices that an address has not taken yet."},
+			[]string{"address"}),
+		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_notice_attempts_total", Help: "Notices that were sent, by whether they were taken."},
+			[]string{"address", "taken"})}
 	return s, errors.Join(cfg.Registerer.Register(s.pending), cfg.Registerer.Register(s.attempts))
 }
 
@@ -60,7 +62,9 @@ func New(cfg Config) (*Sender, error) {
 func (s *Sender) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	secrets := coreinformers.NewFilteredSecretInformer(s.cfg.Hub, v1alpha1.NamespaceSystem, 0, nil, func(o *metav1.ListOptions) { o.FieldSelector = "type=" + SecretType })
+	secrets := coreinformers.NewFilteredSecretInformer(s.cfg.Hub, v1alpha1.NamespaceSystem, 0, nil, func(o *metav1.ListOptions) {
+		o.FieldSelector = "type=" + SecretType
+	})
 	running.Go(func() { secrets.RunWithContext(ctx) })
 	couriers := map[*corev1.Secret]func(){} // the informer has a new object for each change
 	for rest(ctx, lookEvery) {

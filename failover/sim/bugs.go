@@ -165,8 +165,10 @@ func (b Bug) String() string {
 			"LingererForgotten"}[b-firstOfPledges-1]
 	}
 	return [...]string{"None", "LeaseNotWaitedFor", "CoverageIgnored", "ShrinkBeforeCommit", "GrowWithoutConfirmation", "EffectorIgnoresEpoch",
-		"BreakerDisabled", "BreakerForgets", "StepHasItsEffectTwice", "DeadlineFromAnswer", "NoConcurrencyControl", "AsynchronousIsSafe", "GuardDoesNotKill", "PromoteWithoutFencing",
-		"CatchUpNotProven", "ClosedRestarts", "CloseAtOlderEpoch", "ReturnWithinEpoch", "ReturnWithoutFence", "PromotedOpen", "ReturnAfterOpen", "HoldIgnored", "PartLooksWhole",
+		"BreakerDisabled", "BreakerForgets", "StepHasItsEffectTwice", "DeadlineFromAnswer", "NoConcurrencyControl",
+		"AsynchronousIsSafe", "GuardDoesNotKill", "PromoteWithoutFencing",
+		"CatchUpNotProven", "ClosedRestarts", "CloseAtOlderEpoch", "ReturnWithinEpoch", "ReturnWithoutFence", "PromotedOpen",
+		"ReturnAfterOpen", "HoldIgnored", "PartLooksWhole",
 		"TakenWithoutFence", "NamedLongAgo"}[b]
 }
 
@@ -296,15 +298,18 @@ func (b Bug) twist(m *member, e failover.Effects) ([]failover.Command, []metav1.
 		run := m.state.runs[d.Status.Run]
 		returns, instead := run != nil && run.Spec.Action.Planned(), run != nil && run.Spec.InsteadOf != ""
 		switch {
-		case b == ShrinkBeforeCommit && len(d.Status.SyncTarget) < len(old.Status.SyncTarget) && d.Status.Epoch == old.Status.Epoch && d.Status.Phase == v1alpha1.DatasetSteady:
+		case b == ShrinkBeforeCommit && len(d.Status.SyncTarget) < len(old.Status.SyncTarget) && d.Status.Epoch == old.Status.Epoch &&
+			d.Status.Phase == v1alpha1.DatasetSteady:
 			e.Commands = append(e.Commands, failover.Command{ID: "early", Every: time.Second, Bound: time.Second, Cluster: d.Status.Primary, Dataset: datasetNames[0],
 				Verb: failover.VerbSetSyncSet, Epoch: d.Status.Epoch, SyncSet: append([]string{d.Status.Primary}, d.Status.SyncTarget...), Revision: m.rev + 1})
 			continue // the commit comes later
 		case b == PromoteWithoutFencing && d.Status.Phase == v1alpha1.DatasetFencing:
 			d.Status.Phase, d.Status.FenceProof = v1alpha1.DatasetPromoting, v1alpha1.FenceElapsed
-		case (b == ReturnWithoutFence && returns || b == TakenWithoutFence && instead) && old.Status.Phase == v1alpha1.DatasetPromoting && d.Status.Phase == v1alpha1.DatasetFencing:
+		case (b == ReturnWithoutFence && returns || b == TakenWithoutFence && instead) && old.Status.Phase == v1alpha1.DatasetPromoting &&
+			d.Status.Phase == v1alpha1.DatasetFencing:
 			d.Status.Phase, d.Status.FenceProof = v1alpha1.DatasetPromoting, v1alpha1.FenceNotGranted
-		case b == ReturnWithinEpoch && returns && d.Status.Epoch > old.Status.Epoch && old.Status.Phase != v1alpha1.DatasetSteady && old.Status.Phase != v1alpha1.DatasetClosing && old.Status.Epoch > 0:
+		case b == ReturnWithinEpoch && returns && d.Status.Epoch > old.Status.Epoch && old.Status.Phase != v1alpha1.DatasetSteady &&
+			old.Status.Phase != v1alpha1.DatasetClosing && old.Status.Epoch > 0:
 			d.Status.Epoch = old.Status.Epoch
 		}
 		writes = append(writes, d)

@@ -52,7 +52,8 @@ func text(t *testing.T, s failover.Snapshot) string {
 		observed = append(observed, fmt.Sprintf("%v %+v", c, o))
 	}
 	slices.Sort(observed)
-	return encode(t, observed, fmt.Sprintf("%+v", s.Fleet), s.Previous, s.Applications, s.Datasets, s.Services, s.Runs, s.Plans, s.Approvals, s.Placements, s.Kubernetes, s.Results)
+	return encode(t, observed, fmt.Sprintf("%+v", s.Fleet), s.Previous, s.Applications, s.Datasets, s.Services, s.Runs,
+		s.Plans, s.Approvals, s.Placements, s.Kubernetes, s.Results)
 }
 
 // commit takes over what a turn wants, but for some writes that are lost, and lets the

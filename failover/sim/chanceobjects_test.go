@@ -31,7 +31,8 @@ func (c *chance) application(name string) {
 		d.Spec = v1alpha1.DatasetSpec{Driver: "postgresql", Protection: protection}
 		for j := range fleet {
 			if j == 0 || c.is(0.9) {
-				d.Spec.Members = append(d.Spec.Members, v1alpha1.DatasetMember{Cluster: fleet[(home+j)%len(fleet)].Name, Link: one(c, v1alpha1.LinkSynchronous, v1alpha1.LinkSynchronous, v1alpha1.LinkAsynchronous)})
+				d.Spec.Members = append(d.Spec.Members, v1alpha1.DatasetMember{Cluster: fleet[(home+j)%len(fleet)].Name,
+					Link: one(c, v1alpha1.LinkSynchronous, v1alpha1.LinkSynchronous, v1alpha1.LinkAsynchronous)})
 			}
 		}
 		c.stamp(d)
@@ -53,7 +54,8 @@ func (c *chance) application(name string) {
 	if c.is(0.5) {
 		p := &v1alpha1.Placement{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: name}}
 		p.Spec.WhenLost = one(c, v1alpha1.WhenLostKeep, v1alpha1.WhenLostMove)
-		p.Status.Needs = &v1alpha1.PlacementNeeds{StorageClasses: []string{one(c, "fast", "slow")}, Shares: []v1alpha1.ShareRequests{{Cluster: fleet[home].Name, Requests: c.room(4)}}}
+		p.Status.Needs = &v1alpha1.PlacementNeeds{StorageClasses: []string{one(c, "fast", "slow")},
+			Shares: []v1alpha1.ShareRequests{{Cluster: fleet[home].Name, Requests: c.room(4)}}}
 		c.s.Placements = append(c.s.Placements, p)
 		app.Spec.Placements = []string{name}
 	}
@@ -97,7 +99,8 @@ func (c *chance) plan(name string) {
 		p.Spec.Hooks = append(p.Spec.Hooks, h)
 	}
 	if c.is(0.3) {
-		p.Spec.Safety = v1alpha1.SafetyPolicy{MinVantageCenters: int32(c.IntN(3)), MinActiveCenters: int32(c.IntN(4)), MaxLostFraction: one[v1alpha1.Fraction](c, "", "0.3", "0.6")}
+		p.Spec.Safety = v1alpha1.SafetyPolicy{MinVantageCenters: int32(c.IntN(3)), MinActiveCenters: int32(c.IntN(4)),
+			MaxLostFraction: one[v1alpha1.Fraction](c, "", "0.3", "0.6")}
 	}
 	p.Spec.Approvals = v1alpha1.ApprovalPolicy{Required: int32(c.IntN(3)), ExpireSeconds: int32(c.IntN(2) * 60)}
 	if c.is(0.3) {

@@ -43,10 +43,13 @@ func (c *chance) order() {
 
 // say has somebody say something about a run that is under way, or a copy.
 func (c *chance) say() {
-	a := &v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("word%d", c.written), CreationTimestamp: metav1.NewTime(c.s.Now.Truncate(time.Second))}}
-	a.Spec = v1alpha1.ApprovalSpec{Approver: one(c, "ann", "bob", "eve", "tom"), ApproverGroups: []string{"dba"}[:c.IntN(2)], Comment: one(c, "", "so it is"), Decision: v1alpha1.DecisionApprove, PoweredOff: c.cluster(),
+	a := &v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("word%d", c.written),
+		CreationTimestamp: metav1.NewTime(c.s.Now.Truncate(time.Second))}}
+	a.Spec = v1alpha1.ApprovalSpec{Approver: one(c, "ann", "bob", "eve", "tom"), ApproverGroups: []string{"dba"}[:c.IntN(2)],
+		Comment: one(c, "", "so it is"), Decision: v1alpha1.DecisionApprove, PoweredOff: c.cluster(),
 		AcceptLoss: &v1alpha1.AcceptedLoss{Seconds: one[int64](c, 0, 20, 1000, v1alpha1.UnknownLossSeconds), Extent: one(c, "", v1alpha1.LossUnknown)}}
-	a.Spec.Step = one(c, "", "approve", "approve", v1alpha1.StepResume, v1alpha1.StepResume, v1alpha1.StepPause, v1alpha1.StepRetry, v1alpha1.StepAbort, v1alpha1.StepAttest, v1alpha1.StepAttest)
+	a.Spec.Step = one(c, "", "approve", "approve", v1alpha1.StepResume, v1alpha1.StepResume, v1alpha1.StepPause,
+		v1alpha1.StepRetry, v1alpha1.StepAbort, v1alpha1.StepAttest, v1alpha1.StepAttest)
 	if a.Spec.Step == v1alpha1.StepPause || a.Spec.Step == v1alpha1.StepAbort || c.ill(0.05) {
 		a.Spec.Decision = v1alpha1.DecisionReject
 	}

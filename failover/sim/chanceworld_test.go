@@ -128,7 +128,8 @@ func (c *chance) command(cmd failover.Command) {
 	if _, answered := c.s.Results[cmd.ID]; answered && cmd.Every == 0 || c.ill(0.35) {
 		return
 	}
-	r := failover.Result{Outcome: c.outcome(), Message: "as it likes", Position: "0/3", PositionBytes: max(100, cmd.PositionBytes), Timeline: 2, Elapsed: time.Second, At: c.s.Uptime}
+	r := failover.Result{Outcome: c.outcome(), Message: "as it likes", Position: "0/3", PositionBytes: max(100, cmd.PositionBytes),
+		Timeline: 2, Elapsed: time.Second, At: c.s.Uptime}
 	c.s.Results[cmd.ID] = r
 	if r.Outcome != failover.Done {
 		return

@@ -219,7 +219,8 @@ func (c *crowd) script(times int) {
 	switch r, from := w.truth.runs["nightly"], w.first().dataset.Status.Primary; {
 	case w.leader < 0 || from == "":
 	case r == nil:
-		w.create("nightly", v1alpha1.RecoveryRunSpec{Application: reference(0), Action: v1alpha1.ActionSwitchover, From: v1alpha1.Place{Cluster: from}, Requester: "bob"})
+		w.create("nightly",
+			v1alpha1.RecoveryRunSpec{Application: reference(0), Action: v1alpha1.ActionSwitchover, From: v1alpha1.Place{Cluster: from}, Requester: "bob"})
 		times--
 	case r.Status.Phase.Finished():
 		c.delete(r.Name)

@@ -28,7 +28,8 @@ const (
 	lastOfFailures
 )
 
-var failureBugNames = [...]string{"FaultIgnored", "ThresholdIgnored", "GoneCountsAsGuarded", "SilentGuardTrusted", "StandbyNeverReplaced", "StandInAlwaysOptional",
+var failureBugNames = [...]string{"FaultIgnored", "ThresholdIgnored", "GoneCountsAsGuarded", "SilentGuardTrusted",
+	"StandbyNeverReplaced", "StandInAlwaysOptional",
 	"OutstandingProofIgnored"}
 
 // resumeWithin is how soon after a single failure writes must be acknowledged again. It covers the
@@ -93,7 +94,8 @@ func (w *world) scheduleFailure() {
 func (w *world) failOne(primary, standby *site, alone bool) (survivable, harmless bool) {
 	switch kind := w.rng.IntN(9); {
 	case kind == 0:
-		primary.fail(siteFault{reason: []v1alpha1.FaultReason{v1alpha1.FaultCannotStart, v1alpha1.FaultUnresponsive, v1alpha1.FaultDiskFull}[w.rng.IntN(3)], broken: true})
+		primary.fail(siteFault{reason: []v1alpha1.FaultReason{v1alpha1.FaultCannotStart, v1alpha1.FaultUnresponsive, v1alpha1.FaultDiskFull}[w.rng.IntN(3)],
+			broken: true})
 	case kind == 1:
 		primary.fail(siteFault{reason: v1alpha1.FaultPodMissing, broken: true, detached: true})
 		return primary.guarded, false
@@ -190,7 +192,9 @@ func (c *checker) noteSyncSet(d *v1alpha1.Dataset) {
 		c.synchronous[st.Epoch] = true
 	}
 	c.synchronous[st.Epoch] = c.synchronous[st.Epoch] || d.Spec.MinimumReplicas == 2 && st.Epoch > 1
-	c.result.StoodIn = c.result.StoodIn || slices.ContainsFunc(st.CurrentReplacement().StandIns, func(name string) bool { return slices.Contains(st.SyncSet, name) })
+	c.result.StoodIn = c.result.StoodIn || slices.ContainsFunc(st.CurrentReplacement().StandIns, func(name string) bool {
+		return slices.Contains(st.SyncSet, name)
+	})
 }
 
 // blindToFailures plants a bug in what the engine sees of faults and stand-ins.

@@ -148,7 +148,8 @@ func (m *member) catchUp() {
 func (m *member) lead(term uint64) {
 	m.catchUp() // the barrier
 	m.believes, m.term = true, term
-	m.leading = leading{since: m.now(), issuers: lease.NewIssuers(m.w.profile, m.now()), heard: map[string]map[string]time.Duration{}, gapless: map[string]time.Duration{},
+	m.leading = leading{since: m.now(), issuers: lease.NewIssuers(m.w.profile, m.now()), heard: map[string]map[string]time.Duration{},
+		gapless:  map[string]time.Duration{},
 		observed: map[failover.Copy]seen{}, results: map[string]failover.Result{}, inWork: map[string]bool{}, lastSent: map[string]time.Duration{}}
 }
 

@@ -238,7 +238,8 @@ func (c *checker) attested(a, b v1alpha1.DatasetStatus) {
 	r := c.w.truth.runs[b.Run]
 	var by []string
 	for _, w := range c.w.truth.approvals {
-		if w.Spec.Run == b.Run && w.Spec.Step == v1alpha1.StepAttest && w.Spec.PoweredOff == b.PreviousPrimary && w.Spec.Approver != r.Spec.Requester && !slices.Contains(by, w.Spec.Approver) {
+		if w.Spec.Run == b.Run && w.Spec.Step == v1alpha1.StepAttest && w.Spec.PoweredOff == b.PreviousPrimary &&
+			w.Spec.Approver != r.Spec.Requester && !slices.Contains(by, w.Spec.Approver) {
 			by = append(by, w.Spec.Approver)
 		}
 	}

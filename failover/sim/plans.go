@@ -147,7 +147,8 @@ func (w *world) orderOne(l *lane, action v1alpha1.Action) {
 	if w.leader < 0 || d.Status.Primary == "" || action != v1alpha1.ActionDrill && w.busyWith(ofLane) {
 		return
 	}
-	spec := v1alpha1.RecoveryRunSpec{Application: reference(l.id), Action: action, From: v1alpha1.Place{Cluster: d.Status.Primary}, Requester: "bob", PauseLimitSeconds: 5}
+	spec := v1alpha1.RecoveryRunSpec{Application: reference(l.id), Action: action, From: v1alpha1.Place{Cluster: d.Status.Primary},
+		Requester: "bob", PauseLimitSeconds: 5}
 	if action == v1alpha1.ActionFailback {
 		if d.Status.Primary == d.Home() {
 			return

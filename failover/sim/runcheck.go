@@ -41,7 +41,8 @@ func (c *checker) run(o, n *v1alpha1.RecoveryRun) {
 	if i >= 0 && j >= 0 && j < i {
 		c.violate("I6", "run %s goes back from %s to %s", n.Name, o.Status.Phase, n.Status.Phase)
 	}
-	if o.Status.Phase == v1alpha1.RunReturning && !slices.Contains([]v1alpha1.RunPhase{v1alpha1.RunReturning, v1alpha1.RunAborted, v1alpha1.RunRouting}, n.Status.Phase) {
+	if o.Status.Phase == v1alpha1.RunReturning &&
+		!slices.Contains([]v1alpha1.RunPhase{v1alpha1.RunReturning, v1alpha1.RunAborted, v1alpha1.RunRouting}, n.Status.Phase) {
 		c.violate("I6", "run %s goes on to %s after it had decided to return", n.Name, n.Status.Phase)
 	}
 	if n.Status.Phase == v1alpha1.RunAborted && n.Spec.Action.Planned() {

@@ -104,7 +104,8 @@ func (w *world) plan(action v1alpha1.Action, to string, limit int32) string {
 
 // create is a person's order.
 func (w *world) create(name string, spec v1alpha1.RecoveryRunSpec) {
-	w.trace("ORDER %s orders %s: %s of %s from %+v to %+v, %d s at most, instead of %q", spec.Requester, name, spec.Action, spec.Application.Name, spec.From, spec.To,
+	w.trace("ORDER %s orders %s: %s of %s from %+v to %+v, %d s at most, instead of %q", spec.Requester, name, spec.Action,
+		spec.Application.Name, spec.From, spec.To,
 		spec.PauseLimitSeconds, spec.InsteadOf)
 	r := &v1alpha1.RecoveryRun{ObjectMeta: metav1.ObjectMeta{Name: name, CreationTimestamp: metav1.NewTime(epochZero.Add(w.now))}, Spec: spec}
 	_, _ = w.commit(entry{write: r}) // refused if the name is taken

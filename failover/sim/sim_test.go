@@ -111,7 +111,8 @@ func TestTheInvariantsHold(t *testing.T) {
 	})
 	t.Logf("%d schedules: %d runs, %d promotions, %d elections, %d switchovers (%d home), %d returned, %d ordered instead (%d took over), %d acknowledged writes",
 		n, runs, promotions, elections, switchovers, failbacks, returns, instead, taken, acknowledged)
-	if failed == 0 && (runs < int(n)/4 || promotions < int(n)*5/4 || elections < int(n)*5/4 || switchovers < int(n)/10 || returns < int(n)/10 || failbacks < int(n)/20 || taken < int(n)/100) {
+	if failed == 0 && (runs < int(n)/4 || promotions < int(n)*5/4 || elections < int(n)*5/4 || switchovers < int(n)/10 ||
+		returns < int(n)/10 || failbacks < int(n)/20 || taken < int(n)/100) {
 		t.Errorf("the schedules do not bite: %d runs, %d promotions, %d elections, %d switchovers, %d returned, %d taken in %d schedules",
 			runs, promotions, elections, switchovers, returns, taken, n)
 	}
@@ -193,7 +194,8 @@ func TestReplay(t *testing.T) {
 	if *seed == 0 {
 		t.Skip("give -seed N to replay one schedule")
 	}
-	r := Run(Options{Seed: *seed, Bug: Bug(*bug), Pledges: *onPledges, Rollout: *inRollout, Failures: *failures, Quorum: *inQuorum, Fast: *fast, Plans: *withPlans, People: *withPeople, Trace: func(l string) { t.Log(l) }})
+	r := Run(Options{Seed: *seed, Bug: Bug(*bug), Pledges: *onPledges, Rollout: *inRollout, Failures: *failures,
+		Quorum: *inQuorum, Fast: *fast, Plans: *withPlans, People: *withPeople, Trace: func(l string) { t.Log(l) }})
 	for _, v := range r.Violations {
 		t.Error(v)
 	}

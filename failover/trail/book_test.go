@@ -16,15 +16,25 @@ func TestACopyHoldsWhatWasAcknowledgedUntilThePrimaryLooked(t *testing.T) {
 		ok   bool
 	}{
 		"nothing is known of one that never said where it is": {func(b *Book) { b.Wrote(at(1, 1, 100), s) }, 0, false},
-		"one that is behind holds an older end":               {func(b *Book) { b.Wrote(at(1, 1, 100), s); b.Wrote(at(1, 1, 200), 2*s); b.Reached("x", at(1, 1, 150)) }, s, true},
-		"one that is level holds the newest":                  {func(b *Book) { b.Wrote(at(1, 1, 100), s); b.Wrote(at(1, 1, 200), 2*s); b.Reached("x", at(1, 1, 200)) }, 2 * s, true},
-		"an idle primary moves it on":                         {func(b *Book) { b.Wrote(at(1, 1, 100), s); b.Reached("x", at(1, 1, 100)); b.Wrote(at(1, 1, 100), 9*s) }, 9 * s, true},
-		"it may have said so first":                           {func(b *Book) { b.Reached("x", at(1, 1, 150)); b.Wrote(at(1, 1, 100), s) }, s, true},
-		"a late word of the primary is left out":              {func(b *Book) { b.Wrote(at(1, 1, 200), s); b.Wrote(at(1, 1, 100), 2*s); b.Reached("x", at(1, 1, 100)) }, 0, false},
-		"another timeline says nothing":                       {func(b *Book) { b.Wrote(at(1, 1, 100), s); b.Reached("x", at(1, 2, 900)) }, 0, false},
-		"nor does another epoch":                              {func(b *Book) { b.Wrote(at(2, 1, 100), s); b.Reached("x", at(1, 1, 900)) }, 0, false},
-		"an older primary says nothing any more":              {func(b *Book) { b.Wrote(at(2, 1, 300), s); b.Wrote(at(1, 1, 100), 2*s); b.Reached("x", at(1, 1, 100)) }, 0, false},
-		"what was known before a role change stays known":     {func(b *Book) { b.Wrote(at(1, 1, 100), s); b.Reached("x", at(1, 1, 100)); b.Wrote(at(2, 2, 300), 5*s) }, s, true},
+		"one that is behind holds an older end": {func(b *Book) {
+			b.Wrote(at(1, 1, 100), s)
+			b.Wrote(at(1, 1, 200),
+				2*s)
+			b.Reached("x", at(1, 1, 150))
+		}, s, true},
+		"one that is level holds the newest": {func(b *Book) { b.Wrote(at(1, 1, 100), s); b.Wrote(at(1, 1, 200), 2*s); b.Reached("x", at(1, 1, 200)) },
+			2 * s, true},
+		"an idle primary moves it on": {func(b *Book) { b.Wrote(at(1, 1, 100), s); b.Reached("x", at(1, 1, 100)); b.Wrote(at(1, 1, 100), 9*s) },
+			9 * s, true},
+		"it may have said so first": {func(b *Book) { b.Reached("x", at(1, 1, 150)); b.Wrote(at(1, 1, 100), s) }, s, true},
+		"a late word of the primary is left out": {func(b *Book) { b.Wrote(at(1, 1, 200), s); b.Wrote(at(1, 1, 100), 2*s); b.Reached("x", at(1, 1, 100)) },
+			0, false},
+		"another timeline says nothing": {func(b *Book) { b.Wrote(at(1, 1, 100), s); b.Reached("x", at(1, 2, 900)) }, 0, false},
+		"nor does another epoch":        {func(b *Book) { b.Wrote(at(2, 1, 100), s); b.Reached("x", at(1, 1, 900)) }, 0, false},
+		"an older primary says nothing any more": {func(b *Book) { b.Wrote(at(2, 1, 300), s); b.Wrote(at(1, 1, 100), 2*s); b.Reached("x", at(1, 1, 100)) },
+			0, false},
+		"what was known before a role change stays known": {func(b *Book) { b.Wrote(at(1, 1, 100), s); b.Reached("x", at(1, 1, 100)); b.Wrote(at(2, 2, 300), 5*s) },
+			s, true},
 	} {
 		b := NewBook()
 		tc.tell(b)

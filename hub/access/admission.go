@@ -145,7 +145,8 @@ func changes(a admission.Attributes) bool {
 		return true
 	}
 	mark := marks[a.GetResource().GroupResource()]
-	checked := [][]string{{"spec"}, {"metadata", "annotations", mark}, {"metadata", "annotations", v1alpha1.AnnotationClusterWide}, {"metadata", "ownerReferences"}}
+	checked := [][]string{{"spec"}, {"metadata", "annotations", mark}, {"metadata", "annotations", v1alpha1.AnnotationClusterWide},
+		{"metadata", "ownerReferences"}}
 	return slices.ContainsFunc(checked, func(field []string) bool {
 		old, _, _ := unstructured.NestedFieldNoCopy(before.Object, field...)
 		next, _, _ := unstructured.NestedFieldNoCopy(after.Object, field...)

@@ -20,7 +20,8 @@ func roleOf(template *unstructured.Unstructured) (grant permission, ok bool) {
 	if template.GroupVersionKind().Group != v1alpha1.GroupRights {
 		return permission{}, false
 	}
-	grant = permission{Verb: "escalate", Group: v1alpha1.GroupRights, Resource: strings.ToLower(template.GetKind()) + "s", Namespace: template.GetNamespace(), Name: template.GetName()}
+	grant = permission{Verb: "escalate", Group: v1alpha1.GroupRights, Resource: strings.ToLower(template.GetKind()) + "s",
+		Namespace: template.GetNamespace(), Name: template.GetName()}
 	if ref, binds, _ := unstructured.NestedStringMap(template.Object, "roleRef"); binds {
 		grant.Verb, grant.Resource, grant.Name = "bind", strings.ToLower(ref["kind"])+"s", ref["name"]
 	}
@@ -58,7 +59,8 @@ func permissionsOf(rules []rbacv1.PolicyRule, namespace string) []permission {
 	for _, rule := range rules {
 		for _, one := range rbacvalidation.BreakdownRule(rule) {
 			if len(one.Resources) > 0 {
-				all = append(all, permission{Verb: one.Verbs[0], Group: one.APIGroups[0], Resource: one.Resources[0], Namespace: namespace, Name: strings.Join(one.ResourceNames, "")})
+				all = append(all,
+					permission{Verb: one.Verbs[0], Group: one.APIGroups[0], Resource: one.Resources[0], Namespace: namespace, Name: strings.Join(one.ResourceNames, "")})
 			}
 		}
 	}

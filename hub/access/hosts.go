@@ -27,7 +27,8 @@ func checkService(ctx context.Context, c *check, before, after *v1alpha1.GlobalS
 		return err
 	}
 	if owner, taken := c.hosts.conflict(claimOf(after.Spec.Host, after.Namespace)); taken {
-		c.refuse(fmt.Sprintf("host %s overlaps %s, which belongs to namespace %s with all names below it: choose another host, or have the hub's administrator reserve it in the annotation %s of namespace %s",
+		c.refuse(fmt.Sprintf("host %s overlaps %s, which belongs to namespace %s with all names below it: choose another host, "+
+			"or have the hub's administrator reserve it in the annotation %s of namespace %s",
 			after.Spec.Host, owner.host, owner.namespace, v1alpha1.AnnotationHosts, after.Namespace))
 	}
 	return nil

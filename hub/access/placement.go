@@ -104,7 +104,8 @@ func destinations(c *check, p *v1alpha1.Placement) []placement.Cluster {
 	holding := holders(p)
 	for _, object := range c.rules.cfg.Catalog.Clusters() {
 		cluster := placement.ClusterFrom(object)
-		if selected, _ := placement.Selects(p.Spec.Clusters, cluster); selected && cluster.Accepted && p.MayUse(cluster.Name) || slices.Contains(holding, cluster.Name) {
+		if selected, _ := placement.Selects(p.Spec.Clusters, cluster); selected && cluster.Accepted && p.MayUse(cluster.Name) ||
+			slices.Contains(holding, cluster.Name) {
 			out = append(out, cluster)
 		}
 	}

@@ -18,7 +18,8 @@ func (r *Rules) Serve(w http.ResponseWriter, asked *http.Request) bool {
 		return false
 	case asked.URL.Path == accessreview.OwnPath:
 		caller, _ := request.UserFrom(ctx)
-		answer = accessreview.Own{Enforced: r.cfg.Server.Enforced(), Namespaces: r.namespacesWith(ctx, principal{caller, r.cfg.Server.RBAC()}, "list", "applications")}
+		answer = accessreview.Own{Enforced: r.cfg.Server.Enforced(),
+			Namespaces: r.namespacesWith(ctx, principal{caller, r.cfg.Server.RBAC()}, "list", "applications")}
 	case asked.URL.Path == accessreview.Path:
 		var err error
 		if answer, err = r.Review(ctx); err != nil {

@@ -77,7 +77,8 @@ func checkApproval(ctx context.Context, c *check, before, approval *v1alpha1.App
 		namespace, name, err := serviceaccount.SplitUsername(requester)
 		administrator := slices.Contains(c.user.GetGroups(), user.SystemPrivilegedGroup) // an administrator can impersonate anybody
 		if err == nil && !administrator && c.may(ctx, permission{Verb: "create", Resource: "serviceaccounts/token", Namespace: namespace, Name: name}) {
-			c.refuse(fmt.Sprintf("%q may get tokens of service account %s/%s, which ordered run %s: another person has to approve", c.user.GetName(), namespace, name, run.Name))
+			c.refuse(fmt.Sprintf("%q may get tokens of service account %s/%s, which ordered run %s: another person has to approve",
+				c.user.GetName(), namespace, name, run.Name))
 		}
 	}
 	account, ok := accountOf(c.user)
@@ -98,5 +99,6 @@ func accountOf(u user.Info) (string, bool) {
 }
 
 func serviceAccountRefusal(account string) string {
-	return fmt.Sprintf("a service account approves only runs whose plan names it in spec.approvals.serviceAccounts: have a person approve, or add %s there for later runs", account)
+	return fmt.Sprintf(
+		"a service account approves only runs whose plan names it in spec.approvals.serviceAccounts: have a person approve, or add %s there for later runs", account)
 }

@@ -29,7 +29,8 @@ func checkApplication(ctx context.Context, c *check, before, after *v1alpha1.App
 	}
 	for _, resource := range after.Spec.Standby.Resources() {
 		for _, verb := range verbsToCopy(resource.GroupResource()) {
-			c.require(ctx, permission{Verb: verb, Group: resource.Group, Resource: resource.Resource, Namespace: after.Namespace}, "copying "+resource.GroupResource().String())
+			c.require(ctx, permission{Verb: verb, Group: resource.Group, Resource: resource.Resource, Namespace: after.Namespace},
+				"copying "+resource.GroupResource().String())
 		}
 	}
 	if _, err := metav1.LabelSelectorAsSelector(&after.Spec.Standby.Selector); err != nil {
@@ -59,7 +60,8 @@ func verbsToCopy(resource schema.GroupResource) []string {
 func validateDrillSchedule(ctx context.Context, c *check, app *v1alpha1.Application) {
 	c.strict = true
 	if _, err := crontab.ParseHourly(app.Spec.Drills.Schedule); err != nil {
-		c.refuse(fmt.Sprintf(`spec.drills.schedule %q: %v: write the five fields of a crontab line, such as "0 3 1 * *", or @daily, @weekly or @monthly`, app.Spec.Drills.Schedule, err))
+		c.refuse(fmt.Sprintf(`spec.drills.schedule %q: %v: write the five fields of a crontab line, such as "0 3 1 * *", or @daily, @weekly or @monthly`,
+			app.Spec.Drills.Schedule, err))
 	}
 	if !c.may(ctx, onTripod("create", "recoveryruns", "", "")) {
 		c.require(ctx, onTripod(v1alpha1.VerbMove, "applications", app.Namespace, app.Name), "scheduling drills")

@@ -52,7 +52,8 @@ func checkChange(ctx context.Context, c *check, p *v1alpha1.Placement, resource 
 	if !was && !is || p.PlacesLabelledRights(cmp.Or(after, before).GroupVersionKind().GroupKind()) {
 		return nil
 	}
-	object := permission{Group: resource.Group, Resource: resource.Resource, Namespace: cmp.Or(after, before).GetNamespace(), Name: cmp.Or(after, before).GetName()}
+	object := permission{Group: resource.Group, Resource: resource.Resource, Namespace: cmp.Or(after, before).GetNamespace(),
+		Name: cmp.Or(after, before).GetName()}
 	requirePlaceVerb(ctx, c, p, object)
 	requireDestinations(ctx, c, p)
 	if was != is { // a label alone creates or deletes the object in the clusters
@@ -132,7 +133,8 @@ func validateByPolicies(ctx context.Context, c *check, p *v1alpha1.Placement, ma
 	}
 	options := &metav1.CreateOptions{TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "CreateOptions"}, DryRun: []string{metav1.DryRunAll}}
 	return c.rules.cfg.Server.ValidateByPolicies(ctx,
-		admission.NewAttributesRecord(manifest, nil, kind, manifest.GetNamespace(), manifest.GetName(), resource.GroupVersionResource, "", admission.Create, options, true, c.user))
+		admission.NewAttributesRecord(manifest, nil, kind, manifest.GetNamespace(), manifest.GetName(), resource.GroupVersionResource,
+			"", admission.Create, options, true, c.user))
 }
 
 // versionsSelected returns the versions of a request's kind in which a placement may select its object.

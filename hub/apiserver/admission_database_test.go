@@ -23,7 +23,8 @@ func testWhatADatabaseNeeds(t *testing.T, h *hub) {
 		{ours + "Cluster, metadata: {name: kept-1}, spec: {region: r, center: c}", "1. tripodctl switchover"},
 		{ours + "Cluster, metadata: {name: kept-2}, spec: {region: r, center: c}", "out of spec.members"},
 		{ours + "Placement, metadata: {namespace: kept, name: db}, " + places, "KeepAll"},
-		{ours + "Dataset, metadata: {namespace: kept, name: db}, spec: {driver: postgresql, members: [{cluster: kept-1, parameters: {statefulSet: pg}}, {cluster: kept-2}]}", "annotate dset db"},
+		{ours + "Dataset, metadata: {namespace: kept, name: db}, spec: {driver: postgresql, members: [{cluster: kept-1, " +
+			"parameters: {statefulSet: pg}}, {cluster: kept-2}]}", "annotate dset db"},
 	} {
 		needed[made(o[0])] = o[1]
 	}
@@ -35,7 +36,8 @@ func testWhatADatabaseNeeds(t *testing.T, h *hub) {
 	}
 	d, p, key := &v1alpha1.Dataset{}, &v1alpha1.Placement{}, client.ObjectKey{Namespace: "kept", Name: "db"}
 	succeeds(t, api.Get(ctx, key, p))
-	p.Status.Placed = []v1alpha1.PlacedTemplate{{TemplateReference: v1alpha1.TemplateReference{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "kept", Name: "pg"}}}
+	p.Status.Placed = []v1alpha1.PlacedTemplate{{TemplateReference: v1alpha1.TemplateReference{APIVersion: "apps/v1",
+		Kind: "StatefulSet", Namespace: "kept", Name: "pg"}}}
 	succeeds(t, h.typed(t, h.server.Loopback()).Status().Update(ctx, p))
 	stands := func(run string) {
 		succeeds(t, api.Get(ctx, key, d))

@@ -16,7 +16,9 @@ import (
 func testMaintenances(t *testing.T, h *hub) {
 	bindings := in(h.admin(), schema.GroupVersionResource{Group: "rbac.authorization.k8s.io", Version: "v1", Resource: "clusterrolebindings"}, "")
 	for group, role := range map[string]string{"shift-approvers": RoleApprover, "shift-operators": RoleOperator} {
-		apply(t, bindings, fmt.Sprintf("{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: %s}, roleRef: {kind: ClusterRole, name: '%s'}, subjects: [{kind: Group, name: %[1]s}]}", group, role), "test")
+		apply(t, bindings,
+			fmt.Sprintf("{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: %s}, roleRef: "+
+				"{kind: ClusterRole, name: '%s'}, subjects: [{kind: Group, name: %[1]s}]}", group, role), "test")
 	}
 	start := func(name string, from, to v1alpha1.Place) error {
 		return h.typed(t, h.as("day", "shift-operators")).Create(t.Context(),
@@ -24,7 +26,8 @@ func testMaintenances(t *testing.T, h *hub) {
 	}
 	end := func(user, group string) error {
 		return h.typed(t, h.as(user, group)).Create(t.Context(),
-			&v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{GenerateName: "end-"}, Spec: v1alpha1.ApprovalSpec{Run: "works", Step: v1alpha1.StepEnd, Decision: v1alpha1.DecisionApprove}})
+			&v1alpha1.Approval{ObjectMeta: metav1.ObjectMeta{GenerateName: "end-"},
+				Spec: v1alpha1.ApprovalSpec{Run: "works", Step: v1alpha1.StepEnd, Decision: v1alpha1.DecisionApprove}})
 	}
 	north, south, region := v1alpha1.Place{Center: "north-1"}, v1alpha1.Place{Cluster: "south-1"}, v1alpha1.Place{Region: "north"}
 	eventually(t, "an operator may start a maintenance", func(context.Context) string {

@@ -17,8 +17,9 @@ import (
 // withRoles returns the client of a user, once the hub has seen the user's bindings.
 func (h *hub) withRoles(t *testing.T, name string, roles ...string) client.Client {
 	for i, role := range append(roles, RoleViewer) { // The last binding arrives last.
-		apply(t, in(h.admin(), rbacv1.SchemeGroupVersion.WithResource("clusterrolebindings"), ""), fmt.Sprintf("{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: %s-%d}, "+
-			"roleRef: {kind: ClusterRole, name: '%s'}, subjects: [{kind: User, name: %[1]s}]}", name, i, role), "test")
+		apply(t, in(h.admin(), rbacv1.SchemeGroupVersion.WithResource("clusterrolebindings"), ""),
+			fmt.Sprintf("{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: %s-%d}, "+
+				"roleRef: {kind: ClusterRole, name: '%s'}, subjects: [{kind: User, name: %[1]s}]}", name, i, role), "test")
 	}
 	c := h.typed(t, h.as(name))
 	eventually(t, name+" has the roles", func(ctx context.Context) string {
@@ -32,7 +33,8 @@ func (h *hub) withRoles(t *testing.T, name string, roles ...string) client.Clien
 
 func testMandatoryPlans(t *testing.T, h *hub) {
 	ctx, admin := t.Context(), h.typed(t, h.admin())
-	firefighter, owner, operator := h.withRoles(t, "fay", RoleOperator, RoleBreakGlass), h.withRoles(t, "oscar", RolePlanOwner), h.withRoles(t, "otto", RoleOperator)
+	firefighter, owner, operator := h.withRoles(t, "fay", RoleOperator, RoleBreakGlass), h.withRoles(t, "oscar", RolePlanOwner),
+		h.withRoles(t, "otto", RoleOperator)
 	team := h.withRoles(t, "tess", RoleTeam)
 	patch := func(c client.Client, object client.Object, text string) error {
 		return c.Patch(ctx, object, client.RawPatch(types.MergePatchType, []byte(text)))

@@ -66,7 +66,8 @@ func testOneMoveAtATime(t *testing.T, h *hub) {
 }
 
 func testOrderUnderItsOwnName(t *testing.T, h *hub) {
-	const text = "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryRun, metadata: {name: applied}, spec: {application: {namespace: pay, name: applied}, action: Switchover, from: {cluster: north-1}, to: {}}}"
+	const text = "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryRun, metadata: {name: applied}, spec: {application: " +
+		"{namespace: pay, name: applied}, action: Switchover, from: {cluster: north-1}, to: {}}}"
 	runs := in(h.admin(), runsResource, "")
 	apply(t, runs, text, "test")
 	apply(t, runs, text, "test")

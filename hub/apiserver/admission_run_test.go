@@ -69,7 +69,8 @@ func testRunsUnderWay(t *testing.T, h *hub) {
 		forbiddenFor(t, what+", by the hub's own client", collector.Delete(t.Context(), run), want)
 		forbiddenFor(t, what+", with others", person.DeleteAllOf(t.Context(), run, client.MatchingFields{"metadata.name": run.Name}), want)
 	}
-	for i, status := range []string{"phase: Fencing", "phase: Paused, resumePhase: Promoting", "phase: Drilling", "phase: Waves", "phase: Preflight, steps: [{name: hook.ask}]"} {
+	for i, status := range []string{"phase: Fencing", "phase: Paused, resumePhase: Promoting", "phase: Drilling",
+		"phase: Waves", "phase: Preflight, steps: [{name: hook.ask}]"} {
 		kept(status, h.standing(t, testRun(fmt.Sprint("under-way-", i)), status))
 	}
 	behind := h.standing(t, testRun("journal-behind"), "phase: Preflight")
@@ -112,7 +113,8 @@ func testRunsWithFinalizers(t *testing.T, h *hub) {
 
 func testOwnersOfRuns(t *testing.T, h *hub) {
 	apply(t, in(h.admin(), rbacv1.SchemeGroupVersion.WithResource("clusterrolebindings"), ""),
-		"{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: olga}, roleRef: {kind: ClusterRole, name: '"+RoleOperator+"'}, subjects: [{kind: User, name: olga}]}", "test")
+		"{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: olga}, roleRef: {kind: ClusterRole, name: '"+
+			RoleOperator+"'}, subjects: [{kind: User, name: olga}]}", "test")
 	api := h.typed(t, h.as("olga"))
 	eventually(t, "olga is an operator", func(ctx context.Context) string {
 		if err := api.List(ctx, &v1alpha1.RecoveryRunList{}); err != nil {

@@ -251,7 +251,8 @@ func testServices(t *testing.T, h *hub) {
 			t.Errorf("%s: clusterIP %q, want %q", name, got, test.ip)
 		}
 	}
-	_, err := to.Create(context.Background(), object(t, "{apiVersion: v1, kind: Service, metadata: {name: bad}, spec: {ports: [{port: 99999}]}}"), metav1.CreateOptions{})
+	_, err := to.Create(context.Background(), object(t, "{apiVersion: v1, kind: Service, metadata: {name: bad}, spec: {ports: [{port: 99999}]}}"),
+		metav1.CreateOptions{})
 	if !apierrors.IsInvalid(err) {
 		t.Errorf("port 99999: %v, want upstream's validation", err)
 	}
@@ -320,7 +321,8 @@ func testStatusIsTheHubs(t *testing.T, h *hub) {
 	h.namespace(t, "states")
 	admin := in(h.admin(), datasetsResource, "states")
 	apply(t, admin, datasetText("d", "postgresql"), "test")
-	bind := "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: ops}, roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: 'tripod:team'}, subjects: [{apiGroup: rbac.authorization.k8s.io, kind: Group, name: ops}]}"
+	bind := "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: ops}, roleRef: " +
+		"{apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: 'tripod:team'}, subjects: [{apiGroup: rbac.authorization.k8s.io, kind: Group, name: ops}]}"
 	apply(t, in(h.admin(), schema.GroupVersionResource{Group: "rbac.authorization.k8s.io", Version: "v1", Resource: "clusterrolebindings"}, ""), bind, "test")
 	operator := in(h.as("olga", "ops"), datasetsResource, "states")
 	eventually(t, "the team may change the spec", func(ctx context.Context) string {
@@ -330,11 +332,13 @@ func testStatusIsTheHubs(t *testing.T, h *hub) {
 		}
 		return ""
 	})
-	_, err := operator.Patch(context.Background(), "d", "application/merge-patch+json", []byte(`{"status":{"primary":"south-1","epoch":99}}`), metav1.PatchOptions{}, "status")
+	_, err := operator.Patch(context.Background(), "d", "application/merge-patch+json", []byte(`{"status":{"primary":"south-1","epoch":99}}`),
+		metav1.PatchOptions{}, "status")
 	if !apierrors.IsForbidden(err) {
 		t.Errorf("operator writes status: %v, want forbidden", err)
 	}
-	got, err := operator.Patch(context.Background(), "d", "application/merge-patch+json", []byte(`{"status":{"primary":"south-1","epoch":99}}`), metav1.PatchOptions{})
+	got, err := operator.Patch(context.Background(), "d", "application/merge-patch+json", []byte(`{"status":{"primary":"south-1","epoch":99}}`),
+		metav1.PatchOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -342,7 +346,8 @@ func testStatusIsTheHubs(t *testing.T, h *hub) {
 		t.Errorf("status was written through the object: %v", got.Object["status"])
 	}
 	loopback := in(h.server.Loopback(), datasetsResource, "states")
-	if _, err := loopback.Patch(context.Background(), "d", "application/merge-patch+json", []byte(`{"status":{"primary":"north-1","epoch":1}}`), metav1.PatchOptions{}, "status"); err != nil {
+	if _, err := loopback.Patch(context.Background(), "d", "application/merge-patch+json", []byte(`{"status":{"primary":"north-1","epoch":1}}`),
+		metav1.PatchOptions{}, "status"); err != nil {
 		t.Errorf("the hub writes status: %v", err)
 	}
 }
@@ -388,7 +393,8 @@ func testServiceAccountTokens(t *testing.T, h *hub) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	config := &rest.Config{Host: "https://" + h.server.Address(), BearerToken: token.Status.Token, TLSClientConfig: rest.TLSClientConfig{CAData: h.authority.PEM()}}
+	config := &rest.Config{Host: "https://" + h.server.Address(), BearerToken: token.Status.Token,
+		TLSClientConfig: rest.TLSClientConfig{CAData: h.authority.PEM()}}
 	review, err := kubernetes.NewForConfigOrDie(config).AuthenticationV1().SelfSubjectReviews().Create(context.Background(), selfReview(), metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)

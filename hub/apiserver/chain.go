@@ -105,7 +105,8 @@ func newChain(o options.CompletedOptions, config Config, secrets *lateSecrets) (
 	own := extensions.ExtraConfig.CRDRESTOptionsGetter
 	extensions.ExtraConfig.CRDRESTOptionsGetter = direct.SeldomWatched{RESTOptionsGetter: own}
 	statuses := direct.NewStatuses(own, generic)
-	return &chain{aggregator: aggregator, controlPlane: controlPlane, extensions: extensions, people: who, allowed: rights, access: access, statuses: statuses, feeds: direct.NewFeeds(own)}, nil
+	return &chain{aggregator: aggregator, controlPlane: controlPlane, extensions: extensions, people: who, allowed: rights,
+		access: access, statuses: statuses, feeds: direct.NewFeeds(own)}, nil
 }
 
 // install puts the hooks into what the three servers share.

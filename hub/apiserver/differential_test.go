@@ -103,7 +103,8 @@ type ruleBook []boundRule
 func (b ruleBook) String() string {
 	var all []string
 	for _, r := range b {
-		all = append(all, fmt.Sprintf("[%s %s in %q: %v of %v %v named %v]", r.subject.Kind, r.subject.Name, r.namespace, r.Verbs, r.APIGroups, r.Resources, r.ResourceNames))
+		all = append(all,
+			fmt.Sprintf("[%s %s in %q: %v of %v %v named %v]", r.subject.Kind, r.subject.Name, r.namespace, r.Verbs, r.APIGroups, r.Resources, r.ResourceNames))
 	}
 	return strings.Join(all, " ")
 }
@@ -196,7 +197,8 @@ func newWorld(t *testing.T) *world {
 		v.Facts(cluster, &agentv1.ClusterFacts{Resources: []*agentv1.SyncedResource{pods}})
 		delta := &agentv1.ViewDelta{Resource: pods, SnapshotBegin: true, SnapshotEnd: true}
 		for _, namespace := range worldNamespaces {
-			object := fmt.Sprintf(`{"apiVersion":"v1","kind":"Pod","metadata":{"name":"pod-%s","namespace":%q,"uid":"%s-%s","resourceVersion":"1"}}`, cluster, namespace, cluster, namespace)
+			object := fmt.Sprintf(`{"apiVersion":"v1","kind":"Pod","metadata":{"name":"pod-%s","namespace":%q,"uid":"%s-%s","resourceVersion":"1"}}`,
+				cluster, namespace, cluster, namespace)
 			delta.Upserts = append(delta.Upserts, &agentv1.ViewObject{Object: []byte(object)})
 		}
 		v.Apply(cluster, "r", delta)
@@ -254,8 +256,9 @@ func (w *world) rules(chance *rand.Rand) ruleBook {
 		book = append(book, r)
 	}
 	if chance.IntN(2) == 0 { // else few see anything
-		book = append(book, boundRule{PolicyRule: rbacv1.PolicyRule{Verbs: []string{"get", "list"}, APIGroups: []string{"", "tripod.dev"}, Resources: []string{"pods", "clusters"}},
-			subject: rbacv1.Subject{APIGroup: rbacv1.GroupName, Kind: "Group", Name: pick(chance, worldGroups)}})
+		book = append(book,
+			boundRule{PolicyRule: rbacv1.PolicyRule{Verbs: []string{"get", "list"}, APIGroups: []string{"", "tripod.dev"}, Resources: []string{"pods", "clusters"}},
+				subject: rbacv1.Subject{APIGroup: rbacv1.GroupName, Kind: "Group", Name: pick(chance, worldGroups)}})
 	}
 	return book
 }

@@ -159,7 +159,8 @@ func (s *statusesTest) watchedByOthers() {
 	if err != nil {
 		s.Fatal(err)
 	}
-	informer := dynamicinformer.NewFilteredDynamicInformer(through, v1alpha1.GroupVersion.WithResource("recoveryruns"), "", 0, toolscache.Indexers{}, nil).Informer()
+	informer := dynamicinformer.NewFilteredDynamicInformer(through, v1alpha1.GroupVersion.WithResource("recoveryruns"),
+		"", 0, toolscache.Indexers{}, nil).Informer()
 	ctx, stop := context.WithCancel(s.Context())
 	done := make(chan struct{})
 	go func() { defer close(done); informer.RunWithContext(ctx) }()

@@ -22,7 +22,8 @@ func TestEachKindOfTrafficHasItsFlow(t *testing.T) {
 		c.Hooks.RequestInfo = func(next request.RequestInfoResolver) request.RequestInfoResolver {
 			return resolverFunc(func(r *http.Request) (*request.RequestInfo, error) {
 				if r.URL.Path == "/through" {
-					return &request.RequestInfo{IsResourceRequest: true, Verb: "get", APIGroup: "tripod.dev", APIVersion: "v1alpha1", Resource: "clusters", Subresource: "proxy", Name: "north-1"}, nil
+					return &request.RequestInfo{IsResourceRequest: true, Verb: "get", APIGroup: "tripod.dev", APIVersion: "v1alpha1",
+						Resource: "clusters", Subresource: "proxy", Name: "north-1"}, nil
 				}
 				return next.NewRequestInfo(r)
 			})

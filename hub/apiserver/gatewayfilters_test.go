@@ -80,7 +80,8 @@ func TestARequestToASilentClusterEndsInItsTime(t *testing.T) {
 			defer time.AfterFunc(time.Minute, leave).Stop() // who has left gets another answer
 			w := httptest.NewRecorder()
 			p.front.ServeHTTP(w, r.WithContext(ctx))
-			if body := w.Body.String(); w.Code != http.StatusGatewayTimeout || !strings.Contains(body, `"reason":"Timeout"`) || !strings.Contains(body, `cluster \"silent\"`) {
+			if body := w.Body.String(); w.Code != http.StatusGatewayTimeout || !strings.Contains(body, `"reason":"Timeout"`) ||
+				!strings.Contains(body, `cluster \"silent\"`) {
 				t.Errorf("got %d %s, want 504 that names the cluster", w.Code, body)
 			}
 			if record := p.recorded(t, w.Header().Get("Audit-Id")); len(record) == 0 || record[len(record)-1].ResponseStatus.Code != http.StatusGatewayTimeout {

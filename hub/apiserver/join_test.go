@@ -48,10 +48,13 @@ func testJoin(t *testing.T, h *hub) {
 		{"a used token", "was used already", h.bearer(token), identity.SignerAgent, agentSubject("join-1"), nil},
 		{"a token of another cluster", `is for cluster "join-2"`, h.bearer(h.joinToken(t, "join-2", false)), identity.SignerAgent, agentSubject("join-1"), nil},
 		{"a cluster that has joined", "has joined already", h.bearer(h.joinToken(t, "join-1", false)), identity.SignerAgent, agentSubject("join-1"), nil},
-		{"a cluster that the hub does not know", "tripodctl join-token", h.bearer(h.joinToken(t, "join-9", false)), identity.SignerAgent, agentSubject("join-9"), nil},
+		{"a cluster that the hub does not know", "tripodctl join-token", h.bearer(h.joinToken(t, "join-9", false)),
+			identity.SignerAgent, agentSubject("join-9"), nil},
 		{"an agent that wants to be another", "only that agent may", agent, identity.SignerAgent, agentSubject("join-2"), nil},
-		{"an agent that wants a member's name", "signs agents only", agent, identity.SignerAgent, pkix.Name{CommonName: "tripod:member:a", Organization: []string{"tripod:agents"}}, nil},
-		{"a guard of a dataset that is elsewhere", "has no dataset", agent, identity.SignerGuard, pkix.Name{CommonName: "tripod:guard:join-1:ledger:other", Organization: []string{"tripod:guards"}}, nil},
+		{"an agent that wants a member's name", "signs agents only", agent, identity.SignerAgent,
+			pkix.Name{CommonName: "tripod:member:a", Organization: []string{"tripod:agents"}}, nil},
+		{"a guard of a dataset that is elsewhere", "has no dataset", agent, identity.SignerGuard,
+			pkix.Name{CommonName: "tripod:guard:join-1:ledger:other", Organization: []string{"tripod:guards"}}, nil},
 	}
 	for i, test := range refusals {
 		_, err := h.request(t, test.config, fmt.Sprint("refused-", i), test.signer, test.subject, test.dns)
@@ -62,13 +65,15 @@ func testJoin(t *testing.T, h *hub) {
 	if _, err := h.request(t, agent, "renewal", identity.SignerAgent, agentSubject("join-1"), identity.AgentNames("join-1")); err != nil {
 		t.Errorf("renewal: %v", err)
 	}
-	if _, err := h.request(t, agent, "guard", identity.SignerGuard, pkix.Name{CommonName: "tripod:guard:join-1:ledger:db", Organization: []string{"tripod:guards"}}, nil); err != nil {
+	if _, err := h.request(t, agent, "guard", identity.SignerGuard,
+		pkix.Name{CommonName: "tripod:guard:join-1:ledger:db", Organization: []string{"tripod:guards"}}, nil); err != nil {
 		t.Errorf("guard: %v", err)
 	}
 	if _, err := h.request(t, h.bearer(h.joinToken(t, "join-1", true)), "rejoin", identity.SignerAgent, agentSubject("join-1"), nil); err != nil {
 		t.Errorf("rejoin with a token that allows it: %v", err)
 	}
-	if _, err := kubernetes.NewForConfigOrDie(agent).CoreV1().Secrets("kube-system").List(context.Background(), metav1.ListOptions{}); !apierrors.IsForbidden(err) {
+	if _, err := kubernetes.NewForConfigOrDie(agent).CoreV1().Secrets("kube-system").List(context.Background(),
+		metav1.ListOptions{}); !apierrors.IsForbidden(err) {
 		t.Errorf("an agent lists secrets: %v, want forbidden", err)
 	}
 }
@@ -106,7 +111,8 @@ func (h *hub) joinToken(t *testing.T, cluster string, rejoin bool) jointoken.Tok
 		t.Fatal(err)
 	}
 	secret := token.NewSecret(time.Now().Add(time.Hour), rejoin)
-	if _, err := kubernetes.NewForConfigOrDie(h.admin()).CoreV1().Secrets(secret.Namespace).Create(context.Background(), secret, metav1.CreateOptions{}); err != nil {
+	if _, err := kubernetes.NewForConfigOrDie(h.admin()).CoreV1().Secrets(secret.Namespace).Create(context.Background(),
+		secret, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	// The authenticator reads tokens from a cache.

@@ -71,7 +71,8 @@ func journal() v1alpha1.RecoveryRunStatus {
 			Message: "as it was asked to do, and with a proof that it was", StartedAt: now, FinishedAt: &now})
 	}
 	for _, kind := range []string{"Fenced", "Promoted", "Routed", "Verified"} {
-		s.Conditions = append(s.Conditions, metav1.Condition{Type: kind, Status: metav1.ConditionTrue, Reason: "AsAsked", Message: "it was", LastTransitionTime: metav1.Now()})
+		s.Conditions = append(s.Conditions,
+			metav1.Condition{Type: kind, Status: metav1.ConditionTrue, Reason: "AsAsked", Message: "it was", LastTransitionTime: metav1.Now()})
 	}
 	return s
 }

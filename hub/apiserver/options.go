@@ -20,11 +20,13 @@ import (
 )
 
 // upstreamOptions translates a Config into the control plane's own options.
-func upstreamOptions(ctx context.Context, c Config, listener net.Listener, secrets *lateSecrets, runs *direct.StoredRuns, installed *admit.Policies) (options.CompletedOptions, error) {
+func upstreamOptions(ctx context.Context, c Config, listener net.Listener, secrets *lateSecrets, runs *direct.StoredRuns,
+	installed *admit.Policies) (options.CompletedOptions, error) {
 	o := options.NewOptions()
 	serve(o, c, listener)
 	authenticate(o, c, secrets)
-	admit.Install(o.Admission.GenericAdmission, admit.Config{Drivers: c.Drivers, CheckDataset: c.CheckDataset, Runs: runs, Rules: rulesPlugin(c.Hooks.Rules), Services: c.Hooks.Services, Policies: installed})
+	admit.Install(o.Admission.GenericAdmission, admit.Config{Drivers: c.Drivers, CheckDataset: c.CheckDataset, Runs: runs,
+		Rules: rulesPlugin(c.Hooks.Rules), Services: c.Hooks.Services, Policies: installed})
 
 	o.Etcd.StorageConfig.Prefix = c.Store.Prefix
 	o.Etcd.StorageConfig.Transport.ServerList = c.Store.Endpoints

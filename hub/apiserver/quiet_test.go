@@ -15,11 +15,12 @@ func TestOnlyMeaninglessUpstreamErrorsAreQuiet(t *testing.T) {
 		err     error
 		passes  bool
 	}{
-		"another member was first": {"Unhandled Error", errors.New(`kube-system/extension-apiserver-authentication failed with : configmaps "extension-apiserver-authentication" already exists`), false},
-		"a client that left":       {"Unhandled Error", errors.New("apiserver was unable to write a JSON response: http: Handler timeout"), false},
-		"an option nobody gave":    {"The manifest file is empty, ignoring.", nil, false},
-		"a real error":             {"Unhandled Error", errors.New("disk full"), true},
-		"an error by its message":  {"Failed to read allow list manifest", nil, true},
+		"another member was first": {"Unhandled Error",
+			errors.New(`kube-system/extension-apiserver-authentication failed with : configmaps "extension-apiserver-authentication" already exists`), false},
+		"a client that left":      {"Unhandled Error", errors.New("apiserver was unable to write a JSON response: http: Handler timeout"), false},
+		"an option nobody gave":   {"The manifest file is empty, ignoring.", nil, false},
+		"a real error":            {"Unhandled Error", errors.New("disk full"), true},
+		"an error by its message": {"Failed to read allow list manifest", nil, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out bytes.Buffer

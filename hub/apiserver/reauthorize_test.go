@@ -68,11 +68,15 @@ func TestWhatWasAllowedIsJudgedAgain(t *testing.T) {
 		}
 	}
 	roles, bindings := api.RbacV1().ClusterRoles(), api.RbacV1().ClusterRoleBindings()
-	must(roles.Create(t.Context(), &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "hold"}, Rules: []rbacv1.PolicyRule{{NonResourceURLs: []string{"/hold"}, Verbs: []string{"get"}}}}, metav1.CreateOptions{}))
-	must(roles.Create(t.Context(), &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "as-bob"}, Rules: []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"users"}, ResourceNames: []string{"bob"}, Verbs: []string{"impersonate"}}}}, metav1.CreateOptions{}))
+	must(roles.Create(t.Context(), &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "hold"},
+		Rules: []rbacv1.PolicyRule{{NonResourceURLs: []string{"/hold"}, Verbs: []string{"get"}}}}, metav1.CreateOptions{}))
+	must(roles.Create(t.Context(),
+		&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "as-bob"}, Rules: []rbacv1.PolicyRule{{APIGroups: []string{""},
+			Resources: []string{"users"}, ResourceNames: []string{"bob"}, Verbs: []string{"impersonate"}}}}, metav1.CreateOptions{}))
 	bind := func(role string, subject rbacv1.Subject) {
 		t.Helper()
-		must(bindings.Create(t.Context(), &rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: role + "-" + subject.Name}, Subjects: []rbacv1.Subject{subject}, RoleRef: rbacv1.RoleRef{Kind: "ClusterRole", Name: role}}, metav1.CreateOptions{}))
+		must(bindings.Create(t.Context(), &rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: role + "-" + subject.Name},
+			Subjects: []rbacv1.Subject{subject}, RoleRef: rbacv1.RoleRef{Kind: "ClusterRole", Name: role}}, metav1.CreateOptions{}))
 	}
 	person := func(name string) rbacv1.Subject { return rbacv1.Subject{Kind: "User", Name: name} }
 	for _, name := range []string{"ann", "bob", "cat", "dan", "eve"} {
@@ -90,7 +94,8 @@ func TestWhatWasAllowedIsJudgedAgain(t *testing.T) {
 	impersonating.Impersonate.UserName = "bob"
 	robot := &rest.Config{Host: "https://" + h.server.Address(), BearerToken: token.Status.Token, TLSClientConfig: rest.TLSClientConfig{CAData: h.authority.PEM()}}
 
-	unbound, asBob, denied, deleted, staying := k.hold(t, "ann", h.as("ann")), k.hold(t, "ann as bob", impersonating), k.hold(t, "dan", h.as("dan")), k.hold(t, "robot", robot), k.hold(t, "eve", h.as("eve"))
+	unbound, asBob, denied, deleted, staying := k.hold(t, "ann", h.as("ann")), k.hold(t, "ann as bob", impersonating),
+		k.hold(t, "dan", h.as("dan")), k.hold(t, "robot", robot), k.hold(t, "eve", h.as("eve"))
 	expiring := k.hold(t, "cat", h.shortLived(t, "cat"))
 
 	must(nil, bindings.Delete(t.Context(), "as-bob-ann", metav1.DeleteOptions{}))
@@ -123,7 +128,8 @@ func (h *hub) shortLived(t *testing.T, name string) *rest.Config {
 	t.Helper()
 	key := newKey(t)
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(8 * time.Second), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(8 * time.Second),
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
 	der, err := h.authority.Sign(template, key.Public())
 	if err != nil {

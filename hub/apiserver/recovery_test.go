@@ -44,14 +44,16 @@ func testUnknownDriver(t *testing.T, h *hub) {
 		}
 	}
 	apply(t, to, datasetText("ledger", "postgresql"), "test")
-	if _, err := to.Patch(context.Background(), "ledger", "application/merge-patch+json", []byte(`{"spec":{"driver":"orakel"}}`), metav1.PatchOptions{}); !apierrors.IsForbidden(err) {
+	if _, err := to.Patch(context.Background(), "ledger", "application/merge-patch+json", []byte(`{"spec":{"driver":"orakel"}}`),
+		metav1.PatchOptions{}); !apierrors.IsForbidden(err) {
 		t.Errorf("change to driver orakel: %v, want forbidden", err)
 	}
 }
 
 func testApprovals(t *testing.T, h *hub) {
 	runs := func(config *rest.Config, name string) *unstructured.Unstructured {
-		run := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryRun, metadata: {name: "+name+"}, spec: {application: {namespace: pay, name: "+name+"}, action: Failover, from: {cluster: north-1}, to: {cluster: north-2}, requester: claimed}}")
+		run := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryRun, metadata: {name: "+name+
+			"}, spec: {application: {namespace: pay, name: "+name+"}, action: Failover, from: {cluster: north-1}, to: {cluster: north-2}, requester: claimed}}")
 		created, err := in(config, runsResource, "").Create(context.Background(), run, metav1.CreateOptions{})
 		if err != nil {
 			t.Fatal(err)
@@ -60,7 +62,8 @@ func testApprovals(t *testing.T, h *hub) {
 		return created
 	}
 	approve := func(config *rest.Config, run string) (*unstructured.Unstructured, error) {
-		approval := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: Approval, metadata: {generateName: a-}, spec: {run: "+run+", decision: Approve, approver: claimed, approverGroups: [claimed]}}")
+		approval := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: Approval, metadata: {generateName: a-}, spec: {run: "+
+			run+", decision: Approve, approver: claimed, approverGroups: [claimed]}}")
 		return in(config, approvalsResource, "").Create(context.Background(), approval, metav1.CreateOptions{})
 	}
 	alice, bob := h.as("alice", "system:masters"), h.as("bob", "system:masters", "dr-approvers")
@@ -72,7 +75,8 @@ func testApprovals(t *testing.T, h *hub) {
 		"action: Switchover, insteadOf: other":        "insteadOf is for the Failover of one application",
 		"action: Failover, insteadOf: other":          "",
 	} {
-		run := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryRun, metadata: {generateName: limit-}, spec: {application: {namespace: pay, name: none}, from: {cluster: north-1}, to: {cluster: north-2}, "+text+"}}")
+		run := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryRun, metadata: {generateName: limit-}, spec: "+
+			"{application: {namespace: pay, name: none}, from: {cluster: north-1}, to: {cluster: north-2}, "+text+"}}")
 		_, err := in(alice, runsResource, "").Create(context.Background(), run, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
@@ -112,14 +116,16 @@ func testApprovals(t *testing.T, h *hub) {
 
 	for step, decision := range map[string]string{"pause": "Reject", "resume": "Approve", "retry": "Approve", "abort": "Reject"} {
 		h.comesTo(t, "by-alice", map[string]string{"resume": "phase: Paused, reason: PausedByPerson", "retry": "phase: Waves, applications: [{state: Failed}]"}[step])
-		word := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: Approval, metadata: {generateName: a-}, spec: {run: by-alice, step: "+step+", decision: "+decision+"}}")
+		word := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: Approval, metadata: {generateName: a-}, spec: {run: by-alice, step: "+
+			step+", decision: "+decision+"}}")
 		if _, err := in(alice, approvalsResource, "").Create(context.Background(), word, metav1.CreateOptions{}); err != nil {
 			t.Errorf("%s by who ordered the run: %v", step, err)
 		}
 	}
 
 	h.comesTo(t, "by-alice", "phase: Paused, reason: Refused, resumePhase: Promoting")
-	if _, err := approve(bob, "by-alice"); !apierrors.HasStatusCause(err, v1alpha1.CauseWordRefused) || !strings.Contains(err.Error(), "tripodctl approve by-alice resume") {
+	if _, err := approve(bob, "by-alice"); !apierrors.HasStatusCause(err, v1alpha1.CauseWordRefused) ||
+		!strings.Contains(err.Error(), "tripodctl approve by-alice resume") {
 		t.Errorf("a yes to no question: %v", err)
 	}
 	h.comesTo(t, "by-alice", "phase: Aborted")
@@ -156,10 +162,12 @@ func testApprovals(t *testing.T, h *hub) {
 func testWithdrawal(t *testing.T, h *hub) {
 	bindings := in(h.admin(), schema.GroupVersionResource{Group: "rbac.authorization.k8s.io", Version: "v1", Resource: "clusterrolebindings"}, "")
 	for group, role := range map[string]string{"ordering": RoleOperator, "approving": RoleApprover} {
-		apply(t, bindings, "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: "+group+"}, roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: '"+role+"'}, subjects: [{apiGroup: rbac.authorization.k8s.io, kind: Group, name: "+group+"}]}", "test")
+		apply(t, bindings, "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: "+group+"}, roleRef: {apiGroup: "+
+			"rbac.authorization.k8s.io, kind: ClusterRole, name: '"+role+"'}, subjects: [{apiGroup: rbac.authorization.k8s.io, kind: Group, name: "+group+"}]}", "test")
 	}
 	order := func(who *rest.Config, name string) error {
-		run := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryRun, metadata: {name: "+name+"}, spec: {application: {namespace: pay, name: "+name+"}, action: Failover, from: {cluster: north-1}, to: {cluster: north-2}}}")
+		run := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryRun, metadata: {name: "+name+
+			"}, spec: {application: {namespace: pay, name: "+name+"}, action: Failover, from: {cluster: north-1}, to: {cluster: north-2}}}")
 		_, err := in(who, runsResource, "").Create(context.Background(), run, metav1.CreateOptions{})
 		return err
 	}

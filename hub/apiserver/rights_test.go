@@ -115,7 +115,8 @@ const (
 )
 
 func plan(name, hook string) string {
-	return "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryPlan, metadata: {name: " + name + "}, spec: {applications: {}, hooks: [{name: h, at: BeforeRun, " + hook + "}]}}"
+	return "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryPlan, metadata: {name: " + name +
+		"}, spec: {applications: {}, hooks: [{name: h, at: BeforeRun, " + hook + "}]}}"
 }
 
 func bound(role string) string {
@@ -125,25 +126,33 @@ func bound(role string) string {
 // rightsCases go one after the other. With a patch, object is KIND/NAME.
 var rightsCases = []struct{ name, who, object, patch, refused string }{
 	{"no verb place, not even without rules", "eve", "{" + roleHead + "name: sre-nodes}, rules: []}", "", "may not give clusters rights"},
-	{"rights that the person does not hold", "pat", "{" + roleHead + "name: sre-nodes}, rules: [{apiGroups: [''], resources: [secrets], verbs: [get]}]}", "", "not currently held"},
+	{"rights that the person does not hold", "pat", "{" + roleHead + "name: sre-nodes}, rules: [{apiGroups: [''], resources: [secrets], verbs: [get]}]}",
+		"", "not currently held"},
 	{"a name that is not the person's to place", "pat", "{" + roleHead + "name: other}, " + getNodes + "}", "", "may not give clusters rights"},
 	{"what the person holds and may place", "pat", "{" + roleHead + "name: sre-nodes}, " + getNodes + "}", "", ""},
 	{"more rules later", "pat", "ClusterRole/sre-nodes", `{"rules":[{"apiGroups":["*"],"resources":["*"],"verbs":["*"]}]}`, "not currently held"},
 	{"rules of another's placed role, even fewer", "eve", "ClusterRole/sre-nodes", `{"rules":[]}`, "may not give clusters rights"},
-	{"a binding of a role that only the cluster knows", "pat", "{" + bindingHead + "name: sre-more}, " + bound("t-nodes") + "}", "", "binds ClusterRole t-nodes, which is not"},
-	{"a binding of a role that nobody knows", "root", "{" + bindingHead + "name: sre-more}, " + bound("mystery") + "}", "", "binds ClusterRole mystery, which is not"},
+	{"a binding of a role that only the cluster knows", "pat", "{" + bindingHead + "name: sre-more}, " + bound("t-nodes") + "}",
+		"", "binds ClusterRole t-nodes, which is not"},
+	{"a binding of a role that nobody knows", "root", "{" + bindingHead + "name: sre-more}, " + bound("mystery") + "}",
+		"", "binds ClusterRole mystery, which is not"},
 	{"a binding of more than the person holds", "pat", "{" + bindingHead + "name: sre-more}, " + bound("cluster-admin") + "}", "", "not currently held"},
 	{"a binding of the placed role", "pat", "{" + bindingHead + "name: sre-nodes}, " + bound("sre-nodes") + "}", "", ""},
 	{"a binding without verb place", "eve", "{" + bindingHead + "name: sre-more}, " + bound("sre-nodes") + "}", "", "forbidden"},
 	{"a role of Kubernetes", "root", "{" + roleHead + "name: 'system:mine'}, " + getNodes + "}", "", "belongs to Kubernetes or to Tripod"},
 	{"the agent's role", "root", "{" + roleHead + "name: tripod-agent-placement}, " + getNodes + "}", "", "belongs to Kubernetes or to Tripod"},
 	{"cluster-admin itself", "root", "ClusterRole/cluster-admin", `{"metadata":{"labels":{"tripod.dev/place":"true"}}}`, "belongs to Kubernetes or to Tripod"},
-	{"a role that aggregates", "root", "{" + roleHead + "name: sum}, aggregationRule: {clusterRoleSelectors: [{matchLabels: {a: b}}]}, rules: []}", "", "list the rules"},
-	{"a role that the agent would have", "root", "{" + strings.Replace(roleHead, "{labels: {", "{labels: {tripod.dev/aggregate-to-agent: 'true', ", 1) + "name: more}, " + getNodes + "}", "", "to the cluster's agent"},
+	{"a role that aggregates", "root", "{" + roleHead + "name: sum}, aggregationRule: {clusterRoleSelectors: [{matchLabels: {a: b}}]}, rules: []}",
+		"", "list the rules"},
+	{"a role that the agent would have", "root", "{" + strings.Replace(roleHead, "{labels: {", "{labels: {tripod.dev/aggregate-to-agent: 'true', ", 1) +
+		"name: more}, " + getNodes + "}", "", "to the cluster's agent"},
 
-	{"a placement without verb place", "eve", "{" + placeHead + "{name: access, namespace: tripod-system}, " + selectNodes + "}", "", "may not give clusters rights"},
-	{"a placement of whatever has a label", "root", "{" + placeHead + "{name: all, namespace: tripod-system}, spec: {resources: [{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, labelSelector: {matchLabels: {a: b}}}]}}", "", "selected by name"},
-	{"a placement of the hub's own role", "root", "{" + placeHead + "{name: all, namespace: tripod-system}, spec: {resources: [{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, name: cluster-admin}]}}", "", "belongs to Kubernetes or to Tripod"},
+	{"a placement without verb place", "eve", "{" + placeHead + "{name: access, namespace: tripod-system}, " + selectNodes + "}",
+		"", "may not give clusters rights"},
+	{"a placement of whatever has a label", "root", "{" + placeHead + "{name: all, namespace: tripod-system}, spec: " +
+		"{resources: [{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, labelSelector: {matchLabels: {a: b}}}]}}", "", "selected by name"},
+	{"a placement of the hub's own role", "root", "{" + placeHead + "{name: all, namespace: tripod-system}, spec: " +
+		"{resources: [{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, name: cluster-admin}]}}", "", "belongs to Kubernetes or to Tripod"},
 	{"a placement of what the person may place", "pat", "{" + placeHead + "{name: access, namespace: tripod-system}, " + selectNodes + "}", "", ""},
 	{"a label on another's placement", "eve", "Placement/access", `{"metadata":{"labels":{"a":"b"}}}`, ""},
 	{"more clusters for another's placement", "eve", "Placement/access", `{"spec":{"clusters":{"names":["north-1"]}}}`, "may not give clusters rights"},
@@ -152,8 +161,10 @@ var rightsCases = []struct{ name, who, object, patch, refused string }{
 
 	{"a plan without Jobs", "eve", plan("quiet", "http: {url: 'https://example.test'}"), "", ""},
 	{"a plan with a Job without verb runjobs", "eve", plan("drain", "job: {in: Active, image: busybox}"), "", "may not have a plan run Jobs"},
-	{"a Job that is added later", "eve", "RecoveryPlan/quiet", `{"spec":{"hooks":[{"name":"h","at":"BeforeRun","job":{"in":"Active","image":"busybox"}}]}}`, "may not have a plan run Jobs"},
+	{"a Job that is added later", "eve", "RecoveryPlan/quiet", `{"spec":{"hooks":[{"name":"h","at":"BeforeRun","job":{"in":"Active","image":"busybox"}}]}}`,
+		"may not have a plan run Jobs"},
 	{"a plan that is not the person's to give Jobs", "pat", plan("other", "job: {in: Active, image: busybox}"), "", "may not have a plan run Jobs"},
-	{"a Job beside the cluster's own pods", "pat", plan("drain", "job: {in: Active, image: busybox, namespace: kube-system}"), "", "belongs to Kubernetes or to Tripod"},
+	{"a Job beside the cluster's own pods", "pat", plan("drain", "job: {in: Active, image: busybox, namespace: kube-system}"),
+		"", "belongs to Kubernetes or to Tripod"},
 	{"a Job of who may", "pat", plan("drain", "job: {in: Active, image: busybox}"), "", ""},
 }

@@ -215,7 +215,8 @@ func (s *statusesTest) audited() {
 		}
 		for line := range strings.Lines(string(text)) {
 			if strings.Contains(line, `"name":"audited"`) && strings.Contains(line, `"subresource":"status"`) {
-				for _, want := range []string{`"username":"system:apiserver"`, `"verb":"update"`, `"requestURI":"/apis/tripod.dev/v1alpha1/recoveryruns/audited/status"`, `"code":200`, `"level":"Metadata"`} {
+				for _, want := range []string{`"username":"system:apiserver"`, `"verb":"update"`,
+					`"requestURI":"/apis/tripod.dev/v1alpha1/recoveryruns/audited/status"`, `"code":200`, `"level":"Metadata"`} {
 					if !strings.Contains(line, want) {
 						return line + " does not have " + want
 					}

@@ -74,7 +74,8 @@ func TestThePageMayReachOnlyTheHub(t *testing.T) {
 
 func TestOnlyPagesOfMembersMayReadAnswers(t *testing.T) {
 	h := front(t, Config{})
-	for origin, shared := range map[string]bool{"https://hub-b.example.test:6443": true, "https://hub-b.example.test": false, "http://hub-b.example.test:6443": false, "null": false} {
+	for origin, shared := range map[string]bool{"https://hub-b.example.test:6443": true, "https://hub-b.example.test": false,
+		"http://hub-b.example.test:6443": false, "null": false} {
 		answer := ask(h, "OPTIONS", "/api", "", "Origin", origin, "Access-Control-Request-Method", "PATCH")
 		header := answer.Header()
 		if (header.Get("Access-Control-Allow-Origin") == origin) != shared || (answer.Code == 204) != shared || header.Get("Access-Control-Allow-Credentials") != "" {
@@ -124,11 +125,13 @@ func TestAStolenCodeIsWorthlessAlsoWhereTheDirectoryPassesOverPKCE(t *testing.T)
 	careless := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		claims := base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, `{"nonce": %q}`, nonce.Load()))
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintf(w, `{"issuer": %[1]q, "authorization_endpoint": %[1]q, "token_endpoint": %[1]q, "access_token": "a", "id_token": "e30.%s.c2ln"}`, "https://"+r.Host, claims)
+		fmt.Fprintf(w, `{"issuer": %[1]q, "authorization_endpoint": %[1]q, "token_endpoint": %[1]q, "access_token": "a", "id_token": "e30.%s.c2ln"}`,
+			"https://"+r.Host, claims)
 	}))
 	defer careless.Close()
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: careless.Certificate().Raw})
-	h := front(t, Config{AuthenticationConfigFile: write(t, fmt.Appendf(nil, "jwt: [{issuer: {url: %q, audiences: [tripod], certificateAuthority: %q}}]", careless.URL, ca))})
+	h := front(t, Config{AuthenticationConfigFile: write(t,
+		fmt.Appendf(nil, "jwt: [{issuer: {url: %q, audiences: [tripod], certificateAuthority: %q}}]", careless.URL, ca))})
 	post := func(path, verifier, contentType string) *httptest.ResponseRecorder {
 		return ask(h, "POST", "/console/"+path, fmt.Sprintf(`{"issuer": %q, "code": "anns", "verifier": %q}`, careless.URL, verifier), "Content-Type", contentType)
 	}
@@ -152,7 +155,8 @@ func TestLevelsOfOnesOwn(t *testing.T) {
 	if got := ask(front(t, Config{Settings: Settings{RecoveryLevelsFile: own}}), "GET", "/console/levels", "").Body.String(); strings.TrimSpace(got) != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	for text, cause := range map[string]string{"standards: [{name: x, levels: [{name: A, rto: 5}]}]": "rto", "standards: []": "no standards", "standards: [{name: x}]": "levels"} {
+	for text, cause := range map[string]string{"standards: [{name: x, levels: [{name: A, rto: 5}]}]": "rto",
+		"standards: []": "no standards", "standards: [{name: x}]": "levels"} {
 		if _, err := readLevels(write(t, []byte(text))); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%s: %v, want an error that names %q", text, err, cause)
 		}

@@ -24,7 +24,8 @@ var dist embed.FS
 var page string
 
 // types are named here because a machine's own table of types may say otherwise.
-var types = map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".svg": "image/svg+xml", ".txt": "text/plain; charset=utf-8"}
+var types = map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8",
+	".svg": "image/svg+xml", ".txt": "text/plain; charset=utf-8"}
 
 type file struct {
 	plain, packed []byte

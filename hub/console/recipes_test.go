@@ -122,7 +122,9 @@ func (b *browser) user(recipe, token string) string {
 	}
 	authenticator, err := oidc.New(b.t.Context(), oidc.Options{JWTAuthenticator: config.JWT[0], Client: b.client, SupportedSigningAlgs: []string{"ES256"}})
 	if err == nil {
-		err = wait.PollUntilContextTimeout(b.t.Context(), 5*time.Millisecond, time.Minute, true, func(context.Context) (bool, error) { return authenticator.HealthCheck() == nil, nil })
+		err = wait.PollUntilContextTimeout(b.t.Context(), 5*time.Millisecond, time.Minute, true, func(context.Context) (bool, error) {
+			return authenticator.HealthCheck() == nil, nil
+		})
 	}
 	if err != nil {
 		b.t.Fatal(err)

@@ -22,7 +22,8 @@ func (f *flow) redeem(ctx context.Context, asked step) (*oauth2.Token, error) {
 	singlePage := f.provider.CloudInstance != "" && f.ClientSecret == ""
 	token, err := f.redeemOnce(ctx, asked, singlePage)
 	var refused *oauth2.RetrieveError
-	if errors.As(err, &refused) && (strings.Contains(refused.ErrorDescription, entraWantsOrigin) || strings.Contains(refused.ErrorDescription, entraRefusesOrigin)) {
+	if errors.As(err, &refused) &&
+		(strings.Contains(refused.ErrorDescription, entraWantsOrigin) || strings.Contains(refused.ErrorDescription, entraRefusesOrigin)) {
 		return f.redeemOnce(ctx, asked, !singlePage)
 	}
 	return token, err

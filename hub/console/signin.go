@@ -105,7 +105,8 @@ func (s *signIn) serveToken(w http.ResponseWriter, r *http.Request) {
 	var refused *oauth2.RetrieveError
 	switch {
 	case errors.As(err, &refused) && refused.ErrorCode != "":
-		fail(w, refusal{http.StatusForbidden, fmt.Errorf("the directory %s refuses the sign-in: %s", asked.Issuer, cmp.Or(refused.ErrorDescription, refused.ErrorCode))})
+		fail(w, refusal{http.StatusForbidden,
+			fmt.Errorf("the directory %s refuses the sign-in: %s", asked.Issuer, cmp.Or(refused.ErrorDescription, refused.ErrorCode))})
 	case err != nil:
 		fail(w, fmt.Errorf("ask the directory %s: %w", asked.Issuer, err))
 	case token.Extra("id_token") == nil:

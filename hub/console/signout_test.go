@@ -28,7 +28,8 @@ func consoleOf(t *testing.T, secret string, revoke http.HandlerFunc) func(path, 
 	}))
 	t.Cleanup(server.Close)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	config := Config{AuthenticationConfigFile: write(t, fmt.Appendf(nil, "jwt: [{issuer: {url: %q, audiences: [tripod], certificateAuthority: %q}}]", server.URL, ca))}
+	config := Config{AuthenticationConfigFile: write(t,
+		fmt.Appendf(nil, "jwt: [{issuer: {url: %q, audiences: [tripod], certificateAuthority: %q}}]", server.URL, ca))}
 	if secret != "" {
 		config.Settings.Clients = []Client{{Issuer: server.URL, SecretFile: write(t, []byte(secret))}}
 	}

@@ -61,7 +61,8 @@ func checkBelowAPI(path string) error {
 				continue
 			}
 			if slices.ContainsFunc(entry.Providers, func(p apiserverv1.ProviderConfiguration) bool { return p.KMS != nil }) {
-				return fmt.Errorf("the encryption configuration %s gives %s to a KMS: members read it to fence primaries, also when the KMS does not answer; list it first with a local key or identity", path, resource)
+				return fmt.Errorf("the encryption configuration %s gives %s to a KMS: members read it to fence primaries, "+
+					"also when the KMS does not answer; list it first with a local key or identity", path, resource)
 			}
 			break // the first entry that matches counts
 		}
@@ -103,7 +104,8 @@ func (b *Box) Healthy(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("the KMS %s does not answer as it should: see that the plugin runs on this machine; objects that were not read since this member started cannot be read, and after three minutes nothing can be written: %w",
+	return fmt.Errorf("the KMS %s does not answer as it should: see that the plugin runs on this machine; "+
+		"objects that were not read since this member started cannot be read, and after three minutes nothing can be written: %w",
 		strings.Join(b.plugins(), ", "), err)
 }
 

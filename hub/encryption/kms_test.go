@@ -130,7 +130,8 @@ func opened(t *testing.T, path string) *Box {
 func sealed(t *testing.T, box *Box) (stored []byte) {
 	t.Helper()
 	await(t, "encrypt by the KMS", func() (err error) {
-		stored, err = box.Transformers().TransformerForResource(kmsSecrets).TransformToStorage(t.Context(), []byte("canary"), value.DefaultContext("/registry/secrets/a/b"))
+		stored, err = box.Transformers().TransformerForResource(kmsSecrets).TransformToStorage(t.Context(), []byte("canary"),
+			value.DefaultContext("/registry/secrets/a/b"))
 		return err
 	})
 	if !bytes.HasPrefix(stored, []byte("k8s:enc:kms:v2:vault:")) || bytes.Contains(stored, []byte("canary")) {
@@ -189,7 +190,8 @@ resources:
 	if err := started.Transformers().Check(request(t.Context())); err == nil {
 		t.Error("/readyz does not see that the plugin is gone")
 	}
-	if plain, err := started.Decrypt(t.Context(), kmsClusters, []byte("/registry/tripod.dev/clusters/north"), []byte("plain")); err != nil || string(plain) != "plain" {
+	if plain, err := started.Decrypt(t.Context(), kmsClusters, []byte("/registry/tripod.dev/clusters/north"), []byte("plain")); err != nil ||
+		string(plain) != "plain" {
 		t.Errorf("what members fence by: %q %v", plain, err)
 	}
 
@@ -205,7 +207,8 @@ resources:
 		return nil
 	})
 	for stored, wantStale := range map[string]bool{string(first): true, string(second): false} {
-		_, stale, err := started.Transformers().TransformerForResource(kmsSecrets).TransformFromStorage(t.Context(), []byte(stored), value.DefaultContext("/registry/secrets/a/b"))
+		_, stale, err := started.Transformers().TransformerForResource(kmsSecrets).TransformFromStorage(t.Context(),
+			[]byte(stored), value.DefaultContext("/registry/secrets/a/b"))
 		if err != nil || stale != wantStale {
 			t.Errorf("stale is %t, want %t, which has it written again: %v", stale, wantStale, err)
 		}

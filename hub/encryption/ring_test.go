@@ -37,7 +37,8 @@ func TestRingIsReadAsItWasWritten(t *testing.T) {
 			t.Errorf("-want +got:\n%s", diff)
 		}
 	}
-	if _, err := ParseRing([]byte("apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\nresources:\n- {resources: [secrets], providers: [{identity: {}}]}\n")); !errors.Is(err, ErrForeign) {
+	if _, err := ParseRing([]byte("apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\nresources:\n- {resources: " +
+		"[secrets], providers: [{identity: {}}]}\n")); !errors.Is(err, ErrForeign) {
 		t.Errorf("an operator's file: %v", err)
 	}
 }

@@ -80,13 +80,20 @@ func TestRoles(t *testing.T) {
 		want    []agentv1.Role // north-1, north-2, south-1
 		leader  string
 	}{
-		"a dataset that was never formed has no role":                       {fleetstatetest.Dataset(v1alpha1.DatasetForming, "", "", 0), []agentv1.Role{none, none, none}, ""},
-		"a steady one has a primary and replicas":                           {fleetstatetest.Dataset(v1alpha1.DatasetSteady, "north-1", "", 3), []agentv1.Role{primary, replica, replica}, "north-1"},
-		"a primary that is being closed keeps its role":                     {fleetstatetest.Dataset(v1alpha1.DatasetClosing, "north-1", "", 3), []agentv1.Role{primary, replica, replica}, "north-1"},
-		"while fencing nobody is primary and the old one has no role":       {fleetstatetest.Dataset(v1alpha1.DatasetFencing, "north-2", "north-1", 4), []agentv1.Role{none, replica, replica}, ""},
-		"while promoting the coming primary has the role":                   {fleetstatetest.Dataset(v1alpha1.DatasetPromoting, "north-2", "north-1", 4), []agentv1.Role{replica, primary, replica}, "north-2"},
-		"a phase that is not known gives nothing":                           {fleetstatetest.Dataset("Later", "north-2", "north-1", 4), []agentv1.Role{none, none, none}, ""},
-		"a steady one without a primary, which is a mistake, gives nothing": {fleetstatetest.Dataset(v1alpha1.DatasetSteady, "", "", 4), []agentv1.Role{none, none, none}, ""},
+		"a dataset that was never formed has no role": {fleetstatetest.Dataset(v1alpha1.DatasetForming, "", "", 0),
+			[]agentv1.Role{none, none, none}, ""},
+		"a steady one has a primary and replicas": {fleetstatetest.Dataset(v1alpha1.DatasetSteady, "north-1", "", 3),
+			[]agentv1.Role{primary, replica, replica}, "north-1"},
+		"a primary that is being closed keeps its role": {fleetstatetest.Dataset(v1alpha1.DatasetClosing, "north-1", "", 3),
+			[]agentv1.Role{primary, replica, replica}, "north-1"},
+		"while fencing nobody is primary and the old one has no role": {fleetstatetest.Dataset(v1alpha1.DatasetFencing, "north-2", "north-1", 4),
+			[]agentv1.Role{none, replica, replica}, ""},
+		"while promoting the coming primary has the role": {fleetstatetest.Dataset(v1alpha1.DatasetPromoting, "north-2", "north-1", 4),
+			[]agentv1.Role{replica, primary, replica}, "north-2"},
+		"a phase that is not known gives nothing": {fleetstatetest.Dataset("Later", "north-2", "north-1", 4),
+			[]agentv1.Role{none, none, none}, ""},
+		"a steady one without a primary, which is a mistake, gives nothing": {fleetstatetest.Dataset(v1alpha1.DatasetSteady, "", "", 4),
+			[]agentv1.Role{none, none, none}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			table := Roles([]*v1alpha1.Dataset{tc.dataset}, Terms{})

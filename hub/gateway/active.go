@@ -109,7 +109,8 @@ func locateByServices(s ApplicationState) (location, error) {
 	}
 	at := location{cluster: active[0]}
 	if len(active) > 1 {
-		at.unwritable = fmt.Sprintf("it is active in several clusters at once (%s): write its templates to the hub, or to one of them at /clusters/NAME", strings.Join(active, ", "))
+		at.unwritable = fmt.Sprintf("it is active in several clusters at once (%s): write its templates to the hub, or to one of them at /clusters/NAME",
+			strings.Join(active, ", "))
 	}
 	return at, nil
 }

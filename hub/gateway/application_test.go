@@ -110,7 +110,8 @@ func agentOf(t *testing.T, config *rest.Config) http.Handler {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &httputil.ReverseProxy{Transport: transport, FlushInterval: -1, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)}
+	return &httputil.ReverseProxy{Transport: transport, FlushInterval: -1, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) },
+		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)}
 }
 
 // served is the address at which handler answers.
@@ -274,7 +275,8 @@ func testForeignVersions(t *testing.T, p *pair) {
 		t.Fatalf("the version %s shows as %s: %v", direct.ResourceVersion, one.ResourceVersion, err)
 	}
 	p.set("north-2", v1alpha1.DatasetSteady)
-	if _, err := maps.List(t.Context(), metav1.ListOptions{ResourceVersion: list.ResourceVersion, ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan}); !apierrors.IsResourceExpired(err) {
+	if _, err := maps.List(t.Context(),
+		metav1.ListOptions{ResourceVersion: list.ResourceVersion, ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan}); !apierrors.IsResourceExpired(err) {
 		t.Errorf("list: %v, want that it is expired", err)
 	}
 	if _, err := maps.Watch(t.Context(), metav1.ListOptions{ResourceVersion: list.ResourceVersion}); !apierrors.IsResourceExpired(err) {
@@ -287,7 +289,8 @@ func testForeignVersions(t *testing.T, p *pair) {
 	if _, err := maps.Patch(t.Context(), "a", types.MergePatchType, []byte(patch), metav1.PatchOptions{}); !apierrors.IsConflict(err) {
 		t.Errorf("patch: %v, want a conflict", err)
 	}
-	if err := maps.Delete(t.Context(), "a", metav1.DeleteOptions{Preconditions: &metav1.Preconditions{ResourceVersion: &one.ResourceVersion}}); !apierrors.IsConflict(err) {
+	if err := maps.Delete(t.Context(), "a",
+		metav1.DeleteOptions{Preconditions: &metav1.Preconditions{ResourceVersion: &one.ResourceVersion}}); !apierrors.IsConflict(err) {
 		t.Errorf("delete: %v, want a conflict", err)
 	}
 	after, err := p.clients["north-2"].CoreV1().ConfigMaps("versions").Get(t.Context(), "a", metav1.GetOptions{})
@@ -336,14 +339,16 @@ func testUnsettledWrites(t *testing.T, p *pair) {
 	for _, phase := range []v1alpha1.DatasetPhase{v1alpha1.DatasetClosing, v1alpha1.DatasetFencing, v1alpha1.DatasetPromoting} {
 		p.set("north-2", phase)
 		response, status := p.post(t, namespaces, `{"metadata":{"name":"early"}}`)
-		if response.StatusCode != http.StatusServiceUnavailable || response.Header.Get("Retry-After") == "" || status.Details == nil || status.Details.RetryAfterSeconds == 0 || !strings.Contains(status.Message, "dataset db is being") {
+		if response.StatusCode != http.StatusServiceUnavailable || response.Header.Get("Retry-After") == "" ||
+			status.Details == nil || status.Details.RetryAfterSeconds == 0 || !strings.Contains(status.Message, "dataset db is being") {
 			t.Errorf("a write while %s: %d %v %+v", phase, response.StatusCode, response.Header, status)
 		}
 		if _, err := kubernetes.NewForConfigOrDie(p.config()).CoreV1().Namespaces().Get(t.Context(), "default", metav1.GetOptions{}); err != nil {
 			t.Errorf("a read while %s: %v", phase, err)
 		}
 		review := `{"apiVersion":"authorization.k8s.io/v1","kind":"SelfSubjectAccessReview","spec":{"resourceAttributes":{"verb":"get","resource":"pods"}}}`
-		if response, status := p.post(t, "/applications/pay/ledger/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", review); response.StatusCode != http.StatusCreated {
+		if response, status := p.post(t, "/applications/pay/ledger/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
+			review); response.StatusCode != http.StatusCreated {
 			t.Errorf("a question while %s: %d %+v", phase, response.StatusCode, status)
 		}
 	}

@@ -23,11 +23,12 @@ func TestWhatIsNotNamedIsAdded(t *testing.T) {
 		person *user.DefaultInfo
 		named  []string
 	}{
-		"beside another group it is added":   {&user.DefaultInfo{Name: "ann", Groups: []string{"dev", all}}, []string{"dev"}},
-		"wherever it stands":                 {&user.DefaultInfo{Name: "ann", Groups: []string{all, "dev", "ops"}}, []string{"dev", "ops"}},
-		"alone it is named":                  {&user.DefaultInfo{Name: "ann", Groups: []string{all}}, []string{all}},
-		"a service account alone":            {&user.DefaultInfo{Name: "system:serviceaccount:a:b", Groups: []string{all}}, []string{all}},
-		"a service account with its groups":  {&user.DefaultInfo{Name: "system:serviceaccount:a:b", Groups: []string{"system:serviceaccounts", all}}, []string{"system:serviceaccounts"}},
+		"beside another group it is added": {&user.DefaultInfo{Name: "ann", Groups: []string{"dev", all}}, []string{"dev"}},
+		"wherever it stands":               {&user.DefaultInfo{Name: "ann", Groups: []string{all, "dev", "ops"}}, []string{"dev", "ops"}},
+		"alone it is named":                {&user.DefaultInfo{Name: "ann", Groups: []string{all}}, []string{all}},
+		"a service account alone":          {&user.DefaultInfo{Name: "system:serviceaccount:a:b", Groups: []string{all}}, []string{all}},
+		"a service account with its groups": {&user.DefaultInfo{Name: "system:serviceaccount:a:b", Groups: []string{"system:serviceaccounts", all}},
+			[]string{"system:serviceaccounts"}},
 		"beside its opposite":                {&user.DefaultInfo{Name: "ann", Groups: []string{nobody, all}}, []string{nobody, all}},
 		"nobody is not made somebody":        {&user.DefaultInfo{Name: user.Anonymous, Groups: []string{"dev", nobody}}, []string{"dev", nobody}},
 		"of nobody with it, it is named too": {&user.DefaultInfo{Name: user.Anonymous, Groups: []string{"dev", all, nobody}}, []string{"dev", all, nobody}},

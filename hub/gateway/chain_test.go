@@ -57,7 +57,8 @@ func (r *record) completed() []*auditinternal.Event {
 func chained(m *member, backend *record, allow func(authorizer.Attributes) bool) *httptest.Server {
 	codecs := serializer.NewCodecFactory(runtime.NewScheme())
 	factory := &request.RequestInfoFactory{APIPrefixes: sets.NewString("api", "apis"), GrouplessAPIPrefixes: sets.NewString("api")}
-	long := m.routes.LongRunning(genericfilters.BasicLongRunningRequestCheck(sets.NewString("watch", "proxy"), sets.NewString("attach", "exec", "proxy", "log", "portforward")))
+	long := m.routes.LongRunning(genericfilters.BasicLongRunningRequestCheck(sets.NewString("watch", "proxy"),
+		sets.NewString("attach", "exec", "proxy", "log", "portforward")))
 	policy := auditpolicy.NewFakePolicyRuleEvaluator(auditinternal.LevelMetadata, nil)
 	rbac := authorizer.AuthorizerFunc(func(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
 		if allow(a) {

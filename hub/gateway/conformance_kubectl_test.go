@@ -23,9 +23,12 @@ import (
 func (c *caseOf) kubectlVerbs(t *testing.T) {
 	manifest := strings.NewReplacer("ROUND", "1", `"pipeline"`, `"`+c.namespace+`"`).Replace(pipelineManifest)
 	for _, args := range []string{
-		"create -f -", "get deployment api -o wide", "label deployment api tier=core", "annotate deployment api note=x", `patch deployment api --type=json -p=[{"op":"add","path":"/spec/paused","value":true}]`,
-		"scale deployment api --replicas=3", "get deployment api -o jsonpath={.spec.replicas}", "describe deployment api", "replace -f -", "diff -f -", "apply -f -", "explain deployment.spec.replicas",
-		"auth can-i create pods", "wait pod p --for=condition=Ready --timeout=30s", "get all", "get events", "create configmap tmp --from-literal=a=b", "delete configmap tmp --wait", "delete -f -", "version",
+		"create -f -", "get deployment api -o wide", "label deployment api tier=core", "annotate deployment api note=x",
+		`patch deployment api --type=json -p=[{"op":"add","path":"/spec/paused","value":true}]`,
+		"scale deployment api --replicas=3", "get deployment api -o jsonpath={.spec.replicas}", "describe deployment api",
+		"replace -f -", "diff -f -", "apply -f -", "explain deployment.spec.replicas",
+		"auth can-i create pods", "wait pod p --for=condition=Ready --timeout=30s", "get all", "get events",
+		"create configmap tmp --from-literal=a=b", "delete configmap tmp --wait", "delete -f -", "version",
 	} {
 		got := c.kubectl(t, nil, manifest, strings.Split(args, " ")...)
 		if strings.Contains(args, "jsonpath") && got != "3" {
@@ -35,7 +38,8 @@ func (c *caseOf) kubectlVerbs(t *testing.T) {
 }
 
 func (c *caseOf) kubectlStreams(t *testing.T) {
-	for protocol, environment := range map[string][]string{"WebSocket": {"KUBECTL_REMOTE_COMMAND_WEBSOCKETS=true"}, "SPDY": {"KUBECTL_REMOTE_COMMAND_WEBSOCKETS=false"}} {
+	for protocol, environment := range map[string][]string{"WebSocket": {"KUBECTL_REMOTE_COMMAND_WEBSOCKETS=true"},
+		"SPDY": {"KUBECTL_REMOTE_COMMAND_WEBSOCKETS=false"}} {
 		t.Run(protocol, func(t *testing.T) {
 			if got := c.kubectl(t, environment, "", "exec", "p", "--", "echo", "a", "b c"); got != "echo a b c\n" {
 				t.Errorf("exec says %q", got)
@@ -61,7 +65,8 @@ func (c *caseOf) portForward(t *testing.T) {
 	}
 	at := c.client().CoreV1().RESTClient().Post().Resource("pods").Namespace(c.namespace).Name("p").SubResource("portforward").URL()
 	stop, ready := make(chan struct{}), make(chan struct{})
-	forwarder, err := portforward.New(spdy.NewDialer(upgrader, &http.Client{Transport: transport}, "POST", at), []string{"0:8080"}, stop, ready, io.Discard, io.Discard)
+	forwarder, err := portforward.New(spdy.NewDialer(upgrader, &http.Client{Transport: transport}, "POST", at),
+		[]string{"0:8080"}, stop, ready, io.Discard, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +123,8 @@ func (c *caseOf) kubectlProxy(t *testing.T) {
 func (c *caseOf) debug(t *testing.T) {
 	started := make(chan error, 1)
 	go func() { started <- c.startDebugger(t.Context()) }()
-	if got := c.kubectl(t, nil, "hello\n", "debug", "p", "-i", "--image=busybox", "--container=debugger", "--target=c", "--", "cat"); !strings.Contains(got, "hello\n") {
+	if got := c.kubectl(t, nil, "hello\n", "debug", "p", "-i", "--image=busybox", "--container=debugger", "--target=c",
+		"--", "cat"); !strings.Contains(got, "hello\n") {
 		t.Errorf("the debugger says %q", got)
 	}
 	if err := <-started; err != nil {

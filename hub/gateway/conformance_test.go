@@ -44,7 +44,8 @@ func TestWhatClientsDoThroughTheGateway(t *testing.T) {
 	r := newRig(t)
 	for mode, host := range r.doors {
 		c := &caseOf{rig: r, host: host, namespace: "e2e-" + mode}
-		if _, err := r.direct.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: c.namespace}}, metav1.CreateOptions{}); err != nil {
+		if _, err := r.direct.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: c.namespace}},
+			metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		c.startPod(t)
@@ -101,7 +102,8 @@ func (c *caseOf) create(t *testing.T, name string) {
 func (c *caseOf) startPod(t *testing.T) {
 	t.Helper()
 	pods := c.rig.direct.CoreV1().Pods(c.namespace)
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p"}, Spec: corev1.PodSpec{NodeName: "node-1", Containers: []corev1.Container{{Name: "c", Image: "c", Stdin: true}}}}
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p"},
+		Spec: corev1.PodSpec{NodeName: "node-1", Containers: []corev1.Container{{Name: "c", Image: "c", Stdin: true}}}}
 	pod, err := pods.Create(t.Context(), pod, metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
@@ -117,7 +119,8 @@ func (c *caseOf) startPod(t *testing.T) {
 func (c *caseOf) kubectl(t *testing.T, environment []string, input string, args ...string) string {
 	t.Helper()
 	home := t.TempDir()
-	command := exec.CommandContext(t.Context(), kubeapi.Program(t), append([]string{"kubectl", "--server", c.host, "-n", c.namespace, "--cache-dir", home}, args...)...)
+	command := exec.CommandContext(t.Context(), kubeapi.Program(t),
+		append([]string{"kubectl", "--server", c.host, "-n", c.namespace, "--cache-dir", home}, args...)...)
 	command.Env = append([]string{"HOME=" + home, "PATH=" + os.Getenv("PATH")}, environment...)
 	command.Stdin = strings.NewReader(input)
 	var errors bytes.Buffer
@@ -137,7 +140,8 @@ func (c *caseOf) version(t *testing.T) {
 }
 
 func (c *caseOf) discovery(t *testing.T) {
-	if got := c.kubectl(t, nil, "", "api-resources", "-o", "name"); !strings.Contains(got, "deployments.apps\n") || !strings.Contains(got, "customresourcedefinitions.apiextensions.k8s.io\n") {
+	if got := c.kubectl(t, nil, "", "api-resources", "-o", "name"); !strings.Contains(got, "deployments.apps\n") ||
+		!strings.Contains(got, "customresourcedefinitions.apiextensions.k8s.io\n") {
 		t.Errorf("the resources are\n%s", got)
 	}
 	for _, path := range []string{"/openapi/v3", "/openapi/v2", "/apis"} {
@@ -244,10 +248,12 @@ func (c *caseOf) get(t *testing.T, path string, header http.Header) (*http.Respo
 func (c *caseOf) tables(t *testing.T) {
 	asTable := http.Header{"Accept": {"application/json;as=Table;v=v1;g=meta.k8s.io"}}
 	var table metav1.Table
-	if _, body := c.get(t, "/api/v1/namespaces/"+c.namespace+"/pods", asTable); json.Unmarshal(body, &table) != nil || len(table.Rows) != 1 || len(table.ColumnDefinitions) == 0 {
+	if _, body := c.get(t, "/api/v1/namespaces/"+c.namespace+"/pods", asTable); json.Unmarshal(body, &table) != nil ||
+		len(table.Rows) != 1 || len(table.ColumnDefinitions) == 0 {
 		t.Errorf("the table is %s", body)
 	}
-	if response, _ := c.get(t, "/api/v1/namespaces/"+c.namespace+"/pods", http.Header{"Accept": {"application/json;as=Nothing;v=v1;g=meta.k8s.io"}}); response.StatusCode != http.StatusNotAcceptable {
+	if response, _ := c.get(t, "/api/v1/namespaces/"+c.namespace+"/pods",
+		http.Header{"Accept": {"application/json;as=Nothing;v=v1;g=meta.k8s.io"}}); response.StatusCode != http.StatusNotAcceptable {
 		t.Errorf("a form that does not exist: %d", response.StatusCode)
 	}
 }
@@ -268,7 +274,8 @@ func (c *caseOf) serverSideApply(t *testing.T) {
 }
 
 func (c *caseOf) fieldValidation(t *testing.T) {
-	_, err := c.client().CoreV1().ConfigMaps(c.namespace).Patch(t.Context(), "applied", types.MergePatchType, []byte(`{"unknown":1}`), metav1.PatchOptions{FieldValidation: "Strict"})
+	_, err := c.client().CoreV1().ConfigMaps(c.namespace).Patch(t.Context(), "applied", types.MergePatchType,
+		[]byte(`{"unknown":1}`), metav1.PatchOptions{FieldValidation: "Strict"})
 	if !apierrors.IsBadRequest(err) && !apierrors.IsInvalid(err) {
 		t.Errorf("an unknown field: %v", err)
 	}
@@ -276,7 +283,8 @@ func (c *caseOf) fieldValidation(t *testing.T) {
 
 func (c *caseOf) watchList(t *testing.T) {
 	yes := true
-	w, err := c.client().CoreV1().ConfigMaps(c.namespace).Watch(t.Context(), metav1.ListOptions{SendInitialEvents: &yes, AllowWatchBookmarks: true, ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan})
+	w, err := c.client().CoreV1().ConfigMaps(c.namespace).Watch(t.Context(),
+		metav1.ListOptions{SendInitialEvents: &yes, AllowWatchBookmarks: true, ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan})
 	if err != nil {
 		t.Fatal(err)
 	}

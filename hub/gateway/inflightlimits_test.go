@@ -44,7 +44,8 @@ func (s *slow) serve(w http.ResponseWriter, r *http.Request) {
 func (m *member) as(name, path string) int {
 	r := httptest.NewRequest("GET", path, nil)
 	w := httptest.NewRecorder()
-	m.routes.Handler(http.NotFoundHandler()).ServeHTTP(w, r.WithContext(request.WithUser(r.Context(), &user.DefaultInfo{Name: name, Groups: []string{"system:authenticated"}})))
+	m.routes.Handler(http.NotFoundHandler()).ServeHTTP(w,
+		r.WithContext(request.WithUser(r.Context(), &user.DefaultInfo{Name: name, Groups: []string{"system:authenticated"}})))
 	return w.Code
 }
 

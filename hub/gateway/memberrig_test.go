@@ -74,7 +74,10 @@ func newRig(t *testing.T) *rig {
 	far := accepted("north-1")
 	far.Spec.Access = v1alpha1.ClusterAccess{Mode: v1alpha1.AccessDirect, Server: config.Host, CABundle: servedCA(t, config.Host)}
 	member := ca.Issue(t, "tripod:member:a", "tripod:members")
-	r.doors["direct"] = r.door(Config{Dialer: dialer, Clusters: clusters{"north-1": far}, Reach: reach.Limits{Clusters: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}, ClientCertificate: func() (*tls.Certificate, error) { return &member, nil }})
+	r.doors["direct"] = r.door(Config{Dialer: dialer, Clusters: clusters{"north-1": far},
+		Reach: reach.Limits{Clusters: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}, ClientCertificate: func() (*tls.Certificate, error) {
+			return &member, nil
+		}})
 	return r
 }
 
@@ -114,8 +117,11 @@ func (r *rig) door(config Config) string {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	master := &user.DefaultInfo{Name: "ann", Groups: []string{"system:masters", "system:authenticated"}, Extra: map[string][]string{"example.test/ticket": {"T-1"}}}
-	door := chained(&member{t: r.t, routes: routes, person: master}, &record{}, func(a authorizer.Attributes) bool { return a.GetResource() == "clusters" && a.GetName() == "north-1" })
+	master := &user.DefaultInfo{Name: "ann", Groups: []string{"system:masters", "system:authenticated"},
+		Extra: map[string][]string{"example.test/ticket": {"T-1"}}}
+	door := chained(&member{t: r.t, routes: routes, person: master}, &record{}, func(a authorizer.Attributes) bool {
+		return a.GetResource() == "clusters" && a.GetName() == "north-1"
+	})
 	r.t.Cleanup(func() {
 		door.CloseClientConnections()
 		door.Close()
@@ -129,14 +135,16 @@ type tunnelEnd struct{ sessions chan *yamux.Session }
 
 func newTunnelEnd(t *testing.T, ca *authority.Authority, config *rest.Config) *tunnelEnd {
 	t.Helper()
-	listener, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{ca.Issue(t, "hub")}, NextProtos: []string{tunnel.Protocol}})
+	listener, err := tls.Listen("tcp", "127.0.0.1:0",
+		&tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{ca.Issue(t, "hub")}, NextProtos: []string{tunnel.Protocol}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	end := &tunnelEnd{sessions: make(chan *yamux.Session, 1)}
 	accepted := make(chan error, 1)
 	go func() { accepted <- end.accept(listener) }()
-	agent, err := tunnel.New(tunnel.Config{Members: []string{listener.Addr().String()}, Replica: "r1", TLS: &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: ca.Pool()}, RESTConfig: config, Logger: slog.New(slog.DiscardHandler)})
+	agent, err := tunnel.New(tunnel.Config{Members: []string{listener.Addr().String()}, Replica: "r1",
+		TLS: &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: ca.Pool()}, RESTConfig: config, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +247,8 @@ func serveKubelet(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if what == "exec" {
-			remotecommand.ServeExec(w, r, container{}, pod, "", parts[3], r.URL.Query()["command"], options, time.Minute, 10*time.Second, remotecommand.SupportedStreamingProtocols)
+			remotecommand.ServeExec(w, r, container{}, pod, "", parts[3], r.URL.Query()["command"], options, time.Minute,
+				10*time.Second, remotecommand.SupportedStreamingProtocols)
 			return
 		}
 		remotecommand.ServeAttach(w, r, container{}, pod, "", parts[3], options, time.Minute, 10*time.Second, remotecommand.SupportedStreamingProtocols)
@@ -251,7 +260,8 @@ func serveKubelet(w http.ResponseWriter, r *http.Request) {
 // container echoes.
 type container struct{}
 
-func (container) ExecInContainer(_ context.Context, _, _, _ string, cmd []string, in io.Reader, out, stderr io.WriteCloser, _ bool, _ <-chan remotecommand.TerminalSize, _ time.Duration) error {
+func (container) ExecInContainer(_ context.Context, _, _, _ string, cmd []string, in io.Reader, out, stderr io.WriteCloser,
+	_ bool, _ <-chan remotecommand.TerminalSize, _ time.Duration) error {
 	if cmd[0] == "tar" || cmd[0] == "test" { // kubectl cp
 		program := exec.Command(cmd[0], cmd[1:]...)
 		program.Stdin, program.Stdout, program.Stderr = in, out, stderr

@@ -26,7 +26,8 @@ func badPath(err error) metav1.Status {
 
 func unspeakable(name string) metav1.Status {
 	return metav1.Status{Code: http.StatusForbidden, Reason: metav1.StatusReasonForbidden,
-		Message: fmt.Sprintf("the identity %q, its groups or extras cannot be passed on to a cluster unchanged: they are empty or hold control characters or space at an end", name)}
+		Message: fmt.Sprintf(
+			"the identity %q, its groups or extras cannot be passed on to a cluster unchanged: they are empty or hold control characters or space at an end", name)}
 }
 
 func revoked() metav1.Status {

@@ -54,7 +54,8 @@ func (g *Routes) overseen(r *http.Request, as *reading) (overseen *http.Request,
 		return r, func() {}
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())
-	stream := &overseenStream{judge: judge, end: cancel, asks: info.Verb + " " + info.APIGroup + "/" + info.Resource + "/" + info.Subresource + " " + info.Namespace + "/" + info.Name}
+	stream := &overseenStream{judge: judge, end: cancel, asks: info.Verb + " " + info.APIGroup + "/" + info.Resource +
+		"/" + info.Subresource + " " + info.Namespace + "/" + info.Name}
 	if !info.IsResourceRequest {
 		stream.asks = info.Verb + " " + info.Path
 	}

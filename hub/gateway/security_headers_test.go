@@ -30,7 +30,8 @@ func FuzzClean(f *testing.F) {
 			if plain == "authorization" || plain == "cookie" || plain == "audit-id" {
 				t.Fatalf("%q is left", left)
 			}
-			if left == "Sec-Websocket-Protocol" && strings.Contains(strings.Join(values, ","), websocketToken) && strings.HasPrefix(strings.TrimSpace(values[0]), websocketToken) {
+			if left == "Sec-Websocket-Protocol" && strings.Contains(strings.Join(values, ","), websocketToken) &&
+				strings.HasPrefix(strings.TrimSpace(values[0]), websocketToken) {
 				t.Fatalf("a token is left in %q", values)
 			}
 		}

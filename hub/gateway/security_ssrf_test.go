@@ -59,7 +59,8 @@ func TestSSRFANameIsJudgedByWhereItLeads(t *testing.T) {
 	}
 	// The test can fail: with loopback on the list the name is dialed (and TLS says
 	// that the certificate is for another name).
-	if code, message = get(reach.Limits{Clusters: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}}); code == http.StatusServiceUnavailable {
+	if code, message = get(reach.Limits{Clusters: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"),
+		netip.MustParsePrefix("::1/128")}}); code == http.StatusServiceUnavailable {
 		t.Errorf("got %d %q", code, message)
 	}
 }

@@ -61,7 +61,8 @@ func (v *voyage) unstamp(r *http.Request, inner *url.URL) (*http.Request, *metav
 	mapped, err := unstampBody(r.Header.Get("Content-Type"), body, unstamped(v.stamp))
 	switch {
 	case errors.Is(err, errForeign):
-		status := v.status(http.StatusConflict, metav1.StatusReasonConflict, fmt.Sprintf("the object's resourceVersion %s: read it again and repeat the change", errForeign))
+		status := v.status(http.StatusConflict, metav1.StatusReasonConflict,
+			fmt.Sprintf("the object's resourceVersion %s: read it again and repeat the change", errForeign))
 		return r, &status
 	case errors.Is(err, errEncoding):
 		status := v.status(http.StatusUnsupportedMediaType, metav1.StatusReasonUnsupportedMediaType, err.Error())

@@ -72,13 +72,15 @@ func encode(t *testing.T, e runtime.Encoder, object runtime.Object) []byte {
 }
 
 func meta(version string) metav1.ObjectMeta {
-	return metav1.ObjectMeta{Name: `n"}{[\` + version, ResourceVersion: version, Annotations: map[string]string{"resourceVersion": "5", "a": `{"metadata":{"resourceVersion":"5"}}`}}
+	return metav1.ObjectMeta{Name: `n"}{[\` + version, ResourceVersion: version,
+		Annotations: map[string]string{"resourceVersion": "5", "a": `{"metadata":{"resourceVersion":"5"}}`}}
 }
 
 func pod(version string) corev1.Pod {
 	return corev1.Pod{
 		TypeMeta: metav1.TypeMeta{Kind: "Pod", APIVersion: "v1"}, ObjectMeta: meta(version),
-		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Env: []corev1.EnvVar{{ValueFrom: &corev1.EnvVarSource{ResourceFieldRef: &corev1.ResourceFieldSelector{Resource: "x"}}}}}}},
+		Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c",
+			Env: []corev1.EnvVar{{ValueFrom: &corev1.EnvVarSource{ResourceFieldRef: &corev1.ResourceFieldSelector{Resource: "x"}}}}}}},
 	}
 }
 
@@ -90,7 +92,8 @@ func TestVersionsOfObjectsAreMarkedAndNothingElseChanges(t *testing.T) {
 	one, marked := pod("5"), pod(five)
 	marked.Name = one.Name
 	list := func(p corev1.Pod, version, token string) *corev1.PodList {
-		return &corev1.PodList{TypeMeta: metav1.TypeMeta{Kind: "PodList", APIVersion: "v1"}, ListMeta: metav1.ListMeta{ResourceVersion: version, Continue: token}, Items: []corev1.Pod{p, p}}
+		return &corev1.PodList{TypeMeta: metav1.TypeMeta{Kind: "PodList", APIVersion: "v1"},
+			ListMeta: metav1.ListMeta{ResourceVersion: version, Continue: token}, Items: []corev1.Pod{p, p}}
 	}
 	old, changed := "5", five
 	eviction := func(version *string) *policyv1.Eviction {
@@ -98,14 +101,16 @@ func TestVersionsOfObjectsAreMarkedAndNothingElseChanges(t *testing.T) {
 			DeleteOptions: &metav1.DeleteOptions{Preconditions: &metav1.Preconditions{ResourceVersion: version}}}
 	}
 	options := func(version *string) *metav1.DeleteOptions {
-		return &metav1.DeleteOptions{TypeMeta: metav1.TypeMeta{Kind: "DeleteOptions", APIVersion: "v1"}, Preconditions: &metav1.Preconditions{ResourceVersion: version}}
+		return &metav1.DeleteOptions{TypeMeta: metav1.TypeMeta{Kind: "DeleteOptions", APIVersion: "v1"},
+			Preconditions: &metav1.Preconditions{ResourceVersion: version}}
 	}
 	for name, test := range map[string]struct{ plain, marked runtime.Object }{
-		"an object":       {&one, &marked},
-		"a list":          {list(one, "5", "eyJ2"), list(marked, five, mark+".eyJ2")},
-		"an eviction":     {eviction(&old), eviction(&changed)},
-		"delete options":  {options(&old), options(&changed)},
-		"an empty object": {&corev1.ConfigMap{TypeMeta: metav1.TypeMeta{Kind: "ConfigMap", APIVersion: "v1"}}, &corev1.ConfigMap{TypeMeta: metav1.TypeMeta{Kind: "ConfigMap", APIVersion: "v1"}}},
+		"an object":      {&one, &marked},
+		"a list":         {list(one, "5", "eyJ2"), list(marked, five, mark+".eyJ2")},
+		"an eviction":    {eviction(&old), eviction(&changed)},
+		"delete options": {options(&old), options(&changed)},
+		"an empty object": {&corev1.ConfigMap{TypeMeta: metav1.TypeMeta{Kind: "ConfigMap", APIVersion: "v1"}},
+			&corev1.ConfigMap{TypeMeta: metav1.TypeMeta{Kind: "ConfigMap", APIVersion: "v1"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			jsonOut, err := mapJSON(encode(t, asJSON, test.plain), objectPlace, stamped(mark))
@@ -141,7 +146,8 @@ func TestVersionsOfObjectsAreMarkedAndNothingElseChanges(t *testing.T) {
 func TestTablesAndEventsAreMarked(t *testing.T) {
 	mark := stamp(42)
 	table := `{"kind":"Table","metadata":{"resourceVersion":"7","continue":"abc"},"rows":[{"cells":["metadata",{"resourceVersion":"7"}],"object":{"metadata":{"resourceVersion":"6"}}}]}`
-	want := `{"kind":"Table","metadata":{"resourceVersion":"7` + mark + `","continue":"` + mark + `.abc"},"rows":[{"cells":["metadata",{"resourceVersion":"7"}],"object":{"metadata":{"resourceVersion":"6` + mark + `"}}}]}`
+	want := `{"kind":"Table","metadata":{"resourceVersion":"7` + mark + `","continue":"` + mark +
+		`.abc"},"rows":[{"cells":["metadata",{"resourceVersion":"7"}],"object":{"metadata":{"resourceVersion":"6` + mark + `"}}}]}`
 	got, err := mapJSON([]byte(table), objectPlace, stamped(mark))
 	if err != nil || string(got) != want {
 		t.Errorf("%v\n%s", err, got)
@@ -195,7 +201,8 @@ func TestNothingWaitsForABodyThatIsNone(t *testing.T) {
 }
 
 func FuzzMapJSON(f *testing.F) {
-	for _, seed := range []string{`{"metadata":{"resourceVersion":"5"}}`, `{"items":[{"metadata":{}},1]}`, `[`, `{"a":"\u0041"}`, `{"metadata":{"resourceVersion":"5"`} {
+	for _, seed := range []string{`{"metadata":{"resourceVersion":"5"}}`, `{"items":[{"metadata":{}},1]}`, `[`,
+		`{"a":"\u0041"}`, `{"metadata":{"resourceVersion":"5"`} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, in string) {

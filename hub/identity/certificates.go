@@ -72,7 +72,9 @@ func (i *Identity) Problems() []string {
 		}
 	}
 	for _, ca := range i.trust.Load().lacking() {
-		out = append(out, fmt.Sprintf("this member has not got the key of the CA %s: no member gives it; after a restore, put the pki that was kept with the backup into its data folder", Fingerprint(ca)))
+		out = append(out,
+			fmt.Sprintf("this member has not got the key of the CA %s: no member gives it; after a restore, "+
+				"put the pki that was kept with the backup into its data folder", Fingerprint(ca)))
 	}
 	return out
 }

@@ -66,7 +66,8 @@ func awaitPeers(ctx context.Context, config Config) (*Bundle, error) {
 			return nil, nil
 		case <-ctx.Done():
 			wait.Stop()
-			return nil, fmt.Errorf("identity: member %q is to form the hub and has not heard whether %s have one: start them: %w", config.Name, strings.Join(room.missing(), " and "), ctx.Err())
+			return nil, fmt.Errorf("identity: member %q is to form the hub and has not heard whether %s have one: start them: %w",
+				config.Name, strings.Join(room.missing(), " and "), ctx.Err())
 		case <-wait.C:
 		}
 	}

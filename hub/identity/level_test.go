@@ -21,7 +21,8 @@ func TestAProgramThatIsTooOldGetsNoBundle(t *testing.T) {
 		if taken && err != nil {
 			t.Errorf("understands %d: %v", understands, err)
 		}
-		if !taken && (err == nil || !strings.Contains(err.Error(), `the tripod-hub of member "b" understands the command set up to level 1, and level 2 is in force: install`)) {
+		if !taken && (err == nil ||
+			!strings.Contains(err.Error(), `the tripod-hub of member "b" understands the command set up to level 1, and level 2 is in force: install`)) {
 			t.Errorf("understands %d: %v, want a refusal with the remedy", understands, err)
 		}
 	}

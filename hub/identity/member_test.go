@@ -326,7 +326,8 @@ func TestAMemberOfAnotherHubIsTheOneThatStops(t *testing.T) {
 	if err == nil {
 		t.Fatal("c goes on with another hub's CA")
 	}
-	for _, want := range []string{"member \"c\"", c.Authority().Fingerprint(), a.Authority().Fingerprint(), "a (a:6444)", "b (b:6444)", "move the directory away"} {
+	for _, want := range []string{"member \"c\"", c.Authority().Fingerprint(), a.Authority().Fingerprint(), "a (a:6444)",
+		"b (b:6444)", "move the directory away"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error %q does not say %q", err, want)
 		}

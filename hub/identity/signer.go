@@ -240,7 +240,8 @@ func (s *Signer) deny(ctx context.Context, object *certificatesv1.CertificateSig
 			return wrap("record the failure", err)
 		}
 	}
-	_, err := requests.UpdateApproval(ctx, object.Name, withCondition(object, certificatesv1.CertificateDenied, reasonRefused, message, s.now()), metav1.UpdateOptions{})
+	_, err := requests.UpdateApproval(ctx, object.Name, withCondition(object, certificatesv1.CertificateDenied, reasonRefused, message, s.now()),
+		metav1.UpdateOptions{})
 	return wrap("record the refusal", err)
 }
 
@@ -251,7 +252,8 @@ func wrap(what string, err error) error {
 	return nil
 }
 
-func withCondition(object *certificatesv1.CertificateSigningRequest, kind certificatesv1.RequestConditionType, reason, message string, now time.Time) *certificatesv1.CertificateSigningRequest {
+func withCondition(object *certificatesv1.CertificateSigningRequest, kind certificatesv1.RequestConditionType, reason,
+	message string, now time.Time) *certificatesv1.CertificateSigningRequest {
 	changed := object.DeepCopy()
 	for _, condition := range changed.Status.Conditions {
 		if condition.Type == kind {

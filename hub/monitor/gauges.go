@@ -28,21 +28,24 @@ var (
 	clusterRequested = gauge("tripod_cluster_requested_ratio", "Share of a cluster's cpu or memory that its pods request.", "cluster", "resource")
 
 	applicationCondition = gauge("tripod_application_condition", ofCondition, "namespace", "application", "condition")
-	applicationHealth    = gauge("tripod_application_health", "1 for the application's health state, with the reason of its worst problem.", "namespace", "application", "state", "reason")
-	estimatedRTO         = gauge("tripod_application_estimated_rto_seconds", "The RTO that the application's last drill predicts.", "namespace", "application")
-	nextDrill            = gauge("tripod_application_next_drill_timestamp_seconds", "When the application's next scheduled drill is due.", "namespace", "application")
-	applicationActive    = gauge("tripod_application_active", "1 for each cluster where the application is active.", "namespace", "application", "cluster")
-	rtoObjective         = gauge("tripod_application_rto_objective_seconds", "The RTO that the application declares.", "namespace", "application")
-	lastRTO              = gauge("tripod_application_last_rto_seconds", "The RTO that was measured in the application's last move.", "namespace", "application")
-	lastDrill            = gauge("tripod_application_last_drill_timestamp_seconds", "When the application's last drill ended, by its last phase.", "namespace", "application", "phase")
+	applicationHealth    = gauge("tripod_application_health", "1 for the application's health state, with the reason of its worst problem.",
+		"namespace", "application", "state", "reason")
+	estimatedRTO      = gauge("tripod_application_estimated_rto_seconds", "The RTO that the application's last drill predicts.", "namespace", "application")
+	nextDrill         = gauge("tripod_application_next_drill_timestamp_seconds", "When the application's next scheduled drill is due.", "namespace", "application")
+	applicationActive = gauge("tripod_application_active", "1 for each cluster where the application is active.", "namespace", "application", "cluster")
+	rtoObjective      = gauge("tripod_application_rto_objective_seconds", "The RTO that the application declares.", "namespace", "application")
+	lastRTO           = gauge("tripod_application_last_rto_seconds", "The RTO that was measured in the application's last move.", "namespace", "application")
+	lastDrill         = gauge("tripod_application_last_drill_timestamp_seconds", "When the application's last drill ended, by its last phase.",
+		"namespace", "application", "phase")
 
 	datasetCondition = gauge("tripod_dataset_condition", ofCondition, "namespace", "dataset", "condition")
 	datasetEpoch     = gauge("tripod_dataset_epoch", "The dataset's epoch, which counts its role changes.", "namespace", "dataset")
 	datasetCopy      = gauge("tripod_dataset_copy", "1 for the role and the state of each copy.", "namespace", "dataset", "cluster", "role", "state")
-	datasetFault     = gauge("tripod_dataset_fault", "1 for each copy whose database does not work, by reason.", "namespace", "dataset", "cluster", "role", "reason")
-	datasetStandIn   = gauge("tripod_dataset_stand_in", "1 for each asynchronous copy that stands in for a synchronous standby.", "namespace", "dataset", "cluster")
-	lagBytes         = gauge("tripod_dataset_lag_bytes", "Log that a copy lacks, as the dataset's status has it.", "namespace", "dataset", "cluster")
-	lagSeconds       = gauge("tripod_dataset_lag_seconds", "How far a copy is behind, as the dataset's status has it.", "namespace", "dataset", "cluster")
+	datasetFault     = gauge("tripod_dataset_fault", "1 for each copy whose database does not work, by reason.",
+		"namespace", "dataset", "cluster", "role", "reason")
+	datasetStandIn = gauge("tripod_dataset_stand_in", "1 for each asynchronous copy that stands in for a synchronous standby.", "namespace", "dataset", "cluster")
+	lagBytes       = gauge("tripod_dataset_lag_bytes", "Log that a copy lacks, as the dataset's status has it.", "namespace", "dataset", "cluster")
+	lagSeconds     = gauge("tripod_dataset_lag_seconds", "How far a copy is behind, as the dataset's status has it.", "namespace", "dataset", "cluster")
 
 	replicaVerified = gauge("tripod_dataset_verification_timestamp_seconds", "When a replica's table contents were last compared with the primary, by result.",
 		"namespace", "dataset", "cluster", "result")
@@ -52,7 +55,8 @@ var (
 	serviceCondition = gauge("tripod_service_condition", ofCondition, "namespace", "service", "condition")
 
 	placementCondition = gauge("tripod_placement_condition", ofCondition, "namespace", "placement", "condition")
-	placementPods      = gauge("tripod_placement_ready_pods", "Ready pods of a placement, as each cluster last reported them.", "namespace", "placement", "cluster")
+	placementPods      = gauge("tripod_placement_ready_pods", "Ready pods of a placement, as each cluster last reported them.",
+		"namespace", "placement", "cluster")
 
 	runBreakGlass = gauge("tripod_run_break_glass_timestamp_seconds", "When a run was requested that may bypass mandatory plans.", "run", "requester")
 	runsByPhase   = gauge("tripod_runs", "Recovery runs that the hub keeps, by action and phase.", "action", "phase")

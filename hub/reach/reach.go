@@ -45,7 +45,8 @@ func (l Limits) Cluster(target netip.AddrPort) error {
 	case len(l.Clusters) > 0:
 		return fmt.Errorf("spec.access.server leads to %s, which directAccess.allow in the hub's configuration does not name", target)
 	case local(address):
-		return fmt.Errorf("spec.access.server leads to %s, where no cluster's API server is: name it in directAccess.allow in the hub's configuration if one is", target)
+		return fmt.Errorf("spec.access.server leads to %s, where no cluster's API server is: name it in directAccess.allow in the hub's configuration if one is",
+			target)
 	}
 	return nil
 }

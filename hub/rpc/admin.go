@@ -108,7 +108,8 @@ func (a *Admin) Status(ctx context.Context, request *hubv1.StatusRequest) (*hubv
 	}
 	members := a.config.Store.Members()
 	if !slices.ContainsFunc(members, func(m *hubv1.MemberStatus) bool { return m.GetName() == a.config.Self }) {
-		return nil, status.Errorf(codes.FailedPrecondition, "member %s is not in the hub any more: stop it and empty its data folder, and ask another (--hub)", a.config.Self)
+		return nil, status.Errorf(codes.FailedPrecondition, "member %s is not in the hub any more: stop it and empty its data folder, and ask another (--hub)",
+			a.config.Self)
 	}
 	if leadership.Leader == a.config.Self {
 		answer.Waiting = map[string]string{}

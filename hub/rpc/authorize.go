@@ -47,7 +47,8 @@ func (r RBAC) Authorize(ctx context.Context, verb string) error {
 		},
 	}, metav1.CreateOptions{})
 	if err != nil {
-		return status.Errorf(codes.Unavailable, "the API server of this member does not say whether %s may do this: %v; look at its log, or ask another member (--hub)", name, err)
+		return status.Errorf(codes.Unavailable,
+			"the API server of this member does not say whether %s may do this: %v; look at its log, or ask another member (--hub)", name, err)
 	}
 	if !review.Status.Allowed {
 		return status.Errorf(codes.PermissionDenied, "user %q cannot %s members of the group tripod.dev: %s", name, verb, roleFor(verb))

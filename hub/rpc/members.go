@@ -32,7 +32,8 @@ func (a *Admin) AddMember(ctx context.Context, request *hubv1.AddMemberRequest) 
 	return a.atLeader(ctx, "", func(c hubv1.AdminClient) (*hubv1.ChangeMemberResponse, error) { return c.AddMember(ctx, request) },
 		func() (string, error) {
 			a.told(ctx, "member is added", request.GetName())
-			return fmt.Sprintf("%s may join as a non-voter: start tripod-hub there with the hub token and all members in its file; `tripodctl hub members` shows when it votes", request.GetName()),
+			return fmt.Sprintf("%s may join as a non-voter: start tripod-hub there with the hub token and all members in its file; "+
+					"`tripodctl hub members` shows when it votes", request.GetName()),
 				a.config.Changes.Add(ctx, request)
 		})
 }
@@ -70,7 +71,8 @@ func (a *Admin) told(ctx context.Context, what, name string) {
 
 // atLeader does a change here if this member leads, and else passes it on. The
 // leader may not be other: it then hands the leadership over.
-func (a *Admin) atLeader(ctx context.Context, other string, pass func(hubv1.AdminClient) (*hubv1.ChangeMemberResponse, error), do func() (string, error)) (*hubv1.ChangeMemberResponse, error) {
+func (a *Admin) atLeader(ctx context.Context, other string, pass func(hubv1.AdminClient) (*hubv1.ChangeMemberResponse, error),
+	do func() (string, error)) (*hubv1.ChangeMemberResponse, error) {
 	_, now := a.config.Store.Local()
 	leader := now.Leader
 	if leader != "" && leader == other {
@@ -86,7 +88,8 @@ func (a *Admin) atLeader(ctx context.Context, other string, pass func(hubv1.Admi
 	to := a.member(leader)
 	switch {
 	case to == nil:
-		return nil, status.Error(codes.Unavailable, "the hub has no leader now, and its members are not changed without one: try again, or see `tripodctl hub status`")
+		return nil, status.Error(codes.Unavailable,
+			"the hub has no leader now, and its members are not changed without one: try again, or see `tripodctl hub status`")
 	case leader != a.config.Self:
 		return call(a, to, pass)
 	}

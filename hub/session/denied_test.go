@@ -53,7 +53,8 @@ func TestADeniedAgentLosesWhatIsOpen(t *testing.T) {
 		}
 		return denied.sessions.Connected() == 0
 	})
-	if _, err := open(t, f, "north-1", "r3"); status.Code(err) != codes.PermissionDenied || status.Convert(err).Message() != `user "tripod:agent:north-1" is denied` {
+	if _, err := open(t, f, "north-1", "r3"); status.Code(err) != codes.PermissionDenied ||
+		status.Convert(err).Message() != `user "tripod:agent:north-1" is denied` {
 		t.Errorf("it comes again and is told %v", err)
 	}
 	if other.sessions.Connected() != 3 {

@@ -90,7 +90,8 @@ func (s *Server) directHere(ctx context.Context, cluster string, directive *agen
 	c, fresh := s.pending.join(key)
 	defer s.pending.leave(key, c)
 	if fresh && !session.out.putDirective(directive) {
-		return unreachable(directive, fmt.Sprintf("the agent of cluster %s does not take directives from member %s: %d wait", cluster, s.config.Name, directiveBacklog))
+		return unreachable(directive,
+			fmt.Sprintf("the agent of cluster %s does not take directives from member %s: %d wait", cluster, s.config.Name, directiveBacklog))
 	}
 	s.metrics.directives.WithLabelValues(cluster, directive.GetVerb().String()).Inc()
 	select {
@@ -99,7 +100,8 @@ func (s *Server) directHere(ctx context.Context, cluster string, directive *agen
 	case <-session.done:
 		return unreachable(directive, fmt.Sprintf("the session of cluster %s with member %s ended before the result came", cluster, s.config.Name))
 	case <-retired: // it may be unable to end what it began: the one that is active now is asked
-		return unreachable(directive, fmt.Sprintf("replica %s of the agent of cluster %s stopped being the active one before the result came", session.replica, cluster))
+		return unreachable(directive,
+			fmt.Sprintf("replica %s of the agent of cluster %s stopped being the active one before the result came", session.replica, cluster))
 	case <-ctx.Done():
 		return unreachable(directive, fmt.Sprintf("no result from cluster %s in time", cluster))
 	}
@@ -107,7 +109,8 @@ func (s *Server) directHere(ctx context.Context, cluster string, directive *agen
 
 // directElsewhere asks all other members at once; agents do a directive once
 // however often it comes.
-func (s *Server) directElsewhere(ctx context.Context, cluster string, directive *agentv1.Directive, here *agentv1.DirectiveResult) (*agentv1.DirectiveResult, error) {
+func (s *Server) directElsewhere(ctx context.Context, cluster string, directive *agentv1.Directive,
+	here *agentv1.DirectiveResult) (*agentv1.DirectiveResult, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	names := s.peers.names()
 	results := make(chan *agentv1.DirectiveResult, len(names))

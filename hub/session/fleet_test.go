@@ -115,7 +115,8 @@ func (f *fleet) serve(m *member) {
 		Name: m.name, Center: "center-" + m.name, Listener: m.listener, TLS: f.ca.server(m.name),
 		PeerTLS: func(string) *tls.Config { return f.ca.client("tripod:member:"+m.name, "tripod:members") },
 		Members: f.listed, Sealed: f.sealed.Load, Lease: times(), Incarnation: m.incarnation.Load, Leadership: f,
-		Identify: identify, Admit: f.admit, Believe: f.believe, Heard: m.hears, Leaser: m, View: m, Applied: m, Desired: m, Revision: m.revision, Logger: f.log("member " + m.name),
+		Identify: identify, Admit: f.admit, Believe: f.believe, Heard: m.hears, Leaser: m, View: m, Applied: m, Desired: m,
+		Revision: m.revision, Logger: f.log("member " + m.name),
 	})
 	if err != nil {
 		f.t.Fatal(err)

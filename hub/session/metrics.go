@@ -44,7 +44,8 @@ func newMetrics() *metrics {
 
 func (m *metrics) register(r prometheus.Registerer) error {
 	var errs []error
-	for _, c := range []prometheus.Collector{m.sessions, m.tunnels, m.streams, m.heartbeats, m.grants, m.unanswered, m.relays, m.directives, m.refused, m.sentAway} {
+	for _, c := range []prometheus.Collector{m.sessions, m.tunnels, m.streams, m.heartbeats, m.grants, m.unanswered,
+		m.relays, m.directives, m.refused, m.sentAway} {
 		errs = append(errs, r.Register(c))
 	}
 	return errors.Join(errs...)

@@ -272,7 +272,8 @@ func TestRenewalReachesEveryMemberAndMakesNoRevision(t *testing.T) {
 	ctx := patience(t)
 	c.Eventually("the first incarnation is open", func() bool { return leader.Store.Incarnation() == 1 })
 	revision := leader.Store.Revision()
-	applied, err := leader.Store.ProposeRenewal(ctx, &raftlogv1.LeaseRenewal{Clusters: []string{"north-1a", "south-1a"}, Tick: 7, Incarnation: 1, SteadyMillis: 60_000})
+	applied, err := leader.Store.ProposeRenewal(ctx,
+		&raftlogv1.LeaseRenewal{Clusters: []string{"north-1a", "south-1a"}, Tick: 7, Incarnation: 1, SteadyMillis: 60_000})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -263,5 +263,6 @@ func (s *Store) Unadmitted() string {
 	if w := s.newcomer.waits.Load(); w != nil && *w != "" {
 		waits = ": " + *w
 	}
-	return fmt.Sprintf("member %s takes no part in any majority (%s) until the hub has let it in again, which needs a majority of the others and no person%s", s.cfg.Name, why, waits)
+	return fmt.Sprintf("member %s takes no part in any majority (%s) until the hub has let it in again, which needs a majority of the others and no person%s",
+		s.cfg.Name, why, waits)
 }

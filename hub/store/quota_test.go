@@ -62,7 +62,8 @@ func TestDatabaseOverItsQuotaRefusesGrowthOnEveryMember(t *testing.T) {
 		if alarms, err := client.AlarmList(ctx); err != nil || len(alarms.Alarms) != 1 || alarms.Alarms[0].Alarm != pb.AlarmType_NOSPACE {
 			t.Errorf("alarms of %s: %v %v", m.Name, alarms, err)
 		}
-		if status, err := client.Status(ctx, "https://"+m.Address.PeerAddress); err != nil || len(status.Errors) != 1 || !strings.Contains(status.Errors[0], "tripodctl hub compact") {
+		if status, err := client.Status(ctx, "https://"+m.Address.PeerAddress); err != nil || len(status.Errors) != 1 ||
+			!strings.Contains(status.Errors[0], "tripodctl hub compact") {
 			t.Errorf("status of %s does not say what to do: %v %v", m.Name, status, err)
 		}
 	}

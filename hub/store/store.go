@@ -181,7 +181,8 @@ func (s *Store) Run(ctx context.Context) error {
 	background, stop := context.WithCancel(context.Background())
 	defer stop()
 	var wg sync.WaitGroup
-	for _, run := range []func(context.Context){s.leaders.Run, s.monitorLinks, s.reader.run, s.leases.run, s.space.Run, s.keepQuota, newCompactor(s, s.cfg).run, s.yield, s.auditor.Run, s.auditor.Traces.Run, s.retire, s.raiser.run, s.patience.Run, s.newcomer.run, s.intro.Acquaintances.Run, s.machine.ReleasePages} {
+	for _, run := range []func(context.Context){s.leaders.Run, s.monitorLinks, s.reader.run, s.leases.run, s.space.Run, s.keepQuota, newCompactor(s, s.cfg).run,
+		s.yield, s.auditor.Run, s.auditor.Traces.Run, s.retire, s.raiser.run, s.patience.Run, s.newcomer.run, s.intro.Acquaintances.Run, s.machine.ReleasePages} {
 		wg.Go(func() { run(background) })
 	}
 	var failure error
@@ -309,7 +310,8 @@ func (s *Store) Maintenance() *Maintenance { return &Maintenance{store: s} }
 // RegisterMemberService puts the calls among members on a gRPC server, which
 // must admit only members' certificates to them.
 func (s *Store) RegisterMemberService(r grpc.ServiceRegistrar) {
-	raftlogv1.RegisterMemberServiceServer(r, memberService{proposer: s.proposer, reader: s.reader, leases: s.leases, standing: s.standing, admit: s.admit, compare: s.auditor.Traces.Answer})
+	raftlogv1.RegisterMemberServiceServer(r,
+		memberService{proposer: s.proposer, reader: s.reader, leases: s.leases, standing: s.standing, admit: s.admit, compare: s.auditor.Traces.Answer})
 }
 
 // Enter keeps the member's files open until Leave; it fails (ErrStopped) when the

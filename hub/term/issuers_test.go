@@ -29,13 +29,15 @@ func TestTheLeaserAccountsForEveryIssuerOfProofs(t *testing.T) {
 		other *agentv1.Heartbeat
 		over  bool
 	}{
-		"a replica with a clean account":    {&agentv1.Heartbeat{Replica: "b", Proofs: &agentv1.ProofAccount{Incarnation: 1, Revision: 1000}}, true},
-		"another dataset's guard":           {&agentv1.Heartbeat{Replica: "guard/pay/cards", Guard: true}, true},
-		"the guard itself":                  {&agentv1.Heartbeat{Replica: "guard/pay/ledger", Guard: true}, false},
-		"an older program":                  {&agentv1.Heartbeat{Replica: "b"}, false},
-		"an earlier process of the replica": {&agentv1.Heartbeat{Replica: "a", Proofs: &agentv1.ProofAccount{Process: "earlier", Incarnation: 1, Revision: 1}}, false},
+		"a replica with a clean account": {&agentv1.Heartbeat{Replica: "b", Proofs: &agentv1.ProofAccount{Incarnation: 1, Revision: 1000}}, true},
+		"another dataset's guard":        {&agentv1.Heartbeat{Replica: "guard/pay/cards", Guard: true}, true},
+		"the guard itself":               {&agentv1.Heartbeat{Replica: "guard/pay/ledger", Guard: true}, false},
+		"an older program":               {&agentv1.Heartbeat{Replica: "b"}, false},
+		"an earlier process of the replica": {&agentv1.Heartbeat{Replica: "a", Proofs: &agentv1.ProofAccount{Process: "earlier", Incarnation: 1, Revision: 1}},
+			false},
 		"an account of another incarnation": {&agentv1.Heartbeat{Replica: "b", Proofs: &agentv1.ProofAccount{Incarnation: 2, Revision: 1000}}, false},
-		"an outstanding proof":              {&agentv1.Heartbeat{Replica: "b", Proofs: &agentv1.ProofAccount{Incarnation: 1, Revision: 1000, Outstanding: ledger}}, false},
+		"an outstanding proof": {&agentv1.Heartbeat{Replica: "b", Proofs: &agentv1.ProofAccount{Incarnation: 1, Revision: 1000, Outstanding: ledger}},
+			false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -179,7 +179,8 @@ func (c *ClusterStatus) fill(cluster *v1alpha1.Cluster, now time.Time) {
 	} {
 		if !heard && !cluster.HasJoined() && fleetstate.Admission(cluster) == nil {
 			condition.Status, condition.Reason = metav1.ConditionUnknown, "NotJoined"
-			condition.Message = fmt.Sprintf("the cluster has not joined yet: apply to it what `tripodctl agent-manifest %s` prints; if that is done, see whether its pods run: `kubectl -n tripod-system describe pods`", name)
+			condition.Message = fmt.Sprintf("the cluster has not joined yet: apply to it what `tripodctl agent-manifest %s` prints; "+
+				"if that is done, see whether its pods run: `kubectl -n tripod-system describe pods`", name)
 		}
 		condition.ObservedGeneration = cluster.Generation
 		meta.SetStatusCondition(&status.Conditions, condition)

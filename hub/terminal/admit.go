@@ -57,7 +57,8 @@ func newObject(spec v1alpha1.TerminalSessionSpec) *v1alpha1.TerminalSession {
 }
 
 // admit returns a session that has begun, or why there is none.
-func (t *Terminals) admit(r *http.Request, cluster string, way v1alpha1.TerminalWay, info *request.RequestInfo, policies []v1alpha1.TerminalPolicy) (*session, error) {
+func (t *Terminals) admit(r *http.Request, cluster string, way v1alpha1.TerminalWay, info *request.RequestInfo,
+	policies []v1alpha1.TerminalPolicy) (*session, error) {
 	ctx := r.Context()
 	person, _ := request.UserFrom(ctx) // the gateway passes nobody without a name
 	spec := v1alpha1.TerminalSessionSpec{User: person.GetName(), Impersonator: t.impersonator(ctx), Cluster: cluster, Way: way}

@@ -59,7 +59,8 @@ func TestAnEndWithoutAMajorityKeepsItsReasonAndItsHole(t *testing.T) {
 	ann.types("flood\nexit")
 	ann.ends("")
 	r.majorityReturns(0)
-	if ended := r.session(v1alpha1.TerminalEnded).Status; !strings.Contains(ended.Reason, "exit code 0") || !strings.Contains(ended.Unrecorded, "terminal.maxSizeMB") {
+	if ended := r.session(v1alpha1.TerminalEnded).Status; !strings.Contains(ended.Reason, "exit code 0") ||
+		!strings.Contains(ended.Unrecorded, "terminal.maxSizeMB") {
 		t.Errorf("got %+v", ended)
 	}
 }

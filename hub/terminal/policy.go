@@ -92,10 +92,11 @@ func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) s
 // The two lists guard against a careless rule; what is not listed in a rule is refused anyway.
 var (
 	// launchers are well-known programs whose arguments or input are programs.
-	launchers = programsNamed(`(?:a|ba|da|k|mk|z|c|tc|fi|rba|pw|hu)?sh|powershell|cmd|busybox|toybox|coreutils|env|xargs|find|nohup|nice|ionice|timeout|time|watch|` +
-		`stdbuf|setsid|setpriv|setarch|prlimit|numactl|capsh|flock|taskset|chrt|chroot|nsenter|unshare|su|sudo|doas|runuser|gosu|su-exec|tini|dumb-init|run-parts|` +
-		`script|expect|screen|tmux|ssh|socat|[ls]trace|gdb|make|[gmn]?awk|sed|ed|ex|n?vim?|view|emacs|nano|less|more|man|` +
-		`python|pypy|perl|ruby|irb|node|nodejs|deno|bun|php|lua|luajit|tclsh|jshell|ld-.*|ld\.so`)
+	launchers = programsNamed(
+		`(?:a|ba|da|k|mk|z|c|tc|fi|rba|pw|hu)?sh|powershell|cmd|busybox|toybox|coreutils|env|xargs|find|nohup|nice|ionice|timeout|time|watch|` +
+			`stdbuf|setsid|setpriv|setarch|prlimit|numactl|capsh|flock|taskset|chrt|chroot|nsenter|unshare|su|sudo|doas|runuser|gosu|su-exec|tini|dumb-init|run-parts|` +
+			`script|expect|screen|tmux|ssh|socat|[ls]trace|gdb|make|[gmn]?awk|sed|ed|ex|n?vim?|view|emacs|nano|less|more|man|` +
+			`python|pypy|perl|ruby|irb|node|nodejs|deno|bun|php|lua|luajit|tclsh|jshell|ld-.*|ld\.so`)
 	// optionLaunchers are well-known programs that have an option to start any other.
 	optionLaunchers = programsNamed(`g?tar|zip|rsync|scp|git|sort|split|install|tcpdump|ip|nc|ncat|wget|openssl|java|psql|mysql|mariadb|sqlite`)
 )

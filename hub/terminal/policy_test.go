@@ -32,7 +32,8 @@ func TestNoShellGetsRoundTheListOfPrograms(t *testing.T) {
 		"-i ls": false, "psql,-c,\\! sh": false, "-i sh,-c,echo *": false, "sh,-c,echo a; sh": false, "/usr/bin/env,sh": false, "python3.12,x.py": false,
 	} {
 		command, input := strings.CutPrefix(line, "-i ")
-		spec := &v1alpha1.TerminalSessionSpec{User: "ann", Cluster: "north", Namespace: "pay-1", Way: v1alpha1.WayExec, Command: strings.Split(command, ","), Input: input}
+		spec := &v1alpha1.TerminalSessionSpec{User: "ann", Cluster: "north", Namespace: "pay-1", Way: v1alpha1.WayExec,
+			Command: strings.Split(command, ","), Input: input}
 		if _, err := decide(policies, []string{"sre"}, spec); (err == nil) != want {
 			t.Errorf("%s: %v, want it allowed: %t", line, err, want)
 		}
@@ -51,7 +52,8 @@ func TestTheFirstRuleThatFitsGivesTheTerms(t *testing.T) {
 		{"bob", "dba", "web", "db-0", "ls", "no rule names"},
 		{"dba", "ann", "pay", "db-0", "ls", "no rule names"},
 	} {
-		spec := &v1alpha1.TerminalSessionSpec{User: c.user, Cluster: "north-1", Namespace: c.namespace, Pod: c.pod, Way: v1alpha1.WayExec, Command: []string{c.program}}
+		spec := &v1alpha1.TerminalSessionSpec{User: c.user, Cluster: "north-1", Namespace: c.namespace, Pod: c.pod,
+			Way: v1alpha1.WayExec, Command: []string{c.program}}
 		_, err := decide(policies, []string{c.group}, spec)
 		got := spec.Rule + " " + spec.MaxDuration.Duration.String()
 		if err != nil {

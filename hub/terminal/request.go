@@ -124,7 +124,8 @@ func readDebugger(r *http.Request, spec *v1alpha1.TerminalSessionSpec) error {
 	body, err := io.ReadAll(io.LimitReader(r.Body, mostRequestBytes+1))
 	if err != nil || r.Method != http.MethodPatch || media != string(types.StrategicMergePatchType) || len(body) > mostRequestBytes ||
 		utiljson.Unmarshal(body, &patch) != nil || len(patch.Spec.Containers) != 1 || r.URL.Query().Has("dryRun") {
-		return forbidden("under a terminal policy an ephemeral container is added as kubectl debug does: alone, with no dry run, by a strategic merge patch of at most %d bytes", mostRequestBytes)
+		return forbidden("under a terminal policy an ephemeral container is added as kubectl debug does: alone, "+
+			"with no dry run, by a strategic merge patch of at most %d bytes", mostRequestBytes)
 	}
 	container := patch.Spec.Containers[0]
 	spec.Container, spec.Image, spec.Command = container.Name, container.Image, slices.Concat(container.Command, container.Args)

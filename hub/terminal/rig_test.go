@@ -179,7 +179,8 @@ func (r *rig) serveCluster(w http.ResponseWriter, asked *http.Request) {
 // program prints its arguments, and then obeys lines: "say TEXT", "flood" and "exit". It echoes nothing.
 type program struct{}
 
-func (program) ExecInContainer(_ context.Context, _, _, _ string, command []string, in io.Reader, out, errs io.WriteCloser, tty bool, sizes <-chan kubelet.TerminalSize, _ time.Duration) error {
+func (program) ExecInContainer(_ context.Context, _, _, _ string, command []string, in io.Reader, out, errs io.WriteCloser,
+	tty bool, sizes <-chan kubelet.TerminalSize, _ time.Duration) error {
 	if tty {
 		<-sizes
 	}

@@ -342,7 +342,8 @@ func (s *session) update(ctx context.Context, change func(*v1alpha1.TerminalSess
 }
 
 // change reads, edits and writes a session.
-func (t *Terminals) change(ctx context.Context, name string, edit func(*v1alpha1.TerminalSession) error, options ...client.UpdateOption) (object *v1alpha1.TerminalSession, refusal error) {
+func (t *Terminals) change(ctx context.Context, name string, edit func(*v1alpha1.TerminalSession) error,
+	options ...client.UpdateOption) (object *v1alpha1.TerminalSession, refusal error) {
 	ctx, cancel := context.WithTimeout(ctx, apiPatience)
 	defer cancel()
 	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {

@@ -41,7 +41,8 @@ func TestWhatIsShownIsRecordedAndWhatIsTypedIsNot(t *testing.T) {
 			t.Errorf("the cluster got %q, and the recording is\n%s", r.arrivals(), cast)
 		}
 		digest, last := fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(cast))), r.audited[len(r.audited)-1]
-		if session.Status.Recording.Digest != digest || last[v1alpha1.AnnotationTerminalDigest] != digest || !strings.Contains(r.audited[0][annotationRequest], `"command":["sh"]`) {
+		if session.Status.Recording.Digest != digest || last[v1alpha1.AnnotationTerminalDigest] != digest ||
+			!strings.Contains(r.audited[0][annotationRequest], `"command":["sh"]`) {
 			t.Errorf("the recording has %s; the session %+v; the audit log %v", digest, session.Status.Recording, r.audited)
 		}
 		path := r.members["a"].recordings.path(session.Name, suffixRecording)
@@ -180,7 +181,8 @@ func TestAnApprovalIsASecondPersonsForOneCommandOnce(t *testing.T) {
 		t.Fatalf("one request has made %d sessions", len(sessions))
 	}
 	approval := about(r.session(v1alpha1.TerminalPending), "approve")
-	for who, says := range map[string]string{"ann,security": "a second person", "bob": "only from the groups security", "system:serviceaccount:pay:robot,security": "a person must"} {
+	for who, says := range map[string]string{"ann,security": "a second person", "bob": "only from the groups security",
+		"system:serviceaccount:pay:robot,security": "a person must"} {
 		r.wants(r.ask(who, http.MethodPost, approval, ""), http.StatusForbidden, says)
 	}
 	r.wants(r.ask("bob,security", http.MethodPost, approval, ""), http.StatusOK, `"phase":"Approved"`)
@@ -211,7 +213,8 @@ func TestOnePersonCannotFillTheHubWithRequests(t *testing.T) {
 func TestDebugAttachesOnlyToThePersonsOwnContainer(t *testing.T) {
 	r := newRig(t, "ways: [Debug], images: ['tools:*'], approval: {}")
 	add := func(contentType, container string) *http.Response {
-		return r.ask("ann", http.MethodPatch, thePod+"/ephemeralcontainers", `{"spec":{"ephemeralContainers":[`+container+`]}}`, "Content-Type", "application/"+contentType+"+json")
+		return r.ask("ann", http.MethodPatch, thePod+"/ephemeralcontainers", `{"spec":{"ephemeralContainers":[`+container+`]}}`,
+			"Content-Type", "application/"+contentType+"+json")
 	}
 	r.wants(add("merge-patch", `{"name":"d","image":"tools:1"}`), http.StatusForbidden, "as kubectl debug does")
 	r.wants(add("strategic-merge-patch", `{"name":"d","image":"tools:1"},{"name":"e","image":"other"}`), http.StatusForbidden, "alone")
@@ -298,7 +301,8 @@ func TestNoOtherWayLeadsIntoAPod(t *testing.T) {
 func TestTheSweepEndsWhatNobodyServes(t *testing.T) {
 	r := newRig(t, "")
 	a, long := r.members["a"], new(metav1.NewTime(time.Now().Add(-2*time.Hour)))
-	spec := v1alpha1.TerminalSessionSpec{MaxDuration: metav1.Duration{Duration: time.Hour}, Approval: &v1alpha1.TerminalApproval{ValidFor: &metav1.Duration{Duration: time.Hour}}}
+	spec := v1alpha1.TerminalSessionSpec{MaxDuration: metav1.Duration{Duration: time.Hour},
+		Approval: &v1alpha1.TerminalApproval{ValidFor: &metav1.Duration{Duration: time.Hour}}}
 	wants := map[string]string{}
 	for reason, status := range map[string]v1alpha1.TerminalSessionStatus{
 		"hub member a was interrupted":              {Phase: v1alpha1.TerminalRunning, Member: "a", StartedAt: new(metav1.Now())},

@@ -71,7 +71,8 @@ type Terminals struct {
 
 // New makes Terminals. It touches neither the disk nor the API.
 func New(config Config) (*Terminals, error) {
-	if config.Member == "" || config.Policies == nil || config.API == nil || config.Audit == nil || config.Peer == nil || config.Folder == "" || config.Keys == nil {
+	if config.Member == "" || config.Policies == nil || config.API == nil || config.Audit == nil || config.Peer == nil ||
+		config.Folder == "" || config.Keys == nil {
 		return nil, errors.New("terminal: Member, Policies, API, Audit, Peer, Folder and Keys are needed")
 	}
 	config.MaxBytes, config.MaxAge = cmp.Or(config.MaxBytes, 1<<30), cmp.Or(config.MaxAge, 30*24*time.Hour)

@@ -46,9 +46,11 @@ func (c Config) Validate() error {
 
 func (c Config) url() (*url.URL, error) {
 	u, err := url.Parse(c.Endpoint)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.Port() == "" || u.User != nil || strings.Trim(u.RequestURI(), "/") != "" {
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.Port() == "" || u.User != nil ||
+		strings.Trim(u.RequestURI(), "/") != "" {
 		// The value is not shown: it may hold a password.
-		return nil, errors.New("tracing.endpoint must be https://HOST:PORT or http://HOST:PORT of a receiver of OTLP over gRPC, usually on port 4317, without a path or a user")
+		return nil, errors.New(
+			"tracing.endpoint must be https://HOST:PORT or http://HOST:PORT of a receiver of OTLP over gRPC, usually on port 4317, without a path or a user")
 	}
 	return u, nil
 }

@@ -74,7 +74,8 @@ func runSpan(run *v1alpha1.RecoveryRun) *tracev1.Span {
 	measured := cmp.Or(st.Measured, &v1alpha1.Measured{})
 	span := &tracev1.Span{
 		SpanId: spanID(run.UID, "run"), Name: string(run.Spec.Action), Kind: tracev1.Span_SPAN_KIND_INTERNAL,
-		StartTimeUnixNano: min(nanoseconds(run.CreationTimestamp.Time), nanoseconds(st.Timeline.FinishedAt.Time)), EndTimeUnixNano: nanoseconds(st.Timeline.FinishedAt.Time),
+		StartTimeUnixNano: min(nanoseconds(run.CreationTimestamp.Time), nanoseconds(st.Timeline.FinishedAt.Time)),
+		EndTimeUnixNano:   nanoseconds(st.Timeline.FinishedAt.Time),
 		Attributes: attributes("tripod.run", run.Name, "tripod.plan", run.Spec.Plan, "tripod.application", application, "tripod.phase", string(st.Phase),
 			"tripod.reason", st.Reason, "tripod.rto_seconds", measured.RTO(), "tripod.rpo", measured.RPO),
 	}
@@ -89,8 +90,10 @@ func runSpan(run *v1alpha1.RecoveryRun) *tracev1.Span {
 
 // stepSpan has no message: a hook's answer is for those who may read the run.
 func stepSpan(step v1alpha1.RunStep) *tracev1.Span {
-	span := &tracev1.Span{Name: step.Name, Attributes: attributes("tripod.cluster", step.Cluster, "tripod.dataset", step.Dataset, "tripod.state", string(step.State))}
-	span.Attributes = append(span.Attributes, &commonv1.KeyValue{Key: "tripod.attempt", Value: &commonv1.AnyValue{Value: &commonv1.AnyValue_IntValue{IntValue: int64(step.Attempt)}}})
+	span := &tracev1.Span{Name: step.Name,
+		Attributes: attributes("tripod.cluster", step.Cluster, "tripod.dataset", step.Dataset, "tripod.state", string(step.State))}
+	span.Attributes = append(span.Attributes,
+		&commonv1.KeyValue{Key: "tripod.attempt", Value: &commonv1.AnyValue{Value: &commonv1.AnyValue_IntValue{IntValue: int64(step.Attempt)}}})
 	if step.State == v1alpha1.StepFailed {
 		span.Status = &tracev1.Status{Code: tracev1.Status_STATUS_CODE_ERROR, Message: step.Outcome}
 	}

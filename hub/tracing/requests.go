@@ -35,7 +35,8 @@ func (t *Tracer) Requests(next http.Handler) http.Handler {
 			return
 		}
 		auditID, _ := audit.AuditIDFrom(ctx)
-		span.SetAttributes(attribute.String("http.request.method", r.Method), attribute.String("url.path", r.URL.EscapedPath()), attribute.String("tripod.audit_id", string(auditID)))
+		span.SetAttributes(attribute.String("http.request.method", r.Method), attribute.String("url.path", r.URL.EscapedPath()),
+			attribute.String("tripod.audit_id", string(auditID)))
 		code := httpsnoop.CaptureMetrics(next, w, r.WithContext(ctx)).Code
 		span.SetAttributes(attribute.Int("http.response.status_code", code))
 		if code >= http.StatusInternalServerError {

@@ -105,7 +105,8 @@ func TestWhichRequestsAreTraced(t *testing.T) {
 		"none of the hub itself":        {million, user.APIServerUser, "", false},
 	} {
 		tracer, received := start(t, test.perMillion)
-		r := httptest.NewRequestWithContext(request.WithUser(t.Context(), &user.DefaultInfo{Name: test.person}), "GET", "/clusters/north-1/api/%ff?command=secret", nil)
+		r := httptest.NewRequestWithContext(request.WithUser(t.Context(), &user.DefaultInfo{Name: test.person}), "GET",
+			"/clusters/north-1/api/%ff?command=secret", nil)
 		if test.flags != "" {
 			r.Header.Set("Traceparent", "00-"+callers+"-b7ad6b7169203331-"+test.flags)
 		}
@@ -120,7 +121,8 @@ func TestWhichRequestsAreTraced(t *testing.T) {
 		}
 		for _, span := range spans {
 			continued := hex.EncodeToString(span.GetTraceId()) == callers
-			if span.GetName() != "GET /clusters" || span.GetStatus().GetCode() != tracev1.Status_STATUS_CODE_ERROR || continued != (test.flags != "") || strings.Contains(span.String(), "secret") {
+			if span.GetName() != "GET /clusters" || span.GetStatus().GetCode() != tracev1.Status_STATUS_CODE_ERROR ||
+				continued != (test.flags != "") || strings.Contains(span.String(), "secret") {
 				t.Errorf("%s: %v", name, span)
 			}
 		}
@@ -175,7 +177,8 @@ func TestEveryLeaderSendsTheSameTraceOfARunUntilItIsTaken(t *testing.T) {
 		if i := slices.IndexFunc(spans, func(s *tracev1.Span) bool { return slices.Equal(s.GetSpanId(), span.GetParentSpanId()) }); i >= 0 {
 			parent = spans[i].GetName()
 		}
-		got = append(got, fmt.Sprintf("%s in %s, %d to %d s, status %d", span.GetName(), parent, span.GetStartTimeUnixNano()/1e9, span.GetEndTimeUnixNano()/1e9, span.GetStatus().GetCode()))
+		got = append(got, fmt.Sprintf("%s in %s, %d to %d s, status %d", span.GetName(), parent, span.GetStartTimeUnixNano()/1e9,
+			span.GetEndTimeUnixNano()/1e9, span.GetStatus().GetCode()))
 		if hex.EncodeToString(span.GetTraceId()) != "11111111222233334444555555555555" || strings.Contains(span.String(), "secret") {
 			t.Errorf("got %v", span)
 		}

@@ -41,7 +41,8 @@ func (h *Handler) serveDiscovery(w http.ResponseWriter, r *http.Request) {
 	case len(parts) == 1 && (parts[0] == "api" || parts[0] == "apis") && form == formDiscovery:
 		writeJSON(w, http.StatusOK, aggregatedType, aggregated(resources, parts[0] == "api"))
 	case len(parts) == 1 && parts[0] == "api":
-		answer(metav1.APIVersions{TypeMeta: metav1.TypeMeta{Kind: "APIVersions"}, Versions: []string{"v1"}, ServerAddressByClientCIDRs: []metav1.ServerAddressByClientCIDR{}})
+		answer(metav1.APIVersions{TypeMeta: metav1.TypeMeta{Kind: "APIVersions"}, Versions: []string{"v1"},
+			ServerAddressByClientCIDRs: []metav1.ServerAddressByClientCIDR{}})
 	case len(parts) == 1 && parts[0] == "apis":
 		answer(metav1.APIGroupList{TypeMeta: metav1.TypeMeta{Kind: "APIGroupList", APIVersion: "v1"}, Groups: groups(resources)})
 	case len(parts) == 2 && parts[0] == "api":

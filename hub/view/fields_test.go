@@ -121,7 +121,8 @@ func TestCustomKindsAreSelectedByTheFieldsOfTheirDefinition(t *testing.T) {
 	a.put(widgetResource, "pay", "large", nil, m{"spec": m{"box": m{"size": 3}, "color": "red"}})
 	a.put(widgetResource, "pay", "plain", nil, nil)
 	a.sync()
-	a.put(definitionResource, "", "widgets.example.test", nil, m{"spec": m{"versions": []m{{"name": "v1", "selectableFields": []m{{"jsonPath": ".spec.box.size"}}}}}})
+	a.put(definitionResource, "", "widgets.example.test", nil,
+		m{"spec": m{"versions": []m{{"name": "v1", "selectableFields": []m{{"jsonPath": ".spec.box.size"}}}}}})
 	a.sync()
 	const path = "/apis/example.test/v1/widgets?fieldSelector="
 	for selector, want := range map[string]string{"spec.box.size=3": "large", "spec.box.size!=3": "plain", "spec.box.size=": "plain"} {

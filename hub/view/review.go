@@ -74,7 +74,8 @@ func (h *Handler) review(w http.ResponseWriter, r *http.Request, info *request.R
 }
 
 // reviewAccess allows a request that the hub's authorizer lets in and the view serves.
-func (h *Handler) reviewAccess(ctx context.Context, person user.Info, spec authorizationv1.SelfSubjectAccessReviewSpec) authorizationv1.SubjectAccessReviewStatus {
+func (h *Handler) reviewAccess(ctx context.Context, person user.Info,
+	spec authorizationv1.SelfSubjectAccessReviewSpec) authorizationv1.SubjectAccessReviewStatus {
 	var asked authorizer.AttributesRecord
 	if a := spec.ResourceAttributes; a != nil {
 		asked = authorizer.AttributesRecord{User: person, ResourceRequest: true, Verb: a.Verb, APIGroup: a.Group, APIVersion: a.Version,

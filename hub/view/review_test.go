@@ -39,7 +39,8 @@ func TestAnAccessReviewSaysWhatTheViewWouldDo(t *testing.T) {
 			t.Errorf("%s: %v, want a bad request", name, err)
 		}
 	}
-	if _, err := api.SubjectAccessReviews().Create(t.Context(), &authorizationv1.SubjectAccessReview{}, metav1.CreateOptions{}); !apierrors.IsMethodNotSupported(err) {
+	if _, err := api.SubjectAccessReviews().Create(t.Context(), &authorizationv1.SubjectAccessReview{},
+		metav1.CreateOptions{}); !apierrors.IsMethodNotSupported(err) {
 		t.Errorf("a review of another person: %v, want a refusal", err)
 	}
 }

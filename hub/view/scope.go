@@ -140,9 +140,10 @@ func (s *scope) shows(r syncer.Resource, o *object, moment time.Time) bool {
 
 // reads reports whether the person may see a kind anywhere in a cluster.
 func (s *scope) reads(cluster string, r syncer.Resource) bool {
-	return s.audience.sees(cluster) && s.mayList(r, "") || r.Namespaced && slices.ContainsFunc(s.handler.config.View.namespacesOf(cluster), func(namespace string) bool {
-		return s.opens(cluster, namespace, time.Time{}) && s.mayList(r, namespace)
-	})
+	return s.audience.sees(cluster) && s.mayList(r, "") || r.Namespaced &&
+		slices.ContainsFunc(s.handler.config.View.namespacesOf(cluster), func(namespace string) bool {
+			return s.opens(cluster, namespace, time.Time{}) && s.mayList(r, namespace)
+		})
 }
 
 // knows reports whether a cluster may be named to the person. A search of all kinds asks about

@@ -258,7 +258,8 @@ func TestAnOldVersionIsNoWayToWhatWasThereBeforeTheLending(t *testing.T) {
 		t.Errorf("a watch from before the lending begins with %v", e)
 	}
 	version, _ := strconv.ParseUint(before, 10, 64)
-	if code, _, page := f.fetch(pods+"?continue="+token{Version: version}.String(), plain); code != http.StatusOK || strings.Contains(fmt.Sprint(page), "audit-0") {
+	if code, _, page := f.fetch(pods+"?continue="+token{Version: version}.String(), plain); code != http.StatusOK ||
+		strings.Contains(fmt.Sprint(page), "audit-0") {
 		t.Errorf("a page from before the lending: %d %v", code, page)
 	}
 	after := f.version(pods)

@@ -88,7 +88,8 @@ func (q *query) checkStreaming() error {
 	if _, exact := q.only(); !streaming || exact {
 		return nil
 	}
-	reason := field.Forbidden(field.NewPath("sendInitialEvents"), "names are unique per cluster only: list, or select one cluster with the label selector "+ClusterName+"=NAME")
+	reason := field.Forbidden(field.NewPath("sendInitialEvents"),
+		"names are unique per cluster only: list, or select one cluster with the label selector "+ClusterName+"=NAME")
 	return apierrors.NewInvalid(schema.GroupKind{Group: metav1.GroupName, Kind: "ListOptions"}, "", field.ErrorList{reason})
 }
 

@@ -188,7 +188,8 @@ func TestWatchesOfTablesHaveTheColumnsOnce(t *testing.T) {
 	north.sync()
 	second := w.next()
 	cells := func(e seen) any { return e.Raw["rows"].([]any)[0].(map[string]any)["cells"].([]any)[:2] }
-	got := []any{first.Type, first.Raw["kind"], cells(first), len(first.Raw["columnDefinitions"].([]any)), second.Type, cells(second), second.Raw["columnDefinitions"]}
+	got := []any{first.Type, first.Raw["kind"], cells(first), len(first.Raw["columnDefinitions"].([]any)), second.Type,
+		cells(second), second.Raw["columnDefinitions"]}
 	want := []any{watch.Added, "Table", []any{"north-1", "front-0"}, 3, watch.Modified, []any{"north-1", "front-0"}, nil}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

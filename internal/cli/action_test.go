@@ -14,7 +14,8 @@ import (
 
 func TestAWordIsForTheRunThatWasRead(t *testing.T) {
 	for line, phase := range map[string]v1alpha1.RunPhase{"approve first": v1alpha1.RunAwaitingApproval, "attest first --powered-off north-1": v1alpha1.RunFencing,
-		"run pause first": v1alpha1.RunFencing, "run resume first": v1alpha1.RunPaused, "run retry first": v1alpha1.RunPaused, "run abort first": v1alpha1.RunPaused} {
+		"run pause first": v1alpha1.RunFencing, "run resume first": v1alpha1.RunPaused, "run retry first": v1alpha1.RunPaused,
+		"run abort first": v1alpha1.RunPaused} {
 		h := newLedgerHub(t, phase)
 		h.watched = func(_ *watch.Event, run *v1alpha1.RecoveryRun) { run.Status.Phase = v1alpha1.RunAborted }
 		var want error

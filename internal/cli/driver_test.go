@@ -57,7 +57,8 @@ func TestDriverTestReportsToAVendor(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err = try(liar)
-	for _, want := range []string{"FAILED   a fence stops it", "Probe(epoch 2, revision 0) answered writable true", "Why it matters", "4 passed, 1 failed, 8 skipped."} {
+	for _, want := range []string{"FAILED   a fence stops it", "Probe(epoch 2, revision 0) answered writable true",
+		"Why it matters", "4 passed, 1 failed, 8 skipped."} {
 		if exit.Code(err) != exit.CodeNotReady || !strings.Contains(out, want) {
 			t.Errorf("a hook whose fence does nothing: %v, want %q in\n%s", err, want, out)
 		}

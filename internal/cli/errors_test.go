@@ -28,16 +28,19 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 	}{
 		"a hub that is down": {hubconn.Explain(fmt.Errorf("list clusters: %w", refused)), []string{"no hub member answers", "TRIPOD_HUB"}, "api?"},
 		"a hub without a leader": {
-			hubconn.Explain(fmt.Errorf("list clusters: %w", apierrors.NewTooManyRequests("storage is (re)initializing", 1))), []string{"list clusters", "tripodctl hub status"}, ""},
+			hubconn.Explain(fmt.Errorf("list clusters: %w", apierrors.NewTooManyRequests("storage is (re)initializing", 1))),
+			[]string{"list clusters", "tripodctl hub status"}, ""},
 		"a request that ran out of time": {
 			hubconn.Explain(fmt.Errorf("get the cluster x: %w", &url.Error{Op: "Get", URL: "https://192.0.2.1:6443/x", Err: context.DeadlineExceeded})),
 			[]string{"get the cluster x: ", "tripodctl hub status"}, "https:"},
 		"another hub's member": {
 			hubconn.Explain(fmt.Errorf("list clusters: %w", x509.UnknownAuthorityError{})), []string{"not a member of the hub"}, ""},
 		"a hub that is down, by gRPC": {
-			hubconn.PlainError(status.Error(codes.Unavailable, `connection error: desc = "transport: Error while dialing: no hub member answers: dial tcp 192.0.2.1:6444: i/o timeout"`)),
+			hubconn.PlainError(status.Error(codes.Unavailable,
+				`connection error: desc = "transport: Error while dialing: no hub member answers: dial tcp 192.0.2.1:6444: i/o timeout"`)),
 			[]string{"no hub member answers", "i/o timeout;", "6444"}, "desc ="},
-		"an answer of the hub": {hubconn.PlainError(status.Error(codes.NotFound, `"x" is no member of this hub`)), []string{`"x" is no member of this hub`}, "rpc error"},
+		"an answer of the hub": {hubconn.PlainError(status.Error(codes.NotFound, `"x" is no member of this hub`)),
+			[]string{`"x" is no member of this hub`}, "rpc error"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, want := range tc.want {

@@ -29,7 +29,8 @@ func TestTheExitCodeSaysWhatHasBecomeOfTheRun(t *testing.T) {
 		{v1alpha1.RunAwaitingApproval, "", "--timeout 1h", 3, "WAITING_FOR_PERSON"},
 		{v1alpha1.RunFencing, "", "--timeout 1h --until-asked", 4, "RUNNING"},
 	} {
-		for _, line := range []string{"failover pay/ledger", "switchover pay/ledger", "drill pay/ledger --plan city", "drill --plan city", "failback --plan city", "run retry first"} {
+		for _, line := range []string{"failover pay/ledger", "switchover pay/ledger", "drill pay/ledger --plan city",
+			"drill --plan city", "failback --plan city", "run retry first"} {
 			synctest.Test(t, func(t *testing.T) {
 				h := newLedgerHub(t, v1alpha1.RunAborted)
 				h.verdict = v1alpha1.RecoveryRunStatus{Phase: tc.phase, Reason: tc.reason}
@@ -37,7 +38,8 @@ func TestTheExitCodeSaysWhatHasBecomeOfTheRun(t *testing.T) {
 					var run struct{ Name, State string }
 					begun := time.Now()
 					out, _, err := h.enter(t, strings.Fields(line+" -o json "+tc.flags)...)
-					if json.Unmarshal([]byte(out), &run) != nil || run.State != tc.state || exit.Code(err) != tc.code || (time.Since(begun) == time.Hour) != strings.Contains(tc.flags, "1h") {
+					if json.Unmarshal([]byte(out), &run) != nil || run.State != tc.state || exit.Code(err) != tc.code ||
+						(time.Since(begun) == time.Hour) != strings.Contains(tc.flags, "1h") {
 						t.Errorf("%s, %+v: %v after %v, %s", line, tc, err, time.Since(begun), out)
 					}
 					line = "run -w " + run.Name
@@ -52,7 +54,8 @@ func TestAKeyStartsOneRun(t *testing.T) {
 	for _, step := range []struct {
 		line       string
 		code, runs int
-	}{{"switchover pay/ledger --key a --dry-run", 0, 0}, {"switchover pay/ledger --key a", 0, 1}, {"switchover pay/ledger --key a", 0, 1}, {"failover pay/ledger --key a", 1, 1}, {"switchover pay/ledger --key A", 0, 2}} {
+	}{{"switchover pay/ledger --key a --dry-run", 0, 0}, {"switchover pay/ledger --key a", 0, 1}, {"switchover pay/ledger --key a", 0, 1},
+		{"failover pay/ledger --key a", 1, 1}, {"switchover pay/ledger --key A", 0, 2}} {
 		if _, _, err := h.enter(t, strings.Fields(step.line)...); exit.Code(err) != step.code || len(h.created) != step.runs {
 			t.Errorf("%+v: %v, %d runs", step, err, len(h.created))
 		}
@@ -82,7 +85,8 @@ func TestAFailureInACalledPlanEndsTheWait(t *testing.T) {
 		if err := h.Update(t.Context(), h.first); err != nil {
 			t.Fatal(err)
 		}
-		h.verdict = v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunWaves, WaitingRuns: []string{"first"}, Steps: []v1alpha1.RunStep{{Run: "first"}}, Applications: []v1alpha1.RunApplication{{}}}
+		h.verdict = v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunWaves, WaitingRuns: []string{"first"},
+			Steps: []v1alpha1.RunStep{{Run: "first"}}, Applications: []v1alpha1.RunApplication{{}}}
 		if out, _, err := h.enter(t, "drill", "--plan", "city"); exit.Code(err) != exit.CodeNeedsUser || !strings.Contains(out, "tripodctl run first") {
 			t.Errorf("%v: %s", err, out)
 		}

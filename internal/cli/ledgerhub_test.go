@@ -44,7 +44,8 @@ func newLedgerHub(t *testing.T, phase v1alpha1.RunPhase) *ledgerHub {
 		Spec: v1alpha1.RecoveryRunSpec{Action: v1alpha1.ActionFailover, Requester: "alice", Parent: "plan", ParentUID: "uid-of-plan",
 			Application: v1alpha1.ApplicationReference{Namespace: "pay", Name: "ledger"}},
 		Status: v1alpha1.RecoveryRunStatus{Phase: phase, Datasets: []v1alpha1.RunDataset{{PreviousPrimary: "north-1"}}}}
-	return &ledgerHub{WithWatch: fake.NewClientBuilder().WithScheme(scheme).WithObjects(app, dataset, first, &v1alpha1.RecoveryPlan{ObjectMeta: metav1.ObjectMeta{Name: "city"}}).Build(), first: first,
+	return &ledgerHub{WithWatch: fake.NewClientBuilder().WithScheme(scheme).WithObjects(app, dataset, first,
+		&v1alpha1.RecoveryPlan{ObjectMeta: metav1.ObjectMeta{Name: "city"}}).Build(), first: first,
 		verdict: v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunCompleted}, watched: func(*watch.Event, *v1alpha1.RecoveryRun) {}}
 }
 

@@ -15,17 +15,22 @@ import (
 
 func TestMaintenanceExitsWithZeroOnlyWhenThePowerMayGoOff(t *testing.T) {
 	safe := []metav1.Condition{{Type: v1alpha1.ConditionSafeToPowerOff, Status: metav1.ConditionTrue}}
-	blocked := &v1alpha1.MaintenanceStatus{Blockers: []v1alpha1.MaintenanceFinding{{Object: "Dataset pay/ledger", Message: "has its primary", Command: "tripodctl switchover pay/ledger"}}}
+	blocked := &v1alpha1.MaintenanceStatus{Blockers: []v1alpha1.MaintenanceFinding{{Object: "Dataset pay/ledger",
+		Message: "has its primary", Command: "tripodctl switchover pay/ledger"}}}
 	for name, tc := range map[string]struct {
 		status        v1alpha1.RecoveryRunStatus
 		start, report int
 		says          string
 	}{
-		"drained":                {v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunDrained, Maintenance: &v1alpha1.MaintenanceStatus{}, Conditions: safe}, 0, 0, "tripodctl maintenance end east"},
-		"draining":               {v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunDraining, Maintenance: blocked}, exit.CodeUnknown, exit.CodeNotReady, "tripodctl switchover pay/ledger"},
-		"drained, needed again":  {v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunDrained, Maintenance: blocked}, exit.CodeUnknown, exit.CodeNotReady, "Dataset pay/ledger"},
+		"drained": {v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunDrained, Maintenance: &v1alpha1.MaintenanceStatus{}, Conditions: safe},
+			0, 0, "tripodctl maintenance end east"},
+		"draining": {v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunDraining, Maintenance: blocked},
+			exit.CodeUnknown, exit.CodeNotReady, "tripodctl switchover pay/ledger"},
+		"drained, needed again": {v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunDrained, Maintenance: blocked},
+			exit.CodeUnknown, exit.CodeNotReady, "Dataset pay/ledger"},
 		"ended by somebody else": {v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunRestoring}, exit.CodeNotReady, exit.CodeNotReady, "Restoring"},
-		"completed":              {v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunCompleted, Timeline: v1alpha1.RunTimeline{FinishedAt: new(metav1.NowMicro())}}, exit.CodeNotReady, exit.CodeNotReady, "no maintenance"},
+		"completed": {v1alpha1.RecoveryRunStatus{Phase: v1alpha1.RunCompleted, Timeline: v1alpha1.RunTimeline{FinishedAt: new(metav1.NowMicro())}},
+			exit.CodeNotReady, exit.CodeNotReady, "no maintenance"},
 	} {
 		h := newLedgerHub(t, v1alpha1.RunCompleted)
 		h.verdict = tc.status
@@ -45,7 +50,8 @@ func TestMaintenanceExitsWithZeroOnlyWhenThePowerMayGoOff(t *testing.T) {
 		if tc.start == exit.CodeUnknown {
 			timeout = "200ms"
 		}
-		if start, report := enter("start", "east", "--timeout", timeout), enter("status", "east"); start != tc.start || report != tc.report || !strings.Contains(out.String(), tc.says) {
+		if start, report := enter("start", "east", "--timeout", timeout), enter("status", "east"); start != tc.start ||
+			report != tc.report || !strings.Contains(out.String(), tc.says) {
 			t.Errorf("%s: start exits with %d and status with %d:\n%s", name, start, report, &out)
 		}
 		if spec := h.created[1].(*v1alpha1.RecoveryRun).Spec; spec.From != (v1alpha1.Place{Center: "east"}) || spec.To != spec.From {

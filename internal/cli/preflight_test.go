@@ -15,7 +15,8 @@ import (
 
 func TestThePreflightOfAPlanNamesWhatWouldStopIt(t *testing.T) {
 	plan := v1alpha1.RecoveryPlan{ObjectMeta: metav1.ObjectMeta{Name: "city", Generation: 2}, Spec: v1alpha1.RecoveryPlanSpec{Use: v1alpha1.PlanOrdered},
-		Status: v1alpha1.RecoveryPlanStatus{ObservedGeneration: 2, Preflight: []v1alpha1.PreflightCheck{{Check: "Hook", Target: "notify", Result: v1alpha1.PreflightFailed, Message: "its Secret is not there"}},
+		Status: v1alpha1.RecoveryPlanStatus{ObservedGeneration: 2,
+			Preflight:  []v1alpha1.PreflightCheck{{Check: "Hook", Target: "notify", Result: v1alpha1.PreflightFailed, Message: "its Secret is not there"}},
 			Conditions: []metav1.Condition{{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: "Hook", Message: "notify: its Secret is not there"}}}}
 	ahead := *plan.DeepCopy()
 	ahead.Name, ahead.Generation = "newer", 3
@@ -26,7 +27,8 @@ func TestThePreflightOfAPlanNamesWhatWouldStopIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := &ledgerHub{WithWatch: fake.NewClientBuilder().WithScheme(scheme).WithObjects(&plan, &ahead, &well).Build()}
-	for name, want := range map[string]string{"city": "ready     False Hook: notify: its Secret is not there", "newer": "not assessed yet", "well": "ready     True PlanReady"} {
+	for name, want := range map[string]string{"city": "ready     False Hook: notify: its Secret is not there",
+		"newer": "not assessed yet", "well": "ready     True PlanReady"} {
 		out, _, err := h.enter(t, "preflight", "--plan", name)
 		if !strings.Contains(out, want) || (err == nil) != (name == "well") || err != nil && !errors.Is(err, exit.ErrNotReady) {
 			t.Errorf("%s: %v, %s", name, err, out)

@@ -51,13 +51,16 @@ func TestHolder(t *testing.T) {
 		thing thing
 		want  string
 	}{
-		"a person's":      {person, "kubectl-create wrote it"},
-		"nobody's":        {thing{}, "nobody knows who made it"},
-		"of Helm":         {thing{writer: "helm", annotations: map[string]string{"meta.helm.sh/release-name": "db", "meta.helm.sh/release-namespace": "pay"}}, "Helm release pay/db has it, helm wrote it"},
-		"of Argo CD":      {thing{writer: "argocd-controller", annotations: map[string]string{"argocd.argoproj.io/tracking-id": "ledger:apps/Deployment:pay/api"}}, "Argo CD application ledger has it, argocd-controller wrote it"},
-		"a copy":          {thing{managedBy: "tripod", writer: "kubectl-replace"}, "kubectl-replace wrote it"},
-		"another fleet's": {thing{managedBy: "tripod", writer: "tripod", annotations: map[string]string{v1alpha1.AnnotationFleet: "b", v1alpha1.AnnotationPlacement: "pay/ledger"}}, "placement pay/ledger of another fleet, b, has it"},
-		"taken back":      {thing{managedBy: "adopted", writer: "tripod"}, "it was adopted, and given back when its label tripod.dev/adopt was taken away"},
+		"a person's": {person, "kubectl-create wrote it"},
+		"nobody's":   {thing{}, "nobody knows who made it"},
+		"of Helm": {thing{writer: "helm", annotations: map[string]string{"meta.helm.sh/release-name": "db", "meta.helm.sh/release-namespace": "pay"}},
+			"Helm release pay/db has it, helm wrote it"},
+		"of Argo CD": {thing{writer: "argocd-controller", annotations: map[string]string{"argocd.argoproj.io/tracking-id": "ledger:apps/Deployment:pay/api"}},
+			"Argo CD application ledger has it, argocd-controller wrote it"},
+		"a copy": {thing{managedBy: "tripod", writer: "kubectl-replace"}, "kubectl-replace wrote it"},
+		"another fleet's": {thing{managedBy: "tripod", writer: "tripod", annotations: map[string]string{v1alpha1.AnnotationFleet: "b",
+			v1alpha1.AnnotationPlacement: "pay/ledger"}}, "placement pay/ledger of another fleet, b, has it"},
+		"taken back": {thing{managedBy: "adopted", writer: "tripod"}, "it was adopted, and given back when its label tripod.dev/adopt was taken away"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -71,7 +74,8 @@ func TestHolder(t *testing.T) {
 // People write the label in their own way.
 func TestPermits(t *testing.T) {
 	for label, want := range map[string]Permit{
-		"": PermitNobody, "false": PermitNobody, "no": PermitNobody, "b": PermitNobody, "true": PermitAnybody, "True": PermitAnybody, "TRUE": PermitAnybody, "a": PermitUs, "A": PermitUs,
+		"": PermitNobody, "false": PermitNobody, "no": PermitNobody, "b": PermitNobody, "true": PermitAnybody,
+		"True": PermitAnybody, "TRUE": PermitAnybody, "a": PermitUs, "A": PermitUs,
 	} {
 		if got := permitOf(label, "a"); got != want {
 			t.Errorf("%q: %v, want %v", label, got, want)

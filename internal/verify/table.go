@@ -187,5 +187,6 @@ func describeRows(primary, replica string) (keyRange, message string) {
 	case primary == "":
 		return replica, "the row exists only on the replica"
 	}
-	return fmt.Sprintf("between (%s) and (%s)", primary, replica), "a row is missing or extra: the primary continues with the first key and the replica with the second"
+	return fmt.Sprintf("between (%s) and (%s)", primary, replica),
+		"a row is missing or extra: the primary continues with the first key and the replica with the second"
 }

@@ -31,7 +31,9 @@ type memoryCopy struct {
 
 func newCopies() (primary, replica *memoryCopy) {
 	build := func() *memoryCopy {
-		return &memoryCopy{tables: map[string][]uint64{"a": make([]uint64, 1000), "b": make([]uint64, 250)}, before: func(*agentv1.VerifyRequest) error { return nil }}
+		return &memoryCopy{tables: map[string][]uint64{"a": make([]uint64, 1000), "b": make([]uint64, 250)}, before: func(*agentv1.VerifyRequest) error {
+			return nil
+		}}
 	}
 	return build(), build()
 }

@@ -37,7 +37,8 @@ func (p *placing) examine(ctx context.Context, live *unstructured.Unstructured) 
 	if waits = selector != nil && live.GetKind() != "Job"; waits {
 		pods, _ = p.cluster.pods(ctx, live.GetNamespace(), selector) // without them the count stands alone
 	}
-	cause := cmp.Or(condition(live, "ReplicaFailure", "True"), p.whyPodsWait(ctx, pods), condition(live, "Progressing", "False"), condition(live, "Failed", "True"))
+	cause := cmp.Or(condition(live, "ReplicaFailure", "True"), p.whyPodsWait(ctx, pods), condition(live, "Progressing", "False"),
+		condition(live, "Failed", "True"))
 	if r.Stuck = cause != ""; r.Stuck && cause != r.Message {
 		r.Message += ": " + cause
 	}

@@ -12,15 +12,21 @@ func TestHealth(t *testing.T) {
 		object string
 		want   bool
 	}{
-		"a config map is healthy once applied":    {"{kind: ConfigMap}", true},
-		"a deployment with all replicas ready":    {"{kind: Deployment, metadata: {generation: 2}, spec: {replicas: 2}, status: {observedGeneration: 2, updatedReplicas: 2, availableReplicas: 2}}", true},
-		"a deployment that lacks a replica":       {"{kind: Deployment, metadata: {generation: 2}, spec: {replicas: 2}, status: {observedGeneration: 2, updatedReplicas: 2, availableReplicas: 1}}", false},
-		"a deployment not yet observed":           {"{kind: Deployment, metadata: {generation: 2}, spec: {replicas: 2}, status: {observedGeneration: 1, updatedReplicas: 2, availableReplicas: 2}}", false},
-		"a deployment scaled to none":             {"{kind: Deployment, metadata: {generation: 1}, spec: {replicas: 0}, status: {observedGeneration: 1}}", true},
-		"a stateful set with its replica ready":   {"{kind: StatefulSet, metadata: {generation: 1}, spec: {replicas: 1}, status: {observedGeneration: 1, updatedReplicas: 1, readyReplicas: 1}}", true},
-		"no pod of the new template":              {"{kind: Deployment, spec: {replicas: 2}, status: {replicas: 2, availableReplicas: 2}}", false},
-		"an old pod that still serves":            {"{kind: Deployment, spec: {replicas: 1}, status: {replicas: 2, updatedReplicas: 1, availableReplicas: 1}}", false},
-		"a partition that is done":                {"{kind: StatefulSet, spec: {replicas: 2, updateStrategy: {rollingUpdate: {partition: 1}}}, status: {updatedReplicas: 1, readyReplicas: 2}}", true},
+		"a config map is healthy once applied": {"{kind: ConfigMap}", true},
+		"a deployment with all replicas ready": {"{kind: Deployment, metadata: {generation: 2}, spec: {replicas: " +
+			"2}, status: {observedGeneration: 2, updatedReplicas: 2, availableReplicas: 2}}", true},
+		"a deployment that lacks a replica": {"{kind: Deployment, metadata: {generation: 2}, spec: {replicas: " +
+			"2}, status: {observedGeneration: 2, updatedReplicas: 2, availableReplicas: 1}}", false},
+		"a deployment not yet observed": {"{kind: Deployment, metadata: {generation: 2}, spec: {replicas: " +
+			"2}, status: {observedGeneration: 1, updatedReplicas: 2, availableReplicas: 2}}", false},
+		"a deployment scaled to none": {"{kind: Deployment, metadata: {generation: 1}, spec: {replicas: 0}, status: {observedGeneration: 1}}", true},
+		"a stateful set with its replica ready": {"{kind: StatefulSet, metadata: {generation: 1}, spec: {replicas: " +
+			"1}, status: {observedGeneration: 1, updatedReplicas: 1, readyReplicas: 1}}", true},
+		"no pod of the new template": {"{kind: Deployment, spec: {replicas: 2}, status: {replicas: 2, availableReplicas: 2}}", false},
+		"an old pod that still serves": {"{kind: Deployment, spec: {replicas: 1}, status: {replicas: 2, updatedReplicas: 1, availableReplicas: 1}}",
+			false},
+		"a partition that is done": {"{kind: StatefulSet, spec: {replicas: 2, updateStrategy: {rollingUpdate: " +
+			"{partition: 1}}}, status: {updatedReplicas: 1, readyReplicas: 2}}", true},
 		"a stateful set that is not renewed":      {"{kind: StatefulSet, spec: {replicas: 1}, status: {readyReplicas: 1}}", false},
 		"one that people renew":                   {"{kind: StatefulSet, spec: {replicas: 1, updateStrategy: {type: OnDelete}}, status: {readyReplicas: 1}}", true},
 		"a daemon set of old pods":                {"{kind: DaemonSet, status: {desiredNumberScheduled: 1, numberAvailable: 1}}", false},

@@ -44,7 +44,8 @@ func deploymentWish(revision string, replicas int) *agentv1.DesiredObject {
 			"replicas": replicas, "selector": map[string]any{"matchLabels": map[string]any{"app": "api"}},
 			"template": map[string]any{
 				"metadata": map[string]any{"labels": map[string]any{"app": "api"}},
-				"spec":     map[string]any{"containers": []any{map[string]any{"name": "c", "image": "i", "resources": map[string]any{"requests": map[string]any{"cpu": "1000m"}}}}},
+				"spec": map[string]any{"containers": []any{map[string]any{"name": "c", "image": "i",
+					"resources": map[string]any{"requests": map[string]any{"cpu": "1000m"}}}}},
 			},
 		},
 	})

@@ -127,7 +127,8 @@ func trust(t *testing.T, k *kube, wanted *unstructured.Unstructured) {
 	if _, err := k.apply(ctx, change, false); err == nil {
 		t.Error("a change reached another object than the one that was read")
 	}
-	if still, err := k.get(ctx, &agentv1.ObjectKey{ApiVersion: anew.GetAPIVersion(), Kind: anew.GetKind(), Namespace: anew.GetNamespace(), Name: "x"}); err != nil || still.GetResourceVersion() != anew.GetResourceVersion() {
+	if still, err := k.get(ctx, &agentv1.ObjectKey{ApiVersion: anew.GetAPIVersion(), Kind: anew.GetKind(),
+		Namespace: anew.GetNamespace(), Name: "x"}); err != nil || still.GetResourceVersion() != anew.GetResourceVersion() {
 		t.Errorf("the person's object was changed: %v", err)
 	}
 }

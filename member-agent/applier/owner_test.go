@@ -99,7 +99,8 @@ func (m *member) wish(apiVersion, kind, name string, content map[string]any) *ag
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	return &agentv1.DesiredObject{Key: &agentv1.ObjectKey{ApiVersion: apiVersion, Kind: kind, Namespace: "pay", Name: name}, Placement: "pay/ledger", Manifest: raw}
+	return &agentv1.DesiredObject{Key: &agentv1.ObjectKey{ApiVersion: apiVersion, Kind: kind, Namespace: "pay", Name: name},
+		Placement: "pay/ledger", Manifest: raw}
 }
 
 func burial(o *agentv1.DesiredObject, data bool) *agentv1.Burial {
@@ -172,7 +173,8 @@ func (m *member) person(name, value string, labels map[string]string) *corev1.Co
 func (m *member) label(name, label string, value any) {
 	m.t.Helper()
 	patch, _ := json.Marshal(map[string]any{"metadata": map[string]any{"labels": map[string]any{label: value}}})
-	if _, err := m.client.CoreV1().ConfigMaps("pay").Patch(m.t.Context(), name, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: "kubectl-label"}); err != nil {
+	if _, err := m.client.CoreV1().ConfigMaps("pay").Patch(m.t.Context(), name, types.MergePatchType, patch,
+		metav1.PatchOptions{FieldManager: "kubectl-label"}); err != nil {
 		m.t.Fatal(err)
 	}
 }
@@ -210,7 +212,8 @@ func testWhoseItIs(t *testing.T, m *member) {
 		if !m.applied("theirs").Adopted {
 			t.Error("it is not told as adopted")
 		}
-		if now := m.configMap("theirs"); now.Data["k"] != "from the hub" || now.Data["own"] != "yes" || now.Labels[v1alpha1.LabelManagedBy] != v1alpha1.ManagedByAdopted {
+		if now := m.configMap("theirs"); now.Data["k"] != "from the hub" || now.Data["own"] != "yes" ||
+			now.Labels[v1alpha1.LabelManagedBy] != v1alpha1.ManagedByAdopted {
 			t.Errorf("adopted as %+v", now)
 		}
 		m.order("a", burial(wanted, false))
@@ -331,7 +334,8 @@ func testWhatHoldsDataStays(t *testing.T, m *member) {
 			t.Fatal(err)
 		}
 		owned := &corev1.PersistentVolumeClaim{
-			ObjectMeta: metav1.ObjectMeta{Name: "main-0", OwnerReferences: []metav1.OwnerReference{{APIVersion: "example.test/v1", Kind: "Database", Name: "main-set", UID: set.GetUID()}}},
+			ObjectMeta: metav1.ObjectMeta{Name: "main-0",
+				OwnerReferences: []metav1.OwnerReference{{APIVersion: "example.test/v1", Kind: "Database", Name: "main-set", UID: set.GetUID()}}},
 			Spec: corev1.PersistentVolumeClaimSpec{AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 				Resources: corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}}},
 		}

@@ -20,7 +20,8 @@ import (
 // port, from every verb but server-side apply; and the earlier entry can matter, as in PATH=$(PATH):x.
 // So such an object is made and patched as it is, under the same conditions. So is an object
 // in which a default of the cluster conflicts with a new value.
-func applyOrWrite(ctx context.Context, objects dynamic.ResourceInterface, obj *unstructured.Unstructured, options metav1.ApplyOptions) (*unstructured.Unstructured, error) {
+func applyOrWrite(ctx context.Context, objects dynamic.ResourceInterface, obj *unstructured.Unstructured,
+	options metav1.ApplyOptions) (*unstructured.Unstructured, error) {
 	live, err := objects.Apply(ctx, obj.GetName(), obj, options)
 	doubled := err != nil && strings.Contains(err.Error(), "duplicate entries for key")
 	// An apply removes no field that was written otherwise.

@@ -16,7 +16,8 @@ import (
 
 // workload returns the spec of a workload with more fields, and with more fields in its pod.
 func workload(fields, pod, container string) string {
-	return fmt.Sprintf("selector: {matchLabels: {app: db}}, template: {metadata: {labels: {app: db}}, spec: {containers: [{name: c, image: i, %s}], %s}}, %s", container, pod, fields)
+	return fmt.Sprintf("selector: {matchLabels: {app: db}}, template: {metadata: {labels: {app: db}}, spec: {containers: [{name: c, image: i, %s}], %s}}, %s",
+		container, pod, fields)
 }
 
 // The edits are those in which the API server defaults a field because of another field's value.
@@ -34,10 +35,13 @@ func TestNoDefaultOfTheClusterBlocksAnEdit(t *testing.T) {
 		{"apps/v1 DaemonSet", workload("", "", ""), workload("updateStrategy: {type: OnDelete}", "", ""), "updateStrategy.type"},
 		{"apps/v1 DaemonSet", workload("", "", ""), workload("updateStrategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}", "", ""), "updateStrategy"},
 		{"apps/v1 Deployment", workload("", "volumes: [{name: v}]", ""), workload("", "volumes: [{name: v, configMap: {name: c}}]", ""), "template"},
-		{"apps/v1 Deployment", workload("", "volumes: [{name: v, secret: {secretName: s}}]", ""), workload("", "volumes: [{name: v, configMap: {name: c}}]", ""), "template"},
+		{"apps/v1 Deployment", workload("", "volumes: [{name: v, secret: {secretName: s}}]", ""),
+			workload("", "volumes: [{name: v, configMap: {name: c}}]", ""), "template"},
 		{"apps/v1 Deployment", workload("", "", "readinessProbe: {httpGet: {port: 80}}"), workload("", "", "readinessProbe: {tcpSocket: {port: 80}}"), "template"},
-		{"apps/v1 Deployment", workload("", "", "lifecycle: {preStop: {httpGet: {port: 80}}}"), workload("", "", "lifecycle: {preStop: {exec: {command: [a]}}}"), "template"},
-		{"apps/v1 Deployment", workload("", "", "env: [{name: A, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]"), workload("", "", "env: [{name: A, value: a}]"), "template"},
+		{"apps/v1 Deployment", workload("", "", "lifecycle: {preStop: {httpGet: {port: 80}}}"),
+			workload("", "", "lifecycle: {preStop: {exec: {command: [a]}}}"), "template"},
+		{"apps/v1 Deployment", workload("", "", "env: [{name: A, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]"),
+			workload("", "", "env: [{name: A, value: a}]"), "template"},
 		{"apps/v1 Deployment", workload("", "serviceAccountName: a", ""), workload("", "serviceAccountName: b", ""), "template"},
 		{"batch/v1 CronJob", fmt.Sprintf(cron, ""), fmt.Sprintf(cron, "configMap: {name: c}"), "jobTemplate"},
 		{"v1 Service", ports, "type: ExternalName, externalName: db.example.test", "type"},
@@ -47,7 +51,8 @@ func TestNoDefaultOfTheClusterBlocksAnEdit(t *testing.T) {
 		{"v1 Service", balancer, ports, "externalTrafficPolicy"},
 		{"v1 Service", ports + "sessionAffinity: ClientIP", ports, "sessionAffinityConfig"},
 		{"autoscaling/v2 HorizontalPodAutoscaler", "scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: d}, maxReplicas: 3",
-			"scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: d}, maxReplicas: 3, metrics: [{type: Resource, resource: {name: memory, target: {type: AverageValue, averageValue: 1Gi}}}]", "metrics"},
+			"scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: d}, maxReplicas: 3, metrics: [{type: Resource, " +
+				"resource: {name: memory, target: {type: AverageValue, averageValue: 1Gi}}}]", "metrics"},
 	} {
 		version, kind, _ := strings.Cut(c.kind, " ")
 		name := fmt.Sprint("edited-", i)

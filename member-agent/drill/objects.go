@@ -71,7 +71,8 @@ func secretOf(o Order, from *corev1.Secret) *corev1.Secret {
 func podOf(o Order, set *appsv1.StatefulSet) (*corev1.Pod, error) {
 	template := set.Spec.Template.Spec
 	if len(template.InitContainers) == 0 || len(template.Containers) == 0 {
-		return nil, fmt.Errorf("StatefulSet %s/%s: expected an init container that installs tripod-guard and the database's container, as in deploy/ledger", set.Namespace, set.Name)
+		return nil, fmt.Errorf("StatefulSet %s/%s: expected an init container that installs tripod-guard and the database's container, as in deploy/ledger",
+			set.Namespace, set.Name)
 	}
 	install, database := template.InitContainers[0], template.Containers[0]
 	mounts := func(readOnly bool) []corev1.VolumeMount {

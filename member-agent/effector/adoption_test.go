@@ -226,8 +226,9 @@ func TestAnArchiveLeadsBackToAMomentAfterAFailover(t *testing.T) {
 	archive, data := filepath.Join(f.dir, "archive"), restored.volume("north-1", "pgdata")
 	succeeds(t, exec.Command("install", "-d", "-o", "postgres", "-m", "700", archive, data))
 	t.Setenv("ARCHIVE", archive)
-	f.begin(map[string]string{"archive_mode": "always", "archive_command": `cmp -s %p "$ARCHIVE/%f" || { test ! -e "$ARCHIVE/%f" && cp %p "$ARCHIVE/%f.$$" && mv "$ARCHIVE/%f.$$" "$ARCHIVE/%f"; }`,
-		"pg_hba.conf": "hostssl replication backup all scram-sha-256\nhostssl all all all scram-sha-256"})
+	f.begin(map[string]string{"archive_mode": "always",
+		"archive_command": `cmp -s %p "$ARCHIVE/%f" || { test ! -e "$ARCHIVE/%f" && cp %p "$ARCHIVE/%f.$$" && mv "$ARCHIVE/%f.$$" "$ARCHIVE/%f"; }`,
+		"pg_hba.conf":     "hostssl replication backup all scram-sha-256\nhostssl all all all scram-sha-256"})
 	f.rootDoes("north-1", "postgres", "CREATE ROLE backup LOGIN REPLICATION PASSWORD 'b'")
 	succeeds(t, plainly(t, "pg_basebackup", "-D", data, "-c", "fast", "-d", f.url("north-1", "user=backup password=b")))
 	f.exec("north-1", "CREATE TABLE transfer AS SELECT 1 AS id")
@@ -308,7 +309,8 @@ func TestAMajorUpgradeLosesNothing(t *testing.T) {
 	refused("copy", "OLD is closed")
 	old.rootDoes("north-1", "postgres", "ALTER DATABASE ledger CONNECTION LIMIT -1")
 	refused("copy", "NEW has rows already, and nothing was changed: transfer")
-	next.answers("north-2", "SELECT concat_ws(' ', count(*) = count(DISTINCT n), max(id), left(current_setting('server_version'), 2), current_setting('work_mem'), to_regrole('auditor')) FROM transfer",
+	next.answers("north-2", "SELECT concat_ws(' ', count(*) = count(DISTINCT n), max(id), left(current_setting('server_version'), "+
+		"2), current_setting('work_mem'), to_regrole('auditor')) FROM transfer",
 		fmt.Sprint("t ", l.sent+1, " 17 3MB auditor"))
 	next.mustHold("north-2", l.acked)
 }

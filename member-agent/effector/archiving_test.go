@@ -43,11 +43,13 @@ func TestFailingWALArchivingFailsACheck(t *testing.T) {
 	succeeds(t, exec.Command("install", "-d", "-o", "postgres", repository))
 	_, port, _ := net.SplitHostPort(f.centers["north-1"].address)
 	configure := func(paths ...string) {
-		must(t, os.WriteFile(config, fmt.Appendf(nil, "[global]\nrepo1-path=%s\nlock-path=%[1]s/lock\nlog-level-file=off\ncompress-type=lz4\n[ledger]\npg1-port=%s\n%s\n",
-			repository, port, strings.Join(paths, "\n")), 0o644))
+		must(t, os.WriteFile(config,
+			fmt.Appendf(nil, "[global]\nrepo1-path=%s\nlock-path=%[1]s/lock\nlog-level-file=off\ncompress-type=lz4\n[ledger]\npg1-port=%s\n%s\n",
+				repository, port, strings.Join(paths, "\n")), 0o644))
 	}
 	pgbackrest := func(command string) {
-		succeeds(t, exec.Command("setpriv", "--reuid", "postgres", "--regid", "postgres", "--clear-groups", "pgbackrest", "--config="+config, "--stanza=ledger", command))
+		succeeds(t, exec.Command("setpriv", "--reuid", "postgres", "--regid", "postgres", "--clear-groups", "pgbackrest",
+			"--config="+config, "--stanza=ledger", command))
 	}
 	switchWAL := func() { f.rootDoes("north-1", "postgres", "SELECT txid_current()", "SELECT pg_switch_wal()") }
 

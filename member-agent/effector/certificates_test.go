@@ -134,7 +134,9 @@ func (s *slowSecrets) Secret(context.Context, string, string) (map[string][]byte
 func TestFewCertificatesAreLookedAtAtOnce(t *testing.T) {
 	o := newOffice(t)
 	secrets := &slowSecrets{office: o, entered: make(chan struct{}, 4*maxCertificateChecks), release: make(chan struct{})}
-	e, err := New(Config{Cluster: "north-1", Replica: "agent-0", Listen: "127.0.0.1:0", Identity: o, Certificates: o, Secrets: secrets, Active: func() bool { return true }})
+	e, err := New(Config{Cluster: "north-1", Replica: "agent-0", Listen: "127.0.0.1:0", Identity: o, Certificates: o, Secrets: secrets, Active: func() bool {
+		return true
+	}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -180,7 +180,8 @@ func (e *Effector) goBackground(f func()) bool {
 	return true
 }
 
-func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Directive, role *agentv1.RoleGrant, c driver.Call) (*driver.Observation, string, error) {
+func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Directive, role *agentv1.RoleGrant,
+	c driver.Call) (*driver.Observation, string, error) {
 	switch d.GetVerb() {
 	case agentv1.Verb_VERB_PROMOTE:
 		return e.promote(ctx, drv, role, c)
@@ -299,7 +300,8 @@ func resynced(r driver.Resynced, err error) (*driver.Observation, string, error)
 	}
 	message := "method " + string(r.Method)
 	if r.Divergence.Bytes > 0 {
-		message += fmt.Sprintf("; took back %d bytes with %d transactions after %s, which are kept aside", r.Divergence.Bytes, r.Divergence.Commits, r.Divergence.Fork)
+		message += fmt.Sprintf("; took back %d bytes with %d transactions after %s, which are kept aside", r.Divergence.Bytes,
+			r.Divergence.Commits, r.Divergence.Fork)
 	}
 	return &r.Observation, message, nil
 }

@@ -249,10 +249,14 @@ func TestAGuardOfAnotherClusterIsTurnedAway(t *testing.T) {
 		name pkix.Name
 		want codes.Code
 	}{
-		"a guard of this cluster":              {a.ca, pkix.Name{CommonName: "tripod:guard:north-1:pay:ledger-db", Organization: []string{"tripod:guards"}}, codes.OK},
-		"a guard of another cluster":           {a.ca, pkix.Name{CommonName: "tripod:guard:north-2:pay:ledger-db", Organization: []string{"tripod:guards"}}, codes.PermissionDenied},
-		"an agent is no guard":                 {a.ca, pkix.Name{CommonName: "tripod:agent:north-1", Organization: []string{"tripod:agents"}}, codes.PermissionDenied},
-		"a guard's name from another hub's CA": {other, pkix.Name{CommonName: "tripod:guard:north-1:pay:ledger-db", Organization: []string{"tripod:guards"}}, codes.Unavailable},
+		"a guard of this cluster": {a.ca, pkix.Name{CommonName: "tripod:guard:north-1:pay:ledger-db", Organization: []string{"tripod:guards"}},
+			codes.OK},
+		"a guard of another cluster": {a.ca, pkix.Name{CommonName: "tripod:guard:north-2:pay:ledger-db", Organization: []string{"tripod:guards"}},
+			codes.PermissionDenied},
+		"an agent is no guard": {a.ca, pkix.Name{CommonName: "tripod:agent:north-1", Organization: []string{"tripod:agents"}},
+			codes.PermissionDenied},
+		"a guard's name from another hub's CA": {other, pkix.Name{CommonName: "tripod:guard:north-1:pay:ledger-db", Organization: []string{"tripod:guards"}},
+			codes.Unavailable},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

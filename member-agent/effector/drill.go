@@ -61,7 +61,8 @@ func (e *Effector) drillRequest(d *agentv1.Directive, role *agentv1.RoleGrant) (
 	k := keyOf(d.GetDataset())
 	needs := e.cfg.Catalog.Find(role.GetDriver()).Guard
 	if e.cfg.Drills == nil || needs == nil {
-		return drill.Order{}, fmt.Errorf("dataset %s: drills with driver %q are not possible in cluster %s: %w", k, role.GetDriver(), e.cfg.Cluster, driver.ErrRefused)
+		return drill.Order{},
+			fmt.Errorf("dataset %s: drills with driver %q are not possible in cluster %s: %w", k, role.GetDriver(), e.cfg.Cluster, driver.ErrRefused)
 	}
 	o := drill.Order{Run: d.GetRun(), RunUID: runUID(d), Incarnation: d.GetIncarnation(), Namespace: k.namespace, Dataset: k.name,
 		StatefulSet: statefulSet(role).Name, Secret: credentialsSecret(role), SecretKeys: needs.SecretKeys,

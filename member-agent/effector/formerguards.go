@@ -84,7 +84,8 @@ func (s *sweeper) datasetOf(secret *corev1.Secret) (dataset key, ours bool) {
 		return key{}, false
 	}
 	id, malformed := guard.ParseIdentity(leaf)
-	_, foreign := leaf.Verify(x509.VerifyOptions{Roots: s.cfg.Identity.Authority(), CurrentTime: leaf.NotAfter, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+	_, foreign := leaf.Verify(x509.VerifyOptions{Roots: s.cfg.Identity.Authority(), CurrentTime: leaf.NotAfter,
+		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 	return key{id.Namespace, id.Dataset}, malformed == nil && foreign == nil &&
 		id.Cluster == s.cfg.Cluster && id.Namespace == secret.Namespace && GuardSecret(id.Dataset) == secret.Name
 }

@@ -113,7 +113,8 @@ func (s *grants) proof(k key, now time.Time) *agentv1.Proof {
 	if s.latest == nil || remaining <= 0 {
 		return nil
 	}
-	p := &agentv1.Proof{RemainingMillis: remaining.Milliseconds(), Incarnation: s.latest.GetIncarnation(), Revision: s.latest.GetRevision(), Pace: s.latest.GetPace()}
+	p := &agentv1.Proof{RemainingMillis: remaining.Milliseconds(), Incarnation: s.latest.GetIncarnation(),
+		Revision: s.latest.GetRevision(), Pace: s.latest.GetPace()}
 	role := s.byKey[k]
 	p.Role = role
 	if next, ok := s.promotion[k]; ok && now.Before(next.until) && next.role.GetEpoch() == role.GetEpoch() && role.GetRole() == agentv1.Role_ROLE_REPLICA {

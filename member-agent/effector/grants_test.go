@@ -24,12 +24,16 @@ func TestProof(t *testing.T) {
 		want      agentv1.Role
 		none      bool
 	}{
-		"the role is the grant's":                                  {grant: granted(1, 1, agentv1.Role_ROLE_PRIMARY), want: agentv1.Role_ROLE_PRIMARY},
-		"an ended lease proves nothing":                            {grant: granted(1, 1, agentv1.Role_ROLE_PRIMARY), after: 5 * time.Second, none: true},
-		"a directive stands in for the next grant of its epoch":    {grant: granted(1, 2, agentv1.Role_ROLE_REPLICA), promotion: promote(2), want: agentv1.Role_ROLE_PRIMARY},
-		"a directive of an earlier epoch came too late":            {grant: granted(1, 3, agentv1.Role_ROLE_REPLICA), promotion: promote(2), want: agentv1.Role_ROLE_REPLICA},
-		"a directive of a later epoch waits for its grant":         {grant: granted(1, 1, agentv1.Role_ROLE_REPLICA), promotion: promote(2), want: agentv1.Role_ROLE_REPLICA},
-		"a cluster that is being fenced is not made primary by it": {grant: granted(1, 2, agentv1.Role_ROLE_NONE), promotion: promote(2), want: agentv1.Role_ROLE_NONE},
+		"the role is the grant's":       {grant: granted(1, 1, agentv1.Role_ROLE_PRIMARY), want: agentv1.Role_ROLE_PRIMARY},
+		"an ended lease proves nothing": {grant: granted(1, 1, agentv1.Role_ROLE_PRIMARY), after: 5 * time.Second, none: true},
+		"a directive stands in for the next grant of its epoch": {grant: granted(1, 2, agentv1.Role_ROLE_REPLICA),
+			promotion: promote(2), want: agentv1.Role_ROLE_PRIMARY},
+		"a directive of an earlier epoch came too late": {grant: granted(1, 3, agentv1.Role_ROLE_REPLICA),
+			promotion: promote(2), want: agentv1.Role_ROLE_REPLICA},
+		"a directive of a later epoch waits for its grant": {grant: granted(1, 1, agentv1.Role_ROLE_REPLICA),
+			promotion: promote(2), want: agentv1.Role_ROLE_REPLICA},
+		"a cluster that is being fenced is not made primary by it": {grant: granted(1, 2, agentv1.Role_ROLE_NONE),
+			promotion: promote(2), want: agentv1.Role_ROLE_NONE},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

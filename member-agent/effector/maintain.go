@@ -144,7 +144,8 @@ func (p *podState) addTo(o *driver.Observation) {
 	}
 	check := driver.Check{Name: "Rollout", Advisory: true}
 	if p.Unordered {
-		check.Problem = fmt.Sprintf(`a new pod template would restart all copies at once: kubectl -n %s patch statefulset %s --type merge -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'`,
+		check.Problem = fmt.Sprintf(
+			`a new pod template would restart all copies at once: kubectl -n %s patch statefulset %s --type merge -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'`,
 			p.set.Namespace, p.set.Name)
 	}
 	o.Checks = append(slices.Clip(o.Checks), check)

@@ -61,9 +61,11 @@ func TestMariaDBTakesNewPasswordsFromTheSecret(t *testing.T) {
 	f.restart("north-2")
 	writes("after the standby has restarted")
 	for _, name := range []string{"north-1", "north-2"} {
-		for user, key := range map[string]string{"ledger": "client-password", server.MonitorUser: "monitor-password", server.ReplicationUser: "replication-password"} {
+		for user, key := range map[string]string{"ledger": "client-password", server.MonitorUser: "monitor-password",
+			server.ReplicationUser: "replication-password"} {
 			wait(t, 30*time.Second, name+" accepts only the new password of "+user, func() bool {
-				c, accepted, err := server.Connect(t.Context(), server.Login{Address: f.centers[name].address, User: user, Logged: true}, []string{passwords[key], passwords[key] + suffix})
+				c, accepted, err := server.Connect(t.Context(), server.Login{Address: f.centers[name].address, User: user, Logged: true},
+					[]string{passwords[key], passwords[key] + suffix})
 				if err == nil {
 					c.Close()
 				}
@@ -138,7 +140,8 @@ func TestMariaDBChangesItsStandbyUnderLoadAndNeverStopsWaiting(t *testing.T) {
 		before := len(f.acknowledged())
 		wait(t, 30*time.Second, "transfers go on", func() bool { return len(f.acknowledged()) > before+20 })
 	}
-	const unacknowledged = "SELECT sum(variable_value) FROM information_schema.GLOBAL_STATUS WHERE variable_name IN ('RPL_SEMI_SYNC_MASTER_NO_TX', 'RPL_SEMI_SYNC_MASTER_NO_TIMES')"
+	const unacknowledged = "SELECT sum(variable_value) FROM information_schema.GLOBAL_STATUS WHERE variable_name IN ('RPL_SEMI_SYNC_MASTER_NO_TX', " +
+		"'RPL_SEMI_SYNC_MASTER_NO_TIMES')"
 	if got := f.value("north-1", unacknowledged); got != "0" {
 		t.Errorf("the primary stopped waiting, or answered without an acknowledgement, %s times", got)
 	}

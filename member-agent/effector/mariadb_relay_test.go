@@ -31,7 +31,8 @@ func TestMariaDBAppliesEveryTransactionOfItsRelayLogAfterARestart(t *testing.T) 
 	must(t, f.client("north-1").All(t.Context(), "CREATE TABLE ledger.cache (id int PRIMARY KEY) ENGINE = MEMORY", "INSERT INTO ledger.cache VALUES (0)"))
 	f.transfers("north-1", 2)
 	f.unapplied("CREATE TABLE ledger.report AS SELECT * FROM ledger.transfer", "INSERT INTO ledger.transfer VALUES (-1)",
-		"INSERT INTO ledger.cache VALUES (1)", "DELETE FROM ledger.cache WHERE id = 0", "INSERT INTO ledger.transfer VALUES (-2)", "CREATE TABLE ledger.last AS SELECT * FROM ledger.transfer")
+		"INSERT INTO ledger.cache VALUES (1)", "DELETE FROM ledger.cache WHERE id = 0", "INSERT INTO ledger.transfer VALUES (-2)",
+		"CREATE TABLE ledger.last AS SELECT * FROM ledger.transfer")
 	history := f.value("north-1", "@@gtid_binlog_state")
 	f.powerOff("north-1") // so nothing can come from anywhere but the relay log
 
@@ -61,7 +62,8 @@ func TestMariaDBClonesAStandbyThatCannotApplyATransaction(t *testing.T) {
 	t.Parallel()
 	f := formedMariaDBs(t)
 	must(t, f.client("north-1").All(t.Context(), "CREATE TABLE ledger.c (a int PRIMARY KEY, b int)", "INSERT INTO ledger.c VALUES (20, 0)",
-		"CREATE ALGORITHM = MERGE VIEW ledger.`stale ü.v` AS SELECT a, b, 'it''s \\\\ 账\\n' AS text FROM ledger.c WHERE a > 0 WITH CHECK OPTION", "ALTER TABLE ledger.c DROP b",
+		"CREATE ALGORITHM = MERGE VIEW ledger.`stale ü.v` AS SELECT a, b, 'it''s \\\\ 账\\n' AS text FROM ledger.c WHERE a > 0 WITH CHECK OPTION",
+		"ALTER TABLE ledger.c DROP b",
 		"CREATE FUNCTION ledger.twice (n int) RETURNS int DETERMINISTIC RETURN 2 * n",
 		"CREATE SQL SECURITY INVOKER VIEW ledger.calls AS SELECT ledger.twice(a) AS n FROM ledger.c",
 		"CREATE VIEW ledger.above AS SELECT n + 2 AS n FROM ledger.calls",
@@ -79,7 +81,8 @@ func TestMariaDBClonesAStandbyThatCannotApplyATransaction(t *testing.T) {
 	f.transfers("north-1", 1)
 	f.agree("north-1", "north-2")
 	for _, query := range []string{"SELECT count(*) FROM mysql.user WHERE user = 'local_only'", "SELECT n FROM ledger.above",
-		"SELECT group_concat(concat_ws(' ', CAST(rate AS DOUBLE), CAST(fixed AS DOUBLE)) ORDER BY rate) FROM ledger.`rates ü`", "SELECT hex(text) FROM ledger.`stale ü.v`",
+		"SELECT group_concat(concat_ws(' ', CAST(rate AS DOUBLE), CAST(fixed AS DOUBLE)) ORDER BY rate) FROM ledger.`rates ü`",
+		"SELECT hex(text) FROM ledger.`stale ü.v`",
 		`SELECT group_concat(concat_ws('|', table_name, view_definition, check_option, is_updatable, definer, security_type, collation_connection, algorithm)
 			ORDER BY table_name) FROM information_schema.VIEWS WHERE table_schema = 'ledger'`} {
 		if want, got := f.value("north-1", query), f.value("north-2", query); got != want || strings.HasPrefix(want, "Error") {
@@ -144,7 +147,8 @@ func TestMariaDBNeitherPromotesNorDiscardsAStandbyWithATransactionOfItsOwn(t *te
 	f.waitState("north-2", "Diverged")
 	f.powerOff("north-1")
 	f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })
-	if r := f.direct("north-2", agentv1.Verb_VERB_PROMOTE, time.Minute, nil); !strings.Contains(r.GetMessage(), "a transaction of its own") && !strings.Contains(r.GetMessage(), "out-of-order") {
+	if r := f.direct("north-2", agentv1.Verb_VERB_PROMOTE, time.Minute, nil); !strings.Contains(r.GetMessage(), "a transaction of its own") &&
+		!strings.Contains(r.GetMessage(), "out-of-order") {
 		t.Fatalf("the promotion would lose an acknowledged transfer: %v", r)
 	}
 }
@@ -215,7 +219,8 @@ func TestMariaDBIsObservedWhileAnAccountStatementWaits(t *testing.T) {
 	f.until("north-1", "the primary runs, and south-1 reports to it", func(o *agentv1.DatasetObservation) bool {
 		return o.GetState() == "Running" && slices.Equal(o.GetStreaming(), []string{"south-1"})
 	})
-	if blocked := f.value("north-1", "SELECT group_concat(info) FROM information_schema.PROCESSLIST WHERE user LIKE 'tripod%' AND command = 'Query' AND time >= 4"); blocked != "" {
+	if blocked := f.value("north-1",
+		"SELECT group_concat(info) FROM information_schema.PROCESSLIST WHERE user LIKE 'tripod%' AND command = 'Query' AND time >= 4"); blocked != "" {
 		t.Errorf("these statements are blocked: %s", blocked)
 	}
 	f.comeBack("north-2")

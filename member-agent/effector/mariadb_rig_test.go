@@ -252,7 +252,8 @@ func (f *mariadbs) drill(name string) (measured struct{ Tables, Rows int }) {
 	f.t.Helper()
 	standby, result := f.centers[name], filepath.Join(f.dir, "result")
 	drill := exec.Command("unshare", "--pid", "--fork", "--kill-child", "--mount-proc", guardBinary, "drill", "--source", standby.address, "--user=nobody",
-		"--programs="+*mariadbPrograms, "--volume", filepath.Join(f.dir, "drill"), "--secrets", filepath.Join(standby.dir, "secrets"), "--result", result, "--timeout", "120s")
+		"--programs="+*mariadbPrograms, "--volume", filepath.Join(f.dir, "drill"), "--secrets", filepath.Join(standby.dir, "secrets"),
+		"--result", result, "--timeout", "120s")
 	drill.Env = append(os.Environ(), "TRIPOD_DRIVER=mariadb")
 	if out, err := drill.CombinedOutput(); err != nil {
 		f.t.Fatalf("drill: %v\n%s", err, out)

@@ -147,7 +147,8 @@ func TestMariaDBAnswersAKilledWaitAndThatNeedsAnApproval(t *testing.T) {
 	f.transfers("north-2", 3)
 	f.comeBack("north-1")
 	f.waitState("north-1", "Diverged")
-	if r := f.direct("north-1", agentv1.Verb_VERB_FOLLOW, 30*time.Second, nil); r.GetOutcome() == agentv1.Outcome_OUTCOME_DONE || !strings.Contains(r.GetMessage(), "holds 2 transactions") {
+	if r := f.direct("north-1", agentv1.Verb_VERB_FOLLOW, 30*time.Second, nil); r.GetOutcome() == agentv1.Outcome_OUTCOME_DONE ||
+		!strings.Contains(r.GetMessage(), "holds 2 transactions") {
 		t.Fatalf("without an approval: %v", r)
 	}
 	f.must("north-1", agentv1.Verb_VERB_DISCARD, nil)

@@ -157,9 +157,11 @@ func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 	}
 	switch {
 	case w.address == "":
-		return "", w.unproven("nothing says where to look for it: give the member of cluster %s an address in spec.members of the dataset, and see that no member of the hub is older than this agent", w.dataset.Cluster)
+		return "", w.unproven("nothing says where to look for it: give the member of cluster %s an address in spec.members of the dataset, "+
+			"and see that no member of the hub is older than this agent", w.dataset.Cluster)
 	case w.replica.isUnreachable(w.address):
-		return "", w.unproven("nobody accepted a connection at %s while the driver said that the copy runs, so that refusals there prove nothing: correct spec.members[].address of cluster %s, or what keeps the agent from it",
+		return "", w.unproven("nobody accepted a connection at %s while the driver said that the copy runs, "+
+			"so that refusals there prove nothing: correct spec.members[].address of cluster %s, or what keeps the agent from it",
 			w.address, w.dataset.Cluster)
 	}
 	every := time.NewTicker(probeInterval)
@@ -170,7 +172,8 @@ func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 		case found == dialAccepted:
 			return "", w.unproven("%s accepts connections: stop it there, and whatever starts it again", w.address)
 		case found == dialInconclusive:
-			return "", w.unproven("%s neither accepts connections nor refuses them (%w), so it may serve others: stop what runs there, or bring it in reach of the agent", w.address, err)
+			return "", w.unproven(
+				"%s neither accepts connections nor refuses them (%w), so it may serve others: stop what runs there, or bring it in reach of the agent", w.address, err)
 		case n == probeDials:
 			return w.proof(), nil
 		}

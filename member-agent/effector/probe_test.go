@@ -95,22 +95,29 @@ func TestAFenceIsWorthWhatTheAgentFinds(t *testing.T) {
 		want          string // of the error; empty if it is a fence
 		says          string // the proof
 	}{
-		"it accepted, and refuses":            {a, driver.StateRunning, at(one, a, accepts), at(one, a, refuses), "", "5 connections of the agent's own to 10.0.0.1:7000 were refused, and one was accepted before"},
-		"it accepts still":                    {a, driver.StateRunning, at(one, a, accepts), at(one, a, accepts), "10.0.0.1:7000 accepts connections: stop it there", ""},
-		"it comes back":                       {a, driver.StateRunning, at(one, a, accepts), at(one, a, late(4, refuses, accepts)), "accepts connections", ""},
-		"it is not to be reached any more":    {a, driver.StateRunning, at(one, a, accepts), at(one, a, silent), "neither accepts connections nor refuses them", ""},
-		"nor later":                           {a, driver.StateRunning, at(one, a, accepts), at(one, a, late(4, refuses, noRoute)), "no route to host", ""},
-		"it had stopped before":               {a, driver.StateStopped, at(one, a, refuses), at(one, a, refuses), "", "nobody accepted one before"},
-		"nobody knows what it did before":     {a, driver.StateUnknown, at(one, a, refuses), at(one, a, refuses), "", "nobody accepted one before"},
-		"it runs elsewhere":                   {a, driver.StateRunning, at(one, a, refuses), at(one, a, refuses), "correct spec.members[].address of cluster north-1", ""},
-		"a replica runs elsewhere":            {a, driver.StateStreaming, at(one, a, noRoute), at(one, a, refuses), "correct spec.members[].address of cluster north-1", ""},
-		"it was just started":                 {a, driver.StateRunning, at(one, a, late(1, refuses, accepts)), at(one, a, refuses), "", "one was accepted before"},
-		"it has no address":                   {"", driver.StateRunning, one, one, "give the member of cluster north-1 an address", ""},
-		"its address is none":                 {"10.0.0.1", driver.StateStopped, one, one, "missing port", ""},
-		"nobody knows its name":               {"none:7000", driver.StateStopped, one, one, "no such host", ""},
-		"its name has two addresses, stopped": {"two:7000", driver.StateRunning, at(at(one, a, accepts), b, accepts), at(at(one, a, refuses), b, refuses), "", "two:7000 were refused"},
-		"the second of them accepts":          {"two:7000", driver.StateRunning, at(at(one, a, refuses), b, accepts), at(at(one, a, refuses), b, accepts), "accepts connections", ""},
-		"the first of them is silent":         {"two:7000", driver.StateRunning, at(at(one, a, accepts), b, accepts), at(at(one, a, noRoute), b, refuses), "no route to host", ""},
+		"it accepted, and refuses": {a, driver.StateRunning, at(one, a, accepts), at(one, a, refuses), "",
+			"5 connections of the agent's own to 10.0.0.1:7000 were refused, and one was accepted before"},
+		"it accepts still": {a, driver.StateRunning, at(one, a, accepts), at(one, a, accepts),
+			"10.0.0.1:7000 accepts connections: stop it there", ""},
+		"it comes back":                    {a, driver.StateRunning, at(one, a, accepts), at(one, a, late(4, refuses, accepts)), "accepts connections", ""},
+		"it is not to be reached any more": {a, driver.StateRunning, at(one, a, accepts), at(one, a, silent), "neither accepts connections nor refuses them", ""},
+		"nor later":                        {a, driver.StateRunning, at(one, a, accepts), at(one, a, late(4, refuses, noRoute)), "no route to host", ""},
+		"it had stopped before":            {a, driver.StateStopped, at(one, a, refuses), at(one, a, refuses), "", "nobody accepted one before"},
+		"nobody knows what it did before":  {a, driver.StateUnknown, at(one, a, refuses), at(one, a, refuses), "", "nobody accepted one before"},
+		"it runs elsewhere": {a, driver.StateRunning, at(one, a, refuses), at(one, a, refuses),
+			"correct spec.members[].address of cluster north-1", ""},
+		"a replica runs elsewhere": {a, driver.StateStreaming, at(one, a, noRoute), at(one, a, refuses),
+			"correct spec.members[].address of cluster north-1", ""},
+		"it was just started":   {a, driver.StateRunning, at(one, a, late(1, refuses, accepts)), at(one, a, refuses), "", "one was accepted before"},
+		"it has no address":     {"", driver.StateRunning, one, one, "give the member of cluster north-1 an address", ""},
+		"its address is none":   {"10.0.0.1", driver.StateStopped, one, one, "missing port", ""},
+		"nobody knows its name": {"none:7000", driver.StateStopped, one, one, "no such host", ""},
+		"its name has two addresses, stopped": {"two:7000", driver.StateRunning, at(at(one, a, accepts), b, accepts),
+			at(at(one, a, refuses), b, refuses), "", "two:7000 were refused"},
+		"the second of them accepts": {"two:7000", driver.StateRunning, at(at(one, a, refuses), b, accepts),
+			at(at(one, a, refuses), b, accepts), "accepts connections", ""},
+		"the first of them is silent": {"two:7000", driver.StateRunning, at(at(one, a, accepts), b, accepts),
+			at(at(one, a, noRoute), b, refuses), "no route to host", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -134,7 +141,8 @@ func TestAFenceIsWorthWhatTheAgentFinds(t *testing.T) {
 					t.Errorf("it is no fence: %v, said %q", err, message)
 				case tc.want != "" && (err == nil || seen != nil || errors.Is(err, driver.ErrRefused)):
 					t.Errorf("it is one: %q, or final: %v", message, err)
-				case tc.want != "" && (!strings.Contains(err.Error(), tc.want) || !strings.Contains(err.Error(), "dataset pay/shelf") || !strings.Contains(err.Error(), tc.address)):
+				case tc.want != "" &&
+					(!strings.Contains(err.Error(), tc.want) || !strings.Contains(err.Error(), "dataset pay/shelf") || !strings.Contains(err.Error(), tc.address)):
 					t.Errorf("it says %q, want %q", err, tc.want)
 				}
 				if took := time.Since(started); took > 5*time.Second || !drv.fenced {

@@ -83,7 +83,9 @@ func TestCommitsNeverWaitForAStandbyThatFrozeBeforeItWasAdded(t *testing.T) {
 	f.freeze("south-1", syscall.SIGSTOP)
 	added := make(chan *agentv1.DirectiveResult, 1)
 	go func() {
-		added <- f.direct("north-1", agentv1.Verb_VERB_SET_SYNC_SET, time.Minute, func(d *agentv1.Directive) { d.Role.SyncSet = []string{"north-1", "north-2", "south-1"} })
+		added <- f.direct("north-1", agentv1.Verb_VERB_SET_SYNC_SET, time.Minute, func(d *agentv1.Directive) {
+			d.Role.SyncSet = []string{"north-1", "north-2", "south-1"}
+		})
 	}()
 	wait(t, 2*time.Minute, "the directive is answered", func() bool {
 		if setting := f.superuser("north-1", "SHOW synchronous_standby_names"); strings.Contains(setting, "south-1") {

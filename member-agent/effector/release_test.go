@@ -47,7 +47,8 @@ func TestAReleasedPrimaryRunsWithoutAnythingOfTripod(t *testing.T) {
 
 	// As in a container, where the process numbers in old lock files mean nothing.
 	database := exec.Command(plain.Start[0], plain.Start[1:]...)
-	database.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID, Credential: &syscall.Credential{Uid: uint32(*plain.UID), Gid: uint32(*plain.GID)}}
+	database.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID,
+		Credential: &syscall.Credential{Uid: uint32(*plain.UID), Gid: uint32(*plain.GID)}}
 	database.Stderr = t.Output()
 	must(t, database.Start())
 	defer database.Wait()
@@ -56,7 +57,8 @@ func TestAReleasedPrimaryRunsWithoutAnythingOfTripod(t *testing.T) {
 	count("INSERT INTO transfer (id) VALUES (1002) RETURNING id")
 	f.mustHold("north-1", []int{1001, 1002})
 	_, err := os.Stat(filepath.Join(volume("north-1"), "tripod"))
-	if n := count("SELECT count(*) FROM (SELECT rolname FROM pg_roles UNION SELECT slot_name FROM pg_replication_slots) n WHERE rolname LIKE 'tripod%'"); n > 0 || err == nil {
+	if n := count("SELECT count(*) FROM (SELECT rolname FROM pg_roles UNION SELECT slot_name FROM pg_replication_slots) n WHERE rolname LIKE 'tripod%'"); n > 0 ||
+		err == nil {
 		t.Errorf("%d roles and slots are left; the guard's folder: %v", n, err)
 	}
 }

@@ -129,7 +129,8 @@ func TestSettingsRulesAndCertificatesOfOnesOwnHoldAfterAMove(t *testing.T) {
 			t.Errorf("a client with %s: %v", more, err)
 		}
 	}
-	if out, err := f.asRoot("north-1", "postgres", `ALTER SYSTEM SET "Synchronous_Standby_Names" = ''`); err == nil || !strings.Contains(out, "tripod-guard sets") {
+	if out, err := f.asRoot("north-1", "postgres", `ALTER SYSTEM SET "Synchronous_Standby_Names" = ''`); err == nil ||
+		!strings.Contains(out, "tripod-guard sets") {
 		t.Errorf("ALTER SYSTEM of the sync set: %v: %s", err, out)
 	}
 	for name := range strings.FieldsSeq(f.rootDoes("north-1", "postgres", "SELECT name FROM pg_settings WHERE context <> 'internal'")) {
@@ -139,7 +140,8 @@ func TestSettingsRulesAndCertificatesOfOnesOwnHoldAfterAMove(t *testing.T) {
 	}
 
 	f.commit(func() {
-		f.parameters = given("shared_preload_libraries", "pg_stat_statments", "pg_hba.conf", "\nhost all all all tryst", "Work_Mem", "9MB", "pg_stat_statements.max", "200")
+		f.parameters = given("shared_preload_libraries", "pg_stat_statments", "pg_hba.conf", "\nhost all all all tryst",
+			"Work_Mem", "9MB", "pg_stat_statements.max", "200")
 	})
 	f.checks("north-1", "Settings", `"tryst" CONTEXT: line 2; shared_preload_libraries: could not access file "pg_stat_statments"`)
 	f.answers("north-1", "SHOW work_mem", "9MB")

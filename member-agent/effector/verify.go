@@ -37,7 +37,8 @@ func (e verifyForwarder) ask(ctx context.Context, d *agentv1.Directive) (*agentv
 		return nil, err
 	}
 	if !g.Status.GetCanVerify() {
-		return nil, fmt.Errorf("verification is not supported by this version of tripod-guard; restart the database pod with the current version: %w", driver.ErrRefused)
+		return nil, fmt.Errorf("verification is not supported by this version of tripod-guard; restart the database pod with the current version: %w",
+			driver.ErrRefused)
 	}
 	r, err := g.Do(ctx, &agentv1.GuardCommand{Work: &agentv1.GuardCommand_Verify{Verify: d.GetVerify()}})
 	return r.GetVerify(), err

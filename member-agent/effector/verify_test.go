@@ -209,7 +209,8 @@ func TestVerifyFindsMissingAndExtraMariaDBRowsAndTables(t *testing.T) {
 	}
 	r.run(r.db, "CREATE TABLE twins SELECT 1 AS id FROM seq_1_to_4", "CREATE TABLE legacy (id int) ENGINE = MyISAM",
 		"CREATE TABLE `it's ``odd```(a varchar(9) CHARSET latin1, b binary(2), c datetime(3), d decimal(30, 2), u uuid, body longblob, PRIMARY KEY (a, b, c, d, u))",
-		"INSERT INTO `it's ``odd``` SELECT ELT(1 + seq % 3, 'é''', 'A', 'z'), CHAR(seq % 2 * 255), '2026-01-01' + INTERVAL seq % 2 DAY, seq % 5, UUID(), 'x' FROM seq_1_to_3000",
+		"INSERT INTO `it's ``odd``` SELECT ELT(1 + seq % 3, 'é''', 'A', 'z'), CHAR(seq % 2 * 255), '2026-01-01' + INTERVAL seq % 2 DAY, "+
+			"seq % 5, UUID(), 'x' FROM seq_1_to_3000",
 		"CREATE TABLE by_enum (e enum('z', 'a'), id int, PRIMARY KEY (e, id)) SELECT 1 + seq % 2 AS e, seq AS id FROM seq_1_to_2000",
 		"CREATE VIEW a_view AS SELECT 1", "CREATE SEQUENCE numbers")
 	if report := r.compare(); report.DifferentTables > 0 || report.Equal() || len(report.Skipped) != 1 || report.Rows != 5*1400+4+3000+2000 {

@@ -104,18 +104,21 @@ func TestWhoIsPledgedTo(t *testing.T) {
 		epoch   int64
 		want    string
 	}{
-		"the primary of the newest epoch":                {func(*replica) {}, "a", 3, ""},
-		"one of a newer epoch than was heard of":         {func(*replica) {}, "c", 4, ""},
-		"one that is not it":                             {func(*replica) {}, "c", 3, "a is the primary of epoch 3"},
-		"a cluster without a copy":                       {func(*replica) {}, "d", 3, "d holds no copy"},
-		"the primary of an older epoch":                  {func(r *replica) { r.granted(grant(4)) }, "a", 3, "RefusedEpoch"},
-		"an epoch older than a guard's volume has":       {func(r *replica) { r.saw(db, 4) }, "a", 3, "RefusedEpoch"},
-		"a dataset that is not granted here any more":    {func(r *replica) { r.granted(grant(3, func(g *agentv1.Grant) { g.Roles = nil })) }, "a", 3, "this cluster holds no copy"},
-		"a role of an older hub":                         {func(r *replica) { r.granted(grant(3, func(g *agentv1.Grant) { g.Incarnation = 2 })) }, "a", 3, "RefusedIncarnation"},
-		"nobody, when it is not active any more":         {func(r *replica) { r.setActive(false) }, "a", 3, errInactive.Error()},
-		"nobody, when another may be active":             {func(r *replica) { r.tenure = false }, "a", 3, errInactive.Error()},
-		"nobody, before the record was read again":       {func(r *replica) { r.setActive(false); r.setActive(true) }, "a", 3, errInactive.Error()},
-		"nobody, before it starts anew for a longer TTL": {func(r *replica) { r.granted(grant(3, func(g *agentv1.Grant) { g.TtlMillis = 15000 })) }, "a", 3, errInactive.Error()},
+		"the primary of the newest epoch":          {func(*replica) {}, "a", 3, ""},
+		"one of a newer epoch than was heard of":   {func(*replica) {}, "c", 4, ""},
+		"one that is not it":                       {func(*replica) {}, "c", 3, "a is the primary of epoch 3"},
+		"a cluster without a copy":                 {func(*replica) {}, "d", 3, "d holds no copy"},
+		"the primary of an older epoch":            {func(r *replica) { r.granted(grant(4)) }, "a", 3, "RefusedEpoch"},
+		"an epoch older than a guard's volume has": {func(r *replica) { r.saw(db, 4) }, "a", 3, "RefusedEpoch"},
+		"a dataset that is not granted here any more": {func(r *replica) { r.granted(grant(3, func(g *agentv1.Grant) { g.Roles = nil })) },
+			"a", 3, "this cluster holds no copy"},
+		"a role of an older hub": {func(r *replica) { r.granted(grant(3, func(g *agentv1.Grant) { g.Incarnation = 2 })) },
+			"a", 3, "RefusedIncarnation"},
+		"nobody, when it is not active any more":   {func(r *replica) { r.setActive(false) }, "a", 3, errInactive.Error()},
+		"nobody, when another may be active":       {func(r *replica) { r.tenure = false }, "a", 3, errInactive.Error()},
+		"nobody, before the record was read again": {func(r *replica) { r.setActive(false); r.setActive(true) }, "a", 3, errInactive.Error()},
+		"nobody, before it starts anew for a longer TTL": {func(r *replica) { r.granted(grant(3, func(g *agentv1.Grant) { g.TtlMillis = 15000 })) },
+			"a", 3, errInactive.Error()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newReplica(&shelf{})

@@ -23,8 +23,10 @@ func TestWhatPodsWaitForInVainIsTold(t *testing.T) {
 	}
 	pod := func(name string) syncer.Key { return syncer.Key{Namespace: "pay", Name: name} }
 	note(pods, pod("fine"), `{spec: {nodeName: node-1}, status: {phase: Running, containerStatuses: [{name: c, state: {running: {}}}]}}`)
-	note(pods, pod("starts"), `{spec: {nodeName: node-1, containers: [{name: c, image: i:1}]}, status: {containerStatuses: [{name: c, state: {waiting: {reason: ContainerCreating}}}]}}`)
-	note(pods, pod("lacks"), `{spec: {nodeName: node-1, containers: [{name: c, image: i:2}]}, status: {containerStatuses: [{name: c, image: other, state: {waiting: {reason: ImagePullBackOff}}}]}}`)
+	note(pods, pod("starts"),
+		`{spec: {nodeName: node-1, containers: [{name: c, image: i:1}]}, status: {containerStatuses: [{name: c, state: {waiting: {reason: ContainerCreating}}}]}}`)
+	note(pods, pod("lacks"),
+		`{spec: {nodeName: node-1, containers: [{name: c, image: i:2}]}, status: {containerStatuses: [{name: c, image: other, state: {waiting: {reason: ImagePullBackOff}}}]}}`)
 	note(pods, pod("waits"), `{spec: {}, status: {phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable}]}}`)
 	note(pods, pod("ended"), `{spec: {}, status: {phase: Failed, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable}]}}`)
 	note(classes, syncer.Key{Name: "fast"}, `{provisioner: local}`)

@@ -176,7 +176,8 @@ func (l *link) greet(stream agentv1.Sessions_SessionClient) (*agentv1.Welcome, e
 }
 
 // carry moves messages both ways until the session ends.
-func (l *link) carry(ctx context.Context, hangUp context.CancelCauseFunc, member agentv1.SessionsClient, welcome *agentv1.Welcome, stream agentv1.Sessions_SessionClient) error {
+func (l *link) carry(ctx context.Context, hangUp context.CancelCauseFunc, member agentv1.SessionsClient,
+	welcome *agentv1.Welcome, stream agentv1.Sessions_SessionClient) error {
 	out := newOutbox(welcome.GetDifferences())
 	name := welcome.GetMember()
 	l.member.Store(&name)

@@ -26,7 +26,8 @@ func TestAvailabilityAndTheTemplateFollowTheReadyPods(t *testing.T) {
 		h.report(cluster, func(s *agentv1.AppliedStatus) {
 			o := s.Objects[0]
 			o.Applied, o.Stuck, o.Healthy = applied, !applied, applied && ready == 2
-			o.State = fmt.Appendf(nil, `{"metadata":{"generation":1},"spec":{"replicas":2},"status":{"observedGeneration":1,"replicas":2,"updatedReplicas":2,"readyReplicas":%d}}`, ready)
+			o.State = fmt.Appendf(nil,
+				`{"metadata":{"generation":1},"spec":{"replicas":2},"status":{"observedGeneration":1,"replicas":2,"updatedReplicas":2,"readyReplicas":%d}}`, ready)
 		})
 	}
 	want := func(want string) {

@@ -87,7 +87,8 @@ func (n *namespace) recount(b *placementState, s *v1alpha1.PlacementStatus, clus
 	}
 	b.unmirrored.Insert(id)
 	applied := o.GetApplied() && isCurrent(o, b.key(), s, s.RevisionOf(entry, cluster), b.contents[id])
-	now := counts{applied: boolToInt(applied), healthy: boolToInt(applied && o.GetHealthy()), adopted: boolToInt(o.GetAdopted()), unversioned: boolToInt(o.GetVersion() == 0), stuck: boolToInt(o.GetStuck())}
+	now := counts{applied: boolToInt(applied), healthy: boolToInt(applied && o.GetHealthy()), adopted: boolToInt(o.GetAdopted()),
+		unversioned: boolToInt(o.GetVersion() == 0), stuck: boolToInt(o.GetStuck())}
 	if mirror.IsWorkload(id.Group, id.Kind) {
 		desired, ready, known := mirror.Pods(id.Kind, o.GetState())
 		now.podsKnown, now.desiredPods, now.readyPods = boolToInt(known), int32(desired), int32(ready)

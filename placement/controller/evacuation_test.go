@@ -23,8 +23,10 @@ func TestEvacuateDeletesNeitherAPrimaryNorTheLastSynchronousStandby(t *testing.T
 	pods := api(1).Spec
 	name := metav1.ObjectMeta{Namespace: "pay", Name: "db"}
 	h.create(&appsv1.StatefulSet{ObjectMeta: name, Spec: appsv1.StatefulSetSpec{Selector: pods.Selector, Template: pods.Template}})
-	h.create(&v1alpha1.Placement{ObjectMeta: name, Spec: v1alpha1.PlacementSpec{Resources: []v1alpha1.ResourceSelector{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "db"}}}})
-	d := &v1alpha1.Dataset{ObjectMeta: name, Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Members: []v1alpha1.DatasetMember{{Cluster: "n1"}, {Cluster: "n2"}, {Cluster: "n3"}}}}
+	h.create(&v1alpha1.Placement{ObjectMeta: name,
+		Spec: v1alpha1.PlacementSpec{Resources: []v1alpha1.ResourceSelector{{APIVersion: "apps/v1", Kind: "StatefulSet", Name: "db"}}}})
+	d := &v1alpha1.Dataset{ObjectMeta: name,
+		Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Members: []v1alpha1.DatasetMember{{Cluster: "n1"}, {Cluster: "n2"}, {Cluster: "n3"}}}}
 	h.create(d)
 	h.create(api(3))
 	h.create(ledger())

@@ -94,7 +94,8 @@ func (c *Controller) explainObject(p *v1alpha1.Placement, entry v1alpha1.PlacedT
 }
 
 // renderError renders a template as the members do, and returns the error.
-func (c *Controller) renderError(p *v1alpha1.Placement, template *unstructured.Unstructured, cluster placement.Cluster, share v1alpha1.PlacementDecision) error {
+func (c *Controller) renderError(p *v1alpha1.Placement, template *unstructured.Unstructured, cluster placement.Cluster,
+	share v1alpha1.PlacementDecision) error {
 	target := render.TargetOf(p, cluster)
 	target.Share, target.Admit = share, podsecurity.For(p, c.catalog.Namespace(p.Namespace))
 	_, err := render.Render(template, target)
@@ -110,7 +111,8 @@ func decidingPart(c *v1alpha1.Cluster) v1alpha1.Cluster {
 		part.Status.Conditions = []metav1.Condition{{Type: leased.Type, Status: leased.Status}}
 	}
 	if stage := c.MaintenanceStage(); stage != "" {
-		part.Status.Conditions = append(part.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionMaintenance, Status: metav1.ConditionTrue, Reason: string(stage)})
+		part.Status.Conditions = append(part.Status.Conditions,
+			metav1.Condition{Type: v1alpha1.ConditionMaintenance, Status: metav1.ConditionTrue, Reason: string(stage)})
 	}
 	if k := c.Status.Kubernetes; k != nil {
 		part.Status.Kubernetes = &v1alpha1.KubernetesStatus{Allocatable: k.Allocatable, Requested: k.Requested}

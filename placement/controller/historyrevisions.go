@@ -18,7 +18,8 @@ import (
 // keepRevisions is keepHistory for a StatefulSet or a DaemonSet, whose history is ControllerRevisions.
 func (c *Controller) keepRevisions(ctx context.Context, template *unstructured.Unstructured) error {
 	list := &appsv1.ControllerRevisionList{}
-	if err := c.client.List(ctx, list, client.InNamespace(template.GetNamespace()), client.MatchingLabels{v1alpha1.LabelHistory: string(template.GetUID())}); err != nil {
+	if err := c.client.List(ctx, list, client.InNamespace(template.GetNamespace()),
+		client.MatchingLabels{v1alpha1.LabelHistory: string(template.GetUID())}); err != nil {
 		return err
 	}
 	slices.SortFunc(list.Items, func(a, b appsv1.ControllerRevision) int { return cmp.Compare(b.Revision, a.Revision) })

@@ -264,7 +264,8 @@ func (h *hub) report(cluster string, change ...func(*agentv1.AppliedStatus)) {
 	s := h.states.State(cluster)
 	status := &agentv1.AppliedStatus{}
 	for _, o := range s.Objects {
-		status.Objects = append(status.Objects, &agentv1.AppliedObject{Key: o.Key, Placement: o.Placement, Revision: o.Revision, Version: o.Version, Content: o.Content, Applied: true, Healthy: true})
+		status.Objects = append(status.Objects,
+			&agentv1.AppliedObject{Key: o.Key, Placement: o.Placement, Revision: o.Revision, Version: o.Version, Content: o.Content, Applied: true, Healthy: true})
 	}
 	for _, b := range s.Burials {
 		status.Buried = append(status.Buried, b.Tombstone)

@@ -122,7 +122,8 @@ func TestWhatHoldsDataIsLeftBehind(t *testing.T) {
 		h.edit("ledger", func(s *v1alpha1.PlacementSpec) { s.Clusters = v1alpha1.ClusterSelector{Names: []string{"n1"}} })
 		update := h.state("n2", "", "api")
 		h.report("n2", func(s *agentv1.AppliedStatus) {
-			s.Left = append(s.Left, &agentv1.LeftObject{Key: update.Burials[0].Key, Tombstone: update.Burials[0].Tombstone, There: true, Reason: "was there before it was placed"})
+			s.Left = append(s.Left,
+				&agentv1.LeftObject{Key: update.Burials[0].Key, Tombstone: update.Burials[0].Tombstone, There: true, Reason: "was there before it was placed"})
 		})
 		h.tombstones()
 		if message := h.leftBehind("ledger", "api@n2 data@n2"); !strings.Contains(message, "was there before it was placed") {
@@ -189,7 +190,8 @@ func TestWhatBecomesOfItIsChosen(t *testing.T) {
 		ordered := &v1alpha1.Tombstone{
 			ObjectMeta: metav1.ObjectMeta{Namespace: v1alpha1.NamespaceSystem, Name: "released"},
 			Spec: v1alpha1.TombstoneSpec{
-				Object: v1alpha1.TemplateReference{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: "pay", Name: "data"}, Clusters: []string{"n1"}, Placement: "pay/first", Revision: 1,
+				Object:   v1alpha1.TemplateReference{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: "pay", Name: "data"},
+				Clusters: []string{"n1"}, Placement: "pay/first", Revision: 1,
 			},
 		}
 		h.create(ordered)
@@ -287,8 +289,9 @@ func TestNamesThatAreTakenAreTold(t *testing.T) {
 	})
 	h.within("the placement names it", func() (bool, any) {
 		c := meta.FindStatusCondition(h.placement("ledger").Status.Conditions, v1alpha1.ConditionNamesTaken)
-		return c != nil && c.Message == "not Tripod's, so neither changed nor deleted: ConfigMap theirs in cluster n1 (kubectl-create wrote it; adopting it changes data.k). "+
-			"To let this placement have them: kubectl --context n1 -n pay label configmap/theirs tripod.dev/adopt=true", c
+		return c != nil &&
+			c.Message == "not Tripod's, so neither changed nor deleted: ConfigMap theirs in cluster n1 (kubectl-create wrote it; adopting it changes data.k). "+
+				"To let this placement have them: kubectl --context n1 -n pay label configmap/theirs tripod.dev/adopt=true", c
 	})
 	h.report("n1")
 	h.within("it is no longer told", func() (bool, any) {

@@ -177,7 +177,8 @@ func alive(template *unstructured.Unstructured) bool {
 // setSelected adds a template to the selection. A nil template removes it.
 func (b *placementState) setSelected(id delta.ID, template *unstructured.Unstructured) {
 	// After a status write, the state is briefly ahead of the catalog.
-	if had := b.selected[id]; had == template || had != nil && template != nil && had.GetAPIVersion() == template.GetAPIVersion() && catalog.Revision(template) <= catalog.Revision(had) {
+	if had := b.selected[id]; had == template || had != nil && template != nil && had.GetAPIVersion() == template.GetAPIVersion() &&
+		catalog.Revision(template) <= catalog.Revision(had) {
 		return
 	}
 	var content uint64

@@ -103,7 +103,8 @@ func (n *namespace) reconcileTombstones(ctx context.Context) error {
 			n.wrote = true
 		}
 	}
-	if maps.DeleteFunc(n.staleTombstones, func(id delta.ID, _ sets.Empty) bool { return n.tombstones[id] == nil || !older && id.Namespace != "" }); len(n.staleTombstones) > 0 {
+	if maps.DeleteFunc(n.staleTombstones,
+		func(id delta.ID, _ sets.Empty) bool { return n.tombstones[id] == nil || !older && id.Namespace != "" }); len(n.staleTombstones) > 0 {
 		return retryAfter{pollInterval}
 	}
 	n.staleTombstones = sets.New[delta.ID]()

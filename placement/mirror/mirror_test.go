@@ -33,16 +33,20 @@ func TestStatus(t *testing.T) {
 		divided  bool
 		want     string
 	}{
-		"duplicates are not added up":    {web, []Copy{done(2), done(9)}, false, "observedGeneration: 7, replicas: 2, updatedReplicas: 2"},
-		"shares are":                     {web, []Copy{done(1), at(false, 1, "observedGeneration: 3")}, true, "observedGeneration: 7, replicas: 1, updatedReplicas: 1"},
-		"an old pod anywhere shows":      {web, []Copy{done(2), at(false, 2, "observedGeneration: 3, replicas: 3, updatedReplicas: 2")}, false, "observedGeneration: 7, replicas: 3, updatedReplicas: 2"},
-		"so does a controller that lags": {web, []Copy{done(2), at(false, 2, "observedGeneration: 2, replicas: 2, updatedReplicas: 2")}, false, "observedGeneration: 6, replicas: 2, updatedReplicas: 2"},
-		"available only if all are":      {web, []Copy{at(false, 2, "conditions: [{type: Available, status: 'True'}]"), at(false, 2, "conditions: []")}, false, "conditions: []"},
-		"a Job runs while any does":      {job, []Copy{at(true, 1, complete), at(true, 1, "active: 1, failed: 1, startTime: '6'")}, false, "active: 1, startTime: '5'"},
-		"fails when any does":            {job, []Copy{at(true, 1, complete), at(false, 1, failed)}, false, "startTime: '5', " + failed},
-		"and ends after its start":       {job, []Copy{at(true, 1, "completionTime: '4', "+complete)}, false, "startTime: '5', completionTime: '5', " + complete},
-		"addresses wait for the last":    {service, []Copy{address("a"), at(true, 1, "loadBalancer: {}")}, false, "loadBalancer: {}"},
-		"and are then all there":         {service, []Copy{address("a"), address("b"), address("a")}, false, "loadBalancer: {ingress: [{ip: a}, {ip: b}]}"},
+		"duplicates are not added up": {web, []Copy{done(2), done(9)}, false, "observedGeneration: 7, replicas: 2, updatedReplicas: 2"},
+		"shares are": {web, []Copy{done(1), at(false, 1, "observedGeneration: 3")}, true,
+			"observedGeneration: 7, replicas: 1, updatedReplicas: 1"},
+		"an old pod anywhere shows": {web, []Copy{done(2), at(false, 2, "observedGeneration: 3, replicas: 3, updatedReplicas: 2")},
+			false, "observedGeneration: 7, replicas: 3, updatedReplicas: 2"},
+		"so does a controller that lags": {web, []Copy{done(2), at(false, 2, "observedGeneration: 2, replicas: 2, updatedReplicas: 2")},
+			false, "observedGeneration: 6, replicas: 2, updatedReplicas: 2"},
+		"available only if all are": {web, []Copy{at(false, 2, "conditions: [{type: Available, status: 'True'}]"), at(false, 2, "conditions: []")},
+			false, "conditions: []"},
+		"a Job runs while any does":   {job, []Copy{at(true, 1, complete), at(true, 1, "active: 1, failed: 1, startTime: '6'")}, false, "active: 1, startTime: '5'"},
+		"fails when any does":         {job, []Copy{at(true, 1, complete), at(false, 1, failed)}, false, "startTime: '5', " + failed},
+		"and ends after its start":    {job, []Copy{at(true, 1, "completionTime: '4', "+complete)}, false, "startTime: '5', completionTime: '5', " + complete},
+		"addresses wait for the last": {service, []Copy{address("a"), at(true, 1, "loadBalancer: {}")}, false, "loadBalancer: {}"},
+		"and are then all there":      {service, []Copy{address("a"), address("b"), address("a")}, false, "loadBalancer: {ingress: [{ip: a}, {ip: b}]}"},
 	} {
 		template := &unstructured.Unstructured{}
 		want, err := yaml.YAMLToJSON([]byte("{" + test.want + "}"))

@@ -120,7 +120,8 @@ func (c *Change) removals(step placement.Transition, next templates) []Effect {
 }
 
 // manifest is nil without a template, and for a cluster without a share.
-func manifest(p *v1alpha1.Placement, shares []v1alpha1.PlacementDecision, cluster placement.Cluster, template *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+func manifest(p *v1alpha1.Placement, shares []v1alpha1.PlacementDecision, cluster placement.Cluster,
+	template *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	target, has := render.TargetOf(p, cluster), false
 	if target.Share, has = v1alpha1.ShareOf(shares, cluster.Name); !has || template == nil {
 		return nil, nil

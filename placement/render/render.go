@@ -123,7 +123,8 @@ func override(obj *unstructured.Unstructured, target Target) (*unstructured.Unst
 				continue
 			}
 			if obj.GroupVersionKind().Group == v1alpha1.GroupRights {
-				return nil, fmt.Errorf("placement %s: overrides[%d].patches[%d] is for %s: the hub has judged who may give these rights as they are written, so no override changes them: take it out",
+				return nil, fmt.Errorf("placement %s: overrides[%d].patches[%d] is for %s: "+
+					"the hub has judged who may give these rights as they are written, so no override changes them: take it out",
 					target.Placement, i, j, describe(obj))
 			}
 			patched, err := apply(obj, patch.JSONPatch)

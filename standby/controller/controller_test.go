@@ -35,10 +35,12 @@ func TestStandbyApplicationsOnRealAPIServers(t *testing.T) {
 
 func (r *rig) thereAndBack(t *testing.T) {
 	m := r.newTeam(t, "kinds", "")
-	const service, fixed, headless, daemon, nightly, set = "v1 Service web", "v1 Service fixed", "v1 Service headless", "apps/v1 DaemonSet d", "batch/v1 CronJob c", "apps/v1 StatefulSet s"
+	const service, fixed, headless, daemon, nightly, set = "v1 Service web", "v1 Service fixed", "v1 Service headless",
+		"apps/v1 DaemonSet d", "batch/v1 CronJob c", "apps/v1 StatefulSet s"
 	for name, body := range map[string]string{
 		web: "spec: {replicas: 3, " + runs + "}", daemon: "spec: {" + runs + "}",
-		set:                   "spec: {persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}, volumeClaimTemplates: [{metadata: {name: d}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1}}}}], " + runs + "}",
+		set: "spec: {persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}, volumeClaimTemplates: " +
+			"[{metadata: {name: d}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1}}}}], " + runs + "}",
 		nightly:               "spec: {schedule: '0 1 * * *', jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: c}]}}}}}",
 		service:               "spec: {type: LoadBalancer, externalTrafficPolicy: Local, ports: [{port: 80}]}",
 		fixed:                 "spec: {type: NodePort, ports: [{port: 80, nodePort: 30001}]}",
@@ -165,7 +167,9 @@ func (r *rig) kindLacking(t *testing.T) {
 	install("b")
 	m.has("a", application, "the agent lacks the right")
 	everywhere := team{r, t, ""}
-	everywhere.apply("b", "rbac.authorization.k8s.io/v1 ClusterRole caches", "rules: [{apiGroups: [example.test], resources: [caches], verbs: [create, patch, delete]}]")
-	everywhere.apply("b", "rbac.authorization.k8s.io/v1 ClusterRoleBinding caches", "roleRef: {kind: ClusterRole, name: caches}, subjects: [{kind: User, name: agent}]")
+	everywhere.apply("b", "rbac.authorization.k8s.io/v1 ClusterRole caches",
+		"rules: [{apiGroups: [example.test], resources: [caches], verbs: [create, patch, delete]}]")
+	everywhere.apply("b", "rbac.authorization.k8s.io/v1 ClusterRoleBinding caches",
+		"roleRef: {kind: ClusterRole, name: caches}, subjects: [{kind: User, name: agent}]")
 	m.has("b", "example.test/v1 Cache c", "replicas: 0")
 }

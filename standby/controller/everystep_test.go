@@ -100,7 +100,8 @@ func TestTwoApplicationsSelectOneObjectWithAFaultAtEveryStep(t *testing.T) {
 	everystep.Run(t, func(t *testing.T, p *everystep.Play) {
 		w := newRivals(t, p)
 		w.Until(func() string {
-			return cmp.Or(has(w.hub, youngerApp, "status.conditions", "every other cluster holds"), has(w.hub, youngerApp, "status.conditions", "application older has deployments.apps/shared"),
+			return cmp.Or(has(w.hub, youngerApp, "status.conditions", "every other cluster holds"),
+				has(w.hub, youngerApp, "status.conditions", "application older has deployments.apps/shared"),
 				has(w.hub, olderApp, "status.conditions", "configmaps/taken is there already"), has(w.b, own, "metadata.managedFields", "helm"))
 		})
 		w.Do(func() { w.a.Delete(doomed) })

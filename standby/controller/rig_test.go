@@ -55,7 +55,8 @@ func newRig(t *testing.T) *rig {
 		everywhere := team{r, t, ""}
 		everywhere.apply(name, "rbac.authorization.k8s.io/v1 ClusterRole sees", "rules: [{apiGroups: ['*'], resources: ['*'], verbs: [get, list, watch]}]")
 		for _, role := range []string{"sees", role.Name} {
-			everywhere.apply(name, "rbac.authorization.k8s.io/v1 ClusterRoleBinding "+role, "roleRef: {kind: ClusterRole, name: "+role+"}, subjects: [{kind: User, name: agent}]")
+			everywhere.apply(name, "rbac.authorization.k8s.io/v1 ClusterRoleBinding "+role,
+				"roleRef: {kind: ClusterRole, name: "+role+"}, subjects: [{kind: User, name: agent}]")
 		}
 	}
 	return r
@@ -134,7 +135,8 @@ func (m team) move(to string) {
 		err := m.clients["a"].List(m.t.Context(), &datasets, client.InNamespace(m.namespace))
 		return len(datasets.Items) == 1, err
 	})
-	must(m.t, m.clients["a"].Status().Patch(m.t.Context(), &datasets.Items[0], client.RawPatch(types.MergePatchType, []byte(`{"status":{"phase":"Steady","primary":"`+to+`"}}`))))
+	must(m.t, m.clients["a"].Status().Patch(m.t.Context(), &datasets.Items[0],
+		client.RawPatch(types.MergePatchType, []byte(`{"status":{"phase":"Steady","primary":"`+to+`"}}`))))
 	m.has("a", application, "active: "+to)
 }
 

@@ -70,15 +70,16 @@ func TestSelection(t *testing.T) {
 		resource  syncer.Resource
 		want      bool
 	}{
-		"pods are synced":                      {resource: resource("", "pods"), want: true},
-		"custom resources are synced":          {resource: resource("example.test", "widgets"), want: true},
-		"another group's leases are synced":    {resource: resource("example.test", "leases"), want: true},
-		"leases are not":                       {resource: resource("coordination.k8s.io", "leases")},
-		"endpoints are not":                    {resource: resource("", "endpoints")},
-		"events are not by default":            {resource: resource("", "events")},
-		"events are when asked for":            {selection: Selection{Events: true}, resource: resource("", "events"), want: true},
-		"events are synced once, not twice":    {selection: Selection{Events: true}, resource: resource("events.k8s.io", "events")},
-		"what is excluded by name is left out": {selection: Selection{Exclude: []schema.GroupResource{{Group: "example.test", Resource: "widgets"}}}, resource: resource("example.test", "widgets")},
+		"pods are synced":                   {resource: resource("", "pods"), want: true},
+		"custom resources are synced":       {resource: resource("example.test", "widgets"), want: true},
+		"another group's leases are synced": {resource: resource("example.test", "leases"), want: true},
+		"leases are not":                    {resource: resource("coordination.k8s.io", "leases")},
+		"endpoints are not":                 {resource: resource("", "endpoints")},
+		"events are not by default":         {resource: resource("", "events")},
+		"events are when asked for":         {selection: Selection{Events: true}, resource: resource("", "events"), want: true},
+		"events are synced once, not twice": {selection: Selection{Events: true}, resource: resource("events.k8s.io", "events")},
+		"what is excluded by name is left out": {selection: Selection{Exclude: []schema.GroupResource{{Group: "example.test", Resource: "widgets"}}},
+			resource: resource("example.test", "widgets")},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

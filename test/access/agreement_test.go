@@ -51,7 +51,8 @@ type person struct{ name, token string }
 
 func newPerson(t *testing.T, d *directory.Directory, name string, groups ...string) person {
 	now := time.Now()
-	return person{name, d.Token(t, map[string]any{"iss": d.URL, "aud": "tripod", "sub": name, "roles": groups, "iat": now.Unix(), "exp": now.Add(time.Hour).Unix()})}
+	return person{name,
+		d.Token(t, map[string]any{"iss": d.URL, "aud": "tripod", "sub": name, "roles": groups, "iat": now.Unix(), "exp": now.Add(time.Hour).Unix()})}
 }
 
 // doors are the ways of a person to a cluster: straight, and through the gateway.
@@ -111,7 +112,8 @@ func agree(t *testing.T, h *running, members []*member, p person, want string) {
 func (f *fleet) doorsAgree(t *testing.T) {
 	h, members, d := f.hub, f.members, f.directory
 	ann, bob := newPerson(t, d, "ann", "sre"), newPerson(t, d, "bob", "dev")
-	foreign := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "ops"}, Rules: []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"events"}, Verbs: []string{"get"}}}}
+	foreign := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "ops"},
+		Rules: []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"events"}, Verbs: []string{"get"}}}}
 	if err := members[0].client.Create(t.Context(), foreign); err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +131,8 @@ func (f *fleet) doorsAgree(t *testing.T) {
 	t.Run("a role that the cluster had is not taken over", func(t *testing.T) {
 		eventually(t, "the placement says so", func(ctx context.Context) error { return h.says(ctx, "ClusterRole ops is not Tripod's") })
 		live := &rbacv1.ClusterRole{}
-		if err := members[0].client.Get(t.Context(), client.ObjectKeyFromObject(foreign), live); err != nil || len(live.Rules) != 1 || live.Rules[0].Resources[0] != "events" {
+		if err := members[0].client.Get(t.Context(), client.ObjectKeyFromObject(foreign), live); err != nil ||
+			len(live.Rules) != 1 || live.Rules[0].Resources[0] != "events" {
 			t.Errorf("the cluster's own role is now %+v, %v", live.Rules, err)
 		}
 	})
@@ -185,15 +188,22 @@ func (h *running) mapGroups(t *testing.T) {
 	for _, o := range []client.Object{
 		&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "through"}, Rules: []rbacv1.PolicyRule{
 			{APIGroups: []string{v1alpha1.GroupVersion.Group}, Resources: []string{"clusters/proxy"}, Verbs: []string{"get", "create", "update", "patch", "delete"}}}},
-		&rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: "through"}, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "through"},
+		&rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: "through"},
+			RoleRef:  rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "through"},
 			Subjects: []rbacv1.Subject{sre[0], {APIGroup: rbacv1.GroupName, Kind: rbacv1.GroupKind, Name: "oidc:dev"}}},
-		&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "sre-nodes", Labels: placed}, Rules: []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"nodes"}, Verbs: []string{"get"}}}},
-		&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "ops", Labels: placed}, Rules: []rbacv1.PolicyRule{{APIGroups: []string{"*"}, Resources: []string{"*"}, Verbs: []string{"*"}}}},
-		&rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: "sre-nodes", Labels: placed}, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "sre-nodes"}, Subjects: sre},
+		&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "sre-nodes", Labels: placed},
+			Rules: []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"nodes"}, Verbs: []string{"get"}}}},
+		&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "ops", Labels: placed},
+			Rules: []rbacv1.PolicyRule{{APIGroups: []string{"*"}, Resources: []string{"*"}, Verbs: []string{"*"}}}},
+		&rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: "sre-nodes", Labels: placed},
+			RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "sre-nodes"}, Subjects: sre},
 		namespace("pay"),
-		&rbacv1.Role{ObjectMeta: metav1.ObjectMeta{Name: "deployer", Namespace: "pay"}, Rules: []rbacv1.PolicyRule{{APIGroups: []string{"apps"}, Resources: []string{"deployments"}, Verbs: []string{"get", "patch"}}}},
-		&rbacv1.RoleBinding{ObjectMeta: metav1.ObjectMeta{Name: "sre", Namespace: "pay"}, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: "deployer"}, Subjects: sre},
-		&v1alpha1.Placement{ObjectMeta: metav1.ObjectMeta{Name: "access", Namespace: "pay"}, Spec: v1alpha1.PlacementSpec{Resources: []v1alpha1.ResourceSelector{rbac("Role", "deployer"), rbac("RoleBinding", "sre")}}},
+		&rbacv1.Role{ObjectMeta: metav1.ObjectMeta{Name: "deployer", Namespace: "pay"},
+			Rules: []rbacv1.PolicyRule{{APIGroups: []string{"apps"}, Resources: []string{"deployments"}, Verbs: []string{"get", "patch"}}}},
+		&rbacv1.RoleBinding{ObjectMeta: metav1.ObjectMeta{Name: "sre", Namespace: "pay"},
+			RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: "deployer"}, Subjects: sre},
+		&v1alpha1.Placement{ObjectMeta: metav1.ObjectMeta{Name: "access", Namespace: "pay"},
+			Spec: v1alpha1.PlacementSpec{Resources: []v1alpha1.ResourceSelector{rbac("Role", "deployer"), rbac("RoleBinding", "sre")}}},
 		namespace(v1alpha1.NamespaceSystem),
 		&v1alpha1.Placement{ObjectMeta: metav1.ObjectMeta{Name: "access", Namespace: v1alpha1.NamespaceSystem}, Spec: v1alpha1.PlacementSpec{
 			Resources: []v1alpha1.ResourceSelector{rbac("ClusterRole", "sre-nodes"), rbac("ClusterRoleBinding", "sre-nodes"), rbac("ClusterRole", "ops")}}},

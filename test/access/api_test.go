@@ -35,7 +35,8 @@ func (a *actor) api(t *testing.T) *hubclient.Client {
 func (f *fleet) asking(t *testing.T, by *actor, name, approvals string) {
 	const nobody = "applications: {labelSelector: {matchLabels: {in: none}}}"
 	f.root.creates(t, manifest("RecoveryPlan "+name+"-called", "spec: {"+nobody+"}"), manifest("RecoveryPlan "+name, fmt.Sprintf(
-		"spec: {%s, approvals: %s, hooks: [{name: ask, at: BeforePlan, ask: {text: now}}, {name: call, at: AfterPlan, plan: {name: %s-called}}]}", nobody, approvals, name)))
+		"spec: {%s, approvals: %s, hooks: [{name: ask, at: BeforePlan, ask: {text: now}}, {name: call, at: AfterPlan, plan: {name: %s-called}}]}",
+		nobody, approvals, name)))
 	f.root.awaits(t, "RecoveryPlan "+name, "observedGeneration")
 	by.creates(t, manifest("RecoveryRun "+name, "spec: {action: Failback, from: {}, to: {}, plan: "+name+"}"))
 	f.root.awaits(t, "RecoveryRun "+name, `"asks"`)
@@ -116,7 +117,8 @@ func firstAnswer(t *testing.T, method reflect.Value, text string) error {
 func (a *actor) curl(t *testing.T, route, body string) (int, string) {
 	web, err := rest.HTTPClientFor(a.config)
 	must(t, err)
-	request, err := http.NewRequestWithContext(t.Context(), map[bool]string{true: "GET", false: "POST"}[body == ""], a.config.Host+"/v1/"+route, strings.NewReader(body))
+	request, err := http.NewRequestWithContext(t.Context(), map[bool]string{true: "GET", false: "POST"}[body == ""],
+		a.config.Host+"/v1/"+route, strings.NewReader(body))
 	must(t, err)
 	if !strings.HasPrefix(body, "form=") {
 		request.Header.Set("Content-Type", "application/json")

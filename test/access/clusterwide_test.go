@@ -11,7 +11,8 @@ func (f *fleet) wholeClustersTakeARight(t *testing.T) {
 	const classes, roles = "apiGroups: [scheduling.k8s.io], resources: [priorityclasses]", "apiGroups: [rbac.authorization.k8s.io], resources: [clusterroles]"
 	ctx, team := t.Context(), f.team(t, "wide")
 	f.root.creates(t, grant("", "wide", "{"+classes+", verbs: [create, patch, delete]}", "{"+roles+", verbs: [create, patch, delete, place]}")...)
-	f.root.creates(t, manifest("PriorityClass wide", "value: 1"), manifest("ClusterRole wide-secrets", `rules: [{apiGroups: [""], resources: [secrets], verbs: [get]}]`))
+	f.root.creates(t, manifest("PriorityClass wide", "value: 1"),
+		manifest("ClusterRole wide-secrets", `rules: [{apiGroups: [""], resources: [secrets], verbs: [get]}]`))
 	f.root.rightsHold(t)
 	class := manifest("Placement wide/class", placing("PriorityClass", "wide", "clusters: {names: [north-1]}"))
 	refused(t, team.create(ctx, class), "takes the verb place")
@@ -63,5 +64,6 @@ func (f *fleet) privilegedTakesARight(t *testing.T) {
 	})
 	f.north.awaits(t, "DaemonSet exporter/exporter", `"privileged":true`)
 	refused(t, team.patch(t.Context(), "DaemonSet exporter/exporter", "{spec: {template: {spec: {hostname: mine}}}}"), "is privileged")
-	refused(t, team.patch(t.Context(), "Placement exporter/all", "{spec: {"+overriding("DaemonSet", "/spec/template/spec/containers/0/image", "mine")+"}}"), "is privileged")
+	refused(t, team.patch(t.Context(), "Placement exporter/all", "{spec: {"+overriding("DaemonSet", "/spec/template/spec/containers/0/image", "mine")+"}}"),
+		"is privileged")
 }

@@ -84,7 +84,8 @@ func (f *fleet) jobRunsOnce(t *testing.T) {
 	}
 	for round := range 7 {
 		remove(f.root)
-		f.root.creates(t, manifest(migrate, fmt.Sprintf("spec: {template: {metadata: {labels: {a: b}}, spec: {restartPolicy: Never, containers: [{name: a, image: round-%d}]}}}", round)))
+		f.root.creates(t, manifest(migrate,
+			fmt.Sprintf("spec: {template: {metadata: {labels: {a: b}}, spec: {restartPolicy: Never, containers: [{name: a, image: round-%d}]}}}", round)))
 		if round%3 == 0 {
 			hasNot(t, f.north.awaits(t, migrate, fmt.Sprint("round-", round)), "f:controller-uid")
 		}

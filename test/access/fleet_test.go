@@ -118,7 +118,8 @@ func (f *fleet) holder(t *testing.T, name, role string, groups ...string) *actor
 func (f *fleet) account(t *testing.T, namespace, name string) *actor {
 	t.Helper()
 	f.root.creates(t, manifest("ServiceAccount "+namespace+"/"+name, ""))
-	token, err := kubernetes.NewForConfigOrDie(f.hub.admin).CoreV1().ServiceAccounts(namespace).CreateToken(t.Context(), name, &authenticationv1.TokenRequest{}, metav1.CreateOptions{})
+	token, err := kubernetes.NewForConfigOrDie(f.hub.admin).CoreV1().ServiceAccounts(namespace).CreateToken(t.Context(),
+		name, &authenticationv1.TokenRequest{}, metav1.CreateOptions{})
 	must(t, err)
 	config := rest.AnonymousClientConfig(f.hub.admin)
 	config.BearerToken = token.Status.Token

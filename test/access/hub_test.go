@@ -97,7 +97,8 @@ func (h *running) joinToken(t *testing.T, name string) jointoken.Token {
 	}
 	cluster := &v1alpha1.Cluster{}
 	cluster.Name = name
-	cluster.Spec = v1alpha1.ClusterSpec{Region: "r", Center: name, Admission: v1alpha1.AdmissionAccepted, Access: v1alpha1.ClusterAccess{Mode: v1alpha1.AccessTunnel}}
+	cluster.Spec = v1alpha1.ClusterSpec{Region: "r", Center: name, Admission: v1alpha1.AdmissionAccepted,
+		Access: v1alpha1.ClusterAccess{Mode: v1alpha1.AccessTunnel}}
 	for _, o := range []client.Object{cluster, token.NewSecret(time.Now().Add(time.Hour), false)} {
 		if err := h.client.Create(t.Context(), o); err != nil {
 			t.Fatal(err)

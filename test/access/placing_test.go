@@ -155,7 +155,8 @@ func (f *fleet) hostHasOneNamespace(t *testing.T) {
 	first, second, ctx := f.team(t, "first"), f.team(t, "second"), t.Context()
 	first.creates(t, manifest("GlobalService first/db", serving("db.free.test")), manifest("GlobalService first/read", serving("read.db.free.test")))
 	second.creates(t, manifest("GlobalService second/db", serving("mydb.free.test")))
-	for _, host := range []string{"db.free.test", "DB.Free.Test.", "_postgresql._tcp.db.free.test", "north-2.db.free.test", "free.test", "unused.first.example.test"} {
+	for _, host := range []string{"db.free.test", "DB.Free.Test.", "_postgresql._tcp.db.free.test", "north-2.db.free.test",
+		"free.test", "unused.first.example.test"} {
 		refused(t, second.create(ctx, manifest("GlobalService second/other", serving(host))), "belongs to namespace first")
 		refused(t, second.patch(ctx, "GlobalService second/db", serving(host)), "belongs to namespace first")
 	}

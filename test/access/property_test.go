@@ -139,8 +139,9 @@ func (p *play) run(t *testing.T) {
 func (p *play) write(ctx context.Context, a *actor, kind string) (did string, err error) {
 	name, change := kind+" "+p.name+"/"+p.pick("a", "b"), fmt.Sprintf("labels: {tripod.dev/place: '%t', v: v%d}", p.mostly(), p.IntN(1000))
 	body := map[string]string{
-		"Deployment":  workload(p.pick("volumes: []", "volumes: []", hostPath)),
-		"RoleBinding": p.pick(binds("ClusterRole", "cluster-admin", "friend"), binds("Role", "local", "friend"), binds("ClusterRole", "system:public-info-viewer", "friend")),
+		"Deployment": workload(p.pick("volumes: []", "volumes: []", hostPath)),
+		"RoleBinding": p.pick(binds("ClusterRole", "cluster-admin", "friend"), binds("Role", "local", "friend"),
+			binds("ClusterRole", "system:public-info-viewer", "friend")),
 	}[kind]
 	if p.IntN(5) < 2 {
 		name = "Placement " + p.name + "/" + strings.ToLower(kind)

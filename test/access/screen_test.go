@@ -13,7 +13,8 @@ import (
 	"tripod.dev/tripod/hub/api/search"
 )
 
-const waitingSession = "spec: {user: somebody, cluster: none, way: Exec, policy: p, rule: r, maxDuration: 1h, approval: {validFor: 1h}}, status: {phase: Pending}"
+const waitingSession = "spec: {user: somebody, cluster: none, way: Exec, policy: p, rule: r, maxDuration: 1h, " +
+	"approval: {validFor: 1h}}, status: {phase: Pending}"
 
 // finds asks a route of the view. An answer with no object counts as a refusal.
 func finds(ctx context.Context, a *actor, route string, parameters ...string) error {
@@ -104,7 +105,8 @@ func (f *fleet) terminalPolicyHolds(t *testing.T) {
 	contains(t, asker.tripodctl(t, 0, "terminal list --user typist"), cause.Message, "Pending", "exec sh")
 	contains(t, asker.tripodctl(t, 1, "terminal approve "+cause.Message), "a second person")
 	second := f.holder(t, "second-typist", "tripod:approver")
-	refused(t, asker.as("second-typist").rest.Post().AbsPath("/apis/tripod.dev/v1alpha1/terminalsessions", cause.Message, "approve").Do(t.Context()).Error(), "leave out --as")
+	refused(t, asker.as("second-typist").rest.Post().AbsPath("/apis/tripod.dev/v1alpha1/terminalsessions", cause.Message, "approve").Do(t.Context()).Error(),
+		"leave out --as")
 	contains(t, second.tripodctl(t, 0, "terminal approve "+cause.Message), "Approved")
 	if err := exec(asker); !apierrors.IsBadRequest(err) {
 		t.Errorf("an approved request without an upgrade: %v", err)

@@ -46,7 +46,8 @@ func (f *fleet) upgradeStopsNobody(t *testing.T) {
 	f.root.creates(t, manifest("BackupPolicy old/nightly", backingUp))
 	name, _ := account.nameIn(ctx, "north-1")
 	contains(t, name, pipeline)
-	contains(t, fmt.Sprint(tom.rest.Delete().AbsPath("/apis/apps/v1/namespaces/old/deployments/app").Param("dryRun", "All").Do(ctx).Warnings()), "will be refused after")
+	contains(t, fmt.Sprint(tom.rest.Delete().AbsPath("/apis/apps/v1/namespaces/old/deployments/app").Param("dryRun", "All").Do(ctx).Warnings()),
+		"will be refused after")
 
 	f.root.through("/fleet").awaits(t, "Namespace old", "south-1")
 	review := f.root.tripodctl(t, 2, "access review")

@@ -27,7 +27,8 @@ func (f *fleet) runningNamespace(t *testing.T) string {
 
 func (f *fleet) missingConfigMapIsNamed(t *testing.T) {
 	namespace := f.runningNamespace(t)
-	f.hub.applies(t, namespace, workload("Deployment", "first, envFrom: [{configMapRef: {name: settings}}]")+placementOf("Duplicate", "apps/v1 Deployment", "v1 ConfigMap"))
+	f.hub.applies(t, namespace, workload("Deployment", "first, envFrom: [{configMapRef: {name: settings}}]")+
+		placementOf("Duplicate", "apps/v1 Deployment", "v1 ConfigMap"))
 	f.tells(t, namespace, "Healthy", `configmap "settings" not found`)
 	must(t, says(f.hub.does(t, "tripodctl explain placement all -o json -n "+namespace), `"healthy": false`))
 	f.hub.put(t, namespace, configMap("settings"))

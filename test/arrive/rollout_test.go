@@ -114,7 +114,8 @@ func (f *fleet) alwaysSince(t *testing.T, o *object, want ...string) {
 	t.Helper()
 	last, list := f.hub.holds(t, o).GetResourceVersion(), &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(o.GroupVersionKind())
-	versions, err := f.hub.Watch(t.Context(), list, &client.ListOptions{Namespace: o.GetNamespace(), Raw: &metav1.ListOptions{ResourceVersion: o.GetResourceVersion()}})
+	versions, err := f.hub.Watch(t.Context(), list,
+		&client.ListOptions{Namespace: o.GetNamespace(), Raw: &metav1.ListOptions{ResourceVersion: o.GetResourceVersion()}})
 	must(t, err)
 	defer versions.Stop()
 	for ok := true; ok; o, ok = (<-versions.ResultChan()).Object.(*object) {

@@ -49,7 +49,8 @@ func NewAt(tb testing.TB, address string) *Directory {
 		tb.Fatal(err)
 	}
 	ca := authority.New(tb, "directory")
-	certificate, err := ca.Sign(&x509.Certificate{IPAddresses: []net.IP{net.ParseIP(address)}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, &key.PublicKey)
+	certificate, err := ca.Sign(&x509.Certificate{IPAddresses: []net.IP{net.ParseIP(address)}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}},
+		&key.PublicKey)
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -26,7 +26,8 @@ func (p Product) discovery(issuer string) map[string]any {
 	}
 	found := map[string]any{"issuer": issuer, "jwks_uri": issuer + "/keys", "authorization_endpoint": base + "/authorize", "token_endpoint": base + "/token",
 		"end_session_endpoint": base + "/logout", "scopes_supported": []string{"openid", "email", "profile", "offline_access"},
-		"id_token_signing_alg_values_supported": []string{"ES256"}, "response_types_supported": []string{"code", "id_token"}, "subject_types_supported": []string{"public"}}
+		"id_token_signing_alg_values_supported": []string{"ES256"}, "response_types_supported": []string{"code", "id_token"},
+		"subject_types_supported": []string{"public"}}
 	switch p {
 	case EntraID:
 		found["cloud_instance_name"] = "microsoftonline.com"

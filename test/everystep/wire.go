@@ -95,7 +95,8 @@ func (w wire) RoundTrip(r *http.Request) (*http.Response, error) {
 	if q.query.Has("watch") {
 		verb, effect = "WATCH", func() { response.Body = w.watch(r.Context(), q) }
 	}
-	if struck := w.call(fmt.Sprintf("%s %s in %s", verb, path.Join(q.collection, q.name), w.Name), q.method != http.MethodGet && !q.query.Has("dryRun"), effect); struck != nil {
+	if struck := w.call(fmt.Sprintf("%s %s in %s", verb, path.Join(q.collection, q.name), w.Name), q.method != http.MethodGet &&
+		!q.query.Has("dryRun"), effect); struck != nil {
 		response.Body, err = nil, apierrors.NewServiceUnavailable(struck.Error())
 	}
 	if refusal := (*apierrors.StatusError)(nil); errors.As(err, &refusal) {
@@ -173,7 +174,8 @@ func (a *API) remove(q request, was *Object) error {
 	if len(q.body) > 0 {
 		check(unmarshal(q.body, &options))
 	}
-	if p := options.Preconditions; p != nil && (p.UID != nil && *p.UID != was.GetUID() || p.ResourceVersion != nil && *p.ResourceVersion != was.GetResourceVersion()) {
+	if p := options.Preconditions; p != nil &&
+		(p.UID != nil && *p.UID != was.GetUID() || p.ResourceVersion != nil && *p.ResourceVersion != was.GetResourceVersion()) {
 		return conflict(was)
 	}
 	err := a.admit(was, nil)

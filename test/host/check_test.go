@@ -59,7 +59,8 @@ func TestTheCheckNamesWhatAMachineLacks(t *testing.T) {
 			"proc/self/status": "CapBnd:\t00000000a80425fb\n", "proc/mounts": "cgroup /sys/fs/cgroup cgroup2 ro,nosuid 0 0\n",
 			"bin/df": "#!/bin/sh\necho overlay 104857600 /\n",
 		}, []string{"CAP_SYS_ADMIN", "writable cgroup", "is on overlay"}},
-		"a newer Go": {"demo", files{"bin/go": "#!/bin/sh\ncase $2 in GOVERSION) echo go1.19.8;; GOTOOLCHAIN) echo local;; *) echo /;; esac\n"}, []string{"Go is 1.19.8"}},
+		"a newer Go": {"demo", files{"bin/go": "#!/bin/sh\ncase $2 in GOVERSION) echo go1.19.8;; GOTOOLCHAIN) echo local;; *) echo /;; esac\n"},
+			[]string{"Go is 1.19.8"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root, machine := t.TempDir(), fitMachine()

@@ -86,7 +86,8 @@ func TestFromTheOfflineArchiveToAPlacementAndBack(t *testing.T) {
 	p.run("tripodctl agent-manifest east-1 --region east --center east-1 -f values.yaml --without roles --wait 2>progress | kubectl $EAST apply -f -")
 	p.run("cat progress", "waiting for the agent", "east-1: Ready", "next: ")
 
-	p.write("placement.yaml", "apiVersion: tripod.dev/v1alpha1\nkind: Placement\nmetadata: {name: hello}\nspec: {resources: [{apiVersion: v1, kind: ConfigMap, name: hello}]}")
+	p.write("placement.yaml",
+		"apiVersion: tripod.dev/v1alpha1\nkind: Placement\nmetadata: {name: hello}\nspec: {resources: [{apiVersion: v1, kind: ConfigMap, name: hello}]}")
 	p.run("kubectl create namespace web; kubectl -n web create configmap hello; kubectl -n web apply -f placement.yaml; tripodctl kubeconfig > fleet")
 	p.eventually("kubectl --kubeconfig fleet --context east-1 -n web get configmap hello")
 
@@ -144,6 +145,7 @@ func (p *person) installHub(l *lab.Lab) {
 	p.run(`kubectl $EAST apply -f volumes.yaml; kubectl $EAST create namespace tripod-hub
 		kubectl $EAST label namespace tripod-hub pod-security.kubernetes.io/enforce=restricted
 		openssl rand -hex 32 > hub-token; kubectl $EAST -n tripod-hub create secret generic tripod-hub --from-file hub-token`)
-	p.run("first=true; " + each("helm $EAST -n tripod-hub install NAME tripod-hub-$VERSION.tgz -f hub.yaml --set config.name=NAME,config.bootstrap=$first; first=false"))
+	p.run("first=true; " +
+		each("helm $EAST -n tripod-hub install NAME tripod-hub-$VERSION.tgz -f hub.yaml --set config.name=NAME,config.bootstrap=$first; first=false"))
 	p.run(each("kubectl $EAST -n tripod-hub rollout status statefulset/NAME --timeout 3m"))
 }

@@ -32,7 +32,8 @@ func TestTheReleaseHasEveryPlatform(t *testing.T) {
 		p.run(`dpkg-deb -f "$RELEASE"/*_$ARCH.deb`, "Architecture: "+arch)
 		p.run(`rpm --dbpath $PWD/rpm -qp --dump "$RELEASE"/*.$MACHINE.rpm`, "tripod-hub.service", p.run("openssl sha256 -r $NAME/tripod-hub")[:64])
 		for part, user := range map[string]string{"agent": `"User": "65532:65532"`, "hub": `"User": "65532:65532"`, "guard": ""} {
-			p.run(`skopeo --override-arch $ARCH inspect --config "oci-archive:$RELEASE/tripod-`+part+`_$VERSION.oci.tar:$VERSION"`, `"architecture": "`+arch, "/tripod-"+part, user)
+			p.run(`skopeo --override-arch $ARCH inspect --config "oci-archive:$RELEASE/tripod-`+part+`_$VERSION.oci.tar:$VERSION"`,
+				`"architecture": "`+arch, "/tripod-"+part, user)
 		}
 	}
 }
@@ -41,8 +42,10 @@ func TestThePackagesInstallAndLeave(t *testing.T) {
 	p := withRelease(t)
 	t.Parallel()
 	for _, format := range [][2]string{
-		{`dpkg --root $PWD/root --log /dev/null --force-script-chrootless --force-unsafe-io -i "$RELEASE"/*_$ARCH.deb`, `dpkg --root $PWD/root --log /dev/null --force-script-chrootless -P tripod`},
-		{`rpm --root $PWD/root --dbpath /var/rpm --nodeps --noscripts -i "$RELEASE"/*.$(uname -m).rpm`, `rpm --root $PWD/root --dbpath /var/rpm --noscripts -e tripod`},
+		{`dpkg --root $PWD/root --log /dev/null --force-script-chrootless --force-unsafe-io -i "$RELEASE"/*_$ARCH.deb`,
+			`dpkg --root $PWD/root --log /dev/null --force-script-chrootless -P tripod`},
+		{`rpm --root $PWD/root --dbpath /var/rpm --nodeps --noscripts -i "$RELEASE"/*.$(uname -m).rpm`,
+			`rpm --root $PWD/root --dbpath /var/rpm --noscripts -e tripod`},
 	} {
 		p.run("mkdir -p root; " + format[0])
 		p.run(`root$(grep -oP '^ExecStart=\K\S+' root/usr/lib/systemd/system/tripod-hub.service) --version`, *version)

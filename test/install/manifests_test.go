@@ -80,7 +80,8 @@ func TestTheKustomizeExampleSetsWhatValuesSet(t *testing.T) {
 	for i, manifest := range manifests {
 		all, pod := objects(t, manifest), podOf(t, manifest, "Deployment/tripod-agent").Spec
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return strings.HasPrefix(name, "Secret/") })
-		kept[i] = []any{names, all["Namespace/tripod-system"], pod.ImagePullSecrets, pod.NodeSelector, pod.Tolerations, pod.Containers[0].Image, pod.Containers[0].Resources}
+		kept[i] = []any{names, all["Namespace/tripod-system"], pod.ImagePullSecrets, pod.NodeSelector, pod.Tolerations,
+			pod.Containers[0].Image, pod.Containers[0].Resources}
 	}
 	if diff := cmp.Diff(kept[0], kept[1]); diff != "" {
 		t.Errorf("(-kustomize +values):\n%s", diff)

@@ -70,6 +70,7 @@ func benchPeers(which *selection) *cobra.Command {
 			return peers.Compare(cmd.Context(), peers.Config{Lab: config, Only: chosen, Out: cmd.OutOrStdout(), Tell: cmd.ErrOrStderr()})
 		},
 	}
-	command.Flags().StringVar(&only, "only", "", "regular expression over DISASTER/SYSTEM, as 'cut/(tripod|patroni)'; commits/postgresql is pgbench beside plain PostgreSQL")
+	command.Flags().StringVar(&only, "only", "",
+		"regular expression over DISASTER/SYSTEM, as 'cut/(tripod|patroni)'; commits/postgresql is pgbench beside plain PostgreSQL")
 	return command
 }

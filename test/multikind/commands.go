@@ -42,7 +42,8 @@ func up(which *selection) *cobra.Command {
 	command.Flags().StringVar(&nodes, "nodes", "", "real: clusters run pods; none: control planes only (default real in a new lab)")
 	command.Flags().BoolVar(&storage, "storage", false, "add a CSI driver with snapshots and replication to each center")
 	command.Flags().StringToIntVar(&workers, "workers", nil, "additional nodes per center, such as north-1=1,north-2=1; they are named north-1-worker1 and so on")
-	command.Flags().StringVar(&volume, "volume", "", "directory that is a separate file system on every node, for the volume faults; the ledger uses /var/lib/ledger-db")
+	command.Flags().StringVar(&volume, "volume", "",
+		"directory that is a separate file system on every node, for the volume faults; the ledger uses /var/lib/ledger-db")
 	command.Flags().BoolVar(&hub, "hub", true, "run a hub member and an agent in each center")
 	return command
 }

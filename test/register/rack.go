@@ -100,7 +100,8 @@ func change[T any](ctx context.Context, k *rack, verb string, c driver.Call, do 
 		return out, ctx.Err()
 	}
 	if c.Dataset.Parameters["refuses"] == verb {
-		return out, fmt.Errorf("dataset %s: its copy in %s refuses to %s: take the parameter refuses away: %w", c.Dataset.Key(), c.Dataset.Cluster, verb, driver.ErrRefused)
+		return out, fmt.Errorf("dataset %s: its copy in %s refuses to %s: take the parameter refuses away: %w", c.Dataset.Key(),
+			c.Dataset.Cluster, verb, driver.ErrRefused)
 	}
 	r, err := k.at(c.Dataset)
 	if err != nil {

@@ -98,7 +98,8 @@ func (r *register) admitLocked(c driver.Call) (kept, error) {
 	k := r.kept
 	older := c.Incarnation < k.Incarnation || c.Epoch < k.Epoch || c.Epoch == k.Epoch && c.Revision != 0 && c.Revision < k.Revision
 	if older {
-		return k, fmt.Errorf("incarnation %d epoch %d revision %d, seen %d, %d and %d: %w", c.Incarnation, c.Epoch, c.Revision, k.Incarnation, k.Epoch, k.Revision, driver.ErrOlder)
+		return k, fmt.Errorf("incarnation %d epoch %d revision %d, seen %d, %d and %d: %w", c.Incarnation, c.Epoch,
+			c.Revision, k.Incarnation, k.Epoch, k.Revision, driver.ErrOlder)
 	}
 	if c.Epoch > k.Epoch {
 		k.Revision, k.Closed = 0, 0
@@ -123,7 +124,8 @@ func (r *register) Observe(_ context.Context, d driver.Dataset) driver.Observati
 
 func (r *register) observeLocked(d driver.Dataset) driver.Observation {
 	k := r.kept
-	o := driver.Observation{Role: driver.RoleNone, State: driver.StateStopped, Epoch: k.Epoch, HeldEpoch: k.HeldEpoch, HeldSyncSet: k.SyncSet, Copy: driver.CopyWhole,
+	o := driver.Observation{Role: driver.RoleNone, State: driver.StateStopped, Epoch: k.Epoch, HeldEpoch: k.HeldEpoch,
+		HeldSyncSet: k.SyncSet, Copy: driver.CopyWhole,
 		Position: driver.Position{Text: fmt.Sprintf("line %d", len(r.lines)), Bytes: int64(len(r.lines)), Timeline: k.Timeline}}
 	switch k.Mode {
 	case primary:

@@ -97,7 +97,8 @@ func TestARegisterMovesAndLosesNothing(t *testing.T) {
 	a, b := start(t), start(t)
 	ctx := t.Context()
 	call := func(c *running, cluster string, epoch, revision int64, primary *running, name string, set ...string) driver.Call {
-		return driver.Call{Incarnation: 1, Epoch: epoch, Revision: revision, Dataset: c.dataset(cluster), Primary: name, PrimaryAddress: primary.address, SyncSet: set}
+		return driver.Call{Incarnation: 1, Epoch: epoch, Revision: revision, Dataset: c.dataset(cluster), Primary: name,
+			PrimaryAddress: primary.address, SyncSet: set}
 	}
 	must := func(_ any, err error) {
 		t.Helper()
@@ -109,7 +110,8 @@ func TestARegisterMovesAndLosesNothing(t *testing.T) {
 	must(d.Promote(ctx, call(a, "a", 1, 1, a, "a", "a")))
 	must(d.Resync(ctx, call(b, "b", 1, 2, a, "a"), false))
 	must(d.SetSyncSet(ctx, call(a, "a", 1, 3, a, "a", "a", "b")))
-	if o := d.Observe(ctx, a.dataset("a")); !slices.Equal(o.Acknowledges, []string{"b"}) || !slices.Equal(o.CaughtUp, []string{"b"}) || o.State != driver.StateRunning {
+	if o := d.Observe(ctx, a.dataset("a")); !slices.Equal(o.Acknowledges, []string{"b"}) || !slices.Equal(o.CaughtUp, []string{"b"}) ||
+		o.State != driver.StateRunning {
 		t.Fatalf("it waits as %+v", o)
 	}
 	if o := d.Observe(ctx, b.dataset("b")); o.State != driver.StateStreaming || o.Role != driver.RoleReplica || o.LagBytes == nil {

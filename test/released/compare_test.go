@@ -119,21 +119,24 @@ func TestAKindThatChangedIsFound(t *testing.T) {
 		old, new string
 		want     []string
 	}{
-		"a field more":              {"names: {type", "more: {type: string}\n              names: {type", nil},
-		"a value more":              {"[Cold, Hot]", "[Cold, Hot, Warm]", nil},
-		"wider bounds":              {"maximum: 8, minimum: 1", "maximum: 9", nil},
-		"no rule any more":          {"{rule: self.size > 0}", "", nil},
-		"a field is gone":           {"mode: {type: string, enum: [Cold, Hot], default: Hot}", "", []string{"spec.mode: it is gone"}},
-		"a value is gone":           {"[Cold, Hot]", "[Hot]", []string{"spec.mode: enum lacks Cold"}},
-		"any value, then a choice":  {"{type: string, maxLength: 63}", "{type: string, maxLength: 63, enum: [a]}", []string{`spec.names.[]: enum was nothing and is ["a"]`}},
-		"a narrower bound":          {"maximum: 8", "maximum: 7", []string{"spec.size: maximum was 8 and is 7"}},
-		"a shorter text":            {"maxLength: 63", "maxLength: 62", []string{"spec.names.[]: maxLength was 63 and is 62"}},
-		"a bound where none was":    {"{type: array,", "{type: array, maxItems: 3,", []string{"spec.names: maxItems was nothing and is 3"}},
-		"another default":           {"default: Hot", "default: Cold", []string{`spec.mode: default was "Hot" and is "Cold"`}},
-		"another type":              {"size: {type: integer", "size: {type: string", []string{"spec.size: type was integer and is string"}},
-		"a field becomes required":  {"type: object", "type: object\n            required: [size]", []string{"spec.size: required was nothing and is true"}},
-		"a new field is required":   {"properties:\n              size", "required: [more]\n            properties:\n              more: {type: string}\n              size", []string{"spec.more: it is new and required: what was written before lacks it"}},
-		"a new rule":                {"{rule: self.size > 0}", "{rule: self.size > 0}, {rule: self.size < 5}", []string{"spec: rules demand more than before: self.size < 5"}},
+		"a field more":     {"names: {type", "more: {type: string}\n              names: {type", nil},
+		"a value more":     {"[Cold, Hot]", "[Cold, Hot, Warm]", nil},
+		"wider bounds":     {"maximum: 8, minimum: 1", "maximum: 9", nil},
+		"no rule any more": {"{rule: self.size > 0}", "", nil},
+		"a field is gone":  {"mode: {type: string, enum: [Cold, Hot], default: Hot}", "", []string{"spec.mode: it is gone"}},
+		"a value is gone":  {"[Cold, Hot]", "[Hot]", []string{"spec.mode: enum lacks Cold"}},
+		"any value, then a choice": {"{type: string, maxLength: 63}", "{type: string, maxLength: 63, enum: [a]}",
+			[]string{`spec.names.[]: enum was nothing and is ["a"]`}},
+		"a narrower bound":         {"maximum: 8", "maximum: 7", []string{"spec.size: maximum was 8 and is 7"}},
+		"a shorter text":           {"maxLength: 63", "maxLength: 62", []string{"spec.names.[]: maxLength was 63 and is 62"}},
+		"a bound where none was":   {"{type: array,", "{type: array, maxItems: 3,", []string{"spec.names: maxItems was nothing and is 3"}},
+		"another default":          {"default: Hot", "default: Cold", []string{`spec.mode: default was "Hot" and is "Cold"`}},
+		"another type":             {"size: {type: integer", "size: {type: string", []string{"spec.size: type was integer and is string"}},
+		"a field becomes required": {"type: object", "type: object\n            required: [size]", []string{"spec.size: required was nothing and is true"}},
+		"a new field is required": {"properties:\n              size", "required: [more]\n            properties:\n              more: " +
+			"{type: string}\n              size", []string{"spec.more: it is new and required: what was written before lacks it"}},
+		"a new rule": {"{rule: self.size > 0}", "{rule: self.size > 0}, {rule: self.size < 5}",
+			[]string{"spec: rules demand more than before: self.size < 5"}},
 		"a column is gone":          {"{name: Size, jsonPath: .spec.size, type: integer}", "", []string{"column:Size: it is gone"}},
 		"a version is not served":   {"served: true", "served: false", []string{"racks.example.test v1: it is gone"}},
 		"a short name is gone":      {"shortNames: [rk]", "shortNames: []", []string{"racks.example.test: shortNames lacks rk"}},
@@ -156,7 +159,8 @@ func TestAKindThatChangedIsFound(t *testing.T) {
 func TestAProtocolThatChangedIsFound(t *testing.T) {
 	read := func(change func(message *descriptorpb.DescriptorProto, service *descriptorpb.ServiceDescriptorProto)) Surface {
 		field := func(name string, number int32) *descriptorpb.FieldDescriptorProto {
-			return &descriptorpb.FieldDescriptorProto{Name: &name, Number: &number, Type: descriptorpb.FieldDescriptorProto_TYPE_INT64.Enum(), Label: descriptorpb.FieldDescriptorProto_LABEL_OPTIONAL.Enum()}
+			return &descriptorpb.FieldDescriptorProto{Name: &name, Number: &number, Type: descriptorpb.FieldDescriptorProto_TYPE_INT64.Enum(),
+				Label: descriptorpb.FieldDescriptorProto_LABEL_OPTIONAL.Enum()}
 		}
 		method := func(name string) *descriptorpb.MethodDescriptorProto {
 			return &descriptorpb.MethodDescriptorProto{Name: &name, InputType: proto.String(".test.Beat"), OutputType: proto.String(".test.Beat")}
@@ -226,14 +230,19 @@ func TestAReleaseIsHeld(t *testing.T) {
 		files map[string]string
 		want  string
 	}{
-		"all is kept":                   {files: map[string]string{"1/tool.tsv": "tool --a\ttype=int\n"}},
-		"a flag of the second is gone":  {files: map[string]string{"1/tool.tsv": "tool --a\ttype=int\n", "2/tool.tsv": "tool --b\ttype=int\n"}, want: "released 2 promised in test/released/2/tool.tsv what is not so today:\n  tool --b: it is gone\nKeep it"},
-		"it was wrong, and is right":    {files: map[string]string{"1/tool.tsv": "tool --a\ttype=string\n", "1/corrected.tsv": "tool.tsv\ttool --a\ttype\tno text was ever accepted\n"}},
-		"it was corrected, and is gone": {files: map[string]string{"1/tool.tsv": "tool --b\ttype=int\n", "1/corrected.tsv": "tool.tsv\ttool --b\ttype\treason\n"}, want: "it is gone"},
-		"a correction of nothing":       {files: map[string]string{"1/tool.tsv": "tool --a\ttype=int\n", "1/corrected.tsv": "tool.tsv\ttool --a\ttype\treason\n"}, want: "remove the line"},
-		"a correction without a reason": {files: map[string]string{"1/tool.tsv": "tool --a\ttype=int\n", "1/corrected.tsv": "tool.tsv\ttool --a\ttype\n"}, want: "line 1: wants FILE"},
-		"no release has the file":       {files: map[string]string{"1/other.tsv": "x\n"}, want: "no release has a file tool.tsv"},
-		"an empty file":                 {files: map[string]string{"1/tool.tsv": ""}, want: "read 1/tool.tsv"},
+		"all is kept": {files: map[string]string{"1/tool.tsv": "tool --a\ttype=int\n"}},
+		"a flag of the second is gone": {files: map[string]string{"1/tool.tsv": "tool --a\ttype=int\n", "2/tool.tsv": "tool --b\ttype=int\n"},
+			want: "released 2 promised in test/released/2/tool.tsv what is not so today:\n  tool --b: it is gone\nKeep it"},
+		"it was wrong, and is right": {files: map[string]string{"1/tool.tsv": "tool --a\ttype=string\n",
+			"1/corrected.tsv": "tool.tsv\ttool --a\ttype\tno text was ever accepted\n"}},
+		"it was corrected, and is gone": {files: map[string]string{"1/tool.tsv": "tool --b\ttype=int\n", "1/corrected.tsv": "tool.tsv\ttool --b\ttype\treason\n"},
+			want: "it is gone"},
+		"a correction of nothing": {files: map[string]string{"1/tool.tsv": "tool --a\ttype=int\n", "1/corrected.tsv": "tool.tsv\ttool --a\ttype\treason\n"},
+			want: "remove the line"},
+		"a correction without a reason": {files: map[string]string{"1/tool.tsv": "tool --a\ttype=int\n", "1/corrected.tsv": "tool.tsv\ttool --a\ttype\n"},
+			want: "line 1: wants FILE"},
+		"no release has the file": {files: map[string]string{"1/other.tsv": "x\n"}, want: "no release has a file tool.tsv"},
+		"an empty file":           {files: map[string]string{"1/tool.tsv": ""}, want: "read 1/tool.tsv"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			releases := fstest.MapFS{}

@@ -184,7 +184,8 @@ func (b *bench) try(ctx context.Context, random *rand.Rand) (what, verdict strin
 	if err != nil {
 		return what, "", fmt.Errorf("read its log: %w", err)
 	}
-	if !bytes.Contains(said, []byte(b.data())) || !bytes.Contains(said, []byte("remove this member's data directory")) && !bytes.Contains(said, []byte("belongs to member")) {
+	if !bytes.Contains(said, []byte(b.data())) || !bytes.Contains(said, []byte("remove this member's data directory")) &&
+		!bytes.Contains(said, []byte("belongs to member")) {
 		return what, "", fmt.Errorf("it ended without naming the folder and the remedy: %s", said)
 	}
 	return what, "refused and said why", nil

@@ -77,7 +77,8 @@ func (u *upgrade) configure(c *storefleet.MemberConfig) {
 		c.Version = newVersion
 	}
 	// Often, so that members come back by snapshots too.
-	c.Tuning = storefleet.Tuning{SnapshotThreshold: 100, TrailingLogs: 20, SnapshotInterval: 300 * time.Millisecond, SegmentBytes: 64 << 10, SpaceReserve: 16 << 20}
+	c.Tuning = storefleet.Tuning{SnapshotThreshold: 100, TrailingLogs: 20, SnapshotInterval: 300 * time.Millisecond,
+		SegmentBytes: 64 << 10, SpaceReserve: 16 << 20}
 }
 
 func (u *upgrade) steps(ctx context.Context) error {

@@ -48,12 +48,13 @@ func TestBombs(t *testing.T) {
 	crd := `{"apiVersion":"tripod.dev/v1alpha1","kind":"Placement","metadata":{"name":"x"},"spec":`
 	before := h.resident(t)
 	for name, bomb := range map[string]struct{ path, contentType, body string }{
-		"arrays in arrays":           {"/api/v1/namespaces/default/configmaps", "application/json", nested("[", "]", 1_000_000)},
-		"objects in objects":         {"/api/v1/namespaces/default/configmaps", "application/json", nested(`{"a":`, "}", 200_000)},
-		"arrays in a custom object":  {"/apis/tripod.dev/v1alpha1/namespaces/default/placements", "application/json", crd + strings.Repeat("[", 500_000) + "}"},
-		"aliases of aliases":         {"/api/v1/namespaces/default/configmaps", "application/yaml", "apiVersion: v1\nkind: ConfigMap\n" + laughs},
-		"aliases in a custom object": {"/apis/tripod.dev/v1alpha1/namespaces/default/placements", "application/yaml", "apiVersion: tripod.dev/v1alpha1\nkind: Placement\n" + laughs},
-		"a body that is too large":   {"/api/v1/namespaces/default/configmaps", "application/json", `{"data":{"a":"` + strings.Repeat("a", 8<<20) + `"}}`},
+		"arrays in arrays":          {"/api/v1/namespaces/default/configmaps", "application/json", nested("[", "]", 1_000_000)},
+		"objects in objects":        {"/api/v1/namespaces/default/configmaps", "application/json", nested(`{"a":`, "}", 200_000)},
+		"arrays in a custom object": {"/apis/tripod.dev/v1alpha1/namespaces/default/placements", "application/json", crd + strings.Repeat("[", 500_000) + "}"},
+		"aliases of aliases":        {"/api/v1/namespaces/default/configmaps", "application/yaml", "apiVersion: v1\nkind: ConfigMap\n" + laughs},
+		"aliases in a custom object": {"/apis/tripod.dev/v1alpha1/namespaces/default/placements", "application/yaml",
+			"apiVersion: tripod.dev/v1alpha1\nkind: Placement\n" + laughs},
+		"a body that is too large": {"/api/v1/namespaces/default/configmaps", "application/json", `{"data":{"a":"` + strings.Repeat("a", 8<<20) + `"}}`},
 		"a number of a million digits": {"/api/v1/namespaces/default/configmaps", "application/json",
 			`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"x","generation":` + strings.Repeat("9", 1_000_000) + `}}`},
 	} {

@@ -109,7 +109,8 @@ func TestSecretsAreInNoOutput(t *testing.T) {
 		t.Fatalf("got %s", body)
 	}
 	joined := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "bootstrap-token-canary", Namespace: "kube-system"},
-		Type: corev1.SecretTypeBootstrapToken, StringData: map[string]string{"token-id": "canary", "token-secret": "canarycanary1234", "usage-bootstrap-authentication": "true"}}
+		Type:       corev1.SecretTypeBootstrapToken,
+		StringData: map[string]string{"token-id": "canary", "token-secret": "canarycanary1234", "usage-bootstrap-authentication": "true"}}
 	if _, err := h.kube(t, h.admin).CoreV1().Secrets("kube-system").Create(t.Context(), joined, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}

@@ -91,9 +91,11 @@ func TestADeniedAgentIsOut(t *testing.T) {
 	if _, answer := tunnel(); answer == "OK\n" {
 		t.Error("another tunnel is opened")
 	}
-	request := &certificatesv1.CertificateSigningRequest{ObjectMeta: metav1.ObjectMeta{Name: cluster + "-again"}, Spec: certificatesv1.CertificateSigningRequestSpec{
-		Request: signingRequest(t, name, []string{"tripod:agents"}), SignerName: "tripod.dev/agent", Usages: []certificatesv1.KeyUsage{certificatesv1.UsageClientAuth},
-	}}
+	request := &certificatesv1.CertificateSigningRequest{ObjectMeta: metav1.ObjectMeta{Name: cluster + "-again"},
+		Spec: certificatesv1.CertificateSigningRequestSpec{
+			Request: signingRequest(t, name, []string{"tripod:agents"}), SignerName: "tripod.dev/agent",
+			Usages: []certificatesv1.KeyUsage{certificatesv1.UsageClientAuth},
+		}}
 	_, err = h.kube(t, h.as(t, agent)).CertificatesV1().CertificateSigningRequests().Create(t.Context(), request, metav1.CreateOptions{})
 	if !apierrors.IsUnauthorized(err) {
 		t.Errorf("the renewal of its certificate is answered %v", err)

@@ -86,7 +86,8 @@ func TestPathAndNameConfusion(t *testing.T) {
 		{"GET /proxy/clusters/north-2/api", ""}, {"GET /api/clusters/north-2/api", ""},
 		{"POST /clusters/north-1/api", "Transfer-Encoding: chunked\r\nContent-Length: 5\r\n"},
 		{"GET /clusters/north-1/api", "Transfer-Encoding: xchunked\r\n"}, {"GET /clusters/north-1/api", "Content-Length: 1, 2\r\n"},
-		{"GET /clusters/north-1/api", "Host: a\r\nHost: b\r\n"}, {"GET /clusters/north-1/api", " X-A: b\r\n"}, {"GET /clusters/north-1/api", "Impersonate-User : x\r\n"},
+		{"GET /clusters/north-1/api", "Host: a\r\nHost: b\r\n"}, {"GET /clusters/north-1/api", " X-A: b\r\n"},
+		{"GET /clusters/north-1/api", "Impersonate-User : x\r\n"},
 	} {
 		code, body := send(attack[0], attack[1])
 		if code == 0 || code == http.StatusBadRequest || code == http.StatusForbidden || code == http.StatusNotFound ||
@@ -99,7 +100,8 @@ func TestPathAndNameConfusion(t *testing.T) {
 		t.Errorf("%q %q: got %d %s", attack[0], attack[1], code, body)
 	}
 	// Query parameters are the cluster's: none leads elsewhere, and many cost nothing.
-	for _, query := range []string{"/..;/north-2/api", "?cluster=north-2", "?path=../north-2", ";/../north-2", "?" + strings.Repeat("a=b&", 20000), "#/clusters/north-2"} {
+	for _, query := range []string{"/..;/north-2/api", "?cluster=north-2", "?path=../north-2", ";/../north-2",
+		"?" + strings.Repeat("a=b&", 20000), "#/clusters/north-2"} {
 		code, body := send("GET /clusters/north-1/api"+query, "")
 		if code == http.StatusServiceUnavailable && !strings.Contains(body, `cluster \"north-1\"`) || code == http.StatusOK {
 			t.Errorf("%.40q: got %d %s", query, code, body)

@@ -94,7 +94,8 @@ func (a *agent) guard(kind guard.Kind) (address string, v *volume.Volume) {
 	must(a.t, err)
 	opened.Parts.Store, address = v, freeport.Address(ports[0])
 	g, err := guard.New(guard.Config{Identity: id, Driver: kind.Name, Agents: []string{a.Addr().String()}, Address: address, Tick: tick,
-		Credentials: guard.Credentials{Certificate: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"), Authority: filepath.Join(dir, "ca.crt")}}, opened.Parts)
+		Credentials: guard.Credentials{Certificate: filepath.Join(dir, "tls.crt"), Key: filepath.Join(dir, "tls.key"), Authority: filepath.Join(dir, "ca.crt")}},
+		opened.Parts)
 	must(a.t, err)
 	a.background(func(ctx context.Context) error {
 		defer opened.Wait()

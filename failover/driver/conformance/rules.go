@@ -78,9 +78,10 @@ func (r Rig) identifies(ctx context.Context) error {
 func (r Rig) promotes(epoch, revision int64) check {
 	return func(ctx context.Context) error {
 		r.Grant(epoch, true)
-		err := r.expect(ctx, "Promote", r.Driver.Promote, r.call(epoch, revision), `role Primary (in JSON "ROLE_PRIMARY") and state "Running" at that epoch`, func(o driver.Observation) bool {
-			return o.Role == driver.RolePrimary && o.State == driver.StateRunning && o.Epoch == epoch
-		})
+		err := r.expect(ctx, "Promote", r.Driver.Promote, r.call(epoch, revision), `role Primary (in JSON "ROLE_PRIMARY") and state "Running" at that epoch`,
+			func(o driver.Observation) bool {
+				return o.Role == driver.RolePrimary && o.State == driver.StateRunning && o.Epoch == epoch
+			})
 		if err != nil {
 			return err
 		}
@@ -171,9 +172,10 @@ func (r Rig) refuses(epoch, revision int64) check {
 
 func (r Rig) closes(epoch, revision int64) check {
 	return func(ctx context.Context) error {
-		err := r.expect(ctx, "Demote", r.Driver.Demote, r.call(epoch, revision), `state "Closed" and a position (in JSON "positionBytes") above 0`, func(o driver.Observation) bool {
-			return o.State == driver.StateClosed && o.Position.Bytes > 0
-		})
+		err := r.expect(ctx, "Demote", r.Driver.Demote, r.call(epoch, revision), `state "Closed" and a position (in JSON "positionBytes") above 0`,
+			func(o driver.Observation) bool {
+				return o.State == driver.StateClosed && o.Position.Bytes > 0
+			})
 		if err != nil {
 			return err
 		}

@@ -105,7 +105,8 @@ func discardsOnlyWhatIsApprovedAndKept(t *testing.T, c *copyAt) {
 		_, err := c.driver.Resync(c.within(), c.call(2, 2, "there"), false)
 		return errors.As(err, &diverged) && diverged.Divergence.Bytes >= 31 && o.State == driver.StateDiverged
 	})
-	if _, err := c.driver.Resync(c.briefly(), c.call(2, 3, "there"), true); err == nil || !strings.HasPrefix(c.read(c.here), "written") || c.read(c.there) != "new" {
+	if _, err := c.driver.Resync(c.briefly(), c.call(2, 3, "there"), true); err == nil || !strings.HasPrefix(c.read(c.here), "written") ||
+		c.read(c.there) != "new" {
 		t.Fatalf("without a snapshot that is ready: %v; the copies hold %q and %q", err, c.read(c.here), c.read(c.there))
 	}
 	// This test stands in for the snapshotter; scenario S51 has the real one.
@@ -113,7 +114,8 @@ func discardsOnlyWhatIsApprovedAndKept(t *testing.T, c *copyAt) {
 	aside := must(api.List(t.Context(), metav1.ListOptions{LabelSelector: labelDataset + "=divergence"})).Items[0]
 	aside.Object["status"] = map[string]any{"readyToUse": true}
 	must(api.Update(t.Context(), &aside, metav1.UpdateOptions{}))
-	if done := must(c.driver.Resync(c.within(), c.call(2, 3, "there"), true)); done.Method != driver.MethodCopy || done.Observation.State != driver.StateStreaming {
+	if done := must(c.driver.Resync(c.within(), c.call(2, 3, "there"), true)); done.Method != driver.MethodCopy ||
+		done.Observation.State != driver.StateStreaming {
 		t.Errorf("it is %+v", done)
 	}
 	must(c.driver.Resync(c.within(), c.call(2, 3, "there"), true))
@@ -126,7 +128,8 @@ func discardsOnlyWhatIsApprovedAndKept(t *testing.T, c *copyAt) {
 
 func leavesNoPod(t *testing.T, c *copyAt) {
 	pod := `{apiVersion: v1, kind: Pod, metadata: {name: %s, namespace: %s}, spec: {nodeName: "%s", containers: [{name: c, image: i}], volumes: [{name: v, persistentVolumeClaim: {claimName: pods}}]}}`
-	c.create(fmt.Sprintf(pod, "bare", "default", "") + "\n---\n" + fmt.Sprintf(pod, "silent", "default", "lost") + "\n---\n" + fmt.Sprintf(pod, "foreign", "kube-public", ""))
+	c.create(fmt.Sprintf(pod, "bare", "default", "") + "\n---\n" + fmt.Sprintf(pod, "silent", "default", "lost") +
+		"\n---\n" + fmt.Sprintf(pod, "foreign", "kube-public", ""))
 	must(c.driver.Promote(c.within(), c.call(1, 1, "here")))
 	if _, err := c.driver.Demote(c.within(), c.call(1, 2, "here")); !errors.Is(err, driver.ErrRefused) || !c.podExists("bare") {
 		t.Errorf("a planned move met %v for a pod that nothing starts again", err)
@@ -156,7 +159,8 @@ func raisesOnlyItsOwnFence(t *testing.T, c *copyAt) {
 	})
 	stop()
 	v := must(c.driver.volumes(c.dataset))
-	if _, err := c.driver.Promote(c.within(), c.call(2, 2, "here")); !errors.Is(err, driver.ErrRefused) || raised(must(c.cluster.Objects.Resource(networkFences).Get(t.Context(), "there", metav1.GetOptions{}))) {
+	if _, err := c.driver.Promote(c.within(), c.call(2, 2, "here")); !errors.Is(err, driver.ErrRefused) ||
+		raised(must(c.cluster.Objects.Resource(networkFences).Get(t.Context(), "there", metav1.GetOptions{}))) {
 		t.Errorf("another namespace's fence: %v", err)
 	}
 	allowed := `{"metadata": {"annotations": {"tripod.dev/raised-by": "other/fence, default/fence"}}}`

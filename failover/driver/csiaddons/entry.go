@@ -46,7 +46,8 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 		errs = append(errs, field.TooLong(field.NewPath("metadata", "name"), d.Name, validation.LabelValueMaxLength))
 	}
 	if d.Spec.Protection != v1alpha1.Asynchronous {
-		errs = append(errs, field.Invalid(spec.Child("protection"), d.Spec.Protection, "csi-addons does not say that a write waits for the other side: use Asynchronous"))
+		errs = append(errs,
+			field.Invalid(spec.Child("protection"), d.Spec.Protection, "csi-addons does not say that a write waits for the other side: use Asynchronous"))
 	}
 	if len(d.Spec.Members) != 2 {
 		errs = append(errs, field.Invalid(spec.Child("members"), len(d.Spec.Members), "csi-addons mirrors between two clusters: name two members"))

@@ -114,7 +114,8 @@ func (w *pair) mirror(s *side) {
 		degraded = "True"
 	}
 	if status := fmt.Sprint(state, degraded, r.GetGeneration()); status != r.Text("status.message") {
-		s.Put(mirrorPath, "status: {message: '%s', state: %s, observedGeneration: %d, conditions: [{type: Completed, status: 'True', reason: %s}, {type: Degraded, status: '%s'}]}",
+		s.Put(mirrorPath,
+			"status: {message: '%s', state: %s, observedGeneration: %d, conditions: [{type: Completed, status: 'True', reason: %s}, {type: Degraded, status: '%s'}]}",
 			status, state, r.GetGeneration(), reason, degraded)
 	}
 }
@@ -136,8 +137,9 @@ func following(discard bool) verb {
 // ask carries out the hub's next decision.
 func (w *pair) ask(s *side, do verb, epoch int64, primary *side, syncSet ...string) error {
 	w.revision++
-	c := driver.Call{Incarnation: 1, Epoch: epoch, Revision: w.revision, Primary: primary.Name, SyncSet: syncSet, Dataset: driver.Dataset{Namespace: "shop", Name: "files",
-		Cluster: s.Name, Peers: []string{s.peer.Name}, Parameters: map[string]string{"claims": "data", replicationClass: "mirror", networkFence: "other"}}}
+	c := driver.Call{Incarnation: 1, Epoch: epoch, Revision: w.revision, Primary: primary.Name, SyncSet: syncSet,
+		Dataset: driver.Dataset{Namespace: "shop", Name: "files",
+			Cluster: s.Name, Peers: []string{s.peer.Name}, Parameters: map[string]string{"claims": "data", replicationClass: "mirror", networkFence: "other"}}}
 	return w.Ask(func(ctx context.Context, process *everystep.Process) error {
 		_, err := do(&Driver{cluster: must(claims.Connect(process.Config(s.API))), patience: time.Second}, ctx, c)
 		return err
@@ -154,7 +156,8 @@ func (w *pair) must(err error) {
 // serves returns when s alone runs the application, as it was declared, on all that was written before.
 func (w *pair) serves(s *side, before string) {
 	w.Until(func() string {
-		if here, there := s.Get(workloadPath), s.peer.Get(workloadPath); here.Text("spec.replicas") != "2" || here.Text("metadata.annotations") != "" || there.Text("spec.replicas") != "0" {
+		if here, there := s.Get(workloadPath), s.peer.Get(workloadPath); here.Text("spec.replicas") != "2" ||
+			here.Text("metadata.annotations") != "" || there.Text("spec.replicas") != "0" {
 			return fmt.Sprintf("the workload in %s is %v, and the other one %v", s.Name, here.Object, there.Object)
 		}
 		if !strings.HasPrefix(s.data, before+s.Name) || !strings.HasPrefix(s.peer.data, before+s.Name) {

@@ -74,7 +74,8 @@ func fenceProblem(fence *unstructured.Unstructured, err error) string {
 	case err != nil:
 		return err.Error()
 	case fence != nil && raised(fence):
-		return fmt.Sprintf(`NetworkFence %s shuts the other cluster out; when its copies follow again: kubectl patch networkfence %[1]s --type merge -p '{"spec":{"fenceState":"Unfenced"}}'`, fence.GetName())
+		return fmt.Sprintf(
+			`NetworkFence %s shuts the other cluster out; when its copies follow again: kubectl patch networkfence %[1]s --type merge -p '{"spec":{"fenceState":"Unfenced"}}'`, fence.GetName())
 	}
 	return ""
 }

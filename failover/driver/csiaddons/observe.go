@@ -42,7 +42,8 @@ func (v volumes) observe(ctx context.Context) (driver.Observation, error) {
 	}
 	if r.memory.Mode == "" {
 		why := cmp.Or(v.checkClaims(ctx), fmt.Sprintf("there is no %s %s of Tripod's yet", r.Kind, r.Name))
-		return driver.Observation{Role: driver.RoleNone, State: driver.StateStopped, GuardKnown: true, Copy: driver.CopyEmpty, Message: why, Waits: "waits: " + why}, nil
+		return driver.Observation{Role: driver.RoleNone, State: driver.StateStopped, GuardKnown: true, Copy: driver.CopyEmpty,
+			Message: why, Waits: "waits: " + why}, nil
 	}
 	o := r.observation(v.Peers, time.Now())
 	if r.is(statePrimary) || r.inStep() {

@@ -30,7 +30,8 @@ func TestHowFarThePrimarySaysThatTheOtherSideIsBehind(t *testing.T) {
 	} {
 		r := &replication{memory: memory{Mode: modePrimary, Promoted: promoted}}
 		r.Spec.State, r.Status.State, r.Status.LastSyncTime.Time = statePrimary, "Primary", now.Add(-10*time.Second)
-		r.Status.Conditions = []metav1.Condition{{Type: "Completed", Status: metav1.ConditionTrue, Reason: "Promoted"}, {Type: "Degraded", Status: metav1.ConditionFalse}}
+		r.Status.Conditions = []metav1.Condition{{Type: "Completed", Status: metav1.ConditionTrue, Reason: "Promoted"},
+			{Type: "Degraded", Status: metav1.ConditionFalse}}
 		tc.change(r)
 		// A position would let the hub take a replica's epoch for every write of it.
 		if o := r.observation([]string{"b"}, now); fmt.Sprint(o.Behind, o.Streaming) != tc.want || o.Position.Bytes != 0 {

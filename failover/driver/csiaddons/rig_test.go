@@ -131,7 +131,8 @@ func (r *rig) dataset(t *testing.T, name string) *copyAt {
 	}
 	r.create(`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {namespace: default, name: ` + name + `},
   spec: {volumeName: ` + name + `, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}`)
-	must(r.cluster.Core.PersistentVolumeClaims("default").Patch(t.Context(), name, "application/merge-patch+json", []byte(`{"status":{"phase":"Bound"}}`), metav1.PatchOptions{}, "status"))
+	must(r.cluster.Core.PersistentVolumeClaims("default").Patch(t.Context(), name, "application/merge-patch+json",
+		[]byte(`{"status":{"phase":"Bound"}}`), metav1.PatchOptions{}, "status"))
 	return &copyAt{rig: r, t: t, driver: &Driver{cluster: r.cluster, patience: time.Second}, mirror: storage.NewMirror(r.there, r.toHere),
 		dataset: driver.Dataset{Namespace: "default", Name: name, Cluster: "here", Peers: []string{"there"},
 			Parameters: map[string]string{"claims": name, "replicationClass": "btrfs"}}}

@@ -58,7 +58,8 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 		return err
 	})
 	if d.Spec.Protection == v1alpha1.ZeroLoss {
-		errs = append(errs, field.Invalid(spec.Child("protection"), d.Spec.Protection, "nothing stops a hook's copy when its lease ends: use MaxAvailability or Asynchronous"))
+		errs = append(errs,
+			field.Invalid(spec.Child("protection"), d.Spec.Protection, "nothing stops a hook's copy when its lease ends: use MaxAvailability or Asynchronous"))
 	}
 	for i, m := range d.Spec.Members {
 		member := spec.Child("members").Index(i)
@@ -66,7 +67,8 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 			errs = append(errs, field.Required(member.Child("parameters").Key(Name), "name a hook that the cluster's administrator has declared"))
 		}
 		if names, err := claims.Parse(m.Parameters[claims.Parameter]); err == nil && len(names) == 0 && m.Address == "" {
-			errs = append(errs, field.Required(member.Child("address"), "a hook's word that a copy has stopped is not believed alone: give an address, or the parameter claims"))
+			errs = append(errs,
+				field.Required(member.Child("address"), "a hook's word that a copy has stopped is not believed alone: give an address, or the parameter claims"))
 		}
 	}
 	return errs

@@ -89,7 +89,8 @@ func TestAHookConformsByEachWay(t *testing.T) {
 			command, _ := array(t)
 			hook := must(wrap(t, command).Open("array"))
 			defer hook.Close()
-			drivertest.Run(t.Context(), t, drivertest.Rig{Driver: hook, Name: "array", Dataset: driver.Dataset{Namespace: "shop", Name: "one", Cluster: "a"}, Lapse: func() {}})
+			drivertest.Run(t.Context(), t,
+				drivertest.Rig{Driver: hook, Name: "array", Dataset: driver.Dataset{Namespace: "shop", Name: "one", Cluster: "a"}, Lapse: func() {}})
 		})
 	}
 }
@@ -101,7 +102,8 @@ func TestTheDriverAroundAHook(t *testing.T) {
 	}}
 	d := must(newDriver(agent))
 	call := func(namespace, hook string, epoch int64) driver.Call {
-		return driver.Call{Incarnation: 1, Epoch: epoch, Primary: "a", Dataset: driver.Dataset{Namespace: namespace, Name: "one", Cluster: "a", Parameters: map[string]string{"hook": hook}}}
+		return driver.Call{Incarnation: 1, Epoch: epoch, Primary: "a",
+			Dataset: driver.Dataset{Namespace: namespace, Name: "one", Cluster: "a", Parameters: map[string]string{"hook": hook}}}
 	}
 	calls := func() string { content, _ := os.ReadFile(filepath.Join(folder, "calls")); return string(content) }
 	for _, c := range []driver.Call{call("other", "array", 9), call("shop", command.Command[0], 9), call("shop", "", 9)} {
@@ -121,7 +123,8 @@ func TestTheDriverAroundAHook(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(folder, "lies"), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := d.Fence(t.Context(), call("shop", "array", 4)); err == nil || errors.Is(err, driver.ErrRefused) || !strings.Contains(err.Error(), "is then observed as Primary") {
+		if _, err := d.Fence(t.Context(), call("shop", "array", 4)); err == nil || errors.Is(err, driver.ErrRefused) ||
+			!strings.Contains(err.Error(), "is then observed as Primary") {
 			t.Errorf("it met %v", err)
 		}
 	})

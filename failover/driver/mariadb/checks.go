@@ -148,7 +148,8 @@ func schemaChecks(ctx context.Context, c *server.Client, options map[string]stri
 			"only InnoDB tables are protected, and these are not: %s. Run ALTER TABLE ... ENGINE = InnoDB on the primary", nil},
 		{"DefaultCollation", `SELECT schema_name AS name FROM information_schema.SCHEMATA WHERE ? AND default_collation_name <> @@GLOBAL.collation_server
 			AND schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'tripod')`,
-			"new tables in these databases do not get the parameter collation_server: %s. Run ALTER DATABASE ... COLLATE on the primary", []any{options["collation_server"] != ""}},
+			"new tables in these databases do not get the parameter collation_server: %s. Run ALTER DATABASE ... COLLATE on the primary",
+			[]any{options["collation_server"] != ""}},
 		{"Events", "SELECT concat(db, '.', name) AS name FROM mysql.event WHERE ? AND status = 'SLAVESIDE_DISABLED'",
 			"these events do not run, because their status on the former primary is not known: %s. Run ALTER EVENT ... ENABLE or DISABLE", []any{primary}},
 	} {

@@ -157,7 +157,8 @@ func (r *resync) logGone(ctx context.Context) (gone bool) {
 func (r *resync) account() string {
 	found, why := r.result.Divergence, "none of them can have been acknowledged"
 	if r.applyFailure != "" {
-		return fmt.Sprintf("the replica was cloned again because it could not apply a transaction (%s); its former data is in tripod/aside/apply-failure on its volume", r.applyFailure)
+		return fmt.Sprintf(
+			"the replica was cloned again because it could not apply a transaction (%s); its former data is in tripod/aside/apply-failure on its volume", r.applyFailure)
 	}
 	if found.Commits == 0 {
 		return ""

@@ -45,7 +45,8 @@ func early(a *driver.Answers, epoch int64) string {
 		return fmt.Sprintf("at epoch %d clients were told of %d transactions, or could read them, before a standby had them, the last time at %s",
 			epoch, a.Early, a.Last.UTC().Format(time.RFC3339))
 	case len(a.Lowered) > 0:
-		return fmt.Sprintf("synchronous_commit was lowered at epoch %d for %s: clients were told of transactions before a standby had them", epoch, strings.Join(a.Lowered, ", "))
+		return fmt.Sprintf("synchronous_commit was lowered at epoch %d for %s: clients were told of transactions before a standby had them",
+			epoch, strings.Join(a.Lowered, ", "))
 	}
 	return fmt.Sprintf("at epoch %d the database ran without the guard's module, and a session that does not wait for standbys leaves no trace", epoch)
 }

@@ -32,7 +32,8 @@ func guardChecks(set driver.Dataset, status *agentv1.GuardStatus, databaseBytes 
 	settings := driver.Check{Name: "Settings"}
 	switch {
 	case facts.GetRefusal() != "":
-		settings.Problem = fmt.Sprintf("PostgreSQL does not run as it is asked to (%s): see the pod, and kubectl -n %s edit dset %s", facts.GetRefusal(), set.Namespace, set.Name)
+		settings.Problem = fmt.Sprintf("PostgreSQL does not run as it is asked to (%s): see the pod, and kubectl -n %s edit dset %s",
+			facts.GetRefusal(), set.Namespace, set.Name)
 	case facts.GetBelowPrimary():
 		settings.Problem = "the replay has stopped, because the primary has higher limits, such as max_connections: the standby restarts with them"
 	}
@@ -51,7 +52,8 @@ func roomCheck(volume, free, database int64, low []pginspection.Volume) driver.C
 func lowVolumeProblem(v pginspection.Volume) string {
 	least := size(pginspection.MinimumFree(v.Size))
 	if v.Link == "pg_wal" {
-		return fmt.Sprintf("the WAL volume at %s has less than %s free: enlarge it, and see whether the archive command or a replication slot retains WAL", v.Path, least)
+		return fmt.Sprintf("the WAL volume at %s has less than %s free: enlarge it, and see whether the archive command or a replication slot retains WAL",
+			v.Path, least)
 	}
 	return fmt.Sprintf("the tablespace at %s has less than %s free: enlarge its volume", v.Path, least)
 }
@@ -71,7 +73,8 @@ func connectionsCheck(ctx context.Context, conn *pgx.Conn, set driver.Dataset) (
 	case clients < fewClients:
 		c.Problem, c.Advisory = "clients hold nearly every connection: shrink their pools, or raise the parameter max_connections", true
 	case raised > 0:
-		c.Problem, c.Advisory = fmt.Sprintf("max_connections is %d as on the former primary: to lower it, delete the pod in %s, which pauses writes", raised, set.Cluster), true
+		c.Problem, c.Advisory = fmt.Sprintf("max_connections is %d as on the former primary: to lower it, delete the pod in %s, which pauses writes",
+			raised, set.Cluster), true
 	}
 	return c, err
 }

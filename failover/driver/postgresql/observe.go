@@ -199,7 +199,8 @@ type standby struct {
 func (s standby) holds(marker wal.LSN) bool { return s.sent >= marker && s.flushed >= marker }
 
 func (s *session) standbys(ctx context.Context) ([]standby, error) {
-	rows, err := s.conn.Query(ctx, `SELECT application_name, state = 'streaming', replay_lsn IS NOT NULL, coalesce(sent_lsn, '0/0')::text, coalesce(flush_lsn, '0/0')::text
+	rows, err := s.conn.Query(ctx,
+		`SELECT application_name, state = 'streaming', replay_lsn IS NOT NULL, coalesce(sent_lsn, '0/0')::text, coalesce(flush_lsn, '0/0')::text
 		FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' AND state <> 'backup' ORDER BY 1`)
 	if err != nil {
 		return nil, err

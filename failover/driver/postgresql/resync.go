@@ -152,7 +152,8 @@ func account(chosen choice, found driver.Divergence, primary string) string {
 	case found.Commits == 0:
 		why = "nothing was made durable there"
 	}
-	return fmt.Sprintf("found %d transactions in %d bytes after %s that %s does not have, %s; kept aside in tripod/aside on its volume", found.Commits, found.Bytes, found.Fork, primary, why)
+	return fmt.Sprintf("found %d transactions in %d bytes after %s that %s does not have, %s; kept aside in tripod/aside on its volume",
+		found.Commits, found.Bytes, found.Fork, primary, why)
 }
 
 func divergence(found *agentv1.Divergence) driver.Divergence {

@@ -136,7 +136,8 @@ func (d *dialer) connect(ctx context.Context, set driver.Dataset, address string
 func (d *dialer) connectAside(ctx context.Context, set driver.Dataset, address string) (*pgx.Conn, error) {
 	conn, err := d.open(ctx, set, address, asSender)
 	if full(err) {
-		return nil, fmt.Errorf("connect to %s: clients hold every connection, and every log sender is taken, too (max_wal_senders): end some of them: %w", address, err)
+		return nil, fmt.Errorf("connect to %s: clients hold every connection, and every log sender is taken, too (max_wal_senders): end some of them: %w",
+			address, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s, where clients hold every connection, as a log sender: %w", address, err)
@@ -197,7 +198,8 @@ func claim(ctx context.Context, tx pgx.Tx, timeline int64, c driver.Call) error 
 		ON CONFLICT (timeline) DO UPDATE SET epoch = greatest(tripod.lineage.epoch, excluded.epoch) RETURNING cluster`,
 		timeline, c.Epoch, c.Dataset.Cluster).Scan(&began)
 	if err == nil && began != c.Dataset.Cluster {
-		err = fmt.Errorf("it writes timeline %d, which %s began: two promotions share the number, compare both copies by hand: %w", timeline, began, driver.ErrRefused)
+		err = fmt.Errorf("it writes timeline %d, which %s began: two promotions share the number, compare both copies by hand: %w",
+			timeline, began, driver.ErrRefused)
 	}
 	return err
 }

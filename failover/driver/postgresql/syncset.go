@@ -109,7 +109,8 @@ func (d *Driver) ready(ctx context.Context, g *guarded, added []string) error {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("standbys %v do not receive the log of this primary or are more than %d bytes behind: they must follow and catch up first", missing, catchingUpBytes)
+			return fmt.Errorf("standbys %v do not receive the log of this primary or are more than %d bytes behind: they must follow and catch up first",
+				missing, catchingUpBytes)
 		}
 	}
 }

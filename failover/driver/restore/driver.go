@@ -45,7 +45,8 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 		return errors.New("the driver velero has no parameters: the dataset is its whole namespace")
 	})
 	if d.Spec.Protection != v1alpha1.Asynchronous {
-		faults = append(faults, field.Invalid(field.NewPath("spec", "protection"), d.Spec.Protection, "a restore loses what was written after its backup: write Asynchronous"))
+		faults = append(faults,
+			field.Invalid(field.NewPath("spec", "protection"), d.Spec.Protection, "a restore loses what was written after its backup: write Asynchronous"))
 	}
 	return faults
 }

@@ -137,7 +137,8 @@ func TestARestoreInPlaceIsMadeOnceAfterWhicheverWriteTheAgentDies(t *testing.T) 
 			r.writes = -1
 			want(t, r.promote(2, "ours"), nil, "")
 			kept, seen := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv"}}, r.driver().Observe(t.Context(), call(2, "").Dataset)
-			if !r.has(kept) || kept.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain || r.restores() != 1 || seen.Role != driver.RolePrimary || seen.Epoch != 2 {
+			if !r.has(kept) || kept.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimRetain || r.restores() != 1 ||
+				seen.Role != driver.RolePrimary || seen.Epoch != 2 {
 				t.Fatalf("dead after %d writes: %d restores, the old volume is %+v, and the copy %+v", writes, r.restores(), kept.Spec, seen)
 			}
 		}

@@ -37,7 +37,8 @@ type world struct {
 func newWorld(t *testing.T, p *everystep.Play) *world {
 	w := &world{Play: p, API: p.API("north"), t: t, drivers: map[*everystep.Process]driver.Driver{}}
 	w.Put(storePath, "status: {phase: Available}")
-	w.Put("velero/backups/ours", "metadata: {labels: {tripod.dev/backup-of: files}}, spec: {storageLocation: far}, status: {phase: Completed, backupItemOperationsCompleted: 1}")
+	w.Put("velero/backups/ours",
+		"metadata: {labels: {tripod.dev/backup-of: files}}, spec: {storageLocation: far}, status: {phase: Completed, backupItemOperationsCompleted: 1}")
 	w.Admit = func(was, next *everystep.Object) error {
 		if strings.Contains(was.Text("metadata.labels"), "tripod.dev/managed-by") {
 			t.Errorf("%s, which the hub places, is changed", was.Path)
@@ -223,7 +224,8 @@ func TestAFenceHoldsAgainstARestoreThatEndsAtWhicheverStep(t *testing.T) {
 		w.Do(func() { // as a promotion leaves it that the hub has given up
 			w.stalls = 1
 			w.Put("velero/restores/ordered", "")
-			w.Put("tripod-system/configmaps/"+(&Driver{}).memoryName(call(2, "").Dataset).Name, `data: {memory: '{"epoch": 2, "part": "Restoring", "restore": "ordered"}'}`)
+			w.Put("tripod-system/configmaps/"+(&Driver{}).memoryName(call(2, "").Dataset).Name,
+				`data: {memory: '{"epoch": 2, "part": "Restoring", "restore": "ordered"}'}`)
 		})
 		p.Meanwhile = func() { w.stalls = 0; w.tick() }
 		w.fence(3, "")

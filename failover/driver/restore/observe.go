@@ -105,7 +105,8 @@ func (d *Driver) occupied(ctx context.Context, name string, used bool) (string, 
 	}
 	var claims corev1.PersistentVolumeClaimList
 	var pods corev1.PodList
-	if err := errors.Join(d.cluster.List(ctx, &claims, client.InNamespace(name)), d.cluster.List(ctx, &pods, client.InNamespace(name), client.Limit(1))); err != nil {
+	if err := errors.Join(d.cluster.List(ctx, &claims, client.InNamespace(name)),
+		d.cluster.List(ctx, &pods, client.InNamespace(name), client.Limit(1))); err != nil {
 		return "", fmt.Errorf("look into namespace %s: %w", name, err)
 	}
 	for _, claim := range claims.Items {
@@ -127,7 +128,8 @@ func (d *Driver) occupied(ctx context.Context, name string, used bool) (string, 
 func (d *Driver) unavailable(ctx context.Context, namespace string) (string, error) {
 	var deployments appsv1.DeploymentList
 	var sets appsv1.StatefulSetList
-	if err := errors.Join(d.cluster.List(ctx, &deployments, client.InNamespace(namespace)), d.cluster.List(ctx, &sets, client.InNamespace(namespace))); err != nil {
+	if err := errors.Join(d.cluster.List(ctx, &deployments, client.InNamespace(namespace)),
+		d.cluster.List(ctx, &sets, client.InNamespace(namespace))); err != nil {
 		return "", fmt.Errorf("list the workloads: %w", err)
 	}
 	for _, w := range deployments.Items {

@@ -85,7 +85,8 @@ func (p *promotion) begin(ctx context.Context) (string, error) {
 		return p.adopt(ctx)
 	}
 	if name == "" {
-		return "", fmt.Errorf("the promotion names no backup, as that of a hub member of an older version does; upgrade the hub, and order a failover instead of this run: %w", driver.ErrRefused)
+		return "", fmt.Errorf("the promotion names no backup, as that of a hub member of an older version does; "+
+			"upgrade the hub, and order a failover instead of this run: %w", driver.ErrRefused)
 	}
 	if why, err := p.occupied(ctx, set.Namespace, p.Used); err != nil {
 		return "", err
@@ -137,7 +138,8 @@ func (p *promotion) clear(ctx context.Context) (string, error) {
 			return "", err
 		}
 	}
-	for _, list := range []client.ObjectList{&batchv1.CronJobList{}, &batchv1.JobList{}, &appsv1.DaemonSetList{}, &appsv1.DeploymentList{}, &appsv1.ReplicaSetList{}, &appsv1.StatefulSetList{}} {
+	for _, list := range []client.ObjectList{&batchv1.CronJobList{}, &batchv1.JobList{}, &appsv1.DaemonSetList{},
+		&appsv1.DeploymentList{}, &appsv1.ReplicaSetList{}, &appsv1.StatefulSetList{}} {
 		if err := p.cluster.List(ctx, list, in); err != nil {
 			return "", fmt.Errorf("list the workloads: %w", err)
 		}

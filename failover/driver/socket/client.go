@@ -262,7 +262,8 @@ func (c *Client) Resync(ctx context.Context, call driver.Call, discard bool) (dr
 	if err != nil {
 		return driver.Resynced{}, fromStatus(c.name, err)
 	}
-	done := driver.Resynced{Method: driver.Method(r.GetMethod()), Divergence: fromDivergence(r.GetDivergence()), Observation: unfenced(fromObservation(r.GetObservation()))}
+	done := driver.Resynced{Method: driver.Method(r.GetMethod()), Divergence: fromDivergence(r.GetDivergence()),
+		Observation: unfenced(fromObservation(r.GetObservation()))}
 	if r.GetDiverged() != "" {
 		return done, &driver.Diverged{Dataset: call.Dataset.Key(), Divergence: done.Divergence, Reason: r.GetDiverged()}
 	}

@@ -132,7 +132,8 @@ func (s *shelf) Resync(_ context.Context, c driver.Call, discard bool) (driver.R
 	if c.Primary == "" {
 		return driver.Resynced{}, fmt.Errorf("nobody to follow: %w", driver.ErrRefused)
 	}
-	measured := driver.Resynced{Method: driver.MethodCopy, Divergence: driver.Divergence{Measured: true, Fork: "f", Bytes: 9, Commits: 3}, Observation: s.Observe(context.Background(), c.Dataset)}
+	measured := driver.Resynced{Method: driver.MethodCopy, Divergence: driver.Divergence{Measured: true, Fork: "f", Bytes: 9, Commits: 3},
+		Observation: s.Observe(context.Background(), c.Dataset)}
 	if !discard {
 		return measured, &driver.Diverged{Dataset: c.Dataset.Key(), Divergence: measured.Divergence, Reason: "they may have been acknowledged"}
 	}

@@ -62,7 +62,8 @@ func (c copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	err := c.build(ctx, freshID(), text, func(*daemon) error {
 		db := server.Open(c.logged())
 		defer db.Close()
-		for user, key := range map[string]string{secrets["client-user"]: "client-password", server.MonitorUser: "monitor-password", server.ReplicationUser: "replication-password"} {
+		for user, key := range map[string]string{secrets["client-user"]: "client-password", server.MonitorUser: "monitor-password",
+			server.ReplicationUser: "replication-password"} {
 			if err := db.Exec(ctx, "CREATE USER ? IDENTIFIED BY ?", user, secrets[key]); err != nil {
 				return fmt.Errorf("make the account %s: %w", user, err)
 			}
@@ -98,8 +99,9 @@ func (c copies) build(ctx context.Context, domain uint32, options map[string]str
 		return err
 	}
 	const quick = "--innodb-flush-log-at-trx-commit=0" // the whole is flushed at the end
-	_, err = c.Processes.Output(ctx, c.tool("bin/mariadb-install-db", "--basedir="+c.Programs, "--datadir="+folder, "--skip-test-db", "--skip-name-resolve", "--force",
-		"--auth-root-authentication-method=socket", "--auth-root-socket-user="+c.admin, "--innodb-log-file-size=32M", quick), "")
+	_, err = c.Processes.Output(ctx,
+		c.tool("bin/mariadb-install-db", "--basedir="+c.Programs, "--datadir="+folder, "--skip-test-db", "--skip-name-resolve", "--force",
+			"--auth-root-authentication-method=socket", "--auth-root-socket-user="+c.admin, "--innodb-log-file-size=32M", quick), "")
 	if err == nil {
 		err = c.apart(ctx, append(args, quick, "--max-allowed-packet=1G"), fill)
 	}

@@ -49,7 +49,8 @@ func (l layout) moveIn() error {
 	if err := os.MkdirAll(l.own, 0o755); err != nil {
 		return err
 	}
-	return errors.Join(durable.WriteFile(filepath.Join(l.own, signpost), []byte(signpostText), 0o644), durable.SyncDir(filepath.Dir(l.own)), durable.SyncDir(l.root))
+	return errors.Join(durable.WriteFile(filepath.Join(l.own, signpost), []byte(signpostText), 0o644),
+		durable.SyncDir(filepath.Dir(l.own)), durable.SyncDir(l.root))
 }
 
 // moveOut is the way back, also on a standby's volume, which never had the database's own folder.

@@ -55,7 +55,8 @@ func installed(given string) (found []installation) {
 // choose returns the installation for the database in a folder, or for a new one.
 func choose(found []installation, data string) (installation, error) {
 	if len(found) == 0 {
-		return installation{}, fmt.Errorf("PostgreSQL's programs are neither on the PATH nor in %s: name their folder by --programs", strings.Join(usualFolders, ", "))
+		return installation{},
+			fmt.Errorf("PostgreSQL's programs are neither on the PATH nor in %s: name their folder by --programs", strings.Join(usualFolders, ", "))
 	}
 	text, err := os.ReadFile(filepath.Join(data, "PG_VERSION"))
 	if err != nil {
@@ -67,7 +68,8 @@ func choose(found []installation, data string) (installation, error) {
 			return i, nil
 		}
 	}
-	return found[0], fmt.Errorf("the database is of PostgreSQL %s, and the image has %d: go back to an image of %[1]s, and see docs/databases.md for a major upgrade", major, found[0].major)
+	return found[0], fmt.Errorf(
+		"the database is of PostgreSQL %s, and the image has %d: go back to an image of %[1]s, and see docs/databases.md for a major upgrade", major, found[0].major)
 }
 
 // program is the path of a program that fits the copy. A start says when none fits.

@@ -58,7 +58,8 @@ func (t trial) try(ctx context.Context, options, good map[string]string) error {
 	// A library that sessions cannot load would end every one of them.
 	libraries := []string{settings["shared_preload_libraries"], settings["session_preload_libraries"], settings["local_preload_libraries"]}
 	settings["shared_preload_libraries"] = strings.Join(slices.DeleteFunc(libraries, func(l string) bool { return l == "" }), ",")
-	args := []string{"-D", t.folder(), "--config-file=/dev/null", "-C", "shared_memory_size", "--ssl=on", "--ssl_cert_file=" + t.served(), "--ssl_key_file=" + t.served()}
+	args := []string{"-D", t.folder(), "--config-file=/dev/null", "-C", "shared_memory_size", "--ssl=on",
+		"--ssl_cert_file=" + t.served(), "--ssl_key_file=" + t.served()}
 	for _, name := range sortedKeys(settings) {
 		args = append(args, "-c", name+"="+settings[name])
 	}

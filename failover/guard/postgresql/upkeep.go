@@ -36,7 +36,8 @@ func (u *upkeep) run(ctx context.Context) {
 	for told := ""; ; {
 		state, err := u.state()
 		primary := state == inProduction
-		if err := errors.Join(err, u.boundSlots(), u.publishInspection(), u.renewPasswords(ctx, primary), u.renewCertificate(), u.shareAltered(ctx, primary)); err != nil && ctx.Err() == nil && err.Error() != told {
+		if err := errors.Join(err, u.boundSlots(), u.publishInspection(), u.renewPasswords(ctx, primary), u.renewCertificate(),
+			u.shareAltered(ctx, primary)); err != nil && ctx.Err() == nil && err.Error() != told {
 			told = err.Error()
 			fmt.Fprintln(os.Stderr, "tripod-guard:", told)
 		}

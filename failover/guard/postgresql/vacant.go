@@ -39,7 +39,8 @@ func (e *Copies) spareAdopted() error {
 		return err
 	}
 	if exists(adopter(*e).begun()) || exists(e.cfg.Adopt, "PG_VERSION") && !e.unfinished(filepath.Clean(e.cfg.Adopt)) {
-		return fmt.Errorf("%s holds a PostgreSQL database, and nothing was changed: only the Dataset's first member takes one over, a standby needs an empty volume", e.cfg.Adopt)
+		return fmt.Errorf("%s holds a PostgreSQL database, and nothing was changed: only the Dataset's first member takes one over, a standby needs an empty volume",
+			e.cfg.Adopt)
 	}
 	return nil
 }

@@ -27,7 +27,8 @@ type Approved struct {
 // CountApprovals counts the approvals of a subject (a run, or a replica to be discarded) for a step. The
 // approver is the identity that the API server recorded. The requester can only withdraw the request. An
 // approval is ignored if it has expired, was given before since, or accepts less data loss than was shown.
-func CountApprovals(s *snapshot.Snapshot, policy v1alpha1.ApprovalPolicy, subject, step string, request *v1alpha1.RecoveryRunSpec, since time.Time, loss *v1alpha1.LossEstimate) Approved {
+func CountApprovals(s *snapshot.Snapshot, policy v1alpha1.ApprovalPolicy, subject, step string, request *v1alpha1.RecoveryRunSpec,
+	since time.Time, loss *v1alpha1.LossEstimate) Approved {
 	return NewRequest(policy, request, since, loss).Count(s, subject, func(a *v1alpha1.Approval) bool {
 		return a.Spec.Step == step || a.Spec.Step == "" && step != snapshot.StepResume
 	})

@@ -55,7 +55,8 @@ func FailoverTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1
 	case why != "":
 		return targets.Target{}, replicas.DescribeOutage(s, det, lost) + ": " + why
 	case IsManual(s, app, from, target.Cluster):
-		return targets.Target{}, fmt.Sprintf("%s and the policy is Manual: start it with tripodctl failover %s --to %s", replicas.DescribeOutage(s, det, lost), snapshot.Key(app), target.Cluster)
+		return targets.Target{}, fmt.Sprintf("%s and the policy is Manual: start it with tripodctl failover %s --to %s",
+			replicas.DescribeOutage(s, det, lost), snapshot.Key(app), target.Cluster)
 	}
 	return target, outages.RejectedIn(s, app, lost)
 }
@@ -81,7 +82,8 @@ func whyUnconfirmed(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1
 		if d.Status.Phase != v1alpha1.DatasetSteady || det.Classes[primary] != detection.Silent || !s.Fleet.Sightings[primary].LeaseOver {
 			continue
 		}
-		return fmt.Sprintf("%s, the primary of dataset %s, is silent: %s; until then it moves on order only. Look at: tripodctl hub status. To move it: tripodctl failover %s/%s",
+		return fmt.Sprintf(
+			"%s, the primary of dataset %s, is silent: %s; until then it moves on order only. Look at: tripodctl hub status. To move it: tripodctl failover %s/%s",
 			primary, d.Name, det.Reasons[primary], app.Namespace, app.Name)
 	}
 	return ""
@@ -125,7 +127,8 @@ func BlockingDependency(s *snapshot.Snapshot, det detection.Detection, app *v1al
 	if len(deps) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("it waits for %s, which it depends on and which %s: to move it at once, tripodctl failover %s", deps[0], WhyNotRecovered(s, det, deps[0]), snapshot.Key(app))
+	return fmt.Sprintf("it waits for %s, which it depends on and which %s: to move it at once, tripodctl failover %s",
+		deps[0], WhyNotRecovered(s, det, deps[0]), snapshot.Key(app))
 }
 
 // WhyNotRecovered explains why an application has not recovered from its outage yet, or is empty.

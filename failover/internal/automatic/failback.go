@@ -21,12 +21,14 @@ func WhyNoFailback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	home := away[0].Home()
 	for _, d := range away[1:] {
 		if d.Home() != home {
-			return snapshot.ReasonNoHome, fmt.Sprintf("the home of dataset %s is %s, that of %s is %s: move each application's datasets to one home, or use tripodctl switchover --to",
-				away[0].Name, home, d.Name, d.Home())
+			return snapshot.ReasonNoHome,
+				fmt.Sprintf("the home of dataset %s is %s, that of %s is %s: move each application's datasets to one home, or use tripodctl switchover --to",
+					away[0].Name, home, d.Name, d.Home())
 		}
 	}
 	if to != "" && to != home {
-		return snapshot.ReasonNoHome, fmt.Sprintf("the home of dataset %s is %s, not %s: use tripodctl switchover %s/%s --to %s", away[0].Name, home, to, app.Namespace, app.Name, to)
+		return snapshot.ReasonNoHome,
+			fmt.Sprintf("the home of dataset %s is %s, not %s: use tripodctl switchover %s/%s --to %s", away[0].Name, home, to, app.Namespace, app.Name, to)
 	}
 	if s.UnderMaintenance(home) {
 		return snapshot.ReasonHeld, snapshot.MaintenanceHold(home)
@@ -39,7 +41,8 @@ func WhyNoFailback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	}
 	// An outage during which there was no leader has left no hold.
 	if stable, hold := s.Fleet.Sightings[home].Stable, replicas.HoldTime(app); stable < hold {
-		return snapshot.ReasonHeld, fmt.Sprintf("the hub's present leader has heard %s without a gap for %v, and not for the hold time of %v yet", home, stable.Round(time.Second), hold)
+		return snapshot.ReasonHeld,
+			fmt.Sprintf("the hub's present leader has heard %s without a gap for %v, and not for the hold time of %v yet", home, stable.Round(time.Second), hold)
 	}
 	for _, d := range away {
 		m := snapshot.Member(d, home)
@@ -47,7 +50,8 @@ func WhyNoFailback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 			continue // the switchover's catch-up proof is sufficient
 		}
 		if !snapshot.Synchronous(d, home) {
-			return snapshot.ReasonNotCaughtUp, fmt.Sprintf("%s is not in the committed sync set of dataset %s, which is %v: wait until it has caught up", home, snapshot.Key(d), d.Status.SyncSet)
+			return snapshot.ReasonNotCaughtUp,
+				fmt.Sprintf("%s is not in the committed sync set of dataset %s, which is %v: wait until it has caught up", home, snapshot.Key(d), d.Status.SyncSet)
 		}
 	}
 	return "", ""

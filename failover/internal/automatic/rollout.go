@@ -67,7 +67,8 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 			}
 		}
 	}
-	if last := outages.LastRun(s, app); last != nil && last.Status.Phase == v1alpha1.RunAborted && last.Spec.Action == v1alpha1.ActionSwitchover && last.Spec.Requester == "" {
+	if last := outages.LastRun(s, app); last != nil && last.Status.Phase == v1alpha1.RunAborted &&
+		last.Spec.Action == v1alpha1.ActionSwitchover && last.Spec.Requester == "" {
 		return manual("run " + last.Name + " was aborted, and is not repeated")
 	}
 	target, why := targets.Choose(s, det, app, moving)

@@ -113,7 +113,8 @@ func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string
 	}
 	age := Age(s, b.StartedAt)
 	return v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(age + s.Config.Answer), Message: fmt.Sprintf(
-		"dataset %s: %s restores backup %s of %s, and lacks what is written after that until %s is proven stopped; the bound is kept if that takes no longer than %v, else the run asks again",
+		"dataset %s: %s restores backup %s of %s, and lacks what is written after that until %s is proven stopped; "+
+			"the bound is kept if that takes no longer than %v, else the run asks again",
 		snapshot.Key(d), target, b.Name, b.StartedAt.UTC().Format(time.RFC3339), d.Status.Primary, s.Config.Answer)}, snapshot.CeilSeconds(age)
 }
 
@@ -152,7 +153,8 @@ func Protects(s *snapshot.Snapshot, d *v1alpha1.Dataset, app *v1alpha1.Applicati
 	if slices.ContainsFunc(policies, func(p *v1alpha1.BackupPolicy) bool { return Within(s, p, p.Spec.MaxAge()) }) {
 		return true, "BackedUp", "a good backup outside the primary's center is as young as its policy wants"
 	}
-	return false, "NoFreshBackup", "no good backup outside the primary's center is as young as its policy wants: see tripodctl backups " + snapshot.Key(app).String()
+	return false, "NoFreshBackup", "no good backup outside the primary's center is as young as its policy wants: see tripodctl backups " +
+		snapshot.Key(app).String()
 }
 
 func Within(s *snapshot.Snapshot, p *v1alpha1.BackupPolicy, age time.Duration) bool {

@@ -26,7 +26,8 @@ func probe(t *testing.T, p *Prober, server *httptest.Server, spec v1alpha1.Appli
 	spec.Service = name.Name
 	apps := []*v1alpha1.Application{{ObjectMeta: name, Spec: v1alpha1.ApplicationSpec{Services: []string{name.Name}, Probe: &spec}}}
 	services := []*v1alpha1.GlobalService{{ObjectMeta: name, Status: v1alpha1.GlobalServiceStatus{Active: []string{"north-1"}},
-		Spec: v1alpha1.GlobalServiceSpec{Host: "example.com", Endpoints: []v1alpha1.ServiceEndpoint{{Cluster: "north-1", Address: address.Addr().String(), Port: int32(address.Port())}}}}}
+		Spec: v1alpha1.GlobalServiceSpec{Host: "example.com",
+			Endpoints: []v1alpha1.ServiceEndpoint{{Cluster: "north-1", Address: address.Addr().String(), Port: int32(address.Port())}}}}}
 	for p.Sync(apps, services); rounds > 0; rounds-- {
 		p.round(t.Context())
 	}

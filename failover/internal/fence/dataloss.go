@@ -97,7 +97,8 @@ func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision 
 		st.Loss = &v1alpha1.LossEstimate{}
 	}
 	if asked := snapshot.FindStep(&st, snapshot.StepLoss, d.Name); asked != nil { // the data loss cannot grow, because the old primary had stopped
-		if approvals.CountApprovals(c.Snapshot, planning.ApprovalPolicy(c.Snapshot, run), run.Name, snapshot.StepResume, &run.Spec, asked.StartedAt.Time, st.Loss).Enough {
+		if approvals.CountApprovals(c.Snapshot, planning.ApprovalPolicy(c.Snapshot, run), run.Name, snapshot.StepResume,
+			&run.Spec, asked.StartedAt.Time, st.Loss).Enough {
 			return dataLoss{accepted: asked.Message}
 		}
 		return dataLoss{question: describeExcess(c, d, st.Loss, asked.Message)}
@@ -114,7 +115,8 @@ func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision 
 		found = loss.Message
 	}
 	grown.Bytes = st.Loss.Bytes
-	grown.Message = fmt.Sprintf("the loss at %s is %s, and not within the %s that were accepted: %s goes without what %s acknowledged until it stopped", target, found, snapshot.DescribeLoss(st.Loss), target, cluster)
+	grown.Message = fmt.Sprintf("the loss at %s is %s, and not within the %s that were accepted: %s goes without what %s acknowledged until it stopped",
+		target, found, snapshot.DescribeLoss(st.Loss), target, cluster)
 	return dataLoss{found: &loss, grown: &grown, question: describeExcess(c, d, &grown, grown.Message)}
 }
 
@@ -136,7 +138,8 @@ func recordDataLoss(j *runstate.Journal, d *v1alpha1.Dataset, t dataLoss) {
 		for i := range st.Datasets {
 			if rd := &st.Datasets[i]; rd.Name == d.Name {
 				rd.LossSeconds = &t.found.Seconds
-				j.Note(snapshot.NoteObservation, snapshot.Key(d).String(), fmt.Sprintf("%s lacks at most what %s acknowledged in %d s", rd.Target, rd.PreviousPrimary, t.found.Seconds), 0)
+				j.Note(snapshot.NoteObservation, snapshot.Key(d).String(),
+					fmt.Sprintf("%s lacks at most what %s acknowledged in %d s", rd.Target, rd.PreviousPrimary, t.found.Seconds), 0)
 			}
 		}
 	}
@@ -153,7 +156,8 @@ func finalLossAfterUnresolved(c *runstate.Case, d *v1alpha1.Dataset, cluster str
 	target := d.Status.Primary
 	lacks, known := targets.LagAfterUnresolved(c.Snapshot, d, target)
 	if !known {
-		return snapshot.UnboundedLoss(fmt.Sprintf("%s was named the primary and may have acknowledged writes, and this leader has not seen what %s holds", cluster, target))
+		return snapshot.UnboundedLoss(fmt.Sprintf("%s was named the primary and may have acknowledged writes, and this leader has not seen what %s holds",
+			cluster, target))
 	}
 	if snapshot.InSyncSet(d, target) && targets.WhyOutlivesLease(c.Snapshot, d, cluster) == "" {
 		_, silent := c.Fence(cluster, 0)

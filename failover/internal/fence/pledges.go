@@ -23,12 +23,14 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 			continue
 		}
 		missing = append(missing, p)
-		f.Requests = append(f.Requests, request{step, snapshot.Command{Cluster: p, Dataset: snapshot.Key(d), Verb: snapshot.VerbWithhold, Epoch: d.Status.Epoch, Primary: d.Status.Primary}})
+		f.Requests = append(f.Requests,
+			request{step, snapshot.Command{Cluster: p, Dataset: snapshot.Key(d), Verb: snapshot.VerbWithhold, Epoch: d.Status.Epoch, Primary: d.Status.Primary}})
 		result, done := c.Result(step, d.Name)
 		switch {
 		case done && result.Outcome == snapshot.Done:
 		case done && result.Outcome == snapshot.Refused:
-			f.Reason, f.Text = snapshot.ReasonRefused, fmt.Sprintf("%s refused to acknowledge epoch %d of %s: %s%s", p, d.Status.Epoch, snapshot.Key(d), result.Message, c.ResumeHint())
+			f.Reason, f.Text = snapshot.ReasonRefused,
+				fmt.Sprintf("%s refused to acknowledge epoch %d of %s: %s%s", p, d.Status.Epoch, snapshot.Key(d), result.Message, c.ResumeHint())
 			return f
 		case c.Detection.Classes[p] == detection.Lost || c.Detection.Classes[p] == "":
 			lost = append(lost, p)

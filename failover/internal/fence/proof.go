@@ -59,20 +59,23 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		switch {
 		case kept.Text != "":
 		case !guarded:
-			kept.Reason, kept.Text = snapshot.ReasonFenceUnproven, fmt.Sprintf("%s is not heard and dataset %s was not fully guarded there, so nothing proves that it has stopped: "+
-				"bring %s back in reach; it is then fenced and the run goes on%s", cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
+			kept.Reason, kept.Text = snapshot.ReasonFenceUnproven,
+				fmt.Sprintf("%s is not heard and dataset %s was not fully guarded there, so nothing proves that it has stopped: "+
+					"bring %s back in reach; it is then fenced and the run goes on%s", cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
 		default:
 			kept.Text = fmt.Sprintf("waiting for the lease of %s to be surely over", cluster)
 		}
 		return kept
 	}
-	asks := append(slices.Clip(kept.Requests), request{name, snapshot.Command{Cluster: cluster, Dataset: snapshot.Key(d), Verb: snapshot.VerbFence, Epoch: d.Status.Epoch, Primary: d.Status.Primary}})
+	asks := append(slices.Clip(kept.Requests),
+		request{name, snapshot.Command{Cluster: cluster, Dataset: snapshot.Key(d), Verb: snapshot.VerbFence, Epoch: d.Status.Epoch, Primary: d.Status.Primary}})
 	found := Result{dataLoss: kept.dataLoss}
 	switch result, done := c.Result(name, d.Name); {
 	case done && result.Outcome == snapshot.Done:
 		found = withinAcceptedLoss(c, d, cluster, revision, Result{Proof: v1alpha1.FenceAcknowledged, Text: result.Message})
 	case done && result.Outcome == snapshot.Refused:
-		found.Reason, found.Text = snapshot.ReasonRefused, fmt.Sprintf("%s refused the fence of %s at epoch %d: %s%s", cluster, snapshot.Key(d), d.Status.Epoch, result.Message, c.ResumeHint())
+		found.Reason, found.Text = snapshot.ReasonRefused,
+			fmt.Sprintf("%s refused the fence of %s at epoch %d: %s%s", cluster, snapshot.Key(d), d.Status.Epoch, result.Message, c.ResumeHint())
 	default:
 		found.Text = whyNotFenced(c, d, cluster, name)
 	}
@@ -146,7 +149,8 @@ func Record(x *runstate.Step, d *v1alpha1.Dataset, f Result) {
 
 // byAttestation is the proof by attestation.
 func byAttestation(c *runstate.Case, cluster string, attested approvals.Approved) Result {
-	f := Result{Proof: v1alpha1.FenceAttested, Text: fmt.Sprintf("%s attest that every machine of %s is without power", strings.Join(attested.By, " and "), cluster)}
+	f := Result{Proof: v1alpha1.FenceAttested,
+		Text: fmt.Sprintf("%s attest that every machine of %s is without power", strings.Join(attested.By, " and "), cluster)}
 	for _, a := range c.Index().Approvals[c.Committed.Run.Name] {
 		if approvals.Attests(a, cluster) && slices.Contains(attested.By, a.Spec.Approver) {
 			f.attestations = append(f.attestations, a)
@@ -205,5 +209,6 @@ func Attestations(c *runstate.Case, cluster string) approvals.Approved {
 
 // attestHint tells the user how to attest when no other proof is possible.
 func attestHint(c *runstate.Case, cluster string) string {
-	return fmt.Sprintf("; or, if every machine of %s is without power, two people swear it, neither of whom requested the run: tripodctl attest %s", cluster, c.Committed.Run.Name)
+	return fmt.Sprintf("; or, if every machine of %s is without power, two people swear it, neither of whom requested the run: tripodctl attest %s",
+		cluster, c.Committed.Run.Name)
 }

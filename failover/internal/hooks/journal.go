@@ -60,7 +60,8 @@ func SkipInDrill(x *runstate.Step) {
 	whole := x.Committed.Run.Spec.ForPlan()
 	for _, h := range plannedHooks(x.Case) {
 		if !h.BelongsTo(v1alpha1.ActionDrill) && h.OfWholePlan() == whole && (whole || planning.HookApplies(&h, x.Committed.App)) {
-			x.Status().Steps = append(x.Status().Steps, v1alpha1.RunStep{Name: snapshot.StepHook + h.Name, State: v1alpha1.StepSkipped, Message: why, StartedAt: *x.Timestamp()})
+			x.Status().Steps = append(x.Status().Steps,
+				v1alpha1.RunStep{Name: snapshot.StepHook + h.Name, State: v1alpha1.StepSkipped, Message: why, StartedAt: *x.Timestamp()})
 			x.Note(snapshot.NoteDecision, h.Name, "skipped: "+why, 0)
 		}
 	}

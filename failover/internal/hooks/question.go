@@ -15,9 +15,10 @@ import (
 // CountApprovals counts the approvals for the current attempt of an approval hook.
 func CountApprovals(c *runstate.Case, s *v1alpha1.RunStep) approvals.Approved {
 	run := c.Committed.Run
-	return approvals.NewRequest(planning.ApprovalPolicy(c.Snapshot, run), &run.Spec, s.StartedAt.Time, nil).Count(c.Snapshot, run.Name, func(a *v1alpha1.Approval) bool {
-		return a.Spec.Step == s.Name && !runstate.ActionApplied(&run.Status, a)
-	})
+	return approvals.NewRequest(planning.ApprovalPolicy(c.Snapshot, run), &run.Spec, s.StartedAt.Time, nil).Count(c.Snapshot,
+		run.Name, func(a *v1alpha1.Approval) bool {
+			return a.Spec.Step == s.Name && !runstate.ActionApplied(&run.Status, a)
+		})
 }
 
 // approvalResult returns the result of an approval hook, if there is one.

@@ -187,7 +187,8 @@ func ReportFailed(x *runstate.Step) {
 	}
 	for i := range plan.Spec.Hooks {
 		h := &plan.Spec.Hooks[i]
-		if s := snapshot.FindStep(x.Status(), snapshot.StepHook+h.Name, ""); s != nil && s.State == v1alpha1.StepFailed && planning.IsFinalHook(h) && h.OnFailure != v1alpha1.HookContinue {
+		if s := snapshot.FindStep(x.Status(), snapshot.StepHook+h.Name, ""); s != nil && s.State == v1alpha1.StepFailed &&
+			planning.IsFinalHook(h) && h.OnFailure != v1alpha1.HookContinue {
 			reported := fmt.Sprintf("%s; the move is done, but hook %s (%s) failed and is not tried again: %s", x.Status().Message, h.Name, h.At, s.Message)
 			x.Wait(snapshot.ReasonHookFailed, strings.TrimPrefix(reported, "; "))
 		}

@@ -22,10 +22,13 @@ import (
 func (x *Run) drainSteps() []task {
 	return []task{
 		{name: snapshot.StepSwitchOver, check: x.primariesLeft, continuous: true, result: "no primary is left"},
-		{name: snapshot.StepReplaceStandbys, after: []string{snapshot.StepSwitchOver}, check: x.standbysLeft, continuous: true, result: "no write waits for a standby there"},
+		{name: snapshot.StepReplaceStandbys, after: []string{snapshot.StepSwitchOver}, check: x.standbysLeft, continuous: true,
+			result: "no write waits for a standby there"},
 		{name: snapshot.StepScaleUp, check: x.scaledUp, result: "the other clusters run the replicas of divided workloads"},
-		{name: snapshot.StepMoveLeader, after: []string{snapshot.StepSwitchOver}, check: x.hubNeeds, continuous: true, result: "the hub's leader and majority do not depend on it"},
-		{name: snapshot.StepDrainNames, after: []string{snapshot.StepSwitchOver, snapshot.StepScaleUp}, check: x.namesLeft, result: "the names lead to other clusters"},
+		{name: snapshot.StepMoveLeader, after: []string{snapshot.StepSwitchOver}, check: x.hubNeeds, continuous: true,
+			result: "the hub's leader and majority do not depend on it"},
+		{name: snapshot.StepDrainNames, after: []string{snapshot.StepSwitchOver, snapshot.StepScaleUp}, check: x.namesLeft,
+			result: "the names lead to other clusters"},
 		{name: snapshot.StepExpireNames, after: []string{snapshot.StepDrainNames}, check: x.namesCached, result: "the TTLs of the old DNS answers have expired"},
 		{name: snapshot.StepStopWorkloads, after: []string{snapshot.StepExpireNames}, check: x.workloadsLeft, result: "divided workloads are scaled to zero there"},
 	}
@@ -80,14 +83,16 @@ func (x *Run) standbysLeft() (found findings) {
 		if d.Spec.Protection == v1alpha1.Asynchronous || d.Spec.Driver == v1alpha1.DriverPlace || st.Primary == "" || !x.hasReplicaInside(d) {
 			continue
 		}
-		awaited := slices.Concat(st.SyncSet, st.SyncTarget, st.Quorum.Members(), x.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: st.Primary}].Acknowledges)
+		awaited := slices.Concat(st.SyncSet, st.SyncTarget, st.Quorum.Members(),
+			x.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: st.Primary}].Acknowledges)
 		strict, spare := d.Spec.Protection == v1alpha1.ZeroLoss, x.spareReplica(d)
 		switch needed := slices.ContainsFunc(awaited, x.inside); {
 		case x.inside(st.Primary): // primariesLeft reports it
 		case !needed && (isProtected(d) || !strict && spare == ""):
 		case spare == "" && strict:
 			found = append(found, findingOf("Dataset", d, snapshot.LowerProtection(d),
-				"has no replica that could stand in as the synchronous standby, so writes would wait. Add a replica, allow spec.standIn, or let writes continue on one replica"))
+				"has no replica that could stand in as the synchronous standby, so writes would wait. Add a replica, "+
+					"allow spec.standIn, or let writes continue on one replica"))
 		case spare == "":
 			found = append(found, findingOf("Dataset", d, describeDataset(d), "still waits for its standby in %s", detection.SiteName(x.site)))
 		default:
@@ -144,7 +149,8 @@ func (x *Run) hubNeeds() findings {
 	}
 	switch majority := len(x.Fleet.Voters)/2 + 1; {
 	case inside && len(outside) < majority:
-		return blocker("would lose its majority: it needs %d voters, and %d outside %s are connected. Bring members back, or add some", majority, len(outside), detection.SiteName(x.site))
+		return blocker("would lose its majority: it needs %d voters, and %d outside %s are connected. Bring members back, or add some",
+			majority, len(outside), detection.SiteName(x.site))
 	case !leads:
 		return nil
 	case !slices.ContainsFunc(x.Datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Run != "" }):
@@ -215,7 +221,9 @@ func (x *Run) dividedInside() []*v1alpha1.Placement {
 
 func (x *Run) placedInside() (placements []*v1alpha1.Placement) {
 	for _, p := range x.Placements {
-		if slices.ContainsFunc(p.Status.Left, x.inside) || slices.ContainsFunc(p.Status.Decisions, func(d v1alpha1.PlacementDecision) bool { return x.inside(d.Cluster) }) {
+		if slices.ContainsFunc(p.Status.Left, x.inside) || slices.ContainsFunc(p.Status.Decisions, func(d v1alpha1.PlacementDecision) bool {
+			return x.inside(d.Cluster)
+		}) {
 			placements = append(placements, p)
 		}
 	}

@@ -154,7 +154,8 @@ func (x *Run) restore() {
 	}
 	x.Complete()
 	x.report(nil, false, detection.SiteName(x.site)+" is back in service")
-	if r := x.FindRun(snapshot.StepRunName(x.Committed.Run, snapshot.StepSwitchBack)); r != nil && r.Status.Phase == v1alpha1.RunAborted && r.Status.Reason != snapshot.ReasonNothingToDo {
+	if r := x.FindRun(snapshot.StepRunName(x.Committed.Run, snapshot.StepSwitchBack)); r != nil &&
+		r.Status.Phase == v1alpha1.RunAborted && r.Status.Reason != snapshot.ReasonNothingToDo {
 		x.Status().Message += fmt.Sprintf(", but not every primary was switched back: see tripodctl run %s", r.Name)
 	}
 }
@@ -213,7 +214,8 @@ func (x *Run) report(blockers findings, safe bool, message string) {
 		message += fmt.Sprintf(" (and %d more)", len(blockers)-1)
 	}
 	x.Wait("", message)
-	condition := metav1.Condition{Type: v1alpha1.ConditionSafeToPowerOff, Status: metav1.ConditionFalse, Reason: string(st.Phase), LastTransitionTime: metav1.NewTime(x.Now)}
+	condition := metav1.Condition{Type: v1alpha1.ConditionSafeToPowerOff, Status: metav1.ConditionFalse, Reason: string(st.Phase),
+		LastTransitionTime: metav1.NewTime(x.Now)}
 	if safe {
 		condition.Status = metav1.ConditionTrue
 	}

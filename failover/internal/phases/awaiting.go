@@ -45,7 +45,8 @@ func (x awaiting) advance() {
 		return
 	}
 	if asked := runstate.ShownTarget(x.Case); why == "" && target.Cluster != asked {
-		x.Wait(snapshot.ReasonNoTarget, fmt.Sprintf("approved for %s, which is no longer the target: tripodctl run abort %s, and start another run", asked, x.Committed.Run.Name))
+		x.Wait(snapshot.ReasonNoTarget,
+			fmt.Sprintf("approved for %s, which is no longer the target: tripodctl run abort %s, and start another run", asked, x.Committed.Run.Name))
 		x.startWithoutApproval(moving, target, why)
 		return
 	}

@@ -69,7 +69,8 @@ func (x closing) close(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 		return
 	}
 	if result.Outcome != snapshot.Done || result.PositionBytes <= 0 {
-		x.StartRollback(snapshot.ReasonNotClosed, fmt.Sprintf("%s did not close %s in order: %s %s", rd.PreviousPrimary, snapshot.Key(d), result.Outcome, result.Message))
+		x.StartRollback(snapshot.ReasonNotClosed,
+			fmt.Sprintf("%s did not close %s in order: %s %s", rd.PreviousPrimary, snapshot.Key(d), result.Outcome, result.Message))
 		return
 	}
 	c := x.Next.Dataset(d.Name).Status.CatchUp

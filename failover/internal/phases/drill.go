@@ -98,10 +98,12 @@ func (x drill) awaitResults() {
 		}
 		all = false
 		if class := x.Detection.Classes[rd.Target]; class == detection.Lost || class == "" {
-			x.StartDrillCleanup(snapshot.ReasonDrillFailed, fmt.Sprintf("%s, where the copy of dataset %s is drilled, is %s", rd.Target, rd.Name, snapshot.OrUnknown(class)))
+			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
+				fmt.Sprintf("%s, where the copy of dataset %s is drilled, is %s", rd.Target, rd.Name, snapshot.OrUnknown(class)))
 			return
 		}
-		x.Send(snapshot.StepDrill, snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbDrillStart, Epoch: rd.Epoch, Primary: d.Status.Primary, Bound: x.Config.Drill})
+		x.Send(snapshot.StepDrill, snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbDrillStart,
+			Epoch: rd.Epoch, Primary: d.Status.Primary, Bound: x.Config.Drill})
 		result, done := x.Result(snapshot.StepDrill, rd.Name)
 		switch {
 		case !done:
@@ -111,7 +113,8 @@ func (x drill) awaitResults() {
 			x.Finish(snapshot.StepDrill, rd.Target, rd.Name, text)
 			x.Note(snapshot.NoteResult, rd.Target, text, 0)
 		default:
-			x.StartDrillCleanup(snapshot.ReasonDrillFailed, fmt.Sprintf("the copy of dataset %s at %s could not be drilled: %s %s", rd.Name, rd.Target, result.Outcome, result.Message))
+			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
+				fmt.Sprintf("the copy of dataset %s at %s could not be drilled: %s %s", rd.Name, rd.Target, result.Outcome, result.Message))
 			return
 		}
 	}
@@ -136,7 +139,8 @@ func (x drill) cleanUp() {
 			continue // the dataset is deleted, so the agent removes the clone without a command
 		}
 		all = false
-		x.Send(snapshot.StepClean, snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbDrillStop, Epoch: rd.Epoch, Primary: d.Status.Primary})
+		x.Send(snapshot.StepClean,
+			snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbDrillStop, Epoch: rd.Epoch, Primary: d.Status.Primary})
 		result, done := x.Result(snapshot.StepClean, rd.Name)
 		if done && (result.Outcome == snapshot.Done || result.Outcome == snapshot.Refused) {
 			x.Finish(snapshot.StepClean, rd.Target, rd.Name, string(result.Outcome)+": "+result.Message)
@@ -163,6 +167,7 @@ func (x drill) estimateRTO() {
 	}
 	lease := x.Config.Transit()
 	x.Status().Measured = &v1alpha1.Measured{EstimatedRTOSeconds: snapshot.FormatSeconds(lease + promotion)}
-	x.Note(snapshot.NoteResult, x.Committed.Run.Name, fmt.Sprintf("estimated RTO %s s: %s s until the primary's lease expires, and %s s to promote the copy; approvals and hooks would add to it",
-		snapshot.FormatSeconds(lease+promotion), snapshot.FormatSeconds(lease), snapshot.FormatSeconds(promotion)), 0)
+	x.Note(snapshot.NoteResult, x.Committed.Run.Name,
+		fmt.Sprintf("estimated RTO %s s: %s s until the primary's lease expires, and %s s to promote the copy; approvals and hooks would add to it",
+			snapshot.FormatSeconds(lease+promotion), snapshot.FormatSeconds(lease), snapshot.FormatSeconds(promotion)), 0)
 }

@@ -110,5 +110,6 @@ func (x fencing) proven(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset, proof v1al
 	st.Measured.FenceSeconds = snapshot.FormatSeconds(since - snapshot.ParseSeconds(st.Measured.DetectSeconds))
 	x.Finish(snapshot.StepFence, rd.PreviousPrimary, d.Name, string(proof)+": "+text)
 	x.Begin(snapshot.StepPromote, rd.Target, d.Name)
-	x.Milestone(snapshot.MarkFenced, snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("%s is proven stopped at epoch %d by %s: %s", rd.PreviousPrimary, rd.Epoch, proof, text), since)
+	x.Milestone(snapshot.MarkFenced, snapshot.NoteDecision, snapshot.Key(d).String(),
+		fmt.Sprintf("%s is proven stopped at epoch %d by %s: %s", rd.PreviousPrimary, rd.Epoch, proof, text), since)
 }

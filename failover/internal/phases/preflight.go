@@ -67,11 +67,13 @@ func recordMoves(x *runstate.Step, moving []*v1alpha1.Dataset, target targets.Ta
 		}
 		since := x.SinceRenewal(d.Status.Primary, 0)
 		x.Note(snapshot.NoteObservation, d.Status.Primary, fmt.Sprintf("%s is %s: %s; sync set of %s is [%s] at epoch %d", d.Status.Primary,
-			x.Detection.Classes[d.Status.Primary], x.Detection.Reasons[d.Status.Primary], snapshot.Key(d), strings.Join(d.Status.SyncSet, " ")+replicas.QuorumText(d), d.Status.Epoch), since)
+			x.Detection.Classes[d.Status.Primary], x.Detection.Reasons[d.Status.Primary], snapshot.Key(d),
+			strings.Join(d.Status.SyncSet, " ")+replicas.QuorumText(d), d.Status.Epoch), since)
 	}
 	x.RecordRequest()
 	x.NoteDecision()
-	x.Note(snapshot.NoteDecision, target.Cluster, fmt.Sprintf("target %s; approval: %s; possible loss: %v", target.Cluster, snapshot.OrNone(target.NeedsApproval), target.Loss.Possible), 0)
+	x.Note(snapshot.NoteDecision, target.Cluster,
+		fmt.Sprintf("target %s; approval: %s; possible loss: %v", target.Cluster, snapshot.OrNone(target.NeedsApproval), target.Loss.Possible), 0)
 }
 
 // makeFirstChange makes the first change: the new epoch, or closing writes for a switchover.

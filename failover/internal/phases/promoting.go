@@ -74,7 +74,8 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 			rd.Target, snapshot.Key(d), catchUp.TargetPosition, catchUp.FinalPosition))
 		return
 	case x.Detection.Classes[rd.Target] == detection.Lost && catchUp == nil:
-		x.Pause(snapshot.ReasonTargetLost, fmt.Sprintf("%s was lost before it was promoted: the run goes on when it is back%s", rd.Target, runstate.ReplacementHint(x.Case)))
+		x.Pause(snapshot.ReasonTargetLost,
+			fmt.Sprintf("%s was lost before it was promoted: the run goes on when it is back%s", rd.Target, runstate.ReplacementHint(x.Case)))
 		return
 	case rd.Promoted:
 		return // the dataset waits for the run's other datasets

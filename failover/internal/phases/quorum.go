@@ -75,7 +75,8 @@ func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]snapshot.Result) (wa
 	}
 	end := ends[ahead]
 	if ahead != target {
-		x.Send(snapshot.StepFetch, snapshot.Command{Cluster: target, Dataset: snapshot.Key(d), Verb: snapshot.VerbFetch, Epoch: d.Status.Epoch, Primary: ahead, PositionBytes: end.PositionBytes})
+		x.Send(snapshot.StepFetch, snapshot.Command{Cluster: target, Dataset: snapshot.Key(d), Verb: snapshot.VerbFetch,
+			Epoch: d.Status.Epoch, Primary: ahead, PositionBytes: end.PositionBytes})
 		if result, done := x.Result(snapshot.StepFetch, d.Name); !done || result.Outcome != snapshot.Done || result.PositionBytes < end.PositionBytes {
 			return fmt.Sprintf("waiting for %s to fetch the log up to %s from %s%s", target, end.Position, ahead, x.LastError(snapshot.StepFetch, d.Name))
 		}
@@ -101,7 +102,8 @@ func (x promoting) attachFirstStandby(d *v1alpha1.Dataset) {
 	if first == nil || first.Epoch != d.Status.Epoch || !slices.Contains(d.Status.Quorum.Members(), first.Cluster) || !x.Succeeded(snapshot.StepCompare, d.Name) {
 		return
 	}
-	c := snapshot.Command{Cluster: first.Cluster, Dataset: snapshot.Key(d), Verb: snapshot.VerbFetch, Epoch: d.Status.Epoch, Primary: d.Status.Primary, Revision: snapshot.Revision(d),
+	c := snapshot.Command{Cluster: first.Cluster, Dataset: snapshot.Key(d), Verb: snapshot.VerbFetch, Epoch: d.Status.Epoch,
+		Primary: d.Status.Primary, Revision: snapshot.Revision(d),
 		PositionBytes: max(1, x.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: first.Cluster}].PositionBytes), Run: x.Committed.Run.Name,
 		Step: fmt.Sprintf("%s.%s.%d", snapshot.StepAttach, d.Name, d.Status.Epoch), Every: x.Config.Directive, Bound: x.Config.Fresh}
 	c.ID = snapshot.WithUID(c.Run+"/"+c.Step, d)

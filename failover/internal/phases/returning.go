@@ -115,7 +115,8 @@ func (x returning) fenceBack(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	x.PermitPromotion(d, rd.Target, found.Proof)
 	x.Finish(snapshot.StepFenceBack, rd.Target, d.Name, string(found.Proof)+": "+found.Text)
 	x.Begin(snapshot.StepPromoteBack, rd.PreviousPrimary, d.Name)
-	x.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("%s is proven stopped at epoch %d by %s: %s", rd.Target, d.Status.Epoch, found.Proof, found.Text), 0)
+	x.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
+		fmt.Sprintf("%s is proven stopped at epoch %d by %s: %s", rd.Target, d.Status.Epoch, found.Proof, found.Text), 0)
 }
 
 // promoteBack makes the source the primary again, in a new epoch.

@@ -38,7 +38,8 @@ func (x sideRestore) advance() {
 		x.RecordRequest()
 		x.Enter(v1alpha1.RunAwaitingApproval)
 		x.Status().Timeline.AwaitingSince = x.Timestamp()
-		x.Wait(snapshot.ReasonApproval, fmt.Sprintf("backup %s of %s is to be restored in %s, beside the application, which goes on", b.Name, b.StartedAt.UTC().Format(time.RFC3339), run.Spec.To.Cluster))
+		x.Wait(snapshot.ReasonApproval, fmt.Sprintf("backup %s of %s is to be restored in %s, beside the application, which goes on",
+			b.Name, b.StartedAt.UTC().Format(time.RFC3339), run.Spec.To.Cluster))
 		x.Begin(snapshot.StepApprove, "", "")
 	default:
 		x.await(b)
@@ -68,7 +69,8 @@ func (x sideRestore) await(b backups.Stored) {
 		x.Finish(snapshot.StepApprove, "", "", "approved by "+strings.Join(attested.By, ", "))
 		x.Enter(v1alpha1.RunDrilling)
 		x.Begin(snapshot.StepRestore, x.Committed.Run.Spec.To.Cluster, "")
-		x.Note(snapshot.NoteDecision, x.Committed.Run.Spec.To.Cluster, fmt.Sprintf("restores backup %s of store %s, which has passed its check in %s", b.Name, b.Store, b.CheckedIn), 0)
+		x.Note(snapshot.NoteDecision, x.Committed.Run.Spec.To.Cluster,
+			fmt.Sprintf("restores backup %s of store %s, which has passed its check in %s", b.Name, b.Store, b.CheckedIn), 0)
 	}
 }
 
@@ -82,7 +84,8 @@ func (x sideRestore) restore(b backups.Stored) {
 	case attempt.State == v1alpha1.StepFailed:
 		x.Retry(attempt, x.Config.Retry)
 	case !done && b.Backup != nil:
-		x.Besides = append(x.Besides, snapshot.Beside{ID: x.AttemptID(snapshot.StepRestore, attempt), Run: run.Name, RunUID: run.UID, Cluster: run.Spec.To.Cluster, Namespace: x.Committed.App.Namespace,
+		x.Besides = append(x.Besides, snapshot.Beside{ID: x.AttemptID(snapshot.StepRestore, attempt), Run: run.Name,
+			RunUID: run.UID, Cluster: run.Spec.To.Cluster, Namespace: x.Committed.App.Namespace,
 			Backup: b.Name, Classes: x.StorageClasses[run.Spec.To.Cluster].Changes(x.StorageClasses[b.Cluster]), Bound: x.Config.Directive})
 	case !done:
 		x.Wait(snapshot.ReasonNoTarget, fmt.Sprintf("%s does not reach backup %s now", run.Spec.To.Cluster, run.Spec.Backup))

@@ -28,7 +28,8 @@ func (x verifying) advance() {
 		if d == nil || d.Status.Epoch > rd.Epoch || x.Succeeded(snapshot.StepVerify, rd.Name) {
 			continue // the dataset is verified, or another run has taken it over
 		}
-		x.Send(snapshot.StepVerify, snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbProbe, Epoch: rd.Epoch, Primary: rd.Target, SyncSet: d.Status.SyncSet})
+		x.Send(snapshot.StepVerify,
+			snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbProbe, Epoch: rd.Epoch, Primary: rd.Target, SyncSet: d.Status.SyncSet})
 		result, done := x.Result(snapshot.StepVerify, rd.Name)
 		switch {
 		case done && result.Outcome == snapshot.Done:

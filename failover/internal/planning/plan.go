@@ -44,14 +44,16 @@ func SortApplications(b snapshot.Runbook, g *snapshot.Graph, apps []*v1alpha1.Ap
 		a := v1alpha1.RunApplication{Namespace: app.Namespace, Name: app.Name, Wave: waves[name], Attempt: 1}
 		if cycle := g.CycleOf[name]; cycle != 0 {
 			if a.Wave = int32(len(b.Waves)); !named[cycle] {
-				seq.Remarks = append(seq.Remarks, fmt.Sprintf("applications depend on each other in a circle, and move last: %s; take one of these out of spec.dependsOn", g.Cycle(name)))
+				seq.Remarks = append(seq.Remarks,
+					fmt.Sprintf("applications depend on each other in a circle, and move last: %s; take one of these out of spec.dependsOn", g.Cycle(name)))
 			}
 			named[cycle] = true
 		}
 		for _, dep := range g.Nearest(name, member) {
 			if waves[dep] > a.Wave {
-				seq.Remarks = append(seq.Remarks, fmt.Sprintf("%s of wave %s depends on %s, which is in the later wave %s, and moves there: put it into the same wave or an earlier one",
-					name, b.Waves[a.Wave].Name, dep, b.Waves[waves[dep]].Name))
+				seq.Remarks = append(seq.Remarks,
+					fmt.Sprintf("%s of wave %s depends on %s, which is in the later wave %s, and moves there: put it into the same wave or an earlier one",
+						name, b.Waves[a.Wave].Name, dep, b.Waves[waves[dep]].Name))
 				a.Wave = waves[dep]
 			}
 			a.After = append(a.After, dep.String())
@@ -69,7 +71,8 @@ func SortApplications(b snapshot.Runbook, g *snapshot.Graph, apps []*v1alpha1.Ap
 func RunbookOf(s *snapshot.Snapshot, run *v1alpha1.RecoveryRun) (snapshot.Runbook, *snapshot.Refusal) {
 	plan := PlanOf(s, run)
 	if plan == nil && run.Spec.Plan != "" {
-		return snapshot.Runbook{}, &snapshot.Refusal{Reason: snapshot.ReasonPlanMissing, Message: fmt.Sprintf("plan %s does not exist: create it, or order the run without a plan", run.Spec.Plan)}
+		return snapshot.Runbook{}, &snapshot.Refusal{Reason: snapshot.ReasonPlanMissing,
+			Message: fmt.Sprintf("plan %s does not exist: create it, or order the run without a plan", run.Spec.Plan)}
 	}
 	return snapshot.ParsePlan(plan)
 }

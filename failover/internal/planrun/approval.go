@@ -47,7 +47,8 @@ func (x approvalRound) showLoss() {
 		losers = append(losers, fmt.Sprintf("%s %s and %d bytes", a.Key(), snapshot.DescribeLoss(a.Loss), a.Loss.Bytes))
 	}
 	if loss.Possible {
-		loss.Message = fmt.Sprintf("%d applications may lose writes, up to %s each and %d bytes together: %s", len(losers), snapshot.DescribeLoss(&loss), loss.Bytes, snapshot.JoinFirst(losers))
+		loss.Message = fmt.Sprintf("%d applications may lose writes, up to %s each and %d bytes together: %s", len(losers),
+			snapshot.DescribeLoss(&loss), loss.Bytes, snapshot.JoinFirst(losers))
 	}
 	if st.Loss == nil || loss.Seconds > st.Loss.Seconds {
 		st.Loss = &loss
@@ -165,7 +166,9 @@ func (x approvalRound) releaseApplications() {
 			x.Note(snapshot.NoteDecision, a.Key(), "needs no approval any more: its target is "+a.Target, 0)
 		}
 	}
-	if snapshot.FindStep(st, snapshot.StepApprove, "") != nil && !slices.ContainsFunc(st.Applications, func(a v1alpha1.RunApplication) bool { return a.NeedsApproval != "" }) {
+	if snapshot.FindStep(st, snapshot.StepApprove, "") != nil && !slices.ContainsFunc(st.Applications, func(a v1alpha1.RunApplication) bool {
+		return a.NeedsApproval != ""
+	}) {
 		x.Finish(snapshot.StepApprove, "", "", "no longer needed")
 	}
 }

@@ -97,8 +97,9 @@ func (x *Run) preflight() {
 	}
 	x.RecordRequest()
 	st.Timeline.DetectedAt = x.Timestamp()
-	x.Note(snapshot.NoteDecision, run.Name, fmt.Sprintf("%s of %d applications from %s, in %d waves: %s", run.Spec.Action, len(apps), detection.SiteName(run.Spec.From),
-		len(st.Waves), names(st.Applications, func(*v1alpha1.RunApplication) bool { return true })), 0)
+	x.Note(snapshot.NoteDecision, run.Name,
+		fmt.Sprintf("%s of %d applications from %s, in %d waves: %s", run.Spec.Action, len(apps), detection.SiteName(run.Spec.From),
+			len(st.Waves), names(st.Applications, func(*v1alpha1.RunApplication) bool { return true })), 0)
 	x.round.enforceSafetyRules()
 	x.round.showLoss()
 	if x.round.required() && run.Spec.Requester != "" {

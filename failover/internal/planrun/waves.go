@@ -204,7 +204,8 @@ func (x *Run) conclude() {
 		return
 	}
 	if !done {
-		x.Pause(snapshot.ReasonSomeFailed, fmt.Sprintf("%s. Try these again with: tripodctl run retry %s; or end it with: tripodctl run abort %[2]s", x.tracker.summary(), x.Committed.Run.Name))
+		x.Pause(snapshot.ReasonSomeFailed,
+			fmt.Sprintf("%s. Try these again with: tripodctl run retry %s; or end it with: tripodctl run abort %[2]s", x.tracker.summary(), x.Committed.Run.Name))
 		return
 	}
 	if h := x.gates.lastGate(); h.PlanHook != nil {

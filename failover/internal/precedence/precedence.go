@@ -60,7 +60,8 @@ func Blockers(moves []*runstate.Case) []*runstate.Blocker {
 }
 
 func displacedBy(run *v1alpha1.RecoveryRun) *runstate.Blocker {
-	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonReplaced, Message: fmt.Sprintf("run %s, ordered by %s, takes its place: nothing was changed", run.Name, run.Spec.Requester)}
+	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonReplaced,
+		Message: fmt.Sprintf("run %s, ordered by %s, takes its place: nothing was changed", run.Name, run.Spec.Requester)}
 }
 
 func RefusedFor(run, first *v1alpha1.RecoveryRun) *runstate.Blocker {
@@ -106,7 +107,8 @@ func betterTarget(c *runstate.Case, moving []*v1alpha1.Dataset) *runstate.Blocke
 	if worse := old.NeedsApproval != "" && answer.NeedsApproval == "" || old.Loss.Possible && !answer.Loss.Possible; why == "" && !worse {
 		return nil
 	}
-	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonNoTarget, Message: fmt.Sprintf("%s is a better target than %s by now: nothing was changed, and a failover is decided upon anew", answer.Cluster, chosen)}
+	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonNoTarget,
+		Message: fmt.Sprintf("%s is a better target than %s by now: nothing was changed, and a failover is decided upon anew", answer.Cluster, chosen)}
 }
 
 // yieldToOutage ends a requested run that would keep the engine from handling an outage.
@@ -116,7 +118,8 @@ func yieldToOutage(c *runstate.Case, moving []*v1alpha1.Dataset) *runstate.Block
 		return nil
 	}
 	from := lost[0].Status.Primary
-	end := &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost, Message: from + " was lost before anything was changed: a failover is decided upon by itself"}
+	end := &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost,
+		Message: from + " was lost before anything was changed: a failover is decided upon by itself"}
 	if c.IsPlanned() {
 		return end
 	}
@@ -146,13 +149,16 @@ func nextOutage(c *runstate.Case) *runstate.Blocker {
 	}
 	for _, d := range automatic.LostDatasets(c.Snapshot, c.Detection, c.Committed.App) {
 		if at := d.Status.Primary; at == run.Status.Datasets[0].Target {
-			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonTargetLost, Message: at + " was lost after it took over: later steps are left out, and a failover is decided upon by itself"}
+			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonTargetLost,
+				Message: at + " was lost after it took over: later steps are left out, and a failover is decided upon by itself"}
 		} else if outages.WaitsForHookOrUser(run) {
-			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonGivesWay, Message: fmt.Sprintf("%s, the primary of dataset %s, is lost: later steps are left out, and a failover is decided upon by itself", at, d.Name)}
+			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonGivesWay,
+				Message: fmt.Sprintf("%s, the primary of dataset %s, is lost: later steps are left out, and a failover is decided upon by itself", at, d.Name)}
 		}
 	}
 	if next := outages.ReplacementOf(c.Snapshot, run); next != nil && next.Status.Phase == v1alpha1.RunPending && outages.WaitsForHookOrUser(run) {
-		return &runstate.Blocker{Action: then, Reason: snapshot.ReasonReplaced, Message: fmt.Sprintf("run %s was ordered instead: the role has moved, and later steps are left out", next.Name)}
+		return &runstate.Blocker{Action: then, Reason: snapshot.ReasonReplaced,
+			Message: fmt.Sprintf("run %s was ordered instead: the role has moved, and later steps are left out", next.Name)}
 	}
 	return nil
 }
@@ -166,7 +172,8 @@ func rollbackImpossible(c *runstate.Case) *runstate.Blocker {
 	}) {
 		return nil
 	}
-	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost, Message: "the source was lost while the run returned to it: see tripodctl run " + snapshot.FitName(run.Name+snapshot.ContinuationSuffix)}
+	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost,
+		Message: "the source was lost while the run returned to it: see tripodctl run " + snapshot.FitName(run.Name+snapshot.ContinuationSuffix)}
 }
 
 // PlanBlocker applies the rules to a plan run that has not created a child run yet.
@@ -204,7 +211,8 @@ func againstPlanRun(c *runstate.Case, other *v1alpha1.RecoveryRun) *runstate.Blo
 		return &runstate.Blocker{Action: runstate.Suspend}
 	case snapshot.IsAutomaticFailover(other) && !second:
 		if slices.ContainsFunc(outages.CoveredClusters(c.Snapshot, other), func(lost string) bool { return outages.Leaves(c.Snapshot, run, lost) }) {
-			return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost, Message: fmt.Sprintf("%s was lost before anything was changed: run %s answers the loss", detection.SiteName(other.Spec.From), other.Name)}
+			return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost,
+				Message: fmt.Sprintf("%s was lost before anything was changed: run %s answers the loss", detection.SiteName(other.Spec.From), other.Name)}
 		}
 	case second || outages.HasChanged(c.Snapshot, other):
 		return RefusedFor(run, other)
@@ -232,7 +240,8 @@ func DrillBlocker(c *runstate.Case, first *v1alpha1.RecoveryRun) *runstate.Block
 	case run.Spec.Rivals(&first.Spec):
 		return RefusedFor(run, first)
 	}
-	return runstate.FirstBlocker(runstate.AbortedBeforeStart(c), &runstate.Blocker{Action: runstate.Wait, Reason: snapshot.ReasonOtherRun, Message: fmt.Sprintf("waits for drill %s: see tripodctl run %[1]s", first.Name)})
+	return runstate.FirstBlocker(runstate.AbortedBeforeStart(c),
+		&runstate.Blocker{Action: runstate.Wait, Reason: snapshot.ReasonOtherRun, Message: fmt.Sprintf("waits for drill %s: see tripodctl run %[1]s", first.Name)})
 }
 
 // WhyDrillYields names what takes precedence over a drill, or is empty.

@@ -188,7 +188,8 @@ func (p *reconciler) replace(next v1alpha1.Replacement) {
 
 // sendSyncSet sends the committed target, and reports whether the primary has confirmed it.
 func (p *reconciler) sendSyncSet(target []string, alternates ...string) (string, bool) {
-	c := snapshot.Command{Cluster: p.committed.Status.Primary, Verb: snapshot.VerbSetSyncSet, SyncSet: append([]string{p.committed.Status.Primary}, target...), Alternates: alternates}
+	c := snapshot.Command{Cluster: p.committed.Status.Primary, Verb: snapshot.VerbSetSyncSet,
+		SyncSet: append([]string{p.committed.Status.Primary}, target...), Alternates: alternates}
 	p.send(c, fmt.Sprintf("sync-%d", p.committed.Status.SyncGeneration), syncInterval)
 	id := p.commands[len(p.commands)-1].ID
 	r, ok := p.Results[id]
@@ -243,7 +244,8 @@ func DiscardSubject(d *v1alpha1.Dataset, cluster string) string {
 
 func (p *reconciler) discardApproved(cluster string) bool {
 	policy := v1alpha1.ApprovalPolicy{Required: 1, ExpireSeconds: 900}
-	return approvals.CountApprovals(p.Snapshot, policy, DiscardSubject(p.committed, cluster), "", &v1alpha1.RecoveryRunSpec{}, p.committed.CreationTimestamp.Time, nil).Enough
+	return approvals.CountApprovals(p.Snapshot, policy, DiscardSubject(p.committed, cluster), "", &v1alpha1.RecoveryRunSpec{},
+		p.committed.CreationTimestamp.Time, nil).Enough
 }
 
 // reportWritesWait sets the condition WritesWait. Without a report from the current primary the condition keeps

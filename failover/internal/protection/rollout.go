@@ -61,9 +61,11 @@ func (p rollout) begin(next string) string {
 	})
 	if p.strict() && p.awaited(next) && !substitute {
 		if replicas.Recloning(p.committed, next) {
-			return "no third copy can stand in, so writes would wait for the whole clone. To let writes continue with one copy meanwhile: " + snapshot.LowerProtection(p.committed)
+			return "no third copy can stand in, so writes would wait for the whole clone. To let writes continue with one copy meanwhile: " +
+				snapshot.LowerProtection(p.committed)
 		}
-		return "no third copy can stand in. Delete its pod, and writes wait until it is back; or let writes go on with one copy meanwhile: " + snapshot.LowerProtection(p.committed)
+		return "no third copy can stand in. Delete its pod, and writes wait until it is back; or let writes go on with one copy meanwhile: " +
+			snapshot.LowerProtection(p.committed)
 	}
 	r.Restarting = next
 	return "its turn has come"
@@ -90,7 +92,8 @@ func (p rollout) restart(r *v1alpha1.Rollout) {
 		p.next.Status.Rollout.Restarting = ""
 	case !seen || !serves || change == "":
 	case p.needed(name, primary):
-		p.rolling = name + " leaves the sync set for its restart, when the other standbys have caught up and their agents have confirmed it; to restart it now, delete its pod"
+		p.rolling = name +
+			" leaves the sync set for its restart, when the other standbys have caught up and their agents have confirmed it; to restart it now, delete its pod"
 	case replicas.Recloning(p.committed, name): // verification.reclone sends the command
 	default:
 		p.send(snapshot.Command{Cluster: name, Verb: snapshot.VerbRestart}, "restart", replicas.RestartInterval)

@@ -223,7 +223,8 @@ func (p standbys) replaceable(name string) bool {
 }
 
 func (p *reconciler) mayStandIn(m v1alpha1.DatasetMember) bool {
-	return m.Link == v1alpha1.LinkAsynchronous && m.Cluster != p.committed.Status.Primary && !p.restarting(m.Cluster) && replicas.MayBeAwaited(p.Snapshot, p.committed, m)
+	return m.Link == v1alpha1.LinkAsynchronous && m.Cluster != p.committed.Status.Primary && !p.restarting(m.Cluster) &&
+		replicas.MayBeAwaited(p.Snapshot, p.committed, m)
 }
 
 // standIns include that of a rollout which a hub of release 7db1377 has begun.

@@ -108,8 +108,9 @@ func (p *reconciler) conditions() {
 	waitReporter{p}.upToDate()
 	verification{p}.report()
 	if names := p.diverged(); len(names) > 0 {
-		p.condition("Diverged", true, "NeedsApproval", fmt.Sprintf("%s holds writes that the primary does not have; to keep them aside and copy it anew: tripodctl approve %s",
-			names[0], DiscardSubject(p.committed, names[0])))
+		p.condition("Diverged", true, "NeedsApproval",
+			fmt.Sprintf("%s holds writes that the primary does not have; to keep them aside and copy it anew: tripodctl approve %s",
+				names[0], DiscardSubject(p.committed, names[0])))
 	} else {
 		meta.RemoveStatusCondition(&p.next.Status.Conditions, "Diverged")
 	}
@@ -144,8 +145,9 @@ func (p *reconciler) available() (bool, string, string) {
 			return false, phase, fmt.Sprintf("a switchover has closed %s for writing: see run %s", st.Primary, st.Run)
 		}
 		if p.refusal != "" {
-			return false, "FormationRefused", fmt.Sprintf("%s does not begin as the first primary: %s; if an earlier dataset of this name was there, give this one another name",
-				st.Primary, p.refusal)
+			return false, "FormationRefused",
+				fmt.Sprintf("%s does not begin as the first primary: %s; if an earlier dataset of this name was there, give this one another name",
+					st.Primary, p.refusal)
 		}
 		if ms := snapshot.MemberStatus(p.next, st.Primary); ms != nil && ms.Waits != "" {
 			return false, phase, "writes wait for the next primary: " + waitReporter{p}.describe(st.Primary)
@@ -157,7 +159,8 @@ func (p *reconciler) available() (bool, string, string) {
 	} else if class == detection.Lost || class == detection.Silent {
 		return false, "Primary" + string(class), fmt.Sprintf("the primary's cluster %s is %s", st.Primary, class)
 	}
-	if f, _ := replicas.CurrentFault(p.Snapshot, p.committed, st.Primary); st.Epoch == p.committed.Status.Epoch && replicas.PrimaryFailed(p.Snapshot, p.detection, p.committed) {
+	if f, _ := replicas.CurrentFault(p.Snapshot, p.committed, st.Primary); st.Epoch == p.committed.Status.Epoch &&
+		replicas.PrimaryFailed(p.Snapshot, p.detection, p.committed) {
 		return false, "PrimaryFailed", fmt.Sprintf("the primary in %s has failed (%s)", st.Primary, f.Describe())
 	}
 	ms := snapshot.MemberStatus(p.next, st.Primary)
@@ -167,14 +170,17 @@ func (p *reconciler) available() (bool, string, string) {
 			fmt.Sprintf("cluster %s is connected but cannot report the state of the primary: %s", st.Primary, p.detection.Reasons[st.Primary])
 	}
 	if ms == nil || ms.State != v1alpha1.StateRunning || ms.Epoch != st.Epoch {
-		return false, "PrimaryNotRunning", fmt.Sprintf("%s does not report a running primary at epoch %d: %s", st.Primary, st.Epoch, waitReporter{p}.describe(st.Primary))
+		return false, "PrimaryNotRunning",
+			fmt.Sprintf("%s does not report a running primary at epoch %d: %s", st.Primary, st.Epoch, waitReporter{p}.describe(st.Primary))
 	}
 	if o := p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed), Cluster: st.Primary}]; len(o.ClientsAwait) > 0 {
-		return false, "ClientsAwaitStandby", fmt.Sprintf("%s has started, and lets clients in when %s has everything that they could read there: bring that cluster back%s",
-			st.Primary, strings.Join(o.ClientsAwait, ", "), p.removalHint())
+		return false, "ClientsAwaitStandby",
+			fmt.Sprintf("%s has started, and lets clients in when %s has everything that they could read there: bring that cluster back%s",
+				st.Primary, strings.Join(o.ClientsAwait, ", "), p.removalHint())
 	}
 	if absent := (waitReporter{p}).absentStandbys(); len(absent) > 0 {
-		return false, "WritesAwaitStandby", fmt.Sprintf("writes are waiting for %s (%s): bring the standby back%s", strings.Join(absent, ", "), waitReporter{p}.describe(absent[0]), p.removalHint())
+		return false, "WritesAwaitStandby",
+			fmt.Sprintf("writes are waiting for %s (%s): bring the standby back%s", strings.Join(absent, ", "), waitReporter{p}.describe(absent[0]), p.removalHint())
 	}
 	return true, "PrimaryRuns", st.Primary + " serves"
 }
@@ -213,7 +219,8 @@ func (p *reconciler) protected() (bool, string, string) {
 	missing = slices.Compact(missing)
 	standIns := slices.DeleteFunc(slices.Clone(p.next.Status.CurrentReplacement().StandIns), func(name string) bool { return !snapshot.InSyncSet(p.next, name) })
 	if len(missing) > len(standIns) || slices.ContainsFunc(missing, func(name string) bool { return snapshot.InSyncSet(p.next, name) }) {
-		return false, "SyncSetIncomplete", fmt.Sprintf("new writes get no synchronous copy in %s (%s)", strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
+		return false, "SyncSetIncomplete",
+			fmt.Sprintf("new writes get no synchronous copy in %s (%s)", strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
 	}
 	open := replicas.AckDoubt(p.next)
 	if c := meta.FindStatusCondition(p.next.Status.Conditions, v1alpha1.ConditionWritesWait); c != nil && c.Reason == snapshot.ReasonLowered {

@@ -23,7 +23,8 @@ import (
 // Assess writes an application's status: where it is active, whether it is available and protected, and
 // whether the next outage would fail over automatically. blocked explains why a current outage is not
 // acted upon, or is empty.
-func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService, run *v1alpha1.RecoveryRun, blocked string) {
+func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset,
+	services []*v1alpha1.GlobalService, run *v1alpha1.RecoveryRun, blocked string) {
 	st := &app.Status
 	st.ObservedGeneration = app.Generation
 	st.Active = activeClusters(datasets, services, st.Active)
@@ -99,7 +100,8 @@ func activeClusters(datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalSer
 }
 
 // combineConditions is true when a condition is true on every dataset.
-func combineConditions(s *snapshot.Snapshot, app *v1alpha1.Application, kind string, datasets []*v1alpha1.Dataset, good string) (is bool, reason, message string) {
+func combineConditions(s *snapshot.Snapshot, app *v1alpha1.Application, kind string, datasets []*v1alpha1.Dataset,
+	good string) (is bool, reason, message string) {
 	reason = "AsDeclared"
 	if len(datasets) == 0 {
 		good = "the application has no dataset"
@@ -150,7 +152,8 @@ func transitionTime(conditions []metav1.Condition, kind string, status metav1.Co
 }
 
 // preflightChecks checks every other member for what a recovery to it would require.
-func preflightChecks(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, services []*v1alpha1.GlobalService) []v1alpha1.PreflightCheck {
+func preflightChecks(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset,
+	services []*v1alpha1.GlobalService) []v1alpha1.PreflightCheck {
 	var checks []v1alpha1.PreflightCheck
 	asked := map[string]bool{}
 	for _, d := range datasets {

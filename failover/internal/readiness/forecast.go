@@ -17,7 +17,8 @@ import (
 
 // needsUser is true for the reasons that do not block a requested move.
 func needsUser(reason string) bool {
-	return slices.Contains([]string{snapshot.ReasonManual, snapshot.ReasonApproval, snapshot.ReasonBreaker, snapshot.ReasonTooFewVantages, snapshot.ReasonDependencyNotReady, snapshot.ReasonPlanWouldStop}, reason)
+	return slices.Contains([]string{snapshot.ReasonManual, snapshot.ReasonApproval, snapshot.ReasonBreaker,
+		snapshot.ReasonTooFewVantages, snapshot.ReasonDependencyNotReady, snapshot.ReasonPlanWouldStop}, reason)
 }
 
 // forecast predicts what the engine would do if the center of an application's primaries were lost now. Its
@@ -55,7 +56,8 @@ func (o forecast) policy() *snapshot.Refusal {
 	from := o.datasets[0].Status.Primary
 	t, why := targets.ChooseBetween(o.Snapshot, o.detection, o.app, o.datasets, v1alpha1.Place{Center: o.center}, v1alpha1.Place{})
 	if why != "" {
-		return &snapshot.Refusal{Reason: snapshot.ReasonApproval, Message: fmt.Sprintf("no copy outside center %s could take over: see tripodctl preflight %s", o.center, snapshot.Key(o.app))}
+		return &snapshot.Refusal{Reason: snapshot.ReasonApproval,
+			Message: fmt.Sprintf("no copy outside center %s could take over: see tripodctl preflight %s", o.center, snapshot.Key(o.app))}
 	}
 	if t.NeedsApproval == "" {
 		return nil
@@ -64,15 +66,19 @@ func (o forecast) policy() *snapshot.Refusal {
 	if t.SameRegion {
 		field = "withinRegion"
 	}
-	change := fmt.Sprintf(`To change that: kubectl -n %s patch tapp %s --type merge -p '{"spec":{"failover":{%q:"Automatic"}}}'`, o.app.Namespace, o.app.Name, field)
+	change := fmt.Sprintf(`To change that: kubectl -n %s patch tapp %s --type merge -p '{"spec":{"failover":{%q:"Automatic"}}}'`,
+		o.app.Namespace, o.app.Name, field)
 	asks := "the loss of " + from + " would wait for an approval: "
 	switch {
 	case !t.Sync:
-		return &snapshot.Refusal{Reason: snapshot.ReasonApproval, Message: fmt.Sprintf("%s%s. See tripodctl preflight %s", asks, t.NeedsApproval, snapshot.Key(o.app))}
+		return &snapshot.Refusal{Reason: snapshot.ReasonApproval,
+			Message: fmt.Sprintf("%s%s. See tripodctl preflight %s", asks, t.NeedsApproval, snapshot.Key(o.app))}
 	case automatic.IsManual(o.Snapshot, o.app, from, t.Cluster):
-		return &snapshot.Refusal{Reason: snapshot.ReasonManual, Message: fmt.Sprintf("the policy is Manual: the loss of %s would wait for tripodctl failover %s --to %s. %s", from, snapshot.Key(o.app), t.Cluster, change)}
+		return &snapshot.Refusal{Reason: snapshot.ReasonManual,
+			Message: fmt.Sprintf("the policy is Manual: the loss of %s would wait for tripodctl failover %s --to %s. %s", from, snapshot.Key(o.app), t.Cluster, change)}
 	case t.NeedsApproval == t.Held:
-		return &snapshot.Refusal{Reason: snapshot.ReasonApproval, Message: fmt.Sprintf("%s%s is held. See tripodctl preflight %s", asks, t.Cluster, snapshot.Key(o.app))}
+		return &snapshot.Refusal{Reason: snapshot.ReasonApproval,
+			Message: fmt.Sprintf("%s%s is held. See tripodctl preflight %s", asks, t.Cluster, snapshot.Key(o.app))}
 	}
 	return &snapshot.Refusal{Reason: snapshot.ReasonApproval, Message: asks + t.NeedsApproval + ". " + change}
 }
@@ -84,7 +90,8 @@ func (o forecast) plan() *snapshot.Refusal {
 		return nil
 	}
 	stop := func(why string) *snapshot.Refusal {
-		return &snapshot.Refusal{Reason: snapshot.ReasonPlanWouldStop, Message: fmt.Sprintf("the loss of center %s would wait for a person: %s. To change that: kubectl edit recoveryplan %s", o.center, why, plan.Name)}
+		return &snapshot.Refusal{Reason: snapshot.ReasonPlanWouldStop,
+			Message: fmt.Sprintf("the loss of center %s would wait for a person: %s. To change that: kubectl edit recoveryplan %s", o.center, why, plan.Name)}
 	}
 	for i := range plan.Spec.Hooks {
 		h := &plan.Spec.Hooks[i]
@@ -121,11 +128,13 @@ func (o forecast) classThen(c detection.Cluster) detection.Class {
 // confirmation checks whether the outage would be confirmed, and would be the only one.
 func (o forecast) confirmation() *snapshot.Refusal {
 	if n := planning.ReportingCenters(o.Snapshot, o.center); n < o.Config.VantageCenters && o.Fleet.Watching > o.Config.VantageAge {
-		return &snapshot.Refusal{Reason: snapshot.ReasonTooFewVantages, Message: fmt.Sprintf("hub members of %d other centers must confirm the loss of %s, and those of %d report: bring members back or add some, see tripodctl hub status",
+		return &snapshot.Refusal{Reason: snapshot.ReasonTooFewVantages, Message: fmt.Sprintf(
+			"hub members of %d other centers must confirm the loss of %s, and those of %d report: bring members back or add some, see tripodctl hub status",
 			o.Config.VantageCenters, o.center, n)}
 	}
 	breaker := func(why string) *snapshot.Refusal {
-		return &snapshot.Refusal{Reason: snapshot.ReasonBreaker, Message: fmt.Sprintf("%s: the loss of %s now would wait for tripodctl failover %s. See tripodctl clusters", why, o.center, snapshot.Key(o.app))}
+		return &snapshot.Refusal{Reason: snapshot.ReasonBreaker,
+			Message: fmt.Sprintf("%s: the loss of %s now would wait for tripodctl failover %s. See tripodctl clusters", why, o.center, snapshot.Key(o.app))}
 	}
 	if o.detection.Breaker != "" {
 		return breaker("the breaker is open")
@@ -149,7 +158,8 @@ func (o forecast) dependencies() *snapshot.Refusal {
 	}
 	for _, dep := range o.Graph().Nearest(snapshot.Key(o.app), first) {
 		if meta.IsStatusConditionFalse(o.FindApplication(dep).Status.Conditions, v1alpha1.ConditionReady) {
-			return &snapshot.Refusal{Reason: snapshot.ReasonDependencyNotReady, Message: fmt.Sprintf("after the loss of %s it would wait for %s, which is not Ready: see tripodctl preflight %[2]s", o.center, dep)}
+			return &snapshot.Refusal{Reason: snapshot.ReasonDependencyNotReady,
+				Message: fmt.Sprintf("after the loss of %s it would wait for %s, which is not Ready: see tripodctl preflight %[2]s", o.center, dep)}
 		}
 	}
 	return nil

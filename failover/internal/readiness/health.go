@@ -109,7 +109,8 @@ func (h *healthCheck) checkService(g *v1alpha1.GlobalService) {
 	add := func(state v1alpha1.HealthState, reason, message string) {
 		h.add(state, reason, "GlobalService", g.Name, g.Spec.Host+": "+message)
 	}
-	ready, answering := snapshot.FalseCondition(g.Status.Conditions, v1alpha1.ConditionReady), snapshot.FalseCondition(g.Status.Conditions, v1alpha1.ConditionAnswering)
+	ready, answering := snapshot.FalseCondition(g.Status.Conditions, v1alpha1.ConditionReady),
+		snapshot.FalseCondition(g.Status.Conditions, v1alpha1.ConditionAnswering)
 	endpoints := g.EndpointsIn(g.Status.Active)
 	usable := func(e v1alpha1.ServiceEndpoint) bool {
 		return h.detection.Classes[e.Cluster] != detection.Lost && !slices.Contains(g.Status.Silent, e.Target())

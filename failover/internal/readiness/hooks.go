@@ -30,8 +30,10 @@ func hookCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapsh
 	case fault != "":
 		targetchecks.Fail(&c, fault)
 	case gates && site.In == v1alpha1.HookActive:
-		targetchecks.Fail(&c, "its "+site.Object+" runs where the primary is, which is lost when the plan is used by itself: give it onFailure: Continue, or another place")
-	case (site.In == v1alpha1.HookTarget || h.Weights != nil && h.Weights.Target != nil) && slices.Contains([]v1alpha1.HookPoint{"BeforeRun", "BeforeClose", "BeforeFence"}, h.At):
+		targetchecks.Fail(&c,
+			"its "+site.Object+" runs where the primary is, which is lost when the plan is used by itself: give it onFailure: Continue, or another place")
+	case (site.In == v1alpha1.HookTarget || h.Weights != nil && h.Weights.Target != nil) &&
+		slices.Contains([]v1alpha1.HookPoint{"BeforeRun", "BeforeClose", "BeforeFence"}, h.At):
 		warn("at %s the target is known only if the order names it, or somebody approved: have the hook run later, or order with --to", h.At)
 	case h.Wait != nil && strings.Contains(h.Wait.Condition, string(v1alpha1.DatasetSteady)) && (h.At == "AfterPromote" || h.At == "BeforeRoute"):
 		warn("at %s the datasets of a switchover are not Steady yet, so that it can return: wait for that at AfterRoute", h.At)
@@ -44,7 +46,8 @@ func hookCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapsh
 // gatesFailover is true for a hook whose failure stops a failover before clients are served.
 func gatesFailover(h *v1alpha1.PlanHook) bool {
 	endless := h.Ask != nil && h.Ask.WithinSeconds == 0 && !planning.IsFinalHook(h)
-	return h.BelongsTo(v1alpha1.ActionFailover) && (endless || !planning.MayFail(h)) && !slices.Contains([]v1alpha1.HookPoint{"BeforeClose", "AfterClose", "AfterRoute", "BeforeVerify"}, h.At)
+	return h.BelongsTo(v1alpha1.ActionFailover) && (endless || !planning.MayFail(h)) &&
+		!slices.Contains([]v1alpha1.HookPoint{"BeforeClose", "AfterClose", "AfterRoute", "BeforeVerify"}, h.At)
 }
 
 // validateHook describes an error in the hook's own definition, or is empty.

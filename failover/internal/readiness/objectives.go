@@ -29,7 +29,8 @@ func evaluateObjectives(s *snapshot.Snapshot, app *v1alpha1.Application, dataset
 	rto, rpo := app.Spec.Objectives.RTOSeconds, app.Spec.Objectives.RPOSeconds
 	for _, d := range datasets {
 		if rpo != nil && !hasCopyWithin(s, d, int64(*rpo)) {
-			return metav1.ConditionFalse, "RPOAtRisk", fmt.Sprintf("no other copy of dataset %s is within the objective of %d s: tripodctl preflight %s", d.Name, *rpo, snapshot.Key(app))
+			return metav1.ConditionFalse, "RPOAtRisk",
+				fmt.Sprintf("no other copy of dataset %s is within the objective of %d s: tripodctl preflight %s", d.Name, *rpo, snapshot.Key(app))
 		}
 	}
 	run := outages.LastMeasuredMove(s, app)
@@ -43,7 +44,8 @@ func evaluateObjectives(s *snapshot.Snapshot, app *v1alpha1.Application, dataset
 	took := m.RTO()
 	switch {
 	case rpo != nil && run.Status.LostMoreThan(int64(*rpo)):
-		return metav1.ConditionFalse, "RPOMissed", fmt.Sprintf("the objective is %d s, and the loss of the last move was %s: tripodctl report %s", *rpo, m.RPO, run.Name)
+		return metav1.ConditionFalse, "RPOMissed",
+			fmt.Sprintf("the objective is %d s, and the loss of the last move was %s: tripodctl report %s", *rpo, m.RPO, run.Name)
 	case rto > 0 && snapshot.ParseSeconds(took) > time.Duration(rto)*time.Second:
 		return metav1.ConditionFalse, "RTOMissed", fmt.Sprintf("the objective is %d s, and the last move took %s s: tripodctl report %s", rto, took, run.Name)
 	}

@@ -70,7 +70,8 @@ func planChecks(s *snapshot.Snapshot, det detection.Detection, plan *v1alpha1.Re
 	if remarks := planning.SortApplications(runbook, s.Graph(), apps).Remarks; len(remarks) > 0 {
 		request.Result, request.Message = v1alpha1.PreflightWarning, snapshot.JoinFirst(remarks)
 	}
-	checks := []v1alpha1.PreflightCheck{selected, namesCheck(s, plan, runbook, apps), overlapCheck(s, plan, apps), request, approversCheck(s, plan), safetyRulesCheck(s, plan)}
+	checks := []v1alpha1.PreflightCheck{selected, namesCheck(s, plan, runbook, apps), overlapCheck(s, plan, apps),
+		request, approversCheck(s, plan), safetyRulesCheck(s, plan)}
 	for i := range plan.Spec.Hooks {
 		checks = append(checks, hookCheck(s, plan, runbook, &plan.Spec.Hooks[i]))
 	}
@@ -194,7 +195,8 @@ func capacityChecks(s *snapshot.Snapshot, det detection.Detection, apps []*v1alp
 			free.Memory.Sub(used.Memory)
 		}
 		if (sum.CPU.Sign() > 0 || sum.Memory.Sign() > 0) && (free.CPU.Sign() < 0 || free.Memory.Sign() < 0) {
-			targetchecks.Fail(&c, fmt.Sprintf("with all that the plan brings there from center %s it would lack %s: add nodes or free some", w.center, targetchecks.Shortage(free)))
+			targetchecks.Fail(&c,
+				fmt.Sprintf("with all that the plan brings there from center %s it would lack %s: add nodes or free some", w.center, targetchecks.Shortage(free)))
 		}
 		checks = append(checks, c)
 	}
@@ -226,7 +228,8 @@ func overlapCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, apps []*v1a
 	c := targetchecks.NewCheck("Overlap", "")
 	for _, app := range apps {
 		if first := snapshot.AutomaticPlanFor(s, app); plan.Spec.Use == v1alpha1.PlanAutomatic && first != nil && first.Name != plan.Name {
-			targetchecks.Fail(&c, fmt.Sprintf("the loss of %s is answered by plan %s, not by this one: take the application out of one plan, or give one use: Ordered", snapshot.Key(app), first.Name))
+			targetchecks.Fail(&c, fmt.Sprintf("the loss of %s is answered by plan %s, not by this one: take the application out of one plan, or give one use: Ordered",
+				snapshot.Key(app), first.Name))
 			break
 		}
 	}

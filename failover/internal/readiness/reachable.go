@@ -21,7 +21,8 @@ func assessReachable(s *snapshot.Snapshot, app *v1alpha1.Application) {
 		return
 	}
 	result, known := s.Probes[snapshot.Key(app)]
-	c := metav1.Condition{Type: v1alpha1.ConditionReachable, Status: metav1.ConditionTrue, ObservedGeneration: app.Generation, LastTransitionTime: metav1.NewTime(s.Now)}
+	c := metav1.Condition{Type: v1alpha1.ConditionReachable, Status: metav1.ConditionTrue, ObservedGeneration: app.Generation,
+		LastTransitionTime: metav1.NewTime(s.Now)}
 	failures := fmt.Sprintf("the %s probe fails: %s", app.Spec.Probe.Protocol, strings.Join(result.Failures, "; "))
 	switch {
 	case !known && meta.FindStatusCondition(app.Status.Conditions, c.Type) != nil:

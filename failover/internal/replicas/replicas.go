@@ -115,7 +115,8 @@ func whyReplayTooSlow(s *snapshot.Snapshot, d *v1alpha1.Dataset, source snapshot
 	left := limit.Milliseconds() / 2
 	if o, ok := snapshot.FreshObservation(s, d, target); ok && o.ReplayMillis != nil {
 		if left -= *o.ReplayMillis; left < 0 {
-			return fmt.Sprintf("has to replay the log of %s first, which takes %s, and writes may pause for %v", snapshot.Key(d), snapshot.FormatMillis(*o.ReplayMillis), limit)
+			return fmt.Sprintf("has to replay the log of %s first, which takes %s, and writes may pause for %v", snapshot.Key(d),
+				snapshot.FormatMillis(*o.ReplayMillis), limit)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(source.SendMillis)) {

@@ -34,7 +34,8 @@ func PendingChange(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) st
 // Outdated are the members that must restart, those outside the sync set first.
 func Outdated(s *snapshot.Snapshot, d *v1alpha1.Dataset) (names []string) {
 	for _, m := range d.Spec.Members {
-		if o, ok := snapshot.FreshObservation(s, d, m.Cluster); ok && (o.Outdated != "" || Recloning(d, m.Cluster) && slices.Contains(d.Status.SyncTarget, m.Cluster)) {
+		if o, ok := snapshot.FreshObservation(s, d, m.Cluster); ok &&
+			(o.Outdated != "" || Recloning(d, m.Cluster) && slices.Contains(d.Status.SyncTarget, m.Cluster)) {
 			names = append(names, m.Cluster)
 		}
 	}

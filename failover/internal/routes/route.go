@@ -69,7 +69,8 @@ func readyCondition(det detection.Detection, g *v1alpha1.GlobalService, decided 
 	case !decided:
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: "UnknownCluster", Message: unknown}
 	case len(answers) == 0:
-		return metav1.Condition{Status: metav1.ConditionFalse, Reason: "NoEndpoint", Message: "the name has no address: add the cluster of status.active to spec.endpoints"}
+		return metav1.Condition{Status: metav1.ConditionFalse, Reason: "NoEndpoint",
+			Message: "the name has no address: add the cluster of status.active to spec.endpoints"}
 	case switched != nil && switched.Status == metav1.ConditionFalse:
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: switched.Reason, Message: switched.Message}
 	case unknown != "":
@@ -88,7 +89,8 @@ func unknownClusters(det detection.Detection, g *v1alpha1.GlobalService) (cluste
 	return clusters
 }
 
-func destination(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) (active []string, epoch int64, decided bool) {
+func destination(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.Dataset,
+	g *v1alpha1.GlobalService) (active []string, epoch int64, decided bool) {
 	if g.Spec.Mode == v1alpha1.AllHealthy {
 		for _, e := range g.Spec.Endpoints {
 			if det.Classes[e.Cluster] != detection.Lost && det.Classes[e.Cluster] != "" && !slices.Contains(active, e.Cluster) {

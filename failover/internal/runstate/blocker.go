@@ -93,7 +93,8 @@ func NothingToMove(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 		message = fmt.Sprintf("%s/%s has no formed dataset that moves by restore, which a backup could replace: nothing was changed",
 			spec.Application.Namespace, spec.Application.Name)
 	case spec.InsteadOf != "":
-		message = fmt.Sprintf("no dataset of %s/%s waits for the target of run %s: nothing was changed", spec.Application.Namespace, spec.Application.Name, spec.InsteadOf)
+		message = fmt.Sprintf("no dataset of %s/%s waits for the target of run %s: nothing was changed", spec.Application.Namespace,
+			spec.Application.Name, spec.InsteadOf)
 	case spec.Action == v1alpha1.ActionFailback:
 		message = fmt.Sprintf("every dataset of %s/%s is at home: nothing was changed", spec.Application.Namespace, spec.Application.Name)
 	default:
@@ -123,7 +124,8 @@ func outageUnconfirmed(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 	case !c.IsAutomatic():
 		return nil
 	case !c.Detection.Automatic():
-		return &Blocker{Wait, snapshot.ReasonBreaker, fmt.Sprintf("%s%s. To move it now: tripodctl failover %s", c.Detection.Breaker, c.Detection.Waiting, snapshot.Key(c.Committed.App))}
+		return &Blocker{Wait, snapshot.ReasonBreaker,
+			fmt.Sprintf("%s%s. To move it now: tripodctl failover %s", c.Detection.Breaker, c.Detection.Waiting, snapshot.Key(c.Committed.App))}
 	case !c.AnyDown(moving): // a new leader has not observed the fleet for long enough
 		return &Blocker{Action: Suspend}
 	}

@@ -49,7 +49,8 @@ func (x *Step) keepPlan() {
 		kept.Spec.Hooks = append(kept.Spec.Hooks, x.copyHook(&plan.Spec.Hooks[i])...)
 	}
 	if text, err := json.Marshal(kept); err != nil || len(text) > maxPlanCopyBytes {
-		x.Note(snapshot.NoteObservation, plan.Name, fmt.Sprintf("plan %s is larger than %d KiB, so the run keeps no copy and follows every change of it", plan.Name, maxPlanCopyBytes>>10), 0)
+		x.Note(snapshot.NoteObservation, plan.Name,
+			fmt.Sprintf("plan %s is larger than %d KiB, so the run keeps no copy and follows every change of it", plan.Name, maxPlanCopyBytes>>10), 0)
 		return
 	}
 	x.Status().Plan = kept
@@ -104,7 +105,8 @@ func (x *Step) AdoptFixedHooks(runs ...*v1alpha1.RecoveryRun) {
 			}
 			if snapshot.Differ(&now, &own) {
 				own, changed = now, true
-				x.Note(snapshot.NoteDecision, old.Name, fmt.Sprintf("hook %s has failed, and was then edited or removed in plan %s: the run follows that change", old.Name, x.Committed.Run.Spec.Plan), 0)
+				x.Note(snapshot.NoteDecision, old.Name,
+					fmt.Sprintf("hook %s has failed, and was then edited or removed in plan %s: the run follows that change", old.Name, x.Committed.Run.Spec.Plan), 0)
 			}
 		}
 		hooks = append(hooks, own...)

@@ -62,7 +62,8 @@ func ReplacementBlocker(c *Case) *Blocker {
 	case next != nil && resting:
 		return &Blocker{Action: Suspend}
 	case next != nil:
-		return &Blocker{pause, snapshot.ReasonReplaced, fmt.Sprintf("run %s was ordered instead: to let this one go on, tripodctl run abort %s", next.Name, next.Name)}
+		return &Blocker{pause, snapshot.ReasonReplaced,
+			fmt.Sprintf("run %s was ordered instead: to let this one go on, tripodctl run abort %s", next.Name, next.Name)}
 	case resting && st.Phase == v1alpha1.RunPaused:
 		return &Blocker{Action: resume, Message: "the run that was ordered instead has ended and has changed nothing"}
 	}
@@ -81,7 +82,8 @@ func awaitReplacedRun(c *Case) *Blocker {
 	case spec.InsteadOf == "":
 		return nil
 	case slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool { return Inherits(c, d) && d.Status.UnsettledAfter == 0 }):
-		return ending("run %s is of a hub of an older version, which did not note what its proofs rest on: bring its target back. Nothing was changed", spec.InsteadOf)
+		return ending("run %s is of a hub of an older version, which did not note what its proofs rest on: bring its target back. Nothing was changed",
+			spec.InsteadOf)
 	case old == nil:
 		return nil
 	case old.Spec.Application != spec.Application:
@@ -91,7 +93,8 @@ func awaitReplacedRun(c *Case) *Blocker {
 	case snapshot.Finished(old.Status.Phase) || isStalled(c, old) && old.Status.Phase == v1alpha1.RunPaused:
 		return nil
 	}
-	return &Blocker{WaitInPreflight, snapshot.ReasonInsteadOf, fmt.Sprintf("run %s is in %s: it can be replaced while it waits for its target's promotion. %s", old.Name, old.Status.Phase, old.BareMessage())}
+	return &Blocker{WaitInPreflight, snapshot.ReasonInsteadOf,
+		fmt.Sprintf("run %s is in %s: it can be replaced while it waits for its target's promotion. %s", old.Name, old.Status.Phase, old.BareMessage())}
 }
 
 // Inherits is true for a dataset that waits for the replaced run's target.

@@ -22,7 +22,8 @@ func (j *Journal) recordFailure(d *v1alpha1.Dataset) {
 	if !faulty || j.input.IsPlanned() || j.input.Detection.Classes[d.Status.Primary] != detection.Healthy {
 		return
 	}
-	j.Note(snapshot.NoteObservation, snapshot.Key(d).String(), fmt.Sprintf("the primary in %s has been failing for %v: %s", d.Status.Primary, f.Lasted, f.Describe()), 0)
+	j.Note(snapshot.NoteObservation, snapshot.Key(d).String(),
+		fmt.Sprintf("the primary in %s has been failing for %v: %s", d.Status.Primary, f.Lasted, f.Describe()), 0)
 	d.Status.LastFailure = &v1alpha1.PrimaryFailure{Cluster: d.Status.Primary, Reason: f.Reason, Epoch: d.Status.Epoch + 1,
 		At: metav1.NewTime(j.input.Now.Truncate(time.Second))}
 }
@@ -56,7 +57,8 @@ func (j *Journal) RevokeRole(d *v1alpha1.Dataset, target string) {
 
 // CloseWrites closes a dataset for writes, so that a switchover's target can catch up.
 func (j *Journal) CloseWrites(d *v1alpha1.Dataset, target string) {
-	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("%s is closed for writing at epoch %d, so that %s can take over", d.Status.Primary, d.Status.Epoch, target), 0)
+	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
+		fmt.Sprintf("%s is closed for writing at epoch %d, so that %s can take over", d.Status.Primary, d.Status.Epoch, target), 0)
 	if d.Status.ReturnedRun == j.input.Committed.Run.Name { // an earlier run had this name
 		d.Status.ReturnedRun, d.Status.ReturnedUID = "", ""
 	}

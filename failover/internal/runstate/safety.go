@@ -26,7 +26,8 @@ func (c *Case) PlanBlocker() *Blocker {
 		return &Blocker{Abort, no.Reason, no.Message + ": nothing was changed"}
 	}
 	if faults := planning.UnknownNames(c.Snapshot, planning.PlanOf(c.Snapshot, run)); len(faults) > 0 && run.Spec.Action != v1alpha1.ActionFailover {
-		return &Blocker{Abort, snapshot.ReasonPlanNames, fmt.Sprintf("%s: nothing was changed. An operator mends that with: kubectl edit recoveryplan %s", snapshot.JoinFirst(faults), run.Spec.Plan)}
+		return &Blocker{Abort, snapshot.ReasonPlanNames,
+			fmt.Sprintf("%s: nothing was changed. An operator mends that with: kubectl edit recoveryplan %s", snapshot.JoinFirst(faults), run.Spec.Plan)}
 	}
 	return nil
 }
@@ -48,5 +49,7 @@ func (c *Case) ViolatedSafetyRule() string {
 	if plan == nil || !c.IsAutomatic() {
 		return ""
 	}
-	return planning.ViolatedRule(c.Snapshot, plan, c.Committed.Run.Spec.From.Center, func(cl detection.Cluster) detection.Class { return c.Detection.Classes[cl.Name] })
+	return planning.ViolatedRule(c.Snapshot, plan, c.Committed.Run.Spec.From.Center, func(cl detection.Cluster) detection.Class {
+		return c.Detection.Classes[cl.Name]
+	})
 }

@@ -123,7 +123,8 @@ func WhyRollBack(c *Case) (reason, message string) {
 		return snapshot.ReasonAborted, "aborted by " + by
 	}
 	if limit := pauseLimit(c); reason == "" && writesClosedFor(c) >= limit {
-		return snapshot.ReasonPauseLimit, fmt.Sprintf("writes were closed for %v and not open yet: %s", limit, cmp.Or(c.Committed.Run.BareMessage(), "the run was "+string(c.Committed.Run.Status.Phase)))
+		return snapshot.ReasonPauseLimit, fmt.Sprintf("writes were closed for %v and not open yet: %s", limit,
+			cmp.Or(c.Committed.Run.BareMessage(), "the run was "+string(c.Committed.Run.Status.Phase)))
 	}
 	return reason, message
 }

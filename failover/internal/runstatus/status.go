@@ -51,7 +51,8 @@ func (x Reporter) Report() {
 func (x Reporter) conditions() {
 	st := x.Status()
 	set := func(kind string, is bool) {
-		c := metav1.Condition{Type: kind, Status: metav1.ConditionFalse, Reason: cmp.Or(st.Reason, string(st.Phase), "Pending"), LastTransitionTime: metav1.NewTime(x.Now)}
+		c := metav1.Condition{Type: kind, Status: metav1.ConditionFalse, Reason: cmp.Or(st.Reason, string(st.Phase), "Pending"),
+			LastTransitionTime: metav1.NewTime(x.Now)}
 		if is {
 			c.Status = metav1.ConditionTrue
 		}
@@ -163,6 +164,7 @@ func conflictingRun(c *runstate.Case) string {
 		return ""
 	}
 	return slices.MinFunc(rivals, func(a, b *v1alpha1.RecoveryRun) int {
-		return cmp.Or(snapshot.TrueFirst(run.Spec.Repeats(&a.Spec), run.Spec.Repeats(&b.Spec)), snapshot.TrueFirst(outages.HasChanged(c.Snapshot, a), outages.HasChanged(c.Snapshot, b)), outages.ByArrival(a, b))
+		return cmp.Or(snapshot.TrueFirst(run.Spec.Repeats(&a.Spec), run.Spec.Repeats(&b.Spec)),
+			snapshot.TrueFirst(outages.HasChanged(c.Snapshot, a), outages.HasChanged(c.Snapshot, b)), outages.ByArrival(a, b))
 	}).Name
 }

@@ -22,7 +22,8 @@ func WorseLoss(a, b v1alpha1.LossEstimate) v1alpha1.LossEstimate {
 	if !b.Possible {
 		return a
 	}
-	out := v1alpha1.LossEstimate{Possible: true, Extent: a.Extent, Seconds: max(a.Seconds, b.Seconds), Bytes: a.Bytes + b.Bytes, Message: a.Message + "; " + b.Message}
+	out := v1alpha1.LossEstimate{Possible: true, Extent: a.Extent, Seconds: max(a.Seconds, b.Seconds), Bytes: a.Bytes + b.Bytes,
+		Message: a.Message + "; " + b.Message}
 	if b.Extent != "" {
 		out.Extent = b.Extent
 	}

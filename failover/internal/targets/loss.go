@@ -58,12 +58,14 @@ func lossByTrail(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string, held,
 	if outlives == "" {
 		soFar := max(0, held-silent) + s.Config.Transit()
 		loss.Seconds = snapshot.CeilSeconds(soFar + s.Config.LeaseBound())
-		loss.Message = fmt.Sprintf("dataset %s: %s may lack what was acknowledged in %d s, and %d bytes when both were last observed", snapshot.Key(d), target, loss.Seconds, loss.Bytes)
+		loss.Message = fmt.Sprintf("dataset %s: %s may lack what was acknowledged in %d s, and %d bytes when both were last observed",
+			snapshot.Key(d), target, loss.Seconds, loss.Bytes)
 		return loss, snapshot.CeilSeconds(soFar)
 	}
 	soFar := snapshot.CeilSeconds(held + s.Config.Transit())
 	loss.Seconds = snapshot.CeilSeconds(held + s.Config.Transit() + s.Config.LeaseBound() + s.Config.Answer)
-	loss.Message = fmt.Sprintf("dataset %s: %s may lack what was acknowledged in %d s so far, and what is until %s is proven stopped, because %s; the bound is kept if that takes no longer than %v, else the run asks again",
+	loss.Message = fmt.Sprintf("dataset %s: %s may lack what was acknowledged in %d s so far, and what is until %s is proven stopped, "+
+		"because %s; the bound is kept if that takes no longer than %v, else the run asks again",
 		snapshot.Key(d), target, soFar, d.Status.Primary, outlives, s.Config.Answer)
 	return loss, soFar
 }
@@ -154,7 +156,8 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 	named := d.Status.Primary
 	lacks, known := LagAfterUnresolved(s, d, target)
 	if !known {
-		loss := snapshot.UnboundedLoss(fmt.Sprintf("%s was named the primary of %s and may have acknowledged writes, and this leader has not seen what %s holds of what came before", named, snapshot.Key(d), target))
+		loss := snapshot.UnboundedLoss(fmt.Sprintf("%s was named the primary of %s and may have acknowledged writes, "+
+			"and this leader has not seen what %s holds of what came before", named, snapshot.Key(d), target))
 		return loss, loss.Seconds
 	}
 	stopsBy, soFar := s.Config.LeaseBound()+s.Config.Answer, lacks
@@ -162,7 +165,8 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 		stopsBy, soFar = s.Config.LeaseBound(), max(0, lacks-silent)
 	}
 	loss := v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(soFar + stopsBy), Bytes: missingBytes(s, d, target)}
-	loss.Message = fmt.Sprintf("dataset %s: %s may lack what %s, which was named the primary, acknowledged until it is proven stopped: %d s at most if that takes no longer than %v, else the run asks again",
+	loss.Message = fmt.Sprintf("dataset %s: %s may lack what %s, which was named the primary, acknowledged until it is proven stopped: "+
+		"%d s at most if that takes no longer than %v, else the run asks again",
 		snapshot.Key(d), target, named, loss.Seconds, s.Config.Answer)
 	return loss, snapshot.CeilSeconds(soFar)
 }

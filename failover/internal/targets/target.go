@@ -46,7 +46,8 @@ func Choose(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 }
 
 // ChooseBetween is Choose among the clusters that a run between two sites may use.
-func ChooseBetween(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, from, to v1alpha1.Place) (Candidate, string) {
+func ChooseBetween(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset,
+	from, to v1alpha1.Place) (Candidate, string) {
 	var found []Candidate
 	why := ""
 	for _, m := range datasets[0].Spec.Members {
@@ -67,7 +68,8 @@ func ChooseBetween(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	}
 	slices.SortStableFunc(found, func(a, b Candidate) int {
 		return cmp.Or(snapshot.TrueFirst(a.differs == "", b.differs == ""), snapshot.TrueFirst(a.Sync, b.Sync), snapshot.TrueFirst(a.inSet, b.inSet),
-			snapshot.TrueFirst(!s.UnderMaintenance(a.Cluster), !s.UnderMaintenance(b.Cluster)), snapshot.TrueFirst(a.SameRegion, b.SameRegion), snapshot.TrueFirst(a.Held == "", b.Held == ""),
+			snapshot.TrueFirst(!s.UnderMaintenance(a.Cluster), !s.UnderMaintenance(b.Cluster)), snapshot.TrueFirst(a.SameRegion, b.SameRegion),
+			snapshot.TrueFirst(a.Held == "", b.Held == ""),
 			cmp.Compare(a.Loss.Bytes, b.Loss.Bytes))
 	})
 	return found[0], ""

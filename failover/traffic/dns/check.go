@@ -24,8 +24,9 @@ func (s *Server) Check(route traffic.Route) []string {
 	switch zone := s.zoneOf(name); {
 	case hostFault(route.Host) != "":
 	case zone == "":
-		faults = append(faults, fmt.Sprintf("spec.host %q is in none of the hub's zones (%s): choose a host in one, or add its zone to dns.zones in every member's hub.yaml",
-			route.Host, strings.Join(s.config.Zones, ", ")))
+		faults = append(faults,
+			fmt.Sprintf("spec.host %q is in none of the hub's zones (%s): choose a host in one, or add its zone to dns.zones in every member's hub.yaml",
+				route.Host, strings.Join(s.config.Zones, ", ")))
 	default:
 		if _, taken := s.nameserver(zone, name); taken {
 			faults = append(faults, fmt.Sprintf("spec.host %q is the name of a hub member as the zone's name server: choose another host", route.Host))
@@ -59,7 +60,8 @@ func hostFault(host string) string {
 		case strings.ContainsFunc(part, func(r rune) bool { return r > '~' }):
 			return fmt.Sprintf("spec.host %+q is not ASCII: write an international name in its xn-- form", host)
 		default:
-			return fmt.Sprintf("spec.host %q is no DNS name: write labels of up to 63 letters, digits and inner '-' between single dots, without scheme, port or space", host)
+			return fmt.Sprintf(
+				"spec.host %q is no DNS name: write labels of up to 63 letters, digits and inner '-' between single dots, without scheme, port or space", host)
 		}
 	}
 	return ""

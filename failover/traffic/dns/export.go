@@ -47,9 +47,11 @@ func importZones(zones *agentv1.DNSZones) *Server {
 	}
 	routes := map[string]traffic.Route{}
 	for _, r := range zones.GetRoutes() {
-		route := traffic.Route{Service: r.GetService(), Host: r.GetHost(), TTL: storedTTL, MaxAddresses: int(r.GetMaxAddresses()), Created: time.Unix(r.GetCreatedUnix(), 0)}
+		route := traffic.Route{Service: r.GetService(), Host: r.GetHost(), TTL: storedTTL, MaxAddresses: int(r.GetMaxAddresses()),
+			Created: time.Unix(r.GetCreatedUnix(), 0)}
 		for _, e := range r.GetEndpoints() {
-			route.Endpoints = append(route.Endpoints, traffic.Endpoint{Cluster: e.GetCluster(), Address: e.GetAddress(), Port: uint16(e.GetPort()), Weight: e.GetWeight()})
+			route.Endpoints = append(route.Endpoints,
+				traffic.Endpoint{Cluster: e.GetCluster(), Address: e.GetAddress(), Port: uint16(e.GetPort()), Weight: e.GetWeight()})
 		}
 		routes[route.Service] = route
 	}

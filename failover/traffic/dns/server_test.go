@@ -154,7 +154,8 @@ func TestAnswers(t *testing.T) {
 			"NXDOMAIN authoritative", "authority: " + soa,
 		}},
 		"the closest zone has the authority": {"x.deep.example.test.", dns.TypeA, []string{
-			"NXDOMAIN authoritative", "authority: deep." + strings.ReplaceAll(strings.ReplaceAll(soa, " hub-north-1.", " hub-north-1.deep."), "hostmaster.", "hostmaster.deep."),
+			"NXDOMAIN authoritative",
+			"authority: deep." + strings.ReplaceAll(strings.ReplaceAll(soa, " hub-north-1.", " hub-north-1.deep."), "hostmaster.", "hostmaster.deep."),
 		}},
 		"a name outside the zones, also of a global service": {"ledger.other.test.", dns.TypeA, []string{"REFUSED"}},
 		"the zone's authority": {"example.test.", dns.TypeSOA, []string{

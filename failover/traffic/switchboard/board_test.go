@@ -106,7 +106,8 @@ func (b *bench) change(name string, f func(*v1alpha1.GlobalService)) {
 	defer b.mu.Unlock()
 	g := b.stored[name].DeepCopy()
 	if g == nil {
-		g = &v1alpha1.GlobalService{ObjectMeta: metav1.ObjectMeta{Namespace: "n", Name: name, UID: types.UID(rand.N(time.Hour).String()), CreationTimestamp: metav1.Now()}}
+		g = &v1alpha1.GlobalService{ObjectMeta: metav1.ObjectMeta{Namespace: "n", Name: name, UID: types.UID(rand.N(time.Hour).String()),
+			CreationTimestamp: metav1.Now()}}
 		g.Spec.Host = name + ".test"
 	}
 	f(g)

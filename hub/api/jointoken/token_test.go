@@ -38,7 +38,8 @@ func newChain(t *testing.T, host string) []*x509.Certificate {
 		return cert, key
 	}
 	ca, key := make(&x509.Certificate{Subject: pkix.Name{CommonName: "ca"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}, nil, nil)
-	leaf, _ := make(&x509.Certificate{Subject: pkix.Name{CommonName: "hub"}, DNSNames: []string{host}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, ca, key)
+	leaf, _ := make(&x509.Certificate{Subject: pkix.Name{CommonName: "hub"}, DNSNames: []string{host},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}, ca, key)
 	return []*x509.Certificate{leaf, ca}
 }
 
@@ -86,7 +87,8 @@ func TestMalformedTokensNameTheRemedyAndNoSecret(t *testing.T) {
 	if _, err := New("North 1", newChain(t, "hub")[1]); err == nil {
 		t.Error("a cluster name that is no DNS label was taken")
 	}
-	if err := good.ForCluster("south-1"); err == nil || !strings.Contains(err.Error(), `"north-1"`) || !strings.Contains(err.Error(), "tripodctl join-token south-1") {
+	if err := good.ForCluster("south-1"); err == nil || !strings.Contains(err.Error(), `"north-1"`) ||
+		!strings.Contains(err.Error(), "tripodctl join-token south-1") {
 		t.Errorf("ForCluster: %v, wants both names and the remedy", err)
 	}
 	if err := good.ForCluster("north-1"); err != nil {

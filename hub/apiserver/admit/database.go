@@ -184,7 +184,8 @@ func stepsToRetire(d *v1alpha1.Dataset) string {
 		return fmt.Sprintf("run %s moves dataset %s/%s: abort the run or let it end, `tripodctl run %[1]s` says what it waits for", d.Status.Run, d.Namespace, d.Name)
 	}
 	return fmt.Sprintf("this would stop the database of dataset %s/%s, whose primary is in %s. To stop it for good: 1. take a backup, and move its clients away; "+
-		"2. kubectl -n %[1]s annotate dset %[2]s %[4]s=true; 3. delete again. To keep it running without Tripod: tripodctl remove protection %[1]s/%[2]s", d.Namespace, d.Name, d.Status.Primary, v1alpha1.AnnotationRetire)
+		"2. kubectl -n %[1]s annotate dset %[2]s %[4]s=true; 3. delete again. To keep it running without Tripod: tripodctl remove protection %[1]s/%[2]s",
+		d.Namespace, d.Name, d.Status.Primary, v1alpha1.AnnotationRetire)
 }
 
 // stepsToLeave is empty for a cluster without a copy of the dataset.
@@ -194,7 +195,8 @@ func stepsToLeave(d *v1alpha1.Dataset, cluster string) string {
 	case d.Member(cluster) == nil:
 		return ""
 	case d.Status.Primary == cluster:
-		return fmt.Sprintf("%s has the primary of dataset %s/%s. First: 1. tripodctl switchover %[2]s/APPLICATION, or tripodctl failover if the cluster is lost; 2. %[4]s",
+		return fmt.Sprintf(
+			"%s has the primary of dataset %s/%s. First: 1. tripodctl switchover %[2]s/APPLICATION, or tripodctl failover if the cluster is lost; 2. %[4]s",
 			cluster, d.Namespace, d.Name, edit)
 	}
 	return fmt.Sprintf("%s has a copy of dataset %s/%s. First %s", cluster, d.Namespace, d.Name, edit)

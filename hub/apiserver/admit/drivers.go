@@ -38,7 +38,9 @@ func (d *datasetCheck) Validate(_ context.Context, a admission.Attributes, _ adm
 	if slices.Contains(d.drivers, driver) {
 		return d.askDriver(a)
 	}
-	return admission.NewForbidden(a, fmt.Errorf("spec.driver %q is unknown: the drivers of this hub are %q; one that runs beside the agents is named under drivers in the configuration of every hub member", driver, d.drivers))
+	return admission.NewForbidden(a,
+		fmt.Errorf("spec.driver %q is unknown: the drivers of this hub are %q; "+
+			"one that runs beside the agents is named under drivers in the configuration of every hub member", driver, d.drivers))
 }
 
 // askDriver lets through what was wrong in the stored object already: a dataset from before a

@@ -194,7 +194,8 @@ func (c *mandateCheck) require(ctx context.Context, a admission.Attributes, verb
 	case err != nil:
 		return apierrors.NewInternalError(fmt.Errorf("check whether %q may %s: %w", a.GetUserInfo().GetName(), what, err))
 	}
-	return admission.NewForbidden(a, fmt.Errorf("%q may not %s: that requires the verb %s on %s, which the role %s has", a.GetUserInfo().GetName(), what, verb, resource.Resource, role))
+	return admission.NewForbidden(a,
+		fmt.Errorf("%q may not %s: that requires the verb %s on %s, which the role %s has", a.GetUserInfo().GetName(), what, verb, resource.Resource, role))
 }
 
 // versions decodes the object before and after a request. Each is nil where there is none.

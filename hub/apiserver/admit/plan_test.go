@@ -37,7 +37,8 @@ func TestAConditionThatIsThereAlreadyIsLeftAlone(t *testing.T) {
 		"it is made good": {plan("size(clusters) > 0"), ""},
 	} {
 		kind := schema.GroupVersionKind{Group: "tripod.dev", Version: "v1alpha1", Kind: "RecoveryPlan"}
-		a := admission.NewAttributesRecord(c.next, old, kind, "", "city", v1alpha1.GroupVersion.WithResource("recoveryplans"), "", admission.Update, &metav1.UpdateOptions{}, false, nil)
+		a := admission.NewAttributesRecord(c.next, old, kind, "", "city", v1alpha1.GroupVersion.WithResource("recoveryplans"),
+			"", admission.Update, &metav1.UpdateOptions{}, false, nil)
 		err := newPlanCheck().Validate(t.Context(), a, nil)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", text, err, c.want)

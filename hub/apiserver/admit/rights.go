@@ -87,10 +87,12 @@ func (c *rightsCheck) validateRole(ctx context.Context, a admission.Attributes, 
 		return nil
 	}
 	if role.AggregationRule != nil {
-		return admission.NewForbidden(a, fmt.Errorf("what it aggregates differs from cluster to cluster: list the rules, or take the label %s away", v1alpha1.LabelPlace))
+		return admission.NewForbidden(a,
+			fmt.Errorf("what it aggregates differs from cluster to cluster: list the rules, or take the label %s away", v1alpha1.LabelPlace))
 	}
 	if _, set := role.Labels[v1alpha1.LabelAggregateToAgent]; set {
-		return admission.NewForbidden(a, fmt.Errorf("label %s gives the rights to the cluster's agent: that is done in the cluster, not from the hub", v1alpha1.LabelAggregateToAgent))
+		return admission.NewForbidden(a,
+			fmt.Errorf("label %s gives the rights to the cluster's agent: that is done in the cluster, not from the hub", v1alpha1.LabelAggregateToAgent))
 	}
 	return c.mayPlace(ctx, a, roleResource, role.Name)
 }
@@ -146,7 +148,8 @@ func (c *rightsCheck) validatePlacement(ctx context.Context, a admission.Attribu
 // mayPlace refuses who has not the verb, and names that are not to be given away.
 func (c *rightsCheck) mayPlace(ctx context.Context, a admission.Attributes, resource schema.GroupVersionResource, name string) error {
 	if v1alpha1.ReservedRights(name) {
-		return admission.NewForbidden(a, fmt.Errorf("%s %q belongs to Kubernetes or to Tripod in every cluster and is not placed: choose another name", resource.Resource, name))
+		return admission.NewForbidden(a,
+			fmt.Errorf("%s %q belongs to Kubernetes or to Tripod in every cluster and is not placed: choose another name", resource.Resource, name))
 	}
 	return c.allow(ctx, a, v1alpha1.VerbPlace, resource, name, "give clusters rights")
 }

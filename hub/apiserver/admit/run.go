@@ -93,7 +93,8 @@ func (c *runCheck) mayDelete(ctx context.Context, a admission.Attributes) error 
 	case err != nil:
 		return apierrors.NewInternalError(fmt.Errorf("ask whether %q may delete runs: %w", a.GetUserInfo().GetName(), err))
 	}
-	return admission.NewForbidden(a, errors.New("a run is deleted with its owner, so an owner takes the verb delete on recoveryruns: leave metadata.ownerReferences out"))
+	return admission.NewForbidden(a,
+		errors.New("a run is deleted with its owner, so an owner takes the verb delete on recoveryruns: leave metadata.ownerReferences out"))
 }
 
 // removes is true for a deletion, and for the update that takes the last finalizer off an
@@ -168,5 +169,6 @@ func (c *runCheck) begun(ctx context.Context, run *v1alpha1.RecoveryRun) (bool, 
 }
 
 func leftHalfWay(run *v1alpha1.RecoveryRun) string {
-	return fmt.Sprintf("run %s is under way, and what it has begun would be left as it is: abort it or let it end, `tripodctl run %[1]s` says what it waits for", run.Name)
+	return fmt.Sprintf("run %s is under way, and what it has begun would be left as it is: abort it or let it end, `tripodctl run %[1]s` says what it waits for",
+		run.Name)
 }

@@ -80,7 +80,8 @@ func (s *stamp) Admit(ctx context.Context, a admission.Attributes, _ admission.O
 		}
 		for _, field := range []string{"parent", "parentUID"} {
 			if parent, _, _ := unstructured.NestedString(object.Object, "spec", field); parent != "" {
-				return admission.NewForbidden(a, fmt.Errorf("spec.%s is %q: only the hub makes runs that belong to another one, whose approval covers them; leave it out", field, parent))
+				return admission.NewForbidden(a,
+					fmt.Errorf("spec.%s is %q: only the hub makes runs that belong to another one, whose approval covers them; leave it out", field, parent))
 			}
 		}
 		names := map[string]any{"requester": who.GetName()}
@@ -145,7 +146,8 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 		return nil
 	}
 	if filters.Impersonator(ctx) != "" {
-		return admission.NewForbidden(a, fmt.Errorf("an approval is made with one's own credentials, not in the name of %q: do not impersonate", a.GetUserInfo().GetName()))
+		return admission.NewForbidden(a,
+			fmt.Errorf("an approval is made with one's own credentials, not in the name of %q: do not impersonate", a.GetUserInfo().GetName()))
 	}
 	name, _, _ := unstructured.NestedString(object.Object, "spec", "run") // the schema has checked the type
 	uid, _, _ := unstructured.NestedString(object.Object, "spec", "runUID")
@@ -164,7 +166,8 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 		return apierrors.NewInternalError(fmt.Errorf("read run %q to check its requester: %w", name, err))
 	}
 	if uid != string(run.GetUID()) {
-		return admission.NewForbidden(a, fmt.Errorf("spec.runUID %q is of another run than the one that is called %s now: look at `tripodctl run %[2]s`, and decide again", uid, name))
+		return admission.NewForbidden(a,
+			fmt.Errorf("spec.runUID %q is of another run than the one that is called %s now: look at `tripodctl run %[2]s`, and decide again", uid, name))
 	}
 	ordered, err := typedObject[v1alpha1.RecoveryRun](run)
 	if err != nil {
@@ -196,8 +199,9 @@ func (s *stamp) mayApprove(ctx context.Context, a admission.Attributes, run stri
 		return apierrors.NewInternalError(fmt.Errorf("ask whether %q may approve run %q: %w", a.GetUserInfo().GetName(), run, err))
 	}
 	if decision != authorizer.DecisionAllow {
-		return admission.NewForbidden(a, fmt.Errorf("%q may withdraw what they asked for, and decide upon nothing else: that takes the verb approve on recoveryruns, as role %s has it %s",
-			a.GetUserInfo().GetName(), "tripod:approver", reason))
+		return admission.NewForbidden(a,
+			fmt.Errorf("%q may withdraw what they asked for, and decide upon nothing else: that takes the verb approve on recoveryruns, as role %s has it %s",
+				a.GetUserInfo().GetName(), "tripod:approver", reason))
 	}
 	return nil
 }
@@ -214,7 +218,8 @@ func (s *stamp) mayEnd(ctx context.Context, a admission.Attributes, run string) 
 	case err != nil:
 		return apierrors.NewInternalError(fmt.Errorf("check whether %q may end maintenance %q: %w", a.GetUserInfo().GetName(), run, err))
 	}
-	return admission.NewForbidden(a, fmt.Errorf("%q may not end maintenance %s: that requires the verb update on recoveryruns, which the role tripod:operator has", a.GetUserInfo().GetName(), run))
+	return admission.NewForbidden(a, fmt.Errorf(
+		"%q may not end maintenance %s: that requires the verb update on recoveryruns, which the role tripod:operator has", a.GetUserInfo().GetName(), run))
 }
 
 // validateDiscard refuses the approval of a copy that is not there at that
@@ -230,8 +235,9 @@ func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, dis
 	epoch, _, _ := unstructured.NestedInt64(dataset.Object, "status", "epoch")
 	primary, _, _ := unstructured.NestedString(dataset.Object, "status", "primary")
 	if epoch != discard.Epoch || primary == discard.Cluster {
-		return admission.NewForbidden(a, fmt.Errorf("dataset %s/%s is at epoch %d with its primary in %q: its condition Diverged or ReplicasEqual says what may be approved now",
-			discard.Namespace, discard.Dataset, epoch, primary))
+		return admission.NewForbidden(a,
+			fmt.Errorf("dataset %s/%s is at epoch %d with its primary in %q: its condition Diverged or ReplicasEqual says what may be approved now",
+				discard.Namespace, discard.Dataset, epoch, primary))
 	}
 	return nil
 }

@@ -130,7 +130,8 @@ func (f *Feeds) Close() {
 
 // openStorage opens upstream's own storage of a custom resource with another codec, and
 // says where in it the resource is.
-func openStorage(options genericregistry.RESTOptionsGetter, resource schema.GroupResource, codec runtime.Codec, one, many func() runtime.Object) (storage.Interface, string, factory.DestroyFunc, error) {
+func openStorage(options genericregistry.RESTOptionsGetter, resource schema.GroupResource, codec runtime.Codec, one,
+	many func() runtime.Object) (storage.Interface, string, factory.DestroyFunc, error) {
 	own, err := options.GetRESTOptions(resource, nil)
 	if err != nil {
 		return nil, "", nil, fmt.Errorf("apiserver: find the storage of %s: %w", resource, err)

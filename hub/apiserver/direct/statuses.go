@@ -116,7 +116,8 @@ func (s statusStore) replace(ctx context.Context, resource schema.GroupResource,
 	written := &record{}
 	err = s.GuaranteedUpdate(ctx, key, written, false, nil, func(stored runtime.Object, is storage.ResponseMeta) (runtime.Object, *uint64, error) {
 		if is.ResourceVersion != wanted {
-			return nil, nil, apierrors.NewConflict(resource, obj.GetName(), fmt.Errorf("it is at resource version %d, not %d: read it again", is.ResourceVersion, wanted))
+			return nil, nil,
+				apierrors.NewConflict(resource, obj.GetName(), fmt.Errorf("it is at resource version %d, not %d: read it again", is.ResourceVersion, wanted))
 		}
 		next := stored.(*record)
 		next.fields["status"] = status

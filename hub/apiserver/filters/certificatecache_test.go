@@ -60,16 +60,17 @@ func TestAVerifiedCertificateIsRememberedAndNoLonger(t *testing.T) {
 		// known: the second request is answered from memory. allowed: it is let in.
 		known, allowed bool
 	}{
-		"the same, at once":             {first: []*x509.Certificate{ann}, roots: []*ca.Authority{root}, known: true, allowed: true},
-		"the same, 1.9 s later":         {first: []*x509.Certificate{ann}, roots: []*ca.Authority{root}, after: 1900 * time.Millisecond, known: true, allowed: true},
-		"the same, 2 s later":           {first: []*x509.Certificate{ann}, roots: []*ca.Authority{root}, after: 2 * time.Second, allowed: true},
-		"its CA is not in force":        {first: []*x509.Certificate{ann}, roots: []*ca.Authority{root}, then: func(p *provider) { p.set(other) }},
-		"CAs renewed, its own among it": {first: []*x509.Certificate{ann}, roots: []*ca.Authority{root}, then: func(p *provider) { p.set(other, root) }, allowed: true},
-		"it has expired":                {first: []*x509.Certificate{annShort}, roots: []*ca.Authority{root}, after: 1500 * time.Millisecond},
-		"its CA has expired":            {first: []*x509.Certificate{annOfShort}, roots: []*ca.Authority{root, rootShort}, after: 1500 * time.Millisecond},
-		"with what is between":          {first: []*x509.Certificate{annBetween, between}, roots: []*ca.Authority{root}, known: true, allowed: true},
-		"without what is between":       {first: []*x509.Certificate{annBetween, between}, second: []*x509.Certificate{annBetween}, roots: []*ca.Authority{root}},
-		"another certificate":           {first: []*x509.Certificate{ann}, second: []*x509.Certificate{annOfShort}, roots: []*ca.Authority{root}},
+		"the same, at once":      {first: []*x509.Certificate{ann}, roots: []*ca.Authority{root}, known: true, allowed: true},
+		"the same, 1.9 s later":  {first: []*x509.Certificate{ann}, roots: []*ca.Authority{root}, after: 1900 * time.Millisecond, known: true, allowed: true},
+		"the same, 2 s later":    {first: []*x509.Certificate{ann}, roots: []*ca.Authority{root}, after: 2 * time.Second, allowed: true},
+		"its CA is not in force": {first: []*x509.Certificate{ann}, roots: []*ca.Authority{root}, then: func(p *provider) { p.set(other) }},
+		"CAs renewed, its own among it": {first: []*x509.Certificate{ann}, roots: []*ca.Authority{root},
+			then: func(p *provider) { p.set(other, root) }, allowed: true},
+		"it has expired":          {first: []*x509.Certificate{annShort}, roots: []*ca.Authority{root}, after: 1500 * time.Millisecond},
+		"its CA has expired":      {first: []*x509.Certificate{annOfShort}, roots: []*ca.Authority{root, rootShort}, after: 1500 * time.Millisecond},
+		"with what is between":    {first: []*x509.Certificate{annBetween, between}, roots: []*ca.Authority{root}, known: true, allowed: true},
+		"without what is between": {first: []*x509.Certificate{annBetween, between}, second: []*x509.Certificate{annBetween}, roots: []*ca.Authority{root}},
+		"another certificate":     {first: []*x509.Certificate{ann}, second: []*x509.Certificate{annOfShort}, roots: []*ca.Authority{root}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			authorities, asked, clock := &provider{}, 0, start

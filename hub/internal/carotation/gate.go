@@ -84,7 +84,8 @@ func (g gate) cluster(cluster string) (waits []string) {
 		}
 	}
 	if len(newest) == 0 {
-		return []string{fmt.Sprintf("cluster %s: no member hears its agent: wait until it is back, or leave it behind (--without %s): it will need a join token", cluster, cluster)}
+		return []string{fmt.Sprintf("cluster %s: no member hears its agent: wait until it is back, or leave it behind (--without %s): it will need a join token",
+			cluster, cluster)}
 	}
 	for _, name := range slices.Sorted(maps.Keys(newest)) {
 		agent := newest[name]
@@ -118,8 +119,9 @@ func (g gate) people() (waits []string) {
 	}
 	list := slices.SortedFunc(maps.Values(last), func(a, b use) int { return strings.Compare(a.name+a.serial, b.name+b.serial) })
 	for _, u := range list {
-		waits = append(waits, fmt.Sprintf("%s came with a certificate of the old CA (serial %s) at %s: have its kubeconfig made again, or leave it behind (--without %s)",
-			u.name, u.serial, time.Unix(u.at, 0).UTC().Format(time.RFC3339), u.name))
+		waits = append(waits,
+			fmt.Sprintf("%s came with a certificate of the old CA (serial %s) at %s: have its kubeconfig made again, or leave it behind (--without %s)",
+				u.name, u.serial, time.Unix(u.at, 0).UTC().Format(time.RFC3339), u.name))
 	}
 	return waits
 }

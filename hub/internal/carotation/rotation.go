@@ -167,7 +167,8 @@ func (r *Rotation) answer(caSet identity.CASet, waits []string) *hubv1.RotateAut
 
 // await asks until nothing is waited for, or the members that run have had time; lost
 // says that all members have answered and nobody has the key of the next CA.
-func (r *Rotation) await(ctx context.Context, caSet identity.CASet, act bool, request *hubv1.RotateAuthorityRequest, ask rpc.AskStanding) (waits []string, lost bool) {
+func (r *Rotation) await(ctx context.Context, caSet identity.CASet, act bool, request *hubv1.RotateAuthorityRequest,
+	ask rpc.AskStanding) (waits []string, lost bool) {
 	limit := time.NewTimer(memberTimeout)
 	defer limit.Stop()
 	for {

@@ -67,7 +67,8 @@ func (r *Rotation) ownKeys() error {
 	if r.ConfigFile == "" {
 		return nil
 	}
-	return status.Errorf(codes.FailedPrecondition, "member %s encrypts by %s: rotate the key there, as Kubernetes' documentation says, on all members", r.Member, r.ConfigFile)
+	return status.Errorf(codes.FailedPrecondition, "member %s encrypts by %s: rotate the key there, as Kubernetes' documentation says, on all members",
+		r.Member, r.ConfigFile)
 }
 
 // Rotate implements rpc.Encryption.
@@ -104,7 +105,8 @@ func (r *Rotation) Rotate(ctx context.Context, give func(context.Context, string
 	if err := r.everywhere(ctx, alone, give); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("key %s encrypts %d objects, and the old keys are forgotten; keep a new copy of the folder pki beside the next backup, and the old copy as long as the older backups", alone[0].Name, count), nil
+	return fmt.Sprintf("key %s encrypts %d objects, and the old keys are forgotten; keep a new copy of the folder pki beside the next backup, "+
+		"and the old copy as long as the older backups", alone[0].Name, count), nil
 }
 
 // everywhere returns when all members have the ring in force.
@@ -121,7 +123,8 @@ func (r *Rotation) everywhere(ctx context.Context, ring encryption.Ring, give fu
 			err = give(ctx, info.Name, text)
 		}
 		if err != nil {
-			return status.Errorf(codes.FailedPrecondition, "member %s has not got the keys, and no key is used before all members know it: %s; the command can be repeated",
+			return status.Errorf(codes.FailedPrecondition,
+				"member %s has not got the keys, and no key is used before all members know it: %s; the command can be repeated",
 				info.Name, status.Convert(err).Message())
 		}
 	}

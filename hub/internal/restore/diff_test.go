@@ -36,12 +36,15 @@ func TestDatasetDifferences(t *testing.T) {
 		adopts []adoption
 		blocks bool
 	}{
-		"nobody reports":                         {seen: copies{}},
-		"the epoch is the hub's":                 {seen: copies{"n1": primary(5, "n2"), "n2": replica(5)}},
-		"an older copy is no news":               {seen: copies{"n1": primary(5), "s1": replica(3)}},
-		"a newer primary is taken over":          {seen: copies{"n1": replica(7), "n2": primary(7, "n1")}, adopts: []adoption{{Dataset: key, Epoch: 7, Primary: "n2", SyncSet: []string{"n2", "n1"}}}},
-		"one that has stopped meanwhile, too":    {seen: copies{"n1": replica(7), "n2": stopped(primary(7, "n1"))}, adopts: []adoption{{Dataset: key, Epoch: 7, Primary: "n2", SyncSet: []string{"n2", "n1"}}}},
-		"the old primary is not the newer one's": {seen: copies{"n1": primary(5), "n2": primary(7)}, adopts: []adoption{{Dataset: key, Epoch: 7, Primary: "n2", SyncSet: []string{"n2"}}}},
+		"nobody reports":           {seen: copies{}},
+		"the epoch is the hub's":   {seen: copies{"n1": primary(5, "n2"), "n2": replica(5)}},
+		"an older copy is no news": {seen: copies{"n1": primary(5), "s1": replica(3)}},
+		"a newer primary is taken over": {seen: copies{"n1": replica(7), "n2": primary(7, "n1")},
+			adopts: []adoption{{Dataset: key, Epoch: 7, Primary: "n2", SyncSet: []string{"n2", "n1"}}}},
+		"one that has stopped meanwhile, too": {seen: copies{"n1": replica(7), "n2": stopped(primary(7, "n1"))},
+			adopts: []adoption{{Dataset: key, Epoch: 7, Primary: "n2", SyncSet: []string{"n2", "n1"}}}},
+		"the old primary is not the newer one's": {seen: copies{"n1": primary(5), "n2": primary(7)},
+			adopts: []adoption{{Dataset: key, Epoch: 7, Primary: "n2", SyncSet: []string{"n2"}}}},
 		"a newer epoch without a primary blocks": {seen: copies{"n1": primary(5), "n2": replica(7)}, blocks: true},
 	}
 	for name, test := range tests {

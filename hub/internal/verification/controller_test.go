@@ -185,7 +185,8 @@ func TestAScheduleRunsOncePerPeriod(t *testing.T) {
 }
 
 func TestAnInvalidScheduleIsRejected(t *testing.T) {
-	for schedule, valid := range map[string]bool{"": true, "@weekly": true, "0 3 * * sun": true, "nightly": false, "@every 1s": false, "TZ=": false, "0 0 30 2 *": false} {
+	for schedule, valid := range map[string]bool{"": true, "@weekly": true, "0 3 * * sun": true, "nightly": false,
+		"@every 1s": false, "TZ=": false, "0 0 30 2 *": false} {
 		d := &v1alpha1.Dataset{Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Verification: &v1alpha1.VerificationPolicy{Schedule: schedule}}}
 		if problems := Validate(d); (len(problems) == 0) != valid {
 			t.Errorf("%q: %v", schedule, problems)

@@ -80,19 +80,20 @@ func kvRanges(t *testing.T, s *session) {
 		"by key, last first":         {"a", opts(clientv3.WithRange("z"), clientv3.WithLimit(1), clientv3.WithSort(clientv3.SortByKey, descend)), "d", 4, true},
 		"by creation":                {"a", opts(clientv3.WithRange("z"), clientv3.WithSort(clientv3.SortByCreateRevision, ascend)), "b a c d", 4, false},
 		"by creation, no order said": {"a", opts(clientv3.WithRange("z"), clientv3.WithSort(clientv3.SortByCreateRevision, clientv3.SortNone)), "b a c d", 4, false},
-		"by change, last first":      {"a", opts(clientv3.WithRange("z"), clientv3.WithLimit(2), clientv3.WithSort(clientv3.SortByModRevision, descend)), "c d", 4, true},
-		"by version, most first":     {"a", opts(clientv3.WithRange("z"), clientv3.WithLimit(1), clientv3.WithSort(clientv3.SortByVersion, descend)), "c", 4, true},
-		"by value":                   {"a", opts(clientv3.WithRange("z"), clientv3.WithSort(clientv3.SortByValue, ascend)), "c d a b", 4, false},
-		"the first key":              {"", clientv3.WithFirstKey(), "a", 4, true},
-		"the last key":               {"", clientv3.WithLastKey(), "d", 4, true},
-		"the first created":          {"", clientv3.WithFirstCreate(), "b", 4, true},
-		"the last changed":           {"", clientv3.WithLastRev(), "c", 4, true},
-		"changed since":              {"", opts(clientv3.WithPrefix(), clientv3.WithMinModRev(base+4)), "c d", 4, false},
-		"changed until":              {"", opts(clientv3.WithPrefix(), clientv3.WithMaxModRev(base+2)), "a b", 4, false},
-		"changed between":            {"", opts(clientv3.WithPrefix(), clientv3.WithMinModRev(base+2), clientv3.WithMaxModRev(base+4)), "a d", 4, false},
-		"created since":              {"", opts(clientv3.WithPrefix(), clientv3.WithMinCreateRev(base+3)), "c d", 4, false},
-		"created until":              {"", opts(clientv3.WithPrefix(), clientv3.WithMaxCreateRev(base+1)), "b", 4, false},
-		"created between":            {"", opts(clientv3.WithPrefix(), clientv3.WithMinCreateRev(base+2), clientv3.WithMaxCreateRev(base+3)), "a c", 4, false},
+		"by change, last first": {"a", opts(clientv3.WithRange("z"), clientv3.WithLimit(2), clientv3.WithSort(clientv3.SortByModRevision, descend)),
+			"c d", 4, true},
+		"by version, most first": {"a", opts(clientv3.WithRange("z"), clientv3.WithLimit(1), clientv3.WithSort(clientv3.SortByVersion, descend)), "c", 4, true},
+		"by value":               {"a", opts(clientv3.WithRange("z"), clientv3.WithSort(clientv3.SortByValue, ascend)), "c d a b", 4, false},
+		"the first key":          {"", clientv3.WithFirstKey(), "a", 4, true},
+		"the last key":           {"", clientv3.WithLastKey(), "d", 4, true},
+		"the first created":      {"", clientv3.WithFirstCreate(), "b", 4, true},
+		"the last changed":       {"", clientv3.WithLastRev(), "c", 4, true},
+		"changed since":          {"", opts(clientv3.WithPrefix(), clientv3.WithMinModRev(base+4)), "c d", 4, false},
+		"changed until":          {"", opts(clientv3.WithPrefix(), clientv3.WithMaxModRev(base+2)), "a b", 4, false},
+		"changed between":        {"", opts(clientv3.WithPrefix(), clientv3.WithMinModRev(base+2), clientv3.WithMaxModRev(base+4)), "a d", 4, false},
+		"created since":          {"", opts(clientv3.WithPrefix(), clientv3.WithMinCreateRev(base+3)), "c d", 4, false},
+		"created until":          {"", opts(clientv3.WithPrefix(), clientv3.WithMaxCreateRev(base+1)), "b", 4, false},
+		"created between":        {"", opts(clientv3.WithPrefix(), clientv3.WithMinCreateRev(base+2), clientv3.WithMaxCreateRev(base+3)), "a c", 4, false},
 	}
 	for name, test := range tests {
 		r := s.get(test.key, test.opts...)
@@ -374,8 +375,9 @@ func kvRefused(t *testing.T, s *session) {
 			_, err := kv.DeleteRange(s.ctx, &pb.DeleteRangeRequest{Key: make([]byte, 1536*1024)})
 			return err
 		}, rpctypes.ErrGRPCRequestTooLarge},
-		"compaction of the future": {func() error { _, err := kv.Compact(s.ctx, &pb.CompactionRequest{Revision: before + 1}); return err }, rpctypes.ErrGRPCFutureRev},
-		"compaction of what was":   {func() error { _, err := kv.Compact(s.ctx, &pb.CompactionRequest{Revision: compacted}); return err }, rpctypes.ErrGRPCCompacted},
+		"compaction of the future": {func() error { _, err := kv.Compact(s.ctx, &pb.CompactionRequest{Revision: before + 1}); return err },
+			rpctypes.ErrGRPCFutureRev},
+		"compaction of what was": {func() error { _, err := kv.Compact(s.ctx, &pb.CompactionRequest{Revision: compacted}); return err }, rpctypes.ErrGRPCCompacted},
 		"physical compaction of what was": {func() error {
 			_, err := kv.Compact(s.ctx, &pb.CompactionRequest{Revision: compacted, Physical: true})
 			return err

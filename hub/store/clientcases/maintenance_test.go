@@ -51,12 +51,15 @@ func maintenanceStatus(t *testing.T, s *session) {
 	r, err := s.Status(s.ctx, s.Endpoints()[0])
 	s.check("status", err)
 	m := s.member.Store.Membership()
-	want := map[string]any{"member": m.SelfID(), "cluster": put.Header.ClusterId, "revision": put.Header.Revision, "leader": m.LeaderID(), "learner": false, "version": "3.6.8", "storage": "3.6.0", "errors": 0}
-	got := map[string]any{"member": r.Header.MemberId, "cluster": r.Header.ClusterId, "revision": r.Header.Revision, "leader": r.Leader, "learner": r.IsLearner, "version": r.Version, "storage": r.StorageVersion, "errors": len(r.Errors)}
+	want := map[string]any{"member": m.SelfID(), "cluster": put.Header.ClusterId, "revision": put.Header.Revision,
+		"leader": m.LeaderID(), "learner": false, "version": "3.6.8", "storage": "3.6.0", "errors": 0}
+	got := map[string]any{"member": r.Header.MemberId, "cluster": r.Header.ClusterId, "revision": r.Header.Revision,
+		"leader": r.Leader, "learner": r.IsLearner, "version": r.Version, "storage": r.StorageVersion, "errors": len(r.Errors)}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if r.RaftTerm == 0 || r.RaftTerm != put.Header.RaftTerm || r.RaftAppliedIndex == 0 || r.RaftIndex < r.RaftAppliedIndex || r.DbSize <= 0 || r.DbSizeInUse > r.DbSize {
+	if r.RaftTerm == 0 || r.RaftTerm != put.Header.RaftTerm || r.RaftAppliedIndex == 0 || r.RaftIndex < r.RaftAppliedIndex ||
+		r.DbSize <= 0 || r.DbSizeInUse > r.DbSize {
 		t.Errorf("status %+v", r)
 	}
 }

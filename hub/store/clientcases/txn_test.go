@@ -193,7 +193,8 @@ func txnNested(t *testing.T, s *session) {
 	// etcd: the path is chosen first.
 	r := s.commit(s.Txn(s.ctx).If(clientv3.Compare(clientv3.Value("foo"), "=", "bar")).Then(
 		clientv3.OpPut("foo", "baz"),
-		clientv3.OpTxn([]clientv3.Cmp{clientv3.Compare(clientv3.Value("foo"), "=", "bar")}, []clientv3.Op{clientv3.OpPut("inner", "then")}, []clientv3.Op{clientv3.OpPut("inner", "else")}),
+		clientv3.OpTxn([]clientv3.Cmp{clientv3.Compare(clientv3.Value("foo"), "=", "bar")}, []clientv3.Op{clientv3.OpPut("inner", "then")},
+			[]clientv3.Op{clientv3.OpPut("inner", "else")}),
 	))
 	if !r.Succeeded || !r.Responses[1].GetResponseTxn().Succeeded {
 		t.Errorf("answer %v", r)

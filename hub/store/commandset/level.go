@@ -54,7 +54,8 @@ func (e *TooOldError) Error() string {
 		ran = fmt.Sprintf(" (the members ran %s then)", strings.Join(versions, " and "))
 	}
 	return fmt.Sprintf("member %q understands the command set up to level %d, and %s is of level %d%s: "+
-		"there is no way back below it; install the tripod-hub that the other members run (tripodctl hub members shows their versions) and start it on the same data: nothing is lost",
+		"there is no way back below it; install the tripod-hub that the other members run (tripodctl hub members shows "+
+		"their versions) and start it on the same data: nothing is lost",
 		e.Member, e.Understands, e.Met, e.Level, ran)
 }
 
@@ -74,5 +75,6 @@ func versionsOf(members []*raftlogv1.Announcement, level uint32) []string {
 }
 
 func AboveLevel(wanted, level uint32) error {
-	return fmt.Errorf("store: a command of level %d is not proposed while level %d is in force: upgrade every member of the hub first (tripodctl hub members shows what each understands)", wanted, level)
+	return fmt.Errorf("store: a command of level %d is not proposed while level %d is in force: "+
+		"upgrade every member of the hub first (tripodctl hub members shows what each understands)", wanted, level)
 }

@@ -211,7 +211,8 @@ func (d *Dir) continuous(snapshots []*raft.SnapshotMeta) error {
 		end = snapshots[0].Index
 	}
 	if first > end+1 {
-		return fmt.Errorf("store: the Raft log in %s begins at entry %d and the newest snapshot ends at %d: what is between is lost: %s", d.dir, first, end, storeerr.StartAfresh)
+		return fmt.Errorf("store: the Raft log in %s begins at entry %d and the newest snapshot ends at %d: what is between is lost: %s",
+			d.dir, first, end, storeerr.StartAfresh)
 	}
 	return nil
 }

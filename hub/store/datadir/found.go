@@ -107,7 +107,8 @@ func (f Founding) authorize(b *base, text []byte, signatures []statement.Signatu
 		if f.restores() {
 			return nil // it comes up sealed, and a person approves
 		}
-		return fmt.Errorf("this hub knows the keys of %d operators, and %d must sign: restore a backup instead (tripod-hub backup, tripod-hub restore), which comes up sealed",
+		return fmt.Errorf(
+			"this hub knows the keys of %d operators, and %d must sign: restore a backup instead (tripod-hub backup, tripod-hub restore), which comes up sealed",
 			len(keys), statement.Required)
 	}
 	_, err := statement.Verify(text, signatures, keys)
@@ -134,7 +135,8 @@ func (f Founding) statement(b *base) (statement.Statement, error) {
 	lost := slices.Clone(f.Lost)
 	slices.Sort(lost)
 	if f.Lost != nil && !slices.Equal(lost, b.others) {
-		return s, fmt.Errorf("the other members of this hub are %v, and %v are said to be lost: name all of them; those that still run must be stopped, and join anew", b.others, lost)
+		return s, fmt.Errorf(
+			"the other members of this hub are %v, and %v are said to be lost: name all of them; those that still run must be stopped, and join anew", b.others, lost)
 	}
 	return s, nil
 }
@@ -202,10 +204,12 @@ func (b *base) fromSurvivor(config settings.Config) (err error) {
 		return err
 	}
 	if newer != 0 {
-		return fmt.Errorf("%w: %s belongs to a hub that has begun incarnation %d since: recover on a member of that one, or empty the folder and let this member join as new: tripodctl hub add", storeerr.ErrLeftBehind, config.DataDir, newer)
+		return fmt.Errorf("%w: %s belongs to a hub that has begun incarnation %d since: recover on a member of that one, "+
+			"or empty the folder and let this member join as new: tripodctl hub add", storeerr.ErrLeftBehind, config.DataDir, newer)
 	}
 	if now, err := admission.Read(config.DataDir); err != nil || now != nil && now.Stage == admission.Discarded {
-		return errors.Join(err, fmt.Errorf("the data in %s are not to be used, the hub has gone on without them: recover on another member that survived", config.DataDir))
+		return errors.Join(err,
+			fmt.Errorf("the data in %s are not to be used, the hub has gone on without them: recover on another member that survived", config.DataDir))
 	}
 	old, err := Open(config)
 	if err != nil {

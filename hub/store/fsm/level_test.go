@@ -47,7 +47,8 @@ func at(t *testing.T, index uint64, level uint32, incarnation uint64, op command
 }
 
 func raiseTo(level uint32) commandset.Op {
-	return commandset.RaiseLevel(&raftlogv1.RaiseLevel{Level: level, Members: []*raftlogv1.Announcement{{Member: "m0", Level: level, Version: fmt.Sprintf("v0.%d", level)}}})
+	return commandset.RaiseLevel(&raftlogv1.RaiseLevel{Level: level,
+		Members: []*raftlogv1.Announcement{{Member: "m0", Level: level, Version: fmt.Sprintf("v0.%d", level)}}})
 }
 
 // goldenLog is a log in which every command of a level occurs, and those of the
@@ -196,7 +197,8 @@ func TestADowngradeIsRefusedAtTheStart(t *testing.T) {
 	if !errors.Is(err, commandset.ErrTooOld) {
 		t.Fatalf("an older program opens the data: %v", err)
 	}
-	for _, text := range []string{"refusing to start", `member "m1" understands the command set up to level 1`, "of level 2", "the members ran v0.2 then", dir, "install the tripod-hub"} {
+	for _, text := range []string{"refusing to start", `member "m1" understands the command set up to level 1`,
+		"of level 2", "the members ran v0.2 then", dir, "install the tripod-hub"} {
 		if !strings.Contains(err.Error(), text) {
 			t.Errorf("refused with %q, want %q in it", err, text)
 		}

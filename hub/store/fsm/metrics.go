@@ -30,16 +30,19 @@ func NewMetrics() *Metrics {
 	}
 	seconds := prometheus.ExponentialBuckets(0.0001, 2, 18)
 	return &Metrics{
-		Proposals:        prometheus.NewCounterVec(prometheus.CounterOpts(opts("proposals_total", "Commands proposed by this member, by outcome.")), []string{"outcome"}),
-		Latency:          histogram("proposal_seconds", "Time from proposing a command to its result.", seconds),
-		apply:            histogram("apply_seconds", "Time to apply one batch of entries.", seconds),
-		batch:            histogram("apply_batch_entries", "Entries per applied batch.", prometheus.ExponentialBuckets(1, 2, 11)),
-		Reads:            histogram("read_batch_size", "Linearizable reads confirmed together.", prometheus.ExponentialBuckets(1, 2, 11)),
-		Confirmations:    prometheus.NewCounterVec(prometheus.CounterOpts(opts("read_confirmations_total", "Confirmations of linearizable reads on the leader, by whose word they rest on: the followers', or that of the member that asks.")), []string{"by"}),
-		applies:          counter("entries_applied_total", "Commands whose effects were applied."),
-		skipped:          counter("entries_skipped_total", "Commands handed over again after a restart, whose effects were on disk."),
-		Defragmentations: histogram("defragmentation_seconds", "Time in which the database was rewritten without its holes, while this member's clients waited.", seconds),
-		restores:         counter("snapshots_restored_total", "Snapshots put in place of the state."),
+		Proposals: prometheus.NewCounterVec(prometheus.CounterOpts(opts("proposals_total", "Commands proposed by this member, by outcome.")),
+			[]string{"outcome"}),
+		Latency: histogram("proposal_seconds", "Time from proposing a command to its result.", seconds),
+		apply:   histogram("apply_seconds", "Time to apply one batch of entries.", seconds),
+		batch:   histogram("apply_batch_entries", "Entries per applied batch.", prometheus.ExponentialBuckets(1, 2, 11)),
+		Reads:   histogram("read_batch_size", "Linearizable reads confirmed together.", prometheus.ExponentialBuckets(1, 2, 11)),
+		Confirmations: prometheus.NewCounterVec(prometheus.CounterOpts(opts("read_confirmations_total",
+			"Confirmations of linearizable reads on the leader, by whose word they rest on: the followers', or that of the member that asks.")), []string{"by"}),
+		applies: counter("entries_applied_total", "Commands whose effects were applied."),
+		skipped: counter("entries_skipped_total", "Commands handed over again after a restart, whose effects were on disk."),
+		Defragmentations: histogram("defragmentation_seconds", "Time in which the database was rewritten without its holes, while this member's clients waited.",
+			seconds),
+		restores: counter("snapshots_restored_total", "Snapshots put in place of the state."),
 	}
 }
 

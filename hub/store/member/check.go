@@ -85,7 +85,8 @@ func checkPromote(peers []Peer, name string, policy Policy) error {
 		return fmt.Errorf("with %q as the %dth voter a majority of them would not answer: bring the silent ones back first", name, len(after))
 	}
 	if SurvivesCenter(voters) && !SurvivesCenter(after) {
-		return fmt.Errorf("with %q voting the loss of center %s would take the majority: let it replace a member of its center (tripodctl hub replace), or add members in other centers and let the hub promote them together",
+		return fmt.Errorf("with %q voting the loss of center %s would take the majority: "+
+			"let it replace a member of its center (tripodctl hub replace), or add members in other centers and let the hub promote them together",
 			name, strings.Join(fatalCenters(after), " or "))
 	}
 	return nil
@@ -115,14 +116,16 @@ func checkRemove(peers []Peer, name string, force bool) error {
 		return twoCenters(name, p.Center, *other)
 	}
 	if SurvivesCenter(voters) && !SurvivesCenter(after) {
-		return fmt.Errorf("without %q the loss of center %s would take the majority: replace it instead (tripodctl hub replace %s NEW --address ADDRESS), or repeat with --force",
+		return fmt.Errorf(
+			"without %q the loss of center %s would take the majority: replace it instead (tripodctl hub replace %s NEW --address ADDRESS), or repeat with --force",
 			name, strings.Join(fatalCenters(after), " or "), name)
 	}
 	return nil
 }
 
 func twoCenters(name, center string, other Peer) error {
-	return fmt.Errorf("member %q of center %s does not answer, and %q is of center %s: members of two centers are not changed at once; bring %q back or remove it first",
+	return fmt.Errorf(
+		"member %q of center %s does not answer, and %q is of center %s: members of two centers are not changed at once; bring %q back or remove it first",
 		other.Name, other.Center, name, center, other.Name)
 }
 

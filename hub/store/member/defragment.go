@@ -224,7 +224,8 @@ func (d *Defragmenter) alone(files []File) {
 	}
 	files[0].Quiet = before > 0 && now-before <= policy.Quiet
 	if f := files[0]; f.Answers && policy.worth(f) && f.Used > policy.Alone {
-		why := fmt.Sprintf("the database file has %d MiB of which %d are in use, and the only member does not rewrite that much by itself: order it in a quiet hour, everybody waits for about %d s (tripodctl hub defragment %s)",
+		why := fmt.Sprintf("the database file has %d MiB of which %d are in use, and the only member does not rewrite that much by itself: "+
+			"order it in a quiet hour, everybody waits for about %d s (tripodctl hub defragment %s)",
 			f.Bytes>>20, f.Used>>20, max(f.Used>>30, 1), f.Name)
 		d.waiting.Store(&why)
 	}

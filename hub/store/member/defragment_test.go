@@ -50,7 +50,8 @@ func TestWhoseDatabaseIsRewrittenNext(t *testing.T) {
 		"and takes it":                                 {files: []member.File{leader(quiet(file("a", 900, 100)))}, name: "a"},
 		"but not for long":                             {files: []member.File{leader(quiet(file("a", 9000, 1100)))}},
 		"nor for little":                               {files: []member.File{leader(quiet(file("a", 900, 800)))}},
-		"one of three needs no quiet":                  {files: []member.File{leader(file("a", 500, 400)), quiet(file("b", 500, 400)), file("c", 9000, 1100)}, name: "c"},
+		"one of three needs no quiet": {files: []member.File{leader(file("a", 500, 400)), quiet(file("b", 500, 400)), file("c", 9000, 1100)},
+			name: "c"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -192,7 +192,8 @@ func refusal(voters []Peer, p Peer, leaving map[string]string) string {
 	case len(after)%2 == 0:
 		return fmt.Sprintf("%d voters survive no more losses than %d: add one more member, or let it replace one (tripodctl hub replace)", len(after), len(after)-1)
 	default:
-		return fmt.Sprintf("with it the loss of center %s would take the majority: add members in other centers, or let it replace one (tripodctl hub replace)", strings.Join(fatalCenters(after), " or "))
+		return fmt.Sprintf("with it the loss of center %s would take the majority: add members in other centers, or let it replace one (tripodctl hub replace)",
+			strings.Join(fatalCenters(after), " or "))
 	}
 }
 

@@ -188,13 +188,14 @@ func TestPreferred(t *testing.T) {
 		leader, center string
 		want           string
 	}{
-		"no preference moves nothing":             {peers(), "a", "", ""},
-		"a leader in the center stays":            {peers(), "b", "2", ""},
-		"a leader elsewhere hands over":           {peers(), "a", "2", "b"},
-		"a member that is down is not preferred":  {silent(peers(), "b"), "a", "2", ""},
-		"one that has just come back must wait":   {append(votes("a:1"), Peer{Name: "b", Center: "2", Voter: true, Alive: true, Steady: time.Second}), "a", "2", ""},
-		"a non-voter does not lead":               {append(votes("a:1"), newcomer("b", "2")), "a", "2", ""},
-		"of two the one that is further is taken": {append(votes("a:1", "c:2"), Peer{Name: "b", Center: "2", Voter: true, Alive: true, Steady: time.Hour, Behind: 7}), "a", "2", "c"},
+		"no preference moves nothing":            {peers(), "a", "", ""},
+		"a leader in the center stays":           {peers(), "b", "2", ""},
+		"a leader elsewhere hands over":          {peers(), "a", "2", "b"},
+		"a member that is down is not preferred": {silent(peers(), "b"), "a", "2", ""},
+		"one that has just come back must wait":  {append(votes("a:1"), Peer{Name: "b", Center: "2", Voter: true, Alive: true, Steady: time.Second}), "a", "2", ""},
+		"a non-voter does not lead":              {append(votes("a:1"), newcomer("b", "2")), "a", "2", ""},
+		"of two the one that is further is taken": {append(votes("a:1", "c:2"), Peer{Name: "b", Center: "2", Voter: true, Alive: true, Steady: time.Hour, Behind: 7}),
+			"a", "2", "c"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -150,7 +150,8 @@ func NewConfirmingTransport(t *raft.NetworkTransport, stored func(uint64, <-chan
 // AppendEntries implements raft.Transport. Raft waits up to 10 s between two
 // attempts to replicate to a member that was away for long, while its heartbeats
 // go on; so replication waits here instead until a heartbeat gets through.
-func (t *ConfirmingTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *ConfirmingTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse) error {
 	err := t.send(id, target, args, resp)
 	if err == nil || isHeartbeat(args) {
 		return err
@@ -189,7 +190,8 @@ func (t *ConfirmingTransport) acknowledged(id raft.ServerID, args *raft.AppendEn
 
 // note takes an answer into account, and returns what is closed when this member
 // stops leading.
-func (t *ConfirmingTransport) note(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, sent time.Time) (ended <-chan struct{}) {
+func (t *ConfirmingTransport) note(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+	sent time.Time) (ended <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if ch, ok := t.back[id]; ok {

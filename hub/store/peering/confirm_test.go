@@ -20,12 +20,13 @@ func TestOldAcknowledgementConfirmsNothing(t *testing.T) {
 		acks    map[raft.ServerID]ack
 		want    bool
 	}{
-		"alone it needs nobody":                        {three[:1], nil, true},
-		"of three it needs one other":                  {three, nil, false},
-		"one that was asked after the read is enough":  {three, map[raft.ServerID]ack{"b": {term: 7, sent: after}}, true},
-		"any number asked before it is not":            {three, map[raft.ServerID]ack{"b": {term: 7, sent: before}, "c": {term: 7, sent: before}}, false},
-		"one of another term is not":                   {three, map[raft.ServerID]ack{"b": {term: 6, sent: after}}, false},
-		"one that has no vote is not":                  {[]raft.Server{{ID: "a"}, {ID: "b"}, {ID: "c", Suffrage: raft.Nonvoter}}, map[raft.ServerID]ack{"c": {term: 7, sent: after}}, false},
+		"alone it needs nobody":                       {three[:1], nil, true},
+		"of three it needs one other":                 {three, nil, false},
+		"one that was asked after the read is enough": {three, map[raft.ServerID]ack{"b": {term: 7, sent: after}}, true},
+		"any number asked before it is not":           {three, map[raft.ServerID]ack{"b": {term: 7, sent: before}, "c": {term: 7, sent: before}}, false},
+		"one of another term is not":                  {three, map[raft.ServerID]ack{"b": {term: 6, sent: after}}, false},
+		"one that has no vote is not": {[]raft.Server{{ID: "a"}, {ID: "b"}, {ID: "c", Suffrage: raft.Nonvoter}},
+			map[raft.ServerID]ack{"c": {term: 7, sent: after}}, false},
 		"without a vote of its own two others are due": {[]raft.Server{{ID: "b"}, {ID: "c"}, {ID: "d"}}, map[raft.ServerID]ack{"b": {term: 7, sent: after}}, false},
 	}
 	for name, test := range tests {

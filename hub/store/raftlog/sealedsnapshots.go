@@ -40,7 +40,8 @@ func OpenSnapshots(dataDir string, log *slog.Logger) (sealedSnapshots, error) {
 }
 
 // Create implements raft.SnapshotStore.
-func (s sealedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration, membersIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
+func (s sealedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, members raft.Configuration,
+	membersIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
 	sink, err := s.SnapshotStore.Create(version, index, term, members, membersIndex, t)
 	return sealingSink{sink, s.dir}, err
 }

@@ -58,8 +58,10 @@ func someRights() policy {
 		},
 		roles: []rbacv1.Role{{ObjectMeta: metav1.ObjectMeta{Name: "t-secrets", Namespace: "pay"}, Rules: []rbacv1.PolicyRule{ruleOf("", "secrets", nil, "get")}}},
 		roleBindings: []rbacv1.RoleBinding{
-			{ObjectMeta: metav1.ObjectMeta{Name: "t-apps", Namespace: "pay"}, Subjects: subjects("ServiceAccount", "robot"), RoleRef: toRole("ClusterRole", "t-all-apps")},
-			{ObjectMeta: metav1.ObjectMeta{Name: "t-secrets", Namespace: "pay"}, Subjects: subjects("Group", "system:serviceaccounts:pay"), RoleRef: toRole("Role", "t-secrets")},
+			{ObjectMeta: metav1.ObjectMeta{Name: "t-apps", Namespace: "pay"}, Subjects: subjects("ServiceAccount", "robot"),
+				RoleRef: toRole("ClusterRole", "t-all-apps")},
+			{ObjectMeta: metav1.ObjectMeta{Name: "t-secrets", Namespace: "pay"}, Subjects: subjects("Group", "system:serviceaccounts:pay"),
+				RoleRef: toRole("Role", "t-secrets")},
 		},
 	}
 }
@@ -91,19 +93,23 @@ func TestAccessSaysWhatAnAPIServerSays(t *testing.T) {
 	}
 	robot := identity{user: "system:serviceaccount:pay:robot", groups: []string{"system:serviceaccounts", "system:serviceaccounts:pay"}}
 	review := func(person identity, a action) bool {
-		answer, err := client.AuthorizationV1().SubjectAccessReviews().Create(t.Context(), &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
-			User: person.user, Groups: append([]string{"system:authenticated"}, person.groups...),
-			ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: a.verb, Group: a.group, Resource: a.resource, Subresource: a.subresource, Namespace: a.namespace, Name: a.name},
-		}}, metav1.CreateOptions{})
+		answer, err := client.AuthorizationV1().SubjectAccessReviews().Create(t.Context(),
+			&authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
+				User: person.user, Groups: append([]string{"system:authenticated"}, person.groups...),
+				ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: a.verb, Group: a.group, Resource: a.resource,
+					Subresource: a.subresource, Namespace: a.namespace, Name: a.name},
+			}}, metav1.CreateOptions{})
 		must(answer, err)
 		return answer.Status.Allowed
 	}
 	awaitTrue(t, func() bool { return review(robot, action{verb: "get", resource: "secrets", namespace: "pay"}) })
 	found := listed(t, client)
 	questions, yes := 0, 0
-	for _, person := range []identity{{user: "ann"}, {user: "bob"}, {user: "cat", groups: []string{"sre"}}, robot, {user: "root", groups: []string{"system:masters"}}} {
+	for _, person := range []identity{{user: "ann"}, {user: "bob"}, {user: "cat", groups: []string{"sre"}}, robot,
+		{user: "root", groups: []string{"system:masters"}}} {
 		for _, verb := range []string{"get", "list", "update", "*"} {
-			for _, resource := range []action{{resource: "pods"}, {resource: "pods", subresource: "log"}, {resource: "secrets"}, {group: "apps", resource: "deployments", subresource: "scale"},
+			for _, resource := range []action{{resource: "pods"}, {resource: "pods", subresource: "log"}, {resource: "secrets"},
+				{group: "apps", resource: "deployments", subresource: "scale"},
 				{resource: "configmaps"}, {group: "x.test", resource: "configmaps"}, {group: "tripod.dev", resource: "clusters", subresource: "proxy"}} {
 				for _, namespace := range []string{"", "pay", "other"} {
 					for _, name := range []string{"", "one", "north-1"} {
@@ -161,10 +167,13 @@ func TestAccessSaysWhereARequestIsStopped(t *testing.T) {
 		text    []string
 	}{
 		"both let a person through": {cat, action{verb: "list", resource: "pods"}, true, []string{
-			"yes  in the hub: get clusters/proxy.tripod.dev north-1", "group sre: ClusterRoleBinding t-pass gives it ClusterRole t-pass, whose rule 1 is get on clusters/proxy of \"tripod.dev\" named north-1",
+			"yes  in the hub: get clusters/proxy.tripod.dev north-1",
+			"group sre: ClusterRoleBinding t-pass gives it ClusterRole t-pass, whose rule 1 is get on clusters/proxy of \"tripod.dev\" named north-1",
 			"yes  in cluster north-1: list pods"}},
-		"the cluster does not": {cat, action{verb: "delete", resource: "pods"}, false, []string{"yes  in the hub", "no   in cluster north-1: delete pods", "of the groups sre"}},
-		"the hub does not":     {identity{user: "ann"}, action{verb: "get", resource: "pods", subresource: "log"}, false, []string{"no   in the hub", "yes  in cluster north-1"}},
+		"the cluster does not": {cat, action{verb: "delete", resource: "pods"}, false,
+			[]string{"yes  in the hub", "no   in cluster north-1: delete pods", "of the groups sre"}},
+		"the hub does not": {identity{user: "ann"}, action{verb: "get", resource: "pods", subresource: "log"}, false,
+			[]string{"no   in the hub", "yes  in cluster north-1"}},
 	} {
 		var out bytes.Buffer
 		if got := writeExplanation(&out, []stage{{policy: hub, action: pass}, {policy: north, action: test.inner}}, test.person); got != test.allowed {
@@ -178,7 +187,8 @@ func TestAccessSaysWhereARequestIsStopped(t *testing.T) {
 	}
 	var out bytes.Buffer
 	writeWhoCan(&out, []stage{{policy: hub, action: pass}, {policy: north, action: action{verb: "get", resource: "secrets", namespace: "pay"}}})
-	for _, text := range []string{"in the hub: get clusters/proxy.tripod.dev north-1\n  group sre: ", "  group system:serviceaccounts:pay: RoleBinding pay/t-secrets gives it Role pay/t-secrets", "needs both"} {
+	for _, text := range []string{"in the hub: get clusters/proxy.tripod.dev north-1\n  group sre: ",
+		"  group system:serviceaccounts:pay: RoleBinding pay/t-secrets gives it Role pay/t-secrets", "needs both"} {
 		if !strings.Contains(out.String(), text) {
 			t.Errorf("%q is not in\n%s", text, out.String())
 		}

@@ -18,7 +18,8 @@ func TestAppsSaysWhyAnApplicationIsNotReady(t *testing.T) {
 	}
 	var table, notes strings.Builder
 	err := printApps(&table, &notes, []v1alpha1.Application{app("ledger", metav1.ConditionFalse), app("shop", metav1.ConditionTrue)})
-	if exit.Code(err) != exit.CodeNotReady || strings.Count(table.String(), "\n") != 3 || notes.String() != "pay/ledger is not Ready: tripodctl hold north-2 --clear\n" {
+	if exit.Code(err) != exit.CodeNotReady || strings.Count(table.String(), "\n") != 3 ||
+		notes.String() != "pay/ledger is not Ready: tripodctl hold north-2 --clear\n" {
 		t.Errorf("%q, %q, %v", table.String(), notes.String(), err)
 	}
 }

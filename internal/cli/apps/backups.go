@@ -69,7 +69,8 @@ func printBackups(w io.Writer, policies []v1alpha1.BackupPolicy, each bool, now 
 		if last := p.Status.LastGood; last != nil {
 			age = duration.HumanDuration(now.Sub(last.Time)) + " ago"
 		}
-		fmt.Fprintf(table, "%s/%s\t%s\t%s\t%s\t%s\n", p.Namespace, p.Spec.Application, p.Name, age, duration.HumanDuration(p.Spec.MaxAge()), strings.Join(p.Spec.Stores, ","))
+		fmt.Fprintf(table, "%s/%s\t%s\t%s\t%s\t%s\n", p.Namespace, p.Spec.Application, p.Name, age, duration.HumanDuration(p.Spec.MaxAge()),
+			strings.Join(p.Spec.Stores, ","))
 		for _, c := range p.Status.Conditions {
 			if c.Status != metav1.ConditionTrue {
 				faults = append(faults, fmt.Sprintf("%s/%s is not %s: %s", p.Namespace, p.Name, c.Type, output.OneLine(c.Message)))

@@ -147,7 +147,8 @@ func (v verifier) follow(ctx context.Context, d *v1alpha1.Dataset) error {
 		case time.Since(active) > verifyTimeout && err != nil:
 			return fmt.Errorf("%w whether the verification has ended; see `tripodctl verify --last`: %w", exit.ErrUnknown, err)
 		case time.Since(active) > verifyTimeout:
-			return fmt.Errorf("the hub has not started to verify dataset %s/%s: verification is not supported until every hub member is upgraded; see `tripodctl hub status`", d.Namespace, d.Name)
+			return fmt.Errorf("the hub has not started to verify dataset %s/%s: verification is not supported until every hub member is upgraded; "+
+				"see `tripodctl hub status`", d.Namespace, d.Name)
 		}
 		select {
 		case <-tick.C:

@@ -129,7 +129,8 @@ func (c collector) objects(ctx context.Context) map[string][]string {
 			}
 		}
 	}
-	for _, resource := range []string{"applications", "globalservices", "placements", "tombstones", "backuppolicies", "recoveryplans", "recoveryruns", "approvals", "terminalpolicies"} {
+	for _, resource := range []string{"applications", "globalservices", "placements", "tombstones", "backuppolicies",
+		"recoveryplans", "recoveryruns", "approvals", "terminalpolicies"} {
 		c.list(ctx, resource, tripod(resource), "", "")
 	}
 	c.list(ctx, "events", core("events"), "", "")
@@ -138,7 +139,8 @@ func (c collector) objects(ctx context.Context) map[string][]string {
 }
 
 // list adds a list to the archive, and returns it. It accepts a member's cache, which needs no majority.
-func (c collector) list(ctx context.Context, name string, resource schema.GroupVersionResource, namespace, selector string) (objects []*unstructured.Unstructured) {
+func (c collector) list(ctx context.Context, name string, resource schema.GroupVersionResource, namespace,
+	selector string) (objects []*unstructured.Unstructured) {
 	name = "objects/" + name + ".yaml"
 	hub, err := dynamic.NewForConfig(c.Config)
 	if c.failed(name, err) {

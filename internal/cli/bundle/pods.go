@@ -55,7 +55,8 @@ func (c collector) cluster(ctx context.Context, name string, namespaces []string
 
 // pod adds a pod's status, which names its images, and the filtered logs of some containers. It
 // leaves out the spec, whose environment may hold passwords.
-func (c collector) pod(ctx context.Context, client kubernetes.Interface, directory string, pod *corev1.Pod, containers []corev1.Container, filter func(string) string) {
+func (c collector) pod(ctx context.Context, client kubernetes.Interface, directory string, pod *corev1.Pod,
+	containers []corev1.Container, filter func(string) string) {
 	directory = path.Join(directory, pod.Namespace, pod.Name)
 	c.addObject(directory+"/status.yaml", map[string]any{"node": pod.Spec.NodeName, "status": pod.Status})
 	for _, status := range pod.Status.ContainerStatuses {

@@ -47,7 +47,8 @@ func TestAnUpgradeKeepsTheValuesOrIsRefused(t *testing.T) {
 func TestWaitingInVainSaysWhereToLook(t *testing.T) {
 	var out strings.Builder
 	api := newFakeHub(t, &v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "north-1"}})
-	if err := awaitJoin(t.Context(), api, "north-1", time.Millisecond, &out); !errors.Is(err, exit.ErrNotReady) || !strings.Contains(out.String(), "get pods,events") {
+	if err := awaitJoin(t.Context(), api, "north-1", time.Millisecond, &out); !errors.Is(err, exit.ErrNotReady) ||
+		!strings.Contains(out.String(), "get pods,events") {
 		t.Errorf("got %v after %s", err, &out)
 	}
 }

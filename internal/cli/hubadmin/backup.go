@@ -93,7 +93,8 @@ func takeBackup(ctx context.Context, conn *hubconn.Connection, path string, loca
 	if err != nil {
 		return facts, err
 	}
-	if err := backup.Seal(part, backup.Origin{Member: origin.GetMember(), Version: origin.GetVersion(), Made: time.Now().UTC().Truncate(time.Second)}); err != nil {
+	if err := backup.Seal(part,
+		backup.Origin{Member: origin.GetMember(), Version: origin.GetVersion(), Made: time.Now().UTC().Truncate(time.Second)}); err != nil {
 		return facts, err
 	}
 	if facts, err = backup.Verify(part); err != nil {

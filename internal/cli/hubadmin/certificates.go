@@ -57,7 +57,8 @@ func printCertificates(cmd *cobra.Command, answer *hubv1.CertificatesResponse, n
 		if c.GetShown() == 0 {
 			where = c.GetMember() + ": " + where
 		}
-		rows = append(rows, []string{c.GetName(), c.GetKind(), ends.UTC().Format("2006-01-02 15:04"), formatRemaining(ends.Sub(now)), where, c.GetRenewal(), shortCA(c.GetIssuer()), c.GetProblem()})
+		rows = append(rows, []string{c.GetName(), c.GetKind(), ends.UTC().Format("2006-01-02 15:04"), formatRemaining(ends.Sub(now)),
+			where, c.GetRenewal(), shortCA(c.GetIssuer()), c.GetProblem()})
 		healthy = healthy && c.GetProblem() == ""
 	}
 	if err := output.Table(cmd.OutOrStdout(), []string{"NAME", "KIND", "ENDS (UTC)", "LEFT", "WHERE", "RENEWED", "CA", "PROBLEM"}, rows); err != nil {

@@ -79,7 +79,8 @@ func printHubStatus(cmd *cobra.Command, status *hubv1.StatusResponse) error {
 			humanize.IBytes(uint64(max(0, m.GetDbSizeBytes()))), m.GetVersion(), describeProblem(m),
 		})
 	}
-	if err := output.Table(cmd.OutOrStdout(), []string{"MEMBER", "REGION", "CENTER", "ADDRESS", "ROLE", "APPLIED", "REVISION", "SIZE", "VERSION", "PROBLEM"}, rows); err != nil {
+	if err := output.Table(cmd.OutOrStdout(), []string{"MEMBER", "REGION", "CENTER", "ADDRESS", "ROLE", "APPLIED", "REVISION", "SIZE", "VERSION", "PROBLEM"},
+		rows); err != nil {
 		return err
 	}
 	if !healthy {

@@ -68,7 +68,8 @@ then on an older program is refused. See docs/upgrade.md.`,
 					rows = append(rows, []string{m.GetName(), m.GetRegion(), m.GetCenter(), m.GetAddress(), vote, answers,
 						m.GetVersion(), level(m), maxLevel(m), m.GetWaiting()})
 				}
-				if err := output.Table(cmd.OutOrStdout(), []string{"MEMBER", "REGION", "CENTER", "ADDRESS", "VOTES", "ANSWERS", "VERSION", "LEVEL", "UNDERSTANDS", "WAITS"}, rows); err != nil {
+				if err := output.Table(cmd.OutOrStdout(), []string{"MEMBER", "REGION", "CENTER", "ADDRESS", "VOTES", "ANSWERS", "VERSION", "LEVEL", "UNDERSTANDS", "WAITS"},
+					rows); err != nil {
 					return err
 				}
 				fmt.Fprintf(cmd.OutOrStdout(), "\n%s\n", describeLevel(status))

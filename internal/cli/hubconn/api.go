@@ -114,7 +114,8 @@ func (e APIError) Error() string {
 // MayHaveCommitted reports whether a failed write may have been committed.
 func (api API) MayHaveCommitted(err error) bool {
 	c := status.Code(err)
-	return c == codes.Canceled || hubclient.Cause(err).GetReason() == hubv1.ReasonOutcomeUnknown || api.remote && (c == codes.Unavailable || c == codes.DeadlineExceeded)
+	return c == codes.Canceled || hubclient.Cause(err).GetReason() == hubv1.ReasonOutcomeUnknown ||
+		api.remote && (c == codes.Unavailable || c == codes.DeadlineExceeded)
 }
 
 // fullResource is a resource in the FULL view.

@@ -55,8 +55,9 @@ func (c *Connection) load() (*clientcmdapi.Config, string, error) {
 		name = "hub"
 	}
 	if len(raw.Contexts) == 0 {
-		return nil, "", fmt.Errorf("find the hub: no kubeconfig in %s: give --kubeconfig FILE or set KUBECONFIG, for instance to the admin.kubeconfig in a hub member's data folder",
-			strings.Join(rules.GetLoadingPrecedence(), ", "))
+		return nil, "",
+			fmt.Errorf("find the hub: no kubeconfig in %s: give --kubeconfig FILE or set KUBECONFIG, for instance to the admin.kubeconfig in a hub member's data folder",
+				strings.Join(rules.GetLoadingPrecedence(), ", "))
 	}
 	if _, ok := raw.Contexts[name]; name != "" && !ok {
 		return nil, "", fmt.Errorf("find the hub: the kubeconfig has no context %q: it has %s", name, strings.Join(slices.Sorted(maps.Keys(raw.Contexts)), ", "))

@@ -33,7 +33,8 @@ func Explain(err error) error {
 	case apierrors.IsTooManyRequests(err), apierrors.IsTimeout(err), apierrors.IsServerTimeout(err), errors.As(err, &request) && request.Timeout():
 		return fmt.Errorf("%s: the hub may have no leader; `tripodctl hub status` tells which members it lacks", withoutRequest(err, request))
 	case request != nil:
-		return fmt.Errorf("%s; see that tripod-hub runs there and that port 6443 can be reached, or name other members with --hub or TRIPOD_HUB", withoutRequest(err, request))
+		return fmt.Errorf("%s; see that tripod-hub runs there and that port 6443 can be reached, or name other members with --hub or TRIPOD_HUB",
+			withoutRequest(err, request))
 	default:
 		return err
 	}

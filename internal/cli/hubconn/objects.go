@@ -28,7 +28,8 @@ func NamespaceFlag(c *cobra.Command, namespace *string) {
 func (c *Connection) Applications(ctx context.Context, namespace string) ([]v1alpha1.Application, error) {
 	return InOwnNamespaces(ctx, c, namespace, func(api API, namespace string) ([]v1alpha1.Application, error) {
 		return AllPages[v1alpha1.Application](func(token string) ([]*hubv1.Application, string, error) {
-			page, err := api.ListApplications(ctx, &hubv1.ListApplicationsRequest{Parent: "namespaces/" + cmp.Or(namespace, "-"), PageToken: token, View: hubv1.View_FULL})
+			page, err := api.ListApplications(ctx,
+				&hubv1.ListApplicationsRequest{Parent: "namespaces/" + cmp.Or(namespace, "-"), PageToken: token, View: hubv1.View_FULL})
 			return page.GetApplications(), page.GetNextPageToken(), err
 		})
 	})
@@ -48,7 +49,8 @@ func (c *Connection) Runs(ctx context.Context, namespace string) ([]v1alpha1.Rec
 
 // InOwnNamespaces calls read for a namespace. If the user may not read all namespaces, it calls read for
 // each of the user's own, and returns Forbidden if there is none.
-func InOwnNamespaces[Object any](ctx context.Context, c *Connection, namespace string, read func(api API, namespace string) ([]Object, error)) ([]Object, error) {
+func InOwnNamespaces[Object any](ctx context.Context, c *Connection, namespace string,
+	read func(api API, namespace string) ([]Object, error)) ([]Object, error) {
 	api, err := c.openAPI(ctx)
 	if err != nil {
 		return nil, err

@@ -84,7 +84,8 @@ func (u userCertificate) run(cmd *cobra.Command, conn *hubconn.Connection) error
 	}
 	if u.approve {
 		made.Status.Conditions = append(made.Status.Conditions, certificatesv1.CertificateSigningRequestCondition{
-			Type: certificatesv1.CertificateApproved, Status: corev1.ConditionTrue, Reason: "TripodctlApproved", Message: "approved with tripodctl user-certificate --approve",
+			Type: certificatesv1.CertificateApproved, Status: corev1.ConditionTrue, Reason: "TripodctlApproved",
+			Message: "approved with tripodctl user-certificate --approve",
 		})
 		if _, err := requests.UpdateApproval(cmd.Context(), made.Name, made, metav1.UpdateOptions{}); err != nil {
 			return fmt.Errorf("approve the request %s: %w", made.Name, err)

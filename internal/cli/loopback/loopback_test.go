@@ -45,7 +45,8 @@ func TestOnlyThePageWithTheKeyGetsTheLogin(t *testing.T) {
 		header     map[string]string
 		want       string
 	}{
-		"the page":                        {own, api, map[string]string{"Authorization": key, "Origin": "http://" + own, "Cookie": "a=b"}, "200 /api as [Bearer ann] []"},
+		"the page": {own, api, map[string]string{"Authorization": key, "Origin": "http://" + own, "Cookie": "a=b"},
+			"200 /api as [Bearer ann] []"},
 		"its WebSocket":                   {own, api, map[string]string{protocols: socket}, "200 /api as [Bearer ann] [v5.channel.k8s.io]"},
 		"another user of the machine":     {own, api, nil, "401"},
 		"who guesses":                     {own, api, map[string]string{"Authorization": key + "x"}, "401"},

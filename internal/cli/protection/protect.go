@@ -84,7 +84,8 @@ func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
 	fs.StringVar(&r.GuardImage, "guard-image", "", "the image of tripod-guard (default: beside the agent's)")
 	fs.StringVar(&r.Data, "pgdata", "", "the database's folder, where the container's environment does not name it")
 	fs.StringVar(&r.Image, "image", "", "the database's image for every copy (default: the running image, pinned by its digest)")
-	fs.DurationVar(&r.RestartTimeout, "restart-timeout", 2*time.Minute, "how long the database may take to come up under the guard before the takeover is rolled back; follows --timeout if only that is given")
+	fs.DurationVar(&r.RestartTimeout, "restart-timeout", 2*time.Minute,
+		"how long the database may take to come up under the guard before the takeover is rolled back; follows --timeout if only that is given")
 	fs.DurationVar(&r.RTO, "rto", 30*time.Second, "the application's recovery time objective; 0 declares none")
 	fs.DurationVar(&r.RPO, "rpo", time.Minute, "the application's recovery point objective if no copy is synchronous; with one it is 0")
 	fs.BoolVar(&r.Rollback, "rollback", false, "abandon an unfinished takeover, and restore the original StatefulSet")

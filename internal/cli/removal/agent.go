@@ -103,7 +103,8 @@ func (a *agent) stopFormerCopies(ctx context.Context, s *Steps) error {
 		err := a.api.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: secret}, &corev1.Secret{})
 		if err == nil {
 			err = fmt.Errorf("StatefulSet %s/%s runs a database that needs the agent. First `tripodctl remove protection %[1]s/%[3]s`, or `tripodctl remove cluster`. "+
-				"If the cluster was away when it left the fleet: kubectl -n %[1]s scale statefulset %[2]s --replicas=0", set.Namespace, set.Name, strings.TrimPrefix(secret, v1alpha1.GuardSecretPrefix))
+				"If the cluster was away when it left the fleet: kubectl -n %[1]s scale statefulset %[2]s --replicas=0",
+				set.Namespace, set.Name, strings.TrimPrefix(secret, v1alpha1.GuardSecretPrefix))
 		}
 		if !apierrors.IsNotFound(err) {
 			refusals = append(refusals, err)
@@ -129,7 +130,8 @@ func (a *agent) stop(ctx context.Context, s *Steps) error {
 	}
 	for _, d := range agents.Items {
 		if d.Namespace != a.namespace {
-			return fmt.Errorf("an agent runs in namespace %s: give --namespace %[1]s. If that agent is another fleet's and stays, it needs the roles and marks: delete only namespace %s", d.Namespace, a.namespace)
+			return fmt.Errorf("an agent runs in namespace %s: give --namespace %[1]s. If that agent is another fleet's and stays, "+
+				"it needs the roles and marks: delete only namespace %s", d.Namespace, a.namespace)
 		}
 		bounded, cancel := context.WithTimeout(ctx, unreadyWithin)
 		err := procedure.AwaitObject(bounded, a.api, &d, "the agent has no session", func() bool { return d.Status.ReadyReplicas == 0 })

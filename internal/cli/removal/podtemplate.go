@@ -61,7 +61,8 @@ func unguard(pod *corev1.PodSpec, epoch int64, plain unguarded.Database) {
 	c.Command, c.Args = plain.Start, nil
 	c.Lifecycle = cmp.Or(c.Lifecycle, &corev1.Lifecycle{})
 	c.Lifecycle.PreStop = cmp.Or(c.Lifecycle.PreStop, &corev1.LifecycleHandler{Exec: &corev1.ExecAction{Command: plain.Stop}})
-	c.ReadinessProbe = cmp.Or(c.ReadinessProbe, &corev1.Probe{PeriodSeconds: 2, TimeoutSeconds: 5, ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: plain.Ready}}})
+	c.ReadinessProbe = cmp.Or(c.ReadinessProbe,
+		&corev1.Probe{PeriodSeconds: 2, TimeoutSeconds: 5, ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: plain.Ready}}})
 	if plain.UID != nil {
 		c.SecurityContext = cmp.Or(c.SecurityContext, &corev1.SecurityContext{})
 		c.SecurityContext.RunAsUser, c.SecurityContext.RunAsGroup = plain.UID, plain.GID
@@ -85,7 +86,9 @@ func dropGuard(pod *corev1.PodSpec) {
 		return c.Name == releaseContainer || i >= 0 && i == len(command)-2 && slices.Contains([]string{folder, release.Command[0]}, path.Clean(command[i+1]))
 	})
 	for _, mount := range release.VolumeMounts {
-		if path.Clean(mount.MountPath) == folder && slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name && v.EmptyDir != nil }) {
+		if path.Clean(mount.MountPath) == folder && slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool {
+			return v.Name == mount.Name && v.EmptyDir != nil
+		}) {
 			dropVolume(pod, mount.Name)
 		}
 	}

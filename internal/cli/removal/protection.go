@@ -187,7 +187,8 @@ func (db *database) editTemplate(ctx context.Context, change func(*appsv1.Statef
 		return guardWith("release", s.Spec.Template.Spec.InitContainers) != nil
 	}
 	return procedure.AwaitObject(ctx, db.there, &db.set, db.primary+" has the changed StatefulSet (see its placement's conditions and overrides)", func() bool {
-		return db.set.Status.ObservedGeneration == db.set.Generation && releases(&db.set) == releases(set) && guardWith("run", db.set.Spec.Template.Spec.Containers) == nil
+		return db.set.Status.ObservedGeneration == db.set.Generation && releases(&db.set) == releases(set) &&
+			guardWith("run", db.set.Spec.Template.Spec.Containers) == nil
 	})
 }
 
@@ -216,18 +217,19 @@ func (db *database) restartPlain(ctx context.Context) error {
 		}
 	}
 	key := client.ObjectKeyFromObject(db.pod())
-	return procedure.Await(ctx, fmt.Sprintf("the database is ready (kubectl --context %s -n %s logs %s --all-containers)", db.primary, key.Namespace, key.Name), func() (bool, error) {
-		var pod corev1.Pod
-		if err := db.there.Get(ctx, key, &pod); err != nil || pod.DeletionTimestamp != nil {
-			return false, err
-		}
-		if guardWith("run", pod.Spec.Containers) != nil {
-			return false, db.there.Delete(ctx, &pod, client.Preconditions{UID: &pod.UID})
-		}
-		return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-		}), nil
-	})
+	return procedure.Await(ctx, fmt.Sprintf("the database is ready (kubectl --context %s -n %s logs %s --all-containers)", db.primary, key.Namespace, key.Name),
+		func() (bool, error) {
+			var pod corev1.Pod
+			if err := db.there.Get(ctx, key, &pod); err != nil || pod.DeletionTimestamp != nil {
+				return false, err
+			}
+			if guardWith("run", pod.Spec.Containers) != nil {
+				return false, db.there.Delete(ctx, &pod, client.Preconditions{UID: &pod.UID})
+			}
+			return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+				return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+			}), nil
+		})
 }
 
 // removeBudget deletes the PodDisruptionBudget that protect has added. Without Tripod, nothing
@@ -236,7 +238,8 @@ func (db *database) removeBudget(ctx context.Context, s *Steps) error {
 	key := client.ObjectKeyFromObject(&db.set)
 	added, err := takeover.BudgetObjects(ctx, db.hub.api, key)
 	if len(added) > 0 {
-		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, added...) }, "delete PodDisruptionBudget %s, which protect has added", key)
+		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, added...) },
+			"delete PodDisruptionBudget %s, which protect has added", key)
 	} else if db.there.Get(ctx, key, &policyv1.PodDisruptionBudget{}) == nil {
 		s.Note("PodDisruptionBudget %s stays, and Tripod no longer moves the pod for a node drain: delete the budget if drains are to complete.", key)
 	}
@@ -260,7 +263,8 @@ func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
 			}
 		}
 		if len(app.Spec.Datasets) == 1 && takeover.CreatedByProtect(&app) {
-			s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, &app) }, "delete Application %s, which protect has created", app.Name)
+			s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, &app) },
+				"delete Application %s, which protect has created", app.Name)
 			continue
 		}
 		s.Add(func(ctx context.Context) error {

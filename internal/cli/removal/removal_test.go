@@ -122,7 +122,8 @@ func TestATemplateLosesItsGuardAndKeepsItsVolume(t *testing.T) {
 	}
 	dropGuard(pod)
 	text, _ := yaml.Marshal(pod)
-	if bytes.Contains(text, []byte("guard")) || len(pod.Volumes) != 3 || len(pod.Containers[0].VolumeMounts) != 3 || *pod.Containers[0].SecurityContext.RunAsUser != 999 {
+	if bytes.Contains(text, []byte("guard")) || len(pod.Volumes) != 3 || len(pod.Containers[0].VolumeMounts) != 3 ||
+		*pod.Containers[0].SecurityContext.RunAsUser != 999 {
 		t.Errorf("the template is\n%s", text)
 	}
 }

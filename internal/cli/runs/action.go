@@ -143,7 +143,8 @@ func printRecorded(api hubconn.API, w io.Writer, what string, approval *hubv1.Wo
 		return fmt.Errorf("%w whether the hub has taken the word: %w; `tripodctl run NAME` shows it", exit.ErrUnknown, err)
 	}
 	if err == nil {
-		fmt.Fprintf(w, "%s of run %s recorded as %s by %s; see: tripodctl run %[2]s\n", what, hubconn.ObjectName(approval.GetRun().GetName()), approval.GetApproval(), approval.GetPerson())
+		fmt.Fprintf(w, "%s of run %s recorded as %s by %s; see: tripodctl run %[2]s\n", what, hubconn.ObjectName(approval.GetRun().GetName()),
+			approval.GetApproval(), approval.GetPerson())
 	}
 	return err
 }

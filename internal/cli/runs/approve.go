@@ -47,7 +47,8 @@ differ, "tripodctl verify" and the condition ReplicasEqual name it.`,
 			if _, discard := v1alpha1.ParseDiscard(args[0]); discard {
 				return decideOnReplica(cmd, conn, v1alpha1.ApprovalSpec{Run: args[0], Step: step, Decision: decisionOf(reject), Comment: comment})
 			}
-			approval, err := sendAnswer(cmd.Context(), api, reject, &hubv1.AnswerRunRequest{Name: hubconn.RunName(args[0]), Step: step, Comment: comment, AcceptLoss: loss})
+			approval, err := sendAnswer(cmd.Context(), api, reject,
+				&hubv1.AnswerRunRequest{Name: hubconn.RunName(args[0]), Step: step, Comment: comment, AcceptLoss: loss})
 			return printRecorded(api, cmd.OutOrStdout(), string(decisionOf(reject)), approval, err)
 		}),
 	}

@@ -53,7 +53,8 @@ people may swear that the old primary's cluster is without power. Without
 			if poweredOff == "" {
 				return fmt.Errorf("nothing was sworn: if it is true, repeat with --powered-off %s", cluster)
 			}
-			approval, err := sendAnswer(cmd.Context(), api, reject, &hubv1.AnswerRunRequest{Name: shown.GetName(), Uid: shown.GetUid(), Step: v1alpha1.StepAttest, PoweredOff: cluster, Comment: comment})
+			approval, err := sendAnswer(cmd.Context(), api, reject,
+				&hubv1.AnswerRunRequest{Name: shown.GetName(), Uid: shown.GetUid(), Step: v1alpha1.StepAttest, PoweredOff: cluster, Comment: comment})
 			if err == nil {
 				printed := map[bool]string{false: "swears", true: "doubts"}[reject]
 				fmt.Fprintf(cmd.OutOrStdout(), "%s %s that %s is without power, recorded as %s\n", approval.GetPerson(), printed, cluster, approval.GetApproval())

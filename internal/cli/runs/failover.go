@@ -39,6 +39,7 @@ that has moved the role and waits for a later hook.`,
 	}
 	o.flags(c, "move")
 	c.Flags().StringVar(&o.spec.To, "to", "", "the cluster that takes over, for a place also a center or region; empty lets the engine choose")
-	c.Flags().StringVar(&o.insteadOf, "instead-of", "", "a failover of the application whose target cannot take over, or a run that waits after its promotion; that run goes on if the new one ends before it has changed anything")
+	c.Flags().StringVar(&o.insteadOf, "instead-of", "", "a failover of the application whose target cannot take over, "+
+		"or a run that waits after its promotion; that run goes on if the new one ends before it has changed anything")
 	return c
 }

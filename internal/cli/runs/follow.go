@@ -98,7 +98,8 @@ func (f *follower) wait(cmd *cobra.Command, api hubconn.API, run *hubv1.Run, wan
 		if f.until != nil && f.until(now) {
 			return true
 		}
-		return wanted == hubv1.Run_COMPLETED && now.GetState() == hubv1.Run_WAITING_FOR_PERSON && f.retryApplied(now) && (f.untilUserNeeded || stoppedByFailure(ctx, api, now))
+		return wanted == hubv1.Run_COMPLETED && now.GetState() == hubv1.Run_WAITING_FOR_PERSON && f.retryApplied(now) &&
+			(f.untilUserNeeded || stoppedByFailure(ctx, api, now))
 	})
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil { // the last observed state may be stale
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), hubconn.ProbeTimeout)

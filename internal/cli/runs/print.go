@@ -16,7 +16,8 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	if run.Spec.Action == v1alpha1.ActionMaintenance {
 		fmt.Fprintf(w, "%s: Maintenance of %s\n", run.Name, run.Spec.From.Name())
 	} else {
-		fmt.Fprintf(w, "%s: %s of %s from %s to %s\n", run.Name, run.Spec.Deed(), subject(run), cmp.Or(run.Spec.Backup, run.Spec.From.Name(), "anywhere"), cmp.Or(run.Destination().Name(), "the best target"))
+		fmt.Fprintf(w, "%s: %s of %s from %s to %s\n", run.Name, run.Spec.Deed(), subject(run),
+			cmp.Or(run.Spec.Backup, run.Spec.From.Name(), "anywhere"), cmp.Or(run.Destination().Name(), "the best target"))
 	}
 	printRequest(w, &run.Spec)
 	fmt.Fprintf(w, "phase     %s %s\n", cmp.Or(s.Phase, "Pending"), s.Reason)

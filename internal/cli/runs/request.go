@@ -60,7 +60,8 @@ func (o *request) waitFlags(c *cobra.Command) {
 func (o *request) reasonFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.spec.Reason, "reason", "", "why you request this run, for the evidence")
 	c.Flags().StringVar(&o.spec.ChangeNumber, "change", "", "the number of the change or incident ticket, for the evidence")
-	c.Flags().BoolVar(&o.spec.BreakGlass, "break-glass", false, "move applications without their mandatory plan; requires --reason and the role tripod:break-glass")
+	c.Flags().BoolVar(&o.spec.BreakGlass, "break-glass", false,
+		"move applications without their mandatory plan; requires --reason and the role tripod:break-glass")
 }
 
 func (o *request) pauseLimitFlag(c *cobra.Command) {
@@ -98,7 +99,8 @@ func (o *request) run(cmd *cobra.Command, api hubconn.API, args []string) (err e
 		fmt.Fprintln(cmd.ErrOrStderr(), "tripodctl:", err)
 		return o.failed(cmd, err, exit.ErrNotReady)
 	case api.MayHaveCommitted(err):
-		return o.failed(cmd, err, fmt.Errorf("%w whether the hub has taken the order: %w; with --key %s it can be given again, and counts once", exit.ErrUnknown, err, o.spec.GetRequestId()))
+		return o.failed(cmd, err,
+			fmt.Errorf("%w whether the hub has taken the order: %w; with --key %s it can be given again, and counts once", exit.ErrUnknown, err, o.spec.GetRequestId()))
 	case err != nil:
 		return o.failed(cmd, err, err)
 	case o.spec.GetValidateOnly():
@@ -134,7 +136,8 @@ func (o *request) await(cmd *cobra.Command, api hubconn.API, run *hubv1.Run) (er
 	if run.GetReason() == v1alpha1.ReasonSameOrder && run.GetConflictingRun() != "" {
 		return o.followExisting(cmd, api, run.GetConflictingRun())
 	}
-	if run.GetReason() == reasonNothingToDo && o.spec.GetPlan()+o.spec.GetApplication() == "" && o.spec.GetAction() != hubv1.Run_DRILL && o.spec.GetRepeat() == "" {
+	if run.GetReason() == reasonNothingToDo && o.spec.GetPlan()+o.spec.GetApplication() == "" && o.spec.GetAction() != hubv1.Run_DRILL &&
+		o.spec.GetRepeat() == "" {
 		fmt.Fprintf(o.progress(cmd), "%s has no primary to move\n", run.GetSource())
 		return o.print(cmd, run)
 	}

@@ -32,7 +32,8 @@ func NewRunsCommand(conn *hubconn.Connection) *cobra.Command {
 			var rows [][]string
 			for _, r := range runs {
 				rows = append(rows, []string{
-					r.Name, r.Spec.Deed(), subject(&r), r.Spec.Leaves().Name(), r.Destination().Name(), string(r.Status.Phase), r.Status.Reason, r.Status.Measured.RTO(), output.Age(r.CreationTimestamp.Time),
+					r.Name, r.Spec.Deed(), subject(&r), r.Spec.Leaves().Name(), r.Destination().Name(), string(r.Status.Phase),
+					r.Status.Reason, r.Status.Measured.RTO(), output.Age(r.CreationTimestamp.Time),
 				})
 			}
 			return output.Table(cmd.OutOrStdout(), []string{"NAME", "ACTION", "APPLICATION", "FROM", "TO", "PHASE", "REASON", "RTO", "AGE"}, rows)

@@ -37,9 +37,11 @@ func (s survey) checkPaths(l layout, f *findings) {
 		switch {
 		case !namesData.MatchString(value) || slices.Contains(parameters.Owned(), name) || name == "log_directory":
 		case name == "archive_command" && strings.Contains(value, "pgbackrest"):
-			f.miss("archive_command names the data directory %s, which moves to %s: move --pg1-path into pgBackRest's configuration file, which the takeover overrides", l.data, l.guardedData())
+			f.miss("archive_command names the data directory %s, which moves to %s: move --pg1-path into pgBackRest's configuration file, which the takeover overrides",
+				l.data, l.guardedData())
 		default:
-			f.miss("%s names the data directory %s, which moves to %s: use a path relative to the data directory, such as %%p, or one outside of it", name, l.data, l.guardedData())
+			f.miss("%s names the data directory %s, which moves to %s: use a path relative to the data directory, such as %%p, or one outside of it",
+				name, l.data, l.guardedData())
 		}
 	}
 }
@@ -86,8 +88,10 @@ func (t *Takeover) verifyArchiving(ctx context.Context) error {
 		return now.Archived || now.Failing, err
 	})
 	if err != nil || !now.Archived {
-		return fmt.Errorf("the database runs under the guard, but it has not archived WAL segment %s, and WAL will fill its volume. `kubectl --context %s -n %s logs %s` has the archive command's error. "+
-			"The data directory is now %s, the socket directory and HOME are %s, and the command gets no variable that begins with PG, except PGBACKREST_*: fix the command or its configuration",
+		return fmt.Errorf("the database runs under the guard, but it has not archived WAL segment %s, and WAL will fill its volume. "+
+			"`kubectl --context %s -n %s logs %s` has the archive command's error. "+
+			"The data directory is now %s, the socket directory and HOME are %s, and the command gets no variable that begins with PG, "+
+			"except PGBACKREST_*: fix the command or its configuration",
 			start.Segment, t.Cluster, t.Set.Namespace, t.pod().Name, data, t.layout.socketDirectory())
 	}
 	return nil

@@ -27,7 +27,8 @@ func (t *Takeover) budgetManifests(ctx context.Context, set *appsv1.StatefulSet)
 	clusters := slices.DeleteFunc(t.all(), func(cluster string) bool {
 		own := t.ownBudget(ctx, cluster, labels.Merge(set.Spec.Template.Labels, podLabel))
 		if own != "" {
-			t.note("%s keeps its PodDisruptionBudget %s. A node drain there waits for Tripod only if that budget is named %s and has minAvailable: 1.", cluster, own, t.Set.Name)
+			t.note("%s keeps its PodDisruptionBudget %s. A node drain there waits for Tripod only if that budget is named %s and has minAvailable: 1.",
+				cluster, own, t.Set.Name)
 		}
 		return own != ""
 	})
@@ -36,7 +37,8 @@ func (t *Takeover) budgetManifests(ctx context.Context, set *appsv1.StatefulSet)
 	}
 	budget := &policyv1.PodDisruptionBudget{ObjectMeta: t.named(t.Set.Name), Spec: policyv1.PodDisruptionBudgetSpec{
 		MinAvailable: new(intstr.FromInt(1)), Selector: &metav1.LabelSelector{MatchLabels: podLabel}, UnhealthyPodEvictionPolicy: new(policyv1.AlwaysAllow)}}
-	placement := t.placement(t.Set.Name+budgetSuffix, clusters, []v1alpha1.ResourceSelector{{APIVersion: "policy/v1", Kind: "PodDisruptionBudget", Name: t.Set.Name}})
+	placement := t.placement(t.Set.Name+budgetSuffix, clusters,
+		[]v1alpha1.ResourceSelector{{APIVersion: "policy/v1", Kind: "PodDisruptionBudget", Name: t.Set.Name}})
 	placement.Spec.WhenRemoved = v1alpha1.WhenRemovedKeepData
 	return []client.Object{budget, placement}
 }

@@ -32,7 +32,8 @@ func (r Request) named(name string) metav1.ObjectMeta {
 }
 
 // manifests are the hub's objects. The StatefulSet comes last: a hub that has it has all.
-func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1.DatasetMember, needs []client.Object, budget ...client.Object) []client.Object {
+func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1.DatasetMember, needs []client.Object,
+	budget ...client.Object) []client.Object {
 	name := r.Set.Name
 	app := &v1alpha1.Application{ObjectMeta: r.named(name), Spec: v1alpha1.ApplicationSpec{Placements: []string{name}, Datasets: []string{name},
 		Objectives: r.objectives(members)}}

@@ -126,7 +126,8 @@ func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1
 		t.miss("%s has a StatefulSet %s already: delete it there, or leave that cluster out", cluster, t.Set)
 	}
 	for _, claim := range set.Spec.VolumeClaimTemplates {
-		if class := claim.Spec.StorageClassName; class != nil && *class != "" && apierrors.IsNotFound(api.Get(ctx, client.ObjectKey{Name: *class}, &storagev1.StorageClass{})) {
+		if class := claim.Spec.StorageClassName; class != nil && *class != "" &&
+			apierrors.IsNotFound(api.Get(ctx, client.ObjectKey{Name: *class}, &storagev1.StorageClass{})) {
 			t.note("%s has no storage class %s: its copy waits until it has one, or the name is mapped to another.", cluster, *class)
 		}
 	}

@@ -32,10 +32,12 @@ var operatorLabels = map[string]string{
 var operatorVariables = map[string]string{"PATRONI_": "Patroni", "SPILO_": "Patroni (Spilo)", "REPMGR_": "repmgr", "STKEEPER_": "Stolon"}
 
 // operatorProcesses maps a program to the failover manager that it belongs to.
-var operatorProcesses = map[string]string{"patroni": "Patroni", "patroni.py": "Patroni", "repmgrd": "repmgr", "pg_autoctl": "pg_auto_failover", "stolon-keeper": "Stolon"}
+var operatorProcesses = map[string]string{"patroni": "Patroni", "patroni.py": "Patroni", "repmgrd": "repmgr",
+	"pg_autoctl": "pg_auto_failover", "stolon-keeper": "Stolon"}
 
 func (t *Takeover) refuseOperator(operator, evidence string) error {
-	return fmt.Errorf("%s cannot be taken over in place, and nothing was changed: %s manages this database (%s), and would undo the takeover or stop routing clients to it.\n%s",
+	return fmt.Errorf(
+		"%s cannot be taken over in place, and nothing was changed: %s manages this database (%s), and would undo the takeover or stop routing clients to it.\n%s",
 		t.Set, operator, evidence, migrationAdvice)
 }
 

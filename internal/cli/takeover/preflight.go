@@ -80,7 +80,8 @@ func (t *Takeover) recheck(ctx context.Context) error {
 	}
 	db, err := t.preflight(ctx, original)
 	if err == nil && (db.layout.volume != t.layout.volume || db.layout.data != t.layout.data) {
-		t.miss("the hub's StatefulSet gives the guard --volume=%s --adopt=%s, and the running database needs --volume=%s --adopt=%s: run this command with --rollback, and start again",
+		t.miss("the hub's StatefulSet gives the guard --volume=%s --adopt=%s, and the running database needs --volume=%s --adopt=%s: "+
+			"run this command with --rollback, and start again",
 			t.layout.volume, t.layout.data, db.layout.volume, db.layout.data)
 	}
 	return err
@@ -95,7 +96,8 @@ func (t *Takeover) checkHostPath(ctx context.Context, s storage) {
 	}
 	var nodes corev1.NodeList
 	if t.clusters[t.Cluster].List(ctx, &nodes, client.Limit(2)) == nil && len(nodes.Items) > 1 {
-		t.miss("the database is on a hostPath, and its next pod may be scheduled to a node without the data: give the template a nodeSelector that only its node matches in %s", t.Cluster)
+		t.miss("the database is on a hostPath, and its next pod may be scheduled to a node without the data: "+
+			"give the template a nodeSelector that only its node matches in %s", t.Cluster)
 	}
 }
 

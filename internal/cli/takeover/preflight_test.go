@@ -52,7 +52,8 @@ func startContainer(t *testing.T, template, data, prepare string, volumes ...str
 		mkdir -p "$data" /mnt/socket; cp -a "$template/." "$data"; chown postgres /mnt/socket; cd "$data"; eval "$prepare"; cd /
 		setpriv --reuid=postgres --regid=postgres --clear-groups pg_ctl start -s -t 300 -l /mnt/socket/log -D "$data" -o '-h "" -k /mnt/socket -c max_connections=20'
 		echo started; read -r _`
-	shell := exec.Command("unshare", append([]string{"--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script, "sh", template, data, prepare}, volumes...)...)
+	shell := exec.Command("unshare",
+		append([]string{"--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script, "sh", template, data, prepare}, volumes...)...)
 	shell.Env, shell.Stderr = []string{searchPath}, t.Output()
 	in, err := shell.StdinPipe()
 	noError(t, err)
@@ -84,7 +85,8 @@ func (c *container) sql(statements ...string) {
 func setWithVolumes(t *testing.T) *appsv1.StatefulSet {
 	set, _ := example(t)
 	pod := &set.Spec.Template.Spec
-	pod.Containers[0].VolumeMounts = []corev1.VolumeMount{{Name: "data", MountPath: "/mnt/claim/"}, {Name: "wal", MountPath: "/mnt/wal"}, {Name: "scratch", MountPath: "/mnt/claim/scratch"}}
+	pod.Containers[0].VolumeMounts = []corev1.VolumeMount{{Name: "data", MountPath: "/mnt/claim/"},
+		{Name: "wal", MountPath: "/mnt/wal"}, {Name: "scratch", MountPath: "/mnt/claim/scratch"}}
 	pod.Volumes = []corev1.Volume{{Name: "scratch", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}}
 	set.Spec.VolumeClaimTemplates = append(set.Spec.VolumeClaimTemplates, corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: "wal"}})
 	return set
@@ -113,28 +115,34 @@ func TestPreflightFindsWhereTheDataReallyIs(t *testing.T) {
 		// want is part of the refusal. Without one, the guard gets volume and walMount.
 		want, volume, walMount string
 	}{
-		"the claim's root":                     {data: "/mnt/claim", want: "/mnt/claim/scratch is mounted inside the data directory"},
-		"a directory of the claim":             {data: "/mnt/claim/pgdata", volume: "/mnt/claim"},
-		"Bitnami's directory":                  {data: "/mnt/claim/data", volume: "/mnt/claim"},
-		"the image's VOLUME below the claim":   {data: "/mnt/claim/data", imageVolume: "/mnt/claim/data", want: "pg_basebackup -U postgres -c fast -D /mnt/claim/pgdata-rescued"},
-		"a VOLUME with a space in its path":    {data: "/mnt/claim/a b/data", imageVolume: "/mnt/claim/a b", want: "a mount at /mnt/claim/a b that the StatefulSet does not declare"},
-		"an emptyDir below the claim":          {data: "/mnt/claim/scratch/pgdata", want: "on volume scratch, which is neither"},
-		"a link from the claim to the VOLUME":  {data: "/mnt/claim/pgdata", imageVolume: "/mnt/image", prepare: "mv $PWD /mnt/image/; ln -s /mnt/image/pgdata /mnt/claim/pgdata", want: "DO NOT RESTART"},
+		"the claim's root":         {data: "/mnt/claim", want: "/mnt/claim/scratch is mounted inside the data directory"},
+		"a directory of the claim": {data: "/mnt/claim/pgdata", volume: "/mnt/claim"},
+		"Bitnami's directory":      {data: "/mnt/claim/data", volume: "/mnt/claim"},
+		"the image's VOLUME below the claim": {data: "/mnt/claim/data", imageVolume: "/mnt/claim/data",
+			want: "pg_basebackup -U postgres -c fast -D /mnt/claim/pgdata-rescued"},
+		"a VOLUME with a space in its path": {data: "/mnt/claim/a b/data", imageVolume: "/mnt/claim/a b",
+			want: "a mount at /mnt/claim/a b that the StatefulSet does not declare"},
+		"an emptyDir below the claim": {data: "/mnt/claim/scratch/pgdata", want: "on volume scratch, which is neither"},
+		"a link from the claim to the VOLUME": {data: "/mnt/claim/pgdata", imageVolume: "/mnt/image",
+			prepare: "mv $PWD /mnt/image/; ln -s /mnt/image/pgdata /mnt/claim/pgdata", want: "DO NOT RESTART"},
 		"beside the image's VOLUME":            {data: "/mnt/claim/pgdata", imageVolume: "/mnt/claim/data", volume: "/mnt/claim/pgdata"},
 		"below the guard's directory":          {data: "/mnt/claim/data/pgdata", volume: "/mnt/claim/data/pgdata"},
 		"beside the database of an upgrade":    {data: "/mnt/claim/15", prepare: "mkdir ../14; touch ../14/PG_VERSION", volume: "/mnt/claim/15"},
 		"beside a directory the guard deletes": {data: "/mnt/claim/data", prepare: "mkdir ../data.new; touch ../data.new/dump", volume: "/mnt/claim/data"},
 		"no place for the guard's directory":   {data: "/mnt/claim/pgdata", prepare: "touch data ../data", want: "needs /mnt/claim/pgdata/data for itself"},
 		"WAL on a claim of its own":            {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal /mnt/wal/pg", volume: "/mnt/claim", walMount: "/mnt/wal"},
-		"WAL on an emptyDir":                   {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal /mnt/claim/scratch/wal", want: "the WAL directory /mnt/claim/scratch/wal is on volume scratch"},
-		"a relative link to WAL":               {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal ../wal", want: "point it at the absolute path /mnt/claim/wal"},
-		"a link to WAL inside the directory":   {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal $PWD/wal", want: "inside the data directory"},
-		"a tablespace on an emptyDir":          {data: "/mnt/claim/pgdata", prepare: "ln -s /mnt/claim/scratch pg_tblspc/16400", want: "the tablespace directory /mnt/claim/scratch is on volume scratch"},
-		"tables behind a link":                 {data: "/mnt/claim/pgdata", prepare: "mv base /mnt/wal/; ln -s /mnt/wal/base base", want: "base is a symbolic link"},
-		"a file that only root reads":          {data: "/mnt/claim/pgdata", prepare: "install -m 600 /dev/null old.conf", want: "may not read /mnt/claim/pgdata/old.conf"},
-		"a full volume":                        {data: "/mnt/claim/pgdata", prepare: "mount -o remount,size=60m /mnt/claim", want: "MiB of free space"},
-		"Patroni's process":                    {data: "/mnt/claim/pgdata", prepare: "echo 'sleep 600; exit' >/mnt/patroni; sh /mnt/patroni >/dev/null 2>&1 &", want: "Patroni manages this database (process /mnt/patroni)"},
-		"Patroni's file":                       {data: "/mnt/claim/pgdata", prepare: "touch patroni.dynamic.json", want: "a-database-under-an-operator"},
+		"WAL on an emptyDir": {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal /mnt/claim/scratch/wal",
+			want: "the WAL directory /mnt/claim/scratch/wal is on volume scratch"},
+		"a relative link to WAL":             {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal ../wal", want: "point it at the absolute path /mnt/claim/wal"},
+		"a link to WAL inside the directory": {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal $PWD/wal", want: "inside the data directory"},
+		"a tablespace on an emptyDir": {data: "/mnt/claim/pgdata", prepare: "ln -s /mnt/claim/scratch pg_tblspc/16400",
+			want: "the tablespace directory /mnt/claim/scratch is on volume scratch"},
+		"tables behind a link":        {data: "/mnt/claim/pgdata", prepare: "mv base /mnt/wal/; ln -s /mnt/wal/base base", want: "base is a symbolic link"},
+		"a file that only root reads": {data: "/mnt/claim/pgdata", prepare: "install -m 600 /dev/null old.conf", want: "may not read /mnt/claim/pgdata/old.conf"},
+		"a full volume":               {data: "/mnt/claim/pgdata", prepare: "mount -o remount,size=60m /mnt/claim", want: "MiB of free space"},
+		"Patroni's process": {data: "/mnt/claim/pgdata", prepare: "echo 'sleep 600; exit' >/mnt/patroni; sh /mnt/patroni >/dev/null 2>&1 &",
+			want: "Patroni manages this database (process /mnt/patroni)"},
+		"Patroni's file": {data: "/mnt/claim/pgdata", prepare: "touch patroni.dynamic.json", want: "a-database-under-an-operator"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			volumes := []string{"/mnt/claim", "/mnt/wal", "/mnt/claim/scratch"}
@@ -178,7 +186,8 @@ func TestPreflightRefusesWhatTheNextStartWouldRefuse(t *testing.T) {
 }
 
 func TestAFailingArchiveCommandIsReportedAfterTheRestart(t *testing.T) {
-	c := startContainer(t, template(t), "/mnt/claim/data", "echo \"archive_mode = on\narchive_command = 'test -e /mnt/works'\" >>postgresql.conf; touch /mnt/works", "/mnt/claim")
+	c := startContainer(t, template(t), "/mnt/claim/data",
+		"echo \"archive_mode = on\narchive_command = 'test -e /mnt/works'\" >>postgresql.conf; touch /mnt/works", "/mnt/claim")
 	taken := &Takeover{Request: request, exec: c.exec, layout: layout{volume: "/mnt/claim"}}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

@@ -85,7 +85,8 @@ func (t *Takeover) releasePod(original *appsv1.StatefulSet) (*corev1.Pod, error)
 	}
 	probe := *release.DeepCopy()
 	probe.Name, probe.Command = probeContainer, []string{"sh", "-c", literal(probeScript), "sh", literal(t.layout.volume), literal(t.layout.data)}
-	release.Command = slices.Concat([]string{"sh", "-c", literal(releaseScript), "sh", literal(t.layout.volume), guard.Command[0], "release"}, guard.Command[2:], guard.Args)
+	release.Command = slices.Concat([]string{"sh", "-c", literal(releaseScript), "sh", literal(t.layout.volume), guard.Command[0], "release"},
+		guard.Command[2:], guard.Args)
 	spec.InitContainers, spec.Containers = []corev1.Container{probe, spec.InitContainers[install]}, []corev1.Container{release}
 	spec.RestartPolicy, spec.ReadinessGates = corev1.RestartPolicyNever, nil
 	return &corev1.Pod{ObjectMeta: t.named(t.pod().Name), Spec: *spec}, nil

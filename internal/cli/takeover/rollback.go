@@ -217,7 +217,8 @@ func (t *Takeover) deleteHubObjects(ctx context.Context) error {
 		}
 	}
 	group := v1alpha1.GroupVersion.String()
-	application := []v1alpha1.ResourceSelector{{APIVersion: group, Kind: "Application", Name: t.Set.Name}, {APIVersion: group, Kind: "GlobalService", Name: t.Set.Name}}
+	application := []v1alpha1.ResourceSelector{{APIVersion: group, Kind: "Application", Name: t.Set.Name},
+		{APIVersion: group, Kind: "GlobalService", Name: t.Set.Name}}
 	for _, r := range slices.Concat(needs.Spec.Resources, application, t.placed()) {
 		if err := t.deleteIfCreated(ctx, r); err != nil {
 			return fmt.Errorf("delete %s %s: %w", r.Kind, r.Name, err)

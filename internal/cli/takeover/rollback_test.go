@@ -37,7 +37,8 @@ func fakeClient(t *testing.T, objects ...client.Object) client.Client {
 func handedOver(t *testing.T, status v1alpha1.DatasetStatus) (*Takeover, *appsv1.StatefulSet) {
 	original, s := example(t)
 	set := guarded(original, exampleDatabase(s), request)
-	members := []v1alpha1.DatasetMember{{Cluster: request.Cluster, Parameters: map[string]string{"credentialsSecret": request.credentials()}}, {Cluster: "north-2"}}
+	members := []v1alpha1.DatasetMember{{Cluster: request.Cluster, Parameters: map[string]string{"credentialsSecret": request.credentials()}},
+		{Cluster: "north-2"}}
 	objects := request.manifests(set.DeepCopy(), s, members, nil)
 	for _, o := range objects {
 		switch o := o.(type) {
@@ -67,7 +68,8 @@ func TestARollbackBeforeTheRestartKeepsThePodAndOtherPeoplesObjects(t *testing.T
 	if diff := cmp.Diff(original.Spec, set.Spec); diff != "" || len(set.Labels)+len(set.Annotations) > 0 || pod.UID != "original" {
 		t.Errorf("pod %s, labels %v, annotations %v: %s", pod.UID, set.Labels, set.Annotations, diff)
 	}
-	for o, kept := range map[client.Object]bool{&v1alpha1.Dataset{}: false, &v1alpha1.Placement{}: false, &appsv1.StatefulSet{}: false, &v1alpha1.Application{}: true} {
+	for o, kept := range map[client.Object]bool{&v1alpha1.Dataset{}: false, &v1alpha1.Placement{}: false,
+		&appsv1.StatefulSet{}: false, &v1alpha1.Application{}: true} {
 		if err := taken.hub.Get(t.Context(), request.Set, o); (err == nil) != kept {
 			t.Errorf("the hub's %T: %v", o, err)
 		}
@@ -75,7 +77,8 @@ func TestARollbackBeforeTheRestartKeepsThePodAndOtherPeoplesObjects(t *testing.T
 }
 
 func TestADatasetInServiceIsNeverRolledBack(t *testing.T) {
-	for _, status := range []v1alpha1.DatasetStatus{{Phase: v1alpha1.DatasetSteady, Epoch: 1}, {Phase: v1alpha1.DatasetClosing, Epoch: 1}, {Phase: v1alpha1.DatasetPromoting, Epoch: 2}} {
+	for _, status := range []v1alpha1.DatasetStatus{{Phase: v1alpha1.DatasetSteady, Epoch: 1}, {Phase: v1alpha1.DatasetClosing, Epoch: 1},
+		{Phase: v1alpha1.DatasetPromoting, Epoch: 2}} {
 		taken, _ := handedOver(t, status)
 		if err := taken.deleteDataset(t.Context()); !errors.Is(err, errInService) {
 			t.Errorf("%+v, which came into service after the timeout: %v", status, err)

@@ -119,7 +119,8 @@ func asRoot(was *corev1.SecurityContext) *corev1.SecurityContext {
 	c := cmp.Or(was.DeepCopy(), &corev1.SecurityContext{})
 	c.RunAsUser, c.RunAsGroup, c.RunAsNonRoot = new(int64(0)), new(int64(0)), new(false)
 	c.Privileged, c.AllowPrivilegeEscalation, c.ReadOnlyRootFilesystem = nil, new(false), nil
-	c.Capabilities = &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}, Add: []corev1.Capability{"CHOWN", "DAC_OVERRIDE", "FOWNER", "KILL", "SETGID", "SETUID"}}
+	c.Capabilities = &corev1.Capabilities{Drop: []corev1.Capability{"ALL"},
+		Add: []corev1.Capability{"CHOWN", "DAC_OVERRIDE", "FOWNER", "KILL", "SETGID", "SETUID"}}
 	return c
 }
 

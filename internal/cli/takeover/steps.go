@@ -35,7 +35,8 @@ func (t *Takeover) Steps() *procedure.Steps {
 	}
 	s.Add(t.awaitStandbys, "wait until a guard runs in %s", strings.Join(t.To, " and "))
 	s.Add(t.handOver, "replace StatefulSet %s in %s by the hub's; its pod and its volume stay", t.Set.Name, t.Cluster)
-	s.Add(t.restart, "restart pod %s under the guard, which adds its roles and renames the database's folder: clients have to connect again. If it does not come up, roll back", t.pod().Name)
+	s.Add(t.restart, "restart pod %s under the guard, which adds its roles and renames the database's folder: "+
+		"clients have to connect again. If it does not come up, roll back", t.pod().Name)
 	s.Add(t.verifyArchiving, "if WAL archiving is on, check that it still works")
 	for _, note := range t.notes {
 		s.Note("%s", note)

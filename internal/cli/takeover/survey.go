@@ -154,7 +154,8 @@ func (s survey) check(r Request, f *findings) {
 // depends on that start too.
 func (s survey) checkRestart(f *findings) {
 	if len(s.Unapplied) > 0 {
-		f.miss("these settings are invalid or wait for a restart: %s. Revert them, or restart the database to prove that it starts with them", strings.Join(s.Unapplied, ", "))
+		f.miss("these settings are invalid or wait for a restart: %s. Revert them, or restart the database to prove that it starts with them",
+			strings.Join(s.Unapplied, ", "))
 	}
 	if len(s.BadRules) > 0 {
 		f.miss("the server would not start with its pg_hba.conf: fix %s", strings.Join(s.BadRules, "; "))
@@ -163,6 +164,7 @@ func (s survey) checkRestart(f *findings) {
 		f.miss("%s names a file that does not exist, and the guard turns TLS on: reset that setting", name)
 	}
 	if s.NameTaken {
-		f.miss("the guard creates the schema tripod in database postgres and the roles tripod_monitor and tripod_replication, and one of these names is taken: rename that object")
+		f.miss("the guard creates the schema tripod in database postgres and the roles tripod_monitor and tripod_replication, " +
+			"and one of these names is taken: rename that object")
 	}
 }

@@ -130,7 +130,8 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 	case noSet != nil, TookOver(&set) && noDataset != nil && !t.rollingBack:
 		return t.rollingBack, nil
 	case !TookOver(&set):
-		return false, fmt.Errorf("the hub has a StatefulSet %s already. First give its placement whenRemoved: KeepAll, and delete that placement and the hub's StatefulSet", t.Set)
+		return false, fmt.Errorf(
+			"the hub has a StatefulSet %s already. First give its placement whenRemoved: KeepAll, and delete that placement and the hub's StatefulSet", t.Set)
 	}
 	t.To, t.container = nil, set.Spec.Template.Spec.Containers[0].Name
 	t.guarded, t.layout = &set, layoutOf(&set)

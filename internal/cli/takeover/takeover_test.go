@@ -46,7 +46,8 @@ func TestTheWayBackLeadsToTheSamePod(t *testing.T) {
 	db.layout.pgBackRest, db.layout.walMount = true, "/wal"
 	set := guarded(was, db, request)
 	c := &set.Spec.Template.Spec.Containers[0]
-	if want := []string{"--volume=/var/lib/postgresql/data", "--adopt=/var/lib/postgresql/data", "--user=999:999", "--port=5432"}; !slices.Equal(c.Command[2:], want) ||
+	if want := []string{"--volume=/var/lib/postgresql/data", "--adopt=/var/lib/postgresql/data", "--user=999:999",
+		"--port=5432"}; !slices.Equal(c.Command[2:], want) ||
 		c.LivenessProbe != nil {
 		t.Errorf("guarded: %+v", c)
 	}
@@ -122,7 +123,8 @@ func TestTheRunningDigestIsPinned(t *testing.T) {
 		{"postgres:17", "docker.io/library/import-2025-01-01" + digest, "postgres:17"},
 	} {
 		c := corev1.Container{Name: "db", Image: tc.image}
-		pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{c}}, Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{Name: "db", ImageID: tc.imageID}}}}
+		pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{c}},
+			Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{Name: "db", ImageID: tc.imageID}}}}
 		var f findings
 		if got := pinnedImage(pod, &c, &f); got != tc.want || strings.Contains(strings.Join(f.notes, ""), "not pinned") == strings.Contains(got, "@") {
 			t.Errorf("%s running as %s: got %s, %q", tc.image, tc.imageID, got, f.notes)
@@ -161,7 +163,8 @@ func TestADatabaseWithoutAStatefulSetGetsANextStep(t *testing.T) {
 	} {
 		api := fakeClient(t, o)
 		taken := &Takeover{Request: request, clusters: map[string]client.Client{request.Cluster: api}}
-		if err := taken.explainMissing(t.Context(), api.Get(t.Context(), request.Set, &appsv1.StatefulSet{})); !strings.Contains(err.Error(), kind) || !strings.Contains(err.Error(), migrationAdvice) {
+		if err := taken.explainMissing(t.Context(), api.Get(t.Context(), request.Set, &appsv1.StatefulSet{})); !strings.Contains(err.Error(), kind) ||
+			!strings.Contains(err.Error(), migrationAdvice) {
 			t.Errorf("%s: %v", kind, err)
 		}
 	}

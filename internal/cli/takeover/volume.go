@@ -114,7 +114,8 @@ func (t *Takeover) refuseEphemeral(s storage, superuser string) error {
 	move := "Then mount a claim at the data directory, and restore the dump."
 	if claim := s.claimForRescue(); claim != "" && len(s.inspection["tablespace"]) == 0 {
 		target := shellQuote(path.Join(claim, "pgdata-rescued"))
-		move = fmt.Sprintf("Then copy the database to the claim, and restart it from there:\n  %s pg_basebackup -U %s -c fast -D %s\n  %s set env statefulset/%s -c %s PGDATA=%[3]s",
+		move = fmt.Sprintf(
+			"Then copy the database to the claim, and restart it from there:\n  %s pg_basebackup -U %s -c fast -D %s\n  %s set env statefulset/%s -c %s PGDATA=%[3]s",
 			exec, shellQuote(superuser), target, kubectl, t.Set.Name, s.container.Name)
 	}
 	return fmt.Errorf("%s cannot be protected, and nothing was changed. DO NOT RESTART OR DELETE pod %s, because that would destroy the database:\n- %s\n"+
@@ -135,7 +136,8 @@ func (s storage) checkRunningPod(pod *corev1.Pod, f *findings) {
 	for _, m := range slices.Compact([]*corev1.VolumeMount{s.mountOf(s.first("data")), s.mountOf(s.first("wal"))}) {
 		mounted := i >= 0 && slices.ContainsFunc(pod.Spec.Containers[i].VolumeMounts, func(r corev1.VolumeMount) bool { return equality.Semantic.DeepEqual(r, *m) })
 		if !mounted || !equality.Semantic.DeepEqual(volumeNamed(&pod.Spec, m.Name), volumeNamed(podSpecOf(s.set), m.Name)) {
-			f.miss("the StatefulSet's template mounts another volume at %s than the running pod does, so a restart would not find the database: change the template back", m.MountPath)
+			f.miss("the StatefulSet's template mounts another volume at %s than the running pod does, "+
+				"so a restart would not find the database: change the template back", m.MountPath)
 		}
 	}
 }

@@ -133,7 +133,8 @@ func terminalSession(ctx context.Context, c *hubconn.Connection, name string) (s
 	return session, nil
 }
 
-func updateSession(ctx context.Context, c *hubconn.Connection, name, subresource string, approval v1alpha1.TerminalWord) (session v1alpha1.TerminalSession, err error) {
+func updateSession(ctx context.Context, c *hubconn.Connection, name, subresource string,
+	approval v1alpha1.TerminalWord) (session v1alpha1.TerminalSession, err error) {
 	api, err := c.RawClient(time.Minute)
 	if err != nil {
 		return session, err

@@ -156,7 +156,8 @@ func verifyRecording(recording io.Reader, checkpoints []checkpoint) (verdict str
 	case last.digest == "":
 		return "these files have no signed record of it: give the audit log of the member that served it", exit.ErrNotReady
 	case !last.last:
-		return fmt.Sprintf("the first %d bytes are signed; %d more and the end are not: it runs, has just ended, or its member was killed", last.bytes, more), exit.ErrNotReady
+		return fmt.Sprintf("the first %d bytes are signed; %d more and the end are not: it runs, has just ended, or its member was killed", last.bytes, more),
+			exit.ErrNotReady
 	case more > 0:
 		return fmt.Sprintf("NOT what was recorded: %d bytes follow its end", more), exit.ErrNotReady
 	}

@@ -142,7 +142,8 @@ func TestRolesRefuseADifferenceToWhatIsNotHeld(t *testing.T) {
 		}
 	}
 	r := held()
-	whole, err := r.Take(&agentv1.Grant{Term: 7, Version: 6, Since: 5, Total: 2, Roles: []*agentv1.RoleGrant{role("c", 2)}, Gone: []*agentv1.DatasetKey{role("a", 0).GetDataset()}})
+	whole, err := r.Take(&agentv1.Grant{Term: 7, Version: 6, Since: 5, Total: 2, Roles: []*agentv1.RoleGrant{role("c", 2)},
+		Gone: []*agentv1.DatasetKey{role("a", 0).GetDataset()}})
 	if err != nil || len(whole.GetRoles()) != 2 || whole.GetRoles()[0].GetDataset().GetName() != "b" || whole.GetRoles()[1].GetEpoch() != 2 {
 		t.Errorf("got %v, %v", whole, err)
 	}

@@ -78,7 +78,8 @@ func (f *Fleet) tokenFile() string  { return filepath.Join(f.config.Folder, "joi
 
 // invite makes the agent's namespace, join token and kubeconfig.
 func (f *Fleet) invite(ctx context.Context) error {
-	if _, err := f.Direct.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: agent.Namespace}}, metav1.CreateOptions{}); err != nil {
+	if _, err := f.Direct.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: agent.Namespace}},
+		metav1.CreateOptions{}); err != nil {
 		return fmt.Errorf("make the agent's namespace: %w", err)
 	}
 	command := exec.CommandContext(ctx, filepath.Join(f.config.BinDir, "tripodctl"), "--kubeconfig", filepath.Join(HubData(f.config.Folder), "admin.kubeconfig"),

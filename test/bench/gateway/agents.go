@@ -146,7 +146,8 @@ func (f *Far) connect(ctx context.Context, group *errgroup.Group, agent Agent, a
 	if !f.Sessions {
 		return nil
 	}
-	sessions, err := session.New(session.Config{Members: f.Members, Replica: "bench", Version: "bench", Logger: log, TLS: config, Dial: queue.dial, Receiver: benchapi.IdleAgent{}})
+	sessions, err := session.New(session.Config{Members: f.Members, Replica: "bench", Version: "bench", Logger: log,
+		TLS: config, Dial: queue.dial, Receiver: benchapi.IdleAgent{}})
 	if err != nil {
 		return err
 	}

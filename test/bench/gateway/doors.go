@@ -162,7 +162,8 @@ func (d *doors) allow(ctx context.Context, _ Config) error {
 	return errors.Join(
 		grant(ctx, inCluster, "reader", user, rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"configmaps"}, Verbs: []string{"get"}}),
 		give(ctx, inCluster, passing, bound),
-		grant(ctx, inHub, "passer", user, rbacv1.PolicyRule{APIGroups: []string{v1alpha1.GroupVersion.Group}, Resources: []string{"clusters/proxy"}, Verbs: []string{"get"}}),
+		grant(ctx, inHub, "passer", user,
+			rbacv1.PolicyRule{APIGroups: []string{v1alpha1.GroupVersion.Group}, Resources: []string{"clusters/proxy"}, Verbs: []string{"get"}}),
 	)
 }
 

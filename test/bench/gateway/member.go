@@ -42,7 +42,8 @@ func newEnd(folder string) (*end, error) {
 		return nil, err
 	}
 	e.authority = authority
-	pair, err := authority.Issue("member", pki.Request{CommonName: identity.Member("bench"), Organizations: []string{identity.OrganisationMembers}, Hosts: []string{"127.0.0.1"}})
+	pair, err := authority.Issue("member",
+		pki.Request{CommonName: identity.Member("bench"), Organizations: []string{identity.OrganisationMembers}, Hosts: []string{"127.0.0.1"}})
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +142,8 @@ func (e *end) far(self string, n int, sessions bool, direct, proxy string) (stop
 	if err != nil {
 		return nil, err
 	}
-	f := Far{Members: []string{e.address, e.other.address}, Agents: agents, Sessions: sessions, Roots: e.authority.Certificate, Direct: direct, Proxy: proxy, Server: Pair(server)}
+	f := Far{Members: []string{e.address, e.other.address}, Agents: agents, Sessions: sessions, Roots: e.authority.Certificate,
+		Direct: direct, Proxy: proxy, Server: Pair(server)}
 	_, stop, err = f.start(self, filepath.Join(e.folder, "far.json"))
 	return stop, err
 }

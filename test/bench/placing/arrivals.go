@@ -55,7 +55,8 @@ func (c *counter) time(ctx context.Context, n int, cause func() error) (time.Dur
 type arrivals struct{ added, changed, deleted *counter }
 
 var kinds = []schema.GroupVersionResource{
-	corev1.SchemeGroupVersion.WithResource("configmaps"), corev1.SchemeGroupVersion.WithResource("services"), appsv1.SchemeGroupVersion.WithResource("deployments"),
+	corev1.SchemeGroupVersion.WithResource("configmaps"), corev1.SchemeGroupVersion.WithResource("services"),
+	appsv1.SchemeGroupVersion.WithResource("deployments"),
 }
 
 func watchArrivals(ctx context.Context, cluster *rest.Config) (*arrivals, error) {

@@ -60,7 +60,8 @@ func (b *bench) joinListener(ctx context.Context, authority *pki.Authority, i in
 	if err := cmp.Or(err, b.placed.Create(ctx, cluster)); err != nil {
 		return err
 	}
-	secure, err := rest.TLSConfigFor(&rest.Config{TLSClientConfig: rest.TLSClientConfig{CAData: b.Hub.Config.CAData, CertData: pair.Certificate, KeyData: pair.Key}})
+	secure, err := rest.TLSConfigFor(&rest.Config{TLSClientConfig: rest.TLSClientConfig{CAData: b.Hub.Config.CAData,
+		CertData: pair.Certificate, KeyData: pair.Key}})
 	if err != nil {
 		return err
 	}

@@ -161,7 +161,8 @@ func (b *bench) measure(ctx context.Context) error {
 		<-time.After(pace)
 		cluster, name, value := []kubernetes.Interface{b.from, b.to}[turn%2], []string{"c0", "direct"}[turn%2], fmt.Sprint(b.objects, "-", turn)
 		begun := time.Now()
-		if _, err := cluster.CoreV1().ConfigMaps(namespace).Patch(ctx, name, types.MergePatchType, fmt.Appendf(nil, `{"data":{"turn":%q}}`, value), metav1.PatchOptions{}); err != nil {
+		if _, err := cluster.CoreV1().ConfigMaps(namespace).Patch(ctx, name, types.MergePatchType,
+			fmt.Appendf(nil, `{"data":{"turn":%q}}`, value), metav1.PatchOptions{}); err != nil {
 			return err
 		}
 		if err := b.await(ctx, func(c *corev1.ConfigMap) bool { return c.Data["turn"] == value }); err != nil {

@@ -39,7 +39,9 @@ func rows(members int, c Config) []row {
 		}
 		perSecond(fmt.Sprintf("store/txn/%d/c=%d/256B", members, clients), clients, func(on *bed) operation { return on.update(clients) })
 		perSecond(fmt.Sprintf("store/get-linearizable/%d/c=%d/256B", members, clients), clients, func(on *bed) operation { return on.get() })
-		perSecond(fmt.Sprintf("store/get-serializable/%d/c=%d/256B", members, clients), clients, func(on *bed) operation { return on.get(clientv3.WithSerializable()) })
+		perSecond(fmt.Sprintf("store/get-serializable/%d/c=%d/256B", members, clients), clients, func(on *bed) operation {
+			return on.get(clientv3.WithSerializable())
+		})
 	}
 	for _, clients := range []int{1, 16} {
 		perSecond(fmt.Sprintf("store/range/%d/c=%d/500x256B", members, clients), clients, func(on *bed) operation { return on.rangeOf(500) })
@@ -54,10 +56,16 @@ func rows(members int, c Config) []row {
 		}})
 	}
 	return append(all,
-		row{Name: "store/watch-fanout/1000", Unit: "event/s", Better: report.Higher, Measure: func(ctx context.Context, on *bed) (float64, error) { return on.watchFanout(ctx, 1000) }},
-		row{Name: "store/memory/3", Unit: "MiB", Better: report.Lower, Once: true, Measure: func(ctx context.Context, on *bed) (float64, error) { return on.memory(ctx) }},
+		row{Name: "store/watch-fanout/1000", Unit: "event/s", Better: report.Higher, Measure: func(ctx context.Context, on *bed) (float64, error) {
+			return on.watchFanout(ctx, 1000)
+		}},
+		row{Name: "store/memory/3", Unit: "MiB", Better: report.Lower, Once: true, Measure: func(ctx context.Context, on *bed) (float64, error) {
+			return on.memory(ctx)
+		}},
 		restart("store/restart/after-all"),
-		row{Name: "store/leader-kill-gap/p99", Unit: "s", Better: report.Lower, Once: true, Measure: func(ctx context.Context, on *bed) (float64, error) { return on.leaderKillGap(ctx, c.Kills) }},
+		row{Name: "store/leader-kill-gap/p99", Unit: "s", Better: report.Lower, Once: true, Measure: func(ctx context.Context, on *bed) (float64, error) {
+			return on.leaderKillGap(ctx, c.Kills)
+		}},
 	)
 }
 

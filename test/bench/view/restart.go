@@ -95,7 +95,8 @@ func (f *fleet) measureRestart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.print(rows[1], "s", ours, f.Cluster.Name(), theirs), f.print(rows[2], "s", ours, "client-go typed informers, from an API server that runs", informer))
+	return errors.Join(f.print(rows[1], "s", ours, f.Cluster.Name(), theirs),
+		f.print(rows[2], "s", ours, "client-go typed informers, from an API server that runs", informer))
 }
 
 func timeStart(ctx context.Context, start func() error, answers func() bool) (float64, error) {

@@ -59,7 +59,8 @@ func (p Plan) storageAddress() string { return fmt.Sprintf("%s:%d", p.Address, S
 // StorageSidecars are Kubernetes' own programs between its API and a CSI driver.
 func StorageSidecars() []machine.Process {
 	sidecar := func(name string, arguments ...string) machine.Process {
-		return machine.Process{Name: name, Argv: append([]string{machine.BinDir + "/" + name, storageKubeconfig, "--kube-api-qps=100", "--kube-api-burst=200"}, arguments...)}
+		return machine.Process{Name: name,
+			Argv: append([]string{machine.BinDir + "/" + name, storageKubeconfig, "--kube-api-qps=100", "--kube-api-burst=200"}, arguments...)}
 	}
 	return []machine.Process{
 		sidecar(Provisioner, "--csi-address="+CSISocket),

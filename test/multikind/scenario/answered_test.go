@@ -149,7 +149,8 @@ func TestS33AHookNeedsTheLostCluster(t *testing.T) {
 	f := fleet(t)
 	primary, standby, _ := f.pair(t)
 	b := business(t, f)
-	plan := f.runbook(t, "Automatic", `{name: stop-batch, at: BeforeRun, timeoutSeconds: 2, job: {in: Active, image: "tripod.dev/postgresql:15", command: [/bin/true]}}`)
+	plan := f.runbook(t, "Automatic",
+		`{name: stop-batch, at: BeforeRun, timeoutSeconds: 2, job: {in: Active, image: "tripod.dev/postgresql:15", command: [/bin/true]}}`)
 	f.awaitNotReady(t, "PlanWouldStop")
 	loss := b.powerOff(t, primary)
 	stopped := f.awaitRunIn(t, v1alpha1.RunPaused)

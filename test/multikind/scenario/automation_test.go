@@ -106,11 +106,15 @@ func TestS42TheRunbooksOfTheManual(t *testing.T) {
 		t.Fatalf("the manual has %d files, want the plans and the pipeline: %v", len(files), err)
 	}
 	must(t)(f.create(t, "%s", files[0]))
-	variables := fmt.Sprintf("HUB=%s TICKET=CHG-%d FROM=%s TO=%s PAGER_URL=%s KEY=%s", f.address(remoteCenter), time.Now().Unix(), standby, primary, p.url, pagerKey)
-	says(t, f.shell(t, 0, append([]string{variables}, examples(t, "sh")...)...), "hook.books Skipped", "1 of 1 applications were drilled", "evidence verified: true",
-		`"SERVING"`, `{"name":"clusters/north-2","ready":true,"leased":true}`, `{"name":"hook.payments","state":"Succeeded"}`, `"ZeroLoss"`, `{"state":"COMPLETED","verified":true`)
+	variables := fmt.Sprintf("HUB=%s TICKET=CHG-%d FROM=%s TO=%s PAGER_URL=%s KEY=%s", f.address(remoteCenter),
+		time.Now().Unix(), standby, primary, p.url, pagerKey)
+	says(t, f.shell(t, 0, append([]string{variables}, examples(t, "sh")...)...), "hook.books Skipped",
+		"1 of 1 applications were drilled", "evidence verified: true",
+		`"SERVING"`, `{"name":"clusters/north-2","ready":true,"leased":true}`, `{"name":"hook.payments","state":"Succeeded"}`,
+		`"ZeroLoss"`, `{"state":"COMPLETED","verified":true`)
 	f.onlyRunOf(t, "whole-city")
-	says(t, f.inside(t.Context(), t, remoteCenter, `grep Recovery/StartRun /var/lib/tripod-hub/data/apiserver/audit/audit.log | grep '"verb":"create"'`), "system:serviceaccount:default:runbook")
+	says(t, f.inside(t.Context(), t, remoteCenter, `grep Recovery/StartRun /var/lib/tripod-hub/data/apiserver/audit/audit.log | grep '"verb":"create"'`),
+		"system:serviceaccount:default:runbook")
 	f.settled(t, standby, primary)
 
 	variables += "; TICKET=$TICKET-back; cd $TMPDIR"
@@ -125,7 +129,8 @@ func TestS42TheRunbooksOfTheManual(t *testing.T) {
 	if now := f.settled(t, primary, standby); now.Status.Epoch != before.Status.Epoch+2 {
 		t.Errorf("two moves have led from epoch %d to %d", before.Status.Epoch, now.Status.Epoch)
 	}
-	says(t, must(t)(f.atHub(t, "-n", "pay", "get", "globalservice/ledger", "-o", "jsonpath={range .spec.endpoints[*]}{.cluster}={.weight} {end}")), primary+"=100", standby+"=0")
+	says(t, must(t)(f.atHub(t, "-n", "pay", "get", "globalservice/ledger", "-o", "jsonpath={range .spec.endpoints[*]}{.cluster}={.weight} {end}")),
+		primary+"=100", standby+"=0")
 	took := f.shell(t, 0, "tripodctl preflight --plan payments | tr -s ' ' || [ $? = 2 ]")
 	says(t, took, "plan drill 1", "plan switchover 1", "hook capacity drill 1", "hook traffic switchover 1")
 	f.shell(t, 0, "kubectl --context hub get recoveryruns -o name | grep /whole-city | xargs kubernode kubectl --context hub delete")

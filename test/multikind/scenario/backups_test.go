@@ -46,7 +46,8 @@ func TestS57AStoreIsFullRefusesOrIsSlow(t *testing.T) {
 	slow := p.backup(t, smallStore, mended, v1alpha1.BackupTaking)
 	f.inject(t, fault.Fault{Kind: fault.Stop, Process: storeProcess, Center: smallStore})
 	noError(t, f.Throughout(t.Context(), 20*time.Second, "a backup to a store that stands still is not taken", func(ctx context.Context) (string, error) {
-		b, err := p.Kubectl(ctx, nil, "--context", "hub", "-n", p.Namespace, "get", "bpol/"+papers, "-o", fmt.Sprintf(`jsonpath={.status.backups[?(@.name==%q)].phase}`, slow.Name))
+		b, err := p.Kubectl(ctx, nil, "--context", "hub", "-n", p.Namespace, "get", "bpol/"+papers, "-o",
+			fmt.Sprintf(`jsonpath={.status.backups[?(@.name==%q)].phase}`, slow.Name))
 		return strings.NewReplacer("Taking", "", "Failed", "").Replace(b), err
 	}))
 	f.inject(t, fault.Fault{Kind: fault.Cont, Process: storeProcess, Center: smallStore})
@@ -66,14 +67,16 @@ func TestS58ABackupIsCutShort(t *testing.T) {
 	says(t, must(t)(f.Velero(t.Context(), papersHome, "backup", "create", own, "--include-namespaces", p.Namespace, "--storage-location", remoteCenter,
 		"--include-resources", "deployments", "--wait")), "Completed")
 	version := func() string {
-		return must(t)(f.Kubectl(t.Context(), nil, "--context", lab.DirectContext(papersHome), "-n", "velero", "get", "backups.velero.io/"+own, "-o", "jsonpath={.metadata.resourceVersion}"))
+		return must(t)(f.Kubectl(t.Context(), nil, "--context", lab.DirectContext(papersHome), "-n", "velero", "get",
+			"backups.velero.io/"+own, "-o", "jsonpath={.metadata.resourceVersion}"))
 	}
 	before, began := version(), time.Now()
 
 	noError(t, p.Protect(t.Context(), remoteCenter, papersHome))
 	cut := p.backup(t, remoteCenter, began, v1alpha1.BackupTaking)
 	inVelero := []string{"--context", lab.DirectContext(papersHome), "-n", "velero"}
-	must(t)(f.Kubectl(t.Context(), nil, append(inVelero, "wait", "backups.velero.io/"+cut.Name, "--for=create", "--for=jsonpath={.status.phase}=InProgress", "--timeout=2m")...))
+	must(t)(f.Kubectl(t.Context(), nil,
+		append(inVelero, "wait", "backups.velero.io/"+cut.Name, "--for=create", "--for=jsonpath={.status.phase}=InProgress", "--timeout=2m")...))
 	must(t)(f.Kubectl(t.Context(), nil, append(inVelero, "delete", "pod", "-l", "deploy=velero", "--force", "--grace-period=0")...))
 	if b := p.backup(t, remoteCenter, began, v1alpha1.BackupFailed, v1alpha1.BackupGood); b.Name != cut.Name || b.Phase != v1alpha1.BackupFailed {
 		t.Fatalf("backup %s was cut short, and the first to end is %+v", cut.Name, b)
@@ -104,7 +107,8 @@ func TestS58ABackupIsCutShort(t *testing.T) {
 	says(t, must(t)(f.Velero(t.Context(), papersHome, "backup", "get")), own, good.Name)
 	must(t)(f.Kubectl(t.Context(), nil, "--context", "hub", "-n", p.Namespace, "delete", "backuppolicy/"+papers))
 	noError(t, f.awaitEvery(t.Context(), time.Second, 2*time.Minute, "no check has left anything", func(ctx context.Context) (string, error) {
-		return f.Kubectl(ctx, nil, "--context", lab.DirectContext(good.CheckedIn), "get", "namespaces,restores.velero.io", "-A", "-l", "tripod.dev/backup-of="+p.Namespace, "-o", "name")
+		return f.Kubectl(ctx, nil, "--context", lab.DirectContext(good.CheckedIn), "get", "namespaces,restores.velero.io",
+			"-A", "-l", "tripod.dev/backup-of="+p.Namespace, "-o", "name")
 	}))
 }
 
@@ -218,7 +222,8 @@ func (f *Fleet) renameClass(t *testing.T, cluster, name string) {
 	class := `{"apiVersion":"storage.k8s.io/v1","kind":"StorageClass","metadata":{"name":"` + name + `"},"provisioner":"btrfs.lab.tripod.dev"}`
 	must(t)(f.Kubectl(t.Context(), strings.NewReader(class), "--context", lab.DirectContext(cluster), "apply", "-f", "-"))
 	mapping := func(to string) {
-		must(t)(f.Kubectl(context.WithoutCancel(t.Context()), nil, "--context", "hub", "patch", "cluster/"+cluster, "--type", "merge", "-p", `{"spec":{"storageClasses":`+to+`}}`))
+		must(t)(f.Kubectl(context.WithoutCancel(t.Context()), nil, "--context", "hub", "patch", "cluster/"+cluster, "--type",
+			"merge", "-p", `{"spec":{"storageClasses":`+to+`}}`))
 	}
 	mapping(`[{"name":"btrfs","local":"` + name + `"}]`)
 	t.Cleanup(func() { mapping("null") })

@@ -45,7 +45,8 @@ func TestS62TheConsoleThroughTheLossOfACenter(t *testing.T) {
 	var loss fault.Effect
 	browser.Play(t, "../../..", "lab", setting, func(request string) string {
 		if request == "declare a dependency" { // only for the plan's picture: the archive's run must not wait for the ledger
-			return hub("", "--server", "https://"+f.address(remoteCenter)+":6443", "-n", archive, "patch", "tapp/ledger", "--type", "merge", "-p", `{"spec":{"dependsOn":[{"namespace":"pay","name":"ledger"}]}}`)
+			return hub("", "--server", "https://"+f.address(remoteCenter)+":6443", "-n", archive, "patch", "tapp/ledger",
+				"--type", "merge", "-p", `{"spec":{"dependsOn":[{"namespace":"pay","name":"ledger"}]}}`)
 		}
 		loss = loseUnreplicated(t, b)
 		return loss.Wall.Format(time.RFC3339Nano)

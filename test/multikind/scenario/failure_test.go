@@ -17,7 +17,8 @@ import (
 func (f *Fleet) withoutStandIn(t *testing.T) {
 	t.Helper()
 	patch := func(ctx context.Context, policy string) (string, error) {
-		return f.Kubectl(ctx, nil, "--context", "hub", "-n", ledger.Namespace, "patch", "dset", "ledger-db", "--type", "merge", "-p", `{"spec":{"standIn":`+policy+`}}`)
+		return f.Kubectl(ctx, nil, "--context", "hub", "-n", ledger.Namespace, "patch", "dset", "ledger-db", "--type",
+			"merge", "-p", `{"spec":{"standIn":`+policy+`}}`)
 	}
 	must(t)(patch(t.Context(), `"Never"`))
 	t.Cleanup(func() {
@@ -79,7 +80,8 @@ func TestS88MariaDBLosesItsStandby(t *testing.T) {
 }
 
 // primaryFails breaks the primary, and expects a failover for the reason and with the proof.
-func (b *Business) primaryFails(t *testing.T, reason v1alpha1.FaultReason, proof v1alpha1.FenceProof, inject func(primary string) (fault.Effect, error)) (from, to string) {
+func (b *Business) primaryFails(t *testing.T, reason v1alpha1.FaultReason, proof v1alpha1.FenceProof,
+	inject func(primary string) (fault.Effect, error)) (from, to string) {
 	f := b.fleet
 	primary, standby, _ := f.pair(t)
 	_, err := b.surviveFailure(t.Context(), primary, func() (fault.Effect, error) { return inject(primary) })
@@ -89,7 +91,8 @@ func (b *Business) primaryFails(t *testing.T, reason v1alpha1.FaultReason, proof
 	d, err := f.Dataset(t.Context())
 	noError(t, err)
 	t.Logf("%+v", result)
-	if last := d.Status.LastFailure; d.Status.Primary != standby || last == nil || last.Reason != reason || d.Status.FenceProof != proof || !result.EvidenceVerified {
+	if last := d.Status.LastFailure; d.Status.Primary != standby || last == nil || last.Reason != reason ||
+		d.Status.FenceProof != proof || !result.EvidenceVerified {
 		t.Errorf("%s is the primary after the failure %+v, fenced by %s; want %s, %s and %s", d.Status.Primary, last, d.Status.FenceProof, standby, reason, proof)
 	}
 	return primary, standby
@@ -97,7 +100,8 @@ func (b *Business) primaryFails(t *testing.T, reason v1alpha1.FaultReason, proof
 
 // forgetFailure stands for the time after which a new fault no longer counts as the last one's sequel.
 func (f *Fleet) forgetFailure(t *testing.T) {
-	must(t)(f.atHub(t, "-n", ledger.Namespace, "patch", "dset", "ledger-db", "--subresource", "status", "--type", "merge", "-p", `{"status":{"lastFailure":null}}`))
+	must(t)(f.atHub(t, "-n", ledger.Namespace, "patch", "dset", "ledger-db", "--subresource", "status", "--type", "merge",
+		"-p", `{"status":{"lastFailure":null}}`))
 }
 
 func (b *Business) rejoins(t *testing.T, from, to string) {
@@ -253,7 +257,9 @@ func TestS90WhatIsNoFailure(t *testing.T) {
 	b := business(t, f)
 	sessions := func(n int, statement string) func(*testing.T) {
 		return func(t *testing.T) { // a session that finds no free connection fails, and that is expected
-			script := fmt.Sprintf(`for i in $(seq %d); do psql -qAt -h /var/lib/tripod-db/run -U postgres -c "SET statement_timeout = %d" -c "$0" >/dev/null 2>&1 & done; wait`, n, disturbance.Milliseconds())
+			script := fmt.Sprintf(
+				`for i in $(seq %d); do psql -qAt -h /var/lib/tripod-db/run -U postgres -c "SET statement_timeout = %d" -c "$0" >/dev/null 2>&1 & done; wait`,
+				n, disturbance.Milliseconds())
 			began := time.Now()
 			if must(t)(f.execInDatabase(t.Context(), primary, "sh", "-c", script, statement)); time.Since(began) < disturbance {
 				t.Errorf("no session ran %q until its timeout", statement)

@@ -17,7 +17,8 @@ func TestAFailureRowIsMetOnlyIfEveryRoundIsFastAndSafe(t *testing.T) {
 		change func(*failureRound)
 		want   string
 	}{
-		"at the goal": {func(r *failureRound) { r.pause = 5 * time.Second }, `"ours":5,"peer":"objective","theirs":5,"unit":"s","ratio":1,"better":"lower","rounds":2,"goal":"at most 5 s","met":true`},
+		"at the goal": {func(r *failureRound) { r.pause = 5 * time.Second },
+			`"ours":5,"peer":"objective","theirs":5,"unit":"s","ratio":1,"better":"lower","rounds":2,"goal":"at most 5 s","met":true`},
 		"too slow":    {func(r *failureRound) { r.pause = 5001 * time.Millisecond }, `"met":false,"unrecovered":0`},
 		"no recovery": {func(r *failureRound) { r.recovered = false }, `"met":false,"unrecovered":1`},
 		"lost":        {func(r *failureRound) { r.audit.Lost, r.audit.ReadLost = 1, 2 }, `"met":false,"unrecovered":0,"lost":3`},

@@ -270,7 +270,8 @@ rules:
 	if err := f.await(t.Context(), 10*time.Second, "ann may list pods of south-1", awaitPods); err != nil {
 		t.Error(err)
 	}
-	whoami := must(t)(f.Kubectl(t.Context(), nil, "--context", "north-2", "auth", "whoami", "-o", "jsonpath={.status.userInfo.username} {.status.userInfo.groups}"))
+	whoami := must(t)(f.Kubectl(t.Context(), nil, "--context", "north-2", "auth", "whoami", "-o",
+		"jsonpath={.status.userInfo.username} {.status.userInfo.groups}"))
 	if !strings.HasPrefix(whoami, "tripod:admin ") || !strings.Contains(whoami, "system:masters") {
 		t.Errorf("north-2 says that the administrator is %q, wants tripod:admin with the groups the hub gives", whoami)
 	}

@@ -125,10 +125,12 @@ func (f *Fleet) restartCoreDNS(t *testing.T, cluster string) {
 
 // writesByName opens a new connection from a pod to the ledger's name, and requires a primary there.
 func (f *Fleet) writesByName(cluster string) look {
-	script := fmt.Sprintf(`PGPASSWORD=$(cat /etc/tripod-db/%s) psql 'host=%s port=%s user=%s dbname=%s connect_timeout=5 target_session_attrs=read-write' -Atc 'SELECT txid_current()'`,
+	script := fmt.Sprintf(
+		`PGPASSWORD=$(cat /etc/tripod-db/%s) psql 'host=%s port=%s user=%s dbname=%s connect_timeout=5 target_session_attrs=read-write' -Atc 'SELECT txid_current()'`,
 		ledger.ClientPasswordKey, ledger.Host, ledger.Port, ledger.ClientUser, ledger.Database)
 	return func(ctx context.Context) (string, error) {
-		if _, err := f.Kubectl(ctx, nil, "--context", "direct-"+cluster, "-n", ledger.Namespace, "exec", "ledger-db-0", "-c", "database", "--", "sh", "-c", script); err != nil {
+		if _, err := f.Kubectl(ctx, nil, "--context", "direct-"+cluster, "-n", ledger.Namespace, "exec", "ledger-db-0",
+			"-c", "database", "--", "sh", "-c", script); err != nil {
 			return err.Error(), nil
 		}
 		return "", nil
@@ -175,7 +177,8 @@ func TestS85AHubMemberIsCutOffFromTheLeaderOnly(t *testing.T) {
 	}
 	must(t)(mark(ctx, leader, "before"))
 	// Unlike `kubectl wait`, `get --watch` does not reopen a watch that has ended.
-	watch := f.prepare(ctx, "kubernode", append([]string{"kubectl"}, at(remoteCenter, "get", "gsvc/ledger", "--watch", "-o", `jsonpath={.metadata.annotations.partition}{"\n"}`)...)...)
+	watch := f.prepare(ctx, "kubernode",
+		append([]string{"kubectl"}, at(remoteCenter, "get", "gsvc/ledger", "--watch", "-o", `jsonpath={.metadata.annotations.partition}{"\n"}`)...)...)
 	output, err := os.Create(t.TempDir() + "/watch")
 	noError(t, err)
 	defer output.Close()

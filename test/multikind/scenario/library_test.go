@@ -148,29 +148,30 @@ func createOnce(ctx context.Context, api client.Client, o client.Object) error {
 // booksProtected waits until every book is Steady with both copies in its sync set.
 func (f *Fleet) booksProtected(t *testing.T) {
 	t.Helper()
-	err := f.awaitEvery(t.Context(), booksEvery, booksWithin, "every book is Steady in "+shelfCenters[0]+", with both copies in its sync set", func(ctx context.Context) (string, error) {
-		api, err := f.API()
-		if err != nil {
-			return "", err
-		}
-		var all v1alpha1.DatasetList
-		if err := api.List(ctx, &all, client.InNamespace(library)); err != nil {
-			return "", err
-		}
-		ready, last := 0, ""
-		for i := range all.Items {
-			d := &all.Items[i]
-			if d.Status.Phase == v1alpha1.DatasetSteady && d.Status.Primary == shelfCenters[0] && len(d.Status.SyncSet) == len(shelfCenters) {
-				ready++
-				continue
+	err := f.awaitEvery(t.Context(), booksEvery, booksWithin, "every book is Steady in "+shelfCenters[0]+", with both copies in its sync set",
+		func(ctx context.Context) (string, error) {
+			api, err := f.API()
+			if err != nil {
+				return "", err
 			}
-			last = fmt.Sprintf("%s is %s in %q at epoch %d, sync set %v: %s", d.Name, d.Status.Phase, d.Status.Primary, d.Status.Epoch, d.Status.SyncSet, states(d))
-		}
-		if ready < books {
-			return fmt.Sprintf("%d of %d; %s", ready, books, last), nil
-		}
-		return "", nil
-	})
+			var all v1alpha1.DatasetList
+			if err := api.List(ctx, &all, client.InNamespace(library)); err != nil {
+				return "", err
+			}
+			ready, last := 0, ""
+			for i := range all.Items {
+				d := &all.Items[i]
+				if d.Status.Phase == v1alpha1.DatasetSteady && d.Status.Primary == shelfCenters[0] && len(d.Status.SyncSet) == len(shelfCenters) {
+					ready++
+					continue
+				}
+				last = fmt.Sprintf("%s is %s in %q at epoch %d, sync set %v: %s", d.Name, d.Status.Phase, d.Status.Primary, d.Status.Epoch, d.Status.SyncSet, states(d))
+			}
+			if ready < books {
+				return fmt.Sprintf("%d of %d; %s", ready, books, last), nil
+			}
+			return "", nil
+		})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,8 @@ func TestS16TheFenceSaysYesAndDoesNothing(t *testing.T) {
 	}
 	run := f.order(t, "failover", shelf+"/"+shelf, "--to", target)
 	address := f.shelfAddress(source)
-	f.saysWhy(t, run, "driver register says that its copy in "+source+" has stopped, which is not believed", address+" accepts connections", "tripodctl attest "+run)
+	f.saysWhy(t, run, "driver register says that its copy in "+source+" has stopped, which is not believed",
+		address+" accepts connections", "tripodctl attest "+run)
 	wrote := w.count(source)
 	err := f.Throughout(t.Context(), partitionLasts, "nobody is promoted on the word of the API", func(ctx context.Context) (string, error) {
 		d, err := f.register(ctx)
@@ -33,7 +34,8 @@ func TestS16TheFenceSaysYesAndDoesNothing(t *testing.T) {
 			return "", err
 		}
 		if d.Status.Phase != v1alpha1.DatasetFencing || d.Status.Epoch != before.Status.Epoch+1 || w.count(target) != 0 {
-			return fmt.Sprintf("the dataset is %s at epoch %d with the proof %q; %s has acknowledged %d lines", d.Status.Phase, d.Status.Epoch, d.Status.FenceProof, target, w.count(target)), nil
+			return fmt.Sprintf("the dataset is %s at epoch %d with the proof %q; %s has acknowledged %d lines", d.Status.Phase,
+				d.Status.Epoch, d.Status.FenceProof, target, w.count(target)), nil
 		}
 		return "", nil
 	})

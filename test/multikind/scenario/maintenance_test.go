@@ -67,13 +67,15 @@ func (f *Fleet) checkDrained(t *testing.T, center, standby string) {
 	t.Helper()
 	d, err := f.Dataset(t.Context())
 	noError(t, err)
-	if d.Status.Primary != standby || slices.Contains(slices.Concat(d.Status.SyncSet, d.Status.SyncTarget), center) || !slices.Contains(d.Status.SyncSet, remoteCenter) {
+	if d.Status.Primary != standby || slices.Contains(slices.Concat(d.Status.SyncSet, d.Status.SyncTarget), center) ||
+		!slices.Contains(d.Status.SyncSet, remoteCenter) {
 		t.Errorf("the primary is in %s, with the sync set %v and the target %v", d.Status.Primary, d.Status.SyncSet, d.Status.SyncTarget)
 	}
 	if leader := must(t)(f.Leader(t.Context())); leader == center {
 		t.Errorf("%s still leads the hub", center)
 	}
-	if n := must(t)(f.Kubectl(t.Context(), nil, "--context", "direct-"+center, "-n", "pay", "get", "deployment", "ledger-api", "-o", "jsonpath={.spec.replicas}")); n != "0" {
+	if n := must(t)(f.Kubectl(t.Context(), nil, "--context", "direct-"+center, "-n", "pay", "get", "deployment",
+		"ledger-api", "-o", "jsonpath={.spec.replicas}")); n != "0" {
 		t.Errorf("%s has %s replicas of the API", center, n)
 	}
 	says(t, must(t)(f.Tripodctl(t.Context(), "maintenance", "start", center)), "may be switched off")

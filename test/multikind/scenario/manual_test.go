@@ -19,9 +19,10 @@ func TestS49TheManualIsFollowed(t *testing.T) {
 	for page, want := range map[string]string{"place-an-application": "hello", "routes-and-dns": "ledger-db-0", "operations": "tripod_store_quota_bytes"} {
 		says(t, f.follows(t, page, ""), want)
 	}
-	noError(t, f.awaitEvery(t.Context(), time.Second, 2*time.Minute, "the applications of earlier scenarios are well, or gone", func(ctx context.Context) (string, error) {
-		return "", f.prepare(ctx, "tripodctl", "apps").Run()
-	}))
+	noError(t, f.awaitEvery(t.Context(), time.Second, 2*time.Minute, "the applications of earlier scenarios are well, or gone",
+		func(ctx context.Context) (string, error) {
+			return "", f.prepare(ctx, "tripodctl", "apps").Run()
+		}))
 	says(t, f.follows(t, "first-hour", "Look around"), "ledger-db-0")
 }
 

@@ -112,7 +112,8 @@ func (f *Fleet) cancelCommits(ctx context.Context, center string, config traffic
 	}
 	defer session.HangUp()
 	var waiting string
-	err = session.QueryRowContext(ctx, "SELECT coalesce(group_concat(id SEPARATOR ' '), '') FROM information_schema.PROCESSLIST WHERE info = 'COMMIT'").Scan(&waiting)
+	err = session.QueryRowContext(ctx,
+		"SELECT coalesce(group_concat(id SEPARATOR ' '), '') FROM information_schema.PROCESSLIST WHERE info = 'COMMIT'").Scan(&waiting)
 	for id := range strings.FieldsSeq(waiting) {
 		_, _ = session.ExecContext(ctx, "KILL QUERY "+id) // its client may have gone meanwhile
 	}

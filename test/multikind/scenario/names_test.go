@@ -69,7 +69,8 @@ func TestS68EndpointsAreDrainedAndFallSilent(t *testing.T) {
 		return must(t)(f.Kubectl(context.WithoutCancel(ctx), strings.NewReader(input), append([]string{"--context", "hub", "-n", "pay"}, arguments...)...))
 	}
 	declare := func(name, mode string, endpoints ...string) {
-		hub(fmt.Sprintf("{apiVersion: tripod.dev/v1alpha1, kind: GlobalService, metadata: {name: %s}, spec: {host: %[1]s.pay.example.test, mode: %s, endpoints: [%s]}}\n",
+		hub(fmt.Sprintf(
+			"{apiVersion: tripod.dev/v1alpha1, kind: GlobalService, metadata: {name: %s}, spec: {host: %[1]s.pay.example.test, mode: %s, endpoints: [%s]}}\n",
 			name, mode, strings.Join(endpoints, ", ")), "apply", "-f", "/dev/stdin")
 	}
 	at := func(cluster string, l *listener, state string) string {

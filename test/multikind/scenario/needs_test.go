@@ -121,7 +121,8 @@ func TestS23TheTargetLacksSomething(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-	said := must(t)(f.Kubectl(t.Context(), nil, "--context", "hub", "-n", ledger.Namespace, "get", "application", "ledger", "-o", `jsonpath={.status.conditions[?(@.type=="Ready")]}`))
+	said := must(t)(f.Kubectl(t.Context(), nil, "--context", "hub", "-n", ledger.Namespace, "get", "application",
+		"ledger", "-o", `jsonpath={.status.conditions[?(@.type=="Ready")]}`))
 	says(t, said, `"status":"False"`, standby)
 	f.tell(said)
 	for name, uid := range running {
@@ -197,29 +198,30 @@ func (f *Fleet) podsOf(t *testing.T, center, namespace string) map[string]string
 // saying so.
 func (f *Fleet) awaitFailed(t *testing.T, target string, want map[string]string) error {
 	t.Helper()
-	return f.await(t.Context(), 2*time.Minute, fmt.Sprintf("the preflight of %s fails in %d checks", target, len(want)), func(ctx context.Context) (string, error) {
-		api, err := f.API()
-		if err != nil {
-			return "", err
-		}
-		var app v1alpha1.Application
-		if err := api.Get(ctx, client.ObjectKey{Namespace: ledger.Namespace, Name: "ledger"}, &app); err != nil {
-			return "", err
-		}
-		failed := 0
-		var wrong []string
-		for _, c := range app.Status.Preflight {
-			if c.Target != target || c.Result != v1alpha1.PreflightFailed {
-				continue
+	return f.await(t.Context(), 2*time.Minute, fmt.Sprintf("the preflight of %s fails in %d checks", target, len(want)),
+		func(ctx context.Context) (string, error) {
+			api, err := f.API()
+			if err != nil {
+				return "", err
 			}
-			failed++
-			if text, ok := want[c.Check]; !ok || !strings.Contains(c.Message, text) {
-				wrong = append(wrong, fmt.Sprintf("%s: %s", c.Check, c.Message))
+			var app v1alpha1.Application
+			if err := api.Get(ctx, client.ObjectKey{Namespace: ledger.Namespace, Name: "ledger"}, &app); err != nil {
+				return "", err
 			}
-		}
-		if failed != len(want) {
-			wrong = append(wrong, fmt.Sprintf("%d failed", failed))
-		}
-		return strings.Join(wrong, "; "), nil
-	})
+			failed := 0
+			var wrong []string
+			for _, c := range app.Status.Preflight {
+				if c.Target != target || c.Result != v1alpha1.PreflightFailed {
+					continue
+				}
+				failed++
+				if text, ok := want[c.Check]; !ok || !strings.Contains(c.Message, text) {
+					wrong = append(wrong, fmt.Sprintf("%s: %s", c.Check, c.Message))
+				}
+			}
+			if failed != len(want) {
+				wrong = append(wrong, fmt.Sprintf("%d failed", failed))
+			}
+			return strings.Join(wrong, "; "), nil
+		})
 }

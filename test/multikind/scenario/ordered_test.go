@@ -29,7 +29,8 @@ func TestOrderedFailover(t *testing.T) {
 	if err := f.AwaitProtected(t.Context(), 2*time.Minute, before.Status.Primary, to); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.Tripodctl(t.Context(), "failover", application, "--to", before.Status.Primary); err == nil || !strings.Contains(err.Error(), "active in "+before.Status.Primary+" already") {
+	if _, err := f.Tripodctl(t.Context(), "failover", application, "--to", before.Status.Primary); err == nil ||
+		!strings.Contains(err.Error(), "active in "+before.Status.Primary+" already") {
 		t.Errorf("a failover to where it is: %v", err)
 	}
 	said := must(t)(f.Tripodctl(t.Context(), "failover", application, "--to", to))

@@ -78,7 +78,8 @@ func TestS36Overload(t *testing.T) {
 	pauses, err := b.pauses(began)
 	must(t)("", err)
 	b.longest = pauses[0]
-	t.Logf("%d writes were taken and %d got 429; %d names were answered; the ledger's writes paused for %v at most", o.written.Load(), o.refused.Load(), o.names.Load(), pauses[0])
+	t.Logf("%d writes were taken and %d got 429; %d names were answered; the ledger's writes paused for %v at most",
+		o.written.Load(), o.refused.Load(), o.names.Load(), pauses[0])
 	if after, err := f.Dataset(t.Context(), remoteCenter); err != nil || after.Status.Epoch != before.Status.Epoch || o.started(before.Status.Primary) != started {
 		t.Errorf("the database has stopped or moved: %v, %+v", err, after)
 	}

@@ -42,7 +42,8 @@ func (f *Fleet) TryBackup(ctx context.Context, megabytes int, way func(Papers, c
 // ByVelero uses Velero's own command line. It stops the old side before the restore, as a run does.
 func (p Papers) ByVelero(ctx context.Context) (trial Trial, _ error) {
 	began := time.Now()
-	_, err := p.Velero(ctx, papersHome, "backup", "create", p.Namespace, "--include-namespaces", p.Namespace, "--storage-location", trialStore, "--snapshot-move-data")
+	_, err := p.Velero(ctx, papersHome, "backup", "create", p.Namespace, "--include-namespaces", p.Namespace,
+		"--storage-location", trialStore, "--snapshot-move-data")
 	if err != nil {
 		return trial, err
 	}
@@ -110,8 +111,10 @@ func (p Papers) ByPolicy(ctx context.Context) (trial Trial, _ error) {
 	if err := p.apply(ctx, "hub", fmt.Sprintf(trialOrder, run, good.Name, trialTarget)); err != nil {
 		return trial, err
 	}
-	_, err = p.Kubectl(ctx, nil, "--context", lab.DirectContext(trialTarget), "-n", "velero", "wait", "backups.velero.io/"+good.Name, "--for=create", "--timeout=2m")
-	_, checking := p.Kubectl(ctx, nil, "--context", lab.DirectContext(good.CheckedIn), "wait", "namespaces", "--selector", "tripod.dev/backup-of="+p.Namespace, "--for=delete", "--timeout=2m")
+	_, err = p.Kubectl(ctx, nil, "--context", lab.DirectContext(trialTarget), "-n", "velero", "wait", "backups.velero.io/"+good.Name,
+		"--for=create", "--timeout=2m")
+	_, checking := p.Kubectl(ctx, nil, "--context", lab.DirectContext(good.CheckedIn), "wait", "namespaces", "--selector",
+		"tripod.dev/backup-of="+p.Namespace, "--for=delete", "--timeout=2m")
 	if err := errors.Join(err, checking, p.awaitPhase(ctx, run, v1alpha1.RunAwaitingApproval)); err != nil {
 		return trial, err
 	}
@@ -138,6 +141,7 @@ spec: {application: {namespace: NAMESPACE, name: papers}, action: Failover, back
 `
 
 func (p Papers) awaitPhase(ctx context.Context, run string, phase v1alpha1.RunPhase) error {
-	_, err := p.Kubectl(ctx, nil, "--context", "hub", "wait", "recoveryrun/"+run, "--for=jsonpath={.status.phase}="+string(phase), "--timeout="+backupWithin.String())
+	_, err := p.Kubectl(ctx, nil, "--context", "hub", "wait", "recoveryrun/"+run, "--for=jsonpath={.status.phase}="+string(phase),
+		"--timeout="+backupWithin.String())
 	return err
 }

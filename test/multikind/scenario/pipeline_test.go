@@ -78,7 +78,8 @@ func TestS1APipelineGoesOnThroughTheLossOfACenter(t *testing.T) {
 	if !slices.Contains(clusters, result.Promoted) {
 		t.Fatalf("the run names no cluster that took over: %+v", result)
 	}
-	round := must(t)(f.Kubectl(t.Context(), nil, "--kubeconfig", filepath.Join(running.folder, "kubeconfig"), "--context", result.Promoted, "-n", ledger.Namespace, "get", "deployment", "pipeline",
+	round := must(t)(f.Kubectl(t.Context(), nil, "--kubeconfig", filepath.Join(running.folder, "kubeconfig"), "--context",
+		result.Promoted, "-n", ledger.Namespace, "get", "deployment", "pipeline",
 		"-o", `jsonpath={.spec.template.metadata.labels.round} {.status.readyReplicas}`))
 	if round != fmt.Sprintf("%d 1", last) {
 		t.Errorf("in %s round and ready replicas are %q, want those of the last round %d", result.Promoted, round, last)

@@ -27,7 +27,8 @@ func failsOverAfter(t *testing.T, kind fault.Kind) {
 	noError(t, err)
 	b := business(t, f)
 	noError(t, b.AwaitTransfers(t.Context(), 200, time.Minute))
-	t.Log("the active agent replica and the pods:\n" + must(t)(f.Kubectl(t.Context(), nil, "--context", "direct-"+r.primary, "-n", "tripod-system", "get", "leases,pods", "-o", "wide")))
+	t.Log("the active agent replica and the pods:\n" +
+		must(t)(f.Kubectl(t.Context(), nil, "--context", "direct-"+r.primary, "-n", "tripod-system", "get", "leases,pods", "-o", "wide")))
 	effect, err := x.inject(t.Context(), f, r)
 	noError(t, err)
 

@@ -51,7 +51,8 @@ func (f *Fleet) startPrometheus(t *testing.T) *watcher {
 		t.Fatal("the manual's targets are not those that this test replaces")
 	}
 	t.Cleanup(func() {
-		_, _ = f.Kubectl(context.WithoutCancel(t.Context()), nil, "--context", "hub", "-n", "tripod-system", "delete", "serviceaccount/prometheus", "clusterrole/metrics", "clusterrolebinding/metrics")
+		_, _ = f.Kubectl(context.WithoutCancel(t.Context()), nil, "--context", "hub", "-n", "tripod-system", "delete",
+			"serviceaccount/prometheus", "clusterrole/metrics", "clusterrolebinding/metrics")
 	})
 	for line := range strings.Lines(monitoringBlock(t, "sh")) {
 		command, file, _ := strings.Cut(strings.TrimSpace(line), " > ")
@@ -63,7 +64,8 @@ func (f *Fleet) startPrometheus(t *testing.T) *watcher {
 		noError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	w := &watcher{t: t, address: freeport.Addresses(t, 1)[0], begun: time.Now()}
-	kubeapi.Run(t, filepath.Join(f.config.BinDir, "prometheus"), "--config.file", filepath.Join(dir, "prometheus.yml"), "--web.listen-address", w.address, "--storage.tsdb.path", filepath.Join(dir, "data"))
+	kubeapi.Run(t, filepath.Join(f.config.BinDir, "prometheus"), "--config.file", filepath.Join(dir, "prometheus.yml"),
+		"--web.listen-address", w.address, "--storage.tsdb.path", filepath.Join(dir, "data"))
 	return w
 }
 
@@ -109,7 +111,8 @@ func (w *watcher) ever(query string) []series {
 	w.t.Helper()
 	var data struct{ Result []series }
 	noError(w.t, w.get(w.t.Context(), "query_range", url.Values{
-		"query": {strings.ReplaceAll(query, "$__rate_interval", "30s")}, "start": {fmt.Sprint(w.begun.Unix())}, "end": {fmt.Sprint(time.Now().Unix() + 1)}, "step": {"1"},
+		"query": {strings.ReplaceAll(query, "$__rate_interval", "30s")}, "start": {fmt.Sprint(w.begun.Unix())},
+		"end": {fmt.Sprint(time.Now().Unix() + 1)}, "step": {"1"},
 	}, &data))
 	return data.Result
 }

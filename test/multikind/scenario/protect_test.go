@@ -163,7 +163,8 @@ func TestS63ADatabaseInTheImagesVolumeIsRescuedAndProtected(t *testing.T) {
 	orders := s.sql(t, "SELECT count(*) FROM orders")
 
 	// The backup from before the takeover and the WAL from after it restore every order.
-	restored := s.inPod(t, "north-1", pgBackRest+"check; "+pgBackRest+"--set=$(ls /var/lib/postgresql/repo/backup/shop | grep F$) --pg1-path=/tmp/restored --archive-mode=off restore\n"+`
+	restored := s.inPod(t, "north-1",
+		pgBackRest+"check; "+pgBackRest+"--set=$(ls /var/lib/postgresql/repo/backup/shop | grep F$) --pg1-path=/tmp/restored --archive-mode=off restore\n"+`
 		gosu postgres pg_ctl start -s -l /tmp/restored.log -D /tmp/restored -o '-p 5433 -k /tmp -c max_wal_senders=16 -c hot_standby=off'
 		for _ in $(seq 600); do psql -h /tmp -p 5433 -U shop -Atc 'SELECT count(*) FROM orders' 2>/dev/null && break; sleep 0.1; done
 		gosu postgres pg_ctl stop -s -m immediate -D /tmp/restored
@@ -194,7 +195,8 @@ func TestS63AFailedTakeoverIsRolledBack(t *testing.T) {
 		if left := s.kubectl(t, "hub", "get dset,pl,tapp,globalservices,statefulsets,services,secrets -o name"); strings.TrimSpace(left) != "" {
 			t.Errorf("the hub still has %s", left)
 		}
-		says(t, s.inPod(t, "north-1", `cat $PGDATA/postgresql.auto.conf; ls -d $PGDATA/{tripod,data} 2>&1 | grep -c 'No such'; psql -U shop -Atc "SELECT 'roles=' || count(*) FROM pg_roles WHERE rolname LIKE 'tripod%'"`),
+		says(t, s.inPod(t, "north-1",
+			`cat $PGDATA/postgresql.auto.conf; ls -d $PGDATA/{tripod,data} 2>&1 | grep -c 'No such'; psql -U shop -Atc "SELECT 'roles=' || count(*) FROM pg_roles WHERE rolname LIKE 'tripod%'"`),
 			"listen_addresses", "\n2\n", "roles=0")
 		s.kubectl(t, "direct-north-2", "wait pod/postgres-0 --for delete --timeout 1m")
 	}
@@ -259,7 +261,8 @@ func TestS63BitnamisChartIsProtected(t *testing.T) {
 	// Only the standbys' clusters have this guard image, so the rollback must work without it.
 	const guardImage = "127.0.0.1:1/guard:dev"
 	for _, cluster := range []string{"north-2", "south-1"} {
-		tag, err := f.Lab.Command(t.Context(), cluster, "ctr", "--address", center.ContainerdSocket, "--namespace", "k8s.io", "images", "tag", "--force", "tripod.dev/guard:dev", guardImage)
+		tag, err := f.Lab.Command(t.Context(), cluster, "ctr", "--address", center.ContainerdSocket, "--namespace", "k8s.io",
+			"images", "tag", "--force", "tripod.dev/guard:dev", guardImage)
 		noError(t, err)
 		noError(t, tag.Run())
 	}

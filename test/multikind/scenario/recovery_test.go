@@ -189,7 +189,8 @@ func (f *Fleet) rejoin(t *testing.T) {
 	t.Helper()
 	for _, center := range city {
 		f.loseMember(t, center)
-		must(t)(f.Tripodctl(t.Context(), "hub", "add", "hub-"+center, "--region", "north", "--center", center, "--address", f.address(center), "--hub", f.address(remoteCenter)))
+		must(t)(f.Tripodctl(t.Context(), "hub", "add", "hub-"+center, "--region", "north", "--center", center, "--address",
+			f.address(center), "--hub", f.address(remoteCenter)))
 		f.inject(t, fault.Fault{Kind: fault.PowerOn, Center: center})
 	}
 	err := f.await(t.Context(), 2*time.Minute, "three members vote again", func(ctx context.Context) (string, error) {

@@ -60,7 +60,8 @@ func TestS11TheHubIsRestoredFromAnOldBackup(t *testing.T) {
 	}
 	nothingDeleted(t, f, placed)
 	f.hasExtra(t)
-	says(t, must(t)(f.Tripodctl(t.Context(), "hub", "restore", "approve", "--incarnation", fmt.Sprint(incarnation+1), "--hub", f.address(remoteCenter))), "approved by tripod:admin")
+	says(t, must(t)(f.Tripodctl(t.Context(), "hub", "restore", "approve", "--incarnation", fmt.Sprint(incarnation+1), "--hub", f.address(remoteCenter))),
+		"approved by tripod:admin")
 	if err := b.AwaitTransfers(t.Context(), 100, 2*time.Minute); err != nil {
 		t.Errorf("transfers under the restored hub: %v", err)
 	}
@@ -149,7 +150,8 @@ func (f *Fleet) sealedHub(t *testing.T, primary string) {
 		t.Fatal(err)
 	}
 	t.Log(shown)
-	says(t, shown, "read-only until", "Dataset", "pay/ledger-db", "primary "+primary, "the hub takes over the clusters' epoch", "ConfigMap/"+guest+"/extra", "it stays")
+	says(t, shown, "read-only until", "Dataset", "pay/ledger-db", "primary "+primary, "the hub takes over the clusters' epoch",
+		"ConfigMap/"+guest+"/extra", "it stays")
 	_, err = f.Kubectl(t.Context(), nil, "--context", "hub", "--server", "https://"+f.address(remoteCenter)+":6443", "create", "namespace", guest)
 	saysError(t, err, "restored from a backup and is read-only", "tripodctl hub restore diff")
 }

@@ -18,11 +18,13 @@ func TestS40ANewTemplateRolls(t *testing.T) {
 		must(t)(f.atHub(t, "-n", "pay", "patch", "statefulset", "ledger-db", "-p", `{"spec":`+spec+`}`))
 	}
 	template := func(image string) {
-		patch(fmt.Sprintf(`{"template":{"metadata":{"annotations":{"s40":%q}},"spec":{"containers":[{"name":"database","image":%q,"imagePullPolicy":"Never"}]}}}`, time.Now(), image))
+		patch(fmt.Sprintf(`{"template":{"metadata":{"annotations":{"s40":%q}},"spec":{"containers":[{"name":"database","image":%q,"imagePullPolicy":"Never"}]}}}`,
+			time.Now(), image))
 	}
 	patch(`{"updateStrategy":null}`)
 	f.awaitOutput(t, "restart all copies at once", true, "preflight", "pay/ledger")
-	must(t)(f.atHub(t, "-n", "pay", "patch", "statefulset", "ledger-db", "--type", "merge", "-p", `{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}`))
+	must(t)(f.atHub(t, "-n", "pay", "patch", "statefulset", "ledger-db", "--type", "merge", "-p",
+		`{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}`))
 	f.awaitOutput(t, "restart all copies at once", false, "preflight", "pay/ledger")
 	f.rolls(t, func(string) {
 		template("tripod.dev/postgresql:missing")
@@ -30,7 +32,8 @@ func TestS40ANewTemplateRolls(t *testing.T) {
 		template("tripod.dev/postgresql:15")
 	})
 	for _, c := range f.Lab.Centers() {
-		if n := must(t)(f.Kubectl(t.Context(), nil, "--context", "direct-"+c.Name, "-n", "pay", "get", "statefulset", "ledger-db", "-o", "jsonpath={.status.updatedReplicas}")); n != "1" {
+		if n := must(t)(f.Kubectl(t.Context(), nil, "--context", "direct-"+c.Name, "-n", "pay", "get", "statefulset",
+			"ledger-db", "-o", "jsonpath={.status.updatedReplicas}")); n != "1" {
 			t.Errorf("%s has %q pods of the new template", c.Name, n)
 		}
 	}
@@ -104,7 +107,8 @@ func (f *Fleet) rollsUnder(t *testing.T, b *Business, change func(primary string
 func TestS41ADatabaseIsNotStoppedInSilence(t *testing.T) {
 	f := fleet(t)
 	primary, standby, _ := f.pair(t)
-	for _, object := range []string{"cluster/" + primary, "cluster/" + standby, "dset/ledger-db", "placement/ledger-db", "statefulset/ledger-db", "namespace/pay", "crd/datasets.tripod.dev"} {
+	for _, object := range []string{"cluster/" + primary, "cluster/" + standby, "dset/ledger-db", "placement/ledger-db",
+		"statefulset/ledger-db", "namespace/pay", "crd/datasets.tripod.dev"} {
 		if _, err := f.atHub(t, "-n", "pay", "delete", object, "--dry-run=server"); err == nil || !strings.Contains(err.Error(), "dataset pay/ledger-db") {
 			t.Errorf("delete %s: %v", object, err)
 		}
@@ -119,14 +123,15 @@ func TestS41ADatabaseIsNotStoppedInSilence(t *testing.T) {
 // awaitOutput waits until tripodctl prints the words, or until it does not.
 func (f *Fleet) awaitOutput(t *testing.T, words string, printed bool, arguments ...string) {
 	t.Helper()
-	must(t)("", f.awaitEvery(t.Context(), time.Second, 90*time.Second, fmt.Sprintf("%q is printed: %t", words, printed), func(ctx context.Context) (string, error) {
-		said, _ := f.prepare(ctx, "tripodctl", arguments...).CombinedOutput() // the exit code tells of the ledger
-		if strings.Contains(string(said), words) != printed {
-			return "tripodctl says " + string(said), nil
-		}
-		t.Logf("%s", said)
-		return "", nil
-	}))
+	must(t)("", f.awaitEvery(t.Context(), time.Second, 90*time.Second, fmt.Sprintf("%q is printed: %t", words, printed),
+		func(ctx context.Context) (string, error) {
+			said, _ := f.prepare(ctx, "tripodctl", arguments...).CombinedOutput() // the exit code tells of the ledger
+			if strings.Contains(string(said), words) != printed {
+				return "tripodctl says " + string(said), nil
+			}
+			t.Logf("%s", said)
+			return "", nil
+		}))
 }
 
 // retire allows the deletion of a namespace's databases.

@@ -113,7 +113,8 @@ spec: {use: %s, applications: {names: [{namespace: pay, name: ledger}]}, hooks: 
 
 // create makes the objects of a YAML text in the hub, and returns their names.
 func (f *Fleet) create(t *testing.T, format string, values ...any) (string, error) {
-	return f.Kubectl(t.Context(), strings.NewReader("---\n"+fmt.Sprintf(format, values...)), "--context", "hub", "create", "-f", "-", "-o", "jsonpath={.metadata.name}")
+	return f.Kubectl(t.Context(), strings.NewReader("---\n"+fmt.Sprintf(format, values...)), "--context", "hub", "create",
+		"-f", "-", "-o", "jsonpath={.metadata.name}")
 }
 
 // atHub runs kubectl at the hub's member in the far region, which keeps its power.

@@ -141,7 +141,8 @@ func (s *scribe) explain(ctx context.Context) {
 	said, _ := s.fleet.Kubectl(ctx, nil, "--context", "hub", "-n", s.namespace, "get", "dset", "-o", "jsonpath={.items[*].status}")
 	s.t.Log(said)
 	for _, c := range []string{scribeHome, scribeAway} {
-		said, _ = s.fleet.Kubectl(ctx, nil, "--context", "direct-"+c, "-n", s.namespace, "get", "vr,vgr", "-o", "jsonpath={.items[*]['metadata.annotations','spec','status']}")
+		said, _ = s.fleet.Kubectl(ctx, nil, "--context", "direct-"+c, "-n", s.namespace, "get", "vr,vgr", "-o",
+			"jsonpath={.items[*]['metadata.annotations','spec','status']}")
 		pods, _ := s.fleet.Kubectl(ctx, nil, "--context", "direct-"+c, "-n", s.namespace, "get", "pods,deployments,pvc,volumesnapshots")
 		s.t.Logf("%s: %s\n%s", c, said, pods)
 	}

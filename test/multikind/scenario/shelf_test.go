@@ -187,15 +187,16 @@ func dropRegisters(t *testing.T, f *Fleet, namespace string) {
 func (f *Fleet) shelfProtected(t *testing.T, epoch int64) *v1alpha1.Dataset {
 	t.Helper()
 	var d *v1alpha1.Dataset
-	err := f.await(t.Context(), 3*time.Minute, fmt.Sprintf("the register is Steady at epoch %d, with both copies in its sync set", epoch), func(ctx context.Context) (missing string, err error) {
-		if d, err = f.register(ctx); err != nil {
-			return "", err
-		}
-		if d.Status.Phase != v1alpha1.DatasetSteady || d.Status.Epoch != epoch || len(d.Status.SyncSet) != len(shelfCenters) {
-			missing = fmt.Sprintf("it is %s at epoch %d, sync set %v: %s", d.Status.Phase, d.Status.Epoch, d.Status.SyncSet, states(d))
-		}
-		return missing, nil
-	})
+	err := f.await(t.Context(), 3*time.Minute, fmt.Sprintf("the register is Steady at epoch %d, with both copies in its sync set", epoch),
+		func(ctx context.Context) (missing string, err error) {
+			if d, err = f.register(ctx); err != nil {
+				return "", err
+			}
+			if d.Status.Phase != v1alpha1.DatasetSteady || d.Status.Epoch != epoch || len(d.Status.SyncSet) != len(shelfCenters) {
+				missing = fmt.Sprintf("it is %s at epoch %d, sync set %v: %s", d.Status.Phase, d.Status.Epoch, d.Status.SyncSet, states(d))
+			}
+			return missing, nil
+		})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,7 +214,8 @@ func (f *Fleet) register(ctx context.Context) (*v1alpha1.Dataset, error) {
 
 // lie breaks the API that the register's driver is given, or mends it.
 func (f *Fleet) lie(ctx context.Context, center string, lies bool) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+net.JoinHostPort(f.address(center), shelfControl)+"/lie?fence="+strconv.FormatBool(lies), nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost,
+		"http://"+net.JoinHostPort(f.address(center), shelfControl)+"/lie?fence="+strconv.FormatBool(lies), nil)
 	if err != nil {
 		return err
 	}

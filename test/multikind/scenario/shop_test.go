@@ -284,7 +284,8 @@ func (s *shop) allWrite(t *testing.T, o *orders) {
 func (s *shop) holds(t *testing.T, o *orders) {
 	t.Helper()
 	o.stop()
-	if lost := s.sql(t, "SELECT count(*) FROM unnest('{"+strings.Join(o.acknowledged, ",")+"}'::bigint[]) id WHERE NOT EXISTS (SELECT FROM orders o WHERE o.id = id.id)"); lost != "0" {
+	if lost := s.sql(t, "SELECT count(*) FROM unnest('{"+strings.Join(o.acknowledged, ",")+
+		"}'::bigint[]) id WHERE NOT EXISTS (SELECT FROM orders o WHERE o.id = id.id)"); lost != "0" {
 		t.Errorf("%s of %d acknowledged orders are lost", lost, len(o.acknowledged))
 	}
 }

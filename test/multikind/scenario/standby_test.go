@@ -91,17 +91,18 @@ func (n tenant) has(center, field, want string) {
 // is waits until a condition of an application has a status, and a message with some text.
 func (n tenant) is(application, condition, status, text string, avoid ...string) (app v1alpha1.Application) {
 	n.t.Helper()
-	err := n.await(n.t.Context(), 2*time.Minute, fmt.Sprintf("%s of %s is %s and says %q", condition, application, status, text), func(ctx context.Context) (string, error) {
-		api, err := n.API(avoid...)
-		if app = (v1alpha1.Application{}); err == nil {
-			err = api.Get(ctx, client.ObjectKey{Namespace: n.namespace, Name: application}, &app)
-		}
-		if c := meta.FindStatusCondition(app.Status.Conditions, condition); c != nil && string(c.Status) == status && strings.Contains(c.Message, text) {
-			n.tell(fmt.Sprintf("%s of %s is %s: %s", condition, application, status, c.Message))
-			return "", nil
-		}
-		return fmt.Sprintf("%+v", app.Status), err
-	})
+	err := n.await(n.t.Context(), 2*time.Minute, fmt.Sprintf("%s of %s is %s and says %q", condition, application, status, text),
+		func(ctx context.Context) (string, error) {
+			api, err := n.API(avoid...)
+			if app = (v1alpha1.Application{}); err == nil {
+				err = api.Get(ctx, client.ObjectKey{Namespace: n.namespace, Name: application}, &app)
+			}
+			if c := meta.FindStatusCondition(app.Status.Conditions, condition); c != nil && string(c.Status) == status && strings.Contains(c.Message, text) {
+				n.tell(fmt.Sprintf("%s of %s is %s: %s", condition, application, status, c.Message))
+				return "", nil
+			}
+			return fmt.Sprintf("%+v", app.Status), err
+		})
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -176,7 +177,8 @@ func TestS54AReleaseMovesWithItsDatabase(t *testing.T) {
 	primary, standby, _ := f.pair(t)
 	pay, b := tenant{f, t, ledger.Namespace}, business(t, f)
 	selects := func(standby string) error {
-		_, err := f.Kubectl(context.WithoutCancel(t.Context()), nil, "--context", "hub", "-n", pay.namespace, "patch", "application", "ledger", "--type", "merge", "-p", "spec: {standby: "+standby+"}")
+		_, err := f.Kubectl(context.WithoutCancel(t.Context()), nil, "--context", "hub", "-n", pay.namespace, "patch",
+			"application", "ledger", "--type", "merge", "-p", "spec: {standby: "+standby+"}")
 		return err
 	}
 	t.Cleanup(func() {

@@ -33,7 +33,8 @@ func TestS93StatusAndReportsTellTheTruth(t *testing.T) {
 		run, err := f.recoveryRun(t.Context(), result.Run)
 		noError(t, err)
 		rto := strings.TrimRight(strings.TrimRight(run.Status.Measured.RTO(), "0"), ".")
-		says(t, must(t)(f.Tripodctl(t.Context(), "compliance", "-o", "csv", "--from", time.Now().UTC().AddDate(0, 0, -1).Format(time.DateOnly))), ","+rto+",0,", result.Run, "Succeeded")
+		says(t, must(t)(f.Tripodctl(t.Context(), "compliance", "-o", "csv", "--from", time.Now().UTC().AddDate(0, 0, -1).Format(time.DateOnly))),
+			","+rto+",0,", result.Run, "Succeeded")
 		says(t, must(t)(f.Tripodctl(t.Context(), "compliance", "--to", "2020-01-01")), "NotMeasured")
 		for _, command := range [][]string{{"apps"}, {"runs"}, {"report", result.Run}} {
 			out, _ := f.prepare(t.Context(), "tripodctl", command...).Output() // apps exits with 2 while a center is down
@@ -78,7 +79,8 @@ func healthOf(app *v1alpha1.Application) string {
 func releaseWithoutReadyPod(t *testing.T, f *Fleet) {
 	f.awaitLedger(t, 2*time.Minute, "working", healthOf)
 	defer func() {
-		f.inPay(t, "patch", "deploy/ledger-api", "-p", `{"spec":{"strategy":null,"template":{"spec":{"containers":[{"name":"api","image":"tripod.dev/ledger-api:dev"}]}}}}`)
+		f.inPay(t, "patch", "deploy/ledger-api", "-p",
+			`{"spec":{"strategy":null,"template":{"spec":{"containers":[{"name":"api","image":"tripod.dev/ledger-api:dev"}]}}}}`)
 		f.awaitLedger(t, 2*time.Minute, "working", healthOf)
 	}()
 	f.inPay(t, "patch", "deploy/ledger-api", "-p",

@@ -40,7 +40,8 @@ func TestAClusterOnTheHubsStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	noHub := false
-	f := &Fleet{config: lab.Config{Name: labName() + "-store", BinDir: bin, Nodes: lab.NodesReal, Centers: []string{center}, Hub: &noHub, Store: lab.StoreTripod}, tell: tell}
+	f := &Fleet{config: lab.Config{Name: labName() + "-store", BinDir: bin, Nodes: lab.NodesReal, Centers: []string{center}, Hub: &noHub, Store: lab.StoreTripod},
+		tell: tell}
 	t.Cleanup(func() {
 		if err := lab.Down(context.WithoutCancel(t.Context()), "", f.config.Name, tell); err != nil {
 			t.Error(err)

@@ -169,7 +169,8 @@ func TestTheRecorderTellsEachRoundAtOnce(t *testing.T) {
 	if len(got) != 2 || got[1]["round"] != 2.0 {
 		t.Fatalf("the file has %v", got)
 	}
-	for field, want := range map[string]any{"scenario": "S1", "passed": true, "rto": 5.0, "lost": 0.0, "found-lost": 0.0, "read-lost": 0.0, "duplicated": 0.0, "two-epochs": 0.0, "duration": 0.0} {
+	for field, want := range map[string]any{"scenario": "S1", "passed": true, "rto": 5.0, "lost": 0.0, "found-lost": 0.0,
+		"read-lost": 0.0, "duplicated": 0.0, "two-epochs": 0.0, "duration": 0.0} {
 		if got[0][field] != want {
 			t.Errorf("%s is %v, want %v", field, got[0][field], want)
 		}

@@ -31,7 +31,8 @@ func TestS64ATakeoverIsKilledAtEveryStep(t *testing.T) {
 	o := s.order(t, 0, 1)
 	_, err := s.Tripodctl(t.Context(), "protect", "bitnami/postgres", "--cluster", "north-1", "--to", "south-1", "--tls-secret", "absent", "--yes")
 	saysError(t, err, "needs a second cluster in region north", "has the node port 30432", "no Secret bitnami/absent", "nothing was changed")
-	says(t, must(t)(s.Tripodctl(t.Context(), s.protection()...)), "restart pod postgres-0", "The guard sets these itself", "fsync", "label namespace bitnami", "Nothing was changed")
+	says(t, must(t)(s.Tripodctl(t.Context(), s.protection()...)), "restart pod postgres-0", "The guard sets these itself",
+		"fsync", "label namespace bitnami", "Nothing was changed")
 	says(t, s.onATerminal(t, "east-1\nnorth-2, South-1\n", "protect bitnami/postgres --cluster north-1 --port 30441"),
 		"south-1 (region south, asynchronous)", `"east-1" is not in the list`, "--to north-2,south-1 gives this answer", "restart pod postgres-0")
 
@@ -55,7 +56,8 @@ func TestS64ATakeoverIsKilledAtEveryStep(t *testing.T) {
 	s.allWrite(t, o)
 	t.Logf("writes paused for %v", o.pause())
 
-	_, err = s.atHub(t, "-n", "bitnami", "patch", "dset/postgres", "--type", "json", "-p", `[{"op":"add","path":"/spec/members/0/parameters/work_men","value":"8MB"}]`)
+	_, err = s.atHub(t, "-n", "bitnami", "patch", "dset/postgres", "--type", "json", "-p",
+		`[{"op":"add","path":"/spec/members/0/parameters/work_men","value":"8MB"}]`)
 	saysError(t, err, "work_men is no setting of PostgreSQL")
 
 	s.kubectl(t, "hub", "wait tapp/postgres --for condition=Ready --timeout 3m")

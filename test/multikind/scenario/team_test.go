@@ -14,7 +14,8 @@ func TestATeamMovesItsOwnApplication(t *testing.T) {
 	hub := desk{t: t, fleet: f, flags: "--context hub -n pay "}
 	t.Cleanup(func() { drop(t, f, "hub", "-n", "pay", "rolebinding/team", "rolebinding/clusters") })
 	hub.do("create rolebinding team --clusterrole admin --group pay")
-	plan := f.runbook(t, "Ordered", `{name: books, at: BeforeRun, job: {in: Active, image: "tripod.dev/postgresql:15", command: [/bin/sh, -c, echo they balance]}}`)
+	plan := f.runbook(t, "Ordered",
+		`{name: books, at: BeforeRun, job: {in: Active, image: "tripod.dev/postgresql:15", command: [/bin/sh, -c, echo they balance]}}`)
 	team := f.personOf(t, "pay", "tom")
 	move := []string{"--kubeconfig", team, "switchover", "pay/ledger", "--plan", plan}
 	b := business(t, f)

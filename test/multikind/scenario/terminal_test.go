@@ -170,7 +170,8 @@ func (s terminals) verified(name string) {
 	cast, heads := must(t)(s.asBob("terminal play -o cast "+name)), save("heads", must(t)(s.asBob("audit heads")))
 	verify := func(recording string) (string, error) {
 		log := s.inside(t.Context(), t, servingCenter, "cat "+hubFolder+"/data/apiserver/audit/audit.log")
-		return s.asBob(fmt.Sprint("terminal verify --heads ", heads, " --recording ", save("cast", recording), " ", name, " ", save("audit.log", log[:strings.LastIndex(log, "\n")+1])))
+		return s.asBob(fmt.Sprint("terminal verify --heads ", heads, " --recording ", save("cast", recording), " ", name,
+			" ", save("audit.log", log[:strings.LastIndex(log, "\n")+1])))
 	}
 	if err := s.awaitEvery(t.Context(), 3*time.Second, time.Minute, "the recording is signed", func(context.Context) (string, error) {
 		out, err := verify(cast)

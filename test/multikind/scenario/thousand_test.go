@@ -80,7 +80,8 @@ func (f *Fleet) booksMoved(t *testing.T, run string, n int) {
 		if p == nil {
 			return fmt.Sprintf("it is %s: %s", r.Status.Phase, r.Status.Message), nil
 		}
-		now := fmt.Sprintf("%s is %s: %d moved, %d running, %d waiting, %d stuck, %d held, %d failed", run, r.Status.Phase, p.Completed, p.Running, p.Waiting, p.Stuck, p.Held, p.Failed)
+		now := fmt.Sprintf("%s is %s: %d moved, %d running, %d waiting, %d stuck, %d held, %d failed", run, r.Status.Phase,
+			p.Completed, p.Running, p.Waiting, p.Stuck, p.Held, p.Failed)
 		if now != said {
 			f.tell(now)
 			said = now

@@ -36,7 +36,8 @@ func TestS56ThreeWaysInOnePlan(t *testing.T) {
 	wave := func(name, namespace string) string {
 		return fmt.Sprintf("{name: %s, applications: {names: [{namespace: %s, name: %[1]s}]}}", name, namespace)
 	}
-	plan := must(t)(f.create(t, `{apiVersion: tripod.dev/v1alpha1, kind: RecoveryPlan, metadata: {generateName: three-ways-}, spec: {use: Automatic, applications: {}, waves: [%s, %s, %s]}}`,
+	plan := must(t)(f.create(t,
+		`{apiVersion: tripod.dev/v1alpha1, kind: RecoveryPlan, metadata: {generateName: three-ways-}, spec: {use: Automatic, applications: {}, waves: [%s, %s, %s]}}`,
 		wave("ledger", "pay"), wave("scribe", mirrored.Namespace), wave(papers, p.Namespace)))
 	t.Cleanup(func() { drop(t, f, "hub", "recoveryplan/"+plan) })
 	noError(t, f.LeadFrom(t.Context(), lost))

@@ -207,7 +207,8 @@ func (u *upgrade) downgrade(at, releasedLevel string) {
 func (u *upgrade) guards(epoch int64) {
 	t := u.t
 	must(t)(u.atHub(t, "-n", "pay", "set", "image", "statefulset/ledger-db", "guard=tripod.dev/guard:next"))
-	u.everywhere(5*time.Minute, "tripod.dev/guard:next Running", "-n", "pay", "get", "pod", "ledger-db-0", "-o", "jsonpath={.spec.initContainers[0].image} {.status.phase}")
+	u.everywhere(5*time.Minute, "tripod.dev/guard:next Running", "-n", "pay", "get", "pod", "ledger-db-0", "-o",
+		"jsonpath={.spec.initContainers[0].image} {.status.phase}")
 	u.works("the guards are new")
 	if _, _, d := u.pair(t); d.Status.Epoch != epoch+1 {
 		t.Errorf("from epoch %d to %d: want one switchover for the guards", epoch, d.Status.Epoch)
@@ -232,7 +233,8 @@ func (u *upgrade) works(now string) {
 		if _, err := u.Kubectl(ctx, strings.NewReader(objects), "--context", "hub", "-n", "mixed", "apply", "--server-side", "-f", "-"); err != nil {
 			return "", err
 		}
-		_, err := u.atHub(t, "-n", "mixed", "delete", "--ignore-not-found", "--wait=false", fmt.Sprint("configmap/new-", u.step-1), fmt.Sprint("placement/own-", u.step-1))
+		_, err := u.atHub(t, "-n", "mixed", "delete", "--ignore-not-found", "--wait=false", fmt.Sprint("configmap/new-", u.step-1),
+			fmt.Sprint("placement/own-", u.step-1))
 		return "", err
 	}))
 	u.everywhere(90*time.Second, fmt.Sprintf("changed=%[1]d new-%[1]d=%[1]d own-%[1]d=%[1]d ", u.step),

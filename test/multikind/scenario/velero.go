@@ -80,7 +80,8 @@ func (f *Fleet) startStore(ctx context.Context, center, secret string) error {
 	if center == smallStore {
 		script += "mountpoint -q $0 || mount -t tmpfs -o size=128m store $0; "
 	}
-	script += "mkdir -p $0/buckets $0/versions; exec " + machine.BinDir + "/versitygw --quiet --port :" + storePort + " posix --versioning-dir $0/versions $0/buckets"
+	script += "mkdir -p $0/buckets $0/versions; exec " + machine.BinDir + "/versitygw --quiet --port :" + storePort +
+		" posix --versioning-dir $0/versions $0/buckets"
 	return f.Lab.Start(ctx, center, machine.Process{Name: storeProcess, Argv: []string{"/bin/sh", "-ec", script, storeFolder},
 		Env: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "ROOT_ACCESS_KEY=" + storeAccess, "ROOT_SECRET_KEY=" + secret, "AWS_EC2_METADATA_DISABLED=true"}})
 }

@@ -50,7 +50,8 @@ func TestS79ADifferentReplicaIsFoundAndRecloned(t *testing.T) {
 	}))
 	noError(t, f.AwaitApplication(t.Context(), 2*time.Minute))
 	f.verify(t, 0, "Equal")
-	if old := must(t)(f.inDatabasePod(t, standby, "sh", "-c", "echo /var/lib/tripod-db/tripod/aside/epoch-*/data-*/ledger/rates.ibd")); strings.Contains(old, "*") {
+	if old := must(t)(f.inDatabasePod(t, standby, "sh", "-c",
+		"echo /var/lib/tripod-db/tripod/aside/epoch-*/data-*/ledger/rates.ibd")); strings.Contains(old, "*") {
 		t.Error("the old data directory was not kept")
 	}
 	audit(t, b)

@@ -64,7 +64,8 @@ func TestS60TheViewKnowsWhatALostCenterRan(t *testing.T) {
 	shows("search -k cm --name rates --as-of "+before, `rates .* nowhere`)
 	says(t, must(t)(f.Kubectl(t.Context(), nil, "--context", "hub", "get", "--raw",
 		fmt.Sprintf("/fleet/api/v1/namespaces/%s/configmaps?asOf=%s", namespace, before))), "a-canary-of-the-view")
-	if files := f.inside(t.Context(), t, asked, "cd "+hubFolder+"/data/view; ls | wc -l; find . -perm /077; grep -rl ledger-db . || true"); len(strings.Fields(files)) != 1 {
+	if files := f.inside(t.Context(), t, asked,
+		"cd "+hubFolder+"/data/view; ls | wc -l; find . -perm /077; grep -rl ledger-db . || true"); len(strings.Fields(files)) != 1 {
 		t.Errorf("files that others may read, or with plain text: %s", files)
 	}
 

@@ -152,7 +152,8 @@ func (s *scribe) keepsAside(lost []written) {
 	says(s.t, memberOf(d, scribeHome).Message, " bytes after the synchronisation of ", "split-brain")
 	s.approveDiscard(d)
 	s.inStep(scribeAway)
-	kept := s.restored(scribeHome, s.kubectl("direct-"+scribeHome, "", "get", "volumesnapshots", "-l", "tripod.dev/dataset=files", "-o", "jsonpath={.items[*].metadata.name}"))
+	kept := s.restored(scribeHome,
+		s.kubectl("direct-"+scribeHome, "", "get", "volumesnapshots", "-l", "tripod.dev/dataset=files", "-o", "jsonpath={.items[*].metadata.name}"))
 	if missing, _, _ := judge(lost, nil, kept); missing != 0 {
 		s.t.Errorf("the snapshot lacks %d of the %d lost lines", missing, len(lost))
 	}
@@ -173,7 +174,8 @@ func TestS52AConsistencyGroupFailsOver(t *testing.T) {
 	seen := map[int]bool{}
 	err := f.await(t.Context(), time.Minute, "eight states were received", func(ctx context.Context) (string, error) {
 		// A state that is still being received has volumes that can be written to.
-		out, err := s.inPool(ctx, scribeAway, "cd $(ls -d sets/*"+s.namespace+"*/[0-9]* | head -1) && for v in first second; do btrfs property get -ts $v ro; wc -l <$v/lines; done")
+		out, err := s.inPool(ctx, scribeAway,
+			"cd $(ls -d sets/*"+s.namespace+"*/[0-9]* | head -1) && for v in first second; do btrfs property get -ts $v ro; wc -l <$v/lines; done")
 		var first, second int
 		if _, torn := fmt.Sscanf(out, "ro=true\n%d\nro=true\n%d", &first, &second); err == nil && torn == nil {
 			if seen[first] = true; first != second && first != second+1 {
@@ -232,7 +234,8 @@ func TestS53SnapshotsWhileThePrimaryMoves(t *testing.T) {
 	take := func(ctx context.Context) (string, error) {
 		for _, c := range []string{scribeHome, scribeAway} {
 			one := taken{fmt.Sprintf("number-%d", len(all)), c, s.acknowledged(c)}
-			if _, err := f.Kubectl(t.Context(), strings.NewReader(fmt.Sprintf(scribeSnapshot, one.name)), "--context", "direct-"+c, "-n", s.namespace, "create", "-f", "-"); err != nil {
+			if _, err := f.Kubectl(t.Context(), strings.NewReader(fmt.Sprintf(scribeSnapshot, one.name)), "--context",
+				"direct-"+c, "-n", s.namespace, "create", "-f", "-"); err != nil {
 				t.Error(err)
 			}
 			all = append(all, one)
@@ -255,7 +258,8 @@ func TestS53SnapshotsWhileThePrimaryMoves(t *testing.T) {
 		// A secondary's first snapshot may be from before the first line.
 		lines := strings.Fields(must(t)(s.inPool(t.Context(), one.center, "find snapshots/snapshot-"+uid+" -name lines -exec cat {} +")))
 		if lost, _, _ := judge(one.before, nil, lines); lost != 0 || len(lines) > len(final) || !slices.Equal(lines, final[:len(lines)]) {
-			t.Errorf("snapshot %s of %s has %d lines, lacks %d that were acknowledged there, or is no beginning of the %d lines", one.name, one.center, len(lines), lost, len(final))
+			t.Errorf("snapshot %s of %s has %d lines, lacks %d that were acknowledged there, or is no beginning of the %d lines",
+				one.name, one.center, len(lines), lost, len(final))
 		}
 	}
 	t.Logf("%d snapshots", len(all))

@@ -76,7 +76,8 @@ func condition(object *unstructured.Unstructured, kind string, holds bool, becau
 	return made
 }
 
-func (o *Operator) tellDivergence(ctx context.Context, resource schema.GroupVersionResource, object *unstructured.Unstructured, bytes int64) (*unstructured.Unstructured, error) {
+func (o *Operator) tellDivergence(ctx context.Context, resource schema.GroupVersionResource, object *unstructured.Unstructured,
+	bytes int64) (*unstructured.Unstructured, error) {
 	annotations := map[string]string{}
 	maps.Copy(annotations, object.GetAnnotations())
 	if delete(annotations, divergedBytes); bytes > 0 {

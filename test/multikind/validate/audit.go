@@ -67,7 +67,8 @@ func (r Report) Err() error {
 	if r.Clean() {
 		return nil
 	}
-	return fmt.Errorf("the ledger's audit failed: lost %d, found and lost %d, read and lost %d, never sent %d, duplicated %d, accepted by two epochs %d, balance kept %t, primaries %d; %v",
+	return fmt.Errorf("the ledger's audit failed: lost %d, found and lost %d, read and lost %d, never sent %d, "+
+		"duplicated %d, accepted by two epochs %d, balance kept %t, primaries %d; %v",
 		r.Lost, r.FoundLost, r.ReadLost, r.NeverSent, r.Duplicated, r.AcceptedByTwoEpochs, r.BalanceKept, r.Primaries, r.Examples)
 }
 

@@ -4,8 +4,9 @@ package bugs
 var All = []Bug{
 	{
 		Name: "the leader answers reads without asking a majority", File: "hub/store/read.go",
-		Old:   "\tfor {\n\t\tif err := r.queue.Answer(ctx,",
-		New:   "\tif since.IsZero() {\n\t\treturn 0, false\n\t}\n\tif len(servers) > 0 {\n\t\treturn r.visible(commit), true\n\t}\n\tfor {\n\t\tif err := r.queue.Answer(ctx,",
+		Old: "\tfor {\n\t\tif err := r.queue.Answer(ctx,",
+		New: "\tif since.IsZero() {\n\t\treturn 0, false\n\t}\n\tif len(servers) > 0 {\n\t\treturn r.visible(commit), " +
+			"true\n\t}\n\tfor {\n\t\tif err := r.queue.Answer(ctx,",
 		Under: []string{"pause leader", "pause leader and cut"},
 	}, {
 		Name: "linearizable reads are answered from the local state", File: "hub/store/etcdapi/kv.go",
@@ -59,12 +60,15 @@ var All = []Bug{
 		Old: "s.KV.Compact(traceutil.TODO(), revision)", New: "s.KV.Compact(traceutil.TODO(), revision+1)",
 	}, {
 		Name: "a lease ends at half its time", File: "hub/store/fsm/apply.go",
-		Old: "r.TTL)\n\t\t\tif err != nil {\n\t\t\t\treturn nil, err\n\t\t\t}\n\t\t\treturn &pb.LeaseGrantResponse{Header: s.header(), ID: int64(l.ID), TTL: l.TTL()}",
-		New: "r.TTL/2)\n\t\t\tif err != nil {\n\t\t\t\treturn nil, err\n\t\t\t}\n\t\t\treturn &pb.LeaseGrantResponse{Header: s.header(), ID: int64(l.ID), TTL: r.TTL}",
+		Old: "r.TTL)\n\t\t\tif err != nil {\n\t\t\t\treturn nil, err\n\t\t\t}\n\t\t\treturn &pb.LeaseGrantResponse{Header: " +
+			"s.header(), ID: int64(l.ID), TTL: l.TTL()}",
+		New: "r.TTL/2)\n\t\t\tif err != nil {\n\t\t\t\treturn nil, err\n\t\t\t}\n\t\t\treturn &pb.LeaseGrantResponse{Header: " +
+			"s.header(), ID: int64(l.ID), TTL: r.TTL}",
 	}, {
 		Name: "a renewal is answered and not done", File: "hub/store/leases.go",
 		Old: "ttl, err = l.machine.Lessor.Renew(lease.LeaseID(id))",
-		New: "if found := l.machine.Lessor.Lookup(lease.LeaseID(id)); found != nil {\n\t\tttl, err = found.TTL(), nil\n\t} else {\n\t\terr = lease.ErrLeaseNotFound\n\t}",
+		New: "if found := l.machine.Lessor.Lookup(lease.LeaseID(id)); found != nil {\n\t\tttl, err = found.TTL(), " +
+			"nil\n\t} else {\n\t\terr = lease.ErrLeaseNotFound\n\t}",
 	},
 	{
 		Name: "leases end by the wall clock", File: "hub/store/leases.go",
@@ -77,8 +81,9 @@ var All = []Bug{
 	},
 	{
 		Name: "the last entry of a batch is not applied", File: "hub/store/fsm/apply.go",
-		Old:   "\t\tout[i] = s.applyEntry(entry)\n",
-		New:   "\t\tif i > 5 && i == len(entries)-1 {\n\t\t\tout[i] = &Result{Index: entry.Index, Term: entry.Term}\n\t\t\tcontinue\n\t\t}\n\t\tout[i] = s.applyEntry(entry)\n",
+		Old: "\t\tout[i] = s.applyEntry(entry)\n",
+		New: "\t\tif i > 5 && i == len(entries)-1 {\n\t\t\tout[i] = &Result{Index: entry.Index, Term: " +
+			"entry.Term}\n\t\t\tcontinue\n\t\t}\n\t\tout[i] = s.applyEntry(entry)\n",
 		Under: []string{"kill follower", "cut follower", "pause follower"},
 	}, {
 		Name: "leases that a snapshot brings are forgotten", File: "hub/store/fsm/snapshot.go",

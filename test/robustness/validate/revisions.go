@@ -113,7 +113,8 @@ func (c *checker) attribute() {
 			continue
 		}
 		if o.Value != "" && c.revisions.of[o.Value] != revision {
-			c.violate(Acknowledged, "%s=%s by client %d was acknowledged at revision %d and is in the history at %d", o.Key, o.Value, o.Client, revision, c.revisions.of[o.Value])
+			c.violate(Acknowledged, "%s=%s by client %d was acknowledged at revision %d and is in the history at %d", o.Key,
+				o.Value, o.Client, revision, c.revisions.of[o.Value])
 		}
 		delete(unclaimed, revision)
 	}

@@ -32,8 +32,10 @@ func good() *model.History {
 		Operations: []model.Operation{
 			{Client: 1, Request: model.Request{Kind: model.Put, Key: "r/1", Value: "v1"}, Call: 0, Return: s, Response: &model.Response{Revision: 2}},
 			{Client: 1, Request: model.Request{Kind: model.Put, Key: "l/1", Value: "v2", Lease: 7}, Call: s, Return: 2 * s, Response: &model.Response{Revision: 3}},
-			{Client: 2, Request: model.Request{Kind: model.Get, Key: "r/1"}, Call: 2*s + 1, Return: 3 * s, Response: &model.Response{Revision: 3, Items: []model.Item{one}}},
-			{Client: 2, Request: model.Request{Kind: model.Txn, Key: "r/2", Value: "v3", Also: "r/none"}, Call: 4 * s, Return: 5 * s, Response: &model.Response{Revision: 5, Succeeded: true}},
+			{Client: 2, Request: model.Request{Kind: model.Get, Key: "r/1"}, Call: 2*s + 1, Return: 3 * s,
+				Response: &model.Response{Revision: 3, Items: []model.Item{one}}},
+			{Client: 2, Request: model.Request{Kind: model.Txn, Key: "r/2", Value: "v3", Also: "r/none"}, Call: 4 * s,
+				Return: 5 * s, Response: &model.Response{Revision: 5, Succeeded: true}},
 			{Client: 3, Request: model.Request{Kind: model.Delete, Key: "r/1"}, Call: 5 * s, Return: 7 * s},
 			{Client: 4, Request: model.Request{Kind: model.DeleteRange, Key: "r/"}, Call: 5 * s, Return: 7 * s},
 			{Client: 3, Request: model.Request{Kind: model.Put, Key: "r/3", Value: "never done"}, Call: 7 * s, Return: 8 * s},

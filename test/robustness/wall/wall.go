@@ -80,7 +80,8 @@ func movable(ctx context.Context, root string) (map[string][]byte, error) {
 		return nil, fmt.Errorf("read Go's package time: %w", err)
 	}
 	if n := bytes.Count(text, []byte(now)); n != 1 {
-		return nil, fmt.Errorf("%s reads the clock in %d places as this program knows it, expected one: adapt package wall to this version of Go", filepath.Join(folder, "time.go"), n)
+		return nil, fmt.Errorf("%s reads the clock in %d places as this program knows it, expected one: adapt package wall to this version of Go",
+			filepath.Join(folder, "time.go"), n)
 	}
 	return map[string][]byte{
 		filepath.Join(folder, "time.go"):  bytes.Replace(text, []byte(now), []byte(shifted), 1),

@@ -123,7 +123,8 @@ func (l *Log) take(event []byte) error {
 		l.Before, l.Begun = list(body), true
 		return nil
 	case kind == gtidEvent && len(body) > 12:
-		l.open = gtid.ID{Sequence: int64(binary.LittleEndian.Uint64(body)), Domain: binary.LittleEndian.Uint32(body[8:]), Server: binary.LittleEndian.Uint32(event[5:])}
+		l.open = gtid.ID{Sequence: int64(binary.LittleEndian.Uint64(body)), Domain: binary.LittleEndian.Uint32(body[8:]),
+			Server: binary.LittleEndian.Uint32(event[5:])}
 		l.standalone, l.events = body[12]&standalone != 0, l.events[:0]
 	case l.open == gtid.ID{}, kind == rotate, kind == stop, kind == checkpoint, kind == gtidList:
 		return nil // a relay log may have these in the middle of a transaction
@@ -148,7 +149,8 @@ func list(body []byte) (h gtid.History) {
 	}
 	count := binary.LittleEndian.Uint32(body) & countBits
 	for body = body[4:]; count > 0 && len(body) >= entry; body, count = body[entry:], count-1 {
-		h = h.With(gtid.ID{Domain: binary.LittleEndian.Uint32(body), Server: binary.LittleEndian.Uint32(body[4:]), Sequence: int64(binary.LittleEndian.Uint64(body[8:]))})
+		h = h.With(gtid.ID{Domain: binary.LittleEndian.Uint32(body), Server: binary.LittleEndian.Uint32(body[4:]),
+			Sequence: int64(binary.LittleEndian.Uint64(body[8:]))})
 	}
 	return h
 }

@@ -32,7 +32,8 @@ func TestOnlyWholeTransactionsCount(t *testing.T) {
 	for _, transaction := range [][]byte{
 		slices.Concat(begin(1, 0), event(rows, "a"), event(xid, "x")),
 		slices.Concat(begin(2, 1), event(query, "db\x00CREATE TABLE t")),
-		slices.Concat(begin(3, 0), event(query, "db\x00SAVEPOINT s"), event(rotate, "r"), event(formatDescription, "f"), event(rows, "b"), event(query, "db\x00COMMIT")),
+		slices.Concat(begin(3, 0), event(query, "db\x00SAVEPOINT s"), event(rotate, "r"), event(formatDescription, "f"),
+			event(rows, "b"), event(query, "db\x00COMMIT")),
 	} {
 		content = append(content, transaction...)
 		ends = append(ends, len(content))

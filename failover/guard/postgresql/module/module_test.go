@@ -177,12 +177,13 @@ var choices = map[string]struct {
 	before []string
 	how    string
 }{
-	"its role's setting":                {always: []string{"ALTER ROLE app SET synchronous_commit = off"}, how: insert},
-	"its database's setting":            {always: []string{"ALTER DATABASE postgres SET synchronous_commit = local"}, how: insert},
-	"its own setting":                   {before: []string{"SET synchronous_commit = off"}, how: insert},
-	"the transaction's setting":         {before: []string{"BEGIN", "SET LOCAL synchronous_commit = off", insert}, how: "COMMIT"},
-	"local, to prepare a transaction":   {before: []string{"SET synchronous_commit = local", "BEGIN", insert}, how: "PREPARE TRANSACTION 'q%d'"},
-	"local, to commit a prepared one":   {before: []string{"BEGIN", insert, "PREPARE TRANSACTION 'q%d'", "SET synchronous_commit = local"}, how: "COMMIT PREPARED 'q%d'"},
+	"its role's setting":              {always: []string{"ALTER ROLE app SET synchronous_commit = off"}, how: insert},
+	"its database's setting":          {always: []string{"ALTER DATABASE postgres SET synchronous_commit = local"}, how: insert},
+	"its own setting":                 {before: []string{"SET synchronous_commit = off"}, how: insert},
+	"the transaction's setting":       {before: []string{"BEGIN", "SET LOCAL synchronous_commit = off", insert}, how: "COMMIT"},
+	"local, to prepare a transaction": {before: []string{"SET synchronous_commit = local", "BEGIN", insert}, how: "PREPARE TRANSACTION 'q%d'"},
+	"local, to commit a prepared one": {before: []string{"BEGIN", insert, "PREPARE TRANSACTION 'q%d'", "SET synchronous_commit = local"},
+		how: "COMMIT PREPARED 'q%d'"},
 	"ALTER SYSTEM for the whole server": {always: []string{"ALTER SYSTEM SET synchronous_commit = off", "SELECT pg_reload_conf()"}, how: insert},
 }
 
@@ -194,7 +195,8 @@ func (s *server) choose(always []string) {
 	s.t.Cleanup(func() {
 		s := &server{t: s.t, port: s.port, ctx: context.Background()}
 		s.waitsFor("")
-		for _, sql := range []string{"ALTER ROLE app RESET ALL", "ALTER DATABASE postgres RESET ALL", "ALTER SYSTEM RESET synchronous_commit", "SELECT pg_reload_conf()"} {
+		for _, sql := range []string{"ALTER ROLE app RESET ALL", "ALTER DATABASE postgres RESET ALL",
+			"ALTER SYSTEM RESET synchronous_commit", "SELECT pg_reload_conf()"} {
 			s.exec(sql)
 		}
 	})
