@@ -18,6 +18,7 @@ linters:
     - govet
     - ineffassign
     - interfacebloat
+    - lll
     - misspell
     - nolintlint
     - revive
@@ -29,6 +30,7 @@ linters:
   settings:
     funlen: {lines: 60, statements: 60, ignore-comments: true}
     interfacebloat: {max: 5}
+    lll: {line-length: 160}
     revive:
       rules:
         - name: file-length-limit
@@ -215,7 +217,10 @@ linters:
     presets: [std-error-handling]
     rules:
       - path: _test\.go
-        linters: [bodyclose, containedctx, errcheck, funlen, interfacebloat]
+        linters: [bodyclose, containedctx, errcheck, funlen, interfacebloat, lll]
+      # A marker or a line of a raw string cannot be broken.
+      - source: "kubebuilder|`|SELECT |WHERE "
+        linters: [lll]
       # The clock is forbidden in the pure cores, and in nothing else.
       - path-except: ^(backup|placement|placement/render|failover|failover/(internal/\w+|lease|pledge|trail)|syncer|standby|internal/ownership)/[^/]+\.go$
         text: a pure core

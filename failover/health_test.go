@@ -131,6 +131,17 @@ func TestAPrimaryThatCannotBeObservedIsUnknownAndNotUnavailable(t *testing.T) {
 	}
 }
 
+func TestCommitsThatWaitForAStalledStandbyAreAnOutage(t *testing.T) {
+	d := newDay(t)
+	primary := Copy{Dataset: snapshot.Key(d.db()), Cluster: "north-1"}
+	o := d.s.Observed[primary]
+	o.Stalled = []string{"north-2"}
+	d.s.Observed[primary] = o
+	d.turn()
+	d.turn()
+	d.wantHealth("Unavailable WritesAwaitStandby")
+}
+
 func TestASwitchoverIsNoOutage(t *testing.T) {
 	d := newDay(t)
 	d.move("one", v1alpha1.ActionSwitchover, "north-2", "")

@@ -2,5 +2,5 @@ package postgresql
 
 // ParameterSecret is the member parameter that names the Secret with the credentials.
 //
-// Deprecated: every driver shares the parameter; see docs/drivers.md.
+// Deprecated: every driver shares the parameter.
 const ParameterSecret = "credentialsSecret"

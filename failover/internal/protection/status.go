@@ -178,7 +178,7 @@ func (p *reconciler) available() (bool, string, string) {
 			fmt.Sprintf("%s has started, and lets clients in when %s has everything that they could read there: bring that cluster back%s",
 				st.Primary, strings.Join(o.ClientsAwait, ", "), p.removalHint())
 	}
-	if absent := (waitReporter{p}).absentStandbys(); len(absent) > 0 {
+	if absent := (waitReporter{p}).blockingStandbys(); len(absent) > 0 {
 		return false, "WritesAwaitStandby",
 			fmt.Sprintf("writes are waiting for %s (%s): bring the standby back%s", strings.Join(absent, ", "), waitReporter{p}.describe(absent[0]), p.removalHint())
 	}

@@ -35,17 +35,22 @@ func (p waitReporter) describe(cluster string) string {
 
 // absentStandbys returns the members of the sync set to which the primary sends no WAL, or a whole quorum
 // to which it sends none.
-func (p waitReporter) absentStandbys() []string {
+func (p waitReporter) absentStandbys() []string { return p.awaitedStandbys(standbys.streams) }
+
+// blockingStandbys also returns those that have stopped acknowledging. Commits wait for them seconds
+// before PostgreSQL drops their connection, and that time is part of an outage.
+func (p waitReporter) blockingStandbys() []string { return p.awaitedStandbys(standbys.acknowledges) }
+
+func (p waitReporter) awaitedStandbys(works func(standbys, string) bool) []string {
 	primary, ok := p.primary()
 	if !ok || p.next.Status.Epoch != p.committed.Status.Epoch {
 		return nil
 	}
-	if quorum := p.next.Status.Quorum.Members(); len(quorum) > 0 && !slices.ContainsFunc(quorum, standbys{p.reconciler, primary}.streams) {
+	working := func(name string) bool { return works(standbys{p.reconciler, primary}, name) }
+	if quorum := p.next.Status.Quorum.Members(); len(quorum) > 0 && !slices.ContainsFunc(quorum, working) {
 		return slices.Clone(quorum)
 	}
-	return slices.DeleteFunc(slices.Clone(primary.Acknowledges), func(name string) bool {
-		return !snapshot.InSyncSet(p.next, name) || slices.Contains(primary.Streaming, name)
-	})
+	return slices.DeleteFunc(slices.Clone(primary.Acknowledges), func(name string) bool { return !snapshot.InSyncSet(p.next, name) || working(name) })
 }
 
 // upToDate sets the condition UpToDate, which reports a rollout or a replica that is not in sync.
