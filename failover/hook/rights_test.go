@@ -75,7 +75,7 @@ func TestAJobRunsOnlyWhereItsPlanMay(t *testing.T) {
 		says               string
 	}{
 		"a namespace of the cluster's people":  {"", true, false, "tripod.dev/hub-namespace=ours"},
-		"a namespace of an earlier team":       {"earlier", true, false, "an earlier namespace"},
+		"a namespace of an earlier team":       {"earlier", true, false, "an earlier hub namespace"},
 		"an application that is not selected":  {"ours", true, true, "does not select application pay/ledger"},
 		"a lent namespace":                     {"ours", true, false, "has not ended"},
 		"a plan that a released hub has taken": {"", false, true, "has not ended"},

@@ -16,9 +16,9 @@ func testEarlyAnswers(t *testing.T, h *hub) {
 	for text, want := range map[string]string{
 		`protection: Asynchronous, members: [{cluster: north-1, parameters: {synchronous_commit: session}}]`:                 "",
 		`protection: MaxAvailability, members: [{cluster: north-1, parameters: {synchronous_commit: "on"}}]`:                 "",
-		`protection: Asynchronous, members: [{cluster: north-1, parameters: {synchronous_commit: "off"}}]`:                   "synchronous_commit is 'on', or 'session'",
-		`protection: ZeroLoss, members: [{cluster: north-1}, {cluster: north-2, parameters: {synchronous_commit: session}}]`: "ZeroLoss answers no commit early",
-		`members: [{cluster: north-1, parameters: {synchronous_commit: session}}]`:                                           "ZeroLoss answers no commit early",
+		`protection: Asynchronous, members: [{cluster: north-1, parameters: {synchronous_commit: "off"}}]`:                   "synchronous_commit must be 'on', or 'session'",
+		`protection: ZeroLoss, members: [{cluster: north-1}, {cluster: north-2, parameters: {synchronous_commit: session}}]`: "ZeroLoss requires synchronous_commit",
+		`members: [{cluster: north-1, parameters: {synchronous_commit: session}}]`:                                           "ZeroLoss requires synchronous_commit",
 		`members: [{cluster: north-1, parameters: {synchronous_commit: "on", max_connections: "7"}}]`:                        "",
 		`members: [{cluster: north-1}]`: "",
 	} {

@@ -69,10 +69,10 @@ func testApprovals(t *testing.T, h *hub) {
 	alice, bob := h.as("alice", "system:masters"), h.as("bob", "system:masters", "dr-approvers")
 
 	for text, want := range map[string]string{
-		"action: Failover, pauseLimitSeconds: 5":      "bounds the write pause of a Switchover",
+		"action: Failover, pauseLimitSeconds: 5":      "limits the write pause of a Switchover",
 		"action: Switchover, pauseLimitSeconds: 7200": "less than or equal to 3600",
 		"action: Switchover, pauseLimitSeconds: 5":    "",
-		"action: Switchover, insteadOf: other":        "insteadOf is for the Failover of one application",
+		"action: Switchover, insteadOf: other":        "insteadOf is only allowed for the Failover of one application",
 		"action: Failover, insteadOf: other":          "",
 	} {
 		run := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryRun, metadata: {generateName: limit-}, spec: "+
@@ -84,7 +84,7 @@ func testApprovals(t *testing.T, h *hub) {
 	}
 	for text, want := range map[string]string{
 		"from: {center: north-1}, to: {}":                                                              "",
-		"from: {}, to: {center: north-2}":                                                              "a run without an application is for a whole place",
+		"from: {}, to: {center: north-2}":                                                              "a run requires an application, or a cluster",
 		"from: {region: north}, to: {}, parentUID: other":                                              "only the hub makes runs that belong to another one",
 		"from: {region: north}, to: {}, parent: other":                                                 "only the hub makes runs that belong to another one",
 		"application: {namespace: pay, name: none}, from: {center: north-1}, to: {}, parent: by-alice": "only the hub makes runs that belong to another one",

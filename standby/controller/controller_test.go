@@ -144,7 +144,7 @@ func (r *rig) notLent(t *testing.T) {
 	team{r, t, ""}.apply("b", "v1 Namespace theirs", "metadata: {labels: {of: others}}")
 	m := r.newTeam(t, "theirs", "")
 	m.apply("a", web, "spec: {"+runs+"}")
-	m.has("a", application, "name: a objects: 1", "belongs to the cluster's own people")
+	m.has("a", application, "name: a objects: 1", "is not opted in to management by the hub")
 	m.has("b", web, gone)
 	team{r, t, ""}.apply("b", "v1 Namespace theirs", "metadata: {labels: {tripod.dev/hub-namespace: of-the-hub}}")
 	m.has("b", web, "replicas: 0")

@@ -84,10 +84,10 @@ func (f *fleet) terminalPolicyHolds(t *testing.T) {
 		return manifest("TerminalPolicy tried", "spec: {clusters: [south-1], rules: [{name: r, "+rule+"}]}")
 	}
 	for rule, says := range map[string]string{
-		"namespaces: [pay]": "name users or groups",
-		"users: [a], ways: [Attach], programs: [{command: [ls]}]": "only Exec names its program",
-		"users: [a], ways: [Tunnel], runAs: {user: b}":            "own name",
-		"users: [a], runAs: {user: 'system:admin'}":               "the cluster's own",
+		"namespaces: [pay]": "set users or groups",
+		"users: [a], ways: [Attach], programs: [{command: [ls]}]": "programs only applies to Exec",
+		"users: [a], ways: [Tunnel], runAs: {user: b}":            "runAs cannot be used with Tunnel",
+		"users: [a], runAs: {user: 'system:admin'}":               "reserved by Kubernetes",
 		"users: [a], maxDuration: 1d":                             "maxDuration",
 		"users: [a], approval: {validFor: 0s}":                    "between 1s and 24h",
 	} {

@@ -42,8 +42,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Application is the unit of recovery: placements, datasets and services of
-          its namespace that move together.
+          Application is the unit of recovery. It groups the Placements, Datasets and GlobalServices of one namespace that fail
+          over together.
         properties:
           apiVersion:
             description: |-
@@ -63,7 +63,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: ApplicationSpec names what moves together and how.
+            description: Spec is the desired state of the Application.
             properties:
               datasets:
                 description: Datasets names the Datasets whose primaries move together.
@@ -93,8 +93,8 @@ spec:
                 description: Drills schedules drills.
                 properties:
                   cluster:
-                    description: Cluster has the replica to drill. The default is
-                      the first replica that is streaming.
+                    description: Cluster is the cluster whose replica is drilled.
+                      The default is the first replica that is streaming.
                     maxLength: 63
                     type: string
                   graceSeconds:
@@ -106,8 +106,8 @@ spec:
                     type: integer
                   schedule:
                     description: |-
-                      Schedule has the five fields of a crontab line, or is @hourly, @daily, @weekly or @monthly.
-                      Times are in UTC, and at least one hour apart.
+                      Schedule is a five-field cron expression, or @hourly, @daily, @weekly or @monthly. Times are in UTC, and must be
+                      at least one hour apart.
                     maxLength: 128
                     minLength: 1
                     type: string
@@ -118,13 +118,13 @@ spec:
                 default:
                   acrossRegions: Approval
                   withinRegion: Automatic
-                description: FailoverPolicy says who decides, and how long a place
-                  is held after a change.
+                description: Failover sets when the application fails over and fails
+                  back automatically.
                 properties:
                   acrossRegions:
                     default: Approval
-                    description: AcrossRegions says who decides a failover to another
-                      region.
+                    description: AcrossRegions applies to a failover to another region.
+                      It accepts the same values as withinRegion.
                     enum:
                     - Automatic
                     - Approval
@@ -133,9 +133,9 @@ spec:
                   failback:
                     default: Manual
                     description: |-
-                      Failback says who orders the way back to the datasets' home, the first
-                      of their spec.members: a person (tripodctl failback), or the engine as
-                      soon as the home is a caught-up copy and its hold time has passed.
+                      Failback says how the primaries return to their home cluster, which is the first entry of each Dataset's
+                      spec.members. With Manual an operator runs `tripodctl failback`. With Automatic the hub fails back as soon as the
+                      home replica has caught up and holdSeconds have passed.
                     enum:
                     - Manual
                     - Automatic
@@ -143,19 +143,19 @@ spec:
                   holdSeconds:
                     default: 600
                     description: |-
-                      HoldSeconds is how long a cluster that was lost, or from which a failover
-                      took the primary role, must be heard without a gap before it is an
-                      automatic target, or the target of a failback, again.
+                      HoldSeconds prevents flapping. A cluster that was lost, or whose primary was failed over, must stay connected for
+                      this long before it can be the target of an automatic failover or of a failback.
                     format: int32
                     minimum: 0
                     type: integer
                   primaryFailure:
-                    description: PrimaryFailure holds the thresholds at which a primary
-                      in a healthy cluster has failed.
+                    description: PrimaryFailure sets the thresholds at which a primary
+                      in a healthy cluster is considered failed.
                     properties:
                       crashLimit:
                         description: CrashLimit is the number of crashes within one
-                          minute at which a primary has failed. The default is 3.
+                          minute at which a primary is considered failed. The default
+                          is 3.
                         format: int32
                         minimum: 1
                         type: integer
@@ -168,8 +168,8 @@ spec:
                         type: integer
                       restartSeconds:
                         description: RestartSeconds is how long the primary's pod
-                          may take to come back after it has ended. The default is
-                          20.
+                          may take to restart after it has terminated. The default
+                          is 20.
                         format: int32
                         minimum: 1
                         type: integer
@@ -181,21 +181,23 @@ spec:
                         type: integer
                       unreachableSeconds:
                         description: UnreachableSeconds is how long the primary's
-                          pod may be silent. The default is the duration of the lease.
+                          pod may be unreachable. The default is the lease duration.
                         format: int32
                         minimum: 1
                         type: integer
                       unresponsiveSeconds:
                         description: UnresponsiveSeconds is how long a primary may
-                          do no work and answer no connection. The default is 5.
+                          make no progress and accept no connection. The default is
+                          5.
                         format: int32
                         minimum: 1
                         type: integer
                     type: object
                   withinRegion:
                     default: Automatic
-                    description: WithinRegion says who decides a failover inside the
-                      primary's region.
+                    description: |-
+                      WithinRegion applies to a failover within the primary's region. With Automatic the hub fails over without an
+                      approval, with Approval it creates a run that waits for one, and with Manual an operator must start the run.
                     enum:
                     - Automatic
                     - Approval
@@ -203,26 +205,28 @@ spec:
                     type: string
                 type: object
               objectives:
-                description: Objectives are compared with the copies and the last
-                  move, in the condition ObjectivesMet.
+                description: |-
+                  Objectives are the application's RTO and RPO. The ObjectivesMet condition compares them with the replicas and the
+                  last recovery run.
                 properties:
                   rpoSeconds:
-                    description: RPOSeconds is the most that a move may lose, in seconds
-                      of writes; 0 takes a synchronous copy.
+                    description: |-
+                      RPOSeconds is the maximum data loss, in seconds of acknowledged writes. A value of 0 requires a synchronous
+                      standby.
                     format: int32
                     minimum: 0
                     type: integer
                   rtoSeconds:
-                    description: RTOSeconds is the longest time without writes that
-                      a move may take.
+                    description: RTOSeconds is the longest write outage that a failover
+                      or switchover may cause.
                     format: int32
                     minimum: 1
                     type: integer
                 type: object
               placements:
                 description: |-
-                  Placements names the Placements that run the application. They count for its health, and
-                  the preflight checks their needs in every target.
+                  Placements names the Placements that run the application. They count toward its health, and the preflight checks
+                  that every target cluster meets their requirements.
                 items:
                   type: string
                 maxItems: 64
@@ -266,28 +270,32 @@ spec:
                 - service
                 type: object
                 x-kubernetes-validations:
-                - message: 'path is for HTTP and HTTPS: remove it, or set protocol'
+                - message: 'path is only allowed for HTTP and HTTPS: remove it, or
+                    set protocol'
                   rule: self.protocol != 'TCP' || !has(self.path)
-                - message: 'caBundle is for HTTPS: remove it, or set protocol'
+                - message: 'caBundle is only allowed for HTTPS: remove it, or set
+                    protocol'
                   rule: self.protocol == 'HTTPS' || !has(self.caBundle)
               services:
-                description: Services names the GlobalServices that follow the application.
+                description: Services names the GlobalServices whose traffic is routed
+                  to the application's active cluster.
                 items:
                   type: string
                 maxItems: 64
                 type: array
               standby:
-                description: Standby selects objects that Helm, Argo CD or kubectl
-                  have deployed straight into a cluster.
+                description: |-
+                  Standby selects objects that Helm, Argo CD or kubectl deployed directly to a cluster. The hub keeps stopped
+                  copies of them in the other clusters.
                 properties:
                   clusters:
                     description: |-
-                      Clusters hold the objects. The application runs where its datasets have their primary.
-                      Without datasets it runs in the first of these clusters until it is moved.
+                      Clusters lists the clusters that have the objects. The application runs where its Datasets have their primary.
+                      Without Datasets, it runs in the first of these clusters until it is moved.
                     items:
                       description: |-
-                        StandbyCluster is one cluster of a standby application, and what things are called there.
-                        Clusters that use the same key in Registries or Hosts mean the same thing by its values.
+                        StandbyCluster is one cluster of a standby application, with its registries and host names. When an object is copied,
+                        each value is replaced by the target cluster's value for the same key.
                       properties:
                         hosts:
                           additionalProperties:
@@ -296,12 +304,13 @@ spec:
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9._:/]*[a-z0-9])?$
                             type: string
-                          description: 'Hosts are DNS names here, with all names below
-                            them, such as {web: north.example.test}.'
+                          description: |-
+                            Hosts maps keys to this cluster's DNS names, such as {web: north.example.test}. Each entry also covers its
+                            subdomains.
                           maxProperties: 16
                           type: object
                         name:
-                          description: Name is the cluster's.
+                          description: Name is the name of the cluster.
                           maxLength: 63
                           minLength: 1
                           type: string
@@ -312,8 +321,8 @@ spec:
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9._:/]*[a-z0-9])?$
                             type: string
-                          description: 'Registries are the beginnings of images here,
-                            such as {apps: registry.north.example/pay}.'
+                          description: 'Registries maps keys to this cluster''s image
+                            prefixes, such as {apps: registry.north.example/pay}.'
                           maxProperties: 16
                           type: object
                       required:
@@ -326,8 +335,8 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                   exclude:
-                    description: Exclude names usual resources that are not selected,
-                      such as secrets.
+                    description: Exclude removes resources, such as secrets, from
+                      the default set.
                     items:
                       enum:
                       - configmaps
@@ -349,20 +358,20 @@ spec:
                     x-kubernetes-list-type: set
                   include:
                     description: |-
-                      Include names resources to select beside the usual ones: ConfigMaps, Secrets, ServiceAccounts,
-                      claims, Services, Deployments, StatefulSets, DaemonSets, CronJobs, autoscalers, disruption
-                      budgets, Ingresses and NetworkPolicies.
+                      Include adds resources to the default set: ConfigMaps, Secrets, ServiceAccounts, PersistentVolumeClaims,
+                      Services, Deployments, StatefulSets, DaemonSets, CronJobs, HorizontalPodAutoscalers, PodDisruptionBudgets,
+                      Ingresses and NetworkPolicies.
                     items:
-                      description: StandbyResource names a resource whose objects
-                        are in namespaces.
+                      description: StandbyResource names a namespaced resource.
                       properties:
                         apiVersion:
-                          description: APIVersion is such as monitoring.coreos.com/v1.
+                          description: APIVersion is the resource's group and version,
+                            such as monitoring.coreos.com/v1.
                           maxLength: 253
                           pattern: ^([a-z0-9][-a-z0-9.]*/)?[a-z0-9]+$
                           type: string
                         resource:
-                          description: Resource is the plural in lower case, such
+                          description: Resource is the lower-case plural name, such
                             as servicemonitors.
                           maxLength: 63
                           pattern: ^[a-z][-a-z0-9]*$
@@ -372,16 +381,17 @@ spec:
                       - resource
                       type: object
                       x-kubernetes-validations:
-                      - message: 'pods, Jobs and events belong to one cluster, and
-                          a copy would run or happen again: take it out'
+                      - message: 'pods, Jobs and events cannot be copied, because
+                          they would run or occur again in the other cluster: remove
+                          this entry'
                         rule: '!(self.apiVersion in [''v1'', ''batch/v1''] && self.resource
                           in [''pods'', ''jobs'', ''events''])'
                     maxItems: 32
                     type: array
                     x-kubernetes-list-type: atomic
                   selector:
-                    description: Selector selects the objects by their labels; {}
-                      selects all of the namespace.
+                    description: Selector selects the objects by their labels. An
+                      empty selector ({}) selects the whole namespace.
                     properties:
                       matchExpressions:
                         description: matchExpressions is a list of label selector
@@ -432,12 +442,12 @@ spec:
                 type: object
             type: object
           status:
-            description: ApplicationStatus is where an application runs and whether
-              it could move.
+            description: Status is the observed state of the Application.
             properties:
               active:
-                description: Active are the clusters with its primaries or, without
-                  datasets, those that its names lead to.
+                description: |-
+                  Active lists the clusters that run the application's primaries. Without Datasets, it lists the clusters that its
+                  GlobalServices route to.
                 items:
                   type: string
                 type: array
@@ -536,7 +546,8 @@ spec:
                             problem.
                           type: string
                         message:
-                          description: Message describes the problem to people.
+                          description: Message is a human-readable description of
+                            the problem.
                           type: string
                         name:
                           description: Name is the name of that object.
@@ -557,7 +568,9 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   recovery:
-                    description: Recovery is Automatic, Approval, Manual or Blocked.
+                    description: |-
+                      Recovery says how the application would be recovered if its center were lost: Automatic, Approval, Manual or
+                      Blocked.
                     type: string
                   since:
                     description: Since is when State last changed.
@@ -573,10 +586,10 @@ spec:
                 - state
                 type: object
               lastDrill:
-                description: LastDrill sums up the latest drill.
+                description: LastDrill summarizes the latest drill.
                 properties:
                   cluster:
-                    description: Cluster has the standby that was drilled.
+                    description: Cluster is the cluster whose standby was drilled.
                     type: string
                   estimatedRTOSeconds:
                     description: EstimatedRTOSeconds is the RTO that the drill predicts
@@ -593,26 +606,27 @@ spec:
                     description: Phase is the phase of that run.
                     type: string
                   reason:
-                    description: Reason says in one word why the run is in its phase.
+                    description: Reason is a CamelCase identifier that explains the
+                      phase.
                     type: string
                   result:
-                    description: Result is what each copy answered, or why there is
-                      none.
+                    description: Result is the drill's result for each replica, or
+                      the reason why there is none.
                     type: string
                 required:
                 - name
                 type: object
               lastRun:
-                description: LastRun sums up the latest recovery run.
+                description: LastRun summarizes the latest recovery run.
                 properties:
                   name:
-                    description: Name is the move's RecoveryRun.
+                    description: Name is the name of the RecoveryRun.
                     type: string
                   phase:
                     description: Phase is the phase of that run.
                     type: string
                   rpo:
-                    description: RPO says what the move has lost at most.
+                    description: RPO describes the maximum data loss of the run.
                     type: string
                   rtoSeconds:
                     description: RTOSeconds is the measured time until the service
@@ -623,27 +637,29 @@ spec:
                 type: object
               observedGeneration:
                 description: ObservedGeneration is the metadata.generation that this
-                  status answers.
+                  status reflects.
                 format: int64
                 type: integer
               preflight:
-                description: Preflight lists what a recovery would need, and whether
-                  each target has it.
+                description: Preflight lists the checks of whether each target cluster
+                  is ready to take over.
                 items:
-                  description: PreflightCheck is one named question about one target.
+                  description: PreflightCheck is the result of one readiness check
+                    for one target.
                   properties:
                     check:
-                      description: Check names the question, such as SyncSet or Capacity.
+                      description: Check is the name of the check, such as SyncSet
+                        or Capacity.
                       type: string
                     message:
-                      description: Message says what is wrong, and the remedy.
+                      description: Message says what is wrong and how to fix it.
                       type: string
                     result:
-                      description: PreflightResult is Passed, Warning or Failed.
+                      description: Result is Passed, Warning or Failed.
                       type: string
                     target:
-                      description: Target is the cluster that was asked about, or
-                        the part of a plan.
+                      description: Target is the cluster, or the part of a plan, that
+                        was checked.
                       type: string
                   required:
                   - check
@@ -661,36 +677,36 @@ spec:
                     additionalProperties:
                       type: string
                     description: |-
-                      Checkpoints say, by resource, up to which resource version the deletions in Active have
-                      become tombstones.
+                      Checkpoints maps each resource to the resource version up to which deletions in the active cluster have been
+                      recorded as tombstones.
                     type: object
                   clusters:
-                    description: Clusters say what each cluster holds and lacks.
+                    description: Clusters shows the state of the copy in each cluster.
                     items:
                       description: StandbyClusterStatus is one cluster of a standby
                         application.
                       properties:
                         checks:
-                          description: Checks say what the cluster lacks to run them.
-                            They are part of the application's preflight.
+                          description: Checks report what the cluster is missing to
+                            run the objects. They are part of the application's preflight.
                           items:
-                            description: PreflightCheck is one named question about
-                              one target.
+                            description: PreflightCheck is the result of one readiness
+                              check for one target.
                             properties:
                               check:
-                                description: Check names the question, such as SyncSet
-                                  or Capacity.
+                                description: Check is the name of the check, such
+                                  as SyncSet or Capacity.
                                 type: string
                               message:
-                                description: Message says what is wrong, and the remedy.
+                                description: Message says what is wrong and how to
+                                  fix it.
                                 type: string
                               result:
-                                description: PreflightResult is Passed, Warning or
-                                  Failed.
+                                description: Result is Passed, Warning or Failed.
                                 type: string
                               target:
-                                description: Target is the cluster that was asked
-                                  about, or the part of a plan.
+                                description: Target is the cluster, or the part of
+                                  a plan, that was checked.
                                 type: string
                             required:
                             - check
@@ -698,10 +714,11 @@ spec:
                             type: object
                           type: array
                         name:
-                          description: Name is the cluster's.
+                          description: Name is the name of the cluster.
                           type: string
                         objects:
-                          description: Objects counts the application's objects there.
+                          description: Objects counts the application's objects in
+                            the cluster.
                           format: int32
                           type: integer
                       required:
@@ -713,8 +730,9 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                   epoch:
-                    description: Epoch grows with each change of Active. No object
-                      is overwritten from a lower one.
+                    description: |-
+                      Epoch increases whenever the active cluster changes. An object is never overwritten with data from an earlier
+                      epoch.
                     format: int64
                     type: integer
                   former:
@@ -723,25 +741,27 @@ spec:
                       type: string
                     type: array
                   tombstones:
-                    description: Tombstones are the deletions that some clusters have
-                      not followed yet.
+                    description: Tombstones lists the deletions that some clusters
+                      have not applied yet.
                     items:
                       description: StandbyTombstone records that an object was seen
                         to be deleted in the active cluster.
                       properties:
                         clusters:
-                          description: Clusters have not followed yet.
+                          description: Clusters lists the clusters that have not applied
+                            the deletion yet.
                           items:
                             type: string
                           type: array
                         name:
-                          description: Name is the object's.
+                          description: Name is the name of the deleted object.
                           type: string
                         resource:
-                          description: Resource is such as deployments.apps.
+                          description: Resource is the object's resource, such as
+                            deployments.apps.
                           type: string
                         uid:
-                          description: UID is that of the deleted object.
+                          description: UID is the UID of the deleted object.
                           type: string
                       required:
                       - clusters

@@ -27,7 +27,9 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Approval is a person's word on a run. The server stamps who.
+        description: |-
+          Approval records a user's approval or rejection of a run, or an action on it such as pause or abort. The hub records
+          who created it.
         properties:
           apiVersion:
             description: |-
@@ -47,19 +49,22 @@ spec:
           metadata:
             type: object
           spec:
-            description: ApprovalSpec never changes.
+            description: Spec is the decision and the run that it applies to.
             properties:
               acceptLoss:
-                description: AcceptLoss must cover the loss that the run shows.
+                description: AcceptLoss is the data loss that the approver accepts.
+                  It must be at least the loss that the run reports.
                 properties:
                   extent:
-                    description: Extent is Unknown to accept a loss that nothing bounds.
+                    description: Extent must be Unknown to accept a loss that has
+                      no known upper bound.
                     enum:
                     - Bounded
                     - Unknown
                     type: string
                   seconds:
-                    description: Seconds of acknowledged writes that may be lost.
+                    description: Seconds is how many seconds of acknowledged writes
+                      may be lost.
                     format: int64
                     minimum: 0
                     type: integer
@@ -67,32 +72,33 @@ spec:
                 - seconds
                 type: object
               approver:
-                description: |-
-                  Approver is stamped by the server's admission; what a client writes
-                  here is overwritten.
+                description: Approver is the authenticated user who created the Approval.
+                  The hub overwrites any value that a client sets.
                 maxLength: 253
                 type: string
               approverGroups:
-                description: ApproverGroups are stamped by the server, like Approver.
+                description: ApproverGroups are that user's groups. The hub overwrites
+                  any value that a client sets.
                 items:
                   type: string
                 maxItems: 64
                 type: array
               comment:
-                description: Comment says why, for the evidence.
+                description: Comment explains the decision. It is recorded in the
+                  run's evidence.
                 maxLength: 1024
                 type: string
               decision:
-                description: Decision is Approve or Reject; pause and abort take Reject.
+                description: Decision is Approve or Reject. The pause and abort actions
+                  require Reject.
                 enum:
                 - Approve
                 - Reject
                 type: string
               poweredOff:
                 description: |-
-                  PoweredOff is the cluster of which the approver swears that every machine of it
-                  is without power, and stays so until the hub is reached from there. Only step
-                  attest-stopped has it.
+                  PoweredOff names the cluster that the approver attests is powered off. Every machine of it must be off, and must
+                  stay off until the cluster can reach the hub again. It is only allowed for step attest-stopped.
                 maxLength: 63
                 minLength: 1
                 type: string
@@ -103,13 +109,14 @@ spec:
                 type: string
               runUID:
                 description: |-
-                  RunUID is the run for which the word counts: no later run of the same name follows
-                  it. The server stamps it; a client that gives it is refused if the run is another one.
+                  RunUID binds the Approval to one run, so that it does not apply to a later run of the same name. The hub sets it.
+                  If a client sets it to another run's UID, the request is rejected.
                 maxLength: 63
                 type: string
               step:
-                description: Step is the question or the word, as `tripodctl run`
-                  names it; approve if absent.
+                description: |-
+                  Step is the approval gate being answered, as `tripodctl run` shows it, or an action: pause, resume, retry, abort
+                  or end. The default is approve.
                 maxLength: 253
                 type: string
             required:
@@ -117,10 +124,10 @@ spec:
             - run
             type: object
             x-kubernetes-validations:
-            - message: 'step attest-stopped names in poweredOff the cluster that is
-                without power, and no other step does: use tripodctl attest RUN'
+            - message: 'poweredOff is required for step attest-stopped and not allowed
+                for other steps: use tripodctl attest RUN'
               rule: (has(self.step) && self.step == 'attest-stopped') == has(self.poweredOff)
-            - message: an approval never changes
+            - message: an Approval is immutable
               rule: self == oldSelf
         required:
         - spec

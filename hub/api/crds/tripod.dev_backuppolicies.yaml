@@ -36,8 +36,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          BackupPolicy has Velero back up an application's namespace in the cluster where the
-          application is active, and proves each backup by a restore in another cluster.
+          BackupPolicy schedules Velero backups of an application's namespace in its active cluster. Each backup is verified by
+          a restore in another cluster.
         properties:
           apiVersion:
             description: |-
@@ -57,8 +57,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: BackupPolicySpec says when backups are taken, where they
-              are kept, and how they are checked.
+            description: Spec is the desired state of the BackupPolicy.
             properties:
               application:
                 description: Application is the name of an Application in this namespace.
@@ -66,16 +65,15 @@ spec:
                 minLength: 1
                 type: string
                 x-kubernetes-validations:
-                - message: 'the backups of a policy are those of one application:
-                    make another policy'
+                - message: 'application is immutable: create another BackupPolicy'
                   rule: self == oldSelf
               check:
-                description: Check decides whether a restored backup is good.
+                description: Check verifies each backup after a test restore.
                 properties:
                   clusters:
                     description: |-
-                      Clusters may run the check. The first is taken that can read the store and has not
-                      taken the backup.
+                      Clusters lists the clusters that may run the check. The hub uses the first one that can read the store and did
+                      not take the backup.
                     items:
                       maxLength: 63
                       type: string
@@ -84,7 +82,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   command:
-                    description: Command is run without a shell.
+                    description: Command is the command to run. It is not run in a
+                      shell.
                     items:
                       maxLength: 4096
                       type: string
@@ -93,20 +92,20 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   image:
-                    description: Image has the program.
+                    description: Image is the container image that provides the command.
                     maxLength: 512
                     minLength: 1
                     type: string
                   runAsUser:
-                    description: RunAsUser is the user who can read the volumes; the
-                      image's if absent.
+                    description: RunAsUser is the UID of a user that can read the
+                      volumes. The default is the image's user.
                     format: int64
                     maximum: 2147483647
                     minimum: 0
                     type: integer
                   secret:
-                    description: Secret names a Secret in the backup whose keys are
-                      the program's environment.
+                    description: Secret names a Secret in the backup. Its keys become
+                      the command's environment variables.
                     maxLength: 253
                     type: string
                 required:
@@ -115,16 +114,16 @@ spec:
                 - image
                 type: object
               hooks:
-                description: Hooks make what pods have written consistent for the
-                  moment of the snapshots.
+                description: Hooks run commands in pods so that their data is consistent
+                  when the snapshots are taken.
                 items:
                   description: |-
-                    BackupHook runs commands in pods around the snapshots of their volumes. A command that
-                    fails, or finds no pod, fails the backup.
+                    BackupHook runs commands in pods before and after their volumes are snapshotted. The backup fails if a command fails
+                    or no pod matches.
                   properties:
                     after:
-                      description: After runs when the snapshots are made, while their
-                        data is still being uploaded.
+                      description: After is the command to run once the snapshots
+                        exist, while their data is still being uploaded.
                       items:
                         maxLength: 4096
                         type: string
@@ -133,7 +132,8 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     before:
-                      description: Before runs before the snapshots, without a shell.
+                      description: Before is the command to run before the snapshots.
+                        It is not run in a shell.
                       items:
                         maxLength: 4096
                         type: string
@@ -142,25 +142,26 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     container:
-                      description: Container runs the commands; the pod's first if
-                        absent.
+                      description: Container is the container in which the commands
+                        run. The default is the pod's first container.
                       maxLength: 63
                       type: string
                     name:
-                      description: Name tells the hook from the others.
+                      description: Name identifies the hook within the policy.
                       maxLength: 63
                       minLength: 1
                       type: string
                     pods:
                       additionalProperties:
                         type: string
-                      description: Pods are selected by these labels.
+                      description: Pods selects the pods by their labels.
                       maxProperties: 16
                       minProperties: 1
                       type: object
                     timeoutSeconds:
                       default: 30
-                      description: TimeoutSeconds bounds each command.
+                      description: TimeoutSeconds limits how long each command may
+                        run.
                       format: int32
                       maximum: 3600
                       minimum: 1
@@ -170,7 +171,7 @@ spec:
                   - pods
                   type: object
                   x-kubernetes-validations:
-                  - message: 'a hook needs a command: give before, after or both'
+                  - message: 'a hook requires a command: set before, after or both'
                     rule: has(self.before) || has(self.after)
                 maxItems: 16
                 type: array
@@ -179,28 +180,29 @@ spec:
                 x-kubernetes-list-type: map
               maxAgeSeconds:
                 description: |-
-                  MaxAgeSeconds is how old the newest good backup outside the application's center may
-                  be before Fresh is False.
+                  MaxAgeSeconds is the maximum age of the newest verified backup outside the application's center. After that, the
+                  Fresh condition is False.
                 format: int32
                 minimum: 1
                 type: integer
               schedules:
                 description: |-
-                  Schedules say when a backup is taken. A backup that several of them ask for is taken
-                  once, and kept for the longest of their times.
+                  Schedules say when backups are taken. If several schedules are due at once, one backup is taken and kept for the
+                  longest of their retention periods.
                 items:
-                  description: BackupSchedule is one rhythm of backups.
+                  description: BackupSchedule is one backup schedule with its retention
+                    period.
                   properties:
                     cron:
-                      description: Cron has the five fields of a crontab line, or
-                        is @hourly, @daily, @weekly or @monthly; in UTC.
+                      description: Cron is a five-field cron expression, or @hourly,
+                        @daily, @weekly or @monthly. Times are in UTC.
                       maxLength: 128
                       minLength: 1
                       type: string
                     keepHours:
                       description: |-
-                        KeepHours is how long such a backup is kept. The newest good backup of each store, and
-                        one that a run has chosen, are kept for longer.
+                        KeepHours is the retention period. The newest verified backup of each store, and any backup that a run has
+                        selected, are kept longer.
                       format: int32
                       maximum: 262800
                       minimum: 1
@@ -215,8 +217,8 @@ spec:
                 x-kubernetes-list-type: atomic
               stores:
                 description: |-
-                  Stores name Velero's BackupStorageLocations, which have the same names in every
-                  cluster and the label tripod.dev/center. Each store gets backups of its own.
+                  Stores names Velero BackupStorageLocations. Each must have the same name in every cluster and the label
+                  tripod.dev/center. A separate backup is taken for each store.
                 items:
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -227,8 +229,8 @@ spec:
                 x-kubernetes-list-type: set
               timeoutSeconds:
                 default: 14400
-                description: TimeoutSeconds bounds the taking of one backup, and its
-                  restore and check.
+                description: TimeoutSeconds limits how long a backup may take. The
+                  same limit applies to its test restore and check.
                 format: int32
                 maximum: 604800
                 minimum: 10
@@ -241,12 +243,11 @@ spec:
             - stores
             type: object
           status:
-            description: 'BackupPolicyStatus is the journal of a policy: the next
-              leader goes on from it.'
+            description: Status is the observed state of the BackupPolicy.
             properties:
               backups:
-                description: Backups are those that have not expired or are retained,
-                  and the last that have failed, oldest first.
+                description: Backups lists the unexpired and retained backups and
+                  the latest failed ones, oldest first.
                 items:
                   description: Backup is one backup in one store.
                   properties:
@@ -259,11 +260,12 @@ spec:
                         the backup.
                       type: string
                     cluster:
-                      description: Cluster has taken the backup.
+                      description: Cluster is the cluster in which the backup was
+                        taken.
                       type: string
                     epoch:
                       description: Epoch is the sum of the epochs of the application's
-                        datasets at that time.
+                        Datasets when the backup was taken.
                       format: int64
                       type: integer
                     expiresAt:
@@ -276,19 +278,20 @@ spec:
                         has failed, or why it is retained after ExpiresAt.
                       type: string
                     name:
-                      description: Name is that of Velero's Backup, too.
+                      description: Name is the name of the backup and of Velero's
+                        Backup object.
                       type: string
                     phase:
                       description: Phase is Taking, Taken, Checking, Good or Failed.
-                        Only a good backup is restored by a run.
+                        A run restores only Good backups.
                       type: string
                     startedAt:
-                      description: 'StartedAt is an instant before the backup: it
-                        holds what was written until then.'
+                      description: StartedAt is a time just before the backup started.
+                        The backup contains everything written until then.
                       format: date-time
                       type: string
                     store:
-                      description: Store holds the backup.
+                      description: Store is the store that contains the backup.
                       type: string
                   required:
                   - changedAt
@@ -361,24 +364,24 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               lastGood:
-                description: |-
-                  LastGood is when the newest good backup was begun that the loss of the application's
-                  center would leave.
+                description: LastGood is the start time of the newest verified backup
+                  that would survive the loss of the application's center.
                 format: date-time
                 type: string
               observedGeneration:
                 description: ObservedGeneration is the metadata.generation that this
-                  status answers.
+                  status reflects.
                 format: int64
                 type: integer
               stores:
-                description: Stores are those of the spec, as the clusters see them.
+                description: Stores shows the state of each store in spec.stores,
+                  as the clusters report it.
                 items:
-                  description: BackupStore is what is known of one store.
+                  description: BackupStore is the observed state of one backup store.
                   properties:
                     availableIn:
-                      description: AvailableIn are the clusters whose Velero reaches
-                        the store.
+                      description: AvailableIn lists the clusters in which Velero
+                        can reach the store.
                       items:
                         type: string
                       type: array
@@ -392,19 +395,20 @@ spec:
                       type: integer
                     lastStartedAt:
                       description: LastStartedAt is when the last backup to this store
-                        was begun.
+                        started.
                       format: date-time
                       type: string
                     lockedDays:
-                      description: LockedDays is for how long nobody can delete what
-                        is written to the store.
+                      description: LockedDays is the number of days for which objects
+                        in the store cannot be deleted.
                       format: int32
                       type: integer
                     message:
-                      description: Message says why the store gets no backup now.
+                      description: Message explains why no backup can currently be
+                        written to the store.
                       type: string
                     name:
-                      description: Name is that of the BackupStorageLocation.
+                      description: Name is the name of the BackupStorageLocation.
                       type: string
                     request:
                       description: Request is the value of the annotation tripod.dev/backup-request

@@ -42,7 +42,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Cluster is one Kubernetes cluster in one center.
+        description: Cluster is a Kubernetes cluster that is registered with the hub.
+          It belongs to one center (data center).
         properties:
           apiVersion:
             description: |-
@@ -62,7 +63,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: ClusterSpec says where a cluster is and how it is reached.
+            description: Spec is the desired state of the Cluster.
             properties:
               access:
                 default:
@@ -71,13 +72,14 @@ spec:
                   server.
                 properties:
                   caBundle:
-                    description: CABundle is PEM, for mode Direct.
+                    description: CABundle holds the PEM certificates that verify the
+                      API server, for mode Direct.
                     format: byte
                     type: string
                   mode:
                     default: Tunnel
-                    description: Mode Tunnel goes through the agent's session; with
-                      Direct the hub dials the server.
+                    description: Mode is Tunnel to go through the agent's connection,
+                      or Direct for the hub to connect to the API server itself.
                     enum:
                     - Tunnel
                     - Direct
@@ -88,58 +90,58 @@ spec:
                     type: string
                 type: object
                 x-kubernetes-validations:
-                - message: 'mode Direct needs server: https://HOST:PORT'
+                - message: 'mode Direct requires server: https://HOST:PORT'
                   rule: self.mode == 'Tunnel' || (has(self.server) && self.server.startsWith('https://'))
               admission:
                 default: Pending
                 description: |-
-                  Admission is Pending until someone accepts the cluster. A join token
-                  made for the cluster's name is such an acceptance.
+                  Admission is Pending until an operator accepts the cluster. A join token issued for this cluster name accepts it
+                  automatically.
                 enum:
                 - Pending
                 - Accepted
                 type: string
               agentAddress:
                 description: |-
-                  AgentAddress is HOST:PORT where the agents of other clusters reach this
-                  cluster's agent, for the pledges that keep a primary while the hub is gone.
-                  If it is empty, they use the discovered addresses in status.agent.addresses.
+                  AgentAddress is the HOST:PORT at which the agents of other clusters reach this cluster's agent. Failsafe mode
+                  uses these connections to keep primaries running while the hub is unreachable. The default is the discovered
+                  addresses in status.agent.addresses.
                 maxLength: 260
                 pattern: ^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$
                 type: string
               center:
-                description: Center is the failure domain with its own power and network.
+                description: 'Center is the cluster''s data center: a failure domain
+                  with its own power and network.'
                 maxLength: 63
                 minLength: 1
                 type: string
               hold:
                 description: |-
-                  Hold keeps the primary role away from the cluster until a person clears
-                  it or its time has passed: the cluster is no automatic target and no
-                  target of a failback, and another move to it needs an approval.
+                  Hold prevents the cluster from taking over primaries until the hold is removed or expires. The cluster is not a
+                  target of automatic failovers or of failbacks, and any other move to it requires an approval.
                 properties:
                   reason:
-                    description: Reason is for the people who ask why.
+                    description: Reason explains the hold to other operators.
                     maxLength: 1024
                     type: string
                   until:
-                    description: Until is when the hold ends by itself; never, if
-                      it is absent.
+                    description: Until is when the hold expires. Without it, the hold
+                      lasts until it is removed.
                     format: date-time
                     type: string
                 type: object
               region:
-                description: Region holds the center.
+                description: Region is the region that contains the center.
                 maxLength: 63
                 minLength: 1
                 type: string
               storageClasses:
                 description: |-
-                  StorageClasses says which of the cluster's storage classes serve the classes of the fleet,
-                  for placements, standby applications and restores. A class that is not mapped keeps its name.
+                  StorageClasses maps fleet-wide storage class names to this cluster's storage classes, for placements, standby
+                  applications and restores. A class that is not mapped keeps its name.
                 items:
-                  description: StorageClassMapping says which of a cluster's storage
-                    classes serves a class of the fleet.
+                  description: StorageClassMapping maps a fleet-wide storage class
+                    name to a StorageClass in one cluster.
                   properties:
                     local:
                       description: Local is the StorageClass in this cluster.
@@ -148,8 +150,8 @@ spec:
                       type: string
                     name:
                       description: |-
-                        Name is the class of the fleet, such as fast. Templates name it, and clusters that
-                        map the same name serve the same purpose with their classes.
+                        Name is the fleet-wide name that templates use, such as fast. Each cluster maps it to its own equivalent
+                        StorageClass.
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       type: string
@@ -163,19 +165,21 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               taints:
-                description: Taints keep placements away.
+                description: Taints exclude the cluster from placements.
                 items:
-                  description: ClusterTaint keeps placements away from a cluster.
+                  description: ClusterTaint excludes a cluster from placements.
                   properties:
                     effect:
-                      description: Effect NoPlacement keeps new placements away; Evacuate
-                        also removes what was placed.
+                      description: |-
+                        Effect is NoPlacement to exclude the cluster from new placements, or Evacuate to also delete the objects already
+                        placed there.
                       enum:
                       - NoPlacement
                       - Evacuate
                       type: string
                     key:
-                      description: Key names the taint in the placements' messages.
+                      description: Key identifies the taint in the status messages
+                        of Placements.
                       maxLength: 253
                       minLength: 1
                       type: string
@@ -190,7 +194,7 @@ spec:
             - region
             type: object
           status:
-            description: ClusterStatus is what the hub knows of a cluster.
+            description: Status is the observed state of the Cluster.
             properties:
               agent:
                 description: |-
@@ -234,8 +238,8 @@ spec:
                 type: object
               buriedRevision:
                 description: |-
-                  BuriedRevision is the revision of the latest tombstone carried out there.
-                  What the cluster is told to run is never of an older state.
+                  BuriedRevision is the revision of the latest tombstone that the cluster has applied. The hub never sends the
+                  cluster a desired state that is older.
                 format: int64
                 type: integer
               conditions:
@@ -299,11 +303,12 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               kubernetes:
-                description: KubernetesStatus sums up a cluster's nodes. Quantities
-                  are cpu and memory.
+                description: Kubernetes summarizes the cluster's version, nodes and
+                  capacity.
                 properties:
                   allocatable:
-                    description: Allocatable is what the nodes offer to pods.
+                    description: Allocatable is the total CPU and memory that the
+                      nodes offer to pods.
                     properties:
                       cpu:
                         anyOf:
@@ -321,20 +326,20 @@ spec:
                         x-kubernetes-int-or-string: true
                     type: object
                   crowded:
-                    description: Crowded are the namespaces with pods for which there
-                      is no room.
+                    description: Crowded lists the namespaces with pods that cannot
+                      be scheduled for lack of capacity.
                     items:
                       type: string
                     type: array
                   customKinds:
-                    description: |-
-                      CustomKinds are the kinds served that are not Kubernetes' own, as
-                      KIND.GROUP.
+                    description: CustomKinds lists the custom resource kinds that
+                      the cluster serves, as KIND.GROUP.
                     items:
                       type: string
                     type: array
                   missingImages:
-                    description: MissingImages are those that pods wait for in vain.
+                    description: MissingImages lists the images that pods fail to
+                      pull.
                     items:
                       type: string
                     type: array
@@ -347,7 +352,7 @@ spec:
                     format: int32
                     type: integer
                   requested:
-                    description: Requested is what pods request of the nodes.
+                    description: Requested is the total CPU and memory that pods request.
                     properties:
                       cpu:
                         anyOf:
@@ -365,12 +370,13 @@ spec:
                         x-kubernetes-int-or-string: true
                     type: object
                   storageClasses:
-                    description: StorageClasses are those that claims can name.
+                    description: StorageClasses lists the cluster's storage classes.
                     items:
                       type: string
                     type: array
                   version:
-                    description: Version is that of the cluster's API server.
+                    description: Version is the Kubernetes version of the cluster's
+                      API server.
                     type: string
                 required:
                 - nodes
@@ -378,11 +384,11 @@ spec:
                 type: object
               observedGeneration:
                 description: ObservedGeneration is the metadata.generation that this
-                  status answers.
+                  status reflects.
                 format: int64
                 type: integer
               vantages:
-                description: Vantages are the hub members that hear the cluster.
+                description: Vantages shows each hub member's connection to the cluster.
                 items:
                   description: Vantage is one hub member's view of a cluster's liveness.
                   properties:
@@ -390,12 +396,12 @@ spec:
                       description: Center is where the hub member runs.
                       type: string
                     connected:
-                      description: Connected is true while the hub member hears the
-                        cluster's agent.
+                      description: Connected is true while the hub member receives
+                        heartbeats from the cluster's agent.
                       type: boolean
                     lastHeard:
-                      description: LastHeard is for people; decisions use monotonic
-                        time.
+                      description: LastHeard is the time of the last heartbeat. It
+                        is informational, because the hub decides by monotonic time.
                       format: date-time
                       type: string
                     member:
@@ -411,12 +417,12 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: 'a cluster''s name is a DNS label: lower-case letters, digits and
-            ''-'', 63 characters at most'
+        - message: 'a cluster name must be a DNS label: at most 63 lower-case letters,
+            digits and ''-'''
           rule: self.metadata.name.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name)
             <= 63
-        - message: '''hub'' and ''fleet'' name routes of the gateway: choose another
-            cluster name'
+        - message: '''hub'' and ''fleet'' are reserved for gateway routes: choose
+            another cluster name'
           rule: '!(self.metadata.name in [''hub'',''fleet''])'
     served: true
     storage: true

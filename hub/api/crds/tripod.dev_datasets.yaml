@@ -44,9 +44,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: |-
-          Dataset is replicated state: a database or a volume group, one copy per
-          cluster, of which one is the primary.
+        description: Dataset is a replicated database or volume group. It has one
+          replica per cluster, and one replica is the primary.
         properties:
           apiVersion:
             description: |-
@@ -66,35 +65,36 @@ spec:
           metadata:
             type: object
           spec:
-            description: DatasetSpec declares the copies.
+            description: Spec is the desired state of the Dataset.
             properties:
               driver:
-                description: Driver is built in, or the name of a driver socket.
+                description: Driver is the name of a built-in driver, such as postgresql
+                  or mariadb, or of an external driver's socket.
                 maxLength: 63
                 minLength: 1
                 type: string
               members:
                 description: |-
-                  Members hold the copies; the first one is the first primary and the home:
-                  a failback leads to it.
+                  Members lists the replicas, one per cluster. The first entry is the initial primary and the home cluster, to
+                  which a failback returns.
                 items:
-                  description: DatasetMember is one copy.
+                  description: DatasetMember is one cluster's replica of a Dataset.
                   properties:
                     address:
-                      description: Address is HOST:PORT where the other members reach
-                        this copy.
+                      description: Address is the HOST:PORT at which the other replicas
+                        reach this one.
                       maxLength: 253
                       type: string
                     cluster:
-                      description: Cluster holds the copy.
+                      description: Cluster is the cluster that runs the replica.
                       maxLength: 63
                       minLength: 1
                       type: string
                     link:
                       default: Synchronous
-                      description: Link Synchronous lets the copy join the sync set;
-                        commits wait for an Asynchronous one only while it stands
-                        in.
+                      description: |-
+                        Link is Synchronous or Asynchronous. A Synchronous replica can join the sync set. Commits wait for an
+                        Asynchronous replica only while it is a stand-in.
                       enum:
                       - Synchronous
                       - Asynchronous
@@ -102,8 +102,8 @@ spec:
                     parameters:
                       additionalProperties:
                         type: string
-                      description: Parameters are the driver's, for instance statefulSet
-                        for postgresql.
+                      description: Parameters are driver-specific settings, such as
+                        statefulSet for postgresql.
                       maxProperties: 32
                       type: object
                   required:
@@ -117,8 +117,8 @@ spec:
                 x-kubernetes-list-type: map
               minimumReplicas:
                 description: |-
-                  MinimumReplicas 2 makes a new primary acknowledge no write until a second replica has it.
-                  With the default of 1, writes continue on one replica while no other remains after a failover.
+                  MinimumReplicas set to 2 prevents a new primary from acknowledging a write until a second replica has it. With
+                  the default of 1, writes continue on a single replica if no other remains after a failover.
                 format: int32
                 maximum: 2
                 minimum: 1
@@ -126,9 +126,9 @@ spec:
               protection:
                 default: ZeroLoss
                 description: |-
-                  Protection says what the loss of a synchronous standby costs. Under ZeroLoss writes
-                  wait until a stand-in has taken its place, or until it is back. Under MaxAvailability writes go on without the standby
-                  after some seconds. Under Asynchronous writes never wait, and a failover may lose some.
+                  Protection says what happens when a synchronous standby is lost. With ZeroLoss, writes block until the standby
+                  returns or a stand-in replaces it. With MaxAvailability, writes continue without the standby after a few seconds.
+                  With Asynchronous, writes never wait for a standby, and a failover may lose some of them.
                 enum:
                 - ZeroLoss
                 - MaxAvailability
@@ -136,10 +136,9 @@ spec:
                 type: string
               standIn:
                 description: |-
-                  StandIn says whether an asynchronous member takes the place of a synchronous standby that
-                  is unavailable, restarts or is under maintenance. Commits then wait for the round trip to
-                  that member. With PostgreSQL, that member also joins a quorum, so that writes do not pause.
-                  The default is Automatic.
+                  StandIn says whether an asynchronous replica temporarily replaces a synchronous standby that is unavailable,
+                  restarting or under maintenance. Commits then wait for the round trip to that replica. With PostgreSQL, that
+                  replica also joins a quorum, so that writes do not pause. The default is Automatic.
                 enum:
                 - Automatic
                 - Never
@@ -158,8 +157,8 @@ spec:
                     type: integer
                   schedule:
                     description: |-
-                      Schedule has the five fields of a crontab line, or is @hourly, @daily, @weekly or @monthly, in
-                      UTC. Without a schedule, only `tripodctl verify` starts a verification.
+                      Schedule is a five-field cron expression, or @hourly, @daily, @weekly or @monthly. Times are in UTC. Without a
+                      schedule, only `tripodctl verify` starts a verification.
                     maxLength: 128
                     type: string
                 type: object
@@ -168,13 +167,13 @@ spec:
             - members
             type: object
             x-kubernetes-validations:
-            - message: 'ZeroLoss answers no commit early: leave the parameter synchronous_commit
-                out, or choose another protection'
+            - message: 'protection ZeroLoss requires synchronous_commit ''on'': remove
+                the parameter, or choose another protection'
               rule: self.protection != 'ZeroLoss' || self.driver != 'postgresql' ||
                 self.members.all(m, !has(m.parameters) || !('synchronous_commit' in
                 m.parameters) || m.parameters['synchronous_commit'] == 'on')
-            - message: synchronous_commit is 'on', or 'session' where sessions may
-                choose less while no standby is waited for
+            - message: synchronous_commit must be 'on', or 'session' to let sessions
+                lower it while commits wait for no standby
               rule: self.driver != 'postgresql' || self.members.all(m, !has(m.parameters)
                 || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit']
                 in ['on', 'session'])
@@ -183,13 +182,12 @@ spec:
               rule: '!has(self.minimumReplicas) || self.minimumReplicas < 2 || self.protection
                 == ''ZeroLoss'' && size(self.members) > 1'
           status:
-            description: 'DatasetStatus is committed state: roles are granted from
-              it alone.'
+            description: Status is the observed state of the Dataset.
             properties:
               catchUp:
                 description: |-
-                  CatchUp is what a switchover knows of the two copies, from the phase
-                  Closing until its target is the primary.
+                  CatchUp holds the replication positions of a switchover's source and target, from Closing until the target is the
+                  primary.
                 properties:
                   finalBytes:
                     description: FinalBytes is FinalPosition as a number.
@@ -197,8 +195,8 @@ spec:
                     type: integer
                   finalPosition:
                     description: |-
-                      FinalPosition is where the log of the closed primary ends, in the
-                      driver's form, and FinalBytes the same as a number; 0 until it has closed.
+                      FinalPosition is the last WAL or binlog position of the stopped primary, in the driver's format. It is empty
+                      until the primary has shut down.
                     maxLength: 253
                     type: string
                   target:
@@ -211,8 +209,8 @@ spec:
                     type: integer
                   targetPosition:
                     description: |-
-                      TargetPosition is how far the target's log reached after that. It is
-                      committed together with the epoch.
+                      TargetPosition is the position that the target reached after the primary stopped. It is committed together with
+                      the epoch.
                     maxLength: 253
                     type: string
                 required:
@@ -280,30 +278,31 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               epoch:
-                description: Epoch numbers role changes; it only grows.
+                description: Epoch increases with every change of primary, and never
+                  decreases.
                 format: int64
                 type: integer
               failsafe:
                 description: |-
-                  Failsafe is true once a grant may have let pledges keep the primary while no
-                  hub renews its lease: elapsed time alone then proves no stop of it. A role
-                  change that has proven one begins anew.
+                  Failsafe is true once the primary may have been allowed to use failsafe mode, in which pledges from other
+                  clusters keep it running without a lease from the hub. Lease expiry alone then does not prove that it has
+                  stopped. A change of primary that proves the stop resets the field.
                 type: boolean
               fenceProof:
                 description: |-
-                  FenceProof is how PreviousPrimary was proven stopped before the
-                  promotion at Epoch; committed together with Phase Promoting.
+                  FenceProof says how the previous primary was proven to have stopped. It is committed together with the phase
+                  Promoting.
                 type: string
               firstStandby:
                 description: FirstStandby is set from a promotion until the new primary's
                   first standby has joined the sync set.
                 properties:
                   cluster:
-                    description: Cluster holds the standby.
+                    description: Cluster is the cluster that runs the standby.
                     maxLength: 63
                     type: string
                   epoch:
-                    description: Epoch is that of the new primary.
+                    description: Epoch is the epoch of the new primary.
                     format: int64
                     type: integer
                   positionBytes:
@@ -322,8 +321,8 @@ spec:
                 type: object
               formerMembers:
                 description: |-
-                  FormerMembers were members at this epoch: the primary may still live on a
-                  pledge of theirs.
+                  FormerMembers lists the clusters that were removed from spec.members in this epoch. Their pledges may still keep
+                  the primary running in failsafe mode.
                 items:
                   type: string
                 type: array
@@ -332,15 +331,15 @@ spec:
                   cluster that led to a failover.
                 properties:
                   at:
-                    description: At is when the failover took the role.
+                    description: At is when the failover revoked the primary role.
                     format: date-time
                     type: string
                   cluster:
-                    description: Cluster had the primary.
+                    description: Cluster is the cluster that ran the failed primary.
                     maxLength: 63
                     type: string
                   epoch:
-                    description: Epoch is the one that the failover began.
+                    description: Epoch is the epoch that the failover began.
                     format: int64
                     type: integer
                   reason:
@@ -355,44 +354,44 @@ spec:
                 type: object
               lingers:
                 description: |-
-                  Lingers is a former primary that may go on until Primary is promoted, on the pledge
-                  that Primary does not give from then on: another copy takes the role only with a
-                  proof of its own that it has stopped. Empty while the dataset is Steady.
+                  Lingers names a former primary that may still be running in failsafe mode, on a pledge from the new primary's
+                  cluster. That cluster stops pledging when it is promoted. Any other replica can take over only after a separate
+                  proof that the former primary has stopped. It is empty while the Dataset is Steady.
                 maxLength: 63
                 type: string
               losslessEpochs:
                 description: |-
-                  LosslessEpochs are the last epochs that a failover began with every acknowledged write. A replica
-                  discards without an approval what such an epoch's primary does not have.
+                  LosslessEpochs lists the latest epochs that began with a failover that lost no acknowledged write. A replica
+                  needs no approval to discard data that the primary of such an epoch does not have.
                 items:
                   format: int64
                   type: integer
                 maxItems: 8
                 type: array
               members:
-                description: Members are the last observations of the copies.
+                description: Members holds the last observed state of each replica.
                 items:
-                  description: DatasetMemberStatus is the last observation of one
-                    copy.
+                  description: DatasetMemberStatus is the last observed state of one
+                    replica.
                   properties:
                     acknowledges:
-                      description: Acknowledges names the standbys this member waits
-                        for, when primary.
+                      description: Acknowledges lists the standbys that this replica's
+                        commits wait for, if it is the primary.
                       items:
                         type: string
                       type: array
                     cluster:
-                      description: Cluster holds the copy.
+                      description: Cluster is the cluster that runs the replica.
                       type: string
                     copy:
                       description: |-
-                        Copy says whether the volume holds a whole copy. It is Empty when the guard
-                        finds nothing on it, whatever was there before, and stays Partial from
-                        the first sight of a copy that is being made until the copy was seen to
-                        run, however often the cluster or the hub's leader is lost in between.
+                        Copy says whether the volume contains a complete copy of the data: Whole, Partial or Empty. It is Empty whenever
+                        the guard finds no data. It is Partial from the start of a clone until the replica is seen running, even if the
+                        cluster disconnects or the hub leader changes in between.
                       type: string
                     epoch:
-                      description: Epoch is the one that the member acts on.
+                      description: Epoch is the epoch that the replica is operating
+                        in.
                       format: int64
                       type: integer
                     fault:
@@ -401,20 +400,19 @@ spec:
                       maxLength: 63
                       type: string
                     guarded:
-                      description: GuardCoverage says whether every process that can
-                        write is guarded.
+                      description: 'Guarded says whether tripod-guard supervises every
+                        process that can write: Guarded, Unguarded or Unknown.'
                       type: string
                     heldSince:
                       description: |-
-                        HeldSince is set when a failover took the primary role from the member, and
-                        again with each loss. It is no automatic target, and no target of a
-                        failback, until it has been heard without a gap for the hold time, which
-                        clears the mark.
+                        HeldSince is set when a failover takes the primary role from this replica, and again whenever its cluster is
+                        lost. It is cleared once the cluster has stayed connected for the Application's holdSeconds. Until then the
+                        replica is not a target of automatic failovers or of failbacks.
                       format: date-time
                       type: string
                     lagBytes:
-                      description: LagBytes is how much of the primary's log the copy
-                        lacks; absent when unknown.
+                      description: LagBytes is the replication lag in bytes of WAL
+                        or binlog. It is absent if the lag is unknown.
                       format: int64
                       type: integer
                     lagHistory:
@@ -442,43 +440,44 @@ spec:
                       - start
                       type: object
                     lagSeconds:
-                      description: LagSeconds is how far the copy is behind the primary;
-                        absent when unknown.
+                      description: LagSeconds is the replication lag in seconds. It
+                        is absent if the lag is unknown.
                       format: int64
                       type: integer
                     lastGuarded:
                       description: |-
-                        LastGuarded is true if the copy was fully guarded when its guard last reported. It keeps
-                        its value while the guard is silent or not connected.
+                        LastGuarded is true if the replica was fully guarded when its guard last reported. It keeps its value while the
+                        guard is unresponsive or disconnected.
                       type: boolean
                     message:
-                      description: Message is the driver's remark on the state.
+                      description: Message is the driver's explanation of the state.
                       type: string
                     observedAt:
-                      description: ObservedAt is when the agent saw the copy so.
+                      description: ObservedAt is when the agent observed this state.
                       format: date-time
                       type: string
                     position:
-                      description: Position is the driver's, for instance a PostgreSQL
-                        LSN as X/Y.
+                      description: Position is the replication position in the driver's
+                        format, such as a PostgreSQL LSN (X/Y).
                       type: string
                     role:
-                      description: 'Role is what the hub grants the copy: Primary,
-                        Replica or None.'
+                      description: 'Role is the role that the hub grants the replica:
+                        Primary, Replica or None.'
                       type: string
                     state:
-                      description: MemberState is what the driver observed of one
-                        copy.
+                      description: |-
+                        State is Running (a writable primary), Streaming, CatchingUp, Detached (not replicating), Stopped, Closed (shut
+                        down by a switchover), Fenced, Diverged (has writes that the primary does not have), Copying or Unknown.
                       type: string
                     timeline:
-                      description: Timeline is the branch of the log that the copy
-                        is on.
+                      description: Timeline is the replica's timeline, such as the
+                        PostgreSQL timeline ID.
                       format: int64
                       type: integer
                     waits:
                       description: |-
-                        Waits says which work or fault keeps the copy from its role, with the progress or
-                        the remedy.
+                        Waits describes the operation or fault that keeps the replica from taking its role, with its progress or how to
+                        fix it.
                       type: string
                   required:
                   - cluster
@@ -486,20 +485,22 @@ spec:
                 type: array
               observedGeneration:
                 description: ObservedGeneration is the metadata.generation that this
-                  status answers.
+                  status reflects.
                 format: int64
                 type: integer
               phase:
-                description: Phase is Steady, or Closing, Fencing or Promoting during
-                  a move; empty before the first primary.
+                description: |-
+                  Phase is Steady, or Closing, Fencing or Promoting during a change of primary. It is empty until the first primary
+                  is chosen.
                 type: string
               previousPrimary:
-                description: PreviousPrimary is being fenced while Phase is Fencing.
+                description: PreviousPrimary is the cluster that is being fenced during
+                  Fencing.
                 type: string
               primary:
                 description: |-
-                  Primary is the cluster with the primary role at Epoch, or the coming
-                  one while Phase is Fencing or Promoting.
+                  Primary is the cluster that has the primary role in the current epoch. During Fencing and Promoting it is the
+                  cluster that is taking over.
                 type: string
               quorum:
                 description: Quorum is set while commits wait for any one of several
@@ -507,11 +508,12 @@ spec:
                 properties:
                   ending:
                     description: |-
-                      Ending is true once the primary is told to wait for the sync target alone. The quorum holds
-                      until that standby is in the sync set.
+                      Ending is true once the primary is configured to wait for the sync target only. The quorum applies until that
+                      standby has joined the sync set.
                     type: boolean
                   standbys:
-                    description: Standbys begin with the synchronous standby.
+                    description: Standbys lists the standbys in the quorum, with the
+                      synchronous standby first.
                     items:
                       type: string
                     maxItems: 16
@@ -521,16 +523,16 @@ spec:
                 - standbys
                 type: object
               replacement:
-                description: Replacement is set while a synchronous standby is being
-                  replaced, or is replaced.
+                description: Replacement is set while a stand-in replaces a synchronous
+                  standby, or is about to.
                 properties:
                   epoch:
-                    description: Epoch is the one at which the other fields hold.
+                    description: Epoch is the epoch to which the other fields apply.
                     format: int64
                     type: integer
                   leaving:
-                    description: Leaving are members of the sync set that may leave
-                      it soon. Replicas are told not to count on them.
+                    description: Leaving lists the replicas that may soon leave the
+                      sync set. The other replicas are told not to rely on them.
                     items:
                       type: string
                     maxItems: 16
@@ -541,8 +543,8 @@ spec:
                       Writes then continue without a stand-in that fails.
                     type: boolean
                   standIns:
-                    description: StandIns are the asynchronous members that the primary
-                      is told to wait for.
+                    description: StandIns lists the asynchronous replicas that the
+                      primary is configured to wait for.
                     items:
                       type: string
                     maxItems: 16
@@ -552,21 +554,21 @@ spec:
                 type: object
               restored:
                 description: |-
-                  Restored is the backup that was chosen with the last role change of a dataset that
-                  moves by restore.
+                  Restored is the backup that the last change of primary restored. It is only set for a Dataset that is recovered
+                  from backups.
                 properties:
                   cluster:
-                    description: Cluster has taken the backup.
+                    description: Cluster is the cluster in which the backup was taken.
                     type: string
                   epoch:
-                    description: Epoch begins with the backup.
+                    description: Epoch is the epoch that begins with this restore.
                     format: int64
                     type: integer
                   name:
                     description: Name of the backup.
                     type: string
                   startedAt:
-                    description: StartedAt is an instant before the backup.
+                    description: StartedAt is a time just before the backup started.
                     format: date-time
                     type: string
                 required:
@@ -577,35 +579,34 @@ spec:
                 type: object
               returnedRun:
                 description: |-
-                  ReturnedRun is the switchover that last gave the role back to Primary at
-                  this epoch: it does not close it a second time.
+                  ReturnedRun is the last switchover that was rolled back to the current primary in this epoch. That run does not
+                  shut the primary down again.
                 maxLength: 253
                 type: string
               returnedUID:
-                description: ReturnedUID tells ReturnedRun from later runs of its
-                  name.
+                description: ReturnedUID distinguishes that run from later runs of
+                  the same name.
                 type: string
               rollout:
-                description: Rollout is set while the copies restart in turn for a
-                  planned change.
+                description: Rollout is set during a rolling restart of the replicas.
                 properties:
                   epoch:
-                    description: Epoch is the one at which the other fields hold.
+                    description: Epoch is the epoch to which the other fields apply.
                     format: int64
                     type: integer
                   restarting:
-                    description: Restarting is the standby whose turn it is. It leaves
-                      the sync set for its restart.
+                    description: Restarting is the standby that is being restarted.
+                      It leaves the sync set for the restart.
                     maxLength: 63
                     type: string
                   since:
-                    description: Since is when a copy was first seen to be outdated
-                      at Epoch.
+                    description: Since is when a replica was first found to be outdated
+                      in this epoch.
                     format: date-time
                     type: string
                   standIn:
-                    description: StandIn is an asynchronous member that is in the
-                      sync set meanwhile.
+                    description: StandIn is the asynchronous replica that replaces
+                      it in the sync set during the restart.
                     maxLength: 63
                     type: string
                 required:
@@ -613,11 +614,12 @@ spec:
                 - since
                 type: object
               run:
-                description: Run is the recovery run that owns the role change under
-                  way.
+                description: Run is the RecoveryRun that is currently changing the
+                  primary.
                 type: string
               runUID:
-                description: RunUID tells Run from later runs of its name.
+                description: RunUID distinguishes that run from later runs of the
+                  same name.
                 type: string
               syncGeneration:
                 description: SyncGeneration counts the changes of SyncTarget.
@@ -625,24 +627,23 @@ spec:
                 type: integer
               syncSet:
                 description: |-
-                  SyncSet holds the members that surely have every acknowledged write.
-                  A committed fact, not an observation: the primary stops waiting for a member only
-                  after that member has left the set.
+                  SyncSet lists the replicas that are guaranteed to have every acknowledged write. It is committed state, not an
+                  observation: the primary stops waiting for a replica only after the replica has left this set.
                 items:
                   type: string
                 type: array
               syncTarget:
                 description: |-
-                  SyncTarget holds the standbys that the primary is told to wait for; it
-                  contains the sync set's, and those that are about to join it.
+                  SyncTarget lists the standbys that the primary is configured to wait for: those in the sync set and those about
+                  to join it.
                 items:
                   type: string
                 type: array
               unsettledAfter:
                 description: |-
-                  UnsettledAfter is a revision of the store before the first promotion since the
-                  dataset was last Steady: whoever was named the primary after it may have
-                  acknowledged what no other copy holds. 0 while it is Steady.
+                  UnsettledAfter is a hub store revision from before the first promotion since the Dataset was last Steady. Any
+                  replica made primary after it may have acknowledged writes that no other replica has. It is 0 while the Dataset
+                  is Steady.
                 format: int64
                 type: integer
               verification:
@@ -656,7 +657,8 @@ spec:
                     description: Progress is set while the phase is Running.
                     properties:
                       cluster:
-                        description: Cluster holds the replica that is being compared.
+                        description: Cluster is the cluster whose replica is being
+                          compared.
                         maxLength: 63
                         type: string
                       percent:
@@ -684,7 +686,7 @@ spec:
                           format: date-time
                           type: string
                         cluster:
-                          description: Cluster holds the replica.
+                          description: Cluster is the cluster that runs the replica.
                           maxLength: 63
                           type: string
                         copyID:

@@ -32,7 +32,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: GlobalService is how clients find an application.
+        description: GlobalService is a DNS name that routes clients to the clusters
+          that serve an application.
         properties:
           apiVersion:
             description: |-
@@ -52,21 +53,23 @@ spec:
           metadata:
             type: object
           spec:
-            description: GlobalServiceSpec declares a name and where it may lead.
+            description: Spec is the desired state of the GlobalService.
             properties:
               drivers:
                 default:
                 - DNS
-                description: Drivers are the traffic drivers that carry the route
-                  out. DNS is built in.
+                description: Drivers are the traffic drivers that apply the route.
+                  The DNS driver is built in.
                 items:
                   type: string
                 maxItems: 8
                 type: array
               endpoints:
-                description: Endpoints are the addresses that the name may lead to.
+                description: Endpoints are the addresses that the name can resolve
+                  to.
                 items:
-                  description: ServiceEndpoint is one place a name may lead to.
+                  description: ServiceEndpoint is one address that a GlobalService
+                    can resolve to.
                   properties:
                     address:
                       description: Address is an IPv4 or IPv6 address.
@@ -74,27 +77,29 @@ spec:
                       minLength: 2
                       type: string
                     cluster:
-                      description: Cluster serves this address.
+                      description: Cluster is the cluster that serves this address.
                       maxLength: 63
                       minLength: 1
                       type: string
                     port:
-                      description: Port is told in SRV answers.
+                      description: Port is returned in SRV records.
                       format: int32
                       maximum: 65535
                       minimum: 0
                       type: integer
                     state:
-                      description: State Drained leaves the endpoint out of answers
-                        while a serving one answers.
+                      description: |-
+                        State is Serving or Drained. A Drained endpoint is omitted from DNS answers as long as a Serving endpoint
+                        responds.
                       enum:
                       - Serving
                       - Drained
                       type: string
                     weight:
                       default: 1
-                      description: Weight is the address's share of first places in
-                        answers, and its weight in SRV records.
+                      description: |-
+                        Weight sets how often this address comes first in DNS answers, relative to the others. It is also the weight in
+                        SRV records.
                       format: int32
                       minimum: 0
                       type: integer
@@ -106,37 +111,38 @@ spec:
                 minItems: 1
                 type: array
               host:
-                description: Host is a fully qualified name without the final dot.
+                description: Host is a fully qualified DNS name without the trailing
+                  dot.
                 maxLength: 253
                 minLength: 1
                 type: string
               maxAddresses:
                 description: |-
-                  MaxAddresses is how many addresses one answer has, drawn by weight; all, if it is absent.
-                  With 1 the weights also hold behind resolvers that change the order of an answer.
+                  MaxAddresses limits the number of addresses in a DNS answer. They are chosen by weight. By default an answer
+                  contains all addresses. Set it to 1 if weights must also work behind resolvers that reorder answers.
                 format: int32
                 maximum: 64
                 minimum: 1
                 type: integer
               mode:
                 default: ActiveOnly
-                description: Mode ActiveOnly leads to the active cluster, AllHealthy
-                  to every cluster that is not lost.
+                description: Mode is ActiveOnly to route to the active cluster, or
+                  AllHealthy to route to every cluster that is not lost.
                 enum:
                 - ActiveOnly
                 - AllHealthy
                 type: string
               probe:
                 description: |-
-                  Probe TCP, which is also the meaning of none given, has the hub connect to the endpoints
-                  that its configuration allows, and leave out those that do not answer. None is for UDP.
+                  Probe is TCP (the default) or None. With TCP the hub connects to the endpoints that its configuration allows, and
+                  omits those that do not respond from DNS answers. Use None for UDP services.
                 enum:
                 - TCP
                 - None
                 type: string
               ttlSeconds:
                 default: 1
-                description: TTLSeconds is how long resolvers may keep an answer.
+                description: TTLSeconds is how long resolvers may cache a DNS answer.
                 format: int32
                 maximum: 86400
                 minimum: 0
@@ -146,24 +152,23 @@ spec:
             - host
             type: object
           status:
-            description: |-
-              GlobalServiceStatus is what resolvers are told, decided by the engine. A
-              name whose route was never decided (epoch 0) has no answers in ActiveOnly.
+            description: Status is the observed state of the GlobalService.
             properties:
               active:
-                description: Active are the clusters that the name may lead to.
+                description: Active lists the clusters that the name routes to.
                 items:
                   type: string
                 type: array
               answers:
-                description: Answers are their addresses, without drained and silent
-                  ones while there are others.
+                description: |-
+                  Answers are the addresses in those clusters. Drained and unresponsive endpoints are omitted unless there are no
+                  others.
                 items:
                   type: string
                 type: array
               conditions:
-                description: Conditions are Ready (the name has an address, and no
-                  driver is behind), Switched and Answering.
+                description: Conditions are Ready (the name has an address, and every
+                  driver is up to date), Switched and Answering.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -223,17 +228,18 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               epoch:
-                description: Epoch of the route; an older one is refused.
+                description: Epoch is the version of the route. A route with an older
+                  epoch is rejected.
                 format: int64
                 type: integer
               observedGeneration:
                 description: ObservedGeneration is the metadata.generation that this
-                  status answers.
+                  status reflects.
                 format: int64
                 type: integer
               silent:
-                description: Silent are the endpoints that do not answer the hub's
-                  probes, as ADDRESS:PORT.
+                description: Silent lists the endpoints that do not respond to the
+                  hub's probes, as ADDRESS:PORT.
                 items:
                   maxLength: 53
                   type: string

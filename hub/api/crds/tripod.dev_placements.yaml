@@ -38,8 +38,9 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Placement says which templates of its namespace run in which
-          clusters.
+        description: |-
+          Placement deploys templates to clusters. A template is an ordinary Kubernetes object, such as a Deployment, that is
+          stored in the hub.
         properties:
           apiVersion:
             description: |-
@@ -63,8 +64,8 @@ spec:
             properties:
               clusters:
                 description: |-
-                  Clusters select the candidates; empty selects every accepted cluster that the
-                  placement's author may use.
+                  Clusters selects the candidate clusters. If it is empty, all accepted clusters that the Placement's author may
+                  use are candidates.
                 properties:
                   centers:
                     description: Centers selects the clusters in any of these centers.
@@ -132,9 +133,10 @@ spec:
                     type: array
                 type: object
               overrides:
-                description: Overrides change what some clusters get, in their order.
+                description: Overrides patch the objects for particular clusters.
+                  They are applied in order.
                 items:
-                  description: Override changes what some clusters get.
+                  description: Override patches the objects for particular clusters.
                   properties:
                     clusters:
                       description: Clusters selects the clusters that get the patched
@@ -208,13 +210,13 @@ spec:
                           type: array
                       type: object
                     patches:
-                      description: Patches are applied in their order.
+                      description: Patches are applied in order.
                       items:
                         description: OverridePatch is an RFC 6902 patch of one selected
                           template.
                         properties:
                           jsonPatch:
-                            description: JSONPatch is a patch by RFC 6902.
+                            description: JSONPatch lists RFC 6902 operations.
                             items:
                               description: JSONPatchOperation is one operation of
                                 RFC 6902.
@@ -238,7 +240,8 @@ spec:
                                   maxLength: 1024
                                   type: string
                                 value:
-                                  description: Value is for add, replace and test.
+                                  description: Value is the operand of add, replace
+                                    and test.
                                   x-kubernetes-preserve-unknown-fields: true
                               required:
                               - op
@@ -248,12 +251,12 @@ spec:
                             minItems: 1
                             type: array
                           kind:
-                            description: Kind is that of the templates to patch.
+                            description: Kind is the kind of the templates to patch.
                             maxLength: 63
                             type: string
                           name:
-                            description: Name is empty for every selected template
-                              of the kind.
+                            description: Name is the template to patch. If it is empty,
+                              all selected templates of the kind are patched.
                             maxLength: 253
                             type: string
                         required:
@@ -274,23 +277,24 @@ spec:
                 properties:
                   by:
                     default: Weight
-                    description: By is for Divide.
+                    description: By says whether Divide splits the replicas by Weight
+                      or by FreeCapacity.
                     enum:
                     - Weight
                     - FreeCapacity
                     type: string
                   strategy:
                     default: Duplicate
-                    description: Strategy Duplicate runs the template's replicas in
-                      every cluster, Divide shares them out.
+                    description: |-
+                      Strategy is Duplicate to run the template's replica count in every cluster, or Divide to split it between the
+                      clusters.
                     enum:
                     - Duplicate
                     - Divide
                     type: string
                   survive:
-                    description: |-
-                      Survive asks that the declared replicas still run after the loss of
-                      any that many centers.
+                    description: Survive is the number of centers that can be lost
+                      while the declared number of replicas keeps running.
                     format: int32
                     maximum: 2
                     minimum: 0
@@ -299,25 +303,26 @@ spec:
                     additionalProperties:
                       format: int32
                       type: integer
-                    description: 'Weights by cluster name, for By: Weight; a cluster
-                      not named weighs 1.'
+                    description: 'Weights maps cluster names to weights, for by: Weight.
+                      The default weight is 1.'
                     maxProperties: 256
                     type: object
                 type: object
               resources:
                 description: |-
-                  Resources select the templates, in the placement's namespace or in none. Objects without a
-                  namespace take the verb place.
+                  Resources selects the templates, which are in the Placement's namespace or cluster-scoped. Selecting
+                  cluster-scoped objects requires the RBAC verb place.
                 items:
                   description: ResourceSelector selects templates by name or by label.
                   properties:
                     apiVersion:
-                      description: APIVersion is that of the templates, such as apps/v1.
+                      description: APIVersion is the API version of the templates,
+                        such as apps/v1.
                       maxLength: 253
                       minLength: 1
                       type: string
                     kind:
-                      description: Kind is that of the templates.
+                      description: Kind is the kind of the templates.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -377,24 +382,27 @@ spec:
                   - kind
                   type: object
                   x-kubernetes-validations:
-                  - message: give either name or labelSelector
+                  - message: set exactly one of name and labelSelector
                     rule: has(self.name) != has(self.labelSelector)
                 maxItems: 512
                 minItems: 1
                 type: array
               spread:
-                description: Spread bounds how many regions, centers and clusters
+                description: Spread limits how many regions, centers and clusters
                   are used.
                 items:
-                  description: SpreadConstraint bounds the number of domains used.
+                  description: SpreadConstraint limits the number of failure domains
+                    that are used.
                   properties:
                     max:
-                      description: Max is how many domains are used at most.
+                      description: Max is the maximum number of failure domains to
+                        use.
                       format: int32
                       minimum: 1
                       type: integer
                     min:
-                      description: Min is how many domains are used at least.
+                      description: Min is the minimum number of failure domains to
+                        use.
                       format: int32
                       minimum: 1
                       type: integer
@@ -416,8 +424,8 @@ spec:
               whenLost:
                 default: Keep
                 description: |-
-                  WhenLost says what happens to a lost cluster's share. Nothing is ever
-                  deleted on the lost side.
+                  WhenLost says what happens to the replicas of a lost cluster: Keep leaves them assigned to it, and Move reassigns
+                  them to other clusters. Nothing is deleted in the lost cluster.
                 enum:
                 - Keep
                 - Move
@@ -425,16 +433,15 @@ spec:
               whenRemoved:
                 default: KeepData
                 description: |-
-                  WhenRemoved says what becomes of the objects in a cluster when this placement
-                  no longer places them there: it or a template was deleted, or the cluster is no
-                  longer selected. Another placement that selects the template goes on with them.
+                  WhenRemoved says what happens to objects in a cluster when they are no longer placed there, because the Placement
+                  or a template was deleted or the cluster is no longer selected. If another Placement selects the template, it
+                  takes the objects over.
 
-                  KeepData, the default, deletes them, but for claims, volumes and CRDs, for what was
-                  in the cluster before and was adopted, and for what is marked to be kept by the
-                  annotation tripod.dev/when-removed=Keep, helm.sh/resource-policy=keep or their
-                  like. KeepAll leaves everything as it runs. DeleteAll deletes data, too, and spares
-                  only what is marked to be kept. What stays is listed in status.leftBehind, and a
-                  placement that selects its template again goes on with it.
+                  KeepData, the default, deletes the objects except for PersistentVolumeClaims, PersistentVolumes, CRDs, adopted
+                  objects, and objects with an annotation such as tripod.dev/when-removed=Keep or helm.sh/resource-policy=keep.
+                  KeepAll leaves everything running. DeleteAll also deletes data, and keeps only objects with such an annotation.
+
+                  Kept objects are listed in status.leftBehind. A Placement that selects their template again takes them over.
                 enum:
                 - KeepData
                 - KeepAll
@@ -444,62 +451,64 @@ spec:
             - resources
             type: object
           status:
-            description: Status is what was decided, and what became of it.
+            description: Status shows the selected clusters and the state of the objects
+              in them.
             properties:
               basis:
-                description: Basis is absent in a decision of a hub that knows no
-                  PlacementSlices.
+                description: |-
+                  Basis identifies the version of the spec from which the objects are rendered. It is absent if the decision was
+                  made by a hub version without PlacementSlices.
                 properties:
                   generation:
-                    description: Generation is that of the spec which was decided.
+                    description: Generation is the generation of the spec that was
+                      scheduled.
                     format: int64
                     type: integer
                   policy:
-                    description: Policy is a digest of its overrides and whenRemoved.
+                    description: Policy is a digest of spec.overrides and spec.whenRemoved.
                     type: string
                   since:
                     additionalProperties:
                       format: int64
                       type: integer
-                    description: |-
-                      Since has, for each cluster with a share, the revision at which the cluster got it or
-                      Policy changed.
+                    description: Since maps each selected cluster to the revision
+                      at which it was selected or the policy digest last changed.
                     type: object
                 required:
                 - generation
                 - policy
                 type: object
               clusterNames:
-                description: ClusterNames are those of Decisions in one line, for
-                  tables.
+                description: ClusterNames lists the selected clusters in one line,
+                  for table output.
                 type: string
               clusters:
-                description: Clusters counts what each cluster has reported.
+                description: Clusters holds the object counts that each cluster has
+                  reported.
                 items:
                   description: PlacementClusterStatus counts objects in one cluster.
                   properties:
                     adopted:
-                      description: Adopted counts the applied objects that were in
-                        the cluster before.
+                      description: Adopted counts the applied objects that already
+                        existed in the cluster.
                       format: int32
                       type: integer
                     applied:
-                      description: Applied counts the objects that are as their templates
-                        say now.
+                      description: Applied counts the objects that match their current
+                        templates.
                       format: int32
                       type: integer
                     cluster:
-                      description: Cluster has reported.
+                      description: Cluster is the name of the cluster.
                       type: string
                     failures:
-                      description: Failures name the first objects that are not applied
+                      description: Failures lists the first objects that are not applied
                         or not healthy.
                       items:
                         type: string
                       type: array
                     healthy:
-                      description: Healthy counts the objects that do what they are
-                        for.
+                      description: Healthy counts the objects that are healthy.
                       format: int32
                       type: integer
                     readyPods:
@@ -509,7 +518,7 @@ spec:
                       type: integer
                     stuck:
                       description: Stuck counts the objects that are not applied or
-                        not healthy for a cause that waiting will not remove.
+                        not healthy, and will not recover without intervention.
                       format: int32
                       type: integer
                     updatedAt:
@@ -523,8 +532,9 @@ spec:
                   type: object
                 type: array
               conditions:
-                description: Conditions are Scheduled, Applied, Healthy and Available,
-                  and while they hold Conflict, NamesTaken, Notice and LeftBehind.
+                description: |-
+                  Conditions are Scheduled, Applied, Healthy and Available. Conflict, NamesTaken, Notice and LeftBehind are present
+                  only while they apply.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -584,56 +594,55 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               decisions:
-                description: Decisions are the clusters that have a share.
+                description: Decisions lists the selected clusters with their shares
+                  of the replicas.
                 items:
-                  description: |-
-                    PlacementDecision gives a cluster its share. Replicas is nil where the
-                    strategy leaves the template's own number.
+                  description: PlacementDecision assigns a cluster its share of the
+                    replicas.
                   properties:
                     cluster:
-                      description: Cluster has the share.
+                      description: Cluster is the name of the selected cluster.
                       type: string
                     replicas:
-                      description: Replicas is the cluster's share of the only template
-                        with replicas.
+                      description: |-
+                        Replicas is the cluster's replica count, if only one template has replicas. It is absent if the template's own
+                        count applies.
                       format: int32
                       type: integer
                     templates:
                       additionalProperties:
                         format: int32
                         type: integer
-                      description: |-
-                        Templates holds the shares of single templates by Kind/name, where a
-                        placement selects several with replicas.
+                      description: Templates maps Kind/name to the cluster's replica
+                        count, if several templates have replicas.
                       type: object
                   required:
                   - cluster
                   type: object
                 type: array
               digest:
-                description: Digest covers the versions of the templates at Revision.
+                description: Digest is a hash of the templates' versions at that revision.
                 type: string
               left:
                 description: |-
-                  Left are clusters whose share moved away while they were lost. What
-                  they hold is not deleted; taint such a cluster with effect Evacuate to have
-                  it deleted.
+                  Left lists the clusters whose replicas were reassigned while they were lost. Their objects are not deleted. To
+                  delete them, taint the cluster with the effect Evacuate.
                 items:
                   type: string
                 type: array
               leftBehind:
                 description: |-
-                  LeftBehind are objects that this placement has placed and no longer does, and
-                  that were left in a cluster. One that is placed again, or deleted there, leaves the
-                  list. It names 100 at most; `tripodctl left-behind` finds all.
+                  LeftBehind lists up to 100 objects that are no longer placed but were kept in a cluster. An object leaves the
+                  list when it is placed again or deleted. `tripodctl left-behind` lists all of them.
                 items:
-                  description: LeftObject is an object that stayed in a cluster.
+                  description: LeftObject is an object that was kept in a cluster
+                    after it was no longer placed there.
                   properties:
                     cluster:
                       description: Cluster that has the object.
                       type: string
                     object:
-                      description: Object that stayed.
+                      description: Object identifies the object.
                       properties:
                         apiVersion:
                           description: APIVersion is the object's group and version.
@@ -645,8 +654,8 @@ spec:
                           description: Name is the object's name.
                           type: string
                         namespace:
-                          description: Namespace is empty for an object of the whole
-                            cluster.
+                          description: Namespace is the object's namespace. It is
+                            empty for a cluster-scoped object.
                           type: string
                       required:
                       - apiVersion
@@ -654,7 +663,7 @@ spec:
                       - name
                       type: object
                     reason:
-                      description: Reason is for people.
+                      description: Reason explains why the object was kept.
                       type: string
                   required:
                   - cluster
@@ -664,30 +673,32 @@ spec:
                 maxItems: 100
                 type: array
               needs:
-                description: Needs is what the templates ask of a cluster.
+                description: Needs lists what the templates require of a cluster.
                 properties:
                   customKinds:
-                    description: CustomKinds as KIND.GROUP.
+                    description: CustomKinds lists the custom resource kinds that
+                      are used, as KIND.GROUP.
                     items:
                       type: string
                     type: array
                   images:
-                    description: Images are those that pods name.
+                    description: Images lists the container images that the pods use.
                     items:
                       type: string
                     type: array
                   shares:
-                    description: Shares are the requests of each cluster's share,
-                      without overrides.
+                    description: Shares are the resource requests of each cluster's
+                      share, without overrides.
                     items:
                       description: ShareRequests are what the pods of one cluster's
                         share request.
                       properties:
                         cluster:
-                          description: Cluster has the share.
+                          description: Cluster is the name of the cluster.
                           type: string
                         requests:
-                          description: Requests are those of all its pods together.
+                          description: Requests is the total CPU and memory that the
+                            pods request.
                           properties:
                             cpu:
                               anyOf:
@@ -710,24 +721,25 @@ spec:
                       type: object
                     type: array
                   storageClasses:
-                    description: StorageClasses that claims name.
+                    description: StorageClasses lists the storage classes that the
+                      claims use.
                     items:
                       type: string
                     type: array
                 type: object
               observedGeneration:
-                description: ObservedGeneration is that of the spec which this status
-                  speaks of.
+                description: ObservedGeneration is the metadata.generation that this
+                  status reflects.
                 format: int64
                 type: integer
               placed:
                 description: |-
-                  Placed lists templates that the decisions cover, so that the next decision knows what
-                  to bury when one leaves: up to 100. More are in PlacementSlices.
+                  Placed lists up to 100 of the placed templates, so that the hub knows what to delete when one is removed.
+                  PlacementSlices list the rest.
                 items:
                   description: |-
-                    PlacedTemplate is a template that a placement covers. Its content is not decided: it goes to
-                    the clusters as it changes.
+                    PlacedTemplate is a template that a Placement covers. Changes to its content reach the clusters without a new
+                    scheduling decision.
                   properties:
                     apiVersion:
                       description: APIVersion is the object's group and version.
@@ -739,29 +751,31 @@ spec:
                       description: Name is the object's name.
                       type: string
                     namespace:
-                      description: Namespace is empty for an object of the whole cluster.
+                      description: Namespace is the object's namespace. It is empty
+                        for a cluster-scoped object.
                       type: string
                     replaces:
                       description: |-
-                        Replaces orders the deletion of an object that an earlier template of this name has made,
-                        as a tombstone would.
+                        Replaces is true if the object created from an earlier template of the same name must be deleted, as a tombstone
+                        would request.
                       type: boolean
                     replicas:
-                      description: Replicas is the template's number that the shares
-                        were made from, where they are divided.
+                      description: Replicas is the template's replica count from which
+                        the shares were computed, if replicas are divided.
                       format: int32
                       type: integer
                     since:
                       description: |-
-                        Since is the revision of the decision that took the template in, or changed its share of
-                        replicas. The entry counts once status.revision has reached it.
+                        Since is the revision of the decision that added the template or changed its share of replicas. The entry takes
+                        effect once status.revision has reached it.
                       format: int64
                       type: integer
                     uid:
-                      description: UID is the template's.
+                      description: UID is the template's UID.
                       type: string
                     whenRemoved:
-                      description: WhenRemoved is what the template says by an annotation.
+                      description: WhenRemoved is the retention that the template's
+                        annotations request.
                       enum:
                       - Keep
                       - Delete
@@ -773,15 +787,17 @@ spec:
                   type: object
                 type: array
               rejected:
-                description: Rejected says why each other cluster has none.
+                description: Rejected explains why each of the other clusters was
+                  not selected.
                 items:
-                  description: RejectedCluster says why a cluster gets nothing.
+                  description: RejectedCluster explains why a cluster was not selected.
                   properties:
                     cluster:
-                      description: Cluster has no share.
+                      description: Cluster is the name of the cluster.
                       type: string
                     reasons:
-                      description: Reasons are all that keep the cluster out.
+                      description: Reasons lists all reasons why the cluster was not
+                        selected.
                       items:
                         type: string
                       type: array
@@ -792,12 +808,12 @@ spec:
                 type: array
               revision:
                 description: |-
-                  Revision orders the decisions, in revisions of the hub's store. It grows with each change
-                  of a template, too. A tombstone that came before the decision is older.
+                  Revision is the hub store revision of the latest decision. It also increases when a template changes. A tombstone
+                  created before the decision has a lower revision.
                 format: int64
                 type: integer
               templates:
-                description: Templates counts them all.
+                description: Templates is the total number of placed templates.
                 format: int32
                 type: integer
             type: object

@@ -22,8 +22,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          PlacementSlice goes on with status.placed of a placement with many templates. The hub keeps
-          slices in tripod-system, so that they outlive the deletion of the placement's namespace.
+          PlacementSlice continues status.placed for a Placement with many templates. The hub keeps slices in tripod-system, so
+          that they survive the deletion of the Placement's namespace.
         properties:
           apiVersion:
             description: |-
@@ -46,11 +46,12 @@ spec:
             description: Spec is written by the hub.
             properties:
               placed:
-                description: Placed is as in the placement's status.
+                description: Placed lists templates in the same format as the Placement's
+                  status.placed.
                 items:
                   description: |-
-                    PlacedTemplate is a template that a placement covers. Its content is not decided: it goes to
-                    the clusters as it changes.
+                    PlacedTemplate is a template that a Placement covers. Changes to its content reach the clusters without a new
+                    scheduling decision.
                   properties:
                     apiVersion:
                       description: APIVersion is the object's group and version.
@@ -62,29 +63,31 @@ spec:
                       description: Name is the object's name.
                       type: string
                     namespace:
-                      description: Namespace is empty for an object of the whole cluster.
+                      description: Namespace is the object's namespace. It is empty
+                        for a cluster-scoped object.
                       type: string
                     replaces:
                       description: |-
-                        Replaces orders the deletion of an object that an earlier template of this name has made,
-                        as a tombstone would.
+                        Replaces is true if the object created from an earlier template of the same name must be deleted, as a tombstone
+                        would request.
                       type: boolean
                     replicas:
-                      description: Replicas is the template's number that the shares
-                        were made from, where they are divided.
+                      description: Replicas is the template's replica count from which
+                        the shares were computed, if replicas are divided.
                       format: int32
                       type: integer
                     since:
                       description: |-
-                        Since is the revision of the decision that took the template in, or changed its share of
-                        replicas. The entry counts once status.revision has reached it.
+                        Since is the revision of the decision that added the template or changed its share of replicas. The entry takes
+                        effect once status.revision has reached it.
                       format: int64
                       type: integer
                     uid:
-                      description: UID is the template's.
+                      description: UID is the template's UID.
                       type: string
                     whenRemoved:
-                      description: WhenRemoved is what the template says by an annotation.
+                      description: WhenRemoved is the retention that the template's
+                        annotations request.
                       enum:
                       - Keep
                       - Delete
@@ -97,10 +100,11 @@ spec:
                 maxItems: 100
                 type: array
               placement:
-                description: Placement is NAMESPACE/NAME.
+                description: Placement is the Placement's NAMESPACE/NAME.
                 type: string
               placementUID:
-                description: PlacementUID tells Placement from others of its name.
+                description: PlacementUID distinguishes that Placement from others
+                  of the same name.
                 type: string
             required:
             - placement

@@ -29,7 +29,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: RecoveryPlan is the runbook, written ahead.
+        description: RecoveryPlan is a runbook for recovering a group of applications.
+          It defines their order, hooks and approvals.
         properties:
           apiVersion:
             description: |-
@@ -49,11 +50,11 @@ spec:
           metadata:
             type: object
           spec:
-            description: RecoveryPlanSpec selects applications and says how they are
-              recovered.
+            description: Spec is the desired state of the RecoveryPlan.
             properties:
               applications:
-                description: Applications that the plan recovers; all if empty.
+                description: Applications selects the applications that the plan recovers.
+                  An empty selector selects all applications.
                 properties:
                   labelSelector:
                     description: LabelSelector selects applications by their labels.
@@ -102,7 +103,7 @@ spec:
                     type: object
                     x-kubernetes-map-type: atomic
                   names:
-                    description: Names selects applications one by one.
+                    description: Names selects applications by namespace and name.
                     items:
                       description: ApplicationReference names another application.
                       properties:
@@ -120,21 +121,21 @@ spec:
                     type: array
                 type: object
               approvals:
-                description: Approvals says how many people must agree to a question,
-                  and who they are.
+                description: Approvals says how many approvals each approval gate
+                  requires, and who may give them.
                 properties:
                   expireSeconds:
                     default: 900
                     description: |-
-                      ExpireSeconds is how long an approval counts: all that are required must be made
-                      within it, so where more than one is, people need a minute.
+                      ExpireSeconds is how long an approval stays valid. All required approvals must be given within this time. It must
+                      be at least 60 if more than one approval is required.
                     format: int32
                     minimum: 1
                     type: integer
                   groups:
                     description: |-
-                      Groups of which an approver must be in one; empty means anyone whom
-                      RBAC lets create an Approval.
+                      Groups limits approvers to members of these groups. If it is empty, any user with the RBAC permission to create
+                      an Approval can approve.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -144,15 +145,16 @@ spec:
                     x-kubernetes-list-type: set
                   required:
                     default: 1
-                    description: Required is how many different people must agree.
+                    description: Required is the number of different users who must
+                      approve.
                     format: int32
                     maximum: 16
                     minimum: 1
                     type: integer
                   serviceAccounts:
                     description: |-
-                      ServiceAccounts of the hub, as NAMESPACE/NAME, whose approval counts as a person's.
-                      Everybody who can get a token of such an account can give that approval.
+                      ServiceAccounts lists the hub service accounts, as NAMESPACE/NAME, whose approvals count like a user's. Anyone
+                      who can obtain a token for such an account can give that approval.
                     items:
                       maxLength: 317
                       pattern: ^[a-z0-9-]+/[a-z0-9.-]+$
@@ -162,29 +164,29 @@ spec:
                     x-kubernetes-list-type: set
                 type: object
                 x-kubernetes-validations:
-                - message: 'more than one person must agree within expireSeconds:
-                    give them 60 or more'
+                - message: expireSeconds must be at least 60 when more than one approval
+                    is required
                   rule: '!has(self.required) || self.required < 2 || !has(self.expireSeconds)
                     || self.expireSeconds >= 60'
               enforcement:
                 description: |-
-                  Enforcement Mandatory refuses every requested move of the plan's applications that does not
-                  use the plan. The default is Optional.
+                  Enforcement set to Mandatory rejects every request to move the plan's applications without this plan. The default
+                  is Optional.
                 enum:
                 - Optional
                 - Mandatory
                 type: string
               hooks:
-                description: Hooks of one point run one after the other.
+                description: Hooks are actions at particular points of a run. Hooks
+                  at the same point run sequentially.
                 items:
                   description: |-
-                    PlanHook is done at one point of every run of an application that uses the
-                    plan. It may be done twice, with the same idempotency key, when the leader of
-                    the hub changes or an attempt had no answer.
+                    PlanHook is an action at one point of every run that uses the plan. It may be executed twice with the same
+                    idempotency key, if the hub leader changes or an attempt gets no response.
                   properties:
                     applications:
-                      description: Applications whose runs have the hook; all of the
-                        plan if absent.
+                      description: Applications limits the hook to the runs of these
+                        applications. The default is all applications of the plan.
                       properties:
                         labelSelector:
                           description: LabelSelector selects applications by their
@@ -234,7 +236,8 @@ spec:
                           type: object
                           x-kubernetes-map-type: atomic
                         names:
-                          description: Names selects applications one by one.
+                          description: Names selects applications by namespace and
+                            name.
                           items:
                             description: ApplicationReference names another application.
                             properties:
@@ -252,16 +255,16 @@ spec:
                           type: array
                       type: object
                     ask:
-                      description: Ask waits until people agree.
+                      description: Ask waits for an approval.
                       properties:
                         text:
-                          description: Text is the question that people are shown.
+                          description: Text is the question that approvers see.
                           maxLength: 1024
                           minLength: 1
                           type: string
                         withinSeconds:
-                          description: WithinSeconds fails the hook when people take
-                            longer; no limit if absent.
+                          description: WithinSeconds fails the hook if it is not approved
+                            in this time. By default there is no limit.
                           format: int32
                           minimum: 1
                           type: integer
@@ -269,7 +272,7 @@ spec:
                       - text
                       type: object
                     at:
-                      description: At is the point of a run at which the hook is done.
+                      description: At is the point of the run at which the hook runs.
                       enum:
                       - BeforeRun
                       - BeforeClose
@@ -290,21 +293,23 @@ spec:
                       type: string
                     attempts:
                       default: 1
-                      description: Attempts before it has failed.
+                      description: Attempts is the number of attempts after which
+                        the hook has failed.
                       format: int32
                       maximum: 10
                       minimum: 1
                       type: integer
                     drills:
-                      description: 'Drills says whether the hook is done in drills:
-                        Never (if absent), Also, or Only there.'
+                      description: |-
+                        Drills says whether the hook runs in drills: Never (the default), Also (in drills and real runs) or Only (in
+                        drills only).
                       enum:
                       - Never
                       - Also
                       - Only
                       type: string
                     grpc:
-                      description: GRPC asks a service for its health.
+                      description: GRPC calls a gRPC health check.
                       properties:
                         address:
                           description: Address is HOST:PORT.
@@ -312,43 +317,43 @@ spec:
                           minLength: 1
                           type: string
                         caBundle:
-                          description: CABundle in PEM, if the server's certificate
-                            is of no public authority.
+                          description: CABundle holds the PEM certificates that verify
+                            the server, if it does not use a public CA.
                           maxLength: 65536
                           type: string
                         security:
                           default: TLS
-                          description: Security of the connection.
+                          description: Security is TLS or Plaintext.
                           enum:
                           - TLS
                           - Plaintext
                           type: string
                         service:
-                          description: Service whose health is asked for; the whole
-                            server if absent.
+                          description: Service is the service name to check. By default
+                            the whole server is checked.
                           maxLength: 253
                           type: string
                       required:
                       - address
                       type: object
                     http:
-                      description: HTTP calls a server.
+                      description: HTTP sends an HTTP request.
                       properties:
                         caBundle:
-                          description: CABundle in PEM, if the server's certificate
-                            is of no public authority.
+                          description: CABundle holds the PEM certificates that verify
+                            the server, if it does not use a public CA.
                           maxLength: 65536
                           type: string
                         headerSecret:
-                          description: HeaderSecret is a Secret of tripod-system;
-                            each of its keys is a header.
+                          description: HeaderSecret names a Secret in the tripod-system
+                            namespace. Each of its keys is sent as a header.
                           maxLength: 253
                           type: string
                         headers:
                           additionalProperties:
                             type: string
-                          description: Headers of the request, which every reader
-                            of the plan sees.
+                          description: Headers are added to the request. Anyone who
+                            can read the plan can see them.
                           maxProperties: 16
                           type: object
                         method:
@@ -360,7 +365,7 @@ spec:
                           - PUT
                           type: string
                         url:
-                          description: URL that the hub's leader calls.
+                          description: URL is the URL that the hub leader calls.
                           maxLength: 2048
                           pattern: ^https?://
                           type: string
@@ -371,13 +376,13 @@ spec:
                       description: Job runs a Job in a cluster.
                       properties:
                         args:
-                          description: Args of the command.
+                          description: Args are the command's arguments.
                           items:
                             type: string
                           maxItems: 64
                           type: array
                         cluster:
-                          description: 'Cluster is the name for in: Named.'
+                          description: Cluster names the cluster if in is Named.
                           maxLength: 63
                           minLength: 1
                           type: string
@@ -390,7 +395,7 @@ spec:
                         env:
                           additionalProperties:
                             type: string
-                          description: Env are further environment variables.
+                          description: Env holds additional environment variables.
                           maxProperties: 64
                           type: object
                         image:
@@ -399,21 +404,22 @@ spec:
                           minLength: 1
                           type: string
                         in:
-                          description: 'In is the Job''s cluster: Active, Target or
-                            Named.'
+                          description: |-
+                            In selects the Job's cluster: Active (where the primary was when the run started), Target (where it moves) or
+                            Named.
                           enum:
                           - Active
                           - Target
                           - Named
                           type: string
                         namespace:
-                          description: Namespace of the Job; the application's if
-                            absent.
+                          description: Namespace is the Job's namespace. The default
+                            is the application's namespace.
                           maxLength: 63
                           type: string
                         serviceAccountName:
-                          description: ServiceAccountName is the account of the Job's
-                            pod in the cluster.
+                          description: ServiceAccountName is the service account of
+                            the Job's pod in the cluster.
                           maxLength: 253
                           type: string
                       required:
@@ -421,20 +427,20 @@ spec:
                       - in
                       type: object
                       x-kubernetes-validations:
-                      - message: 'cluster is given for in: Named, and for nothing
-                          else'
+                      - message: 'cluster is required for in: Named, and not allowed
+                          otherwise'
                         rule: (self.__in__ == 'Named') == has(self.cluster)
                     message:
-                      description: Message posts a CloudEvent, and waits for the answer.
+                      description: Message posts a CloudEvent and waits for the response.
                       properties:
                         caBundle:
-                          description: CABundle in PEM, if the server's certificate
-                            is of no public authority.
+                          description: CABundle holds the PEM certificates that verify
+                            the server, if it does not use a public CA.
                           maxLength: 65536
                           type: string
                         headerSecret:
-                          description: HeaderSecret and CABundle are as in an http
-                            hook.
+                          description: HeaderSecret names a Secret in the tripod-system
+                            namespace. Each of its keys is sent as a header.
                           maxLength: 253
                           type: string
                         type:
@@ -451,22 +457,23 @@ spec:
                       - url
                       type: object
                     name:
-                      description: Name of the hook; its step in a run is hook.NAME.
+                      description: Name identifies the hook. It appears in a run as
+                        the step hook.NAME.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     onFailure:
                       default: Pause
-                      description: 'OnFailure says what follows the last attempt:
-                        Pause, Continue or Abort.'
+                      description: 'OnFailure is what happens after the last attempt
+                        fails: Pause, Continue or Abort.'
                       enum:
                       - Pause
                       - Continue
                       - Abort
                       type: string
                     plan:
-                      description: Plan gives the run's order to another plan.
+                      description: Plan runs another RecoveryPlan with the same request.
                       properties:
                         name:
                           description: Name of the RecoveryPlan.
@@ -481,13 +488,14 @@ spec:
                         they are available.
                       properties:
                         cluster:
-                          description: 'Cluster is the name for in: Named.'
+                          description: Cluster names the cluster if in is Named.
                           maxLength: 63
                           minLength: 1
                           type: string
                         in:
-                          description: 'In is the workload''s cluster: Active, Target
-                            or Named.'
+                          description: |-
+                            In selects the workload's cluster: Active (where the primary was when the run started), Target (where it moves)
+                            or Named.
                           enum:
                           - Active
                           - Target
@@ -506,13 +514,13 @@ spec:
                           pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
                           type: string
                         namespace:
-                          description: Namespace of the workload; the application's
-                            if absent.
+                          description: Namespace is the workload's namespace. The
+                            default is the application's namespace.
                           maxLength: 63
                           type: string
                         replicas:
-                          description: Replicas to set. Without them the hook only
-                            waits.
+                          description: Replicas is the replica count to set. Without
+                            it, the hook only waits for the workload to be available.
                           format: int32
                           minimum: 0
                           type: integer
@@ -521,13 +529,13 @@ spec:
                       - name
                       type: object
                       x-kubernetes-validations:
-                      - message: 'cluster is given for in: Named, and for nothing
-                          else'
+                      - message: 'cluster is required for in: Named, and not allowed
+                          otherwise'
                         rule: (self.__in__ == 'Named') == has(self.cluster)
                     timeoutSeconds:
                       default: 60
-                      description: TimeoutSeconds bounds one attempt, except one of
-                        ask or plan.
+                      description: TimeoutSeconds limits each attempt. It does not
+                        apply to ask and plan hooks.
                       format: int32
                       maximum: 3600
                       minimum: 1
@@ -537,8 +545,8 @@ spec:
                       properties:
                         condition:
                           description: |-
-                            Condition is a CEL expression over the lists clusters, applications, datasets
-                            and services of the hub, and the object run, as the API shows them.
+                            Condition is a CEL expression. It can use the object run and the lists clusters, applications, datasets and
+                            services, with the same fields as in the hub's API.
                           maxLength: 4096
                           minLength: 1
                           type: string
@@ -547,16 +555,16 @@ spec:
                       type: object
                     wave:
                       description: |-
-                        Wave whose hook it is, at BeforeWave and AfterWave; every wave's if absent. What
-                        no wave selects is in the wave rest.
+                        Wave limits a BeforeWave or AfterWave hook to one wave. By default the hook runs for every wave. Applications
+                        that no wave selects are in the wave named rest.
                       maxLength: 63
                       type: string
                     weights:
                       description: Weights sets the weights of a GlobalService.
                       properties:
                         active:
-                          description: Active is the weight of the cluster in which
-                            the run finds the primary.
+                          description: Active is the weight of the cluster that had
+                            the primary when the run started.
                           format: int32
                           minimum: 0
                           type: integer
@@ -567,12 +575,12 @@ spec:
                             format: int32
                             minimum: 0
                             type: integer
-                          description: Clusters are weights by the cluster's name.
+                          description: Clusters maps cluster names to weights.
                           maxProperties: 64
                           type: object
                         namespace:
-                          description: Namespace of the service; the application's
-                            if absent.
+                          description: Namespace is the GlobalService's namespace.
+                            The default is the application's namespace.
                           maxLength: 63
                           type: string
                         service:
@@ -582,7 +590,7 @@ spec:
                           type: string
                         target:
                           description: Target is the weight of the cluster to which
-                            the run brings the primary.
+                            the run moves the primary.
                           format: int32
                           minimum: 0
                           type: integer
@@ -590,7 +598,7 @@ spec:
                       - service
                       type: object
                       x-kubernetes-validations:
-                      - message: give a weight in active, target or clusters
+                      - message: set a weight in active, target or clusters
                         rule: has(self.active) || has(self.target) || has(self.clusters)
                           && size(self.clusters) > 0
                   required:
@@ -598,8 +606,8 @@ spec:
                   - name
                   type: object
                   x-kubernetes-validations:
-                  - message: a hook is exactly one of http, grpc, message, wait, job,
-                      scale, weights, ask and plan
+                  - message: a hook must set exactly one of http, grpc, message, wait,
+                      job, scale, weights, ask and plan
                     rule: '[has(self.http), has(self.grpc), has(self.message), has(self.wait),
                       has(self.job), has(self.scale), has(self.weights), has(self.ask),
                       has(self.plan)].filter(x, x).size() == 1'
@@ -609,52 +617,54 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               safety:
-                description: Safety bounds what an automatic run does without a person.
+                description: Safety sets the limits beyond which an automatic run
+                  requires an approval.
                 properties:
                   maxLostFraction:
                     description: |-
-                      MaxLostFraction of the fleet's clusters that may be lost; with more a person
-                      decides.
+                      MaxLostFraction is the largest fraction of the fleet's clusters that may be lost. If more are lost, the failover
+                      requires an approval.
                     maximum: 1
                     minimum: 0
                     type: number
                   minActiveCenters:
-                    description: MinActiveCenters with a healthy cluster; with fewer
-                      a person decides.
+                    description: |-
+                      MinActiveCenters is the minimum number of centers that must have a healthy cluster. With fewer, the failover
+                      requires an approval.
                     format: int32
                     maximum: 64
                     minimum: 0
                     type: integer
                   minVantageCenters:
                     default: 2
-                    description: MinVantageCenters whose hub members confirm a loss;
-                      with fewer a person decides.
+                    description: |-
+                      MinVantageCenters is the minimum number of centers whose hub members must confirm that a cluster is lost. With
+                      fewer, the failover requires an approval.
                     format: int32
                     minimum: 1
                     type: integer
                 type: object
               use:
                 default: Ordered
-                description: Use says whether the engine uses the plan by itself when
-                  a center is lost.
+                description: Use is Ordered if the plan runs only on request, or Automatic
+                  if the hub also runs it when a center is lost.
                 enum:
                 - Ordered
                 - Automatic
                 type: string
               waves:
                 description: |-
-                  Waves order the applications beside spec.dependsOn of each, which may not
-                  contradict them. What no wave selects comes last.
+                  Waves define the order in which applications are recovered, in addition to each application's spec.dependsOn. The
+                  two must not contradict each other. Applications that no wave selects are recovered last.
                 items:
                   description: |-
-                    PlanWave is a group of applications that are recovered together. A wave begins
-                    when every application of the waves before it has been recovered or is stuck;
-                    what depends on one that is stuck waits for it in any wave.
+                    PlanWave is a group of applications that are recovered together. A wave starts when every application of the earlier
+                    waves is recovered or stuck. An application that depends on a stuck one waits for it, in any wave.
                   properties:
                     applications:
                       description: |-
-                        Applications of the plan that are in this wave. One that several waves
-                        select is in the first of them.
+                        Applications selects the plan's applications that belong to this wave. An application that several waves select
+                        belongs to the first of them.
                       properties:
                         labelSelector:
                           description: LabelSelector selects applications by their
@@ -704,7 +714,8 @@ spec:
                           type: object
                           x-kubernetes-map-type: atomic
                         names:
-                          description: Names selects applications one by one.
+                          description: Names selects applications by namespace and
+                            name.
                           items:
                             description: ApplicationReference names another application.
                             properties:
@@ -722,15 +733,16 @@ spec:
                           type: array
                       type: object
                     name:
-                      description: Name of the wave, by which hooks refer to it.
+                      description: Name identifies the wave. Hooks refer to it by
+                        this name.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     parallelism:
                       description: |-
-                        Parallelism is how many applications of the wave are under way at once;
-                        0 sets no limit. One that is stuck does not count.
+                        Parallelism limits how many applications of the wave are recovered at once. Stuck applications do not count. 0
+                        means no limit.
                       format: int32
                       maximum: 10000
                       minimum: 0
@@ -748,12 +760,11 @@ spec:
             - applications
             type: object
           status:
-            description: |-
-              RecoveryPlanStatus says whether a run of the plan would succeed now. The condition
-              Ready names what would stop it first.
+            description: Status is the observed state of the RecoveryPlan.
             properties:
               conditions:
-                description: 'Conditions has Ready: whether a run would succeed now.'
+                description: Conditions contains Ready, which says whether a run would
+                  succeed now.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -818,23 +829,25 @@ spec:
                 format: int64
                 type: integer
               preflight:
-                description: Preflight are the checks of the whole plan, and of applications
-                  those that fail.
+                description: Preflight lists the checks of the plan itself, and the
+                  failed checks of its applications.
                 items:
-                  description: PreflightCheck is one named question about one target.
+                  description: PreflightCheck is the result of one readiness check
+                    for one target.
                   properties:
                     check:
-                      description: Check names the question, such as SyncSet or Capacity.
+                      description: Check is the name of the check, such as SyncSet
+                        or Capacity.
                       type: string
                     message:
-                      description: Message says what is wrong, and the remedy.
+                      description: Message says what is wrong and how to fix it.
                       type: string
                     result:
-                      description: PreflightResult is Passed, Warning or Failed.
+                      description: Result is Passed, Warning or Failed.
                       type: string
                     target:
-                      description: Target is the cluster that was asked about, or
-                        the part of a plan.
+                      description: Target is the cluster, or the part of a plan, that
+                        was checked.
                       type: string
                   required:
                   - check

@@ -46,8 +46,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          RecoveryRun is one execution for one application, or for all of a place or a
-          plan, which then makes a run for each; its spec never changes.
+          RecoveryRun is one failover, switchover, failback, drill or maintenance. A run for a whole site or plan creates a
+          child run for each application. Its spec is immutable.
         properties:
           apiVersion:
             description: |-
@@ -67,7 +67,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: RecoveryRunSpec orders one run.
+            description: Spec is the request. It is immutable.
             properties:
               action:
                 description: Action is Failover, Switchover, Failback, Drill or Maintenance.
@@ -80,8 +80,8 @@ spec:
                 type: string
               application:
                 description: |-
-                  Application that moves; without one every application that is active in
-                  From does, those that Plan selects if it is named.
+                  Application is the application to move. Without it, the run moves all applications that are active in the site
+                  named by from, limited to the plan's applications if a plan is set.
                 properties:
                   name:
                     description: Name is the application's name.
@@ -95,9 +95,9 @@ spec:
                 type: object
               backup:
                 description: |-
-                  Backup makes a run a restore. A Failover stops the application wherever it runs, and begins
-                  in To with this backup; a Drill restores it there beside the application. From must equal
-                  To, so that a hub member that does not know this field finds nothing to move.
+                  Backup names a backup to restore. A Failover stops the application wherever it runs, and restores the backup in
+                  the target cluster. A Drill restores it there without affecting the application. The fields from and to must be
+                  equal, so that an older hub member that does not know this field moves nothing.
                 maxLength: 63
                 type: string
               changeNumber:
@@ -106,8 +106,8 @@ spec:
                 maxLength: 128
                 type: string
               from:
-                description: From is the place that is left; empty in the drill or
-                  failback of a whole plan.
+                description: From is the site to move away from. It is empty in a
+                  drill or failback of a whole plan.
                 properties:
                   center:
                     description: Center is the name of a center.
@@ -124,38 +124,38 @@ spec:
                 type: object
               impersonator:
                 description: |-
-                  Impersonator has ordered the run in Requester's name. The server stamps both, and
-                  neither can approve.
+                  Impersonator is the user who requested the run by impersonating the requester. The hub sets both fields, and
+                  neither user can approve the run.
                 maxLength: 253
                 type: string
               insteadOf:
                 description: |-
-                  InsteadOf is a failover of the same application whose target cannot take over:
-                  this run proves that the target has stopped, too, and takes the role to another
-                  copy, or back. It may also name a run that has moved the role and waits for a later
-                  step, which then ends.
+                  InsteadOf names a failover of the same application whose target cannot take over. This run fences that target
+                  too, and then promotes another replica or the original primary. It may also name a run that has moved the primary
+                  and is waiting at a later step. That run then ends.
                 maxLength: 253
                 type: string
               override:
                 description: |-
-                  Override BreakGlass moves applications without their mandatory plan. It requires a reason
-                  and the verb break-glass on recoveryruns.
+                  Override set to BreakGlass moves applications without their mandatory plan. It requires a reason and the RBAC
+                  verb break-glass on recoveryruns.
                 enum:
                 - BreakGlass
                 type: string
               parent:
-                description: Parent is the run that ordered this one. Only the hub
+                description: Parent is the run that created this one. Only the hub
                   sets it.
                 maxLength: 253
                 type: string
               parentUID:
-                description: ParentUID tells Parent from other runs of its name.
+                description: ParentUID distinguishes the parent from other runs of
+                  the same name.
                 maxLength: 63
                 type: string
               pauseLimitSeconds:
                 description: |-
-                  PauseLimitSeconds is the longest that a switchover may keep writes closed
-                  before it returns to the source by itself; 10 if absent.
+                  PauseLimitSeconds is how long a switchover may block writes before it automatically rolls back to the source. The
+                  default is 10.
                 format: int32
                 maximum: 3600
                 minimum: 1
@@ -171,14 +171,14 @@ spec:
                 maxLength: 1024
                 type: string
               requester:
-                description: Requester is the authenticated user, or empty for the
-                  engine itself.
+                description: Requester is the authenticated user who requested the
+                  run. It is empty if the hub started the run automatically.
                 maxLength: 253
                 type: string
               to:
                 description: |-
-                  To is the place that takes over; empty lets the engine choose. In a Maintenance it must
-                  equal From, so that a hub member that does not know this action finds nothing to move.
+                  To is the site that takes over. If it is empty, the hub chooses. In a Maintenance it must equal from, so that an
+                  older hub member that does not know this action moves nothing.
                 properties:
                   center:
                     description: Center is the name of a center.
@@ -199,30 +199,28 @@ spec:
             - to
             type: object
             x-kubernetes-validations:
-            - message: 'a run without an application is for a whole place: name its
-                cluster, center or region in from, or the plan of a Drill or Failback'
+            - message: a run requires an application, or a cluster, center or region
+                in from; a Drill or Failback may name only a plan instead
               rule: has(self.application) && size(self.application.name) > 0 || [has(self.from.cluster),
                 has(self.from.center), has(self.from.region)].exists(x, x) || has(self.plan)
                 && size(self.plan) > 0 && self.action in ['Drill', 'Failback'] ||
                 has(self.parent)
-            - message: 'pauseLimitSeconds bounds the write pause of a Switchover or
-                Failback: leave it out of other actions'
+            - message: 'pauseLimitSeconds limits the write pause of a Switchover or
+                Failback: remove it for other actions'
               rule: '!has(self.pauseLimitSeconds) || self.action in [''Switchover'',
                 ''Failback'', ''Maintenance'']'
-            - message: 'insteadOf is for the Failover of one application: name it,
-                and order another action without'
+            - message: 'insteadOf is only allowed for the Failover of one application:
+                set both, or remove insteadOf'
               rule: '!has(self.insteadOf) || self.action == ''Failover'' && has(self.application)
                 && size(self.application.name) > 0'
-            - message: 'backup is for the Failover or Drill of one application, with
-                the cluster that restores in both from and to: tripodctl restore writes
-                it so'
+            - message: 'backup is only allowed for the Failover or Drill of one application,
+                with the restoring cluster in both from and to: use tripodctl restore'
               rule: '!has(self.backup) || self.action in [''Failover'', ''Drill'']
                 && has(self.application) && !has(self.insteadOf) && has(self.to.cluster)
                 && has(self.from.cluster) && self.from.cluster == self.to.cluster
                 && !has(self.from.center) && !has(self.from.region)'
-            - message: 'a Maintenance names one center or one cluster, in both from
-                and to, and no application: tripodctl maintenance start writes it
-                so'
+            - message: 'a Maintenance must name one center or one cluster in both
+                from and to, and no application: use tripodctl maintenance start'
               rule: 'self.action != ''Maintenance'' || !has(self.application) && !has(self.from.region)
                 && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster)
                 && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster)
@@ -230,91 +228,96 @@ spec:
             - message: a break-glass request needs a reason
               rule: '!has(self.override) || has(self.reason) && size(self.reason.trim())
                 > 0'
-            - message: 'a run''s spec never changes: start another run'
+            - message: 'a run''s spec is immutable: start another run'
               rule: self == oldSelf
           status:
-            description: |-
-              RecoveryRunStatus is the journal of a run: the engine resumes from it after
-              the death of the leader (invariant I6).
+            description: Status is the observed state of the RecoveryRun.
             properties:
               alive:
                 description: |-
-                  Alive are the clusters of spec.from that the hub has found alive since the run was
-                  made. The run, and every word about it, answers no later loss of these clusters.
+                  Alive lists the clusters in spec.from that the hub has found alive since the run was created. Neither the run nor
+                  its approvals apply to a later outage of these clusters.
                 items:
                   type: string
                 type: array
               answers:
-                description: Answers count what people have said to the open questions.
+                description: Answers shows the approvals that each open approval gate
+                  has received.
                 items:
-                  description: RunAnswers is the count of one open question.
+                  description: RunAnswers is the state of one open approval gate.
                   properties:
                     agreed:
-                      description: Agreed are the people whose yes counts.
+                      description: Agreed lists the users whose approvals count.
                       items:
                         type: string
                       type: array
                     remarks:
-                      description: Remarks name up to five answers that do not count,
-                        with the reason, and a no that stands.
+                      description: |-
+                        Remarks describes up to five answers that were ignored, with the reasons, and any rejection that is still in
+                        effect.
                       items:
                         type: string
                       type: array
                     step:
-                      description: Step is the one that an answer names.
+                      description: Step is the value of spec.step with which an Approval
+                        answers this gate.
                       type: string
                   required:
                   - step
                   type: object
                 type: array
               applications:
-                description: Applications of a plan's run, in their order.
+                description: Applications lists the applications of a plan run, in
+                  recovery order.
                 items:
                   description: |-
-                    RunApplication is one application of a plan's run. What is planned does not
-                    change; the state follows the application's own run, about once a second.
+                    RunApplication is one application of a plan run. The planned values do not change. The state is updated from the
+                    application's own run about once a second.
                   properties:
                     after:
                       description: |-
-                        After are the applications of this run, as NAMESPACE/NAME, that it depends
-                        on, directly or through others that do not move.
+                        After lists the applications of this run that it depends on, as NAMESPACE/NAME. This includes indirect
+                        dependencies through applications that do not move.
                       items:
                         type: string
                       type: array
                     attempt:
-                      description: Attempt grows when a person has it tried again.
+                      description: Attempt increases each time an operator retries
+                        the application.
                       format: int32
                       type: integer
                     epoch:
-                      description: Epoch that its role change would have had when
-                        it was planned.
+                      description: Epoch is the epoch that its change of primary was
+                        planned to have.
                       format: int64
                       type: integer
                     loss:
-                      description: Loss is what the application's move may lose.
+                      description: Loss is the possible data loss of the application's
+                        move.
                       properties:
                         bytes:
-                          description: Bytes of log the target had not received when
-                            it was last observed.
+                          description: Bytes is the amount of WAL or binlog that the
+                            target had not received when it was last observed.
                           format: int64
                           type: integer
                         extent:
-                          description: Extent is Unknown when nothing bounds the loss.
+                          description: Extent is Unknown if the loss has no known
+                            upper bound.
                           enum:
                           - Bounded
                           - Unknown
                           type: string
                         message:
-                          description: Message says the loss in a sentence.
+                          description: Message is a human-readable description of
+                            the loss.
                           type: string
                         possible:
                           description: Possible is true when acknowledged writes may
                             be lost.
                           type: boolean
                         seconds:
-                          description: |-
-                            Seconds is the time in which what is lost was acknowledged, at most. Where the
-                            extent is Unknown it is ten years.
+                          description: Seconds is the maximum loss in seconds of acknowledged
+                            writes. It is ten years if the extent is Unknown.
                           format: int64
                           type: integer
                       required:
@@ -330,11 +333,12 @@ spec:
                       description: Namespace of the application.
                       type: string
                     needsApproval:
-                      description: NeedsApproval is why a person must agree, and Loss
-                        what they accept.
+                      description: NeedsApproval explains why the move requires an
+                        approval.
                       type: string
                     reason:
-                      description: Reason of the state, in one word.
+                      description: Reason is a CamelCase identifier that explains
+                        the state.
                       type: string
                     run:
                       description: Run is the application's own run.
@@ -344,11 +348,12 @@ spec:
                         absent while the application waits.
                       type: string
                     target:
-                      description: Target when it was planned; another one needs an
-                        approval of its own.
+                      description: Target is the planned target cluster. A different
+                        target requires a separate approval.
                       type: string
                     wave:
-                      description: Wave is the index in Waves of the run's status.
+                      description: Wave is the index of the application's wave in
+                        status.waves.
                       format: int32
                       type: integer
                   required:
@@ -358,30 +363,32 @@ spec:
                 type: array
               approvals:
                 description: |-
-                  Approvals is the rule of the run's plan when the run was taken up. It holds for every
-                  question of the run, whatever becomes of the plan.
+                  Approvals is the plan's approval policy from when the run started. It applies to all of the run's approval gates,
+                  even if the plan changes.
                 properties:
                   expireSeconds:
-                    description: ExpireSeconds is how long an approval counts.
+                    description: ExpireSeconds is how long an approval stays valid.
                     format: int32
                     type: integer
                   groups:
-                    description: Groups of which an approver must be in one.
+                    description: Groups limits approvers to members of these groups.
                     items:
                       type: string
                     type: array
                   required:
-                    description: Required is how many different people must agree.
+                    description: Required is the number of different users who must
+                      approve.
                     format: int32
                     type: integer
                   serviceAccounts:
-                    description: ServiceAccounts whose approval counts as a person's.
+                    description: ServiceAccounts lists the service accounts whose
+                      approvals count like a user's.
                     items:
                       type: string
                     type: array
                 type: object
               automatic:
-                description: Automatic is true when no person was asked.
+                description: Automatic is true if the run required no approval.
                 type: boolean
               conditions:
                 description: Conditions are WaitsForPerson, Finished and Succeeded,
@@ -449,12 +456,13 @@ spec:
                   with the reason SameOrder or OtherRun.
                 type: string
               datasets:
-                description: Datasets are the role changes of the run.
+                description: Datasets lists the change of primary for each Dataset.
                 items:
-                  description: RunDataset is one dataset's role change in a run.
+                  description: RunDataset is one Dataset's change of primary in a
+                    run.
                   properties:
                     epoch:
-                      description: Epoch is the one at which the target takes over.
+                      description: Epoch is the epoch in which the target takes over.
                       format: int64
                       type: integer
                     failedMillis:
@@ -468,15 +476,15 @@ spec:
                       type: string
                     fencingRevision:
                       description: |-
-                        FencingRevision is the store revision of the Fencing commit: renewals
-                        applied at or after it cannot have named the role.
+                        FencingRevision is the hub store revision at which the Dataset entered Fencing. No lease renewal at or after this
+                        revision grants the old primary its role.
                       format: int64
                       type: integer
                     lossSeconds:
                       description: |-
-                        LossSeconds bounds what the target lacks of what was acknowledged, as it was found
-                        when the old primary was proven stopped; absent where nothing bounds it, and in a
-                        planned run, which waits for the target.
+                        LossSeconds is the maximum data loss in seconds of acknowledged writes, measured when the old primary was proven
+                        to have stopped. It is absent if the loss has no known bound. It is also absent in a planned move, which waits
+                        for the target to catch up.
                       format: int64
                       type: integer
                     name:
@@ -488,34 +496,34 @@ spec:
                       format: int64
                       type: integer
                     previousPrimary:
-                      description: PreviousPrimary is the side that must be proven
-                        stopped.
+                      description: PreviousPrimary is the cluster whose primary must
+                        be proven to have stopped.
                       type: string
                     promoted:
-                      description: Promoted is true when the target has proven a write.
+                      description: Promoted is true once a test write on the target
+                        has succeeded.
                       type: boolean
                     promotionMillis:
-                      description: PromotionMillis is how long the promotion of the
-                        copy took in a drill.
+                      description: PromotionMillis is how long a drill took to promote
+                        its copy of the replica.
                       format: int64
                       type: integer
                     returnRevision:
-                      description: |-
-                        ReturnRevision is the store revision at which a switchover that returns
-                        took the role away from Target again.
+                      description: ReturnRevision is the hub store revision at which
+                        a switchover that rolled back revoked the target's role.
                       format: int64
                       type: integer
                     routed:
-                      description: Routed is true when the application's names lead
-                        to the target.
+                      description: Routed is true once the application's GlobalServices
+                        route to the target.
                       type: boolean
                     target:
-                      description: Target is the coming primary.
+                      description: Target is the cluster that takes over as primary.
                       type: string
                     unenforced:
                       description: |-
-                        Unenforced says what the old primary left open about the writes that it had
-                        acknowledged; empty if each of them had waited for the sync set.
+                        Unenforced explains why the old primary may have acknowledged writes without waiting for the sync set. It is
+                        empty if every write waited.
                       type: string
                   required:
                   - epoch
@@ -524,49 +532,51 @@ spec:
                   type: object
                 type: array
               evidence:
-                description: Evidence is the signed end of the run's record.
+                description: Evidence is the signed head of the run's hash-chained
+                  evidence record.
                 properties:
                   head:
                     description: Head is the hash of the last record.
                     type: string
                   recent:
                     description: |-
-                      Recent are the last records of the chain, as JSON lines: those that the ConfigMap
-                      evidence-RUN may not hold yet. Of a run that has ended they are moved there.
+                      Recent holds the latest records as JSON lines, which the ConfigMap evidence-RUN may not contain yet. They are
+                      moved to that ConfigMap when the run has ended.
                     type: string
                   records:
                     description: Records is the length of the chain.
                     format: int32
                     type: integer
                   signature:
-                    description: Signature of Head by the hub's key, base64.
+                    description: Signature is the base64-encoded signature of the
+                      head, made with the hub's key.
                     type: string
                 type: object
               loss:
-                description: Loss is what approvers are asked to accept.
+                description: Loss is the possible data loss that approvers must accept.
                 properties:
                   bytes:
-                    description: Bytes of log the target had not received when it
-                      was last observed.
+                    description: Bytes is the amount of WAL or binlog that the target
+                      had not received when it was last observed.
                     format: int64
                     type: integer
                   extent:
-                    description: Extent is Unknown when nothing bounds the loss.
+                    description: Extent is Unknown if the loss has no known upper
+                      bound.
                     enum:
                     - Bounded
                     - Unknown
                     type: string
                   message:
-                    description: Message says the loss in a sentence.
+                    description: Message is a human-readable description of the loss.
                     type: string
                   possible:
                     description: Possible is true when acknowledged writes may be
                       lost.
                     type: boolean
                   seconds:
-                    description: |-
-                      Seconds is the time in which what is lost was acknowledged, at most. Where the
-                      extent is Unknown it is ten years.
+                    description: Seconds is the maximum loss in seconds of acknowledged
+                      writes. It is ten years if the extent is Unknown.
                     format: int64
                     type: integer
                 required:
@@ -577,8 +587,9 @@ spec:
                   begun.
                 properties:
                   applications:
-                    description: Applications had a primary there at the start. The
-                      end switches them back.
+                    description: |-
+                      Applications lists the applications that had a primary in the center or cluster when the maintenance started.
+                      They are switched back when it ends.
                     items:
                       description: MaintenanceOrigin records where an object was active
                         before a maintenance.
@@ -599,8 +610,8 @@ spec:
                       type: object
                     type: array
                   blockers:
-                    description: Blockers are the first 20 things that the run waits
-                      for.
+                    description: Blockers lists up to 20 problems that the run is
+                      waiting for.
                     items:
                       description: MaintenanceFinding is a blocker or a warning.
                       properties:
@@ -621,16 +632,16 @@ spec:
                       type: object
                     type: array
                   drainedAt:
-                    description: DrainedAt is when the center or cluster could first
-                      be switched off.
+                    description: DrainedAt is when the center or cluster first became
+                      safe to power off.
                     format: date-time
                     type: string
                   endedBy:
                     description: EndedBy is the user who has ended the maintenance.
                     type: string
                   services:
-                    description: Services are the ActiveOnly GlobalServices that led
-                      there at the start.
+                    description: Services lists the ActiveOnly GlobalServices that
+                      routed to the center or cluster when the maintenance started.
                     items:
                       description: MaintenanceOrigin records where an object was active
                         before a maintenance.
@@ -652,8 +663,8 @@ spec:
                     type: array
                   warnings:
                     description: |-
-                      Warnings are the first 20 things that are unavailable or less protected while the
-                      center or cluster is switched off. They do not hold the run back.
+                      Warnings lists up to 20 objects that are unavailable or less protected while the center or cluster is powered
+                      off. Warnings do not block the run.
                     items:
                       description: MaintenanceFinding is a blocker or a warning.
                       properties:
@@ -678,8 +689,8 @@ spec:
                 description: Measured says how long each phase took.
                 properties:
                   detectSeconds:
-                    description: DetectSeconds is from the start of the outage to
-                      the decision.
+                    description: DetectSeconds is the time from the start of the outage
+                      to the decision to fail over.
                     type: string
                   estimatedRTOSeconds:
                     description: |-
@@ -687,56 +698,58 @@ spec:
                       and fence it, plus the promotion time that the drill measured. It excludes approvals and hooks.
                     type: string
                   fenceSeconds:
-                    description: FenceSeconds is from the decision to the proof of
-                      the stop, approvals included.
+                    description: |-
+                      FenceSeconds is the time from that decision until the old primary was proven to have stopped. It includes waiting
+                      for approvals.
                     type: string
                   pauseSeconds:
                     description: |-
-                      PauseSeconds is the write pause of a switchover: from ClosingAt to
-                      OpenedAt, and so never less than what clients saw.
+                      PauseSeconds is the write pause of a switchover, from closingAt to openedAt. It is never shorter than the pause
+                      that clients saw.
                     type: string
                   promoteSeconds:
-                    description: PromoteSeconds is from that proof to the proven write.
+                    description: PromoteSeconds is the time from that proof to the
+                      first successful test write.
                     type: string
                   routeSeconds:
-                    description: RouteSeconds is how long the names took to follow.
+                    description: RouteSeconds is the time that it took to route traffic
+                      to the target.
                     type: string
                   rpo:
-                    description: RPO bounds the acknowledged writes that were lost.
+                    description: RPO describes the maximum loss of acknowledged writes.
                     type: string
                   rtoSeconds:
-                    description: RTOSeconds is from the last moment at which writes
-                      were possible until they were possible again.
+                    description: RTOSeconds is the time from the last moment at which
+                      writes were possible until they were possible again.
                     type: string
                 type: object
               message:
-                description: Message says what the run waits for and what a person
-                  can do.
+                description: Message says what the run is waiting for and what an
+                  operator can do.
                 type: string
               notices:
-                description: Notices are the last 64 events that the hub sends of
-                  this run.
+                description: Notices are the last 64 notifications about this run.
                 items:
-                  description: RunNotice is an event of a run, committed with the
-                    change that it tells of.
+                  description: RunNotice is a notification about a run. It is committed
+                    together with the change that it reports.
                   properties:
                     at:
                       description: At is when the event happened.
                       format: date-time
                       type: string
                     reason:
-                      description: Reason is the run's at that time.
+                      description: Reason is the run's reason at that time.
                       type: string
                     sequence:
                       description: Sequence counts the run's notices from 1.
                       format: int32
                       type: integer
                     step:
-                      description: Step has failed, or is the step that an answer
-                        names.
+                      description: Step is the step that failed, or the step that
+                        an Approval must name to answer the question.
                       type: string
                     text:
-                      description: Text is the question, the step's answer or the
+                      description: Text is the question, the step's result or the
                         run's message.
                       type: string
                     type:
@@ -750,29 +763,29 @@ spec:
                   type: object
                 type: array
               orders:
-                description: |-
-                  Orders are what people said while the run was under way, as far as it was
-                  followed.
+                description: Orders lists the actions and approvals that the run applied
+                  while it was in progress.
                 items:
-                  description: RunOrder is a person's word that a run has followed.
-                    It is followed once.
+                  description: RunOrder records an action or approval that a run has
+                    applied. Each one is applied once.
                   properties:
                     approval:
-                      description: Approval is the name of the object that gave it.
+                      description: Approval is the name of the Approval object.
                       type: string
                     at:
-                      description: At is when the run followed the word.
+                      description: At is when the run applied it.
                       format: date-time
                       type: string
                     by:
-                      description: By is the person who said the word.
+                      description: By is the user who created the Approval.
                       type: string
                     step:
-                      description: 'Step is the word: pause, resume, retry, or the
-                        step of a hook that asks.'
+                      description: Step is pause, resume, retry, or the step of an
+                        ask hook.
                       type: string
                     uid:
-                      description: UID tells the Approval from later ones of its name.
+                      description: UID distinguishes the Approval from later ones
+                        of the same name.
                       type: string
                   required:
                   - approval
@@ -782,12 +795,12 @@ spec:
                   type: object
                 type: array
               phase:
-                description: Phase is where the run stands; Completed and Aborted
-                  are final.
+                description: Phase is the run's progress. Completed and Aborted are
+                  final.
                 type: string
               plan:
-                description: Plan is the plan as it was when the run started. A run
-                  that a plan's run has created uses its parent's.
+                description: Plan is a snapshot of the plan from when the run started.
+                  A child run uses its parent's snapshot.
                 properties:
                   generation:
                     description: Generation is the generation of the plan that was
@@ -821,7 +834,7 @@ spec:
                 description: Progress counts the applications of a plan's run.
                 properties:
                   applications:
-                    description: Applications is the number of all.
+                    description: Applications is the total number of applications.
                     format: int32
                     type: integer
                   at:
@@ -829,29 +842,32 @@ spec:
                     format: date-time
                     type: string
                   completed:
-                    description: Completed have been moved or drilled.
+                    description: Completed counts the applications that have been
+                      moved or drilled.
                     format: int32
                     type: integer
                   failed:
-                    description: Failed have a run that ended without the move.
+                    description: Failed counts the applications whose run ended without
+                      moving them.
                     format: int32
                     type: integer
                   held:
-                    description: Held depend on an application that is stuck or has
-                      failed.
+                    description: Held counts the applications that depend on one that
+                      is stuck or has failed.
                     format: int32
                     type: integer
                   running:
-                    description: Running have a run under way.
+                    description: Running counts the applications whose run is in progress.
                     format: int32
                     type: integer
                   stuck:
-                    description: Stuck wait for a person, or for something to come
-                      back.
+                    description: Stuck counts the applications that are waiting for
+                      an operator or for a component to recover.
                     format: int32
                     type: integer
                   waiting:
-                    description: Waiting have not had their turn.
+                    description: Waiting counts the applications that have not started
+                      yet.
                     format: int32
                     type: integer
                 required:
@@ -859,29 +875,32 @@ spec:
                 - completed
                 type: object
               reason:
-                description: Reason says in one word why the run waits or has ended.
+                description: Reason is a CamelCase identifier that explains why the
+                  run is waiting or has ended.
                 type: string
               resumePhase:
-                description: ResumePhase is where a paused run goes on.
+                description: ResumePhase is the phase in which a paused run will resume.
                 type: string
               steps:
-                description: Steps are the run's commands and hooks, as they were
-                  begun.
+                description: Steps lists the run's commands and hooks, in the order
+                  in which they started.
                 items:
-                  description: RunStep is one command's record.
+                  description: RunStep records one command or hook of a run.
                   properties:
                     asks:
-                      description: Asks is the text of a hook that asks people.
+                      description: Asks is the question of an ask hook.
                       type: string
                     attempt:
-                      description: Attempt counts from 1.
+                      description: Attempt is the number of the current attempt, starting
+                        at 1.
                       format: int32
                       type: integer
                     cluster:
-                      description: Cluster whose agent carries the step out.
+                      description: Cluster is the cluster whose agent executes the
+                        step.
                       type: string
                     dataset:
-                      description: Dataset that the step is about.
+                      description: Dataset is the Dataset that the step acts on.
                       type: string
                     finishedAt:
                       description: FinishedAt is when its last attempt ended.
@@ -891,22 +910,23 @@ spec:
                       description: Key is the idempotency key of a hook's attempt.
                       type: string
                     message:
-                      description: Message is the last answer.
+                      description: Message is the result of the last attempt.
                       type: string
                     name:
                       description: Name of the step; hook.NAME for a hook.
                       type: string
                     outcome:
                       description: |-
-                        Outcome of a hook's attempt that did not succeed. Failed: the other side said no, and
-                        the next attempt has a new key. Unreachable: no answer came, and the key stays.
+                        Outcome classifies an unsuccessful hook attempt. Failed means that the receiver returned an error, and the next
+                        attempt uses a new idempotency key. Unreachable means that there was no response, and the next attempt reuses the
+                        key.
                       type: string
                     run:
-                      description: Run is the run of the plan that the hook calls,
-                        or that a maintenance has started.
+                      description: Run is the run that a plan hook or a maintenance
+                        has started.
                       type: string
                     startedAt:
-                      description: StartedAt is when the step was begun.
+                      description: StartedAt is when the step started.
                       format: date-time
                       type: string
                     state:
@@ -919,14 +939,15 @@ spec:
                   type: object
                 type: array
               summary:
-                description: Summary is Message without the commands at its end. It
-                  is absent if Message ends with none.
+                description: Summary is the message without the suggested commands
+                  at its end. It is absent if the message suggests none.
                 type: string
               timeline:
                 description: Timeline says when each phase was reached.
                 properties:
                   approvedAt:
-                    description: ApprovedAt is when enough people had agreed.
+                    description: ApprovedAt is when the run received the last required
+                      approval.
                     format: date-time
                     type: string
                   awaitingSince:
@@ -934,13 +955,12 @@ spec:
                     format: date-time
                     type: string
                   closingAt:
-                    description: |-
-                      ClosingAt is when a switchover forbade writes, OpenedAt when they were
-                      possible again, there or here.
+                    description: ClosingAt is when a switchover blocked writes.
                     format: date-time
                     type: string
                   detectedAt:
-                    description: DetectedAt is when the run was decided upon.
+                    description: DetectedAt is when the decision to start the run
+                      was made.
                     format: date-time
                     type: string
                   fencedAt:
@@ -952,13 +972,13 @@ spec:
                     format: date-time
                     type: string
                   lastHeard:
-                    description: LastHeard is when the lost side last renewed its
+                    description: LastHeard is when the lost cluster last renewed its
                       lease.
                     format: date-time
                     type: string
                   openedAt:
-                    description: OpenedAt is when writes were possible again after
-                      a switchover.
+                    description: OpenedAt is when writes resumed after a switchover,
+                      on the target or on the source.
                     format: date-time
                     type: string
                   pausedAt:
@@ -966,23 +986,22 @@ spec:
                     format: date-time
                     type: string
                   promotedAt:
-                    description: PromotedAt is when the target had proven a write.
+                    description: PromotedAt is when a test write on the target succeeded.
                     format: date-time
                     type: string
                   routedAt:
-                    description: RoutedAt is when the names led to the target.
+                    description: RoutedAt is when traffic was routed to the target.
                     format: date-time
                     type: string
                 type: object
               waitingRuns:
-                description: WaitingRuns are the first ten runs that this run has
-                  made and that wait for a person.
+                description: WaitingRuns lists up to ten child runs that are waiting
+                  for an operator.
                 items:
                   type: string
                 type: array
               waves:
-                description: Waves, Applications and Progress are those of a plan's
-                  run.
+                description: Waves lists the waves of a plan run.
                 items:
                   description: RunWave is one wave as it was planned.
                   properties:
@@ -990,8 +1009,8 @@ spec:
                       description: Name of the wave.
                       type: string
                     parallelism:
-                      description: Parallelism is how many applications are under
-                        way at once; 0 sets no limit.
+                      description: Parallelism limits how many applications are recovered
+                        at once. 0 means no limit.
                       format: int32
                       type: integer
                   required:

@@ -25,9 +25,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          TerminalPolicy says who gets into pods through the gateway. In a cluster that a policy
-          governs, a terminal needs a rule. The first rule that fits counts; policies are read in
-          order of name.
+          TerminalPolicy controls who can open terminals in pods through the gateway. In a cluster that a policy covers, each
+          session must match a rule. Policies are evaluated in order of name, and the first matching rule applies.
         properties:
           apiVersion:
             description: |-
@@ -47,13 +46,13 @@ spec:
           metadata:
             type: object
           spec:
-            description: Spec says which clusters are governed, and by which rules.
+            description: Spec lists the clusters that the policy covers, and its rules.
             properties:
               clusters:
-                description: Clusters are governed by this policy; * stands for any
-                  text. All clusters if absent.
+                description: Clusters lists the clusters that the policy covers. *
+                  matches any text. The default is all clusters.
                 items:
-                  description: NamePattern is a name in which * stands for any text.
+                  description: NamePattern is a name in which * matches any text.
                   maxLength: 253
                   pattern: ^[a-z0-9*][-a-z0-9.*]*$
                   type: string
@@ -61,17 +60,18 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               rules:
-                description: Rules let people in. Without rules the policy lets nobody
-                  in.
+                description: Rules grant access. A policy without rules grants none.
                 items:
-                  description: TerminalRule lets some people into some pods.
+                  description: TerminalRule grants users access to pods.
                   properties:
                     approval:
-                      description: Approval makes each session wait for a second person.
+                      description: Approval requires a second user to approve each
+                        session.
                       properties:
                         groups:
-                          description: Groups limit the approvers, who also need create
-                            on terminalsessions/approve.
+                          description: |-
+                            Groups limits approvers to members of these groups. Approvers also need the permission to create
+                            terminalsessions/approve.
                           items:
                             maxLength: 253
                             type: string
@@ -79,17 +79,20 @@ spec:
                           type: array
                           x-kubernetes-list-type: set
                         validFor:
-                          description: ValidFor is how long a request waits for approval,
-                            and an approval for its use; 15m if absent.
+                          description: |-
+                            ValidFor is how long a request waits for approval, and how long an unused approval stays valid. The default is
+                            15m.
                           maxLength: 32
                           type: string
                           x-kubernetes-validations:
-                          - message: write a time between 1s and 24h, such as 15m
+                          - message: must be a duration between 1s and 24h, such as
+                              15m
                             rule: duration(self) >= duration('1s') && duration(self)
                               <= duration('24h')
                       type: object
                     groups:
-                      description: Groups are let in, by their names in the hub.
+                      description: Groups lists the hub groups that the rule applies
+                        to.
                       items:
                         maxLength: 253
                         type: string
@@ -97,8 +100,8 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     images:
-                      description: Images are all that Debug may start; * stands for
-                        any text. Any image if absent.
+                      description: Images lists the images that Debug may start. *
+                        matches any text. By default any image is allowed.
                       items:
                         maxLength: 512
                         type: string
@@ -107,23 +110,25 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     maxDuration:
-                      description: MaxDuration ends a session; 1h if absent.
+                      description: MaxDuration is the time after which a session is
+                        ended. The default is 1h.
                       maxLength: 32
                       type: string
                       x-kubernetes-validations:
-                      - message: write a time between 1s and 24h, such as 30m
+                      - message: must be a duration between 1s and 24h, such as 30m
                         rule: duration(self) >= duration('1s') && duration(self) <=
                           duration('24h')
                     name:
-                      description: Name stands in sessions and in the audit log.
+                      description: Name identifies the rule in TerminalSessions and
+                        in the audit log.
                       maxLength: 63
                       minLength: 1
                       type: string
                     namespaces:
-                      description: Namespaces limit the rule; * stands for any text.
-                        All if absent.
+                      description: Namespaces limits the rule to these namespaces.
+                        * matches any text. The default is all namespaces.
                       items:
-                        description: NamePattern is a name in which * stands for any
+                        description: NamePattern is a name in which * matches any
                           text.
                         maxLength: 253
                         pattern: ^[a-z0-9*][-a-z0-9.*]*$
@@ -141,10 +146,10 @@ spec:
                       - Denied
                       type: string
                     pods:
-                      description: Pods limit the rule by name; * stands for any text.
-                        All if absent.
+                      description: Pods limits the rule to pods with these names.
+                        * matches any text. The default is all pods.
                       items:
-                        description: NamePattern is a name in which * stands for any
+                        description: NamePattern is a name in which * matches any
                           text.
                         maxLength: 253
                         pattern: ^[a-z0-9*][-a-z0-9.*]*$
@@ -153,17 +158,17 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     programs:
-                      description: Programs are all that Exec may start. Any program
-                        if absent.
+                      description: Programs lists the commands that Exec may start.
+                        By default any command is allowed.
                       items:
                         description: TerminalProgram is one command line that Exec
                           may start.
                         properties:
                           command:
                             description: |-
-                              Command is the program, as it must be typed, and one pattern for each argument. In an
-                              argument * stands for any text without a slash, but not for ".." or a leading dash.
-                              A shell or another program that starts programs fits only letter for letter, without input.
+                              Command is the executable, exactly as it must be typed, followed by one pattern for each argument. In an
+                              argument, * matches any text without a slash, except ".." and a leading dash. A shell, or another command that
+                              starts commands, must match literally and gets no input.
                             items:
                               maxLength: 1024
                               type: string
@@ -172,15 +177,15 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           input:
-                            description: Input says whether the program may read what
-                              the person types; Denied if absent.
+                            description: Input says whether the command may read the
+                              user's input. The default is Denied.
                             enum:
                             - Allowed
                             - Denied
                             type: string
                           moreArguments:
-                            description: MoreArguments says whether any further arguments
-                              may follow; Denied if absent.
+                            description: MoreArguments says whether additional arguments
+                              are allowed. The default is Denied.
                             enum:
                             - Allowed
                             - Denied
@@ -194,31 +199,33 @@ spec:
                       x-kubernetes-list-type: atomic
                     runAs:
                       description: |-
-                        RunAs is the user that the cluster's RBAC judges instead of the person, who then
-                        needs no right to exec in the cluster itself.
+                        RunAs is the user that the cluster's RBAC authorizes instead of the requesting user. The requesting user then
+                        needs no exec permission in the cluster.
                       properties:
                         user:
-                          description: User is the name that the cluster is told.
+                          description: User is the user name that the gateway presents
+                            to the cluster.
                           maxLength: 253
                           pattern: ^[!-~]+$
                           type: string
                           x-kubernetes-validations:
-                          - message: 'names that begin with system: are the cluster''s
-                              own: choose another, and bind a role to it'
+                          - message: 'names that start with system: are reserved by
+                              Kubernetes: choose another name, and bind a role to
+                              it'
                             rule: '!self.startsWith(''system:'')'
                       required:
                       - user
                       type: object
                     unrecorded:
-                      description: |-
-                        Unrecorded says whether a session begins and goes on when the hub cannot record it;
-                        Denied if absent.
+                      description: Unrecorded says whether a session may start or
+                        continue when the hub cannot record it. The default is Denied.
                       enum:
                       - Allowed
                       - Denied
                       type: string
                     users:
-                      description: Users are let in, by their names in the hub.
+                      description: Users lists the hub users that the rule applies
+                        to.
                       items:
                         maxLength: 253
                         type: string
@@ -227,10 +234,10 @@ spec:
                       x-kubernetes-list-type: set
                     ways:
                       description: |-
-                        Ways are Exec, Attach, Debug (an ephemeral container) and Tunnel (port-forward and
-                        other connections, whose content is not recorded). Exec alone if absent.
+                        Ways lists the allowed access methods: Exec, Attach, Debug (an ephemeral container) and Tunnel (port-forward and
+                        other connections, whose content is not recorded). The default is Exec only.
                       items:
-                        description: TerminalWay is how a person gets into a pod.
+                        description: TerminalWay is the method of access to a pod.
                         enum:
                         - Exec
                         - Attach
@@ -244,15 +251,15 @@ spec:
                   - name
                   type: object
                   x-kubernetes-validations:
-                  - message: name users or groups; the group system:authenticated
-                      is everybody
+                  - message: set users or groups; use the group system:authenticated
+                      to match all users
                     rule: has(self.users) || has(self.groups)
-                  - message: 'only Exec names its program: give the other ways a rule
-                      without programs'
+                  - message: 'programs only applies to Exec: put the other ways in
+                      a rule without programs'
                     rule: '!has(self.programs) || !has(self.ways) || self.ways.all(w,
                       w == ''Exec'')'
-                  - message: 'a Tunnel is always opened in the person''s own name:
-                      give it a rule without runAs'
+                  - message: 'runAs cannot be used with Tunnel, which always runs
+                      as the requesting user: put Tunnel in a rule without runAs'
                     rule: '!has(self.runAs) || !has(self.ways) || !(''Tunnel'' in
                       self.ways)'
                 maxItems: 32

@@ -39,8 +39,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: TerminalSession is one stay of a person in a pod under a TerminalPolicy.
-          The hub writes it.
+        description: TerminalSession records one user's session in a pod under a TerminalPolicy.
+          The hub creates and updates it.
         properties:
           apiVersion:
             description: |-
@@ -60,15 +60,16 @@ spec:
           metadata:
             type: object
           spec:
-            description: Spec is what the person asked for, and the terms of the rule
-              that fits.
+            description: Spec holds the user's request and the settings of the matching
+              rule.
             properties:
               approval:
-                description: Approval is the rule's.
+                description: Approval is the rule's approval requirement.
                 properties:
                   groups:
-                    description: Groups limit the approvers, who also need create
-                      on terminalsessions/approve.
+                    description: |-
+                      Groups limits approvers to members of these groups. Approvers also need the permission to create
+                      terminalsessions/approve.
                     items:
                       maxLength: 253
                       type: string
@@ -76,12 +77,13 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   validFor:
-                    description: ValidFor is how long a request waits for approval,
-                      and an approval for its use; 15m if absent.
+                    description: |-
+                      ValidFor is how long a request waits for approval, and how long an unused approval stays valid. The default is
+                      15m.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
-                    - message: write a time between 1s and 24h, such as 15m
+                    - message: must be a duration between 1s and 24h, such as 15m
                       rule: duration(self) >= duration('1s') && duration(self) <=
                         duration('24h')
                 type: object
@@ -89,60 +91,64 @@ spec:
                 description: As is the rule's runAs user.
                 type: string
               cluster:
-                description: Cluster has the pod.
+                description: Cluster is the pod's cluster.
                 type: string
               command:
-                description: Command is the program and its arguments.
+                description: Command is the executable and its arguments.
                 items:
                   type: string
                 type: array
                 x-kubernetes-list-type: atomic
               container:
-                description: Container is absent for the pod's only container.
+                description: Container is the container's name. It is absent if the
+                  request uses the pod's only container.
                 type: string
               debugger:
                 description: Debugger is that container as JSON, without its name.
                 type: string
               image:
-                description: Image is that of a new ephemeral container.
+                description: Image is the image of a new ephemeral container.
                 type: string
               impersonator:
-                description: Impersonator has asked in the user's name.
+                description: Impersonator is the user who made the request by impersonating
+                  that user.
                 type: string
               input:
-                description: Input is true if the program reads what the person types.
+                description: Input is true if the command reads the user's input.
                 type: boolean
               maxDuration:
-                description: MaxDuration ends the session.
+                description: MaxDuration is the time after which the session is ended.
                 type: string
               namespace:
-                description: Namespace has the pod.
+                description: Namespace is the pod's namespace.
                 type: string
               path:
                 description: Path is the method and the URL of a Tunnel.
                 type: string
               pipedInput:
-                description: PipedInput is the rule's, in a session that has input
-                  and no terminal.
+                description: PipedInput is the rule's pipedInput setting, for a session
+                  that has input but no terminal.
                 enum:
                 - Recorded
                 - Counted
                 - Denied
                 type: string
               pod:
-                description: Pod is absent for a Tunnel to something else.
+                description: Pod is the pod's name. It is absent for a Tunnel to something
+                  other than a pod.
                 type: string
               policy:
-                description: Policy has the rule.
+                description: Policy is the TerminalPolicy that contains the matching
+                  rule.
                 type: string
               rule:
-                description: Rule fits the request.
+                description: Rule is the name of the matching rule.
                 type: string
               tty:
-                description: TTY is true if the program has a terminal.
+                description: TTY is true if the command has a terminal.
                 type: boolean
               user:
-                description: User is the person's name in the hub.
+                description: User is the hub user who requested the session.
                 type: string
               way:
                 description: Way is Exec, Attach, Debug or Tunnel.
@@ -161,30 +167,30 @@ spec:
             - way
             type: object
           status:
-            description: Status is how far the session is. It is no subresource, because
-              viewers may read every status.
+            description: Status is the state of the session. It is not a subresource,
+              because viewers may read every status subresource.
             properties:
               approvedAt:
-                description: ApprovedAt is when the approver agreed.
+                description: ApprovedAt is when the session was approved.
                 format: date-time
                 type: string
               approver:
-                description: Approver is the second person.
+                description: Approver is the user who approved the session.
                 type: string
               endedAt:
-                description: EndedAt is when the session became Ended.
+                description: EndedAt is when the session ended.
                 format: date-time
                 type: string
               endedBy:
-                description: EndedBy is the person who has ended or rejected the session.
+                description: EndedBy is the user who ended or rejected the session.
                 type: string
               member:
                 description: Member is the hub member that serves the session and
                   keeps its recording.
                 type: string
               phase:
-                description: Phase is Pending (for approval), Approved (and not used
-                  yet), Running or Ended.
+                description: Phase is Pending (waiting for approval), Approved (not
+                  used yet), Running or Ended.
                 enum:
                 - Pending
                 - Approved
@@ -195,10 +201,11 @@ spec:
                 description: Reason says why the session ended.
                 type: string
               recording:
-                description: Recording is known when the session has ended.
+                description: Recording identifies the recording. It is set when the
+                  session has ended.
                 properties:
                   bytes:
-                    description: Bytes is its length.
+                    description: Bytes is the size of the recording.
                     format: int64
                     type: integer
                   digest:
@@ -209,11 +216,11 @@ spec:
                 - digest
                 type: object
               startedAt:
-                description: StartedAt is when the request went to the cluster.
+                description: StartedAt is when the request was forwarded to the cluster.
                 format: date-time
                 type: string
               unrecorded:
-                description: Unrecorded says why the recording, or its end, is missing.
+                description: Unrecorded explains why the recording is missing or incomplete.
                 type: string
             type: object
         required:

@@ -33,10 +33,9 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          Tombstone is the committed order to delete one object in named clusters.
-          It is the only thing an applier deletes for (invariant I3). Placement makes
-          it when a template or a decision goes; it ends when every cluster has
-          acknowledged it.
+          Tombstone is a committed request to delete one object in the listed clusters. An agent deletes a placed object only
+          for a tombstone. The hub creates one when a template is removed or a cluster is deselected, and removes it when every
+          cluster has acknowledged it.
         properties:
           apiVersion:
             description: |-
@@ -56,29 +55,29 @@ spec:
           metadata:
             type: object
           spec:
-            description: Spec is the order.
+            description: Spec identifies the object to delete.
             properties:
               clusters:
-                description: Clusters are those in which it is deleted.
+                description: Clusters lists the clusters in which to delete it.
                 items:
                   type: string
                 type: array
               data:
                 description: |-
-                  Data is Delete when a person asked that the object be deleted also if it holds
-                  data or was in the cluster before. Otherwise the cluster's agent leaves it there.
+                  Data is Delete if a user requested the deletion even of an object that holds data or was adopted. Otherwise the
+                  cluster's agent keeps such an object.
                 enum:
                 - Keep
                 - Delete
                 type: string
               namespaceUID:
                 description: |-
-                  NamespaceUID is that of the placement's namespace. With it, nothing is deleted in a
-                  cluster's namespace that is not lent to that namespace.
+                  NamespaceUID is the UID of the Placement's namespace. If it is set, the object is deleted only where the
+                  cluster's namespace is opted in to that hub namespace.
                 maxLength: 63
                 type: string
               object:
-                description: Object is to be deleted.
+                description: Object is the object to delete.
                 properties:
                   apiVersion:
                     description: APIVersion is the object's group and version.
@@ -90,7 +89,8 @@ spec:
                     description: Name is the object's name.
                     type: string
                   namespace:
-                    description: Namespace is empty for an object of the whole cluster.
+                    description: Namespace is the object's namespace. It is empty
+                      for a cluster-scoped object.
                     type: string
                 required:
                 - apiVersion
@@ -98,16 +98,16 @@ spec:
                 - name
                 type: object
               placement:
-                description: Placement is the one that placed the object.
+                description: Placement is the Placement that placed the object.
                 type: string
               reason:
-                description: Reason is for people.
+                description: Reason explains why the object is deleted.
                 maxLength: 1024
                 type: string
               revision:
                 description: |-
-                  Revision orders the tombstone among the decisions: newer than the one that
-                  placed the object, older than the next.
+                  Revision is higher than the revision of the decision that placed the object, and lower than that of the next
+                  decision.
                 format: int64
                 type: integer
             required:
@@ -115,14 +115,14 @@ spec:
             - object
             type: object
             x-kubernetes-validations:
-            - message: 'a tombstone is immutable: make another'
+            - message: 'a Tombstone is immutable: create another one'
               rule: self == oldSelf
           status:
-            description: Status says which clusters have carried it out.
+            description: Status lists the clusters that have processed the tombstone.
             properties:
               acknowledged:
-                description: Acknowledged are the clusters that have carried the order
-                  out.
+                description: Acknowledged lists the clusters that have processed the
+                  tombstone.
                 items:
                   type: string
                 type: array

@@ -2,8 +2,8 @@ package v1alpha1
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// Application is the unit of recovery: placements, datasets and services of
-// its namespace that move together.
+// Application is the unit of recovery. It groups the Placements, Datasets and GlobalServices of one namespace that fail
+// over together.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -19,7 +19,9 @@ type Application struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   ApplicationSpec   `json:"spec"`
+	// Spec is the desired state of the Application.
+	Spec ApplicationSpec `json:"spec"`
+	// Status is the observed state of the Application.
 	Status ApplicationStatus `json:"status,omitempty"`
 }
 
@@ -34,25 +36,28 @@ type ApplicationList struct {
 
 func init() { register(&Application{}, &ApplicationList{}) }
 
-// ApplicationSpec names what moves together and how.
+// ApplicationSpec lists the parts of an application and sets its recovery policy.
 type ApplicationSpec struct {
-	// Placements names the Placements that run the application. They count for its health, and
-	// the preflight checks their needs in every target.
+	// Placements names the Placements that run the application. They count toward its health, and the preflight checks
+	// that every target cluster meets their requirements.
 	// +kubebuilder:validation:MaxItems=64
 	Placements []string `json:"placements,omitempty"`
 	// Datasets names the Datasets whose primaries move together.
 	// +kubebuilder:validation:MaxItems=64
 	Datasets []string `json:"datasets,omitempty"`
-	// Services names the GlobalServices that follow the application.
+	// Services names the GlobalServices whose traffic is routed to the application's active cluster.
 	// +kubebuilder:validation:MaxItems=64
 	Services []string `json:"services,omitempty"`
-	// Standby selects objects that Helm, Argo CD or kubectl have deployed straight into a cluster.
+	// Standby selects objects that Helm, Argo CD or kubectl deployed directly to a cluster. The hub keeps stopped
+	// copies of them in the other clusters.
 	Standby *Standby `json:"standby,omitempty"`
 	// DependsOn names the applications that are moved and verified before this one.
 	// +kubebuilder:validation:MaxItems=64
 	DependsOn []ApplicationReference `json:"dependsOn,omitempty"`
-	// Objectives are compared with the copies and the last move, in the condition ObjectivesMet.
+	// Objectives are the application's RTO and RPO. The ObjectivesMet condition compares them with the replicas and the
+	// last recovery run.
 	Objectives Objectives `json:"objectives,omitempty"`
+	// Failover sets when the application fails over and fails back automatically.
 	// +kubebuilder:default={withinRegion: Automatic, acrossRegions: Approval}
 	Failover FailoverPolicy `json:"failover,omitempty"`
 	// Probe tests whether clients can reach the application.
@@ -69,54 +74,55 @@ type ApplicationReference struct {
 	Name string `json:"name"`
 }
 
-// Objectives are what recovery is measured against.
+// Objectives are the recovery time objective (RTO) and the recovery point objective (RPO).
 type Objectives struct {
-	// RTOSeconds is the longest time without writes that a move may take.
+	// RTOSeconds is the longest write outage that a failover or switchover may cause.
 	// +kubebuilder:validation:Minimum=1
 	RTOSeconds int32 `json:"rtoSeconds,omitempty"`
-	// RPOSeconds is the most that a move may lose, in seconds of writes; 0 takes a synchronous copy.
+	// RPOSeconds is the maximum data loss, in seconds of acknowledged writes. A value of 0 requires a synchronous
+	// standby.
 	// +kubebuilder:validation:Minimum=0
 	RPOSeconds *int32 `json:"rpoSeconds,omitempty"`
 }
 
-// FailoverMode is who decides.
+// FailoverMode says how a failover starts: Automatic, Approval or Manual.
 // +kubebuilder:validation:Enum=Automatic;Approval;Manual
 type FailoverMode string
 
 // Failover modes.
 const (
-	// FailoverAutomatic: the engine acts by itself.
+	// FailoverAutomatic means that the hub fails over without an approval.
 	FailoverAutomatic FailoverMode = "Automatic"
-	// FailoverApproval: the engine prepares a run and waits for an Approval.
+	// FailoverApproval means that the hub creates a run, which waits for an Approval.
 	FailoverApproval FailoverMode = "Approval"
-	// FailoverManual: nothing happens until a person starts a run.
+	// FailoverManual means that nothing happens until an operator starts a run.
 	FailoverManual FailoverMode = "Manual"
 )
 
-// FailoverPolicy says who decides, and how long a place is held after a change.
+// FailoverPolicy sets when an application fails over and fails back automatically.
 type FailoverPolicy struct {
-	// WithinRegion says who decides a failover inside the primary's region.
+	// WithinRegion applies to a failover within the primary's region. With Automatic the hub fails over without an
+	// approval, with Approval it creates a run that waits for one, and with Manual an operator must start the run.
 	// +kubebuilder:default=Automatic
 	WithinRegion FailoverMode `json:"withinRegion,omitempty"`
-	// AcrossRegions says who decides a failover to another region.
+	// AcrossRegions applies to a failover to another region. It accepts the same values as withinRegion.
 	// +kubebuilder:default=Approval
 	AcrossRegions FailoverMode `json:"acrossRegions,omitempty"`
-	// HoldSeconds is how long a cluster that was lost, or from which a failover
-	// took the primary role, must be heard without a gap before it is an
-	// automatic target, or the target of a failback, again.
+	// HoldSeconds prevents flapping. A cluster that was lost, or whose primary was failed over, must stay connected for
+	// this long before it can be the target of an automatic failover or of a failback.
 	// +kubebuilder:default=600
 	// +kubebuilder:validation:Minimum=0
 	HoldSeconds int32 `json:"holdSeconds,omitempty"`
-	// Failback says who orders the way back to the datasets' home, the first
-	// of their spec.members: a person (tripodctl failback), or the engine as
-	// soon as the home is a caught-up copy and its hold time has passed.
+	// Failback says how the primaries return to their home cluster, which is the first entry of each Dataset's
+	// spec.members. With Manual an operator runs `tripodctl failback`. With Automatic the hub fails back as soon as the
+	// home replica has caught up and holdSeconds have passed.
 	// +kubebuilder:default=Manual
 	Failback FailbackMode `json:"failback,omitempty"`
-	// PrimaryFailure holds the thresholds at which a primary in a healthy cluster has failed.
+	// PrimaryFailure sets the thresholds at which a primary in a healthy cluster is considered failed.
 	PrimaryFailure PrimaryFailurePolicy `json:"primaryFailure,omitempty,omitzero"`
 }
 
-// FailbackMode is who orders a failback.
+// FailbackMode says how a failback starts: Manual or Automatic.
 // +kubebuilder:validation:Enum=Manual;Automatic
 type FailbackMode string
 
@@ -136,22 +142,24 @@ const (
 	PreflightFailed  PreflightResult = "Failed"
 )
 
-// PreflightCheck is one named question about one target.
+// PreflightCheck is the result of one readiness check for one target.
 type PreflightCheck struct {
-	// Check names the question, such as SyncSet or Capacity.
+	// Check is the name of the check, such as SyncSet or Capacity.
 	Check string `json:"check"`
-	// Target is the cluster that was asked about, or the part of a plan.
-	Target string          `json:"target,omitempty"`
+	// Target is the cluster, or the part of a plan, that was checked.
+	Target string `json:"target,omitempty"`
+	// Result is Passed, Warning or Failed.
 	Result PreflightResult `json:"result"`
-	// Message says what is wrong, and the remedy.
+	// Message says what is wrong and how to fix it.
 	Message string `json:"message,omitempty"`
 }
 
-// ApplicationStatus is where an application runs and whether it could move.
+// ApplicationStatus shows where an application runs and whether it is ready for recovery.
 type ApplicationStatus struct {
-	// ObservedGeneration is the metadata.generation that this status answers.
+	// ObservedGeneration is the metadata.generation that this status reflects.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// Active are the clusters with its primaries or, without datasets, those that its names lead to.
+	// Active lists the clusters that run the application's primaries. Without Datasets, it lists the clusters that its
+	// GlobalServices route to.
 	Active []string `json:"active,omitempty"`
 	// Health is the hub's overall assessment.
 	Health *ApplicationHealth `json:"health,omitempty"`
@@ -161,25 +169,27 @@ type ApplicationStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 	// Standby is set for an application with spec.standby.
 	Standby *StandbyStatus `json:"standby,omitempty"`
-	// Preflight lists what a recovery would need, and whether each target has it.
+	// Preflight lists the checks of whether each target cluster is ready to take over.
 	Preflight []PreflightCheck `json:"preflight,omitempty"`
-	LastRun   *LastRun         `json:"lastRun,omitempty"`
-	LastDrill *LastDrill       `json:"lastDrill,omitempty"`
+	// LastRun summarizes the latest recovery run.
+	LastRun *LastRun `json:"lastRun,omitempty"`
+	// LastDrill summarizes the latest drill.
+	LastDrill *LastDrill `json:"lastDrill,omitempty"`
 	// Drills is set for an application with spec.drills.
 	Drills *DrillScheduleStatus `json:"drills,omitempty"`
 }
 
-// LastDrill sums up the latest drill.
+// LastDrill summarizes the latest drill.
 type LastDrill struct {
 	// Name is the drill's RecoveryRun.
 	Name string `json:"name"`
 	// Phase is the phase of that run.
 	Phase string `json:"phase,omitempty"`
-	// Reason says in one word why the run is in its phase.
+	// Reason is a CamelCase identifier that explains the phase.
 	Reason string `json:"reason,omitempty"`
-	// Cluster has the standby that was drilled.
+	// Cluster is the cluster whose standby was drilled.
 	Cluster string `json:"cluster,omitempty"`
-	// Result is what each copy answered, or why there is none.
+	// Result is the drill's result for each replica, or the reason why there is none.
 	Result string `json:"result,omitempty"`
 	// EstimatedRTOSeconds is the RTO that the drill predicts for the loss of the primary's center.
 	EstimatedRTOSeconds string `json:"estimatedRTOSeconds,omitempty"`
@@ -187,19 +197,19 @@ type LastDrill struct {
 	FinishedAt *metav1.MicroTime `json:"finishedAt,omitempty"`
 }
 
-// LastRun sums up the latest recovery run.
+// LastRun summarizes the latest recovery run.
 type LastRun struct {
-	// Name is the move's RecoveryRun.
+	// Name is the name of the RecoveryRun.
 	Name string `json:"name"`
 	// Phase is the phase of that run.
 	Phase string `json:"phase,omitempty"`
 	// RTOSeconds is the measured time until the service was restored.
 	RTOSeconds string `json:"rtoSeconds,omitempty"`
-	// RPO says what the move has lost at most.
+	// RPO describes the maximum data loss of the run.
 	RPO string `json:"rpo,omitempty"`
 }
 
-// GlobalService is how clients find an application.
+// GlobalService is a DNS name that routes clients to the clusters that serve an application.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -212,7 +222,9 @@ type GlobalService struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   GlobalServiceSpec   `json:"spec"`
+	// Spec is the desired state of the GlobalService.
+	Spec GlobalServiceSpec `json:"spec"`
+	// Status is the observed state of the GlobalService.
 	Status GlobalServiceStatus `json:"status,omitempty"`
 }
 
@@ -227,7 +239,7 @@ type GlobalServiceList struct {
 
 func init() { register(&GlobalService{}, &GlobalServiceList{}) }
 
-// ServiceMode is which endpoints answer.
+// ServiceMode selects the clusters whose endpoints receive traffic.
 // +kubebuilder:validation:Enum=ActiveOnly;AllHealthy
 type ServiceMode string
 
@@ -237,41 +249,41 @@ const (
 	AllHealthy ServiceMode = "AllHealthy"
 )
 
-// GlobalServiceSpec declares a name and where it may lead.
+// GlobalServiceSpec declares a DNS name and its endpoints.
 type GlobalServiceSpec struct {
-	// Host is a fully qualified name without the final dot.
+	// Host is a fully qualified DNS name without the trailing dot.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Host string `json:"host"`
-	// Mode ActiveOnly leads to the active cluster, AllHealthy to every cluster that is not lost.
+	// Mode is ActiveOnly to route to the active cluster, or AllHealthy to route to every cluster that is not lost.
 	// +kubebuilder:default=ActiveOnly
 	Mode ServiceMode `json:"mode,omitempty"`
-	// TTLSeconds is how long resolvers may keep an answer.
+	// TTLSeconds is how long resolvers may cache a DNS answer.
 	// +kubebuilder:default=1
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=86400
 	TTLSeconds int32 `json:"ttlSeconds,omitempty"`
-	// Endpoints are the addresses that the name may lead to.
+	// Endpoints are the addresses that the name can resolve to.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	Endpoints []ServiceEndpoint `json:"endpoints"`
-	// MaxAddresses is how many addresses one answer has, drawn by weight; all, if it is absent.
-	// With 1 the weights also hold behind resolvers that change the order of an answer.
+	// MaxAddresses limits the number of addresses in a DNS answer. They are chosen by weight. By default an answer
+	// contains all addresses. Set it to 1 if weights must also work behind resolvers that reorder answers.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=64
 	MaxAddresses int32 `json:"maxAddresses,omitempty"`
-	// Probe TCP, which is also the meaning of none given, has the hub connect to the endpoints
-	// that its configuration allows, and leave out those that do not answer. None is for UDP.
+	// Probe is TCP (the default) or None. With TCP the hub connects to the endpoints that its configuration allows, and
+	// omits those that do not respond from DNS answers. Use None for UDP services.
 	Probe ServiceProbe `json:"probe,omitempty"`
-	// Drivers are the traffic drivers that carry the route out. DNS is built in.
+	// Drivers are the traffic drivers that apply the route. The DNS driver is built in.
 	// +kubebuilder:default={DNS}
 	// +kubebuilder:validation:MaxItems=8
 	Drivers []string `json:"drivers,omitempty"`
 }
 
-// ServiceEndpoint is one place a name may lead to.
+// ServiceEndpoint is one address that a GlobalService can resolve to.
 type ServiceEndpoint struct {
-	// Cluster serves this address.
+	// Cluster is the cluster that serves this address.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Cluster string `json:"cluster"`
@@ -279,35 +291,38 @@ type ServiceEndpoint struct {
 	// +kubebuilder:validation:MinLength=2
 	// +kubebuilder:validation:MaxLength=45
 	Address string `json:"address"`
-	// Port is told in SRV answers.
+	// Port is returned in SRV records.
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=65535
 	Port int32 `json:"port,omitempty"`
-	// Weight is the address's share of first places in answers, and its weight in SRV records.
+	// Weight sets how often this address comes first in DNS answers, relative to the others. It is also the weight in
+	// SRV records.
 	// +kubebuilder:default=1
 	// +kubebuilder:validation:Minimum=0
 	Weight int32 `json:"weight,omitempty"`
-	// State Drained leaves the endpoint out of answers while a serving one answers.
+	// State is Serving or Drained. A Drained endpoint is omitted from DNS answers as long as a Serving endpoint
+	// responds.
 	State EndpointState `json:"state,omitempty"`
 }
 
-// GlobalServiceStatus is what resolvers are told, decided by the engine. A
-// name whose route was never decided (epoch 0) has no answers in ActiveOnly.
+// GlobalServiceStatus is the route that the hub has chosen. In ActiveOnly mode the name has no DNS answers until the
+// first route is chosen (epoch 0).
 type GlobalServiceStatus struct {
-	// ObservedGeneration is the metadata.generation that this status answers.
+	// ObservedGeneration is the metadata.generation that this status reflects.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// Active are the clusters that the name may lead to.
+	// Active lists the clusters that the name routes to.
 	Active []string `json:"active,omitempty"`
-	// Answers are their addresses, without drained and silent ones while there are others.
+	// Answers are the addresses in those clusters. Drained and unresponsive endpoints are omitted unless there are no
+	// others.
 	Answers []string `json:"answers,omitempty"`
-	// Silent are the endpoints that do not answer the hub's probes, as ADDRESS:PORT.
+	// Silent lists the endpoints that do not respond to the hub's probes, as ADDRESS:PORT.
 	// +kubebuilder:validation:MaxItems=64
 	// +kubebuilder:validation:items:MaxLength=53
 	// +listType=set
 	Silent []string `json:"silent,omitempty"`
-	// Epoch of the route; an older one is refused.
+	// Epoch is the version of the route. A route with an older epoch is rejected.
 	Epoch int64 `json:"epoch,omitempty"`
-	// Conditions are Ready (the name has an address, and no driver is behind), Switched and Answering.
+	// Conditions are Ready (the name has an address, and every driver is up to date), Switched and Answering.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`

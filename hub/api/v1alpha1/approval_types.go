@@ -5,12 +5,11 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// StepAbort is what an Approval with the decision Reject names as its step to
-// abort a run that is under way.
+// StepAbort is the step of an Approval that aborts a run in progress. It requires the decision Reject.
 const StepAbort = "abort"
 
-// StepAttest is the step of an Approval by which a person swears that a cluster is
-// without power. Two of them prove that its primaries have stopped.
+// StepAttest is the step of an Approval in which a user attests that a cluster is powered off. Two attestations count
+// as proof that its primaries have stopped.
 const StepAttest = "attest-stopped"
 
 // Decision is Approve or Reject.
@@ -23,7 +22,8 @@ const (
 	DecisionReject  Decision = "Reject"
 )
 
-// Approval is a person's word on a run. The server stamps who.
+// Approval records a user's approval or rejection of a run, or an action on it such as pause or abort. The hub records
+// who created it.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:scope=Cluster
@@ -34,6 +34,7 @@ type Approval struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
+	// Spec is the decision and the run that it applies to.
 	Spec ApprovalSpec `json:"spec"`
 }
 
@@ -48,50 +49,49 @@ type ApprovalList struct {
 
 func init() { register(&Approval{}, &ApprovalList{}) }
 
-// ApprovalSpec never changes.
+// ApprovalSpec is the content of an Approval. It is immutable.
 //
-// +kubebuilder:validation:XValidation:rule="(has(self.step) && self.step == 'attest-stopped') == has(self.poweredOff)",message="step attest-stopped names in poweredOff the cluster that is without power, and no other step does: use tripodctl attest RUN"
-// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="an approval never changes"
+// +kubebuilder:validation:XValidation:rule="(has(self.step) && self.step == 'attest-stopped') == has(self.poweredOff)",message="poweredOff is required for step attest-stopped and not allowed for other steps: use tripodctl attest RUN"
+// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="an Approval is immutable"
 type ApprovalSpec struct {
 	// Run is the name of the RecoveryRun.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Run string `json:"run"`
-	// RunUID is the run for which the word counts: no later run of the same name follows
-	// it. The server stamps it; a client that gives it is refused if the run is another one.
+	// RunUID binds the Approval to one run, so that it does not apply to a later run of the same name. The hub sets it.
+	// If a client sets it to another run's UID, the request is rejected.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=63
 	RunUID types.UID `json:"runUID,omitempty"`
-	// Step is the question or the word, as `tripodctl run` names it; approve if absent.
+	// Step is the approval gate being answered, as `tripodctl run` shows it, or an action: pause, resume, retry, abort
+	// or end. The default is approve.
 	// +kubebuilder:validation:MaxLength=253
 	Step string `json:"step,omitempty"`
-	// Decision is Approve or Reject; pause and abort take Reject.
+	// Decision is Approve or Reject. The pause and abort actions require Reject.
 	Decision Decision `json:"decision"`
-	// Comment says why, for the evidence.
+	// Comment explains the decision. It is recorded in the run's evidence.
 	// +kubebuilder:validation:MaxLength=1024
 	Comment string `json:"comment,omitempty"`
-	// AcceptLoss must cover the loss that the run shows.
+	// AcceptLoss is the data loss that the approver accepts. It must be at least the loss that the run reports.
 	AcceptLoss *AcceptedLoss `json:"acceptLoss,omitempty"`
-	// PoweredOff is the cluster of which the approver swears that every machine of it
-	// is without power, and stays so until the hub is reached from there. Only step
-	// attest-stopped has it.
+	// PoweredOff names the cluster that the approver attests is powered off. Every machine of it must be off, and must
+	// stay off until the cluster can reach the hub again. It is only allowed for step attest-stopped.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	PoweredOff string `json:"poweredOff,omitempty"`
-	// Approver is stamped by the server's admission; what a client writes
-	// here is overwritten.
+	// Approver is the authenticated user who created the Approval. The hub overwrites any value that a client sets.
 	// +kubebuilder:validation:MaxLength=253
 	Approver string `json:"approver,omitempty"`
-	// ApproverGroups are stamped by the server, like Approver.
+	// ApproverGroups are that user's groups. The hub overwrites any value that a client sets.
 	// +kubebuilder:validation:MaxItems=64
 	ApproverGroups []string `json:"approverGroups,omitempty"`
 }
 
-// AcceptedLoss is the most an approver accepts to lose.
+// AcceptedLoss is the maximum data loss that an approver accepts.
 type AcceptedLoss struct {
-	// Seconds of acknowledged writes that may be lost.
+	// Seconds is how many seconds of acknowledged writes may be lost.
 	// +kubebuilder:validation:Minimum=0
 	Seconds int64 `json:"seconds"`
-	// Extent is Unknown to accept a loss that nothing bounds.
+	// Extent must be Unknown to accept a loss that has no known upper bound.
 	Extent LossExtent `json:"extent,omitempty"`
 }

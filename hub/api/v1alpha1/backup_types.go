@@ -7,8 +7,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// BackupPolicy has Velero back up an application's namespace in the cluster where the
-// application is active, and proves each backup by a restore in another cluster.
+// BackupPolicy schedules Velero backups of an application's namespace in its active cluster. Each backup is verified by
+// a restore in another cluster.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -22,7 +22,9 @@ type BackupPolicy struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   BackupPolicySpec   `json:"spec"`
+	// Spec is the desired state of the BackupPolicy.
+	Spec BackupPolicySpec `json:"spec"`
+	// Status is the observed state of the BackupPolicy.
 	Status BackupPolicyStatus `json:"status,omitempty"`
 }
 
@@ -37,22 +39,22 @@ type BackupPolicyList struct {
 
 func init() { register(&BackupPolicy{}, &BackupPolicyList{}) }
 
-// The words of backups.
+// Names used by backups.
 const (
-	// DriverVelero is the driver of a dataset that is its whole namespace and has no copies
-	// but backups: a promotion restores one.
+	// DriverVelero is the driver of a dataset that covers a whole namespace and has backups instead of replicas. A
+	// promotion restores a backup.
 	DriverVelero = "velero"
-	// ParameterBackup, in the promotion of such a dataset, names the backup. ParameterClass,
-	// followed by a storage class of the backup, has the target's class.
+	// ParameterBackup names the backup to restore when such a dataset is promoted. ParameterClass, followed by a
+	// storage class of the backup, names the storage class to use in the target.
 	ParameterBackup, ParameterClass = "backup", "class."
-	// CheckVacant is the driver's question whether a restore could use the namespace.
+	// CheckVacant is the driver's check that the namespace is free for a restore.
 	CheckVacant = "Vacant"
-	// AnnotationBackupRequest on a BackupPolicy asks for a backup now, once for each value.
+	// AnnotationBackupRequest on a BackupPolicy requests an immediate backup whenever its value changes.
 	AnnotationBackupRequest = "tripod.dev/backup-request"
-	// ConditionFresh: a good backup outside the application's center is younger than spec.maxAgeSeconds.
+	// ConditionFresh is True if a verified backup outside the application's center is newer than spec.maxAgeSeconds.
 	ConditionFresh = "Fresh"
-	// ConditionStored: the stores are in two centers or more, one of them without the
-	// application, each is available and locks what it holds, and Velero expires no retained backup.
+	// ConditionStored is True if the stores span at least two centers, one of which does not run the application. Each
+	// store must also be available and lock its objects, and Velero must not expire any retained backup.
 	ConditionStored = "Stored"
 )
 
@@ -61,34 +63,34 @@ type BackupPolicySpec struct {
 	// Application is the name of an Application in this namespace.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
-	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="the backups of a policy are those of one application: make another policy"
+	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="application is immutable: create another BackupPolicy"
 	Application string `json:"application"`
-	// Schedules say when a backup is taken. A backup that several of them ask for is taken
-	// once, and kept for the longest of their times.
+	// Schedules say when backups are taken. If several schedules are due at once, one backup is taken and kept for the
+	// longest of their retention periods.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=8
 	// +listType=atomic
 	Schedules []BackupSchedule `json:"schedules"`
-	// Stores name Velero's BackupStorageLocations, which have the same names in every
-	// cluster and the label tripod.dev/center. Each store gets backups of its own.
+	// Stores names Velero BackupStorageLocations. Each must have the same name in every cluster and the label
+	// tripod.dev/center. A separate backup is taken for each store.
 	// +kubebuilder:validation:MinItems=2
 	// +kubebuilder:validation:MaxItems=4
 	// +kubebuilder:validation:items:MaxLength=63
 	// +kubebuilder:validation:items:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	// +listType=set
 	Stores []string `json:"stores"`
-	// Hooks make what pods have written consistent for the moment of the snapshots.
+	// Hooks run commands in pods so that their data is consistent when the snapshots are taken.
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=map
 	// +listMapKey=name
 	Hooks []BackupHook `json:"hooks,omitempty"`
-	// Check decides whether a restored backup is good.
+	// Check verifies each backup after a test restore.
 	Check BackupCheck `json:"check"`
-	// MaxAgeSeconds is how old the newest good backup outside the application's center may
-	// be before Fresh is False.
+	// MaxAgeSeconds is the maximum age of the newest verified backup outside the application's center. After that, the
+	// Fresh condition is False.
 	// +kubebuilder:validation:Minimum=1
 	MaxAgeSeconds int32 `json:"maxAgeSeconds"`
-	// TimeoutSeconds bounds the taking of one backup, and its restore and check.
+	// TimeoutSeconds limits how long a backup may take. The same limit applies to its test restore and check.
 	// +kubebuilder:default=14400
 	// +kubebuilder:validation:Minimum=10
 	// +kubebuilder:validation:Maximum=604800
@@ -105,14 +107,14 @@ func (s *BackupPolicySpec) Timeout() time.Duration {
 	return time.Duration(s.TimeoutSeconds) * time.Second
 }
 
-// BackupSchedule is one rhythm of backups.
+// BackupSchedule is one backup schedule with its retention period.
 type BackupSchedule struct {
-	// Cron has the five fields of a crontab line, or is @hourly, @daily, @weekly or @monthly; in UTC.
+	// Cron is a five-field cron expression, or @hourly, @daily, @weekly or @monthly. Times are in UTC.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=128
 	Cron string `json:"cron"`
-	// KeepHours is how long such a backup is kept. The newest good backup of each store, and
-	// one that a run has chosen, are kept for longer.
+	// KeepHours is the retention period. The newest verified backup of each store, and any backup that a run has
+	// selected, are kept longer.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=262800
 	KeepHours int32 `json:"keepHours"`
@@ -121,80 +123,79 @@ type BackupSchedule struct {
 // Keep is KeepHours.
 func (s BackupSchedule) Keep() time.Duration { return time.Duration(s.KeepHours) * time.Hour }
 
-// BackupHook runs commands in pods around the snapshots of their volumes. A command that
-// fails, or finds no pod, fails the backup.
+// BackupHook runs commands in pods before and after their volumes are snapshotted. The backup fails if a command fails
+// or no pod matches.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.before) || has(self.after)",message="a hook needs a command: give before, after or both"
+// +kubebuilder:validation:XValidation:rule="has(self.before) || has(self.after)",message="a hook requires a command: set before, after or both"
 type BackupHook struct {
-	// Name tells the hook from the others.
+	// Name identifies the hook within the policy.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Name string `json:"name"`
-	// Pods are selected by these labels.
+	// Pods selects the pods by their labels.
 	// +kubebuilder:validation:MinProperties=1
 	// +kubebuilder:validation:MaxProperties=16
 	Pods map[string]string `json:"pods"`
-	// Container runs the commands; the pod's first if absent.
+	// Container is the container in which the commands run. The default is the pod's first container.
 	// +kubebuilder:validation:MaxLength=63
 	Container string `json:"container,omitempty"`
-	// Before runs before the snapshots, without a shell.
+	// Before is the command to run before the snapshots. It is not run in a shell.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	// +kubebuilder:validation:items:MaxLength=4096
 	// +listType=atomic
 	Before []string `json:"before,omitempty"`
-	// After runs when the snapshots are made, while their data is still being uploaded.
+	// After is the command to run once the snapshots exist, while their data is still being uploaded.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	// +kubebuilder:validation:items:MaxLength=4096
 	// +listType=atomic
 	After []string `json:"after,omitempty"`
-	// TimeoutSeconds bounds each command.
+	// TimeoutSeconds limits how long each command may run.
 	// +kubebuilder:default=30
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=3600
 	TimeoutSeconds int32 `json:"timeoutSeconds,omitempty"`
 }
 
-// BackupCheck is a program that looks at a restored backup. It runs in a namespace apart,
-// without a network, and finds each volume at /claims/NAME. Exit code 0 makes the backup good.
+// BackupCheck is a command that verifies a restored backup. It runs in a separate namespace without network access,
+// with each volume mounted at /claims/NAME. Exit code 0 marks the backup as Good.
 type BackupCheck struct {
-	// Clusters may run the check. The first is taken that can read the store and has not
-	// taken the backup.
+	// Clusters lists the clusters that may run the check. The hub uses the first one that can read the store and did
+	// not take the backup.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=16
 	// +kubebuilder:validation:items:MaxLength=63
 	// +listType=set
 	Clusters []string `json:"clusters"`
-	// Image has the program.
+	// Image is the container image that provides the command.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
 	Image string `json:"image"`
-	// Command is run without a shell.
+	// Command is the command to run. It is not run in a shell.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	// +kubebuilder:validation:items:MaxLength=4096
 	// +listType=atomic
 	Command []string `json:"command"`
-	// Secret names a Secret in the backup whose keys are the program's environment.
+	// Secret names a Secret in the backup. Its keys become the command's environment variables.
 	// +kubebuilder:validation:MaxLength=253
 	Secret string `json:"secret,omitempty"`
-	// RunAsUser is the user who can read the volumes; the image's if absent.
+	// RunAsUser is the UID of a user that can read the volumes. The default is the image's user.
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=2147483647
 	RunAsUser *int64 `json:"runAsUser,omitempty"`
 }
 
-// BackupPolicyStatus is the journal of a policy: the next leader goes on from it.
+// BackupPolicyStatus records the policy's backups. A new hub leader resumes from it.
 type BackupPolicyStatus struct {
-	// ObservedGeneration is the metadata.generation that this status answers.
+	// ObservedGeneration is the metadata.generation that this status reflects.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// LastGood is when the newest good backup was begun that the loss of the application's
-	// center would leave.
+	// LastGood is the start time of the newest verified backup that would survive the loss of the application's center.
 	LastGood *metav1.Time `json:"lastGood,omitempty"`
-	// Stores are those of the spec, as the clusters see them.
+	// Stores shows the state of each store in spec.stores, as the clusters report it.
 	Stores []BackupStore `json:"stores,omitempty"`
-	// Backups are those that have not expired or are retained, and the last that have failed, oldest first.
+	// Backups lists the unexpired and retained backups and the latest failed ones, oldest first.
 	Backups []Backup `json:"backups,omitempty"`
 	// Conditions are Fresh and Stored.
 	// +listType=map
@@ -210,19 +211,19 @@ func (s *BackupPolicyStatus) Store(name string) *BackupStore {
 	return nil
 }
 
-// BackupStore is what is known of one store.
+// BackupStore is the observed state of one backup store.
 type BackupStore struct {
-	// Name is that of the BackupStorageLocation.
+	// Name is the name of the BackupStorageLocation.
 	Name string `json:"name"`
 	// Center is where the store keeps its data.
 	Center string `json:"center,omitempty"`
-	// LockedDays is for how long nobody can delete what is written to the store.
+	// LockedDays is the number of days for which objects in the store cannot be deleted.
 	LockedDays int32 `json:"lockedDays,omitempty"`
-	// AvailableIn are the clusters whose Velero reaches the store.
+	// AvailableIn lists the clusters in which Velero can reach the store.
 	AvailableIn []string `json:"availableIn,omitempty"`
-	// Message says why the store gets no backup now.
+	// Message explains why no backup can currently be written to the store.
 	Message string `json:"message,omitempty"`
-	// LastStartedAt is when the last backup to this store was begun.
+	// LastStartedAt is when the last backup to this store started.
 	LastStartedAt *metav1.Time `json:"lastStartedAt,omitempty"`
 	// Request is the value of the annotation tripod.dev/backup-request at that time.
 	Request string `json:"request,omitempty"`
@@ -236,7 +237,7 @@ type BackupPhase string
 // Phases of a backup. Good and Failed are final.
 const (
 	BackupTaking   BackupPhase = "Taking"
-	BackupTaken    BackupPhase = "Taken" // it is in its store, and awaits its check
+	BackupTaken    BackupPhase = "Taken" // uploaded and waiting for its check
 	BackupChecking BackupPhase = "Checking"
 	BackupGood     BackupPhase = "Good"
 	BackupFailed   BackupPhase = "Failed"
@@ -244,19 +245,19 @@ const (
 
 // Backup is one backup in one store.
 type Backup struct {
-	// Name is that of Velero's Backup, too.
+	// Name is the name of the backup and of Velero's Backup object.
 	Name string `json:"name"`
-	// Store holds the backup.
+	// Store is the store that contains the backup.
 	Store string `json:"store"`
-	// Cluster has taken the backup.
+	// Cluster is the cluster in which the backup was taken.
 	Cluster string `json:"cluster"`
-	// Epoch is the sum of the epochs of the application's datasets at that time.
+	// Epoch is the sum of the epochs of the application's Datasets when the backup was taken.
 	Epoch int64 `json:"epoch,omitempty"`
-	// Phase is Taking, Taken, Checking, Good or Failed. Only a good backup is restored by a run.
+	// Phase is Taking, Taken, Checking, Good or Failed. A run restores only Good backups.
 	Phase BackupPhase `json:"phase"`
 	// Message says what the backup waits for, why it has failed, or why it is retained after ExpiresAt.
 	Message string `json:"message,omitempty"`
-	// StartedAt is an instant before the backup: it holds what was written until then.
+	// StartedAt is a time just before the backup started. The backup contains everything written until then.
 	StartedAt metav1.Time `json:"startedAt"`
 	// ChangedAt is when the backup entered its phase.
 	ChangedAt metav1.Time `json:"changedAt"`
@@ -266,19 +267,19 @@ type Backup struct {
 	CheckedIn string `json:"checkedIn,omitempty"`
 }
 
-// RestoredBackup is the backup with which a dataset's primary begins an epoch.
+// RestoredBackup is the backup from which a Dataset's primary was restored.
 type RestoredBackup struct {
 	// Name of the backup.
 	Name string `json:"name"`
-	// Cluster has taken the backup.
+	// Cluster is the cluster in which the backup was taken.
 	Cluster string `json:"cluster"`
-	// StartedAt is an instant before the backup.
+	// StartedAt is a time just before the backup started.
 	StartedAt metav1.Time `json:"startedAt"`
-	// Epoch begins with the backup.
+	// Epoch is the epoch that begins with this restore.
 	Epoch int64 `json:"epoch"`
 }
 
-// MovesByRestore is true for a dataset that has no copies but backups.
+// MovesByRestore is true for a dataset that has backups instead of replicas.
 func (d *Dataset) MovesByRestore() bool { return d.Spec.Driver == DriverVelero }
 
 // Restoring is the backup with which the present epoch begins, or nil.
@@ -289,7 +290,7 @@ func (s *DatasetStatus) Restoring() *RestoredBackup {
 	return s.Restored
 }
 
-// Deed is the run's action as people call it.
+// Deed is the run's action as it is shown to users.
 func (s *RecoveryRunSpec) Deed() string {
 	if s.Backup != "" {
 		return "Restore"
@@ -297,7 +298,7 @@ func (s *RecoveryRunSpec) Deed() string {
 	return string(s.Action)
 }
 
-// Leaves is the place from which a run takes primaries. A restore takes them from anywhere.
+// Leaves is the site from which a run moves primaries. It is empty for a restore, which stops them wherever they run.
 func (s *RecoveryRunSpec) Leaves() Place {
 	if s.Backup != "" {
 		return Place{}

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Cluster is one Kubernetes cluster in one center.
+// Cluster is a Kubernetes cluster that is registered with the hub. It belongs to one center (data center).
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -21,13 +21,15 @@ import (
 // +kubebuilder:printcolumn:name="Hold",type=string,JSONPath=`.spec.hold.reason`,priority=1
 // +kubebuilder:printcolumn:name="Version",type=string,JSONPath=`.status.kubernetes.version`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
-// +kubebuilder:validation:XValidation:rule="self.metadata.name.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 63",message="a cluster's name is a DNS label: lower-case letters, digits and '-', 63 characters at most"
-// +kubebuilder:validation:XValidation:rule="!(self.metadata.name in ['hub','fleet'])",message="'hub' and 'fleet' name routes of the gateway: choose another cluster name"
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 63",message="a cluster name must be a DNS label: at most 63 lower-case letters, digits and '-'"
+// +kubebuilder:validation:XValidation:rule="!(self.metadata.name in ['hub','fleet'])",message="'hub' and 'fleet' are reserved for gateway routes: choose another cluster name"
 type Cluster struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   ClusterSpec   `json:"spec"`
+	// Spec is the desired state of the Cluster.
+	Spec ClusterSpec `json:"spec"`
+	// Status is the observed state of the Cluster.
 	Status ClusterStatus `json:"status,omitempty"`
 }
 
@@ -44,45 +46,44 @@ func init() { register(&Cluster{}, &ClusterList{}) }
 
 // ClusterSpec says where a cluster is and how it is reached.
 type ClusterSpec struct {
-	// Region holds the center.
+	// Region is the region that contains the center.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Region string `json:"region"`
-	// Center is the failure domain with its own power and network.
+	// Center is the cluster's data center: a failure domain with its own power and network.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Center string `json:"center"`
 	// Access says how the gateway reaches the cluster's API server.
 	// +kubebuilder:default={mode: Tunnel}
 	Access ClusterAccess `json:"access,omitempty"`
-	// Admission is Pending until someone accepts the cluster. A join token
-	// made for the cluster's name is such an acceptance.
+	// Admission is Pending until an operator accepts the cluster. A join token issued for this cluster name accepts it
+	// automatically.
 	// +kubebuilder:default=Pending
 	// +kubebuilder:validation:Enum=Pending;Accepted
 	Admission ClusterAdmission `json:"admission,omitempty"`
-	// AgentAddress is HOST:PORT where the agents of other clusters reach this
-	// cluster's agent, for the pledges that keep a primary while the hub is gone.
-	// If it is empty, they use the discovered addresses in status.agent.addresses.
+	// AgentAddress is the HOST:PORT at which the agents of other clusters reach this cluster's agent. Failsafe mode
+	// uses these connections to keep primaries running while the hub is unreachable. The default is the discovered
+	// addresses in status.agent.addresses.
 	// +kubebuilder:validation:MaxLength=260
 	// +kubebuilder:validation:Pattern=`^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$`
 	AgentAddress string `json:"agentAddress,omitempty"`
-	// StorageClasses says which of the cluster's storage classes serve the classes of the fleet,
-	// for placements, standby applications and restores. A class that is not mapped keeps its name.
+	// StorageClasses maps fleet-wide storage class names to this cluster's storage classes, for placements, standby
+	// applications and restores. A class that is not mapped keeps its name.
 	StorageClasses StorageClasses `json:"storageClasses,omitempty"`
-	// Taints keep placements away.
+	// Taints exclude the cluster from placements.
 	// +kubebuilder:validation:MaxItems=32
 	Taints []ClusterTaint `json:"taints,omitempty"`
-	// Hold keeps the primary role away from the cluster until a person clears
-	// it or its time has passed: the cluster is no automatic target and no
-	// target of a failback, and another move to it needs an approval.
+	// Hold prevents the cluster from taking over primaries until the hold is removed or expires. The cluster is not a
+	// target of automatic failovers or of failbacks, and any other move to it requires an approval.
 	Hold *ClusterHold `json:"hold,omitempty"`
 }
 
-// ClusterHold is a person's word that a cluster shall not take over now.
+// ClusterHold temporarily prevents a cluster from taking over primaries.
 type ClusterHold struct {
-	// Until is when the hold ends by itself; never, if it is absent.
+	// Until is when the hold expires. Without it, the hold lasts until it is removed.
 	Until *metav1.Time `json:"until,omitempty"`
-	// Reason is for the people who ask why.
+	// Reason explains the hold to other operators.
 	// +kubebuilder:validation:MaxLength=1024
 	Reason string `json:"reason,omitempty"`
 }
@@ -113,15 +114,15 @@ const (
 
 // ClusterAccess says how the gateway reaches the cluster's API server.
 //
-// +kubebuilder:validation:XValidation:rule="self.mode == 'Tunnel' || (has(self.server) && self.server.startsWith('https://'))",message="mode Direct needs server: https://HOST:PORT"
+// +kubebuilder:validation:XValidation:rule="self.mode == 'Tunnel' || (has(self.server) && self.server.startsWith('https://'))",message="mode Direct requires server: https://HOST:PORT"
 type ClusterAccess struct {
-	// Mode Tunnel goes through the agent's session; with Direct the hub dials the server.
+	// Mode is Tunnel to go through the agent's connection, or Direct for the hub to connect to the API server itself.
 	// +kubebuilder:default=Tunnel
 	Mode AccessMode `json:"mode,omitempty"`
 	// Server is the API server's URL, for mode Direct.
 	// +kubebuilder:validation:MaxLength=512
 	Server string `json:"server,omitempty"`
-	// CABundle is PEM, for mode Direct.
+	// CABundle holds the PEM certificates that verify the API server, for mode Direct.
 	CABundle []byte `json:"caBundle,omitempty"`
 }
 
@@ -135,32 +136,34 @@ const (
 	TaintEvacuate    TaintEffect = "Evacuate"
 )
 
-// ClusterTaint keeps placements away from a cluster.
+// ClusterTaint excludes a cluster from placements.
 type ClusterTaint struct {
-	// Key names the taint in the placements' messages.
+	// Key identifies the taint in the status messages of Placements.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Key string `json:"key"`
-	// Effect NoPlacement keeps new placements away; Evacuate also removes what was placed.
+	// Effect is NoPlacement to exclude the cluster from new placements, or Evacuate to also delete the objects already
+	// placed there.
 	Effect TaintEffect `json:"effect"`
 }
 
-// ClusterStatus is what the hub knows of a cluster.
+// ClusterStatus is the observed state of a cluster.
 type ClusterStatus struct {
-	// ObservedGeneration is the metadata.generation that this status answers.
+	// ObservedGeneration is the metadata.generation that this status reflects.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 	// Conditions are Ready, Leased, Observable and Connected.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
-	// Vantages are the hub members that hear the cluster.
-	Vantages   []Vantage         `json:"vantages,omitempty"`
+	// Vantages shows each hub member's connection to the cluster.
+	Vantages []Vantage `json:"vantages,omitempty"`
+	// Kubernetes summarizes the cluster's version, nodes and capacity.
 	Kubernetes *KubernetesStatus `json:"kubernetes,omitempty"`
 	// Agent describes the network between this cluster's agent and the agents of
 	// other clusters. It is absent while the agent is too old to report it.
 	Agent *AgentStatus `json:"agent,omitempty"`
-	// BuriedRevision is the revision of the latest tombstone carried out there.
-	// What the cluster is told to run is never of an older state.
+	// BuriedRevision is the revision of the latest tombstone that the cluster has applied. The hub never sends the
+	// cluster a desired state that is older.
 	BuriedRevision int64 `json:"buriedRevision,omitempty"`
 }
 
@@ -210,32 +213,31 @@ type Vantage struct {
 	Member string `json:"member"`
 	// Center is where the hub member runs.
 	Center string `json:"center"`
-	// LastHeard is for people; decisions use monotonic time.
+	// LastHeard is the time of the last heartbeat. It is informational, because the hub decides by monotonic time.
 	LastHeard metav1.MicroTime `json:"lastHeard,omitempty"`
-	// Connected is true while the hub member hears the cluster's agent.
+	// Connected is true while the hub member receives heartbeats from the cluster's agent.
 	Connected bool `json:"connected,omitempty"`
 }
 
-// KubernetesStatus sums up a cluster's nodes. Quantities are cpu and memory.
+// KubernetesStatus summarizes a cluster's version, nodes and capacity.
 type KubernetesStatus struct {
-	// Version is that of the cluster's API server.
+	// Version is the Kubernetes version of the cluster's API server.
 	Version string `json:"version,omitempty"`
 	// Nodes counts the cluster's nodes.
 	Nodes int32 `json:"nodes"`
 	// ReadyNodes counts the nodes that are Ready.
 	ReadyNodes int32 `json:"readyNodes"`
-	// Allocatable is what the nodes offer to pods.
+	// Allocatable is the total CPU and memory that the nodes offer to pods.
 	Allocatable Resources `json:"allocatable,omitempty"`
-	// Requested is what pods request of the nodes.
+	// Requested is the total CPU and memory that pods request.
 	Requested Resources `json:"requested,omitempty"`
-	// StorageClasses are those that claims can name.
+	// StorageClasses lists the cluster's storage classes.
 	StorageClasses []string `json:"storageClasses,omitempty"`
-	// CustomKinds are the kinds served that are not Kubernetes' own, as
-	// KIND.GROUP.
+	// CustomKinds lists the custom resource kinds that the cluster serves, as KIND.GROUP.
 	CustomKinds []string `json:"customKinds,omitempty"`
-	// MissingImages are those that pods wait for in vain.
+	// MissingImages lists the images that pods fail to pull.
 	MissingImages []string `json:"missingImages,omitempty"`
-	// Crowded are the namespaces with pods for which there is no room.
+	// Crowded lists the namespaces with pods that cannot be scheduled for lack of capacity.
 	Crowded []string `json:"crowded,omitempty"`
 }
 
@@ -252,8 +254,8 @@ type Resources struct {
 	Memory resource.Quantity `json:"memory,omitempty"`
 }
 
-// HasJoined is false for a cluster that was announced and that no hub member has
-// ever heard. What was never there cannot be lost.
+// HasJoined is false for a registered cluster that has never connected to a hub member. Such a cluster is never
+// considered lost.
 func (c *Cluster) HasJoined() bool {
 	return c.Status.Kubernetes != nil || slices.ContainsFunc(c.Status.Vantages, func(v Vantage) bool { return !v.LastHeard.IsZero() })
 }

@@ -9,12 +9,12 @@ import (
 // certificate, which the agent keeps in the dataset's namespace.
 const GuardSecretPrefix = "tripod-guard-"
 
-// StatefulSetOf names the StatefulSet that runs a copy of a dataset, by the copy's parameters.
+// StatefulSetOf names the StatefulSet that runs a replica of a dataset, given the replica's parameters.
 func StatefulSetOf(dataset string, parameters map[string]string) string {
 	return cmp.Or(parameters["statefulSet"], dataset)
 }
 
-// CredentialsSecretOf names the Secret with the passwords of a copy, by the copy's parameters.
+// CredentialsSecretOf names the Secret with a replica's passwords, given the replica's parameters.
 func CredentialsSecretOf(dataset string, parameters map[string]string) string {
 	return cmp.Or(parameters["credentialsSecret"], dataset+"-credentials")
 }

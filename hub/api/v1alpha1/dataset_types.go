@@ -5,8 +5,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Dataset is replicated state: a database or a volume group, one copy per
-// cluster, of which one is the primary.
+// Dataset is a replicated database or volume group. It has one replica per cluster, and one replica is the primary.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -23,7 +22,9 @@ type Dataset struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   DatasetSpec   `json:"spec"`
+	// Spec is the desired state of the Dataset.
+	Spec DatasetSpec `json:"spec"`
+	// Status is the observed state of the Dataset.
 	Status DatasetStatus `json:"status,omitempty"`
 }
 
@@ -38,7 +39,7 @@ type DatasetList struct {
 
 func init() { register(&Dataset{}, &DatasetList{}) }
 
-// Home is the cluster where the primary is when nothing is wrong.
+// Home is the cluster that normally runs the primary.
 func (d *Dataset) Home() string {
 	if len(d.Spec.Members) == 0 {
 		return ""
@@ -57,7 +58,7 @@ const (
 	Asynchronous    Protection = "Asynchronous"
 )
 
-// Link is how a member receives the primary's writes.
+// Link is the replication mode of a replica: Synchronous or Asynchronous.
 // +kubebuilder:validation:Enum=Synchronous;Asynchronous
 type Link string
 
@@ -67,32 +68,31 @@ const (
 	LinkAsynchronous Link = "Asynchronous"
 )
 
-// DatasetSpec declares the copies.
-// +kubebuilder:validation:XValidation:rule="self.protection != 'ZeroLoss' || self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] == 'on')",message="ZeroLoss answers no commit early: leave the parameter synchronous_commit out, or choose another protection"
-// +kubebuilder:validation:XValidation:rule="self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] in ['on', 'session'])",message="synchronous_commit is 'on', or 'session' where sessions may choose less while no standby is waited for"
+// DatasetSpec declares the replicas and how they replicate.
+// +kubebuilder:validation:XValidation:rule="self.protection != 'ZeroLoss' || self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] == 'on')",message="protection ZeroLoss requires synchronous_commit 'on': remove the parameter, or choose another protection"
+// +kubebuilder:validation:XValidation:rule="self.driver != 'postgresql' || self.members.all(m, !has(m.parameters) || !('synchronous_commit' in m.parameters) || m.parameters['synchronous_commit'] in ['on', 'session'])",message="synchronous_commit must be 'on', or 'session' to let sessions lower it while commits wait for no standby"
 // +kubebuilder:validation:XValidation:rule="!has(self.minimumReplicas) || self.minimumReplicas < 2 || self.protection == 'ZeroLoss' && size(self.members) > 1",message="minimumReplicas 2 requires the protection ZeroLoss and at least two members: lower it in the same change"
 type DatasetSpec struct {
-	// Driver is built in, or the name of a driver socket.
+	// Driver is the name of a built-in driver, such as postgresql or mariadb, or of an external driver's socket.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Driver string `json:"driver"`
-	// Protection says what the loss of a synchronous standby costs. Under ZeroLoss writes
-	// wait until a stand-in has taken its place, or until it is back. Under MaxAvailability writes go on without the standby
-	// after some seconds. Under Asynchronous writes never wait, and a failover may lose some.
+	// Protection says what happens when a synchronous standby is lost. With ZeroLoss, writes block until the standby
+	// returns or a stand-in replaces it. With MaxAvailability, writes continue without the standby after a few seconds.
+	// With Asynchronous, writes never wait for a standby, and a failover may lose some of them.
 	// +kubebuilder:default=ZeroLoss
 	Protection Protection `json:"protection,omitempty"`
-	// StandIn says whether an asynchronous member takes the place of a synchronous standby that
-	// is unavailable, restarts or is under maintenance. Commits then wait for the round trip to
-	// that member. With PostgreSQL, that member also joins a quorum, so that writes do not pause.
-	// The default is Automatic.
+	// StandIn says whether an asynchronous replica temporarily replaces a synchronous standby that is unavailable,
+	// restarting or under maintenance. Commits then wait for the round trip to that replica. With PostgreSQL, that
+	// replica also joins a quorum, so that writes do not pause. The default is Automatic.
 	StandIn StandInPolicy `json:"standIn,omitempty"`
-	// MinimumReplicas 2 makes a new primary acknowledge no write until a second replica has it.
-	// With the default of 1, writes continue on one replica while no other remains after a failover.
+	// MinimumReplicas set to 2 prevents a new primary from acknowledging a write until a second replica has it. With
+	// the default of 1, writes continue on a single replica if no other remains after a failover.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=2
 	MinimumReplicas int32 `json:"minimumReplicas,omitempty"`
-	// Members hold the copies; the first one is the first primary and the home:
-	// a failback leads to it.
+	// Members lists the replicas, one per cluster. The first entry is the initial primary and the home cluster, to
+	// which a failback returns.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=map
@@ -102,112 +102,112 @@ type DatasetSpec struct {
 	Verification *VerificationPolicy `json:"verification,omitempty"`
 }
 
-// DatasetMember is one copy.
+// DatasetMember is one cluster's replica of a Dataset.
 type DatasetMember struct {
-	// Cluster holds the copy.
+	// Cluster is the cluster that runs the replica.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Cluster string `json:"cluster"`
-	// Link Synchronous lets the copy join the sync set; commits wait for an Asynchronous one only while it stands in.
+	// Link is Synchronous or Asynchronous. A Synchronous replica can join the sync set. Commits wait for an
+	// Asynchronous replica only while it is a stand-in.
 	// +kubebuilder:default=Synchronous
 	Link Link `json:"link,omitempty"`
-	// Address is HOST:PORT where the other members reach this copy.
+	// Address is the HOST:PORT at which the other replicas reach this one.
 	// +kubebuilder:validation:MaxLength=253
 	Address string `json:"address,omitempty"`
-	// Parameters are the driver's, for instance statefulSet for postgresql.
+	// Parameters are driver-specific settings, such as statefulSet for postgresql.
 	// +kubebuilder:validation:MaxProperties=32
 	Parameters map[string]string `json:"parameters,omitempty"`
 }
 
-// DatasetPhase is where a dataset's role change stands.
+// DatasetPhase is the progress of a change of primary.
 type DatasetPhase string
 
-// Phases of a dataset. Fencing and Forming give the primary role to nobody.
+// Phases of a dataset. No replica has the primary role during Forming and Fencing.
 const (
-	// DatasetForming: no primary was ever named.
+	// DatasetForming means that no primary has been chosen yet.
 	DatasetForming DatasetPhase = ""
-	// DatasetSteady: status.primary holds the role at status.epoch.
+	// DatasetSteady means that status.primary has the primary role at status.epoch.
 	DatasetSteady DatasetPhase = "Steady"
-	// DatasetClosing: a switchover has ordered status.primary to stop in order.
-	// It keeps the role at status.epoch, but once it has closed only a decision
-	// that is committed later opens it again.
+	// DatasetClosing means that a switchover has told status.primary to shut down cleanly. It keeps the role at
+	// status.epoch, but once it has stopped, only a later committed decision starts it again.
 	DatasetClosing DatasetPhase = "Closing"
-	// DatasetFencing: the epoch is committed, the old primary must be proven
-	// stopped; nobody is granted the primary role.
+	// DatasetFencing means that the new epoch is committed and the hub is waiting for proof that the old primary has
+	// stopped. No replica has the primary role.
 	DatasetFencing DatasetPhase = "Fencing"
-	// DatasetPromoting: the old primary has surely stopped; status.primary
-	// may be promoted at status.epoch.
+	// DatasetPromoting means that the old primary is proven to have stopped, so status.primary may be promoted at
+	// status.epoch.
 	DatasetPromoting DatasetPhase = "Promoting"
 )
 
-// DatasetStatus is committed state: roles are granted from it alone.
+// DatasetStatus is the committed state of a Dataset. The hub grants roles from this state only.
 type DatasetStatus struct {
-	// ObservedGeneration is the metadata.generation that this status answers.
+	// ObservedGeneration is the metadata.generation that this status reflects.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// Phase is Steady, or Closing, Fencing or Promoting during a move; empty before the first primary.
+	// Phase is Steady, or Closing, Fencing or Promoting during a change of primary. It is empty until the first primary
+	// is chosen.
 	Phase DatasetPhase `json:"phase,omitempty"`
-	// Primary is the cluster with the primary role at Epoch, or the coming
-	// one while Phase is Fencing or Promoting.
+	// Primary is the cluster that has the primary role in the current epoch. During Fencing and Promoting it is the
+	// cluster that is taking over.
 	Primary string `json:"primary,omitempty"`
-	// PreviousPrimary is being fenced while Phase is Fencing.
+	// PreviousPrimary is the cluster that is being fenced during Fencing.
 	PreviousPrimary string `json:"previousPrimary,omitempty"`
-	// Epoch numbers role changes; it only grows.
+	// Epoch increases with every change of primary, and never decreases.
 	Epoch int64 `json:"epoch,omitempty"`
-	// Run is the recovery run that owns the role change under way.
+	// Run is the RecoveryRun that is currently changing the primary.
 	Run string `json:"run,omitempty"`
-	// RunUID tells Run from later runs of its name.
+	// RunUID distinguishes that run from later runs of the same name.
 	RunUID types.UID `json:"runUID,omitempty"`
-	// FenceProof is how PreviousPrimary was proven stopped before the
-	// promotion at Epoch; committed together with Phase Promoting.
+	// FenceProof says how the previous primary was proven to have stopped. It is committed together with the phase
+	// Promoting.
 	FenceProof FenceProof `json:"fenceProof,omitempty"`
-	// UnsettledAfter is a revision of the store before the first promotion since the
-	// dataset was last Steady: whoever was named the primary after it may have
-	// acknowledged what no other copy holds. 0 while it is Steady.
+	// UnsettledAfter is a hub store revision from before the first promotion since the Dataset was last Steady. Any
+	// replica made primary after it may have acknowledged writes that no other replica has. It is 0 while the Dataset
+	// is Steady.
 	UnsettledAfter int64 `json:"unsettledAfter,omitempty"`
-	// Lingers is a former primary that may go on until Primary is promoted, on the pledge
-	// that Primary does not give from then on: another copy takes the role only with a
-	// proof of its own that it has stopped. Empty while the dataset is Steady.
+	// Lingers names a former primary that may still be running in failsafe mode, on a pledge from the new primary's
+	// cluster. That cluster stops pledging when it is promoted. Any other replica can take over only after a separate
+	// proof that the former primary has stopped. It is empty while the Dataset is Steady.
 	// +kubebuilder:validation:MaxLength=63
 	Lingers string `json:"lingers,omitempty"`
-	// Restored is the backup that was chosen with the last role change of a dataset that
-	// moves by restore.
+	// Restored is the backup that the last change of primary restored. It is only set for a Dataset that is recovered
+	// from backups.
 	Restored *RestoredBackup `json:"restored,omitempty"`
-	// CatchUp is what a switchover knows of the two copies, from the phase
-	// Closing until its target is the primary.
+	// CatchUp holds the replication positions of a switchover's source and target, from Closing until the target is the
+	// primary.
 	CatchUp *CatchUp `json:"catchUp,omitempty"`
-	// ReturnedRun is the switchover that last gave the role back to Primary at
-	// this epoch: it does not close it a second time.
+	// ReturnedRun is the last switchover that was rolled back to the current primary in this epoch. That run does not
+	// shut the primary down again.
 	// +kubebuilder:validation:MaxLength=253
 	ReturnedRun string `json:"returnedRun,omitempty"`
-	// ReturnedUID tells ReturnedRun from later runs of its name.
+	// ReturnedUID distinguishes that run from later runs of the same name.
 	ReturnedUID types.UID `json:"returnedUID,omitempty"`
-	// SyncSet holds the members that surely have every acknowledged write.
-	// A committed fact, not an observation: the primary stops waiting for a member only
-	// after that member has left the set.
+	// SyncSet lists the replicas that are guaranteed to have every acknowledged write. It is committed state, not an
+	// observation: the primary stops waiting for a replica only after the replica has left this set.
 	SyncSet []string `json:"syncSet,omitempty"`
 	// Quorum is set while commits wait for any one of several standbys.
 	Quorum *Quorum `json:"quorum,omitempty"`
-	// LosslessEpochs are the last epochs that a failover began with every acknowledged write. A replica
-	// discards without an approval what such an epoch's primary does not have.
+	// LosslessEpochs lists the latest epochs that began with a failover that lost no acknowledged write. A replica
+	// needs no approval to discard data that the primary of such an epoch does not have.
 	// +kubebuilder:validation:MaxItems=8
 	LosslessEpochs []int64 `json:"losslessEpochs,omitempty"`
-	// SyncTarget holds the standbys that the primary is told to wait for; it
-	// contains the sync set's, and those that are about to join it.
+	// SyncTarget lists the standbys that the primary is configured to wait for: those in the sync set and those about
+	// to join it.
 	SyncTarget []string `json:"syncTarget,omitempty"`
 	// SyncGeneration counts the changes of SyncTarget.
 	SyncGeneration int64 `json:"syncGeneration,omitempty"`
-	// Members are the last observations of the copies.
+	// Members holds the last observed state of each replica.
 	Members []DatasetMemberStatus `json:"members,omitempty"`
-	// Failsafe is true once a grant may have let pledges keep the primary while no
-	// hub renews its lease: elapsed time alone then proves no stop of it. A role
-	// change that has proven one begins anew.
+	// Failsafe is true once the primary may have been allowed to use failsafe mode, in which pledges from other
+	// clusters keep it running without a lease from the hub. Lease expiry alone then does not prove that it has
+	// stopped. A change of primary that proves the stop resets the field.
 	Failsafe bool `json:"failsafe,omitempty"`
-	// FormerMembers were members at this epoch: the primary may still live on a
-	// pledge of theirs.
+	// FormerMembers lists the clusters that were removed from spec.members in this epoch. Their pledges may still keep
+	// the primary running in failsafe mode.
 	FormerMembers []string `json:"formerMembers,omitempty"`
-	// Rollout is set while the copies restart in turn for a planned change.
+	// Rollout is set during a rolling restart of the replicas.
 	Rollout *Rollout `json:"rollout,omitempty"`
-	// Replacement is set while a synchronous standby is being replaced, or is replaced.
+	// Replacement is set while a stand-in replaces a synchronous standby, or is about to.
 	Replacement *Replacement `json:"replacement,omitempty"`
 	// FirstStandby is set from a promotion until the new primary's first standby has joined the sync set.
 	FirstStandby *FirstStandby `json:"firstStandby,omitempty"`
@@ -221,44 +221,44 @@ type DatasetStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
 
-// Rollout is where a planned change stands. The condition UpToDate says it in words.
+// Rollout is the progress of a rolling restart. The UpToDate condition describes it.
 type Rollout struct {
-	// Epoch is the one at which the other fields hold.
+	// Epoch is the epoch to which the other fields apply.
 	Epoch int64 `json:"epoch"`
-	// Since is when a copy was first seen to be outdated at Epoch.
+	// Since is when a replica was first found to be outdated in this epoch.
 	Since metav1.Time `json:"since"`
-	// Restarting is the standby whose turn it is. It leaves the sync set for its restart.
+	// Restarting is the standby that is being restarted. It leaves the sync set for the restart.
 	// +kubebuilder:validation:MaxLength=63
 	Restarting string `json:"restarting,omitempty"`
-	// StandIn is an asynchronous member that is in the sync set meanwhile.
+	// StandIn is the asynchronous replica that replaces it in the sync set during the restart.
 	// +kubebuilder:validation:MaxLength=63
 	StandIn string `json:"standIn,omitempty"`
 }
 
-// CatchUp is the proof of a switchover that its target holds everything that
-// the primary ever acknowledged. No epoch is committed without it.
+// CatchUp is a switchover's proof that the target has every write that the primary acknowledged. The new epoch is not
+// committed without it.
 type CatchUp struct {
 	// Target is the cluster that takes over.
 	// +kubebuilder:validation:MaxLength=63
 	Target string `json:"target"`
-	// FinalPosition is where the log of the closed primary ends, in the
-	// driver's form, and FinalBytes the same as a number; 0 until it has closed.
+	// FinalPosition is the last WAL or binlog position of the stopped primary, in the driver's format. It is empty
+	// until the primary has shut down.
 	// +kubebuilder:validation:MaxLength=253
 	FinalPosition string `json:"finalPosition,omitempty"`
 	// FinalBytes is FinalPosition as a number.
 	FinalBytes int64 `json:"finalBytes,omitempty"`
-	// TargetPosition is how far the target's log reached after that. It is
-	// committed together with the epoch.
+	// TargetPosition is the position that the target reached after the primary stopped. It is committed together with
+	// the epoch.
 	// +kubebuilder:validation:MaxLength=253
 	TargetPosition string `json:"targetPosition,omitempty"`
 	// TargetBytes is TargetPosition as a number.
 	TargetBytes int64 `json:"targetBytes,omitempty"`
 }
 
-// Closed is true when the primary has stopped in order.
+// Closed is true when the primary has shut down cleanly.
 func (c *CatchUp) Closed() bool { return c != nil && c.FinalBytes > 0 }
 
-// Proven is true when the target is known to hold all of it.
+// Proven is true when the target is known to have all of the primary's writes.
 func (c *CatchUp) Proven() bool { return c.Closed() && c.TargetBytes >= c.FinalBytes }
 
 // Role is Primary or Replica.
@@ -271,7 +271,7 @@ const (
 	RoleNone    Role = "None"
 )
 
-// GuardCoverage says whether every process that can write is guarded.
+// GuardCoverage says whether tripod-guard supervises every process that can write.
 type GuardCoverage string
 
 // Guard coverages.
@@ -281,80 +281,81 @@ const (
 	GuardUnknown GuardCoverage = "Unknown"
 )
 
-// MemberState is what the driver observed of one copy.
+// MemberState is the state of a replica as its driver observes it.
 type MemberState string
 
-// States of a copy.
+// States of a replica.
 const (
 	StateRunning    MemberState = "Running"   // a primary that accepts writes
-	StateStreaming  MemberState = "Streaming" // a replica that receives the primary's log
+	StateStreaming  MemberState = "Streaming" // a replica that receives the primary's WAL or binlog
 	StateCatchingUp MemberState = "CatchingUp"
 	StateDetached   MemberState = "Detached" // a replica that receives nothing
 	StateStopped    MemberState = "Stopped"
-	StateClosed     MemberState = "Closed" // a primary stopped in order by a switchover
+	StateClosed     MemberState = "Closed" // a primary that a switchover shut down cleanly
 	StateFenced     MemberState = "Fenced"
-	StateDiverged   MemberState = "Diverged" // holds writes the primary does not
+	StateDiverged   MemberState = "Diverged" // has writes that the primary does not have
 	StateCopying    MemberState = "Copying"
 	StateUnknown    MemberState = "Unknown"
 )
 
-// Runs is true for a copy whose database runs, as a primary or as a replica.
+// Runs is true for a replica whose database is running, as a primary or as a standby.
 func (s MemberState) Runs() bool {
 	return s == StateRunning || s == StateStreaming || s == StateCatchingUp || s == StateDetached
 }
 
-// CopyState is Whole, Partial or Empty; empty if the copy was never seen.
+// CopyState is Whole, Partial or Empty. It is unset if the replica was never observed.
 type CopyState string
 
-// States of what a volume holds.
+// States of a replica's data volume.
 const (
 	CopyWhole   CopyState = "Whole"
 	CopyPartial CopyState = "Partial"
-	CopyEmpty   CopyState = "Empty" // the volume was lost, or never held one
+	CopyEmpty   CopyState = "Empty" // the volume was lost, or never had data
 )
 
-// DatasetMemberStatus is the last observation of one copy.
+// DatasetMemberStatus is the last observed state of one replica.
 type DatasetMemberStatus struct {
-	// Cluster holds the copy.
+	// Cluster is the cluster that runs the replica.
 	Cluster string `json:"cluster"`
-	// Role is what the hub grants the copy: Primary, Replica or None.
-	Role  Role        `json:"role,omitempty"`
+	// Role is the role that the hub grants the replica: Primary, Replica or None.
+	Role Role `json:"role,omitempty"`
+	// State is Running (a writable primary), Streaming, CatchingUp, Detached (not replicating), Stopped, Closed (shut
+	// down by a switchover), Fenced, Diverged (has writes that the primary does not have), Copying or Unknown.
 	State MemberState `json:"state,omitempty"`
-	// Epoch is the one that the member acts on.
+	// Epoch is the epoch that the replica is operating in.
 	Epoch int64 `json:"epoch,omitempty"`
-	// Position is the driver's, for instance a PostgreSQL LSN as X/Y.
+	// Position is the replication position in the driver's format, such as a PostgreSQL LSN (X/Y).
 	Position string `json:"position,omitempty"`
-	// Timeline is the branch of the log that the copy is on.
+	// Timeline is the replica's timeline, such as the PostgreSQL timeline ID.
 	Timeline int64 `json:"timeline,omitempty"`
-	// LagBytes is how much of the primary's log the copy lacks; absent when unknown.
+	// LagBytes is the replication lag in bytes of WAL or binlog. It is absent if the lag is unknown.
 	LagBytes *int64 `json:"lagBytes,omitempty"`
-	// LagSeconds is how far the copy is behind the primary; absent when unknown.
-	LagSeconds *int64        `json:"lagSeconds,omitempty"`
-	Guarded    GuardCoverage `json:"guarded,omitempty"`
-	// LastGuarded is true if the copy was fully guarded when its guard last reported. It keeps
-	// its value while the guard is silent or not connected.
+	// LagSeconds is the replication lag in seconds. It is absent if the lag is unknown.
+	LagSeconds *int64 `json:"lagSeconds,omitempty"`
+	// Guarded says whether tripod-guard supervises every process that can write: Guarded, Unguarded or Unknown.
+	Guarded GuardCoverage `json:"guarded,omitempty"`
+	// LastGuarded is true if the replica was fully guarded when its guard last reported. It keeps its value while the
+	// guard is unresponsive or disconnected.
 	LastGuarded bool `json:"lastGuarded,omitempty"`
 	// Fault says why the database does not work, if its agent knows.
 	// +kubebuilder:validation:MaxLength=63
 	Fault FaultReason `json:"fault,omitempty"`
-	// Copy says whether the volume holds a whole copy. It is Empty when the guard
-	// finds nothing on it, whatever was there before, and stays Partial from
-	// the first sight of a copy that is being made until the copy was seen to
-	// run, however often the cluster or the hub's leader is lost in between.
+	// Copy says whether the volume contains a complete copy of the data: Whole, Partial or Empty. It is Empty whenever
+	// the guard finds no data. It is Partial from the start of a clone until the replica is seen running, even if the
+	// cluster disconnects or the hub leader changes in between.
 	Copy CopyState `json:"copy,omitempty"`
-	// Acknowledges names the standbys this member waits for, when primary.
+	// Acknowledges lists the standbys that this replica's commits wait for, if it is the primary.
 	Acknowledges []string `json:"acknowledges,omitempty"`
-	// Message is the driver's remark on the state.
+	// Message is the driver's explanation of the state.
 	Message string `json:"message,omitempty"`
-	// ObservedAt is when the agent saw the copy so.
+	// ObservedAt is when the agent observed this state.
 	ObservedAt metav1.MicroTime `json:"observedAt,omitempty,omitzero"`
-	// Waits says which work or fault keeps the copy from its role, with the progress or
-	// the remedy.
+	// Waits describes the operation or fault that keeps the replica from taking its role, with its progress or how to
+	// fix it.
 	Waits string `json:"waits,omitempty"`
-	// HeldSince is set when a failover took the primary role from the member, and
-	// again with each loss. It is no automatic target, and no target of a
-	// failback, until it has been heard without a gap for the hold time, which
-	// clears the mark.
+	// HeldSince is set when a failover takes the primary role from this replica, and again whenever its cluster is
+	// lost. It is cleared once the cluster has stayed connected for the Application's holdSeconds. Until then the
+	// replica is not a target of automatic failovers or of failbacks.
 	HeldSince *metav1.MicroTime `json:"heldSince,omitempty"`
 	// LagHistory samples LagSeconds over the last day.
 	LagHistory *LagHistory `json:"lagHistory,omitempty"`

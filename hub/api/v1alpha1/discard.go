@@ -8,8 +8,8 @@ import (
 
 const discardPrefix = "discard"
 
-// Discard is a diverged copy that a person may approve to be copied anew from
-// the primary of Epoch. What it held is kept aside.
+// Discard identifies a diverged replica that an operator can approve for re-cloning from the primary of Epoch. Its old
+// data is set aside.
 type Discard struct {
 	Namespace, Dataset, Cluster string
 	Epoch                       int64

@@ -1,8 +1,8 @@
-// Package v1alpha1 holds the kinds of the group tripod.dev, as a user writes
-// them. It imports nothing of Tripod, so that every other package may import it.
+// Package v1alpha1 defines the kinds of the tripod.dev API group. It imports no other Tripod package, so that every
+// package can import it.
 //
-// Spec is what is wanted, status is what was observed or decided. A field
-// comment is the contract that `kubectl explain` shows.
+// A spec is the desired state, and a status is what the hub observed or decided. `kubectl explain` and the API
+// reference show the field comments.
 //
 // +kubebuilder:object:generate=true
 // +groupName=tripod.dev

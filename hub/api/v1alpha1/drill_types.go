@@ -7,12 +7,12 @@ const ConditionDrillOnSchedule = "DrillOnSchedule"
 
 // DrillSchedule makes the hub drill an application regularly.
 type DrillSchedule struct {
-	// Schedule has the five fields of a crontab line, or is @hourly, @daily, @weekly or @monthly.
-	// Times are in UTC, and at least one hour apart.
+	// Schedule is a five-field cron expression, or @hourly, @daily, @weekly or @monthly. Times are in UTC, and must be
+	// at least one hour apart.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=128
 	Schedule string `json:"schedule"`
-	// Cluster has the replica to drill. The default is the first replica that is streaming.
+	// Cluster is the cluster whose replica is drilled. The default is the first replica that is streaming.
 	// +kubebuilder:validation:MaxLength=63
 	Cluster string `json:"cluster,omitempty"`
 	// GraceSeconds is how long after its scheduled time a drill must have succeeded.

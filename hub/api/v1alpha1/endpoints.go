@@ -6,16 +6,16 @@ import (
 	"strconv"
 )
 
-// Conditions of a GlobalService, beside Ready.
+// Conditions of a GlobalService, in addition to Ready.
 const (
-	// ConditionSwitched is True while every traffic driver has carried the route out.
+	// ConditionSwitched is True while every traffic driver has applied the route.
 	ConditionSwitched = "Switched"
-	// ConditionAnswering is False while an endpoint does not answer the hub's probes. It is
-	// absent where the hub has no choice between endpoints, or probes nothing.
+	// ConditionAnswering is False while an endpoint does not respond to the hub's probes. It is absent if the hub has
+	// no choice between endpoints, or probes none.
 	ConditionAnswering = "Answering"
 )
 
-// EndpointState says whether an endpoint is to get new clients.
+// EndpointState says whether an endpoint receives new clients.
 // +kubebuilder:validation:Enum=Serving;Drained
 type EndpointState string
 
@@ -25,7 +25,7 @@ const (
 	EndpointDrained EndpointState = "Drained"
 )
 
-// ServiceProbe is how the hub asks whether an endpoint answers.
+// ServiceProbe is how the hub checks that an endpoint responds.
 // +kubebuilder:validation:Enum=TCP;None
 type ServiceProbe string
 
@@ -51,8 +51,8 @@ func (g *GlobalService) EndpointsIn(clusters []string) []ServiceEndpoint {
 	return found
 }
 
-// Preferred are the best of some of the service's endpoints, and none only of none. An
-// endpoint that answers is better than a silent one, and then a serving one than a drained one.
+// Preferred returns the best of the given endpoints, and at least one unless none is given. Responding endpoints rank
+// above unresponsive ones, and then serving endpoints rank above drained ones.
 func (g *GlobalService) Preferred(among []ServiceEndpoint) []ServiceEndpoint {
 	var best []ServiceEndpoint
 	var least int

@@ -21,9 +21,10 @@ func (d *Dataset) WhyRequires(cluster string) string {
 	case st.Run != "":
 		return fmt.Sprintf("run %s is moving dataset %s", st.Run, name)
 	case st.Primary == cluster:
-		return fmt.Sprintf("it has the primary of dataset %s; move that with tripodctl switchover %s/APPLICATION", name, d.Namespace)
+		return fmt.Sprintf("it has the primary of dataset %s; move it with tripodctl switchover %s/APPLICATION", name, d.Namespace)
 	case awaited, d.Spec.Protection != Asynchronous && member.Link != LinkAsynchronous && len(st.SyncSet) == 1:
-		return fmt.Sprintf("it has the synchronous standby of dataset %s until another replica stands in; if there is none, add one or take %s out of spec.members",
+		return fmt.Sprintf("it has the synchronous standby of dataset %s until another replica stands in; "+
+			"if there is none, add one or remove %s from spec.members",
 			name, cluster)
 	}
 	return ""

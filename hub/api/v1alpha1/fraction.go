@@ -6,8 +6,7 @@ import (
 	"strconv"
 )
 
-// Fraction is a number from 0 to 1, kept as it was written: 0.5. Empty sets no
-// bound.
+// Fraction is a number from 0 to 1, such as 0.5, that is stored as it was written. An empty value sets no limit.
 //
 // +kubebuilder:validation:Type=number
 // +kubebuilder:validation:Minimum=0
@@ -30,7 +29,7 @@ func (f *Fraction) UnmarshalJSON(data []byte) error {
 	}
 	var n json.Number
 	if err := json.Unmarshal(data, &n); err != nil {
-		return fmt.Errorf("a fraction is a number from 0 to 1: %w", err)
+		return fmt.Errorf("a fraction must be a number from 0 to 1: %w", err)
 	}
 	*f = Fraction(n)
 	return nil

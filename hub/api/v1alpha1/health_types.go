@@ -13,7 +13,7 @@ type HealthState string
 const (
 	// HealthUnavailable means that clients cannot use the application.
 	HealthUnavailable HealthState = "Unavailable"
-	// HealthDegraded means that the application serves, but that a part of it has failed or a recovery would fail.
+	// HealthDegraded means that the application is available, but a part of it has failed or a recovery would fail.
 	HealthDegraded HealthState = "Degraded"
 	// HealthUnknown means that the hub lacks the information to assess the application.
 	HealthUnknown HealthState = "Unknown"
@@ -33,7 +33,7 @@ func HealthStates() []HealthState {
 // Rank is lower for a worse state.
 func (s HealthState) Rank() int { return slices.Index(HealthStates(), s) }
 
-// RecoveryMode says what would follow the loss of an application's center.
+// RecoveryMode says how the application would be recovered if its center were lost.
 type RecoveryMode string
 
 // Recovery modes.
@@ -53,7 +53,8 @@ type ApplicationHealth struct {
 	State HealthState `json:"state"`
 	// Since is when State last changed.
 	Since metav1.Time `json:"since"`
-	// Recovery is Automatic, Approval, Manual or Blocked.
+	// Recovery says how the application would be recovered if its center were lost: Automatic, Approval, Manual or
+	// Blocked.
 	Recovery RecoveryMode `json:"recovery,omitempty"`
 	// Problems are the ten worst problems, the worst first.
 	// +listType=atomic
@@ -70,7 +71,7 @@ type HealthProblem struct {
 	Kind string `json:"kind"`
 	// Name is the name of that object.
 	Name string `json:"name"`
-	// Message describes the problem to people.
+	// Message is a human-readable description of the problem.
 	Message string `json:"message,omitempty"`
 }
 
@@ -99,8 +100,8 @@ const (
 // ApplicationProbe makes the hub's leader connect to an application as a client would. The hub's
 // configuration must allow the addresses under probes. A failed probe never starts a failover.
 //
-// +kubebuilder:validation:XValidation:rule="self.protocol != 'TCP' || !has(self.path)",message="path is for HTTP and HTTPS: remove it, or set protocol"
-// +kubebuilder:validation:XValidation:rule="self.protocol == 'HTTPS' || !has(self.caBundle)",message="caBundle is for HTTPS: remove it, or set protocol"
+// +kubebuilder:validation:XValidation:rule="self.protocol != 'TCP' || !has(self.path)",message="path is only allowed for HTTP and HTTPS: remove it, or set protocol"
+// +kubebuilder:validation:XValidation:rule="self.protocol == 'HTTPS' || !has(self.caBundle)",message="caBundle is only allowed for HTTPS: remove it, or set protocol"
 type ApplicationProbe struct {
 	// Service is a GlobalService of spec.services. The leader probes each address that it resolves to.
 	// +kubebuilder:validation:MinLength=1

@@ -5,52 +5,51 @@ import (
 	"strings"
 )
 
-// HookPoint is when a hook runs: before a phase changes anything, or when the
-// phase has done its work and the next one has not begun. Those of a plan and of a
-// wave run once for the whole of it, in the run that moves a place.
+// HookPoint is the point of a run at which a hook runs: before a phase changes anything, or after the phase has
+// finished and before the next one starts. Plan and wave hooks run once for the whole plan or wave, in the run that
+// moves a whole site.
 // +kubebuilder:validation:Enum=BeforeRun;BeforeClose;AfterClose;BeforeFence;AfterFence;BeforePromote;AfterPromote;BeforeRoute;AfterRoute;BeforeVerify;AfterVerify;AfterRun;BeforePlan;AfterPlan;BeforeWave;AfterWave
 type HookPoint string
 
-// HookFailure is what follows when a hook has failed. At AfterVerify, AfterRun and
-// AfterPlan the move is done: the failure is told, and the run is completed.
+// HookFailure is what happens when a hook fails. At AfterVerify, AfterRun and AfterPlan the move has already finished,
+// so the failure is reported and the run completes.
 // +kubebuilder:validation:Enum=Pause;Continue;Abort
 type HookFailure string
 
-// What follows a hook that has failed.
+// Responses to a failed hook.
 const (
-	// HookPause pauses the run until a person resumes it; the hook runs again. A
-	// switchover that keeps writes closed returns to its source instead.
+	// HookPause pauses the run until an operator resumes it, and then runs the hook again. A switchover that is
+	// blocking writes rolls back to its source instead.
 	HookPause    HookFailure = "Pause"
 	HookContinue HookFailure = "Continue"
-	// HookAbort ends a run that has changed nothing yet, and returns a switchover
-	// until its target is open; where neither is possible it pauses.
+	// HookAbort aborts a run that has not changed anything yet, and rolls back a switchover whose target does not
+	// accept writes yet. Otherwise it pauses the run.
 	HookAbort HookFailure = "Abort"
 )
 
-// PlanHook is done at one point of every run of an application that uses the
-// plan. It may be done twice, with the same idempotency key, when the leader of
-// the hub changes or an attempt had no answer.
+// PlanHook is an action at one point of every run that uses the plan. It may be executed twice with the same
+// idempotency key, if the hub leader changes or an attempt gets no response.
 //
-// +kubebuilder:validation:XValidation:rule="[has(self.http), has(self.grpc), has(self.message), has(self.wait), has(self.job), has(self.scale), has(self.weights), has(self.ask), has(self.plan)].filter(x, x).size() == 1",message="a hook is exactly one of http, grpc, message, wait, job, scale, weights, ask and plan"
+// +kubebuilder:validation:XValidation:rule="[has(self.http), has(self.grpc), has(self.message), has(self.wait), has(self.job), has(self.scale), has(self.weights), has(self.ask), has(self.plan)].filter(x, x).size() == 1",message="a hook must set exactly one of http, grpc, message, wait, job, scale, weights, ask and plan"
 type PlanHook struct {
-	// Name of the hook; its step in a run is hook.NAME.
+	// Name identifies the hook. It appears in a run as the step hook.NAME.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Name string `json:"name"`
-	// At is the point of a run at which the hook is done.
+	// At is the point of the run at which the hook runs.
 	At HookPoint `json:"at"`
-	// Wave whose hook it is, at BeforeWave and AfterWave; every wave's if absent. What
-	// no wave selects is in the wave rest.
+	// Wave limits a BeforeWave or AfterWave hook to one wave. By default the hook runs for every wave. Applications
+	// that no wave selects are in the wave named rest.
 	// +kubebuilder:validation:MaxLength=63
 	Wave string `json:"wave,omitempty"`
-	// Applications whose runs have the hook; all of the plan if absent.
+	// Applications limits the hook to the runs of these applications. The default is all applications of the plan.
 	Applications *ApplicationSelector `json:"applications,omitempty"`
-	// HTTP calls a server.
+	// HTTP sends an HTTP request.
 	HTTP *HTTPHook `json:"http,omitempty"`
-	// GRPC asks a service for its health.
+	// GRPC calls a gRPC health check.
 	GRPC *GRPCHook `json:"grpc,omitempty"`
-	// Message posts a CloudEvent, and waits for the answer.
+	// Message posts a CloudEvent and waits for the response.
 	Message *MessageHook `json:"message,omitempty"`
 	// Wait waits until a condition is true.
 	Wait *WaitHook `json:"wait,omitempty"`
@@ -60,39 +59,40 @@ type PlanHook struct {
 	Scale *ScaleHook `json:"scale,omitempty"`
 	// Weights sets the weights of a GlobalService.
 	Weights *WeightsHook `json:"weights,omitempty"`
-	// Ask waits until people agree.
+	// Ask waits for an approval.
 	Ask *AskHook `json:"ask,omitempty"`
-	// Plan gives the run's order to another plan.
+	// Plan runs another RecoveryPlan with the same request.
 	Plan *CallHook `json:"plan,omitempty"`
-	// Drills says whether the hook is done in drills: Never (if absent), Also, or Only there.
+	// Drills says whether the hook runs in drills: Never (the default), Also (in drills and real runs) or Only (in
+	// drills only).
 	Drills HookDrills `json:"drills,omitempty"`
-	// TimeoutSeconds bounds one attempt, except one of ask or plan.
+	// TimeoutSeconds limits each attempt. It does not apply to ask and plan hooks.
 	// +kubebuilder:default=60
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=3600
 	TimeoutSeconds int32 `json:"timeoutSeconds,omitempty"`
-	// Attempts before it has failed.
+	// Attempts is the number of attempts after which the hook has failed.
 	// +kubebuilder:default=1
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=10
 	Attempts int32 `json:"attempts,omitempty"`
-	// OnFailure says what follows the last attempt: Pause, Continue or Abort.
+	// OnFailure is what happens after the last attempt fails: Pause, Continue or Abort.
 	// +kubebuilder:default=Pause
 	OnFailure HookFailure `json:"onFailure,omitempty"`
 }
 
-// HookDrills says whether a hook belongs to drills.
+// HookDrills says whether a hook runs in drills.
 // +kubebuilder:validation:Enum=Never;Also;Only
 type HookDrills string
 
-// Whether a hook belongs to drills.
+// Values of HookDrills.
 const (
 	DrillsNever HookDrills = "Never"
 	DrillsAlso  HookDrills = "Also"
 	DrillsOnly  HookDrills = "Only"
 )
 
-// BelongsTo is true when runs of an action do the hook.
+// BelongsTo is true if the hook runs in runs of the given action.
 func (h *PlanHook) BelongsTo(action Action) bool {
 	return h.Drills == DrillsAlso || (h.Drills == DrillsOnly) == (action == ActionDrill)
 }
@@ -108,8 +108,8 @@ type HookSite struct {
 	// In is empty for a hook that acts in no cluster.
 	In                 HookPlace
 	Cluster, Namespace string
-	// Field is the hook's kind, and Object the hook's object in a sentence. Both are empty for
-	// a hook that changes nothing with the rights of the hub or an agent.
+	// Field is the hook's kind, and Object names the hook's object in messages. Both are empty for a hook that changes
+	// nothing with the permissions of the hub or an agent.
 	Field, Object string
 }
 
@@ -130,28 +130,29 @@ func (h *PlanHook) Site() HookSite {
 // +kubebuilder:validation:Enum=Active;Target;Named
 type HookPlace string
 
-// Places of a hook's Job.
+// Values of HookPlace.
 const (
-	// HookActive: where the run finds the primary, whatever has become of it since.
+	// HookActive is the cluster that had the primary when the run started, whatever its state is now.
 	HookActive HookPlace = "Active"
-	// HookTarget: where the run brings it. It is known once the run has chosen it.
+	// HookTarget is the cluster to which the run moves the primary. It is known once the run has chosen it.
 	HookTarget HookPlace = "Target"
 	HookNamed  HookPlace = "Named"
 )
 
-// JobHook makes a Job in a cluster, with the rights of the cluster's agent, and waits
-// until it is complete. Its pods get the account of the run as environment variables,
-// TRIPOD_RUN and others, and one try: spec.attempts makes another Job.
+// JobHook creates a Job in a cluster with the permissions of that cluster's agent, and waits for it to complete. Its
+// pods receive the run's details in environment variables such as TRIPOD_RUN. The Job does not retry: each of the
+// hook's attempts creates a new Job.
 //
-// +kubebuilder:validation:XValidation:rule="(self.__in__ == 'Named') == has(self.cluster)",message="cluster is given for in: Named, and for nothing else"
+// +kubebuilder:validation:XValidation:rule="(self.__in__ == 'Named') == has(self.cluster)",message="cluster is required for in: Named, and not allowed otherwise"
 type JobHook struct {
-	// In is the Job's cluster: Active, Target or Named.
+	// In selects the Job's cluster: Active (where the primary was when the run started), Target (where it moves) or
+	// Named.
 	In HookPlace `json:"in"`
-	// Cluster is the name for in: Named.
+	// Cluster names the cluster if in is Named.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Cluster string `json:"cluster,omitempty"`
-	// Namespace of the Job; the application's if absent.
+	// Namespace is the Job's namespace. The default is the application's namespace.
 	// +kubebuilder:validation:MaxLength=63
 	Namespace string `json:"namespace,omitempty"`
 	// Image of the Job's container.
@@ -161,20 +162,20 @@ type JobHook struct {
 	// Command replaces the image's entrypoint.
 	// +kubebuilder:validation:MaxItems=64
 	Command []string `json:"command,omitempty"`
-	// Args of the command.
+	// Args are the command's arguments.
 	// +kubebuilder:validation:MaxItems=64
 	Args []string `json:"args,omitempty"`
-	// Env are further environment variables.
+	// Env holds additional environment variables.
 	// +kubebuilder:validation:MaxProperties=64
 	Env map[string]string `json:"env,omitempty"`
-	// ServiceAccountName is the account of the Job's pod in the cluster.
+	// ServiceAccountName is the service account of the Job's pod in the cluster.
 	// +kubebuilder:validation:MaxLength=253
 	ServiceAccountName string `json:"serviceAccountName,omitempty"`
 }
 
-// HTTPHook sends the account of the run as JSON. An answer of 2xx is success.
+// HTTPHook sends the run's details as JSON. A 2xx response means success.
 type HTTPHook struct {
-	// URL that the hub's leader calls.
+	// URL is the URL that the hub leader calls.
 	// +kubebuilder:validation:MaxLength=2048
 	// +kubebuilder:validation:Pattern=`^https?://`
 	URL string `json:"url"`
@@ -182,38 +183,36 @@ type HTTPHook struct {
 	// +kubebuilder:default=POST
 	// +kubebuilder:validation:Enum=GET;POST;PUT
 	Method string `json:"method,omitempty"`
-	// Headers of the request, which every reader of the plan sees.
+	// Headers are added to the request. Anyone who can read the plan can see them.
 	// +kubebuilder:validation:MaxProperties=16
 	Headers map[string]string `json:"headers,omitempty"`
-	// HeaderSecret is a Secret of tripod-system; each of its keys is a header.
+	// HeaderSecret names a Secret in the tripod-system namespace. Each of its keys is sent as a header.
 	// +kubebuilder:validation:MaxLength=253
 	HeaderSecret string `json:"headerSecret,omitempty"`
-	// CABundle in PEM, if the server's certificate is of no public authority.
+	// CABundle holds the PEM certificates that verify the server, if it does not use a public CA.
 	// +kubebuilder:validation:MaxLength=65536
 	CABundle string `json:"caBundle,omitempty"`
 }
 
-// GRPCHook asks grpc.health.v1.Health of a service, with the account of the run in
-// the metadata. SERVING is success.
+// GRPCHook calls grpc.health.v1.Health with the run's details in the metadata. SERVING means success.
 type GRPCHook struct {
 	// Address is HOST:PORT.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=320
 	Address string `json:"address"`
-	// Service whose health is asked for; the whole server if absent.
+	// Service is the service name to check. By default the whole server is checked.
 	// +kubebuilder:validation:MaxLength=253
 	Service string `json:"service,omitempty"`
-	// Security of the connection.
+	// Security is TLS or Plaintext.
 	// +kubebuilder:default=TLS
 	// +kubebuilder:validation:Enum=TLS;Plaintext
 	Security string `json:"security,omitempty"`
-	// CABundle in PEM, if the server's certificate is of no public authority.
+	// CABundle holds the PEM certificates that verify the server, if it does not use a public CA.
 	// +kubebuilder:validation:MaxLength=65536
 	CABundle string `json:"caBundle,omitempty"`
 }
 
-// MessageHook posts the account of the run as a CloudEvent (version 1.0, binary
-// mode). An answer of 2xx is success.
+// MessageHook posts the run's details as a CloudEvent (version 1.0, binary mode). A 2xx response means success.
 type MessageHook struct {
 	// URL to which the event is posted.
 	// +kubebuilder:validation:MaxLength=2048
@@ -223,18 +222,18 @@ type MessageHook struct {
 	// +kubebuilder:default="dev.tripod.recovery"
 	// +kubebuilder:validation:MaxLength=253
 	Type string `json:"type,omitempty"`
-	// HeaderSecret and CABundle are as in an http hook.
+	// HeaderSecret names a Secret in the tripod-system namespace. Each of its keys is sent as a header.
 	// +kubebuilder:validation:MaxLength=253
 	HeaderSecret string `json:"headerSecret,omitempty"`
-	// CABundle in PEM, if the server's certificate is of no public authority.
+	// CABundle holds the PEM certificates that verify the server, if it does not use a public CA.
 	// +kubebuilder:validation:MaxLength=65536
 	CABundle string `json:"caBundle,omitempty"`
 }
 
 // WaitHook waits until a condition is true.
 type WaitHook struct {
-	// Condition is a CEL expression over the lists clusters, applications, datasets
-	// and services of the hub, and the object run, as the API shows them.
+	// Condition is a CEL expression. It can use the object run and the lists clusters, applications, datasets and
+	// services, with the same fields as in the hub's API.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=4096
 	Condition string `json:"condition"`
@@ -242,15 +241,16 @@ type WaitHook struct {
 
 // ScaleHook sets the replicas of a workload in one cluster, and waits until all are available.
 //
-// +kubebuilder:validation:XValidation:rule="(self.__in__ == 'Named') == has(self.cluster)",message="cluster is given for in: Named, and for nothing else"
+// +kubebuilder:validation:XValidation:rule="(self.__in__ == 'Named') == has(self.cluster)",message="cluster is required for in: Named, and not allowed otherwise"
 type ScaleHook struct {
-	// In is the workload's cluster: Active, Target or Named.
+	// In selects the workload's cluster: Active (where the primary was when the run started), Target (where it moves)
+	// or Named.
 	In HookPlace `json:"in"`
-	// Cluster is the name for in: Named.
+	// Cluster names the cluster if in is Named.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Cluster string `json:"cluster,omitempty"`
-	// Namespace of the workload; the application's if absent.
+	// Namespace is the workload's namespace. The default is the application's namespace.
 	// +kubebuilder:validation:MaxLength=63
 	Namespace string `json:"namespace,omitempty"`
 	// Kind of the workload.
@@ -261,7 +261,7 @@ type ScaleHook struct {
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$`
 	Name string `json:"name"`
-	// Replicas to set. Without them the hook only waits.
+	// Replicas is the replica count to set. Without it, the hook only waits for the workload to be available.
 	// +kubebuilder:validation:Minimum=0
 	Replicas *int32 `json:"replicas,omitempty"`
 }
@@ -269,22 +269,22 @@ type ScaleHook struct {
 // Resource of the workload, in the group apps.
 func (h *ScaleHook) Resource() string { return strings.ToLower(cmp.Or(h.Kind, "Deployment")) + "s" }
 
-// WeightsHook sets the weights of a GlobalService's endpoints. Endpoints in other clusters keep theirs.
+// WeightsHook sets the weights of a GlobalService's endpoints. Endpoints in other clusters keep their weights.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.active) || has(self.target) || has(self.clusters) && size(self.clusters) > 0",message="give a weight in active, target or clusters"
+// +kubebuilder:validation:XValidation:rule="has(self.active) || has(self.target) || has(self.clusters) && size(self.clusters) > 0",message="set a weight in active, target or clusters"
 type WeightsHook struct {
 	// Service is the name of the GlobalService.
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$`
 	Service string `json:"service"`
-	// Namespace of the service; the application's if absent.
+	// Namespace is the GlobalService's namespace. The default is the application's namespace.
 	// +kubebuilder:validation:MaxLength=63
 	Namespace string `json:"namespace,omitempty"`
-	// Active is the weight of the cluster in which the run finds the primary.
+	// Active is the weight of the cluster that had the primary when the run started.
 	Active *EndpointWeight `json:"active,omitempty"`
-	// Target is the weight of the cluster to which the run brings the primary.
+	// Target is the weight of the cluster to which the run moves the primary.
 	Target *EndpointWeight `json:"target,omitempty"`
-	// Clusters are weights by the cluster's name.
+	// Clusters maps cluster names to weights.
 	// +kubebuilder:validation:MaxProperties=64
 	Clusters map[string]EndpointWeight `json:"clusters,omitempty"`
 }
@@ -293,19 +293,19 @@ type WeightsHook struct {
 // +kubebuilder:validation:Minimum=0
 type EndpointWeight int32
 
-// AskHook waits until people agree, by the plan's rule for approvals. A rejection fails the hook.
+// AskHook waits for approval under the plan's approval policy. A rejection fails the hook.
 type AskHook struct {
-	// Text is the question that people are shown.
+	// Text is the question that approvers see.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
 	Text string `json:"text"`
-	// WithinSeconds fails the hook when people take longer; no limit if absent.
+	// WithinSeconds fails the hook if it is not approved in this time. By default there is no limit.
 	// +kubebuilder:validation:Minimum=1
 	WithinSeconds int32 `json:"withinSeconds,omitempty"`
 }
 
-// CallHook gives the run's order to another plan, and waits until that plan's run is completed.
-// It stands before or after a plan or a wave, in a plan with use: Ordered.
+// CallHook runs another plan with the same request, and waits for that run to complete. It is only allowed before or
+// after a plan or a wave, in a plan with use: Ordered.
 type CallHook struct {
 	// Name of the RecoveryPlan.
 	// +kubebuilder:validation:MaxLength=253

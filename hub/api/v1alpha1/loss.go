@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// AcceptedBy is true when the loss is not more than what an approval accepts, which is
-// nil where it accepts none. One that nothing bounds is accepted in that word only.
+// AcceptedBy is true if the loss does not exceed what an approval accepts. accepted is nil if the approval accepts no
+// loss. An unbounded loss must be accepted explicitly, with the extent Unknown.
 func (l *LossEstimate) AcceptedBy(accepted *AcceptedLoss) bool {
 	if l == nil || !l.Possible {
 		return true

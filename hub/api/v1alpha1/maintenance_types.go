@@ -54,18 +54,19 @@ func (c *Cluster) MaintenanceStage() MaintenanceStage {
 	return ""
 }
 
-// MaintenanceStatus is the part of the journal that only a maintenance run has.
+// MaintenanceStatus is the progress of a maintenance run.
 type MaintenanceStatus struct {
-	// Blockers are the first 20 things that the run waits for.
+	// Blockers lists up to 20 problems that the run is waiting for.
 	Blockers []MaintenanceFinding `json:"blockers,omitempty"`
-	// Warnings are the first 20 things that are unavailable or less protected while the
-	// center or cluster is switched off. They do not hold the run back.
+	// Warnings lists up to 20 objects that are unavailable or less protected while the center or cluster is powered
+	// off. Warnings do not block the run.
 	Warnings []MaintenanceFinding `json:"warnings,omitempty"`
-	// Applications had a primary there at the start. The end switches them back.
+	// Applications lists the applications that had a primary in the center or cluster when the maintenance started.
+	// They are switched back when it ends.
 	Applications []MaintenanceOrigin `json:"applications,omitempty"`
-	// Services are the ActiveOnly GlobalServices that led there at the start.
+	// Services lists the ActiveOnly GlobalServices that routed to the center or cluster when the maintenance started.
 	Services []MaintenanceOrigin `json:"services,omitempty"`
-	// DrainedAt is when the center or cluster could first be switched off.
+	// DrainedAt is when the center or cluster first became safe to power off.
 	DrainedAt *metav1.MicroTime `json:"drainedAt,omitempty"`
 	// EndedBy is the user who has ended the maintenance.
 	EndedBy string `json:"endedBy,omitempty"`
@@ -105,7 +106,7 @@ func (r *RecoveryRun) whyNotEnd() string {
 	case r.Spec.Action != ActionMaintenance:
 		return "is not a maintenance, so there is nothing to end"
 	case r.Status.Phase.Finished(), r.Status.Phase == RunRestoring:
-		return "is " + r.phaseText() + ": the maintenance has been ended already"
+		return "is " + r.phaseText() + ": the maintenance has already ended"
 	}
 	return ""
 }

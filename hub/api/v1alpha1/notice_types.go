@@ -17,7 +17,7 @@ const (
 	NoticeAborted    NoticeType = "aborted"
 )
 
-// RunNotice is an event of a run, committed with the change that it tells of.
+// RunNotice is a notification about a run. It is committed together with the change that it reports.
 type RunNotice struct {
 	// Sequence counts the run's notices from 1.
 	Sequence int32 `json:"sequence"`
@@ -25,10 +25,10 @@ type RunNotice struct {
 	Type NoticeType `json:"type"`
 	// At is when the event happened.
 	At metav1.MicroTime `json:"at"`
-	// Step has failed, or is the step that an answer names.
+	// Step is the step that failed, or the step that an Approval must name to answer the question.
 	Step string `json:"step,omitempty"`
-	// Reason is the run's at that time.
+	// Reason is the run's reason at that time.
 	Reason string `json:"reason,omitempty"`
-	// Text is the question, the step's answer or the run's message.
+	// Text is the question, the step's result or the run's message.
 	Text string `json:"text,omitempty"`
 }

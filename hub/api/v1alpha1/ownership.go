@@ -6,28 +6,25 @@ import (
 	"strings"
 )
 
-// Marks by which an object in a cluster says whose it is; placement/DESIGN.md has
-// the model.
+// Labels and annotations that record who manages an object in a cluster. See placement/DESIGN.md.
 const (
-	// ManagedByTripod is the value of LabelManagedBy on what Tripod has made, and
-	// ManagedByAdopted on what was there before and Tripod was let have.
+	// ManagedByTripod is the value of LabelManagedBy on objects that Tripod created. ManagedByAdopted is the value on
+	// existing objects that Tripod adopted.
 	ManagedByTripod  = "tripod"
 	ManagedByAdopted = "adopted"
-	// LabelAdopt is set by a person on an object in a cluster: "true" lets a
-	// placement have it, the id of a fleet lets that one have it, also from another
-	// one. Who takes it away takes the object back.
+	// LabelAdopt is set by a user on an object in a cluster. "true" lets a placement adopt the object. A fleet ID lets
+	// that fleet adopt it, even from another fleet. Removing the label releases the object.
 	LabelAdopt = "tripod.dev/adopt"
 	// AnnotationFleet names the fleet whose agent has applied the object.
 	AnnotationFleet = "tripod.dev/fleet"
-	// AnnotationPlacement names, on an object in a cluster, the placement it came by.
+	// AnnotationPlacement on an object in a cluster names the Placement that placed it.
 	AnnotationPlacement = "tripod.dev/placement"
-	// AnnotationWhenRemoved, on a template or on an object in a cluster, is a
-	// Retention.
+	// AnnotationWhenRemoved on a template or on an object in a cluster is Keep or Delete. It says what happens to the
+	// object when it is no longer placed.
 	AnnotationWhenRemoved = "tripod.dev/when-removed"
 )
 
-// Retention says what becomes of an object in a cluster when nothing places it there
-// any more.
+// Retention says what happens to an object in a cluster when it is no longer placed there.
 // +kubebuilder:validation:Enum=Keep;Delete
 type Retention string
 
@@ -37,16 +34,14 @@ const (
 	RetentionDelete Retention = "Delete"
 )
 
-// HoldsData tells of a kind whether its objects hold data that a new object of the
-// same manifest would not have.
+// HoldsData reports whether objects of a kind hold data that re-creating them from their manifest would lose.
 func HoldsData(group, kind string) bool {
 	return group == "" && (kind == "PersistentVolumeClaim" || kind == "PersistentVolume") ||
 		group == "apiextensions.k8s.io" && kind == "CustomResourceDefinition"
 }
 
-// RetentionOf is what an object's annotations say, and which of them says it in
-// words. Other tools' marks for "do not delete" count, and a value that cannot be read
-// keeps the object.
+// RetentionOf returns the retention that an object's annotations request, and a description of the deciding annotation.
+// Other tools' "do not delete" annotations count, and an invalid value keeps the object.
 func RetentionOf(annotations map[string]string) (Retention, string) {
 	if value, set := annotations[AnnotationWhenRemoved]; set {
 		for _, known := range []Retention{RetentionKeep, RetentionDelete} {
@@ -67,8 +62,8 @@ func RetentionOf(annotations map[string]string) (Retention, string) {
 	return "", ""
 }
 
-// keepingMarks are the annotations by which people tell other tools not to delete an
-// object. What Argo CD asks a person about before it deletes is kept.
+// keepingMarks are the annotations that tell other tools not to delete an object. Objects that Argo CD deletes only
+// after confirmation are kept too.
 var keepingMarks = []struct {
 	annotation string
 	values     []string

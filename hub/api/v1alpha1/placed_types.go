@@ -7,36 +7,35 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// SliceSize is how many templates status.placed and each PlacementSlice hold. It bounds what the
-// coming or going of one template writes.
+// SliceSize is how many templates status.placed and each PlacementSlice hold. It limits how much is written when one
+// template is added or removed.
 const SliceSize = 100
 
-// PlacedTemplate is a template that a placement covers. Its content is not decided: it goes to
-// the clusters as it changes.
+// PlacedTemplate is a template that a Placement covers. Changes to its content reach the clusters without a new
+// scheduling decision.
 type PlacedTemplate struct {
 	TemplateReference `json:",inline"`
-	// UID is the template's.
+	// UID is the template's UID.
 	UID types.UID `json:"uid,omitempty"`
-	// Since is the revision of the decision that took the template in, or changed its share of
-	// replicas. The entry counts once status.revision has reached it.
+	// Since is the revision of the decision that added the template or changed its share of replicas. The entry takes
+	// effect once status.revision has reached it.
 	Since int64 `json:"since,omitempty"`
-	// Replicas is the template's number that the shares were made from, where they are divided.
+	// Replicas is the template's replica count from which the shares were computed, if replicas are divided.
 	Replicas int32 `json:"replicas,omitempty"`
-	// WhenRemoved is what the template says by an annotation.
+	// WhenRemoved is the retention that the template's annotations request.
 	WhenRemoved Retention `json:"whenRemoved,omitempty"`
-	// Replaces orders the deletion of an object that an earlier template of this name has made,
-	// as a tombstone would.
+	// Replaces is true if the object created from an earlier template of the same name must be deleted, as a tombstone
+	// would request.
 	Replaces bool `json:"replaces,omitempty"`
 }
 
-// DecisionBasis is what of a placement itself its objects are rendered from.
+// DecisionBasis identifies the version of the Placement from which its objects are rendered.
 type DecisionBasis struct {
-	// Generation is that of the spec which was decided.
+	// Generation is the generation of the spec that was scheduled.
 	Generation int64 `json:"generation"`
-	// Policy is a digest of its overrides and whenRemoved.
+	// Policy is a digest of spec.overrides and spec.whenRemoved.
 	Policy string `json:"policy"`
-	// Since has, for each cluster with a share, the revision at which the cluster got it or
-	// Policy changed.
+	// Since maps each selected cluster to the revision at which it was selected or the policy digest last changed.
 	Since map[string]int64 `json:"since,omitempty"`
 }
 
@@ -58,8 +57,8 @@ func ShareOf(shares []PlacementDecision, cluster string) (PlacementDecision, boo
 	return PlacementDecision{}, false
 }
 
-// PlacementSlice goes on with status.placed of a placement with many templates. The hub keeps
-// slices in tripod-system, so that they outlive the deletion of the placement's namespace.
+// PlacementSlice continues status.placed for a Placement with many templates. The hub keeps slices in tripod-system, so
+// that they survive the deletion of the Placement's namespace.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:printcolumn:name="Placement",type=string,JSONPath=`.spec.placement`
@@ -82,13 +81,13 @@ type PlacementSliceList struct {
 
 func init() { register(&PlacementSlice{}, &PlacementSliceList{}) }
 
-// PlacementSliceSpec is a part of what one placement covers.
+// PlacementSliceSpec lists some of the templates that one Placement covers.
 type PlacementSliceSpec struct {
-	// Placement is NAMESPACE/NAME.
+	// Placement is the Placement's NAMESPACE/NAME.
 	Placement string `json:"placement"`
-	// PlacementUID tells Placement from others of its name.
+	// PlacementUID distinguishes that Placement from others of the same name.
 	PlacementUID types.UID `json:"placementUID"`
-	// Placed is as in the placement's status.
+	// Placed lists templates in the same format as the Placement's status.placed.
 	// +kubebuilder:validation:MaxItems=100
 	Placed []PlacedTemplate `json:"placed,omitempty"`
 }

@@ -6,7 +6,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// Placement says which templates of its namespace run in which clusters.
+// Placement deploys templates to clusters. A template is an ordinary Kubernetes object, such as a Deployment, that is
+// stored in the hub.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -23,7 +24,7 @@ type Placement struct {
 
 	// Spec selects templates and clusters.
 	Spec PlacementSpec `json:"spec"`
-	// Status is what was decided, and what became of it.
+	// Status shows the selected clusters and the state of the objects in them.
 	Status PlacementStatus `json:"status,omitempty"`
 }
 
@@ -40,36 +41,35 @@ func init() { register(&Placement{}, &PlacementList{}) }
 
 // PlacementSpec selects templates and clusters.
 type PlacementSpec struct {
-	// Resources select the templates, in the placement's namespace or in none. Objects without a
-	// namespace take the verb place.
+	// Resources selects the templates, which are in the Placement's namespace or cluster-scoped. Selecting
+	// cluster-scoped objects requires the RBAC verb place.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=512
 	Resources []ResourceSelector `json:"resources"`
-	// Clusters select the candidates; empty selects every accepted cluster that the
-	// placement's author may use.
+	// Clusters selects the candidate clusters. If it is empty, all accepted clusters that the Placement's author may
+	// use are candidates.
 	Clusters ClusterSelector `json:"clusters,omitempty"`
-	// Spread bounds how many regions, centers and clusters are used.
+	// Spread limits how many regions, centers and clusters are used.
 	// +kubebuilder:validation:MaxItems=4
 	Spread []SpreadConstraint `json:"spread,omitempty"`
 	// Replicas says how many replicas run in each cluster.
 	Replicas ReplicaPolicy `json:"replicas,omitempty"`
-	// Overrides change what some clusters get, in their order.
+	// Overrides patch the objects for particular clusters. They are applied in order.
 	// +kubebuilder:validation:MaxItems=64
 	Overrides []Override `json:"overrides,omitempty"`
-	// WhenLost says what happens to a lost cluster's share. Nothing is ever
-	// deleted on the lost side.
+	// WhenLost says what happens to the replicas of a lost cluster: Keep leaves them assigned to it, and Move reassigns
+	// them to other clusters. Nothing is deleted in the lost cluster.
 	// +kubebuilder:default=Keep
 	WhenLost WhenLost `json:"whenLost,omitempty"`
-	// WhenRemoved says what becomes of the objects in a cluster when this placement
-	// no longer places them there: it or a template was deleted, or the cluster is no
-	// longer selected. Another placement that selects the template goes on with them.
+	// WhenRemoved says what happens to objects in a cluster when they are no longer placed there, because the Placement
+	// or a template was deleted or the cluster is no longer selected. If another Placement selects the template, it
+	// takes the objects over.
 	//
-	// KeepData, the default, deletes them, but for claims, volumes and CRDs, for what was
-	// in the cluster before and was adopted, and for what is marked to be kept by the
-	// annotation tripod.dev/when-removed=Keep, helm.sh/resource-policy=keep or their
-	// like. KeepAll leaves everything as it runs. DeleteAll deletes data, too, and spares
-	// only what is marked to be kept. What stays is listed in status.leftBehind, and a
-	// placement that selects its template again goes on with it.
+	// KeepData, the default, deletes the objects except for PersistentVolumeClaims, PersistentVolumes, CRDs, adopted
+	// objects, and objects with an annotation such as tripod.dev/when-removed=Keep or helm.sh/resource-policy=keep.
+	// KeepAll leaves everything running. DeleteAll also deletes data, and keeps only objects with such an annotation.
+	//
+	// Kept objects are listed in status.leftBehind. A Placement that selects their template again takes them over.
 	// +kubebuilder:default=KeepData
 	WhenRemoved WhenRemoved `json:"whenRemoved,omitempty"`
 }
@@ -97,13 +97,13 @@ const (
 
 // ResourceSelector selects templates by name or by label.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.name) != has(self.labelSelector)",message="give either name or labelSelector"
+// +kubebuilder:validation:XValidation:rule="has(self.name) != has(self.labelSelector)",message="set exactly one of name and labelSelector"
 type ResourceSelector struct {
-	// APIVersion is that of the templates, such as apps/v1.
+	// APIVersion is the API version of the templates, such as apps/v1.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	APIVersion string `json:"apiVersion"`
-	// Kind is that of the templates.
+	// Kind is the kind of the templates.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Kind string `json:"kind"`
@@ -140,16 +140,16 @@ const (
 	SpreadOverCluster SpreadOver = "Cluster"
 )
 
-// SpreadConstraint bounds the number of domains used.
+// SpreadConstraint limits the number of failure domains that are used.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.max) || !has(self.min) || self.min <= self.max",message="min must not exceed max"
 type SpreadConstraint struct {
 	// Over is the kind of failure domain.
 	Over SpreadOver `json:"over"`
-	// Min is how many domains are used at least.
+	// Min is the minimum number of failure domains to use.
 	// +kubebuilder:validation:Minimum=1
 	Min int32 `json:"min,omitempty"`
-	// Max is how many domains are used at most.
+	// Max is the maximum number of failure domains to use.
 	// +kubebuilder:validation:Minimum=1
 	Max int32 `json:"max,omitempty"`
 }
@@ -178,27 +178,27 @@ const (
 
 // ReplicaPolicy says how many replicas run where.
 type ReplicaPolicy struct {
-	// Strategy Duplicate runs the template's replicas in every cluster, Divide shares them out.
+	// Strategy is Duplicate to run the template's replica count in every cluster, or Divide to split it between the
+	// clusters.
 	// +kubebuilder:default=Duplicate
 	Strategy ReplicaStrategy `json:"strategy,omitempty"`
-	// By is for Divide.
+	// By says whether Divide splits the replicas by Weight or by FreeCapacity.
 	// +kubebuilder:default=Weight
 	By DivideBy `json:"by,omitempty"`
-	// Weights by cluster name, for By: Weight; a cluster not named weighs 1.
+	// Weights maps cluster names to weights, for by: Weight. The default weight is 1.
 	// +kubebuilder:validation:MaxProperties=256
 	Weights map[string]int32 `json:"weights,omitempty"`
-	// Survive asks that the declared replicas still run after the loss of
-	// any that many centers.
+	// Survive is the number of centers that can be lost while the declared number of replicas keeps running.
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=2
 	Survive int32 `json:"survive,omitempty"`
 }
 
-// Override changes what some clusters get.
+// Override patches the objects for particular clusters.
 type Override struct {
 	// Clusters selects the clusters that get the patched objects.
 	Clusters ClusterSelector `json:"clusters"`
-	// Patches are applied in their order.
+	// Patches are applied in order.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	Patches []OverridePatch `json:"patches"`
@@ -206,13 +206,13 @@ type Override struct {
 
 // OverridePatch is an RFC 6902 patch of one selected template.
 type OverridePatch struct {
-	// Kind is that of the templates to patch.
+	// Kind is the kind of the templates to patch.
 	// +kubebuilder:validation:MaxLength=63
 	Kind string `json:"kind"`
-	// Name is empty for every selected template of the kind.
+	// Name is the template to patch. If it is empty, all selected templates of the kind are patched.
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name,omitempty"`
-	// JSONPatch is a patch by RFC 6902.
+	// JSONPatch lists RFC 6902 operations.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	JSONPatch []JSONPatchOperation `json:"jsonPatch"`
@@ -229,89 +229,88 @@ type JSONPatchOperation struct {
 	// From is the source of a move or a copy.
 	// +kubebuilder:validation:MaxLength=1024
 	From string `json:"from,omitempty"`
-	// Value is for add, replace and test.
+	// Value is the operand of add, replace and test.
 	// +kubebuilder:pruning:PreserveUnknownFields
 	Value *apiextensionsv1.JSON `json:"value,omitempty"`
 }
 
-// PlacementStatus is what placement computed and what became of it.
+// PlacementStatus shows the selected clusters and the state of the objects in them.
 type PlacementStatus struct {
-	// ObservedGeneration is that of the spec which this status speaks of.
+	// ObservedGeneration is the metadata.generation that this status reflects.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// Decisions are the clusters that have a share.
+	// Decisions lists the selected clusters with their shares of the replicas.
 	Decisions []PlacementDecision `json:"decisions,omitempty"`
-	// ClusterNames are those of Decisions in one line, for tables.
+	// ClusterNames lists the selected clusters in one line, for table output.
 	ClusterNames string `json:"clusterNames,omitempty"`
-	// Rejected says why each other cluster has none.
+	// Rejected explains why each of the other clusters was not selected.
 	Rejected []RejectedCluster `json:"rejected,omitempty"`
-	// Placed lists templates that the decisions cover, so that the next decision knows what
-	// to bury when one leaves: up to 100. More are in PlacementSlices.
+	// Placed lists up to 100 of the placed templates, so that the hub knows what to delete when one is removed.
+	// PlacementSlices list the rest.
 	Placed []PlacedTemplate `json:"placed,omitempty"`
-	// Templates counts them all.
+	// Templates is the total number of placed templates.
 	Templates int32 `json:"templates,omitempty"`
-	// Basis is absent in a decision of a hub that knows no PlacementSlices.
+	// Basis identifies the version of the spec from which the objects are rendered. It is absent if the decision was
+	// made by a hub version without PlacementSlices.
 	Basis *DecisionBasis `json:"basis,omitempty"`
-	// LeftBehind are objects that this placement has placed and no longer does, and
-	// that were left in a cluster. One that is placed again, or deleted there, leaves the
-	// list. It names 100 at most; `tripodctl left-behind` finds all.
+	// LeftBehind lists up to 100 objects that are no longer placed but were kept in a cluster. An object leaves the
+	// list when it is placed again or deleted. `tripodctl left-behind` lists all of them.
 	// +kubebuilder:validation:MaxItems=100
 	LeftBehind []LeftObject `json:"leftBehind,omitempty"`
-	// Left are clusters whose share moved away while they were lost. What
-	// they hold is not deleted; taint such a cluster with effect Evacuate to have
-	// it deleted.
+	// Left lists the clusters whose replicas were reassigned while they were lost. Their objects are not deleted. To
+	// delete them, taint the cluster with the effect Evacuate.
 	Left []string `json:"left,omitempty"`
-	// Revision orders the decisions, in revisions of the hub's store. It grows with each change
-	// of a template, too. A tombstone that came before the decision is older.
+	// Revision is the hub store revision of the latest decision. It also increases when a template changes. A tombstone
+	// created before the decision has a lower revision.
 	Revision int64 `json:"revision,omitempty"`
-	// Digest covers the versions of the templates at Revision.
+	// Digest is a hash of the templates' versions at that revision.
 	Digest string `json:"digest,omitempty"`
-	// Clusters counts what each cluster has reported.
+	// Clusters holds the object counts that each cluster has reported.
 	Clusters []PlacementClusterStatus `json:"clusters,omitempty"`
-	// Needs is what the templates ask of a cluster.
+	// Needs lists what the templates require of a cluster.
 	Needs *PlacementNeeds `json:"needs,omitempty"`
-	// Conditions are Scheduled, Applied, Healthy and Available, and while they hold Conflict, NamesTaken, Notice and LeftBehind.
+	// Conditions are Scheduled, Applied, Healthy and Available. Conflict, NamesTaken, Notice and LeftBehind are present
+	// only while they apply.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
 
-// PlacementNeeds is what a cluster must have to run a share.
+// PlacementNeeds lists what a cluster requires to run its share.
 type PlacementNeeds struct {
-	// Shares are the requests of each cluster's share, without overrides.
+	// Shares are the resource requests of each cluster's share, without overrides.
 	Shares []ShareRequests `json:"shares,omitempty"`
-	// StorageClasses that claims name.
+	// StorageClasses lists the storage classes that the claims use.
 	StorageClasses []string `json:"storageClasses,omitempty"`
-	// CustomKinds as KIND.GROUP.
+	// CustomKinds lists the custom resource kinds that are used, as KIND.GROUP.
 	CustomKinds []string `json:"customKinds,omitempty"`
-	// Images are those that pods name.
+	// Images lists the container images that the pods use.
 	Images []string `json:"images,omitempty"`
 }
 
 // ShareRequests are what the pods of one cluster's share request.
 type ShareRequests struct {
-	// Cluster has the share.
+	// Cluster is the name of the cluster.
 	Cluster string `json:"cluster"`
-	// Requests are those of all its pods together.
+	// Requests is the total CPU and memory that the pods request.
 	Requests Resources `json:"requests,omitempty"`
 }
 
-// PlacementDecision gives a cluster its share. Replicas is nil where the
-// strategy leaves the template's own number.
+// PlacementDecision assigns a cluster its share of the replicas.
 type PlacementDecision struct {
-	// Cluster has the share.
+	// Cluster is the name of the selected cluster.
 	Cluster string `json:"cluster"`
-	// Replicas is the cluster's share of the only template with replicas.
+	// Replicas is the cluster's replica count, if only one template has replicas. It is absent if the template's own
+	// count applies.
 	Replicas *int32 `json:"replicas,omitempty"`
-	// Templates holds the shares of single templates by Kind/name, where a
-	// placement selects several with replicas.
+	// Templates maps Kind/name to the cluster's replica count, if several templates have replicas.
 	Templates map[string]int32 `json:"templates,omitempty"`
 }
 
-// RejectedCluster says why a cluster gets nothing.
+// RejectedCluster explains why a cluster was not selected.
 type RejectedCluster struct {
-	// Cluster has no share.
+	// Cluster is the name of the cluster.
 	Cluster string `json:"cluster"`
-	// Reasons are all that keep the cluster out.
+	// Reasons lists all reasons why the cluster was not selected.
 	Reasons []string `json:"reasons"`
 }
 
@@ -321,7 +320,7 @@ type TemplateReference struct {
 	APIVersion string `json:"apiVersion"`
 	// Kind is the object's kind.
 	Kind string `json:"kind"`
-	// Namespace is empty for an object of the whole cluster.
+	// Namespace is the object's namespace. It is empty for a cluster-scoped object.
 	Namespace string `json:"namespace,omitempty"`
 	// Name is the object's name.
 	Name string `json:"name"`
@@ -332,40 +331,39 @@ func (r TemplateReference) GroupVersionKind() schema.GroupVersionKind {
 	return schema.FromAPIVersionAndKind(r.APIVersion, r.Kind)
 }
 
-// LeftObject is an object that stayed in a cluster.
+// LeftObject is an object that was kept in a cluster after it was no longer placed there.
 type LeftObject struct {
 	// Cluster that has the object.
 	Cluster string `json:"cluster"`
-	// Object that stayed.
+	// Object identifies the object.
 	Object TemplateReference `json:"object"`
-	// Reason is for people.
+	// Reason explains why the object was kept.
 	Reason string `json:"reason"`
 }
 
 // PlacementClusterStatus counts objects in one cluster.
 type PlacementClusterStatus struct {
-	// Cluster has reported.
+	// Cluster is the name of the cluster.
 	Cluster string `json:"cluster"`
-	// Applied counts the objects that are as their templates say now.
+	// Applied counts the objects that match their current templates.
 	Applied int32 `json:"applied"`
-	// Healthy counts the objects that do what they are for.
+	// Healthy counts the objects that are healthy.
 	Healthy int32 `json:"healthy"`
-	// Stuck counts the objects that are not applied or not healthy for a cause that waiting will not remove.
+	// Stuck counts the objects that are not applied or not healthy, and will not recover without intervention.
 	Stuck int32 `json:"stuck,omitempty"`
 	// ReadyPods counts the ready pods of the workloads, including those that an autoscaler has added.
 	ReadyPods int32 `json:"readyPods,omitempty"`
-	// Failures name the first objects that are not applied or not healthy.
+	// Failures lists the first objects that are not applied or not healthy.
 	Failures []string `json:"failures,omitempty"`
-	// Adopted counts the applied objects that were in the cluster before.
+	// Adopted counts the applied objects that already existed in the cluster.
 	Adopted int32 `json:"adopted,omitempty"`
 	// UpdatedAt is when these figures last changed.
 	UpdatedAt metav1.Time `json:"updatedAt,omitempty"`
 }
 
-// Tombstone is the committed order to delete one object in named clusters.
-// It is the only thing an applier deletes for (invariant I3). Placement makes
-// it when a template or a decision goes; it ends when every cluster has
-// acknowledged it.
+// Tombstone is a committed request to delete one object in the listed clusters. An agent deletes a placed object only
+// for a tombstone. The hub creates one when a template is removed or a cluster is deselected, and removes it when every
+// cluster has acknowledged it.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -378,9 +376,9 @@ type Tombstone struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// Spec is the order.
+	// Spec identifies the object to delete.
 	Spec TombstoneSpec `json:"spec"`
-	// Status says which clusters have carried it out.
+	// Status lists the clusters that have processed the tombstone.
 	Status TombstoneStatus `json:"status,omitempty"`
 }
 
@@ -395,33 +393,33 @@ type TombstoneList struct {
 
 func init() { register(&Tombstone{}, &TombstoneList{}) }
 
-// TombstoneSpec never changes.
+// TombstoneSpec identifies the object to delete. It is immutable.
 //
-// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a tombstone is immutable: make another"
+// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a Tombstone is immutable: create another one"
 type TombstoneSpec struct {
-	// Object is to be deleted.
+	// Object is the object to delete.
 	Object TemplateReference `json:"object"`
-	// Clusters are those in which it is deleted.
+	// Clusters lists the clusters in which to delete it.
 	Clusters []string `json:"clusters"`
-	// Placement is the one that placed the object.
+	// Placement is the Placement that placed the object.
 	Placement string `json:"placement,omitempty"`
-	// NamespaceUID is that of the placement's namespace. With it, nothing is deleted in a
-	// cluster's namespace that is not lent to that namespace.
+	// NamespaceUID is the UID of the Placement's namespace. If it is set, the object is deleted only where the
+	// cluster's namespace is opted in to that hub namespace.
 	// +kubebuilder:validation:MaxLength=63
 	NamespaceUID string `json:"namespaceUID,omitempty"`
-	// Revision orders the tombstone among the decisions: newer than the one that
-	// placed the object, older than the next.
+	// Revision is higher than the revision of the decision that placed the object, and lower than that of the next
+	// decision.
 	Revision int64 `json:"revision,omitempty"`
-	// Data is Delete when a person asked that the object be deleted also if it holds
-	// data or was in the cluster before. Otherwise the cluster's agent leaves it there.
+	// Data is Delete if a user requested the deletion even of an object that holds data or was adopted. Otherwise the
+	// cluster's agent keeps such an object.
 	Data Retention `json:"data,omitempty"`
-	// Reason is for people.
+	// Reason explains why the object is deleted.
 	// +kubebuilder:validation:MaxLength=1024
 	Reason string `json:"reason,omitempty"`
 }
 
-// TombstoneStatus lists the clusters where the object is surely gone.
+// TombstoneStatus lists the clusters that have processed the tombstone.
 type TombstoneStatus struct {
-	// Acknowledged are the clusters that have carried the order out.
+	// Acknowledged lists the clusters that have processed the tombstone.
 	Acknowledged []string `json:"acknowledged,omitempty"`
 }

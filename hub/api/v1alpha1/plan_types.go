@@ -5,82 +5,81 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// PlanUse is who may use a plan.
+// PlanUse says whether the hub may run a plan automatically.
 // +kubebuilder:validation:Enum=Ordered;Automatic
 type PlanUse string
 
 // Uses of a plan.
 const (
-	// PlanOrdered: only a run that a person orders uses the plan.
+	// PlanOrdered means that the plan is used only by runs that a user requests.
 	PlanOrdered PlanUse = "Ordered"
-	// PlanAutomatic: the engine uses it, too, when a center is lost: one run
-	// of the plan for the center in place of one run for each application.
+	// PlanAutomatic means that the hub also uses the plan when a center is lost. It then starts one run of the plan for
+	// the center, instead of one run for each application.
 	PlanAutomatic PlanUse = "Automatic"
 )
 
-// PlanWave is a group of applications that are recovered together. A wave begins
-// when every application of the waves before it has been recovered or is stuck;
-// what depends on one that is stuck waits for it in any wave.
+// PlanWave is a group of applications that are recovered together. A wave starts when every application of the earlier
+// waves is recovered or stuck. An application that depends on a stuck one waits for it, in any wave.
 type PlanWave struct {
-	// Name of the wave, by which hooks refer to it.
+	// Name identifies the wave. Hooks refer to it by this name.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Name string `json:"name"`
-	// Applications of the plan that are in this wave. One that several waves
-	// select is in the first of them.
+	// Applications selects the plan's applications that belong to this wave. An application that several waves select
+	// belongs to the first of them.
 	Applications ApplicationSelector `json:"applications"`
-	// Parallelism is how many applications of the wave are under way at once;
-	// 0 sets no limit. One that is stuck does not count.
+	// Parallelism limits how many applications of the wave are recovered at once. Stuck applications do not count. 0
+	// means no limit.
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=10000
 	Parallelism int32 `json:"parallelism,omitempty"`
 }
 
-// RunApplicationState is where an application of a plan's run stands.
+// RunApplicationState is the state of one application in a plan run.
 type RunApplicationState string
 
 // States of an application of a plan's run.
 const (
-	// ApplicationWaiting: its turn has not come.
+	// ApplicationWaiting means that the application has not started yet.
 	ApplicationWaiting RunApplicationState = ""
 	ApplicationRunning RunApplicationState = "Running"
-	// ApplicationStuck: it waits for a person or for something to come back; what
-	// does not depend on it goes on.
+	// ApplicationStuck means that the application is waiting for an operator or for a component to recover.
+	// Applications that do not depend on it continue.
 	ApplicationStuck RunApplicationState = "Stuck"
-	// ApplicationHeld: it depends on one that is stuck or has failed.
+	// ApplicationHeld means that the application depends on one that is stuck or has failed.
 	ApplicationHeld      RunApplicationState = "Held"
 	ApplicationCompleted RunApplicationState = "Completed"
 	ApplicationFailed    RunApplicationState = "Failed"
 )
 
-// RunApplication is one application of a plan's run. What is planned does not
-// change; the state follows the application's own run, about once a second.
+// RunApplication is one application of a plan run. The planned values do not change. The state is updated from the
+// application's own run about once a second.
 type RunApplication struct {
 	// Namespace of the application.
 	Namespace string `json:"namespace"`
 	// Name of the application.
 	Name string `json:"name"`
-	// Wave is the index in Waves of the run's status.
+	// Wave is the index of the application's wave in status.waves.
 	Wave int32 `json:"wave,omitempty"`
-	// After are the applications of this run, as NAMESPACE/NAME, that it depends
-	// on, directly or through others that do not move.
+	// After lists the applications of this run that it depends on, as NAMESPACE/NAME. This includes indirect
+	// dependencies through applications that do not move.
 	After []string `json:"after,omitempty"`
-	// Epoch that its role change would have had when it was planned.
+	// Epoch is the epoch that its change of primary was planned to have.
 	Epoch int64 `json:"epoch,omitempty"`
-	// Target when it was planned; another one needs an approval of its own.
+	// Target is the planned target cluster. A different target requires a separate approval.
 	Target string `json:"target,omitempty"`
-	// NeedsApproval is why a person must agree, and Loss what they accept.
+	// NeedsApproval explains why the move requires an approval.
 	NeedsApproval string `json:"needsApproval,omitempty"`
-	// Loss is what the application's move may lose.
+	// Loss is the possible data loss of the application's move.
 	Loss *LossEstimate `json:"loss,omitempty"`
-	// Attempt grows when a person has it tried again.
+	// Attempt increases each time an operator retries the application.
 	Attempt int32 `json:"attempt,omitempty"`
 	// Run is the application's own run.
 	Run string `json:"run,omitempty"`
 	// State is Running, Stuck, Held, Completed or Failed; absent while the application waits.
 	State RunApplicationState `json:"state,omitempty"`
-	// Reason of the state, in one word.
+	// Reason is a CamelCase identifier that explains the state.
 	Reason string `json:"reason,omitempty"`
 	// Message says what the application waits for.
 	Message string `json:"message,omitempty"`
@@ -93,51 +92,50 @@ func (a *RunApplication) Key() string { return a.Namespace + "/" + a.Name }
 type RunWave struct {
 	// Name of the wave.
 	Name string `json:"name"`
-	// Parallelism is how many applications are under way at once; 0 sets no limit.
+	// Parallelism limits how many applications are recovered at once. 0 means no limit.
 	Parallelism int32 `json:"parallelism,omitempty"`
 }
 
 // RunProgress counts the applications of a plan's run.
 type RunProgress struct {
-	// Applications is the number of all.
+	// Applications is the total number of applications.
 	Applications int32 `json:"applications"`
-	// Completed have been moved or drilled.
+	// Completed counts the applications that have been moved or drilled.
 	Completed int32 `json:"completed"`
-	// Running have a run under way.
+	// Running counts the applications whose run is in progress.
 	Running int32 `json:"running,omitempty"`
-	// Waiting have not had their turn.
+	// Waiting counts the applications that have not started yet.
 	Waiting int32 `json:"waiting,omitempty"`
-	// Stuck wait for a person, or for something to come back.
+	// Stuck counts the applications that are waiting for an operator or for a component to recover.
 	Stuck int32 `json:"stuck,omitempty"`
-	// Held depend on an application that is stuck or has failed.
+	// Held counts the applications that depend on one that is stuck or has failed.
 	Held int32 `json:"held,omitempty"`
-	// Failed have a run that ended without the move.
+	// Failed counts the applications whose run ended without moving them.
 	Failed int32 `json:"failed,omitempty"`
 	// At is when the states were last written.
 	At *metav1.MicroTime `json:"at,omitempty"`
 }
 
-// Steps that an Approval names to steer a run that is under way. Who ordered the
-// run may make them, too.
+// Actions that an Approval names in spec.step to control a run in progress. The run's requester may also use them.
 const (
-	// StepPause, with the decision Reject: nothing new is begun.
+	// StepPause requires the decision Reject. The run starts no new work.
 	StepPause = "pause"
-	// StepResume, with the decision Approve: a paused run goes on.
+	// StepResume requires the decision Approve. A paused run continues.
 	StepResume = "resume"
-	// StepRetry, with the decision Approve: what has failed is tried again.
+	// StepRetry requires the decision Approve. The run retries what has failed.
 	StepRetry = "retry"
 )
 
-// RunOrder is a person's word that a run has followed. It is followed once.
+// RunOrder records an action or approval that a run has applied. Each one is applied once.
 type RunOrder struct {
-	// Approval is the name of the object that gave it.
+	// Approval is the name of the Approval object.
 	Approval string `json:"approval"`
-	// Step is the word: pause, resume, retry, or the step of a hook that asks.
+	// Step is pause, resume, retry, or the step of an ask hook.
 	Step string `json:"step"`
-	// By is the person who said the word.
+	// By is the user who created the Approval.
 	By string `json:"by"`
-	// At is when the run followed the word.
+	// At is when the run applied it.
 	At metav1.MicroTime `json:"at"`
-	// UID tells the Approval from later ones of its name.
+	// UID distinguishes the Approval from later ones of the same name.
 	UID types.UID `json:"uid,omitempty"`
 }

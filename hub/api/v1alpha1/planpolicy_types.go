@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// PlanEnforcement says whether a move may do without a plan.
+// PlanEnforcement says whether the plan's applications may be moved without the plan.
 // +kubebuilder:validation:Enum=Optional;Mandatory
 type PlanEnforcement string
 
@@ -18,7 +18,7 @@ const (
 	PlanMandatory PlanEnforcement = "Mandatory"
 )
 
-// RunOverride lifts a control for one run.
+// RunOverride bypasses a safeguard for one run.
 // +kubebuilder:validation:Enum=BreakGlass
 type RunOverride string
 
@@ -72,8 +72,10 @@ func gatesWaves(h PlanHook) bool {
 // PlanEdit is one entry of AnnotationEdits.
 // +kubebuilder:object:generate=false
 type PlanEdit struct {
-	Generation int64  `json:"generation"`
-	User       string `json:"user"`
+	// Generation is the generation that the edit created.
+	Generation int64 `json:"generation"`
+	// User made the edit.
+	User string `json:"user"`
 }
 
 // Edits returns the latest changes of the plan, oldest first.
@@ -85,7 +87,7 @@ func (p *RecoveryPlan) Edits() []PlanEdit {
 	return edits
 }
 
-// RunPlan is the copy of its plan that a run follows, whatever happens to the RecoveryPlan.
+// RunPlan is a snapshot of the plan that a run follows. Later changes to the RecoveryPlan do not affect it.
 type RunPlan struct {
 	// Generation is the generation of the plan that was copied.
 	Generation int64 `json:"generation"`

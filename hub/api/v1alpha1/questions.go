@@ -4,46 +4,54 @@ import (
 	"slices"
 )
 
-// StepApprove is the question before a run's first change. An Approval without a step answers it.
+// StepApprove is the approval gate before a run's first change. An Approval without a step answers it.
 const StepApprove = "approve"
 
-// Reasons of a pause that decide who can end the pause.
+// Reasons why a run is paused. The reason determines who can resume the run.
 const (
+	// ReasonPausedByPerson means that a user paused the run.
 	ReasonPausedByPerson = "PausedByPerson"
-	ReasonHookFailed     = "HookFailed"
-	ReasonSomeFailed     = "SomeFailed"
-	ReasonFenceUnproven  = "FenceUnproven"
-	ReasonTargetLost     = "TargetLost"
-	ReasonLossGrown      = "LossGrown"
-	ReasonReplaced       = "Replaced"
+	// ReasonHookFailed means that a hook failed its last attempt.
+	ReasonHookFailed = "HookFailed"
+	// ReasonSomeFailed means that some applications of a plan run have failed.
+	ReasonSomeFailed = "SomeFailed"
+	// ReasonFenceUnproven means that the hub cannot prove that the old primary has stopped.
+	ReasonFenceUnproven = "FenceUnproven"
+	// ReasonTargetLost means that the run's target cluster was lost.
+	ReasonTargetLost = "TargetLost"
+	// ReasonLossGrown means that the possible data loss exceeds what was approved.
+	ReasonLossGrown = "LossGrown"
+	// ReasonReplaced means that another run is taking over from this one.
+	ReasonReplaced = "Replaced"
 )
 
-// Attesters is how many people must swear at least.
+// Attesters is the minimum number of users who must attest that a cluster is powered off.
 const Attesters = 2
 
-// RunAnswers is the count of one open question.
+// RunAnswers is the state of one open approval gate.
 type RunAnswers struct {
-	// Step is the one that an answer names.
+	// Step is the value of spec.step with which an Approval answers this gate.
 	Step string `json:"step"`
-	// Agreed are the people whose yes counts.
+	// Agreed lists the users whose approvals count.
 	Agreed []string `json:"agreed,omitempty"`
-	// Remarks name up to five answers that do not count, with the reason, and a no that stands.
+	// Remarks describes up to five answers that were ignored, with the reasons, and any rejection that is still in
+	// effect.
 	Remarks []string `json:"remarks,omitempty"`
 }
 
-// Question is what a run asks of approvers. The run's requester is none of them.
+// Question is an approval gate of a run. The run's requester cannot approve it.
 // +kubebuilder:object:generate=false
 type Question struct {
 	RunAnswers
 	// Text is empty where the run's message is the question.
 	Text     string
 	Required int
-	// Loss is what a yes must accept, or nil.
+	// Loss is the data loss that an approval must accept, or nil.
 	Loss *LossEstimate
 }
 
-// Questions are those to which an answer counts now. They follow from the journal alone,
-// whichever version of the hub has written it.
+// Questions returns the open approval gates. They are derived from the run's status alone, whichever hub version wrote
+// it.
 func (r *RecoveryRun) Questions() []Question {
 	st := &r.Status
 	if st.Phase.Finished() {
@@ -89,18 +97,18 @@ func (r *RecoveryRun) Question(step string) (Question, bool) {
 	return Question{}, false
 }
 
-// Unanswered is true while the question lacks a yes.
+// Unanswered is true while the question needs more approvals.
 func (q Question) Unanswered() bool { return len(q.Agreed) < q.Required }
 
-// OneWordResumes is true for a pause that the requester, or one approver, may end. An order that
-// a hook has stopped before any change is among them: its requester could abort it and order again.
+// OneWordResumes is true for a pause that the requester or a single approver may end. This includes a requested run
+// that a hook stopped before any change, because its requester could abort it and request it again.
 func (r *RecoveryRun) OneWordResumes() bool {
 	st := &r.Status
 	return st.Phase == RunPaused && (st.Reason == ReasonPausedByPerson || st.Reason == ReasonSomeFailed ||
 		st.Reason == ReasonHookFailed && (r.Spec.ForPlan() || r.Spec.Requester != "" && !r.Changed()))
 }
 
-// WaitsForPerson is true when the run, or a run that it has made, needs a person's word.
+// WaitsForPerson is true when the run, or one of its child runs, is waiting for an approval or an operator's action.
 func (r *RecoveryRun) WaitsForPerson() bool {
 	return r.OneWordResumes() || len(r.Status.WaitingRuns) > 0 && !r.Status.Phase.Finished() || slices.ContainsFunc(r.Questions(), Question.Unanswered)
 }

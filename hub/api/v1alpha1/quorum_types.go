@@ -2,15 +2,15 @@ package v1alpha1
 
 import "slices"
 
-// Quorum is a set of standbys of which at least one has each acknowledged write. A commit waits for
-// whichever answers first, so none of them is in the sync set. A failover compares them all.
+// Quorum is a set of standbys of which at least one has each acknowledged write. A commit waits for whichever standby
+// responds first, so none of them is in the sync set. A failover compares the positions of all of them.
 type Quorum struct {
-	// Standbys begin with the synchronous standby.
+	// Standbys lists the standbys in the quorum, with the synchronous standby first.
 	// +kubebuilder:validation:MinItems=2
 	// +kubebuilder:validation:MaxItems=16
 	Standbys []string `json:"standbys"`
-	// Ending is true once the primary is told to wait for the sync target alone. The quorum holds
-	// until that standby is in the sync set.
+	// Ending is true once the primary is configured to wait for the sync target only. The quorum applies until that
+	// standby has joined the sync set.
 	Ending bool `json:"ending,omitempty"`
 }
 

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// RecoveryPlan is the runbook, written ahead.
+// RecoveryPlan is a runbook for recovering a group of applications. It defines their order, hooks and approvals.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -21,7 +21,9 @@ type RecoveryPlan struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   RecoveryPlanSpec   `json:"spec"`
+	// Spec is the desired state of the RecoveryPlan.
+	Spec RecoveryPlanSpec `json:"spec"`
+	// Status is the observed state of the RecoveryPlan.
 	Status RecoveryPlanStatus `json:"status,omitempty"`
 }
 
@@ -38,37 +40,37 @@ func init() { register(&RecoveryPlan{}, &RecoveryPlanList{}) }
 
 // RecoveryPlanSpec selects applications and says how they are recovered.
 type RecoveryPlanSpec struct {
-	// Applications that the plan recovers; all if empty.
+	// Applications selects the applications that the plan recovers. An empty selector selects all applications.
 	Applications ApplicationSelector `json:"applications"`
-	// Use says whether the engine uses the plan by itself when a center is lost.
+	// Use is Ordered if the plan runs only on request, or Automatic if the hub also runs it when a center is lost.
 	// +kubebuilder:default=Ordered
 	Use PlanUse `json:"use,omitempty"`
-	// Enforcement Mandatory refuses every requested move of the plan's applications that does not
-	// use the plan. The default is Optional.
+	// Enforcement set to Mandatory rejects every request to move the plan's applications without this plan. The default
+	// is Optional.
 	Enforcement PlanEnforcement `json:"enforcement,omitempty"`
-	// Waves order the applications beside spec.dependsOn of each, which may not
-	// contradict them. What no wave selects comes last.
+	// Waves define the order in which applications are recovered, in addition to each application's spec.dependsOn. The
+	// two must not contradict each other. Applications that no wave selects are recovered last.
 	// +kubebuilder:validation:MaxItems=64
 	// +listType=map
 	// +listMapKey=name
 	Waves []PlanWave `json:"waves,omitempty"`
-	// Hooks of one point run one after the other.
+	// Hooks are actions at particular points of a run. Hooks at the same point run sequentially.
 	// +kubebuilder:validation:MaxItems=64
 	// +listType=map
 	// +listMapKey=name
 	Hooks []PlanHook `json:"hooks,omitempty"`
-	// Approvals says how many people must agree to a question, and who they are.
+	// Approvals says how many approvals each approval gate requires, and who may give them.
 	Approvals ApprovalPolicy `json:"approvals,omitempty"`
-	// Safety bounds what an automatic run does without a person.
+	// Safety sets the limits beyond which an automatic run requires an approval.
 	Safety SafetyPolicy `json:"safety,omitempty"`
 }
 
-// ApplicationSelector selects applications in all namespaces: those that have the
-// labels or are named. An empty one selects all.
+// ApplicationSelector selects applications in all namespaces that match the labels or are listed by name. An empty
+// selector selects all applications.
 type ApplicationSelector struct {
 	// LabelSelector selects applications by their labels.
 	LabelSelector *metav1.LabelSelector `json:"labelSelector,omitempty"`
-	// Names selects applications one by one.
+	// Names selects applications by namespace and name.
 	// +kubebuilder:validation:MaxItems=1024
 	Names []ApplicationReference `json:"names,omitempty"`
 }
@@ -81,66 +83,67 @@ func (s *ApplicationSelector) Selects(app *Application) bool {
 		slices.Contains(s.Names, ApplicationReference{Namespace: app.Namespace, Name: app.Name}))
 }
 
-// ApprovalPolicy says how many people must agree, and who they are.
+// ApprovalPolicy says how many approvals are required, and who may give them.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.required) || self.required < 2 || !has(self.expireSeconds) || self.expireSeconds >= 60",message="more than one person must agree within expireSeconds: give them 60 or more"
+// +kubebuilder:validation:XValidation:rule="!has(self.required) || self.required < 2 || !has(self.expireSeconds) || self.expireSeconds >= 60",message="expireSeconds must be at least 60 when more than one approval is required"
 type ApprovalPolicy struct {
-	// Required is how many different people must agree.
+	// Required is the number of different users who must approve.
 	// +kubebuilder:default=1
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=16
 	Required int32 `json:"required,omitempty"`
-	// Groups of which an approver must be in one; empty means anyone whom
-	// RBAC lets create an Approval.
+	// Groups limits approvers to members of these groups. If it is empty, any user with the RBAC permission to create
+	// an Approval can approve.
 	// +kubebuilder:validation:MaxItems=16
 	// +kubebuilder:validation:items:MinLength=1
 	// +kubebuilder:validation:items:MaxLength=253
 	// +listType=set
 	Groups []string `json:"groups,omitempty"`
-	// ServiceAccounts of the hub, as NAMESPACE/NAME, whose approval counts as a person's.
-	// Everybody who can get a token of such an account can give that approval.
+	// ServiceAccounts lists the hub service accounts, as NAMESPACE/NAME, whose approvals count like a user's. Anyone
+	// who can obtain a token for such an account can give that approval.
 	// +kubebuilder:validation:MaxItems=16
 	// +kubebuilder:validation:items:MaxLength=317
 	// +kubebuilder:validation:items:Pattern=`^[a-z0-9-]+/[a-z0-9.-]+$`
 	// +listType=set
 	ServiceAccounts []string `json:"serviceAccounts,omitempty"`
-	// ExpireSeconds is how long an approval counts: all that are required must be made
-	// within it, so where more than one is, people need a minute.
+	// ExpireSeconds is how long an approval stays valid. All required approvals must be given within this time. It must
+	// be at least 60 if more than one approval is required.
 	// +kubebuilder:default=900
 	// +kubebuilder:validation:Minimum=1
 	ExpireSeconds int32 `json:"expireSeconds,omitempty"`
 }
 
-// SafetyPolicy bounds what happens without a person.
+// SafetyPolicy sets the limits beyond which an automatic run requires an approval.
 type SafetyPolicy struct {
-	// MinVantageCenters whose hub members confirm a loss; with fewer a person decides.
+	// MinVantageCenters is the minimum number of centers whose hub members must confirm that a cluster is lost. With
+	// fewer, the failover requires an approval.
 	// +kubebuilder:default=2
 	// +kubebuilder:validation:Minimum=1
 	MinVantageCenters int32 `json:"minVantageCenters,omitempty"`
-	// MaxLostFraction of the fleet's clusters that may be lost; with more a person
-	// decides.
+	// MaxLostFraction is the largest fraction of the fleet's clusters that may be lost. If more are lost, the failover
+	// requires an approval.
 	MaxLostFraction Fraction `json:"maxLostFraction,omitempty"`
-	// MinActiveCenters with a healthy cluster; with fewer a person decides.
+	// MinActiveCenters is the minimum number of centers that must have a healthy cluster. With fewer, the failover
+	// requires an approval.
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=64
 	MinActiveCenters int32 `json:"minActiveCenters,omitempty"`
 }
 
-// RecoveryPlanStatus says whether a run of the plan would succeed now. The condition
-// Ready names what would stop it first.
+// RecoveryPlanStatus says whether a run of the plan would succeed now. The Ready condition names the first blocker.
 type RecoveryPlanStatus struct {
 	// ObservedGeneration is the generation of the plan that was assessed.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// Preflight are the checks of the whole plan, and of applications those that fail.
+	// Preflight lists the checks of the plan itself, and the failed checks of its applications.
 	Preflight []PreflightCheck `json:"preflight,omitempty"`
-	// Conditions has Ready: whether a run would succeed now.
+	// Conditions contains Ready, which says whether a run would succeed now.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
 
-// RecoveryRun is one execution for one application, or for all of a place or a
-// plan, which then makes a run for each; its spec never changes.
+// RecoveryRun is one failover, switchover, failback, drill or maintenance. A run for a whole site or plan creates a
+// child run for each application. Its spec is immutable.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -158,7 +161,9 @@ type RecoveryRun struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	Spec   RecoveryRunSpec   `json:"spec"`
+	// Spec is the request. It is immutable.
+	Spec RecoveryRunSpec `json:"spec"`
+	// Status is the observed state of the RecoveryRun.
 	Status RecoveryRunStatus `json:"status,omitempty"`
 }
 
@@ -185,11 +190,11 @@ const (
 	ActionDrill      Action = "Drill"
 )
 
-// Planned is true for the actions that move the role away from a healthy primary:
-// they close it for writing, and can return to it.
+// Planned is true for the actions that move the role away from a healthy primary. They stop its writes first, and can
+// roll back to it.
 func (a Action) Planned() bool { return a == ActionSwitchover || a == ActionFailback }
 
-// Place names a cluster, a center or a region.
+// Place names a site: a cluster, a center or a region.
 type Place struct {
 	// Region is the name of a region.
 	// +kubebuilder:validation:MaxLength=63
@@ -202,61 +207,60 @@ type Place struct {
 	Cluster string `json:"cluster,omitempty"`
 }
 
-// Name is the most exact name of the place.
+// Name is the most specific name of the site.
 func (p Place) Name() string { return cmp.Or(p.Cluster, p.Center, p.Region) }
 
-// RecoveryRunSpec orders one run.
+// RecoveryRunSpec is the request for one run. It is immutable.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.application) && size(self.application.name) > 0 || [has(self.from.cluster), has(self.from.center), has(self.from.region)].exists(x, x) || has(self.plan) && size(self.plan) > 0 && self.action in ['Drill', 'Failback'] || has(self.parent)",message="a run without an application is for a whole place: name its cluster, center or region in from, or the plan of a Drill or Failback"
-// +kubebuilder:validation:XValidation:rule="!has(self.pauseLimitSeconds) || self.action in ['Switchover', 'Failback', 'Maintenance']",message="pauseLimitSeconds bounds the write pause of a Switchover or Failback: leave it out of other actions"
-// +kubebuilder:validation:XValidation:rule="!has(self.insteadOf) || self.action == 'Failover' && has(self.application) && size(self.application.name) > 0",message="insteadOf is for the Failover of one application: name it, and order another action without"
-// +kubebuilder:validation:XValidation:rule="!has(self.backup) || self.action in ['Failover', 'Drill'] && has(self.application) && !has(self.insteadOf) && has(self.to.cluster) && has(self.from.cluster) && self.from.cluster == self.to.cluster && !has(self.from.center) && !has(self.from.region)",message="backup is for the Failover or Drill of one application, with the cluster that restores in both from and to: tripodctl restore writes it so"
-// +kubebuilder:validation:XValidation:rule="self.action != 'Maintenance' || !has(self.application) && !has(self.from.region) && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster) && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster) && has(self.to.cluster) && self.to.cluster == self.from.cluster)",message="a Maintenance names one center or one cluster, in both from and to, and no application: tripodctl maintenance start writes it so"
+// +kubebuilder:validation:XValidation:rule="has(self.application) && size(self.application.name) > 0 || [has(self.from.cluster), has(self.from.center), has(self.from.region)].exists(x, x) || has(self.plan) && size(self.plan) > 0 && self.action in ['Drill', 'Failback'] || has(self.parent)",message="a run requires an application, or a cluster, center or region in from; a Drill or Failback may name only a plan instead"
+// +kubebuilder:validation:XValidation:rule="!has(self.pauseLimitSeconds) || self.action in ['Switchover', 'Failback', 'Maintenance']",message="pauseLimitSeconds limits the write pause of a Switchover or Failback: remove it for other actions"
+// +kubebuilder:validation:XValidation:rule="!has(self.insteadOf) || self.action == 'Failover' && has(self.application) && size(self.application.name) > 0",message="insteadOf is only allowed for the Failover of one application: set both, or remove insteadOf"
+// +kubebuilder:validation:XValidation:rule="!has(self.backup) || self.action in ['Failover', 'Drill'] && has(self.application) && !has(self.insteadOf) && has(self.to.cluster) && has(self.from.cluster) && self.from.cluster == self.to.cluster && !has(self.from.center) && !has(self.from.region)",message="backup is only allowed for the Failover or Drill of one application, with the restoring cluster in both from and to: use tripodctl restore"
+// +kubebuilder:validation:XValidation:rule="self.action != 'Maintenance' || !has(self.application) && !has(self.from.region) && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster) && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster) && has(self.to.cluster) && self.to.cluster == self.from.cluster)",message="a Maintenance must name one center or one cluster in both from and to, and no application: use tripodctl maintenance start"
 // +kubebuilder:validation:XValidation:rule="!has(self.override) || has(self.reason) && size(self.reason.trim()) > 0",message="a break-glass request needs a reason"
-// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a run's spec never changes: start another run"
+// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a run's spec is immutable: start another run"
 type RecoveryRunSpec struct {
 	// Plan is the RecoveryPlan whose waves, hooks and approvals the run uses.
 	// +kubebuilder:validation:MaxLength=253
 	Plan string `json:"plan,omitempty"`
-	// Application that moves; without one every application that is active in
-	// From does, those that Plan selects if it is named.
+	// Application is the application to move. Without it, the run moves all applications that are active in the site
+	// named by from, limited to the plan's applications if a plan is set.
 	// +optional
 	Application ApplicationReference `json:"application,omitzero"`
-	// Parent is the run that ordered this one. Only the hub sets it.
+	// Parent is the run that created this one. Only the hub sets it.
 	// +kubebuilder:validation:MaxLength=253
 	Parent string `json:"parent,omitempty"`
-	// ParentUID tells Parent from other runs of its name.
+	// ParentUID distinguishes the parent from other runs of the same name.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=63
 	ParentUID types.UID `json:"parentUID,omitempty"`
 	// Action is Failover, Switchover, Failback, Drill or Maintenance.
 	Action Action `json:"action"`
-	// From is the place that is left; empty in the drill or failback of a whole plan.
+	// From is the site to move away from. It is empty in a drill or failback of a whole plan.
 	From Place `json:"from"`
-	// To is the place that takes over; empty lets the engine choose. In a Maintenance it must
-	// equal From, so that a hub member that does not know this action finds nothing to move.
+	// To is the site that takes over. If it is empty, the hub chooses. In a Maintenance it must equal from, so that an
+	// older hub member that does not know this action moves nothing.
 	To Place `json:"to"`
-	// Backup makes a run a restore. A Failover stops the application wherever it runs, and begins
-	// in To with this backup; a Drill restores it there beside the application. From must equal
-	// To, so that a hub member that does not know this field finds nothing to move.
+	// Backup names a backup to restore. A Failover stops the application wherever it runs, and restores the backup in
+	// the target cluster. A Drill restores it there without affecting the application. The fields from and to must be
+	// equal, so that an older hub member that does not know this field moves nothing.
 	// +kubebuilder:validation:MaxLength=63
 	Backup string `json:"backup,omitempty"`
-	// PauseLimitSeconds is the longest that a switchover may keep writes closed
-	// before it returns to the source by itself; 10 if absent.
+	// PauseLimitSeconds is how long a switchover may block writes before it automatically rolls back to the source. The
+	// default is 10.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=3600
 	PauseLimitSeconds int32 `json:"pauseLimitSeconds,omitempty"`
-	// Requester is the authenticated user, or empty for the engine itself.
+	// Requester is the authenticated user who requested the run. It is empty if the hub started the run automatically.
 	// +kubebuilder:validation:MaxLength=253
 	Requester string `json:"requester,omitempty"`
-	// Impersonator has ordered the run in Requester's name. The server stamps both, and
-	// neither can approve.
+	// Impersonator is the user who requested the run by impersonating the requester. The hub sets both fields, and
+	// neither user can approve the run.
 	// +kubebuilder:validation:MaxLength=253
 	Impersonator string `json:"impersonator,omitempty"`
-	// InsteadOf is a failover of the same application whose target cannot take over:
-	// this run proves that the target has stopped, too, and takes the role to another
-	// copy, or back. It may also name a run that has moved the role and waits for a later
-	// step, which then ends.
+	// InsteadOf names a failover of the same application whose target cannot take over. This run fences that target
+	// too, and then promotes another replica or the original primary. It may also name a run that has moved the primary
+	// and is waiting at a later step. That run then ends.
 	// +kubebuilder:validation:MaxLength=253
 	InsteadOf string `json:"insteadOf,omitempty"`
 	// Reason says why the run was requested. The evidence records it.
@@ -265,15 +269,15 @@ type RecoveryRunSpec struct {
 	// ChangeNumber identifies the change or incident ticket. The evidence records it.
 	// +kubebuilder:validation:MaxLength=128
 	ChangeNumber string `json:"changeNumber,omitempty"`
-	// Override BreakGlass moves applications without their mandatory plan. It requires a reason
-	// and the verb break-glass on recoveryruns.
+	// Override set to BreakGlass moves applications without their mandatory plan. It requires a reason and the RBAC
+	// verb break-glass on recoveryruns.
 	Override RunOverride `json:"override,omitempty"`
 }
 
-// ForPlan is true for a run that makes a run for each application.
+// ForPlan is true for a run that creates a child run for each application.
 func (s *RecoveryRunSpec) ForPlan() bool { return s.Application.Name == "" }
 
-// OrderedBy is true for each name under which the run was ordered.
+// OrderedBy is true for the run's requester and its impersonator.
 func (s *RecoveryRunSpec) OrderedBy(name string) bool {
 	return name != "" && (name == s.Requester || name == s.Impersonator)
 }

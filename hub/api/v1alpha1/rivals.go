@@ -8,15 +8,14 @@ import (
 	"time"
 )
 
-// What two runs are to each other. The hub's admission refuses an order by these rules,
-// and the engine ends by the same rules an order that came in beside another one
-// (docs/safety.md#what-may-wait).
+// This file defines when two runs conflict. The hub's admission rejects a request by these rules, and the engine
+// applies them to requests that were admitted concurrently (docs/safety.md#what-may-wait).
 
-// Reasons of a run that ends for the sake of another one.
+// Reasons why a run ends because of another run.
 const (
-	// ReasonOtherRun: another move was under way.
+	// ReasonOtherRun means that a conflicting run was in progress.
 	ReasonOtherRun = "OtherRun"
-	// ReasonSameOrder: the same order was under way.
+	// ReasonSameOrder means that a run for the same request was in progress.
 	ReasonSameOrder = "SameOrder"
 )
 
@@ -35,7 +34,7 @@ func (s RunStep) HookName() string {
 // Finished is true in a run's final phases.
 func (p RunPhase) Finished() bool { return p == RunCompleted || p == RunAborted }
 
-// Stands is the phase in which the run is, or goes on after its pause.
+// Stands is the run's current phase or, if it is paused, the phase in which it will resume.
 func (s *RecoveryRunStatus) Stands() RunPhase {
 	if s.Phase == RunPaused {
 		return s.ResumePhase
@@ -63,9 +62,9 @@ func (r *RecoveryRun) UnderWay() bool {
 	return !st.Phase.Finished() && (r.Changed() || st.Stands() == RunWaves || slices.ContainsFunc(st.Steps, RunStep.IsHook))
 }
 
-// Rivals is true when s cannot be carried out beside first: both are of one application,
-// of one plan, or of all in one place. A drill is in the way of nothing but its repetition,
-// and another drill of its plan. A maintenance conflicts with every other maintenance, and with nothing else.
+// Rivals is true when s cannot run concurrently with first, because both are for the same application, plan or site. A
+// drill blocks only a repetition of itself and another drill of its plan. A maintenance conflicts with every other
+// maintenance, and with nothing else.
 func (s *RecoveryRunSpec) Rivals(first *RecoveryRunSpec) bool {
 	switch {
 	case s.Action == ActionMaintenance || first.Action == ActionMaintenance:
@@ -80,9 +79,8 @@ func (s *RecoveryRunSpec) Rivals(first *RecoveryRunSpec) bool {
 	return s.Plan == first.Plan && (s.Plan != "" || s.From == first.From)
 }
 
-// Repeats is true when people have ordered the same thing twice. The place that one
-// application leaves is no part of an order that names its target: a client reads that
-// place from the dataset, which the first order changes.
+// Repeats is true when users have made the same request twice. The source is ignored in a request for one application
+// that names its target, because a client reads the source from the dataset, which the first request changes.
 func (s *RecoveryRunSpec) Repeats(first *RecoveryRunSpec) bool {
 	again := *s
 	again.Requester, again.Impersonator = first.Requester, first.Impersonator
@@ -101,33 +99,33 @@ func (s *RecoveryRunSpec) PauseLimit() time.Duration {
 	return time.Duration(cmp.Or(s.PauseLimitSeconds, 10)) * time.Second
 }
 
-// Displaces is true when s takes the place of a rival that has changed nothing: s is a
-// failover that a person has ordered.
+// Displaces is true when s replaces a conflicting run that has changed nothing. Only a failover that a user requested
+// does so.
 func (s *RecoveryRunSpec) Displaces(first *RecoveryRunSpec) bool {
 	return s.Action == ActionFailover && s.Requester != "" && !s.Repeats(first)
 }
 
-// RefusedFor says why s is not carried out while its rival first is under way, and what
-// a person can do.
+// RefusedFor explains why s is rejected while the conflicting run first is in progress, and what the user can do.
 func (s *RecoveryRunSpec) RefusedFor(first *RecoveryRun) (reason, message string) {
 	if s.Repeats(&first.Spec) {
-		return ReasonSameOrder, fmt.Sprintf("the same order is under way as run %s: follow it with tripodctl run %[1]s -w", first.Name)
+		return ReasonSameOrder, fmt.Sprintf("the same request is already in progress as run %s: follow it with tripodctl run %[1]s -w", first.Name)
 	}
 	if first.Spec.Action == ActionMaintenance {
 		return ReasonOtherRun, secondMaintenance(first)
 	}
-	message = fmt.Sprintf("run %s, a %s, is under way, and there is one move at a time: follow it with tripodctl run %[1]s -w", first.Name, first.Spec.Action)
+	message = fmt.Sprintf("run %s (%s) is in progress, and only one move can run at a time: follow it with tripodctl run %[1]s -w",
+		first.Name, first.Spec.Action)
 	canReturn := first.Spec.Action.Planned() && first.Status.Stands() != RunRouting && first.Status.Stands() != RunVerifying
 	switch {
 	case s.ForPlan() || !first.Changed() || canReturn:
-		message += ", or end it with tripodctl run abort " + first.Name
+		message += ", or abort it with tripodctl run abort " + first.Name
 	case s.Action == ActionFailover:
-		message += fmt.Sprintf(", or take its place with tripodctl failover %s/%s --instead-of %s", s.Application.Namespace, s.Application.Name, first.Name)
+		message += fmt.Sprintf(", or replace it with tripodctl failover %s/%s --instead-of %s", s.Application.Namespace, s.Application.Name, first.Name)
 	}
 	return ReasonOtherRun, message
 }
 
-// Destination is the target that the run has chosen, or else the place that its order names.
+// Destination is the target that the run has chosen, or else the site that its spec names.
 func (r *RecoveryRun) Destination() Place {
 	if len(r.Status.Datasets) > 0 {
 		return Place{Cluster: r.Status.Datasets[0].Target}

@@ -6,8 +6,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// RunPhase is where a run stands. Until it leaves Preflight or AwaitingApproval it has
-// changed nothing; Completed and Aborted are final.
+// RunPhase is the progress of a run. A run changes nothing until it leaves Preflight or AwaitingApproval. Completed and
+// Aborted are final.
 type RunPhase string
 
 // Phases of a run.
@@ -15,7 +15,7 @@ const (
 	RunPending          RunPhase = ""
 	RunPreflight        RunPhase = "Preflight"
 	RunAwaitingApproval RunPhase = "AwaitingApproval"
-	// RunWaves: a plan's run makes and follows the runs of its applications.
+	// RunWaves means that a plan run is creating and tracking the runs of its applications.
 	RunWaves     RunPhase = "Waves"
 	RunClosing   RunPhase = "Closing"
 	RunFencing   RunPhase = "Fencing"
@@ -26,65 +26,63 @@ const (
 	RunReturning RunPhase = "Returning"
 	RunPaused    RunPhase = "Paused"
 	RunAborted   RunPhase = "Aborted"
-	// RunDrilling: copies of the standbys' data are promoted and probed apart
-	// from production; RunCleaning: nothing of them may be left.
+	// RunDrilling means that copies of the standbys' data are being promoted and probed, isolated from production.
+	// RunCleaning means that those copies are being deleted.
 	RunDrilling RunPhase = "Drilling"
 	RunCleaning RunPhase = "Cleaning"
 )
 
-// RecoveryRunStatus is the journal of a run: the engine resumes from it after
-// the death of the leader (invariant I6).
+// RecoveryRunStatus is the journal of a run. A new hub leader resumes the run from it.
 type RecoveryRunStatus struct {
-	// Phase is where the run stands; Completed and Aborted are final.
+	// Phase is the run's progress. Completed and Aborted are final.
 	Phase RunPhase `json:"phase,omitempty"`
-	// Reason says in one word why the run waits or has ended.
+	// Reason is a CamelCase identifier that explains why the run is waiting or has ended.
 	Reason string `json:"reason,omitempty"`
-	// Message says what the run waits for and what a person can do.
+	// Message says what the run is waiting for and what an operator can do.
 	Message string `json:"message,omitempty"`
-	// Summary is Message without the commands at its end. It is absent if Message ends with none.
+	// Summary is the message without the suggested commands at its end. It is absent if the message suggests none.
 	Summary string `json:"summary,omitempty"`
 	// ConflictingRun is the run because of which this one ended with the reason SameOrder or OtherRun.
 	ConflictingRun string `json:"conflictingRun,omitempty"`
-	// Plan is the plan as it was when the run started. A run that a plan's run has created uses its parent's.
+	// Plan is a snapshot of the plan from when the run started. A child run uses its parent's snapshot.
 	Plan *RunPlan `json:"plan,omitempty"`
-	// ResumePhase is where a paused run goes on.
+	// ResumePhase is the phase in which a paused run will resume.
 	ResumePhase RunPhase `json:"resumePhase,omitempty"`
-	// Automatic is true when no person was asked.
+	// Automatic is true if the run required no approval.
 	Automatic bool `json:"automatic,omitempty"`
-	// Approvals is the rule of the run's plan when the run was taken up. It holds for every
-	// question of the run, whatever becomes of the plan.
+	// Approvals is the plan's approval policy from when the run started. It applies to all of the run's approval gates,
+	// even if the plan changes.
 	Approvals *RunApprovals `json:"approvals,omitempty"`
-	// Answers count what people have said to the open questions.
+	// Answers shows the approvals that each open approval gate has received.
 	Answers []RunAnswers `json:"answers,omitempty"`
-	// WaitingRuns are the first ten runs that this run has made and that wait for a person.
+	// WaitingRuns lists up to ten child runs that are waiting for an operator.
 	WaitingRuns []string `json:"waitingRuns,omitempty"`
-	// Notices are the last 64 events that the hub sends of this run.
+	// Notices are the last 64 notifications about this run.
 	Notices []RunNotice `json:"notices,omitempty"`
-	// Alive are the clusters of spec.from that the hub has found alive since the run was
-	// made. The run, and every word about it, answers no later loss of these clusters.
+	// Alive lists the clusters in spec.from that the hub has found alive since the run was created. Neither the run nor
+	// its approvals apply to a later outage of these clusters.
 	Alive []string `json:"alive,omitempty"`
-	// Waves, Applications and Progress are those of a plan's run.
+	// Waves lists the waves of a plan run.
 	Waves []RunWave `json:"waves,omitempty"`
-	// Applications of a plan's run, in their order.
+	// Applications lists the applications of a plan run, in recovery order.
 	Applications []RunApplication `json:"applications,omitempty"`
 	// Progress counts the applications of a plan's run.
 	Progress *RunProgress `json:"progress,omitempty"`
 	// Maintenance is present in a maintenance run that has begun.
 	Maintenance *MaintenanceStatus `json:"maintenance,omitempty"`
-	// Orders are what people said while the run was under way, as far as it was
-	// followed.
+	// Orders lists the actions and approvals that the run applied while it was in progress.
 	Orders []RunOrder `json:"orders,omitempty"`
-	// Datasets are the role changes of the run.
+	// Datasets lists the change of primary for each Dataset.
 	Datasets []RunDataset `json:"datasets,omitempty"`
-	// Steps are the run's commands and hooks, as they were begun.
+	// Steps lists the run's commands and hooks, in the order in which they started.
 	Steps []RunStep `json:"steps,omitempty"`
-	// Loss is what approvers are asked to accept.
+	// Loss is the possible data loss that approvers must accept.
 	Loss *LossEstimate `json:"loss,omitempty"`
 	// Timeline says when each phase was reached.
 	Timeline RunTimeline `json:"timeline,omitempty"`
 	// Measured says how long each phase took.
 	Measured *Measured `json:"measured,omitempty"`
-	// Evidence is the signed end of the run's record.
+	// Evidence is the signed head of the run's hash-chained evidence record.
 	Evidence EvidenceHead `json:"evidence,omitempty"`
 	// Conditions are WaitsForPerson, Finished and Succeeded, and in a maintenance SafeToPowerOff.
 	// +listType=map
@@ -94,20 +92,23 @@ type RecoveryRunStatus struct {
 
 // Conditions of a run.
 const (
+	// ConditionWaitsForPerson is True while a run is waiting for an approval or an operator's action.
 	ConditionWaitsForPerson = "WaitsForPerson"
-	ConditionFinished       = "Finished"
-	ConditionSucceeded      = "Succeeded"
+	// ConditionFinished is True once a run is Completed or Aborted.
+	ConditionFinished = "Finished"
+	// ConditionSucceeded is True once a run is Completed.
+	ConditionSucceeded = "Succeeded"
 )
 
-// RunApprovals is a copy of an ApprovalPolicy, which a journal takes as it is.
+// RunApprovals is a snapshot of the plan's ApprovalPolicy.
 type RunApprovals struct {
-	// Required is how many different people must agree.
+	// Required is the number of different users who must approve.
 	Required int32 `json:"required,omitempty"`
-	// Groups of which an approver must be in one.
+	// Groups limits approvers to members of these groups.
 	Groups []string `json:"groups,omitempty"`
-	// ServiceAccounts whose approval counts as a person's.
+	// ServiceAccounts lists the service accounts whose approvals count like a user's.
 	ServiceAccounts []string `json:"serviceAccounts,omitempty"`
-	// ExpireSeconds is how long an approval counts.
+	// ExpireSeconds is how long an approval stays valid.
 	ExpireSeconds int32 `json:"expireSeconds,omitempty"`
 }
 
@@ -122,46 +123,45 @@ func (r *RecoveryRun) ApprovalPolicy(plan *RecoveryPlan) ApprovalPolicy {
 	return ApprovalPolicy{Required: 1, ExpireSeconds: 900}
 }
 
-// RunDataset is one dataset's role change in a run.
+// RunDataset is one Dataset's change of primary in a run.
 type RunDataset struct {
 	// Name of the Dataset.
 	Name string `json:"name"`
-	// PreviousPrimary is the side that must be proven stopped.
+	// PreviousPrimary is the cluster whose primary must be proven to have stopped.
 	PreviousPrimary string `json:"previousPrimary,omitempty"`
-	// Target is the coming primary.
+	// Target is the cluster that takes over as primary.
 	Target string `json:"target,omitempty"`
 	// PreviousEpoch is the dataset's epoch before the run.
 	PreviousEpoch int64 `json:"previousEpoch"`
-	// Epoch is the one at which the target takes over.
+	// Epoch is the epoch in which the target takes over.
 	Epoch int64 `json:"epoch"`
-	// FencingRevision is the store revision of the Fencing commit: renewals
-	// applied at or after it cannot have named the role.
+	// FencingRevision is the hub store revision at which the Dataset entered Fencing. No lease renewal at or after this
+	// revision grants the old primary its role.
 	FencingRevision int64 `json:"fencingRevision,omitempty"`
 	// FailedMillis is how long the dataset had been unavailable at the last lease renewal of the
 	// old primary's cluster. The RTO includes it.
 	FailedMillis int64 `json:"failedMillis,omitempty"`
 	// FenceProof is how the old primary was proven stopped.
 	FenceProof FenceProof `json:"fenceProof,omitempty"`
-	// LossSeconds bounds what the target lacks of what was acknowledged, as it was found
-	// when the old primary was proven stopped; absent where nothing bounds it, and in a
-	// planned run, which waits for the target.
+	// LossSeconds is the maximum data loss in seconds of acknowledged writes, measured when the old primary was proven
+	// to have stopped. It is absent if the loss has no known bound. It is also absent in a planned move, which waits
+	// for the target to catch up.
 	LossSeconds *int64 `json:"lossSeconds,omitempty"`
-	// Unenforced says what the old primary left open about the writes that it had
-	// acknowledged; empty if each of them had waited for the sync set.
+	// Unenforced explains why the old primary may have acknowledged writes without waiting for the sync set. It is
+	// empty if every write waited.
 	Unenforced string `json:"unenforced,omitempty"`
-	// PromotionMillis is how long the promotion of the copy took in a drill.
+	// PromotionMillis is how long a drill took to promote its copy of the replica.
 	PromotionMillis int64 `json:"promotionMillis,omitempty"`
-	// Promoted is true when the target has proven a write.
+	// Promoted is true once a test write on the target has succeeded.
 	Promoted bool `json:"promoted,omitempty"`
-	// ReturnRevision is the store revision at which a switchover that returns
-	// took the role away from Target again.
+	// ReturnRevision is the hub store revision at which a switchover that rolled back revoked the target's role.
 	ReturnRevision int64 `json:"returnRevision,omitempty"`
-	// Routed is true when the application's names lead to the target.
+	// Routed is true once the application's GlobalServices route to the target.
 	Routed bool `json:"routed,omitempty"`
 }
 
-// FenceProof says how the old primary was proven stopped: Acknowledged by its agent,
-// ElapsedTime of its lease, Attested by two people, or NotGranted the role at all.
+// FenceProof says how the old primary was proven to have stopped: Acknowledged (its agent confirmed it), ElapsedTime
+// (its lease expired), Attested (two users attested it) or NotGranted (it never had the role).
 type FenceProof string
 
 // Fence proofs.
@@ -169,9 +169,9 @@ const (
 	FenceAcknowledged FenceProof = "Acknowledged"
 	FenceElapsed      FenceProof = "ElapsedTime"
 	FenceNone         FenceProof = ""
-	// FenceAttested: two people swear that the whole cluster is without power.
+	// FenceAttested means that two users attested that the whole cluster is powered off.
 	FenceAttested FenceProof = "Attested"
-	// FenceNotGranted: nobody was granted the role at the epoch before.
+	// FenceNotGranted means that no replica was granted the primary role in the previous epoch.
 	FenceNotGranted FenceProof = "NotGranted"
 )
 
@@ -183,113 +183,113 @@ const (
 	StepRunning   StepState = "Running"
 	StepSucceeded StepState = "Succeeded"
 	StepFailed    StepState = "Failed"
-	// StepSkipped: the hook does not belong to drills, and was not begun.
+	// StepSkipped means that the hook was not started because of its drills setting.
 	StepSkipped StepState = "Skipped"
-	// StepAbandoned: the hook was begun, and its answer is awaited no longer.
+	// StepAbandoned means that the hook was started, and the run no longer waits for its result.
 	StepAbandoned StepState = "Abandoned"
 )
 
-// RunStep is one command's record.
+// RunStep records one command or hook of a run.
 type RunStep struct {
 	// Name of the step; hook.NAME for a hook.
 	Name string `json:"name"`
-	// Cluster whose agent carries the step out.
+	// Cluster is the cluster whose agent executes the step.
 	Cluster string `json:"cluster,omitempty"`
-	// Dataset that the step is about.
+	// Dataset is the Dataset that the step acts on.
 	Dataset string `json:"dataset,omitempty"`
-	// Attempt counts from 1.
+	// Attempt is the number of the current attempt, starting at 1.
 	Attempt int32 `json:"attempt,omitempty"`
 	// State is Running, Succeeded, Failed, Skipped or Abandoned.
 	State StepState `json:"state"`
-	// Message is the last answer.
+	// Message is the result of the last attempt.
 	Message string `json:"message,omitempty"`
-	// StartedAt is when the step was begun.
+	// StartedAt is when the step started.
 	StartedAt metav1.MicroTime `json:"startedAt,omitempty"`
 	// FinishedAt is when its last attempt ended.
 	FinishedAt *metav1.MicroTime `json:"finishedAt,omitempty"`
 	// Key is the idempotency key of a hook's attempt.
 	Key string `json:"key,omitempty"`
-	// Outcome of a hook's attempt that did not succeed. Failed: the other side said no, and
-	// the next attempt has a new key. Unreachable: no answer came, and the key stays.
+	// Outcome classifies an unsuccessful hook attempt. Failed means that the receiver returned an error, and the next
+	// attempt uses a new idempotency key. Unreachable means that there was no response, and the next attempt reuses the
+	// key.
 	Outcome string `json:"outcome,omitempty"`
-	// Asks is the text of a hook that asks people.
+	// Asks is the question of an ask hook.
 	Asks string `json:"asks,omitempty"`
-	// Run is the run of the plan that the hook calls, or that a maintenance has started.
+	// Run is the run that a plan hook or a maintenance has started.
 	Run string `json:"run,omitempty"`
 }
 
-// LossExtent says whether anything bounds a loss.
+// LossExtent says whether a possible data loss has a known upper bound.
 // +kubebuilder:validation:Enum=Bounded;Unknown
 type LossExtent string
 
-// Extents of a loss; one without is bounded.
+// Extents of a loss. An empty extent means Bounded.
 const (
 	LossBounded LossExtent = "Bounded"
-	// LossUnknown: nothing bounds it. An approval must say that it accepts that.
+	// LossUnknown means that the loss has no known upper bound. An approval must accept that explicitly.
 	LossUnknown LossExtent = "Unknown"
 )
 
 // UnknownLossSeconds is what an unknown loss counts as: ten years.
 const UnknownLossSeconds = 10 * 365 * 24 * 3600
 
-// LossEstimate bounds what a promotion would lose; shown to the approver.
+// LossEstimate is the maximum data loss of a promotion. It is shown to approvers.
 type LossEstimate struct {
 	// Possible is true when acknowledged writes may be lost.
 	Possible bool `json:"possible"`
-	// Extent is Unknown when nothing bounds the loss.
+	// Extent is Unknown if the loss has no known upper bound.
 	Extent LossExtent `json:"extent,omitempty"`
-	// Bytes of log the target had not received when it was last observed.
+	// Bytes is the amount of WAL or binlog that the target had not received when it was last observed.
 	Bytes int64 `json:"bytes,omitempty"`
-	// Seconds is the time in which what is lost was acknowledged, at most. Where the
-	// extent is Unknown it is ten years.
+	// Seconds is the maximum loss in seconds of acknowledged writes. It is ten years if the extent is Unknown.
 	Seconds int64 `json:"seconds,omitempty"`
-	// Message says the loss in a sentence.
+	// Message is a human-readable description of the loss.
 	Message string `json:"message,omitempty"`
 }
 
-// RunTimeline holds wall-clock marks for people; durations are in Measured.
+// RunTimeline holds informational wall-clock timestamps. Durations are in status.measured.
 type RunTimeline struct {
-	// LastHeard is when the lost side last renewed its lease.
+	// LastHeard is when the lost cluster last renewed its lease.
 	LastHeard *metav1.MicroTime `json:"lastHeard,omitempty"`
-	// DetectedAt is when the run was decided upon.
+	// DetectedAt is when the decision to start the run was made.
 	DetectedAt *metav1.MicroTime `json:"detectedAt,omitempty"`
 	// AwaitingSince is when the run began to wait for approvals.
 	AwaitingSince *metav1.MicroTime `json:"awaitingSince,omitempty"`
-	// ApprovedAt is when enough people had agreed.
+	// ApprovedAt is when the run received the last required approval.
 	ApprovedAt *metav1.MicroTime `json:"approvedAt,omitempty"`
 	// PausedAt is when the run was last paused.
 	PausedAt *metav1.MicroTime `json:"pausedAt,omitempty"`
-	// ClosingAt is when a switchover forbade writes, OpenedAt when they were
-	// possible again, there or here.
+	// ClosingAt is when a switchover blocked writes.
 	ClosingAt *metav1.MicroTime `json:"closingAt,omitempty"`
-	// OpenedAt is when writes were possible again after a switchover.
+	// OpenedAt is when writes resumed after a switchover, on the target or on the source.
 	OpenedAt *metav1.MicroTime `json:"openedAt,omitempty"`
 	// FencedAt is when the old primary was proven stopped.
 	FencedAt *metav1.MicroTime `json:"fencedAt,omitempty"`
-	// PromotedAt is when the target had proven a write.
+	// PromotedAt is when a test write on the target succeeded.
 	PromotedAt *metav1.MicroTime `json:"promotedAt,omitempty"`
-	// RoutedAt is when the names led to the target.
+	// RoutedAt is when traffic was routed to the target.
 	RoutedAt *metav1.MicroTime `json:"routedAt,omitempty"`
 	// FinishedAt is when the run ended.
 	FinishedAt *metav1.MicroTime `json:"finishedAt,omitempty"`
 }
 
-// Measured holds durations in seconds with milliseconds, as decimal text.
+// Measured holds durations as decimal strings, in seconds with millisecond precision.
 type Measured struct {
-	// DetectSeconds is from the start of the outage to the decision.
+	// DetectSeconds is the time from the start of the outage to the decision to fail over.
 	DetectSeconds string `json:"detectSeconds,omitempty"`
-	// FenceSeconds is from the decision to the proof of the stop, approvals included.
+	// FenceSeconds is the time from that decision until the old primary was proven to have stopped. It includes waiting
+	// for approvals.
 	FenceSeconds string `json:"fenceSeconds,omitempty"`
-	// PromoteSeconds is from that proof to the proven write.
+	// PromoteSeconds is the time from that proof to the first successful test write.
 	PromoteSeconds string `json:"promoteSeconds,omitempty"`
-	// RouteSeconds is how long the names took to follow.
+	// RouteSeconds is the time that it took to route traffic to the target.
 	RouteSeconds string `json:"routeSeconds,omitempty"`
-	// RTOSeconds is from the last moment at which writes were possible until they were possible again.
+	// RTOSeconds is the time from the last moment at which writes were possible until they were possible again.
 	RTOSeconds string `json:"rtoSeconds,omitempty"`
-	// RPO bounds the acknowledged writes that were lost.
+	// RPO describes the maximum loss of acknowledged writes.
 	RPO string `json:"rpo,omitempty"`
-	// PauseSeconds is the write pause of a switchover: from ClosingAt to
-	// OpenedAt, and so never less than what clients saw.
+	// PauseSeconds is the write pause of a switchover, from closingAt to openedAt. It is never shorter than the pause
+	// that clients saw.
 	PauseSeconds string `json:"pauseSeconds,omitempty"`
 	// EstimatedRTOSeconds is set by a drill: the time to detect the loss of the primary's center
 	// and fence it, plus the promotion time that the drill measured. It excludes approvals and hooks.
@@ -309,15 +309,15 @@ func (m *Measured) RTO() string {
 	return m.RTOSeconds
 }
 
-// EvidenceHead is the end of the hash-chained record of the run.
+// EvidenceHead is the head of the run's hash-chained evidence record.
 type EvidenceHead struct {
 	// Head is the hash of the last record.
 	Head string `json:"head,omitempty"` // sha256:HEX
 	// Records is the length of the chain.
 	Records int32 `json:"records,omitempty"`
-	// Signature of Head by the hub's key, base64.
+	// Signature is the base64-encoded signature of the head, made with the hub's key.
 	Signature string `json:"signature,omitempty"`
-	// Recent are the last records of the chain, as JSON lines: those that the ConfigMap
-	// evidence-RUN may not hold yet. Of a run that has ended they are moved there.
+	// Recent holds the latest records as JSON lines, which the ConfigMap evidence-RUN may not contain yet. They are
+	// moved to that ConfigMap when the run has ended.
 	Recent string `json:"recent,omitempty"`
 }

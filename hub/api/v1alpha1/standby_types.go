@@ -12,15 +12,16 @@ import (
 // Conditions of an Application with spec.standby. It may also have ConditionConflict: an older
 // application selects some of its objects.
 const (
-	// ConditionStandbyReady: every other cluster holds the objects and has what they need.
+	// ConditionStandbyReady is True when every other cluster has the application's objects and meets their
+	// requirements.
 	ConditionStandbyReady = "StandbyReady"
-	// ConditionRunning: the workloads are started in the active cluster, and available.
+	// ConditionRunning is True when the workloads in the active cluster are started and available.
 	ConditionRunning = "Running"
 )
 
 const (
-	// AnnotationStandby is written by the hub on the objects that it keeps for an application, as
-	// APPLICATION/EPOCH/CLUSTER. CLUSTER was the active one at EPOCH.
+	// AnnotationStandby is set by the hub on the objects that it copies for an application, as
+	// APPLICATION/EPOCH/CLUSTER. CLUSTER was the active cluster at EPOCH.
 	AnnotationStandby = "tripod.dev/standby"
 	// LabelLocal with the value "true" keeps an object of a cluster out of every standby
 	// application: the object is not copied, stopped, changed or deleted.
@@ -29,42 +30,43 @@ const (
 	DriverPlace = "place"
 )
 
-// Standby selects objects that were deployed straight into a cluster, in the application's
-// namespace. The hub keeps stopped copies of them in the other clusters.
+// Standby selects objects in the application's namespace that were deployed directly to a cluster. The hub keeps
+// stopped copies of them in the other clusters.
 type Standby struct {
-	// Selector selects the objects by their labels; {} selects all of the namespace.
+	// Selector selects the objects by their labels. An empty selector ({}) selects the whole namespace.
 	Selector metav1.LabelSelector `json:"selector"`
-	// Clusters hold the objects. The application runs where its datasets have their primary.
-	// Without datasets it runs in the first of these clusters until it is moved.
+	// Clusters lists the clusters that have the objects. The application runs where its Datasets have their primary.
+	// Without Datasets, it runs in the first of these clusters until it is moved.
 	// +kubebuilder:validation:MinItems=2
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=map
 	// +listMapKey=name
 	Clusters []StandbyCluster `json:"clusters"`
-	// Include names resources to select beside the usual ones: ConfigMaps, Secrets, ServiceAccounts,
-	// claims, Services, Deployments, StatefulSets, DaemonSets, CronJobs, autoscalers, disruption
-	// budgets, Ingresses and NetworkPolicies.
+	// Include adds resources to the default set: ConfigMaps, Secrets, ServiceAccounts, PersistentVolumeClaims,
+	// Services, Deployments, StatefulSets, DaemonSets, CronJobs, HorizontalPodAutoscalers, PodDisruptionBudgets,
+	// Ingresses and NetworkPolicies.
 	// +kubebuilder:validation:MaxItems=32
 	// +listType=atomic
 	Include []StandbyResource `json:"include,omitempty"`
-	// Exclude names usual resources that are not selected, such as secrets.
+	// Exclude removes resources, such as secrets, from the default set.
 	// +kubebuilder:validation:MaxItems=16
 	// +kubebuilder:validation:items:Enum=configmaps;secrets;serviceaccounts;persistentvolumeclaims;services;deployments;statefulsets;daemonsets;cronjobs;horizontalpodautoscalers;poddisruptionbudgets;ingresses;networkpolicies
 	// +listType=set
 	Exclude []string `json:"exclude,omitempty"`
 }
 
-// StandbyCluster is one cluster of a standby application, and what things are called there.
-// Clusters that use the same key in Registries or Hosts mean the same thing by its values.
+// StandbyCluster is one cluster of a standby application, with its registries and host names. When an object is copied,
+// each value is replaced by the target cluster's value for the same key.
 type StandbyCluster struct {
-	// Name is the cluster's.
+	// Name is the name of the cluster.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Name string `json:"name"`
-	// Registries are the beginnings of images here, such as {apps: registry.north.example/pay}.
+	// Registries maps keys to this cluster's image prefixes, such as {apps: registry.north.example/pay}.
 	// +kubebuilder:validation:MaxProperties=16
 	Registries map[string]StandbyName `json:"registries,omitempty"`
-	// Hosts are DNS names here, with all names below them, such as {web: north.example.test}.
+	// Hosts maps keys to this cluster's DNS names, such as {web: north.example.test}. Each entry also covers its
+	// subdomains.
 	// +kubebuilder:validation:MaxProperties=16
 	Hosts map[string]StandbyName `json:"hosts,omitempty"`
 }
@@ -74,14 +76,14 @@ type StandbyCluster struct {
 // +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9._:/]*[a-z0-9])?$`
 type StandbyName string
 
-// StandbyResource names a resource whose objects are in namespaces.
-// +kubebuilder:validation:XValidation:rule="!(self.apiVersion in ['v1', 'batch/v1'] && self.resource in ['pods', 'jobs', 'events'])",message="pods, Jobs and events belong to one cluster, and a copy would run or happen again: take it out"
+// StandbyResource names a namespaced resource.
+// +kubebuilder:validation:XValidation:rule="!(self.apiVersion in ['v1', 'batch/v1'] && self.resource in ['pods', 'jobs', 'events'])",message="pods, Jobs and events cannot be copied, because they would run or occur again in the other cluster: remove this entry"
 type StandbyResource struct {
-	// APIVersion is such as monitoring.coreos.com/v1.
+	// APIVersion is the resource's group and version, such as monitoring.coreos.com/v1.
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^([a-z0-9][-a-z0-9.]*/)?[a-z0-9]+$`
 	APIVersion string `json:"apiVersion"`
-	// Resource is the plural in lower case, such as servicemonitors.
+	// Resource is the lower-case plural name, such as servicemonitors.
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z][-a-z0-9]*$`
 	Resource string `json:"resource"`
@@ -143,21 +145,22 @@ func (a *Application) DatasetNames() []string {
 	return a.Spec.Datasets
 }
 
-// StandbyStatus is the direction in which an application's objects flow, and how far they have come.
+// StandbyStatus shows which cluster a standby application is copied from, and the state of each copy.
 type StandbyStatus struct {
 	// Active is the cluster whose objects are copied, and whose workloads run.
 	Active string `json:"active,omitempty"`
-	// Epoch grows with each change of Active. No object is overwritten from a lower one.
+	// Epoch increases whenever the active cluster changes. An object is never overwritten with data from an earlier
+	// epoch.
 	Epoch int64 `json:"epoch,omitempty"`
 	// Former are the clusters that were active before.
 	Former []string `json:"former,omitempty"`
-	// Checkpoints say, by resource, up to which resource version the deletions in Active have
-	// become tombstones.
+	// Checkpoints maps each resource to the resource version up to which deletions in the active cluster have been
+	// recorded as tombstones.
 	Checkpoints map[string]string `json:"checkpoints,omitempty"`
-	// Tombstones are the deletions that some clusters have not followed yet.
+	// Tombstones lists the deletions that some clusters have not applied yet.
 	// +kubebuilder:validation:MaxItems=1000
 	Tombstones []StandbyTombstone `json:"tombstones,omitempty"`
-	// Clusters say what each cluster holds and lacks.
+	// Clusters shows the state of the copy in each cluster.
 	// +listType=map
 	// +listMapKey=name
 	Clusters []StandbyClusterStatus `json:"clusters,omitempty"`
@@ -165,22 +168,22 @@ type StandbyStatus struct {
 
 // StandbyTombstone records that an object was seen to be deleted in the active cluster.
 type StandbyTombstone struct {
-	// Resource is such as deployments.apps.
+	// Resource is the object's resource, such as deployments.apps.
 	Resource string `json:"resource"`
-	// Name is the object's.
+	// Name is the name of the deleted object.
 	Name string `json:"name"`
-	// UID is that of the deleted object.
+	// UID is the UID of the deleted object.
 	UID string `json:"uid"`
-	// Clusters have not followed yet.
+	// Clusters lists the clusters that have not applied the deletion yet.
 	Clusters []string `json:"clusters"`
 }
 
 // StandbyClusterStatus is one cluster of a standby application.
 type StandbyClusterStatus struct {
-	// Name is the cluster's.
+	// Name is the name of the cluster.
 	Name string `json:"name"`
-	// Objects counts the application's objects there.
+	// Objects counts the application's objects in the cluster.
 	Objects int32 `json:"objects"`
-	// Checks say what the cluster lacks to run them. They are part of the application's preflight.
+	// Checks report what the cluster is missing to run the objects. They are part of the application's preflight.
 	Checks []PreflightCheck `json:"checks,omitempty"`
 }

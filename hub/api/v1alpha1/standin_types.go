@@ -6,7 +6,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// StandInPolicy says whether an asynchronous member may take a synchronous standby's place.
+// StandInPolicy says whether an asynchronous replica may temporarily replace a synchronous standby.
 // +kubebuilder:validation:Enum=Automatic;Never
 type StandInPolicy string
 
@@ -16,19 +16,19 @@ const (
 	StandInNever     StandInPolicy = "Never"
 )
 
-// ReasonStandIn is the reason of the condition Protected while a stand-in holds a synchronous
-// standby's place in the sync set.
+// ReasonStandIn is the reason of the Protected condition while a stand-in replaces a synchronous standby in the sync
+// set.
 const ReasonStandIn = "StandIn"
 
 // Replacement is the state of replacing synchronous standbys that are unavailable, restart or
 // are under maintenance.
 type Replacement struct {
-	// Epoch is the one at which the other fields hold.
+	// Epoch is the epoch to which the other fields apply.
 	Epoch int64 `json:"epoch"`
-	// Leaving are members of the sync set that may leave it soon. Replicas are told not to count on them.
+	// Leaving lists the replicas that may soon leave the sync set. The other replicas are told not to rely on them.
 	// +kubebuilder:validation:MaxItems=16
 	Leaving []string `json:"leaving,omitempty"`
-	// StandIns are the asynchronous members that the primary is told to wait for.
+	// StandIns lists the asynchronous replicas that the primary is configured to wait for.
 	// +kubebuilder:validation:MaxItems=16
 	StandIns []string `json:"standIns,omitempty"`
 	// Optional is true when the stand-ins replace no standby of this epoch, as after a failover.
@@ -36,13 +36,13 @@ type Replacement struct {
 	Optional bool `json:"optional,omitempty"`
 }
 
-// FirstStandby is the member that a new primary waits for from its first write on, until it has
-// joined the sync set.
+// FirstStandby is the replica that a new primary waits for, from its first write until that replica has joined the sync
+// set.
 type FirstStandby struct {
-	// Cluster holds the standby.
+	// Cluster is the cluster that runs the standby.
 	// +kubebuilder:validation:MaxLength=63
 	Cluster string `json:"cluster"`
-	// Epoch is that of the new primary.
+	// Epoch is the epoch of the new primary.
 	Epoch int64 `json:"epoch"`
 	// Since is when the new primary first reported that it runs.
 	Since *metav1.MicroTime `json:"since,omitempty"`

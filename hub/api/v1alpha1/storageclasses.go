@@ -1,9 +1,9 @@
 package v1alpha1
 
-// StorageClassMapping says which of a cluster's storage classes serves a class of the fleet.
+// StorageClassMapping maps a fleet-wide storage class name to a StorageClass in one cluster.
 type StorageClassMapping struct {
-	// Name is the class of the fleet, such as fast. Templates name it, and clusters that
-	// map the same name serve the same purpose with their classes.
+	// Name is the fleet-wide name that templates use, such as fast. Each cluster maps it to its own equivalent
+	// StorageClass.
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`
 	Name string `json:"name"`

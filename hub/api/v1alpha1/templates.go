@@ -1,6 +1,7 @@
 package v1alpha1
 
-// What the hub adds to templates, so that tools find it as they find a cluster. None of it is placed.
+// Values that the hub adds to templates, so that tools can treat the hub like a cluster. They are not copied to
+// clusters.
 const (
 	// DummyClusterIP is the cluster IP of a placed Service that names none. It leads nowhere (RFC 7600).
 	DummyClusterIP = "192.0.0.8"
@@ -15,5 +16,5 @@ const (
 // template's resource version also changes with its status; this digest does not.
 const AnnotationTemplateDigest = "tripod.dev/template-digest"
 
-// ConditionNotice of a Placement names what has arrived, and will not work as its author may expect.
+// ConditionNotice on a Placement lists objects that were applied but will not work as their author may expect.
 const ConditionNotice = "Notice"

@@ -27,7 +27,7 @@ const (
 	AnnotationTerminalDigest = "terminal.tripod.dev/digest"
 )
 
-// TerminalWay is how a person gets into a pod.
+// TerminalWay is the method of access to a pod.
 // +kubebuilder:validation:Enum=Exec;Attach;Debug;Tunnel
 type TerminalWay string
 
@@ -51,9 +51,8 @@ const (
 	PermissionDenied  Permission = "Denied"
 )
 
-// TerminalPolicy says who gets into pods through the gateway. In a cluster that a policy
-// governs, a terminal needs a rule. The first rule that fits counts; policies are read in
-// order of name.
+// TerminalPolicy controls who can open terminals in pods through the gateway. In a cluster that a policy covers, each
+// session must match a rule. Policies are evaluated in order of name, and the first matching rule applies.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:scope=Cluster
@@ -63,7 +62,7 @@ type TerminalPolicy struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// Spec says which clusters are governed, and by which rules.
+	// Spec lists the clusters that the policy covers, and its rules.
 	Spec TerminalPolicySpec `json:"spec"`
 }
 
@@ -78,80 +77,79 @@ type TerminalPolicyList struct {
 
 func init() { register(&TerminalPolicy{}, &TerminalPolicyList{}) }
 
-// NamePattern is a name in which * stands for any text.
+// NamePattern is a name in which * matches any text.
 // +kubebuilder:validation:MaxLength=253
 // +kubebuilder:validation:Pattern=`^[a-z0-9*][-a-z0-9.*]*$`
 type NamePattern string
 
-// TerminalPolicySpec is what a TerminalPolicy wants.
+// TerminalPolicySpec lists the clusters that a policy covers, and its rules.
 type TerminalPolicySpec struct {
-	// Clusters are governed by this policy; * stands for any text. All clusters if absent.
+	// Clusters lists the clusters that the policy covers. * matches any text. The default is all clusters.
 	// +kubebuilder:validation:MaxItems=512
 	// +listType=set
 	Clusters []NamePattern `json:"clusters,omitempty"`
-	// Rules let people in. Without rules the policy lets nobody in.
+	// Rules grant access. A policy without rules grants none.
 	// +kubebuilder:validation:MaxItems=32
 	// +listType=map
 	// +listMapKey=name
 	Rules []TerminalRule `json:"rules,omitempty"`
 }
 
-// TerminalRule lets some people into some pods.
+// TerminalRule grants users access to pods.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.users) || has(self.groups)",message="name users or groups; the group system:authenticated is everybody"
-// +kubebuilder:validation:XValidation:rule="!has(self.programs) || !has(self.ways) || self.ways.all(w, w == 'Exec')",message="only Exec names its program: give the other ways a rule without programs"
-// +kubebuilder:validation:XValidation:rule="!has(self.runAs) || !has(self.ways) || !('Tunnel' in self.ways)",message="a Tunnel is always opened in the person's own name: give it a rule without runAs"
+// +kubebuilder:validation:XValidation:rule="has(self.users) || has(self.groups)",message="set users or groups; use the group system:authenticated to match all users"
+// +kubebuilder:validation:XValidation:rule="!has(self.programs) || !has(self.ways) || self.ways.all(w, w == 'Exec')",message="programs only applies to Exec: put the other ways in a rule without programs"
+// +kubebuilder:validation:XValidation:rule="!has(self.runAs) || !has(self.ways) || !('Tunnel' in self.ways)",message="runAs cannot be used with Tunnel, which always runs as the requesting user: put Tunnel in a rule without runAs"
 type TerminalRule struct {
-	// Name stands in sessions and in the audit log.
+	// Name identifies the rule in TerminalSessions and in the audit log.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Name string `json:"name"`
-	// Users are let in, by their names in the hub.
+	// Users lists the hub users that the rule applies to.
 	// +kubebuilder:validation:MaxItems=256
 	// +kubebuilder:validation:items:MaxLength=253
 	// +listType=set
 	Users []string `json:"users,omitempty"`
-	// Groups are let in, by their names in the hub.
+	// Groups lists the hub groups that the rule applies to.
 	// +kubebuilder:validation:MaxItems=64
 	// +kubebuilder:validation:items:MaxLength=253
 	// +listType=set
 	Groups []string `json:"groups,omitempty"`
-	// Namespaces limit the rule; * stands for any text. All if absent.
+	// Namespaces limits the rule to these namespaces. * matches any text. The default is all namespaces.
 	// +kubebuilder:validation:MaxItems=256
 	// +listType=set
 	Namespaces []NamePattern `json:"namespaces,omitempty"`
-	// Pods limit the rule by name; * stands for any text. All if absent.
+	// Pods limits the rule to pods with these names. * matches any text. The default is all pods.
 	// +kubebuilder:validation:MaxItems=64
 	// +listType=set
 	Pods []NamePattern `json:"pods,omitempty"`
-	// Ways are Exec, Attach, Debug (an ephemeral container) and Tunnel (port-forward and
-	// other connections, whose content is not recorded). Exec alone if absent.
+	// Ways lists the allowed access methods: Exec, Attach, Debug (an ephemeral container) and Tunnel (port-forward and
+	// other connections, whose content is not recorded). The default is Exec only.
 	// +kubebuilder:validation:MaxItems=4
 	// +listType=set
 	Ways []TerminalWay `json:"ways,omitempty"`
-	// Programs are all that Exec may start. Any program if absent.
+	// Programs lists the commands that Exec may start. By default any command is allowed.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	// +listType=atomic
 	Programs []TerminalProgram `json:"programs,omitempty"`
-	// Images are all that Debug may start; * stands for any text. Any image if absent.
+	// Images lists the images that Debug may start. * matches any text. By default any image is allowed.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=32
 	// +kubebuilder:validation:items:MaxLength=512
 	// +listType=set
 	Images []string `json:"images,omitempty"`
-	// RunAs is the user that the cluster's RBAC judges instead of the person, who then
-	// needs no right to exec in the cluster itself.
+	// RunAs is the user that the cluster's RBAC authorizes instead of the requesting user. The requesting user then
+	// needs no exec permission in the cluster.
 	RunAs *TerminalIdentity `json:"runAs,omitempty"`
-	// MaxDuration ends a session; 1h if absent.
+	// MaxDuration is the time after which a session is ended. The default is 1h.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
-	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s') && duration(self) <= duration('24h')",message="write a time between 1s and 24h, such as 30m"
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s') && duration(self) <= duration('24h')",message="must be a duration between 1s and 24h, such as 30m"
 	MaxDuration *metav1.Duration `json:"maxDuration,omitempty"`
-	// Approval makes each session wait for a second person.
+	// Approval requires a second user to approve each session.
 	Approval *TerminalApproval `json:"approval,omitempty"`
-	// Unrecorded says whether a session begins and goes on when the hub cannot record it;
-	// Denied if absent.
+	// Unrecorded says whether a session may start or continue when the hub cannot record it. The default is Denied.
 	Unrecorded Permission `json:"unrecorded,omitempty"`
 	// PipedInput applies to input without a terminal, as in kubectl exec -i and kubectl cp. It is
 	// Recorded, which is the default, Counted, which records only its size, or Denied.
@@ -171,44 +169,46 @@ const (
 
 // TerminalProgram is one command line that Exec may start.
 type TerminalProgram struct {
-	// Command is the program, as it must be typed, and one pattern for each argument. In an
-	// argument * stands for any text without a slash, but not for ".." or a leading dash.
-	// A shell or another program that starts programs fits only letter for letter, without input.
+	// Command is the executable, exactly as it must be typed, followed by one pattern for each argument. In an
+	// argument, * matches any text without a slash, except ".." and a leading dash. A shell, or another command that
+	// starts commands, must match literally and gets no input.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=32
 	// +kubebuilder:validation:items:MaxLength=1024
 	// +listType=atomic
 	Command []string `json:"command"`
-	// MoreArguments says whether any further arguments may follow; Denied if absent.
+	// MoreArguments says whether additional arguments are allowed. The default is Denied.
 	MoreArguments Permission `json:"moreArguments,omitempty"`
-	// Input says whether the program may read what the person types; Denied if absent.
+	// Input says whether the command may read the user's input. The default is Denied.
 	Input Permission `json:"input,omitempty"`
 }
 
 // TerminalIdentity is a user in a cluster.
 type TerminalIdentity struct {
-	// User is the name that the cluster is told.
+	// User is the user name that the gateway presents to the cluster.
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[!-~]+$`
-	// +kubebuilder:validation:XValidation:rule="!self.startsWith('system:')",message="names that begin with system: are the cluster's own: choose another, and bind a role to it"
+	// +kubebuilder:validation:XValidation:rule="!self.startsWith('system:')",message="names that start with system: are reserved by Kubernetes: choose another name, and bind a role to it"
 	User string `json:"user"`
 }
 
-// TerminalApproval says whose word a session needs.
+// TerminalApproval says who must approve a session.
 type TerminalApproval struct {
-	// Groups limit the approvers, who also need create on terminalsessions/approve.
+	// Groups limits approvers to members of these groups. Approvers also need the permission to create
+	// terminalsessions/approve.
 	// +kubebuilder:validation:MaxItems=64
 	// +kubebuilder:validation:items:MaxLength=253
 	// +listType=set
 	Groups []string `json:"groups,omitempty"`
-	// ValidFor is how long a request waits for approval, and an approval for its use; 15m if absent.
+	// ValidFor is how long a request waits for approval, and how long an unused approval stays valid. The default is
+	// 15m.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
-	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s') && duration(self) <= duration('24h')",message="write a time between 1s and 24h, such as 15m"
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s') && duration(self) <= duration('24h')",message="must be a duration between 1s and 24h, such as 15m"
 	ValidFor *metav1.Duration `json:"validFor,omitempty"`
 }
 
-// TerminalSession is one stay of a person in a pod under a TerminalPolicy. The hub writes it.
+// TerminalSession records one user's session in a pod under a TerminalPolicy. The hub creates and updates it.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:scope=Cluster
@@ -223,9 +223,9 @@ type TerminalSession struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// Spec is what the person asked for, and the terms of the rule that fits.
+	// Spec holds the user's request and the settings of the matching rule.
 	Spec TerminalSessionSpec `json:"spec"`
-	// Status is how far the session is. It is no subresource, because viewers may read every status.
+	// Status is the state of the session. It is not a subresource, because viewers may read every status subresource.
 	Status TerminalSessionStatus `json:"status,omitempty"`
 }
 
@@ -240,50 +240,50 @@ type TerminalSessionList struct {
 
 func init() { register(&TerminalSession{}, &TerminalSessionList{}) }
 
-// TerminalSessionSpec is a request for a terminal. The gateway bounds its size.
+// TerminalSessionSpec is a request for a terminal. The gateway limits its size.
 type TerminalSessionSpec struct {
-	// User is the person's name in the hub.
+	// User is the hub user who requested the session.
 	User string `json:"user"`
-	// Impersonator has asked in the user's name.
+	// Impersonator is the user who made the request by impersonating that user.
 	Impersonator string `json:"impersonator,omitempty"`
 	// As is the rule's runAs user.
 	As string `json:"as,omitempty"`
-	// Cluster has the pod.
+	// Cluster is the pod's cluster.
 	Cluster string `json:"cluster"`
-	// Namespace has the pod.
+	// Namespace is the pod's namespace.
 	Namespace string `json:"namespace,omitempty"`
-	// Pod is absent for a Tunnel to something else.
+	// Pod is the pod's name. It is absent for a Tunnel to something other than a pod.
 	Pod string `json:"pod,omitempty"`
-	// Container is absent for the pod's only container.
+	// Container is the container's name. It is absent if the request uses the pod's only container.
 	Container string `json:"container,omitempty"`
 	// Way is Exec, Attach, Debug or Tunnel.
 	Way TerminalWay `json:"way"`
-	// Command is the program and its arguments.
+	// Command is the executable and its arguments.
 	// +listType=atomic
 	Command []string `json:"command,omitempty"`
-	// Image is that of a new ephemeral container.
+	// Image is the image of a new ephemeral container.
 	Image string `json:"image,omitempty"`
 	// Debugger is that container as JSON, without its name.
 	Debugger string `json:"debugger,omitempty"`
 	// Path is the method and the URL of a Tunnel.
 	Path string `json:"path,omitempty"`
-	// Input is true if the program reads what the person types.
+	// Input is true if the command reads the user's input.
 	Input bool `json:"input,omitempty"`
-	// TTY is true if the program has a terminal.
+	// TTY is true if the command has a terminal.
 	TTY bool `json:"tty,omitempty"`
-	// PipedInput is the rule's, in a session that has input and no terminal.
+	// PipedInput is the rule's pipedInput setting, for a session that has input but no terminal.
 	PipedInput PipedInput `json:"pipedInput,omitempty"`
-	// Policy has the rule.
+	// Policy is the TerminalPolicy that contains the matching rule.
 	Policy string `json:"policy"`
-	// Rule fits the request.
+	// Rule is the name of the matching rule.
 	Rule string `json:"rule"`
-	// MaxDuration ends the session.
+	// MaxDuration is the time after which the session is ended.
 	MaxDuration metav1.Duration `json:"maxDuration"`
-	// Approval is the rule's.
+	// Approval is the rule's approval requirement.
 	Approval *TerminalApproval `json:"approval,omitempty"`
 }
 
-// TerminalPhase is how far a session is.
+// TerminalPhase is the state of a session.
 // +kubebuilder:validation:Enum=Pending;Approved;Running;Ended
 type TerminalPhase string
 
@@ -295,33 +295,33 @@ const (
 	TerminalEnded    TerminalPhase = "Ended"
 )
 
-// TerminalSessionStatus is what became of a request.
+// TerminalSessionStatus is the state of a session.
 type TerminalSessionStatus struct {
-	// Phase is Pending (for approval), Approved (and not used yet), Running or Ended.
+	// Phase is Pending (waiting for approval), Approved (not used yet), Running or Ended.
 	Phase TerminalPhase `json:"phase,omitempty"`
-	// Approver is the second person.
+	// Approver is the user who approved the session.
 	Approver string `json:"approver,omitempty"`
-	// ApprovedAt is when the approver agreed.
+	// ApprovedAt is when the session was approved.
 	ApprovedAt *metav1.Time `json:"approvedAt,omitempty"`
 	// Member is the hub member that serves the session and keeps its recording.
 	Member string `json:"member,omitempty"`
-	// StartedAt is when the request went to the cluster.
+	// StartedAt is when the request was forwarded to the cluster.
 	StartedAt *metav1.Time `json:"startedAt,omitempty"`
-	// EndedAt is when the session became Ended.
+	// EndedAt is when the session ended.
 	EndedAt *metav1.Time `json:"endedAt,omitempty"`
-	// EndedBy is the person who has ended or rejected the session.
+	// EndedBy is the user who ended or rejected the session.
 	EndedBy string `json:"endedBy,omitempty"`
 	// Reason says why the session ended.
 	Reason string `json:"reason,omitempty"`
-	// Recording is known when the session has ended.
+	// Recording identifies the recording. It is set when the session has ended.
 	Recording *TerminalRecording `json:"recording,omitempty"`
-	// Unrecorded says why the recording, or its end, is missing.
+	// Unrecorded explains why the recording is missing or incomplete.
 	Unrecorded string `json:"unrecorded,omitempty"`
 }
 
-// TerminalRecording identifies the text of a recording.
+// TerminalRecording identifies the content of a recording.
 type TerminalRecording struct {
-	// Bytes is its length.
+	// Bytes is the size of the recording.
 	Bytes int64 `json:"bytes"`
 	// Digest is "sha256:" and the hash in hexadecimal.
 	Digest string `json:"digest"`
@@ -330,6 +330,6 @@ type TerminalRecording struct {
 // TerminalWord is the body of a request to approve or end a session.
 // +kubebuilder:object:generate=false
 type TerminalWord struct {
-	// Reason goes into the audit log, and to the person whose session ends.
+	// Reason is written to the audit log, and shown to the user whose session is ended.
 	Reason string `json:"reason,omitempty"`
 }

@@ -23,8 +23,8 @@ const (
 
 // VerificationPolicy configures the comparison of table contents between the primary and its replicas.
 type VerificationPolicy struct {
-	// Schedule has the five fields of a crontab line, or is @hourly, @daily, @weekly or @monthly, in
-	// UTC. Without a schedule, only `tripodctl verify` starts a verification.
+	// Schedule is a five-field cron expression, or @hourly, @daily, @weekly or @monthly. Times are in UTC. Without a
+	// schedule, only `tripodctl verify` starts a verification.
 	// +kubebuilder:validation:MaxLength=128
 	Schedule string `json:"schedule,omitempty"`
 	// DutyPercent is the share of the time during which a verification reads the databases. The
@@ -76,7 +76,7 @@ type VerificationStatus struct {
 
 // VerificationProgress is the progress of the comparison with one replica.
 type VerificationProgress struct {
-	// Cluster holds the replica that is being compared.
+	// Cluster is the cluster whose replica is being compared.
 	// +kubebuilder:validation:MaxLength=63
 	Cluster string `json:"cluster"`
 	// Table is the table that is being compared.
@@ -88,7 +88,7 @@ type VerificationProgress struct {
 
 // ReplicaVerification is the result of comparing one replica with the primary.
 type ReplicaVerification struct {
-	// Cluster holds the replica.
+	// Cluster is the cluster that runs the replica.
 	// +kubebuilder:validation:MaxLength=63
 	Cluster string `json:"cluster"`
 	// Result is Equal, Different or Incomplete. A Different replica is not promoted. It stays

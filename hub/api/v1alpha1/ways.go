@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// Who can say what to a run. The run's message, tripodctl, the API and the hub's admission all
-// read these rules, so that a word is offered exactly where it counts.
+// This file defines which approvals and actions a run accepts. The run's message, tripodctl, the API and the hub's
+// admission all use these rules, so that a command is offered exactly when it would have an effect.
 
-// CauseWordRefused is the cause in the 409 for an Approval that would not count.
+// CauseWordRefused is the cause in the 409 response to an Approval that would have no effect.
 const CauseWordRefused = "WordRefused"
 
-// Way is one thing that a person can do about a run now.
+// Way is one action that a user can currently take on a run.
 // +kubebuilder:object:generate=false
 type Way struct {
 	// Step is that of the Approval; empty where Command makes none for this run.
@@ -21,7 +21,7 @@ type Way struct {
 	Who, Command string
 }
 
-// Ways are the answers to the run's questions, then the words that steer the run.
+// Ways returns the answers to the run's approval gates, followed by the actions that control the run.
 func (r *RecoveryRun) Ways() []Way {
 	var ways []Way
 	for _, q := range r.Questions() {
@@ -40,7 +40,7 @@ func (r *RecoveryRun) Ways() []Way {
 		}
 	}
 	for _, name := range r.Status.WaitingRuns {
-		ways = append(ways, Way{"", "the people whom run " + name + " names", "tripodctl run " + name})
+		ways = append(ways, Way{"", "the approvers listed by run " + name, "tripodctl run " + name})
 	}
 	const movers = "an operator or the application's team"
 	switch st, app := &r.Status, r.Spec.Application; {
@@ -54,7 +54,7 @@ func (r *RecoveryRun) Ways() []Way {
 	return ways
 }
 
-// WayToAnswer says who can agree to a question, and how far the count is.
+// WayToAnswer says who can approve a question, and how many approvals it has.
 func (r *RecoveryRun) WayToAnswer(q Question) Way {
 	way := Way{q.Step, "approvers", "tripodctl approve " + r.Name}
 	if groups := r.ApprovalPolicy(nil).Groups; len(groups) > 0 {
@@ -105,8 +105,8 @@ func (r *RecoveryRun) BareMessage() string {
 	return strings.TrimSuffix(r.Status.Message, r.Signpost())
 }
 
-// Refuses says why a word would not count now, and what would; empty if the word counts. The
-// person is judged only in a word that the server has stamped, and RBAC is not asked.
+// Refuses explains why an Approval would have no effect now, and what would. It is empty if the Approval counts. The
+// approver is checked only if the server has set it, and RBAC is not checked.
 func (r *RecoveryRun) Refuses(word *ApprovalSpec) string {
 	step := cmp.Or(word.Step, StepApprove)
 	q, asked := r.Question(step)
@@ -122,7 +122,7 @@ func (r *RecoveryRun) Refuses(word *ApprovalSpec) string {
 	case !stops && step != StepResume && step != StepRetry:
 		why = fmt.Sprintf("is %s and has no open question %q", r.phaseText(), step)
 	case stops != (word.Decision == DecisionReject):
-		why = fmt.Sprintf("follows no %s with the decision %s", step, word.Decision)
+		why = fmt.Sprintf("does not accept the action %s with the decision %s", step, word.Decision)
 	default:
 		why = r.unsteerable(step)
 	}
@@ -132,15 +132,15 @@ func (r *RecoveryRun) Refuses(word *ApprovalSpec) string {
 	return "the run " + r.Name + " " + why + r.Signpost()
 }
 
-// discounts says why a word is no answer to an open question.
+// discounts explains why an Approval does not count for an open question.
 func (r *RecoveryRun) discounts(q Question, word *ApprovalSpec) string {
 	groups, yes := r.ApprovalPolicy(nil).Groups, word.Decision == DecisionApprove
 	member := len(groups) == 0 || slices.ContainsFunc(groups, func(g string) bool { return slices.Contains(word.ApproverGroups, g) })
 	switch ordered := r.Spec.OrderedBy(word.Approver); {
 	case ordered && yes:
-		return fmt.Sprintf("was ordered by %s, and goes on when another person agrees", word.Approver)
+		return fmt.Sprintf("was requested by %s, so another user must approve it", word.Approver)
 	case !ordered && !member && word.Approver != "":
-		return fmt.Sprintf("asks the groups %v, and %s is in none of them", groups, word.Approver)
+		return fmt.Sprintf("requires an approver in the groups %v, and %s is in none of them", groups, word.Approver)
 	case yes && !q.Loss.AcceptedBy(word.AcceptLoss):
 		return fmt.Sprintf("may lose writes (%s): repeat with %s if you accept that", q.Loss.Message, acceptFlag(q.Loss))
 	}
@@ -161,15 +161,15 @@ func (r *RecoveryRun) ToAttest(named string) (cluster, why string) {
 	}
 	switch {
 	case len(clusters) == 0:
-		return "", "is " + r.phaseText() + " and waits for no proof that a primary has stopped"
+		return "", "is " + r.phaseText() + " and is not waiting for proof that a primary has stopped"
 	// A run instead of another one may also wait for an earlier primary, which only the Dataset names.
 	case named != "" && !slices.Contains(clusters, named) && r.Spec.InsteadOf == "":
-		return "", fmt.Sprintf("waits for the stop of %v, not of %q", slices.Compact(clusters), named)
+		return "", fmt.Sprintf("is waiting for the primary to stop in %v, not in %q", slices.Compact(clusters), named)
 	}
 	return cmp.Or(named, clusters[0]), ""
 }
 
-// unsteerable says why one person's pause, resume, retry or abort would do nothing.
+// unsteerable explains why a pause, resume, retry or abort would have no effect.
 func (r *RecoveryRun) unsteerable(step string) string {
 	st := &r.Status
 	failed := func(a RunApplication) bool { return a.State == ApplicationFailed }
@@ -181,11 +181,11 @@ func (r *RecoveryRun) unsteerable(step string) string {
 	case step == StepPause:
 		return r.unpausable()
 	case step == StepRetry && (st.Stands() != RunWaves || !slices.ContainsFunc(st.Applications, failed)):
-		return "is " + r.phaseText() + ": there is nothing to try again"
+		return "is " + r.phaseText() + ": there is nothing to retry"
 	case step == StepResume && st.Phase != RunPaused:
 		return "is " + r.phaseText() + ", not paused"
 	case step == StepResume && !r.OneWordResumes():
-		return "is paused with " + st.Reason + ", and goes on by itself when that is over"
+		return "is paused with the reason " + st.Reason + ", and resumes automatically when that is resolved"
 	}
 	return ""
 }
@@ -195,12 +195,12 @@ func (r *RecoveryRun) unpausable() string {
 	case st.Phase == RunPaused && st.Reason != ReasonFenceUnproven && st.Reason != ReasonTargetLost:
 		return "is paused already"
 	case r.Spec.Action == ActionMaintenance:
-		return "is a maintenance, which is not paused: pause the run of its switchovers"
+		return "is a maintenance, which cannot be paused: pause its switchover run instead"
 	case r.Spec.ForPlan():
 	case r.Spec.Action == ActionDrill:
-		return "is the drill of one application, which is not paused"
+		return "is the drill of one application, which cannot be paused"
 	case r.Spec.Action.Planned() && r.Changed(), st.Phase == RunRouting:
-		return "is " + r.phaseText() + ", where a pause would keep clients waiting: it arrives or returns by itself"
+		return "is " + r.phaseText() + " and cannot be paused, because clients would have to wait: it completes or rolls back automatically"
 	}
 	return ""
 }
@@ -220,7 +220,7 @@ func (r *RecoveryRun) unabortable() string {
 	case st.Stands() == RunRouting || st.Stands() == RunVerifying:
 		return "has moved the primary already; when it is completed, " + back
 	case !r.Spec.Action.Planned():
-		return "is a failover under way, which cannot be undone; when it is completed, " + back
+		return "is a failover in progress, which cannot be undone; when it is completed, " + back
 	}
 	return ""
 }

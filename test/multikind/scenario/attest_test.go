@@ -112,7 +112,7 @@ func (f *Fleet) attests(t *testing.T, run string, people []string) {
 	_, err := attest(people[0])
 	saysError(t, err, "nothing was sworn")
 	_, err = attest(people[0], "--powered-off", remoteCenter)
-	saysError(t, err, "waits for the stop of ["+archiveHome+"]", remoteCenter)
+	saysError(t, err, "is waiting for the primary to stop in ["+archiveHome+"]", remoteCenter)
 	for range 2 {
 		says(t, must(t)(attest(people[0], "--powered-off", archiveHome, "--comment", "I stand in front of it")), "WITHOUT POWER", "s16:bob swears")
 	}
