@@ -1,5 +1,5 @@
-# Rules for Prometheus; docs/monitoring.md says how to load them, and alerts_test.yaml tests them.
-# Most of these metrics only the leader tells: aggregate over the hub's members.
+# Prometheus alerting rules. docs/monitoring.md explains how to load them, and alerts_test.yaml tests them.
+# Only the hub leader exports most of these metrics, so the expressions aggregate over all hub members.
 groups:
 - name: tripod
   rules:
@@ -8,14 +8,15 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: Clients cannot use {{ $labels.namespace }}/{{ $labels.application }}.
+      summary: Application {{ $labels.namespace }}/{{ $labels.application }} is unavailable to clients.
       runbook: tripodctl apps
   - alert: TripodApplicationDegraded
     expr: max by (namespace, application) (tripod_application_health{state=~"Degraded|Unknown"}) == 1
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: A part of {{ $labels.namespace }}/{{ $labels.application }} has failed or cannot be assessed, or its recovery would fail.
+      summary: Application {{ $labels.namespace }}/{{ $labels.application }} is degraded, or its health is unknown.
+      description: A component has failed or cannot be assessed, or a recovery would fail.
       runbook: tripodctl apps
   - alert: TripodPlacementUnavailable
     expr: min by (namespace, placement) (tripod_placement_condition{condition="Available"}) == 0
@@ -29,7 +30,7 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: Placement {{ $labels.namespace }}/{{ $labels.placement }} is not scheduled, applied and healthy in all of its clusters.
+      summary: Placement {{ $labels.namespace }}/{{ $labels.placement }} cannot be scheduled, or is not applied or not healthy in some cluster.
       runbook: tripodctl explain placement {{ $labels.namespace }}/{{ $labels.placement }}
   - alert: TripodScheduledDrillOverdue
     expr: min by (namespace, application) (tripod_application_condition{condition="DrillOnSchedule"}) == 0
@@ -49,28 +50,29 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: The next loss of the center of {{ $labels.namespace }}/{{ $labels.application }} would not be answered by itself.
-      description: Below its table, tripodctl apps says why and names the command that changes it.
+      summary: Application {{ $labels.namespace }}/{{ $labels.application }} would not fail over automatically if its data center were lost.
+      description: Run tripodctl apps. The notes below its table give the cause and the command that fixes it.
       runbook: tripodctl apps
   - alert: TripodObjectivesNotMet
     expr: max by (namespace, application) (tripod_application_objectives_met) == 0
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.namespace }}/{{ $labels.application }} has missed its RTO or RPO, or has no copy within its RPO."
+      summary: "{{ $labels.namespace }}/{{ $labels.application }} has missed its RTO or RPO, or has no replica within its RPO."
       runbook: tripodctl apps
   - alert: TripodPreflightFailed
     expr: max by (namespace, application, check, target) (tripod_preflight_result) == 2
     for: 15m
     labels: {severity: info}
     annotations:
-      summary: "{{ $labels.check }} fails for {{ $labels.namespace }}/{{ $labels.application }} in {{ $labels.target }}."
+      summary: "Preflight check {{ $labels.check }} fails for {{ $labels.namespace }}/{{ $labels.application }} in {{ $labels.target }}."
   - alert: TripodWALArchivingFailing
     expr: max by (namespace, application, target) (tripod_preflight_result{check="WALArchiving"}) >= 1
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: WAL of {{ $labels.namespace }}/{{ $labels.application }} is not archived in {{ $labels.target }}, so it fills the volume and point-in-time recovery falls behind.
+      summary: WAL archiving of {{ $labels.namespace }}/{{ $labels.application }} is failing in {{ $labels.target }}.
+      description: Unarchived WAL fills the volume, and point-in-time recovery falls behind.
       runbook: docs/databases.md#archive-and-restore
   - alert: TripodDatabaseVolumeNearlyFull
     expr: max by (namespace, application, target) (tripod_preflight_result{check="Room"}) == 2
@@ -84,7 +86,7 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: The image of {{ $labels.namespace }}/{{ $labels.application }} in {{ $labels.target }} has other collation versions than those that built its indexes.
+      summary: The image of {{ $labels.namespace }}/{{ $labels.application }} in {{ $labels.target }} has different collation versions from those that its indexes were built with.
       runbook: docs/databases.md#collation-versions
   - alert: TripodDatabaseWouldStopWithoutHub
     expr: max by (namespace, application) (tripod_preflight_result{check="HubOutage"}) >= 1
@@ -92,7 +94,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A database of {{ $labels.namespace }}/{{ $labels.application }} would stop accepting writes if the hub lost its majority.
-      description: tripodctl apps names the cause and the next command.
+      description: Run tripodctl apps to see the cause and the command that fixes it.
       runbook: docs/operations.md#when-the-hub-is-gone
   - alert: TripodHubLinkRelayed
     expr: max by (instance) (tripod_store_relayed_peers) > 0
@@ -106,39 +108,41 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: A run of plan {{ $labels.plan }} would not succeed now, or would wait for what is not there.
+      summary: A run of plan {{ $labels.plan }} would currently fail, or would block on something that is unavailable.
       runbook: tripodctl preflight --plan {{ $labels.plan }}
   - alert: TripodReadinessUnknown
     expr: absent(tripod_application_ready)
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: No hub member tells whether applications could be recovered; there is no leader, or no application.
+      summary: No hub member reports recovery readiness. Either the hub has no leader, or no Application exists.
   - alert: TripodEvidenceNotArchived
     expr: max(tripod_failover_evidence_not_archived) > 0
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: The evidence of {{ $value }} runs cannot be moved out of their journals; one that has grown to 512 KiB there is not added to.
-      runbook: the leader's log names each run and why (evidence is not archived yet)
+      summary: The hub cannot archive the evidence of {{ $value }} runs.
+      description: The evidence stays in the status of each run. Once it reaches 512 KiB there, no further records are added.
+      runbook: check the hub leader's log for warnings about evidence, which name each run and the cause
   - alert: TripodBreakerOpen
     expr: max(tripod_failover_breaker_open) == 1
     labels: {severity: critical}
     annotations:
-      summary: Losses in several centers stop every automatic action; a person decides.
+      summary: The circuit breaker is open because clusters were lost in several data centers.
+      description: The hub takes no automatic action. An operator must decide whether to fail over.
   - alert: TripodHubDataDiffer
     expr: max(tripod_store_data_differ) == 1
     for: 30s
     labels: {severity: critical}
     annotations:
-      summary: Members of the hub hold different data, and no majority of them agrees which are right.
-      runbook: tripodctl hub status names the members and says what to do
+      summary: Hub members have inconsistent data, and no majority agrees on one version.
+      runbook: tripodctl hub status
   - alert: TripodRunWaitsForPerson
     expr: max by (run) (tripod_run_waits_for_person) == 1
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: Run {{ $labels.run }} waits for a person.
+      summary: Run {{ $labels.run }} is waiting for an approval or an operator's action.
       runbook: tripodctl run {{ $labels.run }}
   - alert: TripodDrillOverdue
     expr: time() - max by (namespace, application) (tripod_application_last_drill_timestamp_seconds) > 180 * 86400
@@ -154,20 +158,20 @@ groups:
     for: 2m
     labels: {severity: warning}
     annotations:
-      summary: Hub member {{ $labels.instance }} does not answer; the next loss may take the hub's majority.
+      summary: Hub member {{ $labels.instance }} is down. The hub may lose its quorum if another member fails.
       runbook: tripodctl hub status
   - alert: TripodHubHasNoLeader
     expr: absent(tripod_store_leader == 1)
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: No hub member leads, or none is scraped; no loss is answered.
+      summary: The hub has no leader, or Prometheus cannot scrape it. Without a leader, no failover can happen.
       runbook: tripodctl hub status
   - alert: TripodHubLeaderChangesOften
     expr: max(delta(tripod_store_term[15m])) > 5
     labels: {severity: warning}
     annotations:
-      summary: The hub has had more than five elections in 15 minutes; look at its disks and its network.
+      summary: The hub has had more than five leader elections in 15 minutes. Check its disks and network.
       runbook: tripodctl hub status
   - alert: TripodHubStoreFillsUp
     expr: max(tripod_store_db_in_use_bytes / tripod_store_quota_bytes) > 0.8
@@ -180,33 +184,34 @@ groups:
     expr: tripod_store_no_space == 1
     labels: {severity: critical}
     annotations:
-      summary: Hub member {{ $labels.instance }} refuses writes that grow, for the quota or a full disk.
+      summary: Hub member {{ $labels.instance }} rejects writes that need more space, because its quota is exceeded or its disk is full.
       runbook: docs/hub-at-night.md
   - alert: TripodAuditRecordsLost
     expr: increase(tripod_audit_failures_total[10m]) > 0
     labels: {severity: critical}
     annotations:
-      summary: Hub member {{ $labels.instance }} serves requests that it cannot record; look at its disk.
+      summary: Hub member {{ $labels.instance }} is serving requests that it cannot write to the audit log. Check its disk.
   - alert: TripodTerminalRecordingsFillUp
     expr: tripod_terminal_recordings_used_ratio > 0.8
     labels: {severity: warning}
     annotations:
-      summary: Recordings fill {{ $value | humanizePercentage }} of terminal.maxSizeMB on hub member {{ $labels.instance }}; when it is full, no recorded terminal begins there.
+      summary: Terminal recordings use {{ $value | humanizePercentage }} of terminal.maxSizeMB on hub member {{ $labels.instance }}.
+      description: When the limit is reached, this member cannot start recorded terminal sessions.
       runbook: docs/terminal.md
   - alert: TripodCertificateExpires
     expr: max by (kind, name) (tripod_identity_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
     for: 1h
     labels: {severity: warning}
     annotations:
-      summary: The certificate of {{ $labels.kind }} {{ $labels.name }} ends within a week.
+      summary: The certificate of {{ $labels.kind }} {{ $labels.name }} expires within a week.
       runbook: tripodctl hub certificates
   - alert: TripodTrafficDriverBehind
     expr: max by (driver) (tripod_traffic_routes_behind) > 0
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: Traffic driver {{ $labels.driver }} has not carried out {{ $value }} routes; clients may be led to the wrong cluster.
-      runbook: the condition Switched of the GlobalServices says why
+      summary: Traffic driver {{ $labels.driver }} has not applied {{ $value }} routes, so clients may reach the wrong cluster.
+      runbook: check the Switched condition of the GlobalServices for the cause
 - name: tripod-clusters
   rules:
   - alert: TripodClusterLost
@@ -221,7 +226,7 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: Cluster {{ $labels.cluster }} is not {{ $labels.condition }}.
+      summary: The {{ $labels.condition }} condition of cluster {{ $labels.cluster }} is not True.
       runbook: tripodctl clusters
 - name: tripod-databases
   rules:
@@ -230,42 +235,42 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: Dataset {{ $labels.namespace }}/{{ $labels.dataset }} takes no writes.
+      summary: Dataset {{ $labels.namespace }}/{{ $labels.dataset }} is not accepting writes.
       runbook: tripodctl apps
   - alert: TripodDatasetUnprotected
     expr: min by (namespace, dataset) (tripod_dataset_condition{condition="Protected"}) == 0
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: Dataset {{ $labels.namespace }}/{{ $labels.dataset }} lacks copies that it declares.
+      summary: Dataset {{ $labels.namespace }}/{{ $labels.dataset }} has fewer working replicas than its spec requires.
       runbook: tripodctl apps
   - alert: TripodPrimaryFailed
     expr: max by (namespace, dataset, cluster, reason) (tripod_dataset_fault{role="Primary"}) == 1
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: The primary of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} has the fault {{ $labels.reason }}, and no failover has moved it.
+      summary: The primary of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} has failed ({{ $labels.reason }}) and has not been failed over.
       runbook: tripodctl apps
   - alert: TripodReplicaFailed
     expr: max by (namespace, dataset, cluster, reason) (tripod_dataset_fault{role="Replica"}) == 1
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: The replica of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} has the fault {{ $labels.reason }}.
+      summary: The replica of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} has failed ({{ $labels.reason }}).
       runbook: tripodctl apps
   - alert: TripodStandIn
     expr: max by (namespace, dataset, cluster) (tripod_dataset_stand_in) == 1
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: Commits of {{ $labels.namespace }}/{{ $labels.dataset }} wait for {{ $labels.cluster }}, which stands in for a synchronous standby.
+      summary: Commits of {{ $labels.namespace }}/{{ $labels.dataset }} wait for the replica in {{ $labels.cluster }}, which temporarily replaces a synchronous standby.
       runbook: tripodctl apps
   - alert: TripodCopyFarBehind
     expr: max by (namespace, dataset, cluster) (tripod_dataset_lag_seconds) > 300
     for: 10m
     labels: {severity: warning}
     annotations:
-      summary: The copy of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} is {{ $value | humanizeDuration }} behind.
+      summary: The replica of {{ $labels.namespace }}/{{ $labels.dataset }} in {{ $labels.cluster }} is {{ $value | humanizeDuration }} behind the primary.
       runbook: tripodctl apps
   - alert: TripodReplicaDiffers
     expr: max by (namespace, dataset, cluster, table, key_range) (tripod_dataset_replica_difference) == 1
@@ -285,7 +290,7 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: GlobalService {{ $labels.namespace }}/{{ $labels.service }} is not {{ $labels.condition }}.
+      summary: The {{ $labels.condition }} condition of GlobalService {{ $labels.namespace }}/{{ $labels.service }} is not True.
       runbook: kubectl -n {{ $labels.namespace }} describe gsvc {{ $labels.service }}
 - name: tripod-backups
   rules:
@@ -294,21 +299,21 @@ groups:
     for: 15m
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.namespace }}/{{ $labels.application }} has no backup within the age that policy {{ $labels.policy }} allows which was restored and checked."
+      summary: "{{ $labels.namespace }}/{{ $labels.application }} has no verified backup within the maximum age of policy {{ $labels.policy }}."
       runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
   - alert: TripodBackupsNotStored
     expr: min by (namespace, application, policy) (tripod_backup_stored) == 0
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: The stores of policy {{ $labels.namespace }}/{{ $labels.policy }} are not in different centers, available and locked.
+      summary: The backup stores of policy {{ $labels.namespace }}/{{ $labels.policy }} are unavailable, not locked, or not spread over several data centers.
       runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
   - alert: TripodBackupRetained
     expr: max by (namespace, application, policy, store) (tripod_backup_retained) > 0
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: An expired backup of {{ $labels.namespace }}/{{ $labels.application }} stays in store {{ $labels.store }}, because no newer one is good or a run needs it.
+      summary: An expired backup of {{ $labels.namespace }}/{{ $labels.application }} is kept in store {{ $labels.store }}, because no newer backup is verified or a run needs it.
       runbook: tripodctl backups {{ $labels.namespace }}/{{ $labels.application }}
   - alert: TripodBackupsFail
     expr: max by (namespace, application, policy, store) (tripod_backup_store_failures) > 1
