@@ -4,8 +4,8 @@
 // 	protoc        v3.21.12
 // source: driver/v1/driver.proto
 
-// tripod.driver.v1 is spoken between an agent and a dataset driver that runs
-// out of process, over a Unix socket, as CSI drivers are.
+// Package tripod.driver.v1 is the protocol between an agent and an out-of-process dataset driver. Like CSI,
+// it runs over a Unix socket.
 
 package driverv1
 
@@ -116,12 +116,12 @@ type IdentityResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	// zero_loss is true when the driver can hold a write until a sync set has it.
+	// zero_loss is true if the driver can delay acknowledging a write until the sync set has it.
 	ZeroLoss bool `protobuf:"varint,3,opt,name=zero_loss,json=zeroLoss,proto3" json:"zero_loss,omitempty"`
-	// guarded is not believed in version 1: see Observation.guarded.
+	// guarded is ignored in protocol version 1. See Observation.guarded.
 	Guarded bool `protobuf:"varint,4,opt,name=guarded,proto3" json:"guarded,omitempty"`
-	// protocol is the highest version of this contract that the driver speaks: 1.
-	// An agent refuses a driver that does not speak its own.
+	// protocol is the highest protocol version that the driver supports, currently 1. An agent rejects a driver
+	// that does not support the agent's version.
 	Protocol      uint32 `protobuf:"varint,5,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -196,7 +196,7 @@ type Dataset struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name      string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// cluster is the member this driver acts for.
+	// cluster is the cluster whose replica this driver manages.
 	Cluster       string            `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	Parameters    map[string]string `protobuf:"bytes,4,rep,name=parameters,proto3" json:"parameters,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
@@ -394,19 +394,19 @@ func (x *ObserveManyResponse) GetObserved() []*ObserveManyResponse_Observed {
 	return nil
 }
 
-// Call is a committed decision as the agent hands it on.
+// Call is a committed decision of the hub, as the agent passes it to the driver.
 type Call struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Incarnation uint64                 `protobuf:"varint,1,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Epoch       int64                  `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Dataset     *Dataset               `protobuf:"bytes,3,opt,name=dataset,proto3" json:"dataset,omitempty"`
-	// primary at epoch, and where it is reached.
+	// The cluster that is the primary in this epoch, and its address.
 	Primary        string   `protobuf:"bytes,4,opt,name=primary,proto3" json:"primary,omitempty"`
 	PrimaryAddress string   `protobuf:"bytes,5,opt,name=primary_address,json=primaryAddress,proto3" json:"primary_address,omitempty"`
 	SyncSet        []string `protobuf:"bytes,6,rep,name=sync_set,json=syncSet,proto3" json:"sync_set,omitempty"`
-	// known_zero_loss: the sync set of an epoch is never made smaller.
+	// True if the sync set never shrinks within an epoch.
 	ZeroLoss bool `protobuf:"varint,7,opt,name=zero_loss,json=zeroLoss,proto3" json:"zero_loss,omitempty"`
-	// revision of the committed decision; 0 for what the agent does by itself.
+	// The revision of the committed decision. It is 0 for an action that the agent takes on its own.
 	Revision      int64 `protobuf:"varint,8,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -501,8 +501,8 @@ func (x *Call) GetRevision() int64 {
 type ResyncRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Call  *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
-	// discard is an approved loss: what this side holds and the primary does
-	// not may go, after it was kept aside.
+	// discard is true if the data loss was approved. The driver may then discard writes that this replica has
+	// and the primary does not, after setting them aside.
 	Discard       bool `protobuf:"varint,2,opt,name=discard,proto3" json:"discard,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -555,11 +555,11 @@ func (x *ResyncRequest) GetDiscard() bool {
 type ResyncResponse struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Observation *Observation           `protobuf:"bytes,1,opt,name=observation,proto3" json:"observation,omitempty"`
-	// method that was used: None, Attach, Rewind or Copy.
+	// The method that was used: None, Attach, Rewind or Copy.
 	Method     string      `protobuf:"bytes,2,opt,name=method,proto3" json:"method,omitempty"`
 	Divergence *Divergence `protobuf:"bytes,3,opt,name=divergence,proto3" json:"divergence,omitempty"`
-	// diverged is why nothing was done: going on would discard writes that may have
-	// been acknowledged. Empty otherwise.
+	// diverged explains why nothing was done, if continuing would discard writes that may have been
+	// acknowledged. It is empty otherwise.
 	Diverged      string `protobuf:"bytes,4,opt,name=diverged,proto3" json:"diverged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -765,7 +765,7 @@ type Observation struct {
 	Role  Role                   `protobuf:"varint,1,opt,name=role,proto3,enum=tripod.driver.v1.Role" json:"role,omitempty"`
 	State string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	Epoch int64                  `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// position is the driver's; position_bytes grows with it on one timeline.
+	// position is in the driver's format. position_bytes increases with it within one timeline.
 	Position      string   `protobuf:"bytes,4,opt,name=position,proto3" json:"position,omitempty"`
 	PositionBytes int64    `protobuf:"varint,5,opt,name=position_bytes,json=positionBytes,proto3" json:"position_bytes,omitempty"`
 	Timeline      int64    `protobuf:"varint,6,opt,name=timeline,proto3" json:"timeline,omitempty"`
@@ -774,17 +774,17 @@ type Observation struct {
 	Acknowledges  []string `protobuf:"bytes,9,rep,name=acknowledges,proto3" json:"acknowledges,omitempty"`
 	Streaming     []string `protobuf:"bytes,10,rep,name=streaming,proto3" json:"streaming,omitempty"`
 	CaughtUp      []string `protobuf:"bytes,11,rep,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
-	// guarded is not believed in version 1: a driver is handed no proof of the primary
-	// role that runs out, so nothing of it stops by time. A dataset with protection
-	// ZeroLoss is refused for it.
+	// guarded is ignored in protocol version 1. An external driver receives no expiring lease, so it cannot
+	// fence itself after a timeout. A dataset with the protection ZeroLoss is therefore rejected for such a
+	// driver.
 	Guarded    bool   `protobuf:"varint,12,opt,name=guarded,proto3" json:"guarded,omitempty"`
 	GuardKnown bool   `protobuf:"varint,13,opt,name=guard_known,json=guardKnown,proto3" json:"guard_known,omitempty"`
 	Message    string `protobuf:"bytes,14,opt,name=message,proto3" json:"message,omitempty"`
-	// held_epoch is the last epoch at which this copy was the primary, and
-	// held_sync_set who surely held what was acknowledged then.
+	// held_epoch is the last epoch in which this replica was the primary. held_sync_set lists the replicas that
+	// were guaranteed to have every acknowledged write in that epoch.
 	HeldEpoch   int64    `protobuf:"varint,15,opt,name=held_epoch,json=heldEpoch,proto3" json:"held_epoch,omitempty"`
 	HeldSyncSet []string `protobuf:"bytes,16,rep,name=held_sync_set,json=heldSyncSet,proto3" json:"held_sync_set,omitempty"`
-	// copy is what the volume holds: Whole, Partial or Empty; empty if not known.
+	// copy describes the data on the volume: Whole, Partial or Empty. It is unset if that is unknown.
 	Copy          string `protobuf:"bytes,17,opt,name=copy,proto3" json:"copy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -941,8 +941,8 @@ func (x *Observation) GetCopy() string {
 
 type ObserveManyResponse_Observed struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// observation is missing where one copy would have held up the others: it is
-	// asked for by itself.
+	// observation is absent if observing this replica would have delayed the others. The agent then calls
+	// Observe for it.
 	Observation   *Observation `protobuf:"bytes,1,opt,name=observation,proto3" json:"observation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

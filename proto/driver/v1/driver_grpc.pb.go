@@ -4,8 +4,8 @@
 // - protoc             v3.21.12
 // source: driver/v1/driver.proto
 
-// tripod.driver.v1 is spoken between an agent and a dataset driver that runs
-// out of process, over a Unix socket, as CSI drivers are.
+// Package tripod.driver.v1 is the protocol between an agent and an out-of-process dataset driver. Like CSI,
+// it runs over a Unix socket.
 
 package driverv1
 
@@ -37,16 +37,14 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Driver has the contract of the Go interface failover/driver.Driver. Every
-// call that changes something carries (incarnation, epoch) and is idempotent:
-// done twice it has the effect of once. A driver that is not sure of the
-// direction of a resynchronisation refuses with FAILED_PRECONDITION; it refuses
-// an older incarnation or epoch with ABORTED.
+// Driver has the same contract as the Go interface failover/driver.Driver. Every call that changes something
+// carries an incarnation and an epoch, and must be idempotent. A driver must reject an older incarnation or
+// epoch with ABORTED. If it is unsure of the direction of a resync, it must return FAILED_PRECONDITION.
 type DriverClient interface {
 	Identity(ctx context.Context, in *IdentityRequest, opts ...grpc.CallOption) (*IdentityResponse, error)
 	Observe(ctx context.Context, in *ObserveRequest, opts ...grpc.CallOption) (*Observation, error)
-	// ObserveMany is Observe of many datasets at once. A driver that does not have it
-	// (UNIMPLEMENTED) is asked for each of them.
+	// ObserveMany observes several datasets in one call. If a driver returns UNIMPLEMENTED, the agent calls
+	// Observe for each dataset.
 	ObserveMany(ctx context.Context, in *ObserveManyRequest, opts ...grpc.CallOption) (*ObserveManyResponse, error)
 	Promote(ctx context.Context, in *Call, opts ...grpc.CallOption) (*Observation, error)
 	Demote(ctx context.Context, in *Call, opts ...grpc.CallOption) (*Observation, error)
@@ -158,16 +156,14 @@ func (c *driverClient) SetSyncSet(ctx context.Context, in *Call, opts ...grpc.Ca
 // All implementations must embed UnimplementedDriverServer
 // for forward compatibility.
 //
-// Driver has the contract of the Go interface failover/driver.Driver. Every
-// call that changes something carries (incarnation, epoch) and is idempotent:
-// done twice it has the effect of once. A driver that is not sure of the
-// direction of a resynchronisation refuses with FAILED_PRECONDITION; it refuses
-// an older incarnation or epoch with ABORTED.
+// Driver has the same contract as the Go interface failover/driver.Driver. Every call that changes something
+// carries an incarnation and an epoch, and must be idempotent. A driver must reject an older incarnation or
+// epoch with ABORTED. If it is unsure of the direction of a resync, it must return FAILED_PRECONDITION.
 type DriverServer interface {
 	Identity(context.Context, *IdentityRequest) (*IdentityResponse, error)
 	Observe(context.Context, *ObserveRequest) (*Observation, error)
-	// ObserveMany is Observe of many datasets at once. A driver that does not have it
-	// (UNIMPLEMENTED) is asked for each of them.
+	// ObserveMany observes several datasets in one call. If a driver returns UNIMPLEMENTED, the agent calls
+	// Observe for each dataset.
 	ObserveMany(context.Context, *ObserveManyRequest) (*ObserveManyResponse, error)
 	Promote(context.Context, *Call) (*Observation, error)
 	Demote(context.Context, *Call) (*Observation, error)

@@ -28,7 +28,7 @@ type AddMemberRequest struct {
 	Center string                 `protobuf:"bytes,3,opt,name=center,proto3" json:"center,omitempty"`
 	// Host name or IP without a port.
 	Address string `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
-	// The member whose place it takes; region and center then default to its.
+	// The member that the new one replaces. Its region and center are then the defaults.
 	Replaces      string `protobuf:"bytes,5,opt,name=replaces,proto3" json:"replaces,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -146,8 +146,8 @@ func (x *PromoteMemberRequest) GetName() string {
 type RemoveMemberRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// force accepts that the hub afterwards does not survive the loss of a
-	// center. The loss of the majority is never accepted.
+	// force allows the removal even if the hub could no longer survive the loss of a center. A removal that
+	// would lose the majority is always refused.
 	Force         bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -199,7 +199,7 @@ func (x *RemoveMemberRequest) GetForce() bool {
 
 type ChangeMemberResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What was done and what comes next, in words.
+	// A human-readable description of what was done and what comes next.
 	Message       string `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -244,8 +244,8 @@ func (x *ChangeMemberResponse) GetMessage() string {
 
 type BackupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// local takes what this member has applied, without asking the leader; for a
-	// hub without one.
+	// local backs up what this member has applied, without contacting the leader. Use it when the hub has no
+	// leader.
 	Local         bool `protobuf:"varint,1,opt,name=local,proto3" json:"local,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -413,7 +413,7 @@ func (x *BackupOrigin) GetSize() int64 {
 
 type CompactRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many revisions before the newest one stay.
+	// How many revisions before the newest one are kept.
 	Keep          int64 `protobuf:"varint,1,opt,name=keep,proto3" json:"keep,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -503,7 +503,7 @@ func (x *CompactResponse) GetRevision() int64 {
 
 type DefragmentRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The member; one that leads hands the leadership over first.
+	// The member to defragment. If it is the leader, it transfers the leadership first.
 	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -584,7 +584,7 @@ func (*RotateEncryptionRequest) Descriptor() ([]byte, []int) {
 
 type SetEncryptionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// An EncryptionConfiguration, as the hub makes it.
+	// An EncryptionConfiguration, as the hub generates it.
 	Configuration []byte `protobuf:"bytes,1,opt,name=configuration,proto3" json:"configuration,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -665,11 +665,12 @@ func (*SetEncryptionResponse) Descriptor() ([]byte, []int) {
 
 type RotateAuthorityRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// begin makes a new CA if there is no rotation yet, and has it trusted and issue.
+	// begin creates a new CA unless a rotation is in progress, and then makes the hub trust it and issue
+	// certificates from it.
 	Begin bool `protobuf:"varint,1,opt,name=begin,proto3" json:"begin,omitempty"`
-	// finish drops the old CA if nothing that is in use chains to it.
+	// finish removes the old CA if no certificate in use chains to it.
 	Finish bool `protobuf:"varint,2,opt,name=finish,proto3" json:"finish,omitempty"`
-	// Clusters and names of people that finish does not wait for.
+	// The clusters and users that finish does not wait for.
 	Without       []string `protobuf:"bytes,3,rep,name=without,proto3" json:"without,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -728,12 +729,12 @@ func (x *RotateAuthorityRequest) GetWithout() []string {
 
 type RotateAuthorityResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// settled, trust, issue or serve.
+	// The stage of the rotation: settled, trust, issue or serve.
 	Stage string `protobuf:"bytes,1,opt,name=stage,proto3" json:"stage,omitempty"`
-	// sha256:HEX of the CA in force, and of the one that follows it.
+	// The fingerprints (sha256:HEX) of the current CA and of the next one.
 	Present string `protobuf:"bytes,2,opt,name=present,proto3" json:"present,omitempty"`
 	Next    string `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
-	// What the next stage waits for, in words.
+	// Human-readable descriptions of what the next stage is waiting for.
 	Waits         []string `protobuf:"bytes,4,rep,name=waits,proto3" json:"waits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -835,7 +836,7 @@ func (*AuthoritiesRequest) Descriptor() ([]byte, []int) {
 
 type AuthoritiesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// PEM; the first one has signed the certificates that members show.
+	// The CA certificates in PEM. The first one signed the certificates that members present.
 	Certificates  []byte `protobuf:"bytes,1,opt,name=certificates,proto3" json:"certificates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -917,12 +918,12 @@ func (*AuthorityStandingRequest) Descriptor() ([]byte, []int) {
 type AuthorityStandingResponse struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Generation uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
-	// has_next: the member could issue by the CA that follows.
+	// True if the member can issue certificates from the next CA.
 	HasNext bool `protobuf:"varint,2,opt,name=has_next,json=hasNext,proto3" json:"has_next,omitempty"`
-	// sha256:HEX of the CAs of the certificates that its ports show.
+	// The fingerprints (sha256:HEX) of the CAs that issued the member's serving certificates.
 	Shows  []string         `protobuf:"bytes,3,rep,name=shows,proto3" json:"shows,omitempty"`
 	Agents []*AgentStanding `protobuf:"bytes,4,rep,name=agents,proto3" json:"agents,omitempty"`
-	// Certificates of the CA that is to go, which people and tools have shown.
+	// The certificates from the old CA that users and tools have presented.
 	Old           []*OldCertificate `protobuf:"bytes,5,rep,name=old,proto3" json:"old,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -997,11 +998,11 @@ type AgentStanding struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Cluster string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	Replica string                 `protobuf:"bytes,2,opt,name=replica,proto3" json:"replica,omitempty"`
-	// known is false when its program does not tell.
+	// False if the agent's version does not report its progress.
 	Known      bool     `protobuf:"varint,3,opt,name=known,proto3" json:"known,omitempty"`
 	Generation uint64   `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
 	Pending    []string `protobuf:"bytes,5,rep,name=pending,proto3" json:"pending,omitempty"`
-	// How long ago the member heard it.
+	// The time since the member last received a report from the agent.
 	AgeMillis     int64 `protobuf:"varint,6,opt,name=age_millis,json=ageMillis,proto3" json:"age_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1280,7 +1281,7 @@ type RestoreDifferenceResponse struct {
 	Incarnation uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	SignedBy    []string               `protobuf:"bytes,3,rep,name=signed_by,json=signedBy,proto3" json:"signed_by,omitempty"`
 	Differences []*Difference          `protobuf:"bytes,4,rep,name=differences,proto3" json:"differences,omitempty"`
-	// Clusters that have not reported since the restore.
+	// The clusters that have not reported since the restore.
 	Silent        []string `protobuf:"bytes,5,rep,name=silent,proto3" json:"silent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1351,7 +1352,7 @@ func (x *RestoreDifferenceResponse) GetSilent() []string {
 	return nil
 }
 
-// Difference is one thing that is not in a cluster as the hub wants it.
+// Difference is one way in which a cluster differs from the hub's desired state.
 type Difference struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Cluster string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
@@ -1360,9 +1361,9 @@ type Difference struct {
 	Name      string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	Hub       string `protobuf:"bytes,4,opt,name=hub,proto3" json:"hub,omitempty"`
 	InCluster string `protobuf:"bytes,5,opt,name=in_cluster,json=inCluster,proto3" json:"in_cluster,omitempty"`
-	// What approving does about it.
+	// What approving the restore will do about this difference.
 	Consequence string `protobuf:"bytes,6,opt,name=consequence,proto3" json:"consequence,omitempty"`
-	// An approval is refused while there is one of these.
+	// True if this difference prevents the approval of the restore.
 	Blocks        bool `protobuf:"varint,7,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1538,7 +1539,7 @@ func (x *ApproveRestoreResponse) GetApprovedBy() string {
 
 type StatusRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// local asks for the answering member alone, as members do among themselves.
+	// local returns only the status of the responding member. Members use it to query each other.
 	Local         bool `protobuf:"varint,1,opt,name=local,proto3" json:"local,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1583,19 +1584,19 @@ func (x *StatusRequest) GetLocal() bool {
 
 type StatusResponse struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
-	Member      string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"` // who answers
+	Member      string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"` // the responding member
 	Leader      string                 `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
 	Term        uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
 	Incarnation uint64                 `protobuf:"varint,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Members     []*MemberStatus        `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
-	// Set while a restored hub waits for its approval.
+	// True while a restored hub is waiting for approval.
 	Sealed bool `protobuf:"varint,6,opt,name=sealed,proto3" json:"sealed,omitempty"`
-	// Operators whose keys are registered; two must sign a recovery.
+	// The operators whose keys are registered. Two of them must sign a recovery.
 	Operators []string `protobuf:"bytes,7,rep,name=operators,proto3" json:"operators,omitempty"`
-	// By member without a vote: what its promotion waits for. Only the leader knows.
+	// For each non-voter, what its promotion is waiting for. Only the leader sets it.
 	Waiting map[string]string `protobuf:"bytes,8,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The level of the command set that is in force, as the answering member has
-	// applied it, and what the next one waits for; only the leader knows that.
+	// The Raft command set level that the responding member has applied, and what the next level is waiting
+	// for. Only the leader sets level_waits.
 	Level         uint32 `protobuf:"varint,9,opt,name=level,proto3" json:"level,omitempty"`
 	LevelWaits    string `protobuf:"bytes,10,opt,name=level_waits,json=levelWaits,proto3" json:"level_waits,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1715,14 +1716,14 @@ type MemberStatus struct {
 	Revision     int64                  `protobuf:"varint,9,opt,name=revision,proto3" json:"revision,omitempty"`
 	DbSizeBytes  int64                  `protobuf:"varint,10,opt,name=db_size_bytes,json=dbSizeBytes,proto3" json:"db_size_bytes,omitempty"`
 	Version      string                 `protobuf:"bytes,11,opt,name=version,proto3" json:"version,omitempty"`
-	Error        string                 `protobuf:"bytes,12,opt,name=error,proto3" json:"error,omitempty"` // why the member does not answer
-	// What is wrong with a member that answers, in words, each with its remedy.
+	Error        string                 `protobuf:"bytes,12,opt,name=error,proto3" json:"error,omitempty"` // why the member does not respond
+	// The problems of a member that responds, each with how to fix it.
 	Problems []string `protobuf:"bytes,13,rep,name=problems,proto3" json:"problems,omitempty"`
-	// For a non-voter: what its promotion waits for.
+	// For a non-voter, what its promotion is waiting for.
 	Waiting     string `protobuf:"bytes,14,opt,name=waiting,proto3" json:"waiting,omitempty"`
 	DbUsedBytes int64  `protobuf:"varint,15,opt,name=db_used_bytes,json=dbUsedBytes,proto3" json:"db_used_bytes,omitempty"`
-	// The level of the command set that is in force there, and the highest one that
-	// its program understands; 0 is not known.
+	// The command set level that is active on the member, and the highest level that its binary supports. 0
+	// means unknown.
 	Level         uint32 `protobuf:"varint,16,opt,name=level,proto3" json:"level,omitempty"`
 	Understands   uint32 `protobuf:"varint,17,opt,name=understands,proto3" json:"understands,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1880,7 +1881,7 @@ func (x *MemberStatus) GetUnderstands() uint32 {
 
 type CertificatesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// local asks for what the answering member knows alone.
+	// local returns only the certificates that the responding member knows.
 	Local         bool `protobuf:"varint,1,opt,name=local,proto3" json:"local,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1926,7 +1927,7 @@ func (x *CertificatesRequest) GetLocal() bool {
 type CertificatesResponse struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Certificates []*Certificate         `protobuf:"bytes,1,rep,name=certificates,proto3" json:"certificates,omitempty"`
-	// Members that did not answer; what only they know is missing.
+	// The members that did not respond. Certificates that only they know are missing.
 	Silent        []string `protobuf:"bytes,2,rep,name=silent,proto3" json:"silent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1978,22 +1979,22 @@ func (x *CertificatesResponse) GetSilent() []string {
 
 type Certificate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Who tells.
+	// The hub member that reported the certificate.
 	Member string `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
-	// The common name, and what it is for: ca, member, admin, agent or guard.
+	// The common name, and the purpose: ca, member, admin, agent or guard.
 	Name  string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Kind  string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
 	Where string `protobuf:"bytes,4,opt,name=where,proto3" json:"where,omitempty"`
 	// Unix times in seconds.
 	NotBefore int64 `protobuf:"varint,5,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
 	NotAfter  int64 `protobuf:"varint,6,opt,name=not_after,json=notAfter,proto3" json:"not_after,omitempty"`
-	// When it was last shown to the member; 0 for the member's own.
+	// When the certificate was last presented to the member. It is 0 for the member's own.
 	Shown int64 `protobuf:"varint,7,opt,name=shown,proto3" json:"shown,omitempty"`
 	// Who renews it.
 	Renewal string `protobuf:"bytes,8,opt,name=renewal,proto3" json:"renewal,omitempty"`
-	// That it should have been renewed by now, in words; empty if it is well.
+	// Describes an overdue renewal. It is empty if there is no problem.
 	Problem string `protobuf:"bytes,9,opt,name=problem,proto3" json:"problem,omitempty"`
-	// sha256:HEX of the CA that issued it.
+	// The fingerprint (sha256:HEX) of the issuing CA.
 	Issuer        string `protobuf:"bytes,10,opt,name=issuer,proto3" json:"issuer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -42,50 +42,50 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Admin serves operators; every call is authorized by RBAC in the hub.
+// Admin is the hub's administration API. Every call is authorized by the hub's RBAC.
 type AdminClient interface {
+	// Status returns the leader and the state of each hub member.
 	Status(ctx context.Context, in *StatusRequest, opts ...grpc.CallOption) (*StatusResponse, error)
+	// TransferLeadership makes another hub member the leader.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
-	// Certificates lists those of the hub's CA: the members' own, and those that
-	// agents and guards have shown to a member since it started.
+	// Certificates lists the certificates issued by the hub's CA: the members' own, and those that agents and
+	// guards have presented to a member since it started.
 	Certificates(ctx context.Context, in *CertificatesRequest, opts ...grpc.CallOption) (*CertificatesResponse, error)
-	// AddMember lets a new member join as a non-voter. The leader promotes it when
-	// it has caught up and the hub survives as much with it as without.
+	// AddMember lets a new member join as a non-voter. The leader promotes it once it has caught up, unless
+	// that would reduce the hub's fault tolerance.
 	AddMember(ctx context.Context, in *AddMemberRequest, opts ...grpc.CallOption) (*ChangeMemberResponse, error)
-	// PromoteMember gives a member that has caught up its vote now.
+	// PromoteMember immediately makes a member that has caught up a voter.
 	PromoteMember(ctx context.Context, in *PromoteMemberRequest, opts ...grpc.CallOption) (*ChangeMemberResponse, error)
-	// RemoveMember takes a member out of the configuration.
+	// RemoveMember removes a member from the Raft configuration.
 	RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*ChangeMemberResponse, error)
-	// Backup streams the database file as of one moment, and then its SHA-256.
+	// Backup streams a consistent snapshot of the database file, followed by its SHA-256.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupPart], error)
-	// Compact drops superseded revisions and frees their space in every member's
-	// file.
+	// Compact drops superseded revisions and frees their space in every member's database file.
 	Compact(ctx context.Context, in *CompactRequest, opts ...grpc.CallOption) (*CompactResponse, error)
-	// Defragment rewrites one member's file without its holes. It is refused while
-	// another member is missing.
+	// Defragment rewrites one member's database file to reclaim disk space. It is refused while another member
+	// is unavailable.
 	Defragment(ctx context.Context, in *DefragmentRequest, opts ...grpc.CallOption) (*ChangeMemberResponse, error)
-	// RotateEncryption makes a new key for what the API servers keep, gives it to
-	// every member, writes every object again and forgets the old keys. A rotation
-	// that was cut short goes on. It is refused while a member is missing.
+	// RotateEncryption creates a new key for encryption at rest, distributes it to every member, rewrites every
+	// object and discards the old keys. It resumes an interrupted rotation. It is refused while a member is
+	// unavailable.
 	RotateEncryption(ctx context.Context, in *RotateEncryptionRequest, opts ...grpc.CallOption) (*ChangeMemberResponse, error)
-	// SetEncryption gives a member the keys in force. Members only.
+	// SetEncryption sends the current encryption keys to a member. Only hub members may call it.
 	SetEncryption(ctx context.Context, in *SetEncryptionRequest, opts ...grpc.CallOption) (*SetEncryptionResponse, error)
-	// RotateAuthority replaces the hub's CA, or goes on with that; it does not wait
-	// for others than the members, and answers what the next stage waits for.
+	// RotateAuthority starts or continues the rotation of the hub's CA. It waits only for hub members, and
+	// returns what the next stage is waiting for.
 	RotateAuthority(ctx context.Context, in *RotateAuthorityRequest, opts ...grpc.CallOption) (*RotateAuthorityResponse, error)
-	// Authorities are the CAs that the hub trusts now, for whoever has a certificate
-	// of one of them.
+	// Authorities returns the CAs that the hub currently trusts. Any client with a certificate from one of them
+	// may call it.
 	Authorities(ctx context.Context, in *AuthoritiesRequest, opts ...grpc.CallOption) (*AuthoritiesResponse, error)
-	// AuthorityStanding is how far one member has come in a rotation of the CA.
-	// Members only.
+	// AuthorityStanding returns one member's progress in a CA rotation. Only hub members may call it.
 	AuthorityStanding(ctx context.Context, in *AuthorityStandingRequest, opts ...grpc.CallOption) (*AuthorityStandingResponse, error)
-	// RegisterOperatorKey registers the caller's key for statements, under the
-	// name that the server authenticated.
+	// RegisterOperatorKey registers the caller's signing key under the caller's authenticated name. Operators
+	// use it to sign recovery statements.
 	RegisterOperatorKey(ctx context.Context, in *RegisterOperatorKeyRequest, opts ...grpc.CallOption) (*RegisterOperatorKeyResponse, error)
-	// RestoreDifference compares what a restored hub wants with what the clusters
-	// report. It answers also when the hub is not sealed.
+	// RestoreDifference compares a restored hub's desired state with what the clusters report. It also works
+	// when the hub is not sealed.
 	RestoreDifference(ctx context.Context, in *RestoreDifferenceRequest, opts ...grpc.CallOption) (*RestoreDifferenceResponse, error)
-	// ApproveRestore ends the seal of a restored hub.
+	// ApproveRestore unseals a restored hub.
 	ApproveRestore(ctx context.Context, in *ApproveRestoreRequest, opts ...grpc.CallOption) (*ApproveRestoreResponse, error)
 }
 
@@ -280,50 +280,50 @@ func (c *adminClient) ApproveRestore(ctx context.Context, in *ApproveRestoreRequ
 // All implementations must embed UnimplementedAdminServer
 // for forward compatibility.
 //
-// Admin serves operators; every call is authorized by RBAC in the hub.
+// Admin is the hub's administration API. Every call is authorized by the hub's RBAC.
 type AdminServer interface {
+	// Status returns the leader and the state of each hub member.
 	Status(context.Context, *StatusRequest) (*StatusResponse, error)
+	// TransferLeadership makes another hub member the leader.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
-	// Certificates lists those of the hub's CA: the members' own, and those that
-	// agents and guards have shown to a member since it started.
+	// Certificates lists the certificates issued by the hub's CA: the members' own, and those that agents and
+	// guards have presented to a member since it started.
 	Certificates(context.Context, *CertificatesRequest) (*CertificatesResponse, error)
-	// AddMember lets a new member join as a non-voter. The leader promotes it when
-	// it has caught up and the hub survives as much with it as without.
+	// AddMember lets a new member join as a non-voter. The leader promotes it once it has caught up, unless
+	// that would reduce the hub's fault tolerance.
 	AddMember(context.Context, *AddMemberRequest) (*ChangeMemberResponse, error)
-	// PromoteMember gives a member that has caught up its vote now.
+	// PromoteMember immediately makes a member that has caught up a voter.
 	PromoteMember(context.Context, *PromoteMemberRequest) (*ChangeMemberResponse, error)
-	// RemoveMember takes a member out of the configuration.
+	// RemoveMember removes a member from the Raft configuration.
 	RemoveMember(context.Context, *RemoveMemberRequest) (*ChangeMemberResponse, error)
-	// Backup streams the database file as of one moment, and then its SHA-256.
+	// Backup streams a consistent snapshot of the database file, followed by its SHA-256.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupPart]) error
-	// Compact drops superseded revisions and frees their space in every member's
-	// file.
+	// Compact drops superseded revisions and frees their space in every member's database file.
 	Compact(context.Context, *CompactRequest) (*CompactResponse, error)
-	// Defragment rewrites one member's file without its holes. It is refused while
-	// another member is missing.
+	// Defragment rewrites one member's database file to reclaim disk space. It is refused while another member
+	// is unavailable.
 	Defragment(context.Context, *DefragmentRequest) (*ChangeMemberResponse, error)
-	// RotateEncryption makes a new key for what the API servers keep, gives it to
-	// every member, writes every object again and forgets the old keys. A rotation
-	// that was cut short goes on. It is refused while a member is missing.
+	// RotateEncryption creates a new key for encryption at rest, distributes it to every member, rewrites every
+	// object and discards the old keys. It resumes an interrupted rotation. It is refused while a member is
+	// unavailable.
 	RotateEncryption(context.Context, *RotateEncryptionRequest) (*ChangeMemberResponse, error)
-	// SetEncryption gives a member the keys in force. Members only.
+	// SetEncryption sends the current encryption keys to a member. Only hub members may call it.
 	SetEncryption(context.Context, *SetEncryptionRequest) (*SetEncryptionResponse, error)
-	// RotateAuthority replaces the hub's CA, or goes on with that; it does not wait
-	// for others than the members, and answers what the next stage waits for.
+	// RotateAuthority starts or continues the rotation of the hub's CA. It waits only for hub members, and
+	// returns what the next stage is waiting for.
 	RotateAuthority(context.Context, *RotateAuthorityRequest) (*RotateAuthorityResponse, error)
-	// Authorities are the CAs that the hub trusts now, for whoever has a certificate
-	// of one of them.
+	// Authorities returns the CAs that the hub currently trusts. Any client with a certificate from one of them
+	// may call it.
 	Authorities(context.Context, *AuthoritiesRequest) (*AuthoritiesResponse, error)
-	// AuthorityStanding is how far one member has come in a rotation of the CA.
-	// Members only.
+	// AuthorityStanding returns one member's progress in a CA rotation. Only hub members may call it.
 	AuthorityStanding(context.Context, *AuthorityStandingRequest) (*AuthorityStandingResponse, error)
-	// RegisterOperatorKey registers the caller's key for statements, under the
-	// name that the server authenticated.
+	// RegisterOperatorKey registers the caller's signing key under the caller's authenticated name. Operators
+	// use it to sign recovery statements.
 	RegisterOperatorKey(context.Context, *RegisterOperatorKeyRequest) (*RegisterOperatorKeyResponse, error)
-	// RestoreDifference compares what a restored hub wants with what the clusters
-	// report. It answers also when the hub is not sealed.
+	// RestoreDifference compares a restored hub's desired state with what the clusters report. It also works
+	// when the hub is not sealed.
 	RestoreDifference(context.Context, *RestoreDifferenceRequest) (*RestoreDifferenceResponse, error)
-	// ApproveRestore ends the seal of a restored hub.
+	// ApproveRestore unseals a restored hub.
 	ApproveRestore(context.Context, *ApproveRestoreRequest) (*ApproveRestoreResponse, error)
 	mustEmbedUnimplementedAdminServer()
 }

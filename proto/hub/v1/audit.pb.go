@@ -25,15 +25,15 @@ const (
 
 type ListComplianceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 100 if absent, 1000 at most. A page may have fewer.
+	// The default is 100 and the maximum is 1000. A page may have fewer items.
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// As kubectl's --selector.
+	// A label selector, as in kubectl --selector.
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
 	// Only the applications of this namespace.
 	Namespace string `protobuf:"bytes,4,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// Runs count if they ended at or after start_time and before end_time. The defaults are the
-	// beginning of time and now.
+	// A run counts if it ended at or after start_time and before end_time. By default the range has no start,
+	// and ends now.
 	StartTime     *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
 	EndTime       *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -165,7 +165,7 @@ func (x *ListComplianceResponse) GetNextPageToken() string {
 	return ""
 }
 
-// Compliance compares one application's present objectives with the runs of a time range.
+// Compliance compares one application's current objectives with the runs in a time range.
 type Compliance struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// namespaces/NAMESPACE/applications/NAME
@@ -180,9 +180,9 @@ type Compliance struct {
 	LongestRto  *durationpb.Duration `protobuf:"bytes,7,opt,name=longest_rto,json=longestRto,proto3" json:"longest_rto,omitempty"`
 	LastMove    *Compliance_Move     `protobuf:"bytes,8,opt,name=last_move,json=lastMove,proto3" json:"last_move,omitempty"`
 	LastDrill   *Compliance_Drill    `protobuf:"bytes,9,opt,name=last_drill,json=lastDrill,proto3" json:"last_drill,omitempty"`
-	// The age, at the end of the range, of the newest good backup that the hub still lists.
+	// The age, at the end of the range, of the newest verified backup that the hub still lists.
 	BackupAge *durationpb.Duration `protobuf:"bytes,10,opt,name=backup_age,json=backupAge,proto3" json:"backup_age,omitempty"`
-	// The health state and the drill schedule are those of now.
+	// The health state and the drill schedule are the current ones, regardless of the range.
 	Health        string `protobuf:"bytes,11,opt,name=health,proto3" json:"health,omitempty"`
 	DrillSchedule string `protobuf:"bytes,12,opt,name=drill_schedule,json=drillSchedule,proto3" json:"drill_schedule,omitempty"`
 	DrillOverdue  bool   `protobuf:"varint,13,opt,name=drill_overdue,json=drillOverdue,proto3" json:"drill_overdue,omitempty"`
@@ -387,7 +387,7 @@ type Compliance_Move struct {
 	Action  Run_Action             `protobuf:"varint,2,opt,name=action,proto3,enum=tripod.hub.v1.Run_Action" json:"action,omitempty"`
 	EndTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	Rto     *durationpb.Duration   `protobuf:"bytes,4,opt,name=rto,proto3" json:"rto,omitempty"`
-	// The bound of the data loss; absent if nothing bounds it.
+	// The maximum data loss. It is absent if the loss has no known upper bound.
 	Rpo           *durationpb.Duration `protobuf:"bytes,5,opt,name=rpo,proto3" json:"rpo,omitempty"`
 	ChangeNumber  string               `protobuf:"bytes,6,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
 	unknownFields protoimpl.UnknownFields

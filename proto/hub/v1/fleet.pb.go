@@ -27,11 +27,11 @@ const (
 type View int32
 
 const (
-	// As BASIC.
+	// The same as BASIC.
 	View_VIEW_UNSPECIFIED View = 0
-	// Every field but object.
+	// All fields except object.
 	View_BASIC View = 1
-	// Also object, as kubectl shows it.
+	// All fields, including the Kubernetes object as kubectl shows it.
 	View_FULL View = 2
 )
 
@@ -76,18 +76,18 @@ func (View) EnumDescriptor() ([]byte, []int) {
 	return file_hub_v1_fleet_proto_rawDescGZIP(), []int{0}
 }
 
-// Change is what an event of a watch says. Every watch begins with RESET, ADDED for all that is
-// there, and SYNCED, and may begin so again at any time.
+// Change is the type of a watch event. Every watch starts with RESET, one ADDED for each existing object, and
+// SYNCED. It may repeat this sequence at any time.
 type Change int32
 
 const (
 	Change_CHANGE_UNSPECIFIED Change = 0
-	// Forget all earlier events.
+	// The client must discard all earlier events.
 	Change_RESET    Change = 1
 	Change_ADDED    Change = 2
 	Change_MODIFIED Change = 3
 	Change_DELETED  Change = 4
-	// Everything that is there was sent.
+	// All existing objects have been sent.
 	Change_SYNCED Change = 5
 )
 
@@ -222,13 +222,13 @@ type Cluster struct {
 	Region string            `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
 	Center string            `protobuf:"bytes,3,opt,name=center,proto3" json:"center,omitempty"`
 	Labels map[string]string `protobuf:"bytes,4,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The cluster's API server and nodes serve.
+	// True if the cluster's API server and nodes work.
 	Ready bool `protobuf:"varint,5,opt,name=ready,proto3" json:"ready,omitempty"`
-	// The cluster holds a lease, and so may hold roles.
+	// True if the cluster holds a lease, which it requires to run primaries.
 	Leased bool `protobuf:"varint,6,opt,name=leased,proto3" json:"leased,omitempty"`
-	// A person keeps the primary role away from the cluster.
+	// True if an operator has set a hold, which prevents the cluster from taking over primaries.
 	Held bool `protobuf:"varint,7,opt,name=held,proto3" json:"held,omitempty"`
-	// The hub members that hear the cluster.
+	// The hub members that receive heartbeats from the cluster.
 	HeardBy    []string         `protobuf:"bytes,8,rep,name=heard_by,json=heardBy,proto3" json:"heard_by,omitempty"`
 	Conditions []*Condition     `protobuf:"bytes,9,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	Object     *structpb.Struct `protobuf:"bytes,10,opt,name=object,proto3" json:"object,omitempty"`
@@ -347,10 +347,10 @@ func (x *Cluster) GetMaintenance() bool {
 
 type ListClustersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 100 if absent, 1000 at most. A page may have fewer.
+	// The default is 100 and the maximum is 1000. A page may have fewer items.
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// As kubectl's --selector.
+	// A label selector, as in kubectl --selector.
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
 	View          View   `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	Region        string `protobuf:"bytes,5,opt,name=region,proto3" json:"region,omitempty"`
@@ -643,12 +643,12 @@ func (x *WatchClustersResponse) GetCluster() *Cluster {
 // ObjectQuery selects objects of one kind. An empty field selects all.
 type ObjectQuery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Required: Pod, pods, deployments.apps.
+	// The kind or resource, such as Pod, pods or deployments.apps. Required.
 	Kind          string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Namespace     string `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
 	FieldSelector string `protobuf:"bytes,4,opt,name=field_selector,json=fieldSelector,proto3" json:"field_selector,omitempty"`
-	// A region or a center takes the right to list clusters.
+	// Selecting by region or center requires the permission to list clusters.
 	Region        string `protobuf:"bytes,5,opt,name=region,proto3" json:"region,omitempty"`
 	Center        string `protobuf:"bytes,6,opt,name=center,proto3" json:"center,omitempty"`
 	Cluster       string `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
@@ -806,7 +806,7 @@ func (x *FleetObject) GetObject() *structpb.Struct {
 type ListObjectsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Query *ObjectQuery           `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
-	// 100 if absent, 1000 at most. A page may have fewer.
+	// The default is 100 and the maximum is 1000. A page may have fewer items.
 	PageSize      int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -869,7 +869,7 @@ type ListObjectsResponse struct {
 	Objects []*FleetObject         `protobuf:"bytes,1,rep,name=objects,proto3" json:"objects,omitempty"`
 	// Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// Says which clusters' objects are old, missing or hidden from the caller.
+	// Says which clusters' objects are stale, missing or hidden from the caller.
 	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -974,7 +974,7 @@ type WatchObjectsResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Change Change                 `protobuf:"varint,1,opt,name=change,proto3,enum=tripod.hub.v1.Change" json:"change,omitempty"`
 	Object *FleetObject           `protobuf:"bytes,2,opt,name=object,proto3" json:"object,omitempty"`
-	// With SYNCED: as in a list.
+	// Set on SYNCED events, with the same meaning as in ListObjectsResponse.
 	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -30,14 +30,18 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Fleet reads the clusters and their objects, with the rights that the caller has through kubectl.
-// docs/automation.md states errors, deadlines, sizes and rates.
+// Fleet reads the clusters and their objects, with the same permissions that the caller has through kubectl.
+// See docs/automation.md for errors, deadlines, size limits and rate limits.
 type FleetClient interface {
+	// ListClusters lists the registered clusters.
 	ListClusters(ctx context.Context, in *ListClustersRequest, opts ...grpc.CallOption) (*ListClustersResponse, error)
+	// GetCluster returns one cluster.
 	GetCluster(ctx context.Context, in *GetClusterRequest, opts ...grpc.CallOption) (*Cluster, error)
+	// WatchClusters streams the clusters and their changes.
 	WatchClusters(ctx context.Context, in *WatchClustersRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchClustersResponse], error)
-	// ListObjects reads the fleet's view, and waits for no cluster.
+	// ListObjects lists objects from the hub's fleet view. It does not wait for any cluster.
 	ListObjects(ctx context.Context, in *ListObjectsRequest, opts ...grpc.CallOption) (*ListObjectsResponse, error)
+	// WatchObjects streams the objects of the fleet view and their changes.
 	WatchObjects(ctx context.Context, in *WatchObjectsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchObjectsResponse], error)
 }
 
@@ -121,14 +125,18 @@ type Fleet_WatchObjectsClient = grpc.ServerStreamingClient[WatchObjectsResponse]
 // All implementations must embed UnimplementedFleetServer
 // for forward compatibility.
 //
-// Fleet reads the clusters and their objects, with the rights that the caller has through kubectl.
-// docs/automation.md states errors, deadlines, sizes and rates.
+// Fleet reads the clusters and their objects, with the same permissions that the caller has through kubectl.
+// See docs/automation.md for errors, deadlines, size limits and rate limits.
 type FleetServer interface {
+	// ListClusters lists the registered clusters.
 	ListClusters(context.Context, *ListClustersRequest) (*ListClustersResponse, error)
+	// GetCluster returns one cluster.
 	GetCluster(context.Context, *GetClusterRequest) (*Cluster, error)
+	// WatchClusters streams the clusters and their changes.
 	WatchClusters(*WatchClustersRequest, grpc.ServerStreamingServer[WatchClustersResponse]) error
-	// ListObjects reads the fleet's view, and waits for no cluster.
+	// ListObjects lists objects from the hub's fleet view. It does not wait for any cluster.
 	ListObjects(context.Context, *ListObjectsRequest) (*ListObjectsResponse, error)
+	// WatchObjects streams the objects of the fleet view and their changes.
 	WatchObjects(*WatchObjectsRequest, grpc.ServerStreamingServer[WatchObjectsResponse]) error
 	mustEmbedUnimplementedFleetServer()
 }

@@ -4,8 +4,8 @@
 // 	protoc        v3.21.12
 // source: hub/v1/peer.proto
 
-// tripod.hub.v1 is spoken by hub members among themselves (Peer) and by
-// automation (Fleet, Recovery, Admin).
+// Package tripod.hub.v1 has the services that hub members use among themselves (Peer) and those for
+// automation (Fleet, Recovery, Audit, Admin).
 
 package hubv1
 
@@ -139,11 +139,11 @@ func (x *RelayedHeartbeat) GetHeartbeat() *v1.Heartbeat {
 
 type RelayResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// grants in the order of the request's heartbeats.
+	// The grants, in the order of the request's heartbeats.
 	Grants []*v1.Grant `protobuf:"bytes,1,rep,name=grants,proto3" json:"grants,omitempty"`
-	// observed, in the order of the request's heartbeats, is true where the leader hears
-	// that replica itself: what it observes need not be relayed. An older leader says
-	// nothing and is told everything.
+	// For each heartbeat of the request, true if that agent replica is connected directly to the leader, so
+	// that its observations need not be relayed. An older leader leaves the field empty, and receives all
+	// observations.
 	Observed      []bool `protobuf:"varint,2,rep,packed,name=observed,proto3" json:"observed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -4,8 +4,8 @@
 // - protoc             v3.21.12
 // source: hub/v1/peer.proto
 
-// tripod.hub.v1 is spoken by hub members among themselves (Peer) and by
-// automation (Fleet, Recovery, Admin).
+// Package tripod.hub.v1 has the services that hub members use among themselves (Peer) and those for
+// automation (Fleet, Recovery, Audit, Admin).
 
 package hubv1
 
@@ -32,12 +32,11 @@ const (
 //
 // Peer is for hub members only (certificate organization tripod:members).
 type PeerClient interface {
-	// Relay passes heartbeats on to the leader and returns the grants. A member
-	// calls it at once for each heartbeat, and each tick with none, so that the
-	// leader knows this vantage is alive and hears nothing.
+	// Relay forwards heartbeats to the leader and returns the lease grants. A member calls it immediately for
+	// each heartbeat. It also calls it on each tick without one, so that the leader knows that the member is
+	// alive and receives no heartbeats.
 	Relay(ctx context.Context, in *RelayRequest, opts ...grpc.CallOption) (*RelayResponse, error)
-	// Direct carries a directive to an agent that hears this member, and waits
-	// for the result.
+	// Direct forwards a directive to an agent that is connected to this member, and waits for the result.
 	Direct(ctx context.Context, in *DirectRequest, opts ...grpc.CallOption) (*DirectResponse, error)
 }
 
@@ -75,12 +74,11 @@ func (c *peerClient) Direct(ctx context.Context, in *DirectRequest, opts ...grpc
 //
 // Peer is for hub members only (certificate organization tripod:members).
 type PeerServer interface {
-	// Relay passes heartbeats on to the leader and returns the grants. A member
-	// calls it at once for each heartbeat, and each tick with none, so that the
-	// leader knows this vantage is alive and hears nothing.
+	// Relay forwards heartbeats to the leader and returns the lease grants. A member calls it immediately for
+	// each heartbeat. It also calls it on each tick without one, so that the leader knows that the member is
+	// alive and receives no heartbeats.
 	Relay(context.Context, *RelayRequest) (*RelayResponse, error)
-	// Direct carries a directive to an agent that hears this member, and waits
-	// for the result.
+	// Direct forwards a directive to an agent that is connected to this member, and waits for the result.
 	Direct(context.Context, *DirectRequest) (*DirectResponse, error)
 	mustEmbedUnimplementedPeerServer()
 }

@@ -3,7 +3,8 @@ package hubv1
 // ErrorDomain is the domain of the google.rpc.ErrorInfo in each error of Fleet and Recovery.
 const ErrorDomain = "tripod.dev"
 
-// Reasons of an ErrorInfo that say more than the error's code. docs/automation.md has their meaning.
+// Reasons of an ErrorInfo that are more specific than the error's code. docs/automation.md explains them.
+// WORD_REFUSED means that an approval, rejection or action (a Word) would have no effect on the run.
 const (
 	ReasonSameOrder      = "SAME_ORDER"
 	ReasonOtherRun       = "OTHER_RUN"

@@ -92,11 +92,11 @@ type Run_State int32
 const (
 	Run_STATE_UNSPECIFIED Run_State = 0
 	Run_RUNNING           Run_State = 1
-	// ways names the people and their words.
+	// The run is waiting for an approval or an operator's action. The field ways lists who can do what.
 	Run_WAITING_FOR_PERSON Run_State = 2
-	// Moved, or drilled.
+	// The move or the drill succeeded.
 	Run_COMPLETED Run_State = 3
-	// Ended without that; a plan's run may have moved some of its applications.
+	// The run ended without completing. A plan run may have moved some of its applications.
 	Run_ABORTED Run_State = 4
 )
 
@@ -151,17 +151,17 @@ type Application struct {
 	Name           string            `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Labels         map[string]string `protobuf:"bytes,2,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	ActiveClusters []string          `protobuf:"bytes,3,rep,name=active_clusters,json=activeClusters,proto3" json:"active_clusters,omitempty"`
-	// Clients can use the application.
+	// True if clients can use the application.
 	Available bool `protobuf:"varint,4,opt,name=available,proto3" json:"available,omitempty"`
-	// The copies are as declared.
+	// True if the replicas match the spec.
 	Protected bool `protobuf:"varint,5,opt,name=protected,proto3" json:"protected,omitempty"`
-	// The next loss would be answered without a person.
+	// True if the application would fail over automatically after the loss of its center.
 	Ready bool `protobuf:"varint,6,opt,name=ready,proto3" json:"ready,omitempty"`
 	// Automatic, Approval or Manual.
 	FailoverWithinRegion  string       `protobuf:"bytes,7,opt,name=failover_within_region,json=failoverWithinRegion,proto3" json:"failover_within_region,omitempty"`
 	FailoverAcrossRegions string       `protobuf:"bytes,8,opt,name=failover_across_regions,json=failoverAcrossRegions,proto3" json:"failover_across_regions,omitempty"`
 	Conditions            []*Condition `protobuf:"bytes,9,rep,name=conditions,proto3" json:"conditions,omitempty"`
-	// Only GetApplication returns them.
+	// Only GetApplication returns the datasets.
 	Datasets      []*Dataset       `protobuf:"bytes,10,rep,name=datasets,proto3" json:"datasets,omitempty"`
 	Object        *structpb.Struct `protobuf:"bytes,11,opt,name=object,proto3" json:"object,omitempty"`
 	Health        *Health          `protobuf:"bytes,12,opt,name=health,proto3" json:"health,omitempty"`
@@ -358,14 +358,14 @@ func (x *Health) GetProblems() []*Health_Problem {
 type Dataset struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// As the Dataset's spec.protection, for instance ZeroLoss.
+	// The Dataset's spec.protection, such as ZeroLoss.
 	Protection string `protobuf:"bytes,2,opt,name=protection,proto3" json:"protection,omitempty"`
 	Primary    string `protobuf:"bytes,3,opt,name=primary,proto3" json:"primary,omitempty"`
-	// The clusters that hold a copy; the first is the home.
+	// The clusters that have a replica. The first is the home cluster.
 	Members []string `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
-	// The clusters that hold every acknowledged write.
+	// The clusters whose replicas have every acknowledged write.
 	SyncSet []string `protobuf:"bytes,5,rep,name=sync_set,json=syncSet,proto3" json:"sync_set,omitempty"`
-	// The standbys of which at least one holds each acknowledged write; empty without quorum commit.
+	// The standbys of which at least one has each acknowledged write. It is empty without quorum commit.
 	Quorum        []string `protobuf:"bytes,6,rep,name=quorum,proto3" json:"quorum,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -445,13 +445,13 @@ func (x *Dataset) GetQuorum() []string {
 
 type ListApplicationsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 100 if absent, 1000 at most. A page may have fewer.
+	// The default is 100 and the maximum is 1000. A page may have fewer items.
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// As kubectl's --selector.
+	// A label selector, as in kubectl --selector.
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
 	View          View   `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
-	// namespaces/NAMESPACE; namespaces/- or empty for all.
+	// namespaces/NAMESPACE. Use namespaces/- or leave it empty for all namespaces.
 	Parent        string `protobuf:"bytes,5,opt,name=parent,proto3" json:"parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -631,15 +631,15 @@ type Plan struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// plans/NAME
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Ordered or Automatic.
+	// Ordered (the plan runs only on request) or Automatic.
 	Use string `protobuf:"bytes,2,opt,name=use,proto3" json:"use,omitempty"`
-	// A run of the plan would succeed now.
+	// True if a run of the plan would succeed now.
 	Ready      bool             `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
 	Waves      []string         `protobuf:"bytes,4,rep,name=waves,proto3" json:"waves,omitempty"`
 	Hooks      []string         `protobuf:"bytes,5,rep,name=hooks,proto3" json:"hooks,omitempty"`
 	Conditions []*Condition     `protobuf:"bytes,6,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	Object     *structpb.Struct `protobuf:"bytes,7,opt,name=object,proto3" json:"object,omitempty"`
-	// Every requested move of the plan's applications must use the plan.
+	// True if every requested move of the plan's applications must use the plan.
 	Mandatory     bool `protobuf:"varint,8,opt,name=mandatory,proto3" json:"mandatory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -733,10 +733,10 @@ func (x *Plan) GetMandatory() bool {
 
 type ListPlansRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 100 if absent, 1000 at most. A page may have fewer.
+	// The default is 100 and the maximum is 1000. A page may have fewer items.
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// As kubectl's --selector.
+	// A label selector, as in kubectl --selector.
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
 	View          View   `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -908,7 +908,7 @@ func (x *GetPlanRequest) GetView() View {
 
 type PreflightRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// An application or a plan.
+	// The resource name of an application or a plan.
 	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -953,9 +953,9 @@ func (x *PreflightRequest) GetName() string {
 
 type PreflightResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// An ordered run would succeed now.
+	// True if a requested run would succeed now.
 	Passed bool `protobuf:"varint,1,opt,name=passed,proto3" json:"passed,omitempty"`
-	// The condition Ready; absent while the engine has not assessed the latest change.
+	// The Ready condition. It is absent until the hub has assessed the latest change.
 	Ready         *Condition                    `protobuf:"bytes,2,opt,name=ready,proto3" json:"ready,omitempty"`
 	Checks        []*PreflightResponse_Check    `protobuf:"bytes,3,rep,name=checks,proto3" json:"checks,omitempty"`
 	Estimates     []*PreflightResponse_Estimate `protobuf:"bytes,4,rep,name=estimates,proto3" json:"estimates,omitempty"`
@@ -1031,7 +1031,7 @@ type Run struct {
 	Plan        string     `protobuf:"bytes,5,opt,name=plan,proto3" json:"plan,omitempty"`
 	Source      string     `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`
 	Target      string     `protobuf:"bytes,7,opt,name=target,proto3" json:"target,omitempty"`
-	// Empty for a run that the engine has made.
+	// The user who requested the run. It is empty if the hub started the run automatically.
 	Requester string          `protobuf:"bytes,8,opt,name=requester,proto3" json:"requester,omitempty"`
 	State     Run_State       `protobuf:"varint,9,opt,name=state,proto3,enum=tripod.hub.v1.Run_State" json:"state,omitempty"`
 	Phase     string          `protobuf:"bytes,10,opt,name=phase,proto3" json:"phase,omitempty"`
@@ -1041,7 +1041,7 @@ type Run struct {
 	Questions []*Run_Question `protobuf:"bytes,14,rep,name=questions,proto3" json:"questions,omitempty"`
 	Ways      []*Run_Way      `protobuf:"bytes,15,rep,name=ways,proto3" json:"ways,omitempty"`
 	Parts     []*Run_Part     `protobuf:"bytes,16,rep,name=parts,proto3" json:"parts,omitempty"`
-	// The first ten runs that this run has made and that wait for a person.
+	// Up to ten child runs that are waiting for an operator.
 	WaitingRuns []string               `protobuf:"bytes,17,rep,name=waiting_runs,json=waitingRuns,proto3" json:"waiting_runs,omitempty"`
 	CreateTime  *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	EndTime     *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
@@ -1052,7 +1052,7 @@ type Run struct {
 	RequestReason string `protobuf:"bytes,22,opt,name=request_reason,json=requestReason,proto3" json:"request_reason,omitempty"`
 	ChangeNumber  string `protobuf:"bytes,23,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
 	BreakGlass    bool   `protobuf:"varint,24,opt,name=break_glass,json=breakGlass,proto3" json:"break_glass,omitempty"`
-	// The time without writes; absent until writes are possible again.
+	// The duration of the write outage. It is absent until writes are possible again.
 	Rto *durationpb.Duration `protobuf:"bytes,25,opt,name=rto,proto3" json:"rto,omitempty"`
 	// The RTO that a completed DRILL predicts.
 	EstimatedRto *durationpb.Duration `protobuf:"bytes,26,opt,name=estimated_rto,json=estimatedRto,proto3" json:"estimated_rto,omitempty"`
@@ -1281,11 +1281,11 @@ func (x *Run) GetConflictingRun() string {
 	return ""
 }
 
-// Loss is the time in which writes that may be lost were acknowledged.
+// Loss is a possible data loss, in seconds of acknowledged writes.
 type Loss struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Seconds int64                  `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"`
-	// Nothing bounds the loss.
+	// True if the loss has no known upper bound.
 	Unknown       bool `protobuf:"varint,2,opt,name=unknown,proto3" json:"unknown,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1335,11 +1335,12 @@ func (x *Loss) GetUnknown() bool {
 	return false
 }
 
-// StartRunRequest names an application, a place, or for DRILL and FAILBACK a plan alone.
+// StartRunRequest names an application or a site (cluster, center or region). A DRILL or FAILBACK may name
+// only a plan.
 type StartRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The caller's key, up to 128 bytes. While the run exists, the same request returns it again, and
-	// another request with this key for the same application, plan or place is refused.
+	// An idempotency key of up to 128 bytes. While the run exists, repeating the request returns the same run.
+	// A different request with this key for the same application, plan or site is rejected.
 	RequestId string     `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Action    Run_Action `protobuf:"varint,2,opt,name=action,proto3,enum=tripod.hub.v1.Run_Action" json:"action,omitempty"`
 	// namespaces/NAMESPACE/applications/NAME
@@ -1348,18 +1349,19 @@ type StartRunRequest struct {
 	Plan       string `protobuf:"bytes,4,opt,name=plan,proto3" json:"plan,omitempty"`
 	FromCenter string `protobuf:"bytes,5,opt,name=from_center,json=fromCenter,proto3" json:"from_center,omitempty"`
 	FromRegion string `protobuf:"bytes,6,opt,name=from_region,json=fromRegion,proto3" json:"from_region,omitempty"`
-	// The cluster that takes over or is drilled; for a move of many also a center or a region.
-	// Empty lets the engine choose.
+	// The cluster that takes over or is drilled. For a move of several applications, it may also be a center or
+	// a region. If it is empty, the hub chooses.
 	To string `protobuf:"bytes,7,opt,name=to,proto3" json:"to,omitempty"`
-	// The longest write pause of a SWITCHOVER, FAILBACK or MAINTENANCE: whole seconds up to an hour; 10 s if absent.
+	// The longest write pause of a SWITCHOVER, FAILBACK or MAINTENANCE, in whole seconds up to one hour. The
+	// default is 10 s.
 	PauseLimit *durationpb.Duration `protobuf:"bytes,8,opt,name=pause_limit,json=pauseLimit,proto3" json:"pause_limit,omitempty"`
-	// runs/NAME: the failover whose place this FAILOVER takes.
+	// runs/NAME: the failover that this FAILOVER replaces.
 	InsteadOf string `protobuf:"bytes,9,opt,name=instead_of,json=insteadOf,proto3" json:"instead_of,omitempty"`
-	// runs/NAME: an aborted run whose order is given again, in place of the fields 2 to 9.
+	// runs/NAME: an aborted run whose request is repeated. Use it instead of fields 2 to 9.
 	Repeat string `protobuf:"bytes,10,opt,name=repeat,proto3" json:"repeat,omitempty"`
 	// Checks the request and the caller's permissions, and starts nothing. The returned run has no name, UID or state.
 	ValidateOnly bool `protobuf:"varint,11,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// The good backup with which a RESTORE begins.
+	// The verified backup that a RESTORE restores.
 	Backup string `protobuf:"bytes,12,opt,name=backup,proto3" json:"backup,omitempty"`
 	// The cluster of a MAINTENANCE that is not for a whole center.
 	FromCluster string `protobuf:"bytes,13,opt,name=from_cluster,json=fromCluster,proto3" json:"from_cluster,omitempty"`
@@ -1517,10 +1519,10 @@ func (x *StartRunRequest) GetBreakGlass() bool {
 
 type ListRunsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 100 if absent, 1000 at most. A page may have fewer.
+	// The default is 100 and the maximum is 1000. A page may have fewer items.
 	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// As kubectl's --selector.
+	// A label selector, as in kubectl --selector.
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
 	View          View   `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	// Only the runs of this namespace's applications.
@@ -1702,7 +1704,7 @@ func (x *GetRunRequest) GetView() View {
 type WatchRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// If given, a later run of the same name is NOT_FOUND.
+	// If it is set, the call returns NOT_FOUND for a later run of the same name.
 	Uid           string `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
 	View          View   `protobuf:"varint,3,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1763,7 +1765,7 @@ func (x *WatchRunRequest) GetView() View {
 type WatchRunResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Run   *Run                   `protobuf:"bytes,1,opt,name=run,proto3" json:"run,omitempty"`
-	// The steps that differ from the stream's last message.
+	// The steps that changed since the previous message of the stream.
 	ChangedSteps  []*Run_Step `protobuf:"bytes,2,rep,name=changed_steps,json=changedSteps,proto3" json:"changed_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1816,7 +1818,7 @@ func (x *WatchRunResponse) GetChangedSteps() []*Run_Step {
 type WaitRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// 20 s if absent, and at most.
+	// The default and the maximum are 20 s.
 	Timeout       *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1869,16 +1871,16 @@ func (x *WaitRunRequest) GetTimeout() *durationpb.Duration {
 type AnswerRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// If given, a later run of the same name is NOT_FOUND.
+	// If it is set, the call returns NOT_FOUND for a later run of the same name.
 	Uid string `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
-	// The caller's key: the same request counts once.
+	// An idempotency key. A repeated request counts once.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// For the evidence.
+	// A comment that is recorded in the run's evidence.
 	Comment string `protobuf:"bytes,4,opt,name=comment,proto3" json:"comment,omitempty"`
-	// The question's step; approve if absent.
+	// The step of the question being answered. The default is approve.
 	Step       string `protobuf:"bytes,5,opt,name=step,proto3" json:"step,omitempty"`
 	AcceptLoss *Loss  `protobuf:"bytes,6,opt,name=accept_loss,json=acceptLoss,proto3" json:"accept_loss,omitempty"`
-	// With the step attest-stopped: the cluster of which the caller swears that it is without power.
+	// For the step attest-stopped, the cluster that the caller attests is powered off.
 	PoweredOff    string `protobuf:"bytes,7,opt,name=powered_off,json=poweredOff,proto3" json:"powered_off,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1966,11 +1968,11 @@ func (x *AnswerRunRequest) GetPoweredOff() string {
 type SteerRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// If given, a later run of the same name is NOT_FOUND.
+	// If it is set, the call returns NOT_FOUND for a later run of the same name.
 	Uid string `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
-	// The caller's key: the same request counts once.
+	// An idempotency key. A repeated request counts once.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// For the evidence.
+	// A comment that is recorded in the run's evidence.
 	Comment       string `protobuf:"bytes,4,opt,name=comment,proto3" json:"comment,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2034,13 +2036,16 @@ func (x *SteerRunRequest) GetComment() string {
 	return ""
 }
 
-// Word is a recorded answer or order.
+// Word is a recorded approval, rejection or action (pause, resume, retry or abort) on a run. The hub stores
+// it as an Approval object. If the request would have no effect on the run, the call instead fails with
+// FAILED_PRECONDITION and the reason WORD_REFUSED. The run's ways list what it currently accepts.
 type Word struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the Approval.
 	Approval string `protobuf:"bytes,1,opt,name=approval,proto3" json:"approval,omitempty"`
-	Person   string `protobuf:"bytes,2,opt,name=person,proto3" json:"person,omitempty"`
-	// The run when the engine has taken the word up, or after two seconds.
+	// The user who made the request.
+	Person string `protobuf:"bytes,2,opt,name=person,proto3" json:"person,omitempty"`
+	// The run after the hub has processed the request, or after two seconds at the latest.
 	Run           *Run `protobuf:"bytes,3,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2101,7 +2106,7 @@ type GetReportRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// runs/NAME/report
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Continues evidence that is longer than 1 MiB.
+	// Fetches the next page of evidence that is longer than 1 MiB.
 	PageToken     string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2155,7 +2160,8 @@ type Report struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Run   *Run                   `protobuf:"bytes,2,opt,name=run,proto3" json:"run,omitempty"`
-	// The hub has checked the chain and its signature; problem says why they do not hold.
+	// True if the hub has verified the hash chain and its signature. Otherwise, problem says why the
+	// verification failed.
 	Verified bool   `protobuf:"varint,3,opt,name=verified,proto3" json:"verified,omitempty"`
 	Problem  string `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`
 	// Computed from the records.
@@ -2163,10 +2169,10 @@ type Report struct {
 	Rpo       string               `protobuf:"bytes,6,opt,name=rpo,proto3" json:"rpo,omitempty"`
 	Head      string               `protobuf:"bytes,7,opt,name=head,proto3" json:"head,omitempty"`
 	Signature string               `protobuf:"bytes,8,opt,name=signature,proto3" json:"signature,omitempty"`
-	// The chain: a record of JSON each, as it was hashed.
+	// The hash chain. Each record is the JSON text exactly as it was hashed.
 	Records       []string `protobuf:"bytes,9,rep,name=records,proto3" json:"records,omitempty"`
 	NextPageToken string   `protobuf:"bytes,10,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	// rpo as a duration; absent if nothing bounds the loss.
+	// The rpo as a duration. It is absent if the loss has no known upper bound.
 	RpoBound      *durationpb.Duration `protobuf:"bytes,11,opt,name=rpo_bound,json=rpoBound,proto3" json:"rpo_bound,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2425,7 +2431,7 @@ func (x *PreflightResponse_Check) GetMessage() string {
 	return ""
 }
 
-// Estimate is what one part took in the last ten completed runs of one action.
+// Estimate is the duration of one part of a plan in the last ten completed runs of one action.
 type PreflightResponse_Estimate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// "plan", "wave NAME", "application NAMESPACE/NAME" or "hook NAME".
@@ -2513,7 +2519,7 @@ type Run_Step struct {
 	State          string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
 	Attempt        int32  `protobuf:"varint,5,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	IdempotencyKey string `protobuf:"bytes,6,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// The answer; of a Job, with the end of its log.
+	// The step's result. For a Job, it includes the end of the Job's log.
 	Message   string                 `protobuf:"bytes,7,opt,name=message,proto3" json:"message,omitempty"`
 	StartTime *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
 	EndTime   *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
@@ -2625,14 +2631,14 @@ func (x *Run_Step) GetRun() string {
 
 type Run_Question struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// An answer names it.
+	// The value to pass as step to ApproveRun or RejectRun.
 	Step          string   `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
 	Text          string   `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
 	RequiredCount int32    `protobuf:"varint,3,opt,name=required_count,json=requiredCount,proto3" json:"required_count,omitempty"`
 	Agreed        []string `protobuf:"bytes,4,rep,name=agreed,proto3" json:"agreed,omitempty"`
-	// An approver must be in one of them; empty allows every approver.
+	// An approver must be in one of these groups. If it is empty, every approver is allowed.
 	Groups []string `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
-	// A yes must accept it.
+	// The data loss that an approval must accept.
 	Loss          *Loss `protobuf:"bytes,6,opt,name=loss,proto3" json:"loss,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2710,10 +2716,10 @@ func (x *Run_Question) GetLoss() *Loss {
 	return nil
 }
 
-// Way is one thing that a person can do now.
+// Way is one action that a user can currently take on the run.
 type Run_Way struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A question's step, or pause, resume, retry or abort; empty for a command about another run.
+	// A question's step, or pause, resume, retry or abort. It is empty for a command about another run.
 	Step          string `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
 	Who           string `protobuf:"bytes,2,opt,name=who,proto3" json:"who,omitempty"`
 	Command       string `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
@@ -2854,9 +2860,9 @@ type Run_Maintenance struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The center or cluster may be switched off now.
 	SafeToPowerOff bool `protobuf:"varint,1,opt,name=safe_to_power_off,json=safeToPowerOff,proto3" json:"safe_to_power_off,omitempty"`
-	// The first 20 things that the run waits for.
+	// Up to 20 problems that the run is waiting for.
 	Blockers []*Run_Maintenance_Finding `protobuf:"bytes,2,rep,name=blockers,proto3" json:"blockers,omitempty"`
-	// The first 20 things that are unavailable or less protected while the power is off.
+	// Up to 20 objects that are unavailable or less protected while the power is off.
 	Warnings      []*Run_Maintenance_Finding `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

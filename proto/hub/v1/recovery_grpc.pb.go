@@ -42,32 +42,41 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Recovery starts, follows and steers runs. It reads and writes the same objects as kubectl, with
-// the caller's rights. docs/automation.md states errors, deadlines, sizes and rates.
+// Recovery starts, monitors and controls recovery runs. It reads and writes the same objects as kubectl, with
+// the caller's permissions. See docs/automation.md for errors, deadlines, size limits and rate limits.
 type RecoveryClient interface {
+	// ListApplications lists applications with their health.
 	ListApplications(ctx context.Context, in *ListApplicationsRequest, opts ...grpc.CallOption) (*ListApplicationsResponse, error)
+	// GetApplication returns one application with its datasets.
 	GetApplication(ctx context.Context, in *GetApplicationRequest, opts ...grpc.CallOption) (*Application, error)
+	// ListPlans lists recovery plans.
 	ListPlans(ctx context.Context, in *ListPlansRequest, opts ...grpc.CallOption) (*ListPlansResponse, error)
+	// GetPlan returns one recovery plan.
 	GetPlan(ctx context.Context, in *GetPlanRequest, opts ...grpc.CallOption) (*Plan, error)
-	// Preflight says whether a run would succeed now, and for a plan how long its parts take.
+	// Preflight says whether a run would succeed now. For a plan, it also estimates how long each part takes.
 	Preflight(ctx context.Context, in *PreflightRequest, opts ...grpc.CallOption) (*PreflightResponse, error)
-	// StartRun orders a run, and does not wait for it.
+	// StartRun requests a run and returns without waiting for it.
 	StartRun(ctx context.Context, in *StartRunRequest, opts ...grpc.CallOption) (*Run, error)
+	// ListRuns lists runs.
 	ListRuns(ctx context.Context, in *ListRunsRequest, opts ...grpc.CallOption) (*ListRunsResponse, error)
+	// GetRun returns one run.
 	GetRun(ctx context.Context, in *GetRunRequest, opts ...grpc.CallOption) (*Run, error)
-	// WatchRun sends the run as it is and after each change, and ends with the run.
+	// WatchRun sends the current state of a run and every change. The stream ends when the run ends.
 	WatchRun(ctx context.Context, in *WatchRunRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchRunResponse], error)
-	// WaitRun returns when the run has ended or waits for a person, when a maintenance is safe
-	// to power off, or as the run is after the timeout.
+	// WaitRun returns when the run ends, when it is waiting for an operator, or when a maintenance is safe to
+	// power off. After the timeout it returns the run's current state.
 	WaitRun(ctx context.Context, in *WaitRunRequest, opts ...grpc.CallOption) (*Run, error)
-	// ApproveRun says yes to one of the run's questions. With the step "end" it ends a maintenance.
+	// ApproveRun approves one of the run's approval gates. With the step "end", it ends a maintenance.
 	ApproveRun(ctx context.Context, in *AnswerRunRequest, opts ...grpc.CallOption) (*Word, error)
-	// RejectRun says no to one of the run's questions.
+	// RejectRun rejects one of the run's approval gates.
 	RejectRun(ctx context.Context, in *AnswerRunRequest, opts ...grpc.CallOption) (*Word, error)
+	// PauseRun pauses a run in progress.
 	PauseRun(ctx context.Context, in *SteerRunRequest, opts ...grpc.CallOption) (*Word, error)
+	// ResumeRun resumes a paused run.
 	ResumeRun(ctx context.Context, in *SteerRunRequest, opts ...grpc.CallOption) (*Word, error)
-	// RetryRun has the run of a plan try its failed applications again.
+	// RetryRun retries the failed applications of a plan run.
 	RetryRun(ctx context.Context, in *SteerRunRequest, opts ...grpc.CallOption) (*Word, error)
+	// AbortRun aborts a run in progress.
 	AbortRun(ctx context.Context, in *SteerRunRequest, opts ...grpc.CallOption) (*Word, error)
 	// GetReport returns a run with its evidence.
 	GetReport(ctx context.Context, in *GetReportRequest, opts ...grpc.CallOption) (*Report, error)
@@ -264,32 +273,41 @@ func (c *recoveryClient) GetReport(ctx context.Context, in *GetReportRequest, op
 // All implementations must embed UnimplementedRecoveryServer
 // for forward compatibility.
 //
-// Recovery starts, follows and steers runs. It reads and writes the same objects as kubectl, with
-// the caller's rights. docs/automation.md states errors, deadlines, sizes and rates.
+// Recovery starts, monitors and controls recovery runs. It reads and writes the same objects as kubectl, with
+// the caller's permissions. See docs/automation.md for errors, deadlines, size limits and rate limits.
 type RecoveryServer interface {
+	// ListApplications lists applications with their health.
 	ListApplications(context.Context, *ListApplicationsRequest) (*ListApplicationsResponse, error)
+	// GetApplication returns one application with its datasets.
 	GetApplication(context.Context, *GetApplicationRequest) (*Application, error)
+	// ListPlans lists recovery plans.
 	ListPlans(context.Context, *ListPlansRequest) (*ListPlansResponse, error)
+	// GetPlan returns one recovery plan.
 	GetPlan(context.Context, *GetPlanRequest) (*Plan, error)
-	// Preflight says whether a run would succeed now, and for a plan how long its parts take.
+	// Preflight says whether a run would succeed now. For a plan, it also estimates how long each part takes.
 	Preflight(context.Context, *PreflightRequest) (*PreflightResponse, error)
-	// StartRun orders a run, and does not wait for it.
+	// StartRun requests a run and returns without waiting for it.
 	StartRun(context.Context, *StartRunRequest) (*Run, error)
+	// ListRuns lists runs.
 	ListRuns(context.Context, *ListRunsRequest) (*ListRunsResponse, error)
+	// GetRun returns one run.
 	GetRun(context.Context, *GetRunRequest) (*Run, error)
-	// WatchRun sends the run as it is and after each change, and ends with the run.
+	// WatchRun sends the current state of a run and every change. The stream ends when the run ends.
 	WatchRun(*WatchRunRequest, grpc.ServerStreamingServer[WatchRunResponse]) error
-	// WaitRun returns when the run has ended or waits for a person, when a maintenance is safe
-	// to power off, or as the run is after the timeout.
+	// WaitRun returns when the run ends, when it is waiting for an operator, or when a maintenance is safe to
+	// power off. After the timeout it returns the run's current state.
 	WaitRun(context.Context, *WaitRunRequest) (*Run, error)
-	// ApproveRun says yes to one of the run's questions. With the step "end" it ends a maintenance.
+	// ApproveRun approves one of the run's approval gates. With the step "end", it ends a maintenance.
 	ApproveRun(context.Context, *AnswerRunRequest) (*Word, error)
-	// RejectRun says no to one of the run's questions.
+	// RejectRun rejects one of the run's approval gates.
 	RejectRun(context.Context, *AnswerRunRequest) (*Word, error)
+	// PauseRun pauses a run in progress.
 	PauseRun(context.Context, *SteerRunRequest) (*Word, error)
+	// ResumeRun resumes a paused run.
 	ResumeRun(context.Context, *SteerRunRequest) (*Word, error)
-	// RetryRun has the run of a plan try its failed applications again.
+	// RetryRun retries the failed applications of a plan run.
 	RetryRun(context.Context, *SteerRunRequest) (*Word, error)
+	// AbortRun aborts a run in progress.
 	AbortRun(context.Context, *SteerRunRequest) (*Word, error)
 	// GetReport returns a run with its evidence.
 	GetReport(context.Context, *GetReportRequest) (*Report, error)
