@@ -119,7 +119,7 @@ function Own({ wall }: { wall: boolean }) {
   return (
     <div class="own">
       {person.value && <span class="person">{person.value.username}</span>}
-      {person.value && <a href={wall ? "#/" : "#/wall"}>{wall ? t("Leave the wall", "退出大屏") : t("Wall", "大屏")}</a>}
+      {person.value && <a href={wall ? "#/" : "#/wall"}>{wall ? t("Exit wallboard", "退出大屏") : t("Wallboard", "大屏")}</a>}
       <button lang={other} onClick={speak}>
         {other === "en" ? "English" : "中文"}
       </button>

@@ -19,7 +19,7 @@ async function signingIn(guest: Person) {
   await guest.signIn("stranger");
   await guest.sees("the directory does not know stranger");
   await guest.page.goto(`${atMember}?code=of-another-person&state=made-up`);
-  await guest.sees("This answer belongs to no sign-in of this tab");
+  await guest.sees("This response does not match a sign-in from this tab");
   await guest.go("clusters/cluster-1");
   await guest.signIn("viewer");
   await guest.heading("cluster-1").waitFor();
@@ -70,7 +70,7 @@ async function withoutTheHub(admin: Person) {
   await admin.heading(/^No contact with the hub since/).waitFor();
   await admin.inspect("no-contact");
   await ask("start the hub");
-  await admin.page.getByText("What is shown below may be old.").waitFor({ state: "detached" });
+  await admin.page.getByText("The data below may be stale.").waitFor({ state: "detached" });
 }
 
 /** The page's size must not follow the fleet's. Times are printed, not judged. */

@@ -27,7 +27,7 @@ await play(async () => {
   }
   assert(!approver.sockets.at(-1)!.url.includes(new URL(atMember).host), "the approver's page has left its member");
 
-  const question = `Failover of ${archive}: Waits for a person`;
+  const question = `Failover of ${archive}: Waiting for an operator`;
   await approver.link(question).waitFor();
   await approver.inspect("wall", wall);
   await operator.link(question).click();
@@ -47,8 +47,8 @@ await play(async () => {
 
 async function drill(person: Person) {
   await person.go("applications/pay/ledger");
-  await person.button("Move").click();
-  await person.sees("stops taking writes");
+  await person.button("Switch over").click();
+  await person.sees("stops accepting writes");
   await person.page.locator("dialog button.primary:enabled").waitFor();
   await person.inspect("order");
   await person.page.keyboard.press("Escape");
@@ -59,7 +59,7 @@ async function drill(person: Person) {
   await person.page.getByLabel("Change number").fill("=CHG-17");
   await person.page.getByLabel("Reason, for the evidence").fill("quarterly drill");
   await person.page.locator("dialog button.primary:enabled").waitFor();
-  await person.byKeyboard(person.button("Give the order"));
+  await person.byKeyboard(person.button("Start the run"));
   await person.heading("Drill of city").waitFor();
   await person.link("Report").waitFor({ timeout: 90_000 });
   await person.sees("The run is completed");
@@ -69,7 +69,7 @@ async function drill(person: Person) {
 /** With the keyboard alone. */
 async function approve(person: Person, question: string) {
   await person.byKeyboard(person.link(question));
-  await person.heading("May this run go on?").waitFor();
+  await person.heading("Approve this run?").waitFor();
   await person.inspect("question");
   await person.byKeyboard(person.button("Approve"));
   await person.byKeyboard(person.button("Approve the run"));
@@ -122,12 +122,12 @@ async function compliance(person: Person) {
 async function tour(person: Person) {
   const pages = [
     ["applications", "applications", archive],
-    ["application", "applications/pay/ledger", "What protects it"],
+    ["application", "applications/pay/ledger", "Protection"],
     ["runs", "runs", "Drill of pay/ledger"],
     ["plans", "plans", "payments → archives"],
     ["plan", "plans/city", "Are the day's books closed?"],
     ["clusters", "clusters", "Lost"],
-    ["cluster", "clusters/north-1", "Not since"],
+    ["cluster", "clusters/north-1", "Disconnected since"],
     ["placements", "placements", "pay/ledger-db"],
     ["placement", "placements/pay/ledger", "Deployment/ledger-api"],
     ["datasets", "inventory", "pay/ledger-db"],
@@ -150,9 +150,9 @@ async function objects(person: Person, lostAt: number) {
   await person.link("ledger-db-0").waitFor();
   await person.inspect("as-of");
   await person.go("objects");
-  await person.page.getByLabel("Words").fill("ledger");
+  await person.page.getByLabel("Keywords").fill("ledger");
   await person.byKeyboard(person.button("Search"));
-  await person.sees("What is shown of these clusters is old: north-1");
+  await person.sees("The data of these clusters is stale: north-1");
   await person.inspect("objects");
   await person.page.getByText("More filters").click();
   const further = { Image: "postgresql", Owner: "StatefulSet/ledger-db", Region: "south", Condition: "Ready=True", "Younger than": "1d" };
@@ -180,7 +180,7 @@ async function objects(person: Person, lostAt: number) {
 async function terminal(person: Person, second: Person) {
   await person.go("objects/north-2/ledger-db-0?kind=Pod&resource=pods&namespace=pay&tab=terminal");
   await person.button("Open").click();
-  await person.sees("Another person must approve the session");
+  await person.sees("Another user must approve the session");
   await second.go("audit/terminals");
   await second.link(/^t-/).waitFor();
   await second.inspect("sessions");

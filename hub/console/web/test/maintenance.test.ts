@@ -9,8 +9,8 @@ await play(async () => {
   await person.button("Start maintenance").click();
   await person.page.locator("dialog button.primary:enabled").waitFor();
   await person.inspect("maintenance-start");
-  await person.button("Give the order").click();
-  await person.sees("may be switched off");
+  await person.button("Start the run").click();
+  await person.sees("Safe to power off");
   await person.inspect("maintenance-drained");
   await person.go("");
   await person.sees("Under maintenance");

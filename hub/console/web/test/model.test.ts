@@ -42,7 +42,7 @@ const broken = { metadata: { namespace: "portal", name: "front" }, status: statu
 const verdicts: [string, Partial<Facts>, string, RegExp][] = [
   ["a fleet that is well", {}, "good", /All is well/],
   ["a page without contact does not say so", { silentSince: 0 }, "unknown", /No contact/],
-  ["nor a page that cannot read", { failing: true }, "unknown", /does not tell/],
+  ["nor a page that cannot read", { failing: true }, "unknown", /cannot be read/],
   ["nor one that has not read yet", { loading: true }, "unknown", /Reading/],
   ["nor one without rights", { allowed: false }, "unknown", /may not/],
   ["a hub without a leader", { led: false }, "bad", /no leader/],
@@ -66,7 +66,7 @@ const verdicts: [string, Partial<Facts>, string, RegExp][] = [
   ],
   ["a failed check", { applications: [app("a", "Degraded:CheckFailed")] }, "warn", /A check fails/],
   ["no ready pod", { applications: [app("a", "Unavailable:NoReadyPod")] }, "bad", /No ready pod/],
-  ["a reason of a newer hub is named by its state", { applications: [app("a", "Unavailable:Novel")] }, "bad", /Not serving/],
+  ["a reason of a newer hub is named by its state", { applications: [app("a", "Unavailable:Novel")] }, "bad", /Unavailable/],
   ["an application that the hub cannot assess is not well", { applications: [app("a", "Unknown:NotProbed")] }, "unknown", /probe does not run/],
   ["a placement of no application", { placements: [broken] }, "bad", /Placement portal\/front/],
   [
@@ -75,9 +75,9 @@ const verdicts: [string, Partial<Facts>, string, RegExp][] = [
     "ask",
     /terminal session waits/,
   ],
-  ["a planned move", { applications: [app("a", "Progressing:Moving")], runs: [run("Switchover")] }, "busy", /Planned move/],
-  ["a failover", { applications: [app("a", "Unavailable:Fencing")], runs: [run("Failover")] }, "bad", /Not serving/],
-  ["a question", { runs: [run("Switchover", "WaitsForPerson=True")] }, "ask", /Waits for a person/],
+  ["a planned move", { applications: [app("a", "Progressing:Moving")], runs: [run("Switchover")] }, "busy", /Switchover/],
+  ["a failover", { applications: [app("a", "Unavailable:Fencing")], runs: [run("Failover")] }, "bad", /Unavailable/],
+  ["a question", { runs: [run("Switchover", "WaitsForPerson=True")] }, "ask", /Waiting for an operator/],
   ["many alike are one finding", { applications: [..."abcd"].map((name) => app(name, "Unavailable:PrimaryLost")) }, "bad", /^4 applications/],
 ];
 for (const [name, change, tone, label] of verdicts) {

@@ -15,7 +15,7 @@ async function moveStandby(person: Person) {
   await person.go("applications/storefront/storefront");
   await person.sees("kept stopped");
   await person.inspect("standby");
-  await person.button("Move").click();
+  await person.button("Switch over").click();
   await order(person, "north-2", "standby-order");
   await person.sees("The run is completed");
 }
@@ -26,10 +26,10 @@ async function restore(person: Person) {
   await person.inspect("backups");
   await person.button("Restore").first().click();
   await order(person, "north-2", "restore-order");
-  await person.sees("another person must agree");
+  await person.sees("another user must approve it");
   await person.confirm("Abort");
-  await person.confirm("Order again", "Give the order");
-  await person.sees("another person must agree");
+  await person.confirm("Run again", "Start the run");
+  await person.sees("another user must approve it");
   await ask(`approve ${person.page.url().split("/").at(-1)}`);
   await person.link("Report").waitFor({ timeout: 240_000 });
   await person.sees("The run is completed");
@@ -43,5 +43,5 @@ async function order(person: Person, target: string, picture: string) {
   await person.page.getByLabel("Target").selectOption(target);
   await person.page.locator("dialog button:is(.primary, .danger):enabled").waitFor();
   await person.inspect(picture);
-  await person.button("Give the order").click();
+  await person.button("Start the run").click();
 }

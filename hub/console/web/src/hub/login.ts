@@ -74,7 +74,7 @@ async function finishSignIn(): Promise<Login | undefined> {
   sessionStorage.removeItem("begun");
   history.replaceState(null, "", location.pathname);
   if (!begun || answer.get("state") !== begun.state || (answer.get("iss") ?? begun.issuer) !== begun.issuer) {
-    throw new Error(t("This answer belongs to no sign-in of this tab. Sign in again.", "此应答不属于本标签页发起的登录，请重新登录。"));
+    throw new Error(t("This response does not match a sign-in from this tab. Sign in again.", "此应答不属于本标签页发起的登录，请重新登录。"));
   }
   if (!answer.has("code")) throw new Error(answer.get("error_description") ?? answer.get("error") ?? "no code");
   location.replace(begun.page || "#/");

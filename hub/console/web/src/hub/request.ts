@@ -83,10 +83,10 @@ export async function request<T>(path: string, options: Options = {}): Promise<T
       throw new Error(
         options.body
           ? t(
-              "The hub has not answered. The request may have taken effect: look before you repeat it.",
+              "The hub did not respond. The request may have taken effect, so check before you retry.",
               "Hub 未应答。请求可能已生效，请先确认再重试。",
             )
-          : t("The hub does not answer.", "Hub 无应答。"),
+          : t("The hub is not responding.", "Hub 无应答。"),
       );
     }
   }

@@ -31,14 +31,14 @@ export function clusterHealth(cluster: Cluster, down: readonly string[], now: nu
   const ready = condition(cluster, "Ready");
   const deaf = cluster.status?.vantages?.some((v) => !v.connected && !down.includes(v.member)) || down.length === 0;
   const partial = deaf ? failed(cluster, "Connected") : undefined;
-  if (cluster.spec.admission === "Pending") return { tone: "ask", label: t("Waits for admission", "等待准入") };
+  if (cluster.spec.admission === "Pending") return { tone: "ask", label: t("Awaiting admission", "等待准入") };
   if (!ready || ready.reason === "NotJoined") return { tone: "unknown", label: t("Not joined", "尚未加入"), message: ready?.message };
   const maintenance: Health = { tone: "held", label: t("Under maintenance", "维护中") };
   if (isDrained(cluster)) return maintenance;
   if (isLost(cluster)) return { tone: "bad", label: t("Lost", "失联"), message: ready.message };
   if (ready.status === "False") return { tone: "bad", label: t("Not ready", "未就绪"), message: ready.message };
-  if (ready.status !== "True") return { tone: "warn", label: t("Silent", "无心跳"), message: ready.message };
-  if (partial) return { tone: "warn", label: t("Partly heard", "部分连通"), message: partial.message };
+  if (ready.status !== "True") return { tone: "warn", label: t("No heartbeat", "无心跳"), message: ready.message };
+  if (partial) return { tone: "warn", label: t("Partly connected", "部分连通"), message: partial.message };
   if (underMaintenance(cluster)) return maintenance;
   if (isHeld(cluster, now)) return { tone: "held", label: t("Held", "已锁定"), message: cluster.spec.hold?.reason };
   return { tone: "good", label: t("Ready", "就绪") };
@@ -50,7 +50,7 @@ export const waitsForPerson = (run: RecoveryRun): boolean => isOpen(run) && cond
 export function runHealth(run: RecoveryRun): Health {
   const phase = run.status?.phase;
   const message = run.status?.summary ?? run.status?.message;
-  if (waitsForPerson(run)) return { tone: "ask", label: t("Waits for a person", "等待人工处理"), message };
+  if (waitsForPerson(run)) return { tone: "ask", label: t("Waiting for an operator", "等待人工处理"), message };
   if (phase === "Drained" && failed(run, "SafeToPowerOff")) return { tone: "warn", label: t("Not safe to switch off", "暂不可断电"), message };
   if (phase === "Drained") return { tone: "held", label: phaseName(phase), message };
   return { tone: phase === "Completed" ? "good" : phase === "Aborted" || phase === "Paused" ? "warn" : "busy", label: phaseName(phase), message };
@@ -74,8 +74,8 @@ export function applicationHealth({ status }: Application): Health {
 
 export function placementHealth(placement: Placement): Health {
   const [unscheduled, down, unapplied, unhealthy] = ["Scheduled", "Available", "Applied", "Healthy"].map((type) => failed(placement, type));
-  if (!condition(placement, "Scheduled")) return { tone: "unknown", label: t("Not decided yet", "尚未调度") };
-  if (unscheduled) return { tone: "bad", label: t("Finds no place", "无法调度"), message: unscheduled.message };
+  if (!condition(placement, "Scheduled")) return { tone: "unknown", label: t("Not scheduled yet", "尚未调度") };
+  if (unscheduled) return { tone: "bad", label: t("Unschedulable", "无法调度"), message: unscheduled.message };
   if (down) return { tone: "bad", label: healthName("Unavailable"), message: down.message };
   const tone = placement.status?.clusters?.some((cluster) => cluster.stuck) ? "warn" : "busy";
   if (unapplied) return { tone, label: t("Not applied everywhere", "未全部下发"), message: unapplied.message };
@@ -106,7 +106,7 @@ export function copiesOf(dataset: Dataset): Copy[] {
     const seen = status?.members?.find((m) => m.cluster === cluster);
     const primary = seen?.role === "Primary";
     const inSync = !primary && ((status?.syncSet?.includes(cluster) ?? false) || status?.quorum?.standbys[0] === cluster);
-    const standby = link === "Asynchronous" ? t("Async copy", "异步副本") : inSync ? t("Sync copy", "同步副本") : t("Copy", "副本");
+    const standby = link === "Asynchronous" ? t("Async replica", "异步副本") : inSync ? t("Sync standby", "同步副本") : t("Replica", "副本");
     const copy = { cluster, dataset: dataset.metadata.name, primary, inSync, lagSeconds: seen?.lagSeconds, message: seen?.waits ?? seen?.message };
     if (holdsNoCopies(dataset)) return { ...copy, ...standingBy(dataset, primary, copyState(seen?.state, inSync, undefined)) };
     if (!primary && seen?.state === "Streaming" && status?.verification?.replicas?.some((r) => r.cluster === cluster && r.result === "Different"))
@@ -123,24 +123,24 @@ export const holdsNoCopies = (dataset: Dataset): boolean => holdsNoData(dataset)
 
 function standingBy(dataset: Dataset, active: boolean, seen: Health): Health & { role: string } {
   const waits = holdsNoData(dataset) ? t("stands by", "待命") : t("would restore a backup", "可从备份恢复");
-  const label = seen.tone !== "good" ? seen.label : active ? t("takes requests", "承载流量") : waits;
+  const label = seen.tone !== "good" ? seen.label : active ? t("serving traffic", "承载流量") : waits;
   return { tone: seen.tone, label, role: active ? t("Active", "运行中") : t("Standby", "备用") };
 }
 
 function copyState(state: string | undefined, inSync: boolean, lag: number | undefined): Health {
   const behind = lag === undefined ? t("lag unknown", "延迟未知") : t(`${duration(lag)} behind`, `落后 ${duration(lag)}`);
   const states: Record<string, Health> = {
-    Running: { tone: "good", label: t("takes writes", "接受写入") },
-    Streaming: { tone: "good", label: inSync ? t("has every write", "数据一致") : behind },
-    CatchingUp: { tone: "busy", label: t(`catches up, ${behind}`, `追赶中，${behind}`) },
-    Copying: { tone: "busy", label: t("is being copied", "正在复制") },
-    Closed: { tone: "busy", label: t("closed for a move", "已停写，待切换") },
-    Detached: { tone: "warn", label: t("receives nothing", "复制中断") },
+    Running: { tone: "good", label: t("accepting writes", "接受写入") },
+    Streaming: { tone: "good", label: inSync ? t("in sync", "数据一致") : behind },
+    CatchingUp: { tone: "busy", label: t(`catching up, ${behind}`, `追赶中，${behind}`) },
+    Copying: { tone: "busy", label: t("cloning", "正在复制") },
+    Closed: { tone: "busy", label: t("stopped for a switchover", "已停写，待切换") },
+    Detached: { tone: "warn", label: t("not replicating", "复制中断") },
     Stopped: { tone: "bad", label: t("stopped", "已停止") },
     Fenced: { tone: "warn", label: t("fenced", "已隔离") },
     Diverged: { tone: "ask", label: t("diverged", "数据分叉") },
   };
-  return states[state ?? ""] ?? { tone: "unknown", label: t("not seen", "状态未知") };
+  return states[state ?? ""] ?? { tone: "unknown", label: t("state unknown", "状态未知") };
 }
 
 /** Of a check or a step. */
@@ -149,13 +149,13 @@ export function outcome(result: string | undefined): Health {
     Passed: { tone: "good", label: t("Passed", "通过") },
     Warning: { tone: "warn", label: t("Warning", "警告") },
     Failed: { tone: "bad", label: t("Failed", "失败") },
-    Running: { tone: "busy", label: t("Under way", "进行中") },
+    Running: { tone: "busy", label: t("In progress", "进行中") },
     Succeeded: { tone: "good", label: t("Done", "完成") },
     Completed: { tone: "good", label: t("Done", "完成") },
     Skipped: { tone: "unknown", label: t("Skipped", "已跳过") },
     Abandoned: { tone: "warn", label: t("Abandoned", "已放弃") },
     Stuck: { tone: "ask", label: t("Stuck", "受阻") },
-    Held: { tone: "held", label: t("Waits for another", "等待依赖") },
+    Held: { tone: "held", label: t("Waiting for a dependency", "等待依赖") },
   };
-  return outcomes[result ?? ""] ?? { tone: "unknown", label: result || t("Waits for its turn", "排队中") };
+  return outcomes[result ?? ""] ?? { tone: "unknown", label: result || t("Queued", "排队中") };
 }

@@ -129,7 +129,7 @@ function doubtOf({ silentSince, loading, failing, allowed }: Facts): Health | un
   const tone = "unknown";
   if (silentSince !== undefined)
     return { tone, label: t(`No contact with the hub since ${clock(silentSince)}`, `自 ${clock(silentSince)} 起与 Hub 失去联系`) };
-  if (failing) return { tone, label: t("The hub does not tell its state", "Hub 无法提供最新状态") };
+  if (failing) return { tone, label: t("The hub's state cannot be read", "Hub 无法提供最新状态") };
   if (loading) return { tone, label: t("Reading the fleet…", "正在读取…") };
   return allowed
     ? undefined
@@ -146,7 +146,7 @@ function verdictOf(findings: Finding[], things: number): Health {
 
 function ofHub({ led, members }: Facts): Finding[] {
   const findings: Finding[] = [];
-  if (!led) findings.push({ tone: "bad", label: t("The hub has no leader: nothing is decided now", "Hub 没有主节点，暂时无法决策") });
+  if (!led) findings.push({ tone: "bad", label: t("The hub has no leader, so no failover can happen", "Hub 没有主节点，暂时无法决策") });
   if (members?.sealed)
     findings.push({
       tone: "ask",
@@ -160,7 +160,7 @@ function ofMembers(centers: Center[]): Finding[] {
   const finding = ({ name, reachable, problems }: Member): Finding[] =>
     reachable
       ? problems.map((message) => ({ tone: "warn", label: t(`Hub member ${name} has a problem`, `Hub 成员 ${name} 存在问题`), message }))
-      : [{ tone: "warn", label: t(`Hub member ${name} does not answer`, `Hub 成员 ${name} 无应答`) }];
+      : [{ tone: "warn", label: t(`Hub member ${name} is not responding`, `Hub 成员 ${name} 无应答`) }];
   return centers.flatMap((center) => center.members.flatMap(finding));
 }
 

@@ -15,19 +15,22 @@ export function timelineOf(run: RecoveryRun, now: number): Entry[] {
     at && entries.push({ title, tone, label: "", start: Date.parse(at) });
   const proof = proofText(datasets[0]?.fenceProof);
 
-  if (run.spec.action === "Failover" && !run.spec.requester)
-    moment(line.lastHeard, t("The source is heard for the last time", "源端最后一次心跳"), "bad");
-  moment(line.detectedAt, run.spec.requester ? t("The order is taken up", "指令已受理") : t("The hub decides to act", "Hub 决定处置"));
+  if (run.spec.action === "Failover" && !run.spec.requester) moment(line.lastHeard, t("Last heartbeat from the source", "源端最后一次心跳"), "bad");
+  moment(line.detectedAt, run.spec.requester ? t("The request is accepted", "请求已受理") : t("The hub decides to act", "Hub 决定处置"));
   if (line.awaitingSince) {
-    const state = line.approvedAt ? outcome("Succeeded") : isOpen(run) ? { tone: "ask" as const, label: t("Waits", "等待中") } : outcome("Abandoned");
-    entries.push({ ...state, title: t("Approval by people", "人工审批"), start: Date.parse(line.awaitingSince), end: end(line.approvedAt) });
+    const state = line.approvedAt
+      ? outcome("Succeeded")
+      : isOpen(run)
+        ? { tone: "ask" as const, label: t("Waiting", "等待中") }
+        : outcome("Abandoned");
+    entries.push({ ...state, title: t("Approval", "人工审批"), start: Date.parse(line.awaitingSince), end: end(line.approvedAt) });
   }
   // Entries of one instant keep this order: a proof stands before the step that it allows.
   moment(line.fencedAt, t(`The old primary has stopped: ${proof}`, `原主库已停止：${proof}`));
   for (const step of steps.filter(({ name }) => name !== "approve" || !line.awaitingSince)) {
     entries.push({
       ...outcome(step.state),
-      title: step.name.startsWith("hook.") ? t(`Own step ${step.name.slice(5)}`, `自定义步骤 ${step.name.slice(5)}`) : stepName(step.name),
+      title: step.name.startsWith("hook.") ? t(`Hook ${step.name.slice(5)}`, `钩子 ${step.name.slice(5)}`) : stepName(step.name),
       where: [step.dataset, step.cluster, (step.attempt ?? 1) > 1 && t(`attempt ${step.attempt}`, `第 ${step.attempt} 次`)]
         .filter(Boolean)
         .join(" · "),

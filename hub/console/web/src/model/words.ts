@@ -1,4 +1,4 @@
-// The API's words for people. A word that a newer hub brings is shown as it is.
+// Display names for API values. A value that only a newer hub knows is shown unchanged.
 import type { RecoveryRun } from "api-types";
 import { t } from "../language";
 
@@ -8,7 +8,7 @@ const dictionary =
     Object.hasOwn(entries, word) ? t(...entries[word]!) : word;
 
 export const actionName = dictionary({
-  Switchover: ["Planned move", "计划切换"],
+  Switchover: ["Switchover", "计划切换"],
   Failover: ["Failover", "故障切换"],
   Failback: ["Failback", "回切"],
   Drill: ["Drill", "演练"],
@@ -17,20 +17,20 @@ export const actionName = dictionary({
 });
 
 export const phaseName = dictionary({
-  "": ["Ordered", "已下达"],
+  "": ["Requested", "已发起"],
   Preflight: ["Checking", "预检中"],
-  AwaitingApproval: ["Waits for approval", "等待审批"],
-  Waves: ["Waves under way", "分批执行中"],
-  Closing: ["Closing for writes", "正在停写"],
-  Fencing: ["Proving the stop", "正在隔离原主库"],
+  AwaitingApproval: ["Awaiting approval", "等待审批"],
+  Waves: ["Running waves", "分批执行中"],
+  Closing: ["Stopping writes", "正在停写"],
+  Fencing: ["Fencing", "正在隔离原主库"],
   Promoting: ["Promoting", "正在提升新主库"],
   Routing: ["Routing clients", "正在切换流量"],
   Verifying: ["Verifying", "正在验证"],
-  Returning: ["Returning", "正在回退"],
+  Returning: ["Rolling back", "正在回退"],
   Drilling: ["Drilling", "演练中"],
   Cleaning: ["Cleaning up", "正在清理"],
   Draining: ["Draining", "正在排空"],
-  Drained: ["May be switched off", "可以断电"],
+  Drained: ["Safe to power off", "可以断电"],
   Restoring: ["Restoring", "正在恢复"],
   Paused: ["Paused", "已暂停"],
   Completed: ["Completed", "已完成"],
@@ -38,27 +38,27 @@ export const phaseName = dictionary({
 });
 
 export const stepName = dictionary({
-  close: ["Close the primary for writes", "原主库停止写入"],
+  close: ["Stop writes on the primary", "原主库停止写入"],
   "catch-up": ["Let the target catch up", "目标副本追平数据"],
-  fence: ["Prove that the old primary has stopped", "确认原主库已停止"],
-  "fence-earlier": ["Prove that an earlier primary has stopped", "确认更早的主库已停止"],
-  withhold: ["Withhold the pledge from the old primary", "撤回对原主库的担保"],
-  loss: ["Bound the loss", "核定数据损失"],
+  fence: ["Fence the old primary", "确认原主库已停止"],
+  "fence-earlier": ["Fence an earlier primary", "确认更早的主库已停止"],
+  withhold: ["End the old primary's failsafe mode", "终止原主库的 failsafe 模式"],
+  loss: ["Determine the data loss", "核定数据损失"],
   promote: ["Promote the target", "提升目标副本为主库"],
-  route: ["Lead clients to the target", "将流量切至目标"],
-  open: ["Open for writes", "开放写入"],
+  route: ["Route traffic to the target", "将流量切至目标"],
+  open: ["Allow writes", "开放写入"],
   verify: ["Verify the service", "验证服务"],
-  resume: ["Go on", "继续执行"],
-  "fence-back": ["Stop the target again", "重新隔离目标"],
+  resume: ["Resume", "继续执行"],
+  "fence-back": ["Fence the target", "重新隔离目标"],
   "promote-back": ["Promote the source again", "重新提升原主库"],
-  reopen: ["Open the source again", "重新开放原主库"],
+  reopen: ["Allow writes on the source again", "重新开放原主库"],
   drill: ["Promote and probe a separate copy", "提升并探测隔离副本"],
   clean: ["Remove the drill's copy", "清除演练副本"],
   "switch-over": ["Switch the primaries over", "切走主库"],
   "replace-standbys": ["Replace the synchronous standbys", "替换同步备库"],
   "move-leader": ["Move the hub's leadership", "迁移 Hub 主节点"],
   "scale-up": ["Scale workloads up in other clusters", "在其他集群扩容工作负载"],
-  "drain-names": ["Lead the names to other clusters", "将域名指向其他集群"],
+  "drain-names": ["Route DNS names to other clusters", "将域名指向其他集群"],
   "wait-for-ttl": ["Wait for the DNS TTL", "等待 DNS TTL 过期"],
   "stop-workloads": ["Stop the divided workloads", "停止按份额分配的工作负载"],
   end: ["End of the maintenance", "结束维护"],
@@ -68,20 +68,20 @@ export const stepName = dictionary({
   "switch-back": ["Switch the primaries back", "切回主库"],
   "rejoin-standbys": ["Restore the synchronous standbys", "恢复同步备库"],
   approve: ["Approval", "审批"],
-  "attest-stopped": ["Oath that the power is off", "断电确认"],
+  "attest-stopped": ["Power-off attestation", "断电确认"],
   pause: ["Pause", "暂停"],
-  retry: ["Try again", "重试"],
+  retry: ["Retry", "重试"],
   abort: ["Abort", "中止"],
 });
 
 export const checkName = dictionary({
-  FenceCoverage: ["Guard of the primary", "主库守护"],
+  FenceCoverage: ["Fencing coverage", "主库守护"],
   HubOutage: ["Writes without the hub", "无 Hub 时的写入"],
-  TargetReachable: ["Contact with the target", "目标连通性"],
-  SyncSet: ["Completeness of the copy", "副本完整性"],
+  TargetReachable: ["Target connectivity", "目标连通性"],
+  SyncSet: ["Sync set", "副本完整性"],
   ReplicationLag: ["Replication", "复制状态"],
   ReplicasEqual: ["Table contents", "表内容一致性"],
-  Replay: ["Log to replay", "日志回放"],
+  Replay: ["Replay backlog", "日志回放"],
   Settings: ["Settings", "数据库参数"],
   Credentials: ["Passwords", "凭据"],
   Connections: ["Connections", "连接数"],
@@ -92,16 +92,16 @@ export const checkName = dictionary({
   StorageClass: ["Storage classes", "存储类"],
   CustomKinds: ["Custom kinds", "自定义资源"],
   Images: ["Images", "镜像"],
-  DNS: ["Names in DNS", "域名解析"],
-  BackupAge: ["Age of the backup", "备份时效"],
-  BackupStores: ["Stores of backups", "备份存储"],
-  Vacant: ["Room for the restore", "恢复位置"],
+  DNS: ["DNS names", "域名解析"],
+  BackupAge: ["Backup age", "备份时效"],
+  BackupStores: ["Backup stores", "备份存储"],
+  Vacant: ["Restore namespace", "恢复位置"],
   StandbyObjects: ["Standby objects", "备用对象"],
   StandbyKinds: ["Kinds", "资源类型"],
   StandbyClasses: ["Classes", "资源类"],
   StandbyReferences: ["Objects that pods need", "Pod 所需对象"],
   StandbyImages: ["Images", "镜像"],
-  StandbyData: ["Files of claims", "存储卷数据"],
+  StandbyData: ["Volume data", "存储卷数据"],
   StandbyLeftovers: ["Objects left behind", "遗留对象"],
   Applications: ["Applications", "应用范围"],
   Application: ["Application", "应用"],
@@ -110,35 +110,35 @@ export const checkName = dictionary({
   Order: ["Order", "执行顺序"],
   Approvals: ["Approvers", "审批人"],
   Safety: ["Safety rules", "安全规则"],
-  Hook: ["Own step", "自定义步骤"],
+  Hook: ["Hook", "钩子"],
 });
 
 export const reasonText = dictionary({
   NoTargetReady: ["No target is ready", "没有就绪的目标"],
   FenceCoverage: ["The primary is not guarded", "主库未受守护"],
-  Manual: ["A person must order it", "需人工下达"],
-  ApprovalNeeded: ["A person must approve", "需人工审批"],
+  Manual: ["Manual failover only", "需人工发起"],
+  ApprovalNeeded: ["Approval required", "需人工审批"],
   PlanWouldStop: ["Its plan would stop", "预案会中途停止"],
   BreakerOpen: ["Another center was just lost", "另一中心刚刚失联"],
-  TooFewVantages: ["Too few witnesses", "仲裁成员不足"],
+  TooFewVantages: ["Too few hub members to confirm a loss", "仲裁成员不足"],
   DependencyNotReady: ["A dependency is not ready", "依赖的应用未就绪"],
-  RunInProgress: ["A move is under way", "正在切换"],
+  RunInProgress: ["A run is in progress", "正在切换"],
   Application: ["An application is not ready", "有应用未就绪"],
-  NotActing: ["A loss is not acted upon", "故障尚未处置"],
+  NotActing: ["An outage is not being handled", "故障尚未处置"],
 });
 
 export const healthName = dictionary({
-  Healthy: ["Serving", "运行正常"],
+  Healthy: ["Healthy", "运行正常"],
   Noncompliant: ["Noncompliant", "不合规"],
   Progressing: ["In progress", "变更中"],
   Unknown: ["Not assessed", "尚未评估"],
   Degraded: ["Degraded", "已降级"],
-  Unavailable: ["Not serving", "服务中断"],
+  Unavailable: ["Unavailable", "服务中断"],
 });
 
 /** A problem whose reason is missing here is named by its state. */
 export const problemName = dictionary({
-  WritesAwaitStandby: ["Writes wait", "写入阻塞"],
+  WritesAwaitStandby: ["Writes are blocked", "写入阻塞"],
   NoReadyPod: ["No ready pod", "没有就绪的 Pod"],
   ProbeFailed: ["The probe fails", "探测失败"],
   ProbePartlyFailed: ["The probe fails at some addresses", "部分地址探测失败"],
@@ -146,17 +146,17 @@ export const problemName = dictionary({
   Forming: ["Being set up", "初始化中"],
   Moving: ["Moving", "切换中"],
   RollingOut: ["Rolling out", "发布中"],
-  RunWaits: ["Waits for a person", "等待人工处理"],
+  RunWaits: ["Waiting for an operator", "等待人工处理"],
   ClusterLost: ["A cluster is lost", "有集群失联"],
   NotApplied: ["Not applied everywhere", "未全部下发"],
   NotHealthy: ["Workloads are unhealthy", "工作负载不健康"],
   EndpointDown: ["An endpoint is down", "有端点不可用"],
   ReplicaDiffers: ["A replica differs", "副本数据不一致"],
-  ReplicaDiverged: ["A copy has diverged", "副本数据分叉"],
-  NotProtected: ["Less protected", "保护降级"],
+  ReplicaDiverged: ["A replica has diverged", "副本数据分叉"],
+  NotProtected: ["Reduced protection", "保护降级"],
   CheckFailed: ["A check fails", "检查未通过"],
   BackupTooOld: ["No fresh backup", "备份已过期"],
-  RecoveryBlocked: ["Could not recover now", "暂不能自动恢复"],
+  RecoveryBlocked: ["Recovery is blocked", "暂不能自动恢复"],
   RTOMissed: ["Misses its RTO", "RTO 未达标"],
   RPOMissed: ["Misses its RPO", "RPO 未达标"],
   RPOAtRisk: ["RPO at risk", "RPO 存在风险"],
@@ -164,18 +164,18 @@ export const problemName = dictionary({
 });
 
 export const modeText = dictionary({
-  Automatic: ["by itself", "自动执行"],
+  Automatic: ["automatically", "自动执行"],
   Approval: ["after an approval", "审批后执行"],
-  Manual: ["when a person orders it", "人工下达后执行"],
+  Manual: ["on request", "人工发起后执行"],
 });
 
 export const protectionText = dictionary({
   ZeroLoss: [
-    "A write counts only once a second center has it. While that copy is away, writes wait.",
+    "A write is acknowledged only after a second center has it. Writes block while no synchronous standby is available.",
     "每笔写入须经另一中心确认后才生效；同步副本不可用时，写入将等待。",
   ],
   MaxAvailability: [
-    "A write counts once a second center has it. If that copy stays away, writes go on without it.",
+    "A write is acknowledged after a second center has it. If the synchronous standby stays unavailable, writes continue without it.",
     "每笔写入经另一中心确认后生效；同步副本持续不可用时，写入将不再等待它。",
   ],
   place: [
@@ -183,16 +183,16 @@ export const protectionText = dictionary({
     "该应用没有数据。Hub 在其他集群保存其对象的停用副本。",
   ],
   velero: [
-    "Its data has backups and no copies, so a failover loses what was written since the last good backup.",
+    "Its data has backups but no replicas, so a failover loses everything written since the last verified backup.",
     "其数据只有备份、没有副本，故障切换将丢失最近一次可用备份之后的写入。",
   ],
-  Asynchronous: ["Copies follow a little later, so a failover may lose the last writes.", "副本异步跟随，故障切换可能丢失最后的写入。"],
+  Asynchronous: ["Replication is asynchronous, so a failover may lose the latest writes.", "副本异步跟随，故障切换可能丢失最后的写入。"],
 });
 
 export const proofText = dictionary({
   Acknowledged: ["its agent has confirmed the stop", "代理已确认停止"],
-  ElapsedTime: ["its lease has run out", "租约已到期"],
-  Attested: ["two people have sworn that the power is off", "两人确认已断电"],
+  ElapsedTime: ["its lease has expired", "租约已到期"],
+  Attested: ["two users have attested that the power is off", "两人确认已断电"],
   NotGranted: ["it never had the role", "从未获得主库角色"],
 });
 
@@ -200,16 +200,16 @@ export const conditionName = dictionary({
   Ready: ["Ready", "就绪"],
   Leased: ["Holds a lease", "持有租约"],
   Observable: ["Observable", "可观测"],
-  Connected: ["Heard by all members", "与所有成员连通"],
+  Connected: ["Connected to all hub members", "与所有成员连通"],
   Maintenance: ["Maintenance", "维护"],
-  Scheduled: ["Decided", "已调度"],
+  Scheduled: ["Scheduled", "已调度"],
   Applied: ["Applied", "已下发"],
   Healthy: ["Healthy", "健康"],
   Conflict: ["Conflict", "冲突"],
-  NamesTaken: ["Names are taken", "名称被占用"],
+  NamesTaken: ["Name conflict", "名称被占用"],
   LeftBehind: ["Objects left behind", "有遗留对象"],
   Notice: ["Notice", "提示"],
-  Available: ["Serving", "服务可用"],
+  Available: ["Available", "服务可用"],
   Protected: ["Protected as declared", "保护符合声明"],
   UpToDate: ["Up to date", "已是最新"],
   ObjectivesMet: ["Objectives met", "达到目标"],

@@ -41,8 +41,8 @@ export function Question({ run, question }: { run: RecoveryRun; question: RunQue
       <div class="stack">
         <h2>
           {step === attest
-            ? t("Is the old primary's cluster without power?", "原主库所在集群是否已断电？")
-            : t("May this run go on?", "是否批准继续执行？")}
+            ? t("Is the old primary's cluster powered off?", "原主库所在集群是否已断电？")
+            : t("Approve this run?", "是否批准继续执行？")}
         </h2>
         <Said text={question.text} />
         <Facts
@@ -50,8 +50,8 @@ export function Question({ run, question }: { run: RecoveryRun; question: RunQue
             [t("Change", "变更单号"), run.spec.changeNumber],
             [t("Reason", "原因"), run.spec.reason],
             [t("May lose", "可能丢失"), question.loss && <strong>{lossOf(question)}</strong>],
-            [t("Waits for", "等待"), who + (requester ? t(`, but not ${requester}`, `（发起人 ${requester} 除外）`) : "")],
-            [t("Agreed", "已同意"), `${agreed.length} / ${requiredCount} ${some(agreed, 9)}`],
+            [t("Waiting for", "等待"), who + (requester ? t(`, but not ${requester}`, `（发起人 ${requester} 除外）`) : "")],
+            [t("Approvals", "已同意"), `${agreed.length} / ${requiredCount} ${some(agreed, 9)}`],
             [t("Has waited", "已等待"), since && <Elapsed since={since} />],
             [t("Not counted", "未计入"), remarks && <Said text={remarks.join("; ")} />],
           ]}
@@ -65,7 +65,7 @@ export function Question({ run, question }: { run: RecoveryRun; question: RunQue
           {step !== attest && (approver || me === requester) && (
             <button onClick={() => setAnswering({ yes: false, question })}>{t("Reject", "驳回")}</button>
           )}
-          {me === requester && <span>{t("You have ordered this run, so another person must agree.", "您是发起人，须由他人批准。")}</span>}
+          {me === requester && <span>{t("You requested this run, so another user must approve it.", "您是发起人，须由他人批准。")}</span>}
         </div>
       </div>
       {answering && <AnswerDialog run={run} {...answering} close={() => setAnswering(undefined)} />}
@@ -92,15 +92,12 @@ function AnswerDialog({ run, question, yes, close }: { run: RecoveryRun; questio
       )}
       {oath && (
         <>
-          <Field name={t("Type the name of the cluster that is without power", "请输入已断电的集群名称")}>
+          <Field name={t("Type the name of the cluster that is powered off", "请输入已断电的集群名称")}>
             <input name="poweredOff" required autocomplete="off" />
           </Field>
           <label class="consent">
             <input type="checkbox" required />
-            {t(
-              "I have made sure that every machine of this cluster is without power, and stays so.",
-              "我已确认该集群的所有机器均已断电，并将保持断电。",
-            )}
+            {t("I confirm that every machine of this cluster is powered off and will stay off.", "我已确认该集群的所有机器均已断电，并将保持断电。")}
           </label>
         </>
       )}
@@ -112,15 +109,15 @@ function AnswerDialog({ run, question, yes, close }: { run: RecoveryRun; questio
 export function SteerDialog({ run, step, close }: { run: RecoveryRun; step: string; close: () => void }) {
   const say = useWord(run);
   const effects: Record<string, string> = {
-    pause: t("The run begins nothing new until somebody lets it go on.", "任务不再开始新的步骤，直至有人让其继续。"),
-    resume: t("The run goes on where it has paused.", "任务从暂停处继续执行。"),
-    retry: t("The applications that have failed are tried again.", "重试失败的应用。"),
+    pause: t("The run starts no new steps until it is resumed.", "任务不再开始新的步骤，直至有人让其继续。"),
+    resume: t("The run resumes where it was paused.", "任务从暂停处继续执行。"),
+    retry: t("The failed applications are retried.", "重试失败的应用。"),
     abortMaintenance: t(
       "The maintenance ends at once. The primaries stay where they are, and clients may return before the workloads run.",
       "维护立即结束。主库留在当前位置，流量可能在工作负载启动之前返回。",
     ),
     abort: t(
-      "The run ends. A planned move under way returns to its source; steps that are done stay done.",
+      "The run ends. A switchover in progress rolls back to its source. Completed steps are not undone.",
       "任务将结束。进行中的计划切换会回退到源端；已完成的步骤不会撤销。",
     ),
   };

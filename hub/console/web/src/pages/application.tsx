@@ -37,11 +37,11 @@ export function ApplicationPage({ name }: { name: string }) {
       {mayEdit("applications", row.app.metadata) && <button onClick={() => setDialog("Edit")}>{t("Edit objectives", "编辑目标")}</button>}
       {moves && hasCopies && <button onClick={() => setDialog("Drill")}>{t("Drill", "演练")}</button>}
       {places.length > 0 && may({ verb: "patch", resource: "clusters" }) && <button onClick={() => setDialog("Hold")}>{t("Hold", "锁定")}</button>}
-      {moves && hasCopies && away && <button onClick={() => setDialog("Failback")}>{t("Bring home", "回切")}</button>}
+      {moves && hasCopies && away && <button onClick={() => setDialog("Failback")}>{t("Fail back", "回切")}</button>}
       {moves && <button onClick={() => setDialog("Failover")}>{t("Fail over", "故障切换")}</button>}
       {moves && hasCopies && (
         <button class="primary" onClick={() => setDialog("Switchover")}>
-          {t("Move", "计划切换")}
+          {t("Switch over", "计划切换")}
         </button>
       )}
     </>
@@ -68,7 +68,7 @@ export function ApplicationPage({ name }: { name: string }) {
       <Measures row={row} history={history} />
       <div class="halves">
         <Protection row={row} />
-        <Readiness title={t("Could it move now?", "现在能否切换？")} of={row.app} />
+        <Readiness title={t("Recovery readiness", "现在能否切换？")} of={row.app} />
       </div>
       {row.datasets.length > 0 && <History row={row} runs={history} />}
       {row.datasets.filter(isVerifiable).map((dataset) => (
@@ -79,7 +79,7 @@ export function ApplicationPage({ name }: { name: string }) {
           `${policy.metadata.namespace}/${policy.spec.application}` === name && <Backups key={policy.metadata.uid} policy={policy} row={row} />,
       )}
       {row.app.spec.standby && <Standby app={row.app} />}
-      <Card title={t("Moves and drills", "切换与演练记录")}>
+      <Card title={t("Runs and drills", "切换与演练记录")}>
         <Table rows={history} columns={runColumns()} pageSize={10} empty={t("It has never moved or been drilled.", "尚未切换或演练过。")} />
       </Card>
     </Page>
@@ -98,10 +98,10 @@ function Measures({ row: { app }, history }: { row: ApplicationRow; history: Rec
   return (
     <div class="figures">
       <Figure name={t("Active in", "运行于")} value={app.status?.active?.join(", ") ?? "–"} />
-      <Figure name={t("Time without writes (RTO)", "恢复时间（RTO）")} value={rto === undefined ? none : duration(rto)}>
+      <Figure name={t("Write outage (RTO)", "恢复时间（RTO）")} value={rto === undefined ? none : duration(rto)}>
         <Promised measured={rto} promised={app.spec.objectives?.rtoSeconds} />
       </Figure>
-      <Figure name={t("Writes lost (RPO)", "数据损失（RPO）")} value={last ? lossText(rpo) : none}>
+      <Figure name={t("Data loss (RPO)", "数据损失（RPO）")} value={last ? lossText(rpo) : none}>
         <Promised measured={last && (rpo ?? Infinity)} promised={app.spec.objectives?.rpoSeconds} />
       </Figure>
       <Figure
@@ -120,15 +120,15 @@ export const lossText = (seconds: number | undefined): string =>
   seconds === undefined ? t("Not bounded", "无法确定") : seconds === 0 ? t("None", "零丢失") : `≤ ${duration(seconds)}`;
 
 export function Promised({ measured, promised }: { measured: number | undefined; promised: number | undefined }) {
-  if (promised === undefined) return <>{t("Nothing is promised", "未设定目标")}</>;
+  if (promised === undefined) return <>{t("No objective set", "未设定目标")}</>;
   const goal = duration(promised);
-  if (measured === undefined) return <>{t(`Promised: ${goal}`, `目标：${goal}`)}</>;
+  if (measured === undefined) return <>{t(`Objective: ${goal}`, `目标：${goal}`)}</>;
   return (
     <State
       of={
         measured <= promised
-          ? { tone: "good", label: t(`Within the promised ${goal}`, `达标（目标 ${goal}）`) }
-          : { tone: "warn", label: t(`Over the promised ${goal}`, `未达标（目标 ${goal}）`) }
+          ? { tone: "good", label: t(`Within the objective of ${goal}`, `达标（目标 ${goal}）`) }
+          : { tone: "warn", label: t(`Exceeds the objective of ${goal}`, `未达标（目标 ${goal}）`) }
       }
     />
   );
@@ -141,7 +141,7 @@ function Protection({ row: { app, datasets } }: { row: ApplicationRow }) {
   const own = (name: string) => `${app.metadata.namespace}/${name}`;
   const names = (app.spec.services ?? []).flatMap((name) => services.items?.get(own(name)) ?? []);
   return (
-    <Card title={t("What protects it", "保护方式")}>
+    <Card title={t("Protection", "保护方式")}>
       {datasets.length === 0 && <p>{t("It has no dataset, so Tripod protects none of its data.", "该应用没有数据集，Tripod 不保护其任何数据。")}</p>}
       {datasets.map((dataset) => (
         <Copies key={dataset.metadata.uid} dataset={dataset} />
@@ -150,10 +150,10 @@ function Protection({ row: { app, datasets } }: { row: ApplicationRow }) {
         of={[
           [t("Failover inside the region", "同城故障切换"), failoverText(failover?.withinRegion)],
           [t("Failover to another region", "异地故障切换"), failoverText(failover?.acrossRegions)],
-          [t("The way home", "回切"), datasets.length > 0 && modeText(failover?.failback ?? "Manual")],
-          [t("Clients find it at", "访问域名"), names.map((s) => `${s.spec.host} → ${s.status?.active?.join(", ") ?? "–"}`).join("; ")],
+          [t("Failback", "回切"), datasets.length > 0 && modeText(failover?.failback ?? "Manual")],
+          [t("DNS names", "访问域名"), names.map((s) => `${s.spec.host} → ${s.status?.active?.join(", ") ?? "–"}`).join("; ")],
           [t("Probe", "探测"), app.spec.probe && <Said text={condition(app, "Reachable")?.message} />],
-          [t("Moves after", "依赖"), dependsOn && <Links page="applications" names={dependsOn.map((d) => `${d.namespace}/${d.name}`)} />],
+          [t("Depends on", "依赖"), dependsOn && <Links page="applications" names={dependsOn.map((d) => `${d.namespace}/${d.name}`)} />],
           [t("Placements", "分发策略"), placements && <Links page="placements" names={placements.map(own)} />],
         ]}
       />
@@ -176,7 +176,7 @@ function Standby({ app }: { app: Application }) {
             t("Objects", "对象数"),
             ({ name, objects }) => <a href={to(["objects"], { cluster: name, namespace: app.metadata.namespace })}>{objects}</a>,
           ],
-          [t("Lacks", "缺少"), ({ checks }) => (lacks(checks).length > 0 ? lacks(checks) : "–")],
+          [t("Missing", "缺少"), ({ checks }) => (lacks(checks).length > 0 ? lacks(checks) : "–")],
         ]}
       />
     </Card>
@@ -210,12 +210,15 @@ function Copies({ dataset }: { dataset: Dataset }) {
         ))}
       </div>
       {copies.map((copy) => copy.tone !== "good" && copy.message && <Said text={`${copy.cluster}: ${copy.message}`} />)}
-      {subject && <button onClick={() => setDiscarding(subject)}>{t("Copy the diverged copy anew", "重建分叉副本")}</button>}
+      {subject && <button onClick={() => setDiscarding(subject)}>{t("Re-clone the diverged replica", "重建分叉副本")}</button>}
       {discarding && (
-        <Dialog title={t("Copy anew", "重建副本")} confirm={t("Approve", "批准")} danger act={discard} close={() => setDiscarding(undefined)}>
+        <Dialog title={t("Re-clone", "重建副本")} confirm={t("Approve", "批准")} danger act={discard} close={() => setDiscarding(undefined)}>
           <Said text={diverged?.message} />
           <p>
-            {t("What the copy holds is kept aside, and the copy is made anew from the primary.", "该副本现有数据将另行保留，随后从主库重新复制。")}
+            {t(
+              "The replica's current data is set aside, and the replica is re-cloned from the primary.",
+              "该副本现有数据将另行保留，随后从主库重新复制。",
+            )}
           </p>
         </Dialog>
       )}

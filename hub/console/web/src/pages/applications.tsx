@@ -18,8 +18,8 @@ export const applicationColumns = (): Column<ApplicationRow>[] => [
   [t("Application", "应用"), (row) => <Link page="applications" name={row.key} />],
   [t("State", "状态"), (row) => <State of={row} />],
   [t("Active in", "运行于"), (row) => row.app.status?.active?.join(", ") ?? "–"],
-  [t("Greatest lag", "最大延迟"), worstLag],
-  [t("For the next loss", "故障就绪度"), (row) => <State of={readiness(row.app)} />],
+  [t("Maximum lag", "最大延迟"), worstLag],
+  [t("Recovery readiness", "故障就绪度"), (row) => <State of={readiness(row.app)} />],
   [t("Last drill", "最近演练"), (row) => <time>{moment(row.app.status?.lastDrill?.finishedAt)}</time>],
 ];
 

@@ -16,7 +16,7 @@ import { Sessions } from "./sessions";
 
 export function Audit({ part = "" }: { part: string | undefined }) {
   const tabs: [string, string][] = [
-    ["", t("Orders and approvals", "指令与审批")],
+    ["", t("Requests and approvals", "请求与审批")],
     ["compliance", t("Compliance", "合规报表")],
     ["requests", t("All requests", "请求日志")],
     ["terminals", t("Terminal sessions", "终端会话")],
@@ -34,7 +34,7 @@ type Word = { at: string; who: string; what: string; run: string; comment: strin
 const orderOf = (run: RecoveryRun): Word => ({
   at: run.metadata.creationTimestamp,
   who: run.spec.impersonator ? `${run.spec.impersonator} → ${run.spec.requester}` : (run.spec.requester ?? ""),
-  what: t(`Ordered: ${runTitle(run)}`, `下达：${runTitle(run)}`),
+  what: t(`Requested: ${runTitle(run)}`, `发起：${runTitle(run)}`),
   run: run.metadata.name,
   comment: [run.spec.override && t("Break-glass", "紧急越权"), run.spec.changeNumber, run.spec.reason, wayOf(run)].filter(Boolean).join(" · "),
 });
@@ -111,13 +111,13 @@ function Requests() {
         <QueryField name={t("Before", "早于")} parameter="before" type="datetime-local" />
         <label class="tick">
           <input type="checkbox" name="reads" value="true" defaultChecked={asked.has("reads")} />
-          {t("Reads too", "包含读取")}
+          {t("Include reads", "包含读取")}
         </label>
       </QueryForm>
       {!value && <Waiting error={error} />}
       {value && value.silent.length > 0 && (
         <Notice tone="warn">
-          {t(`The log of ${some(value.silent)} is missing: no answer.`, `${some(value.silent)} 无应答，其日志未包含在内。`)}
+          {t(`The log of ${some(value.silent)} is missing: no response.`, `${some(value.silent)} 无应答，其日志未包含在内。`)}
         </Notice>
       )}
       {value && (

@@ -18,7 +18,7 @@ export type Backup = NonNullable<NonNullable<BackupPolicy["status"]>["backups"]>
 function backupHealth({ phase }: Backup): Health {
   const states: Record<string, Health> = {
     Taking: { tone: "busy", label: t("Being taken", "备份中") },
-    Taken: { tone: "busy", label: t("Waits for its check", "等待校验") },
+    Taken: { tone: "busy", label: t("Awaiting check", "等待校验") },
     Checking: { tone: "busy", label: t("Being checked", "校验中") },
     Good: { tone: "good", label: t("Restored and checked", "已恢复验证") },
     Failed: { tone: "bad", label: t("Failed", "失败") },
@@ -51,7 +51,7 @@ export function Backups({ policy, row }: { policy: BackupPolicy; row: Applicatio
   const columns = backupColumns();
   if (restorable) {
     columns.push([
-      t("Order", "操作"),
+      t("Action", "操作"),
       (backup) => backup.phase === "Good" && <button onClick={() => setRestoring(backup)}>{t("Restore", "恢复")}</button>,
     ]);
   }
@@ -63,8 +63,8 @@ export function Backups({ policy, row }: { policy: BackupPolicy; row: Applicatio
       <Problem error={asking.error} />
       <Facts
         of={[
-          [t("Age of the newest good one in another center", "异地最新可用备份距今"), <State of={age} />],
-          [t("Promised", "目标"), `≤ ${duration(policy.spec.maxAgeSeconds)}`],
+          [t("Age of the newest verified backup in another center", "异地最新可用备份距今"), <State of={age} />],
+          [t("Objective", "目标"), `≤ ${duration(policy.spec.maxAgeSeconds)}`],
           [
             t("Stores", "存储"),
             stores.map(({ name, center = "–", message }) => (
@@ -94,7 +94,7 @@ function RestoreDialog({ row, backup, close }: { row: ApplicationRow; backup: Ba
         {t(`The application is stopped, and comes back in ${target} as it was at ${at}.`, `应用将先停止，再在 ${target} 恢复到 ${at} 时的状态。`)}
       </p>
       <Notice tone="warn">
-        {t("What was written since then is lost. The run waits until another person accepts that.", "此后的写入将丢失。任务将等待另一人确认接受。")}
+        {t("All later writes are lost. The run waits until another user approves that loss.", "此后的写入将丢失。任务将等待另一人确认接受。")}
       </Notice>
     </Ordering>
   );

@@ -24,7 +24,7 @@ export function Clusters() {
     [t("Region", "区域"), (row) => row.cluster.spec.region],
     [t("Center", "数据中心"), (row) => row.cluster.spec.center],
     [t("Lease", "租约"), (row) => (condition(row.cluster, "Leased")?.status === "True" ? t("Yes", "有") : t("No", "无"))],
-    [t("Heard by members", "连通成员"), (row) => heard(row.cluster)],
+    [t("Connected hub members", "连通成员"), (row) => heard(row.cluster)],
     [t("Nodes ready", "就绪节点"), (row) => nodesOf(row.cluster) ?? "–"],
   ];
   const words = ({ name, label, cluster }: ClusterRow) => `${name} ${label} ${cluster.spec.region} ${cluster.spec.center}`;
@@ -67,12 +67,12 @@ export function ClusterPage({ name }: { name: string }) {
               [t("Center", "数据中心"), spec.center],
               ["Kubernetes", status?.kubernetes?.version],
               [t("Nodes ready", "就绪节点"), nodesOf(row.cluster)],
-              [t("Held until", "锁定至"), held && (spec.hold?.until ? moment(spec.hold.until) : t("somebody ends the hold", "人工解除"))],
+              [t("Held until", "锁定至"), held && (spec.hold?.until ? moment(spec.hold.until) : t("removed manually", "人工解除"))],
               [t("Reason", "原因"), held && spec.hold?.reason],
             ]}
           />
         </Card>
-        <Card title={t("Hub members that hear it", "与 Hub 成员的连通")}>
+        <Card title={t("Connections to hub members", "与 Hub 成员的连通")}>
           <Table
             rows={status?.vantages ?? []}
             columns={[
@@ -84,8 +84,8 @@ export function ClusterPage({ name }: { name: string }) {
                   <State
                     of={
                       v.connected
-                        ? { tone: "good", label: t("Hears it", "连通") }
-                        : { tone: "bad", label: t(`Not since ${moment(v.lastHeard)}`, `${moment(v.lastHeard)} 起中断`) }
+                        ? { tone: "good", label: t("Connected", "连通") }
+                        : { tone: "bad", label: t(`Disconnected since ${moment(v.lastHeard)}`, `${moment(v.lastHeard)} 起中断`) }
                     }
                   />
                 ),
@@ -173,16 +173,21 @@ export function HoldDialog({ among, close }: { among: string[]; close: () => voi
     >
       {among.length > 1 && <Choice name={t("Cluster", "集群")} value={name} choose={setName} options={among.map((one) => [one, one])} />}
       {held ? (
-        <p>{t(`${name} is held. Without the hold it can take over by itself again.`, `${name} 已锁定。解除后，它可再次自动接管。`)}</p>
+        <p>{t(`${name} is held. Without the hold it can take over automatically again.`, `${name} 已锁定。解除后，它可再次自动接管。`)}</p>
       ) : (
         <>
           <p>
             {t(
-              `While it is held, ${name} takes over nothing by itself, and a move to it needs an approval. What runs there stays. Applications with a standby there: ${touched.length}.`,
+              `While it is held, ${name} is not a target of automatic failovers, and a move to it requires an approval. What runs there stays. Applications with a standby there: ${touched.length}.`,
               `锁定期间，${name} 不会自动接管任何应用，切换到该集群须经审批；已在其上运行的应用不受影响。在该集群有备用副本的应用：${touched.length} 个。`,
             )}
           </p>
-          <Choice name={t("For", "时长")} value={hours} choose={setHours} options={[...spans, ["", t("until somebody ends it", "直至人工解除")]]} />
+          <Choice
+            name={t("Duration", "时长")}
+            value={hours}
+            choose={setHours}
+            options={[...spans, ["", t("until removed manually", "直至人工解除")]]}
+          />
           <Field name={t("Reason", "原因")}>
             <input name="reason" maxLength={200} />
           </Field>

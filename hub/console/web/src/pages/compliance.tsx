@@ -144,7 +144,7 @@ export function Compliance() {
         )}
         <p class="quiet">
           {t(
-            `Objectives and overdue drills are those of today. Backup age is measured at the end of the range. Read by ${person.value?.username}.`,
+            `Objectives and overdue drills reflect the current state. Backup age is measured at the end of the range. Read by ${person.value?.username}.`,
             `目标与演练逾期状态均为当前值；备份距今时长按区间结束时刻计算。导出人：${person.value?.username}。`,
           )}
         </p>

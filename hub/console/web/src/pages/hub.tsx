@@ -61,7 +61,7 @@ function Certificates() {
   const silent = some(value.silent);
   return (
     <>
-      {silent && <Notice tone="warn">{t(`The certificates of ${silent} are missing: no answer.`, `${silent} 无应答，其证书未包含在内。`)}</Notice>}
+      {silent && <Notice tone="warn">{t(`The certificates of ${silent} are missing: no response.`, `${silent} 无应答，其证书未包含在内。`)}</Notice>}
       <Table rows={value.certificates} columns={columns} />
     </>
   );

@@ -13,7 +13,7 @@ import { CopyChip } from "./map";
 export function Inventory({ part = "" }: { part: string | undefined }) {
   const tabs: [string, string][] = [
     ["", t("Datasets", "数据集")],
-    ["names", t("Names", "域名")],
+    ["names", t("DNS names", "域名")],
     ["backups", t("Backups", "备份")],
     ["events", t("Events", "事件")],
   ];
@@ -47,7 +47,7 @@ function Datasets() {
         [t("Dataset", "数据集"), keyOf],
         [t("Application", "应用"), (dataset) => <Link page="applications" name={owners.get(keyOf(dataset))} />],
         [t("Driver", "驱动"), (dataset) => dataset.spec.driver],
-        [t("Serving", "服务可用"), (dataset) => <Verdict of={condition(dataset, "Available")} />],
+        [t("Available", "服务可用"), (dataset) => <Verdict of={condition(dataset, "Available")} />],
         [t("Protected", "受保护"), (dataset) => <Verdict of={condition(dataset, "Protected")} />],
         [
           t("Replicas", "副本"),

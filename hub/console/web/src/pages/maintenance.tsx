@@ -58,7 +58,7 @@ function StartDialog({ cluster: { metadata, spec }, close }: { cluster: Cluster;
       <Facts
         of={[
           [t("Applications that move", "需切换的应用"), moved.length > 0 ? `${moved.length}: ${some(moved, 5)}` : t("none", "无")],
-          [t("Writes lost", "数据损失"), t("None", "零丢失")],
+          [t("Data loss", "数据损失"), t("None", "零丢失")],
         ]}
       />
     </Ordering>

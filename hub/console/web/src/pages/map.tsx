@@ -37,7 +37,7 @@ export function FleetMap({ on }: { on: "desk" | "wall" }) {
           {applications.length > mostApplications[on] && (
             <a class="rest" href="#/applications">
               {t(
-                `All ${many(applications.length, "application")}; those above are the worst off`,
+                `All ${many(applications.length, "application")}; the least healthy are shown above`,
                 `查看全部 ${applications.length} 个应用（以上按严重程度排序）`,
               )}
             </a>
@@ -57,17 +57,17 @@ function Verdict() {
   const question = findings.find((finding) => finding.tone === "ask" && finding.label !== verdict.label);
   const count = <T,>(name: string, all: T[], well: (one: T) => boolean) => ({ name, all: all.length, well: all.filter(well).length });
   const counts = [
-    count(t("applications serve", "应用运行中"), applications, ({ app }) => condition(app, "Available")?.status === "True"),
+    count(t("applications available", "应用运行中"), applications, ({ app }) => condition(app, "Available")?.status === "True"),
     count(t("protected as declared", "保护符合声明"), applications, ({ app }) => condition(app, "Protected")?.status === "True"),
     count(t("clusters ready", "集群就绪"), [...clusters.values()], ({ cluster }) => condition(cluster, "Ready")?.status === "True"),
-    count(t("hub members answer", "Hub 成员在线"), members.value?.members ?? [], (member) => member.reachable),
+    count(t("hub members online", "Hub 成员在线"), members.value?.members ?? [], (member) => member.reachable),
   ];
   return (
     <div class={`verdict ${verdict.tone}`}>
       <Mark tone={verdict.tone} />
       <div class="words">
         <h1>{verdict.label}</h1>
-        <p>{current ? (question?.label ?? <Clock />) : t("What is shown below may be old.", "以下内容可能已过时。")}</p>
+        <p>{current ? (question?.label ?? <Clock />) : t("The data below may be stale.", "以下内容可能已过时。")}</p>
       </div>
       <ul class="counts">
         {counts.map(
@@ -119,10 +119,10 @@ function Regions({ centers }: { centers: Center[] }) {
 
 function Legend() {
   const meanings: [Tone, string][] = [
-    ["good", t("well", "正常")],
-    ["busy", t("under way", "进行中")],
+    ["good", t("healthy", "正常")],
+    ["busy", t("in progress", "进行中")],
     ["held", t("held", "已锁定")],
-    ["ask", t("waits for a person", "等待人工")],
+    ["ask", t("waiting for an operator", "等待人工")],
     ["warn", t("at risk", "有风险")],
     ["bad", t("lost or down", "失联或中断")],
     ["unknown", t("not known", "未知")],
@@ -164,7 +164,7 @@ function CenterCard({ center, active }: { center: Center; active: number }) {
 
 function HubMember({ member }: { member: Member }) {
   const tone: Tone = !member.reachable ? "bad" : member.problems.length > 0 ? "warn" : "good";
-  const role = !member.reachable ? t("does not answer", "无应答") : member.leader ? t("Leader", "主节点") : t("follows", "从节点");
+  const role = !member.reachable ? t("not responding", "无应答") : member.leader ? t("Leader", "主节点") : t("follower", "从节点");
   return (
     <div class="member">
       <Mark tone={tone} />
@@ -188,8 +188,8 @@ function ClusterCard({ row }: { row: ClusterRow }) {
         </span>
         {row.tone !== "held" && isHeld(row.cluster, second.peek()) && <State of={{ tone: "held", label: t("Held", "已锁定") }} />}
       </div>
-      <ul class="hearing" hidden={!row.cluster.status?.vantages} aria-label={t("Heard by the hub in", "各中心的 Hub 是否收到心跳")}>
-        <li aria-hidden="true">{t("Heard by the hub in", "各中心的 Hub 是否收到心跳")}</li>
+      <ul class="hearing" hidden={!row.cluster.status?.vantages} aria-label={t("Connected to the hub in", "各中心的 Hub 是否收到心跳")}>
+        <li aria-hidden="true">{t("Connected to the hub in", "各中心的 Hub 是否收到心跳")}</li>
         {row.cluster.status?.vantages?.map(({ center, connected }) => (
           <li class={connected ? "" : "deaf"}>
             <Mark tone={connected ? "good" : "bad"} />
@@ -252,7 +252,7 @@ const servedIn = ({ app }: ApplicationRow) =>
     primary: true,
     role: t("Active", "运行中"),
     tone: "good" as Tone,
-    label: t("takes requests", "承载流量"),
+    label: t("serving traffic", "承载流量"),
   }));
 
 export function CopyChip({ copy }: { copy: Pick<Copy, "cluster" | "primary" | "role" | "tone" | "label"> }) {

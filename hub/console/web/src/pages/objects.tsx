@@ -57,7 +57,7 @@ export function Objects() {
   return (
     <Page title={t("Objects", "对象")}>
       <QueryForm>
-        <QueryField name={t("Words", "关键词")} parameter="q" hint={t("name, image, node, IP…", "名称、镜像、节点、IP…")} />
+        <QueryField name={t("Keywords", "关键词")} parameter="q" hint={t("name, image, node, IP…", "名称、镜像、节点、IP…")} />
         <QueryField name={t("Kind", "类型")} parameter="kind" hint="Pod" />
         <QueryField name={t("Cluster", "集群")} parameter="cluster" />
         <QueryField name={t("Namespace", "命名空间")} parameter="namespace" />
@@ -114,8 +114,8 @@ function Hits({ asked, unfiltered }: { asked: Query; unfiltered: boolean }) {
     [t("Namespace", "命名空间"), (hit) => hit.namespace],
     [t("Status", "状态"), (hit) => hit.status],
     asOf
-      ? [t("Now in", "当前位于"), (hit) => some(running(hit)) || t("no cluster that is heard", "不在任何连通的集群")]
-      : [t("Made", "创建时间"), (hit) => <time>{moment(hit.created)}</time>],
+      ? [t("Now in", "当前位于"), (hit) => some(running(hit)) || t("no connected cluster", "不在任何连通的集群")]
+      : [t("Created", "创建时间"), (hit) => <time>{moment(hit.created)}</time>],
   ];
   return (
     <>
@@ -210,6 +210,6 @@ function Old({ of = [] }: { of: Freshness[] | undefined }) {
   const age = ({ name, whole, ageSeconds = 0 }: Freshness) => `${name} (${whole ? duration(Math.round(ageSeconds)) : t("incomplete", "不完整")})`;
   const old = of.filter((cluster) => cluster.reason || !cluster.whole).map(age);
   return old.length > 0 ? (
-    <Notice tone="warn">{t(`What is shown of these clusters is old: ${some(old, 5)}`, `以下集群的数据不是最新的：${some(old, 5)}`)}</Notice>
+    <Notice tone="warn">{t(`The data of these clusters is stale: ${some(old, 5)}`, `以下集群的数据不是最新的：${some(old, 5)}`)}</Notice>
   ) : null;
 }

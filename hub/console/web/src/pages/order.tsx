@@ -45,7 +45,7 @@ export function Ordering(props: {
   return (
     <Dialog
       title={props.title}
-      confirm={t("Give the order", "下达指令")}
+      confirm={t("Start the run", "发起任务")}
       danger={props.action === "Failover" || props.action === "Restore"}
       disabled={!check.value}
       act={act}
@@ -86,7 +86,7 @@ export function OrderDialog({ action, row, insteadOf, close }: { action: Action;
     .filter((run) => applicationOf(run) === row.key && run.spec.action === action && outageOf(run) !== undefined)
     .sort(newestFirst)[0];
   const lastTook = last ? t(`${duration(outageOf(last)!)} the last time`, `上次为 ${duration(outageOf(last)!)}`) : t("not measured yet", "尚未测量");
-  const limit = action === "Failover" ? "" : t("; after 10 s it returns by itself", "；超过 10 秒将自动回退");
+  const limit = action === "Failover" ? "" : t("; after 10 s it rolls back automatically", "；超过 10 秒将自动回退");
   const arriving = copies.filter((copy) => copy.cluster === target);
   return (
     <Ordering
@@ -100,11 +100,11 @@ export function OrderDialog({ action, row, insteadOf, close }: { action: Action;
         <Choice name={t("Target", "目标集群")} value={target} choose={setTarget} options={standbys.map((one) => [one, one])} />
       )}
       <Steps action={action} source={source} target={target} datasets={row.datasets} />
-      <h3>{t("What it would cost", "代价")}</h3>
+      <h3>{t("Impact", "影响")}</h3>
       <Facts
         of={[
-          [t("Time without writes", "写入中断"), action === "Drill" ? t("none: production goes on", "无，生产不受影响") : lastTook + limit],
-          [t("Writes lost", "数据损失"), <Loss action={action} copies={arriving} />],
+          [t("Write outage", "写入中断"), action === "Drill" ? t("none; production is not affected", "无，生产不受影响") : lastTook + limit],
+          [t("Data loss", "数据损失"), <Loss action={action} copies={arriving} />],
         ]}
       />
       <Checks of={row.app.status?.preflight?.filter((check) => !check.target || check.target === target || check.target === source)} />
@@ -119,34 +119,34 @@ function Loss({ action, copies }: { action: Action; copies: Copy[] }) {
     <>
       <State of={{ tone: "warn", label: t(`Possible (${behind})`, `可能丢失（${behind}）`) }} />
       <span class="said">
-        {t("The run names the bound, and waits until another person accepts it.", "任务将给出损失上限，并等待另一人确认接受。")}
+        {t("The run reports the maximum loss, and waits until another user approves it.", "任务将给出损失上限，并等待另一人确认接受。")}
       </span>
     </>
   );
 }
 
 function Steps({ action, source, target, datasets }: { action: Action; source: string; target: string; datasets: Dataset[] }) {
-  const route = t(`Clients are led to ${target}, and the service is verified.`, `将流量切至 ${target} 并验证服务。`);
+  const route = t(`Traffic is routed to ${target}, and the service is verified.`, `将流量切至 ${target} 并验证服务。`);
   const planned = datasets.every(holdsNoData)
     ? [t(`The workloads stop in ${source}, and start in ${target}.`, `工作负载在 ${source} 停止，并在 ${target} 启动。`), route]
     : [
-        t(`${source} stops taking writes.`, `${source} 停止接受写入。`),
-        t(`${target} proves that it holds every write, and takes over.`, `${target} 证明已持有全部写入后接管。`),
+        t(`${source} stops accepting writes.`, `${source} 停止接受写入。`),
+        t(`${target} confirms that it has every write, and takes over.`, `${target} 证明已持有全部写入后接管。`),
         route,
       ];
   const steps = {
     Switchover: planned,
     Failback: planned,
     Failover: [
-      t(`The primary in ${source} is proven stopped. From then on the run cannot be undone.`, `确认 ${source} 的主库已停止，此后任务不可撤销。`),
+      t(`The primary in ${source} is fenced. From then on the run cannot be undone.`, `确认 ${source} 的主库已停止，此后任务不可撤销。`),
       datasets.some(movesByRestore)
-        ? t(`${target} restores the newest good backup.`, `${target} 恢复最新的可用备份。`)
-        : t(`${target} takes over with what it holds.`, `${target} 以其现有数据接管。`),
+        ? t(`${target} restores the newest verified backup.`, `${target} 恢复最新的可用备份。`)
+        : t(`${target} takes over with the data that it has.`, `${target} 以其现有数据接管。`),
       route,
     ],
     Drill: [
-      t(`The standby in ${target} is copied, apart from production.`, `在与生产隔离的环境中复制 ${target} 的备用副本。`),
-      t("The copy is promoted, written to and read.", "提升该副本并验证读写。"),
+      t(`The standby in ${target} is copied, isolated from production.`, `在与生产隔离的环境中复制 ${target} 的备用副本。`),
+      t("The copy is promoted and tested with a write and a read.", "提升该副本并验证读写。"),
       t("The copy is removed.", "清除演练副本。"),
     ],
   }[action];
@@ -190,16 +190,18 @@ export function PlanOrderDialog(props: { action: Action; plan: RecoveryPlan; for
           name={t("Target", "目标")}
           value={target}
           choose={setChosen}
-          options={[["", t("the best copy of each", "各应用的最佳副本")], ...others]}
+          options={[["", t("the best replica of each", "各应用的最佳副本")], ...others]}
         />
       )}
       <Facts
         of={[
           [t("Applications", "涉及应用"), t(`${touched.length}: ${some(touched, 5)}`, `${touched.length} 个：${some(touched, 5)}`)],
-          [t("Takes", "预计耗时"), estimate ? estimateText(estimate) : t("not measured yet", "尚未测量")],
+          [t("Estimated duration", "预计耗时"), estimate ? estimateText(estimate) : t("not measured yet", "尚未测量")],
           [
-            t("Writes lost", "数据损失"),
-            action === "Failover" ? t("where a loss is possible, the run asks first", "可能丢失数据时，任务会先请求审批") : t("None", "零丢失"),
+            t("Data loss", "数据损失"),
+            action === "Failover"
+              ? t("if data could be lost, the run first requires an approval", "可能丢失数据时，任务会先请求审批")
+              : t("None", "零丢失"),
           ],
         ]}
       />

@@ -33,7 +33,7 @@ function copyHealth({ cluster, sent, applied, healthy, missing: message }: Place
   if (lost(cluster)) return { tone: "unknown", label: t("Cluster lost", "集群失联"), message };
   if (healthy) return { tone: "good", label: t("Healthy", "健康") };
   if (applied) return { tone: "warn", label: t("Not healthy", "不健康"), message };
-  return sent ? { tone: "bad", label: t("Not applied", "下发失败"), message } : { tone: "busy", label: t("On its way", "下发中"), message };
+  return sent ? { tone: "bad", label: t("Not applied", "下发失败"), message } : { tone: "busy", label: t("Being applied", "下发中"), message };
 }
 
 export function Placements() {
@@ -68,7 +68,7 @@ export function PlacementPage({ name }: { name: string }) {
   const copies = (value?.objects ?? []).map((copy) => ({ ...copy, ...copyHealth(copy) })).sort(worstFirst);
   return (
     <Page title={name} up={[t("Placements", "分发"), "#/placements"]} state={stateOf(placement)}>
-      <Card title={t("From the templates to every copy", "从模板到每个副本")}>
+      <Card title={t("From templates to clusters", "从模板到每个副本")}>
         {value ? (
           <Picture placement={placement} templates={value.placed ?? []} decisions={value.decisions ?? []} copies={copies} />
         ) : (
@@ -78,7 +78,7 @@ export function PlacementPage({ name }: { name: string }) {
       <Card title={t("Conditions", "状况")}>
         <Conditions of={placement.status?.conditions} />
       </Card>
-      <Card title={t("All copies", "全部副本")}>
+      <Card title={t("All placed objects", "全部副本")}>
         <Table
           rows={copies}
           pageSize={20}
@@ -119,12 +119,14 @@ function Picture(props: { placement: Placement; templates: Template[]; decisions
           <small>{t("Placement", "分发策略")}</small>
           <strong>{placement.metadata.name}</strong>
           <span>
-            {replicas?.strategy === "Divide" ? t("Shares the replicas out", "副本按份额分配") : t("The same in each cluster", "每个集群完整部署")}
+            {replicas?.strategy === "Divide" ? t("Replicas are divided", "副本按份额分配") : t("The same in each cluster", "每个集群完整部署")}
           </span>
           {Boolean(replicas?.survive) && (
             <span>{t(`Survives the loss of ${many(replicas!.survive!, "center")}`, `可承受 ${replicas!.survive} 个中心失联`)}</span>
           )}
-          <span>{whenLost === "Move" ? t("A lost share moves", "失联份额将迁移") : t("A lost share stays", "失联份额保持不动")}</span>
+          <span>
+            {whenLost === "Move" ? t("A lost cluster's replicas move", "失联份额将迁移") : t("A lost cluster's replicas stay", "失联份额保持不动")}
+          </span>
         </div>
       </div>
       <ul class="layer wide" aria-label={t("Clusters", "集群")}>

@@ -20,13 +20,13 @@ import { estimateText, PlanOrderDialog, type Action } from "./order";
 type Hook = NonNullable<RecoveryPlan["spec"]["hooks"]>[number];
 
 const useOf = ({ spec }: RecoveryPlan) =>
-  spec.use === "Automatic" ? t("by the hub, when a center is lost", "中心失联时自动执行") : t("when a person orders it", "人工下达后执行");
+  spec.use === "Automatic" ? t("by the hub, when a center is lost", "中心失联时自动执行") : t("on request", "人工发起后执行");
 
 export function Plans() {
   const columns: Column<RecoveryPlan>[] = [
     [t("Plan", "预案"), (plan) => <Link page="plans" name={plan.metadata.name} />],
     [t("Preflight", "预检"), (plan) => <State of={readiness(plan)} />],
-    [t("Used", "启用方式"), useOf],
+    [t("Trigger", "启用方式"), useOf],
     [t("Applications", "应用数"), (plan) => fleet.value.applications.filter(({ app }) => selects(plan.spec.applications, app)).length],
     [t("Waves", "批次"), (plan) => plan.spec.waves?.map((wave) => wave.name).join(" → ") ?? "–"],
   ];
@@ -37,7 +37,7 @@ export function Plans() {
         rows={plans.all}
         columns={columns}
         words={(plan) => plan.metadata.name}
-        empty={t("No plan is written yet.", "尚未编写预案。")}
+        empty={t("No plan exists yet.", "尚未编写预案。")}
       />
     </Page>
   );
@@ -58,9 +58,9 @@ export function PlanPage({ name }: { name: string }) {
   const { required = 1, groups = [] } = plan.spec.approvals ?? {};
   const buttons: [Action, string][] = [
     ["Drill", t("Drill", "演练")],
-    ["Failback", t("Bring home", "回切")],
+    ["Failback", t("Fail back", "回切")],
     ["Failover", t("Fail over", "故障切换")],
-    ["Switchover", t("Move", "计划切换")],
+    ["Switchover", t("Switch over", "计划切换")],
   ];
   const mandatory = plan.spec.enforcement === "Mandatory";
   const editable = mayEdit("recoveryplans", plan.metadata) && (!mandatory || may({ verb: "mandate", resource: "recoveryplans", name }));
@@ -84,12 +84,12 @@ export function PlanPage({ name }: { name: string }) {
       <Card title={t("Rules and times", "规则与耗时")}>
         <Facts
           of={[
-            [t("Used", "启用方式"), useOf(plan)],
+            [t("Trigger", "启用方式"), useOf(plan)],
             [
               t("Mandatory", "强制执行"),
               mandatory && t("every requested move of its applications must use it", "其应用的每次人工切换都必须使用此预案"),
             ],
-            [t("People who must agree", "须同意人数"), `${required} ${groups.length > 0 ? `(${some(groups)})` : ""}`],
+            [t("Required approvals", "须同意人数"), `${required} ${groups.length > 0 ? `(${some(groups)})` : ""}`],
           ]}
         />
         <Table
@@ -99,7 +99,7 @@ export function PlanPage({ name }: { name: string }) {
           columns={[
             [t("Part", "环节"), (estimate) => <Said text={estimate.part} />],
             [t("Action", "操作"), ({ action = "" }) => actionName(action.charAt(0) + action.slice(1).toLowerCase())],
-            [t("Took", "耗时"), estimateText],
+            [t("Duration", "耗时"), estimateText],
           ]}
         />
       </Card>
@@ -113,9 +113,9 @@ export function PlanPage({ name }: { name: string }) {
 
 function Hooks({ of }: { of: Hook[] }) {
   const kindOf = (hook: Hook) => Object.entries(hook).find(([field, value]) => typeof value === "object" && field !== "applications")?.[0];
-  const failures = { Pause: t("pause", "暂停"), Continue: t("go on", "继续"), Abort: t("abort", "中止") };
+  const failures = { Pause: t("pause", "暂停"), Continue: t("continue", "继续"), Abort: t("abort", "中止") };
   return (
-    <Card title={t("Own steps", "自定义步骤")}>
+    <Card title={t("Hooks", "钩子")}>
       <Table
         rows={of}
         columns={[

@@ -52,7 +52,7 @@ function Sheets({ run, report }: { run: RecoveryRun; report: v1Report }) {
   return (
     <>
       <Notice tone={report.verified ? "good" : "bad"}>
-        <strong>{report.verified ? t("The evidence is verified", "证据已验证") : t("The evidence does not hold", "证据验证未通过")}</strong>
+        <strong>{report.verified ? t("The evidence is verified", "证据已验证") : t("The evidence failed verification", "证据验证未通过")}</strong>
         {report.verified && (
           <span class="said">
             {t(`${records.length} records in one unbroken chain, signed by the hub.`, `共 ${records.length} 条记录，哈希链完整，Hub 签名有效。`)}
@@ -67,10 +67,10 @@ function Sheets({ run, report }: { run: RecoveryRun; report: v1Report }) {
             [t("Result", "结果"), <State of={runHealth(run)} />],
             [t("Run", "任务名称"), run.metadata.name],
             [t("Plan", "预案"), run.spec.plan],
-            [t("Way", "方向"), wayOf(run)],
-            [t("Ordered by", "发起人"), requesterOf(run)],
+            [t("Direction", "方向"), wayOf(run)],
+            [t("Requested by", "发起人"), requesterOf(run)],
             ...justification(run),
-            [t("Began", "开始时间"), `${moment(began)} ${zone(began)}`],
+            [t("Started", "开始时间"), `${moment(began)} ${zone(began)}`],
             [t("Ended", "结束时间"), run.status?.timeline?.finishedAt && moment(run.status.timeline.finishedAt)],
             [t("The old primary has stopped", "原主库停止依据"), proofText(run.status?.datasets?.[0]?.fenceProof)],
             [t("Approvals", "审批"), words.length > 0 && words.map((word) => <Said text={`${word.subject}: ${word.text}`} />)],
@@ -134,7 +134,7 @@ function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
         <p class="quiet">
           {t(
             "The estimate is the time until a lost primary's lease expires, plus the promotion that this drill measured. Approvals and hooks would add to it.",
-            "估算值为主库所在中心失联后的租约时长，加上本次演练实测的提升耗时；不含审批和自定义步骤的时间。",
+            "估算值为主库所在中心失联后的租约时长，加上本次演练实测的提升耗时；不含审批和钩子的时间。",
           )}
         </p>
       </Card>
@@ -146,7 +146,7 @@ function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
           "This run has moved no primary itself, so it measures no recovery and reaches no level.",
           "本任务自身未切换主库，因此没有实测恢复指标，也不评定等级。",
         )
-      : t("Nothing is computed from evidence that does not hold.", "证据未通过验证，不计算任何指标。");
+      : t("No figures are computed from evidence that failed verification.", "证据未通过验证，不计算任何指标。");
     return <Card title={title}>{why}</Card>;
   }
   const [rto, rpo] = [parseFloat(report.rto), secondsOf(report.rpoBound)];
@@ -161,7 +161,7 @@ function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
         <Figure name={t("Recovery time (RTO)", "恢复时间（RTO）")} value={duration(rto)}>
           <Promised measured={rto} promised={objectives?.rtoSeconds} />
         </Figure>
-        <Figure name={t("Writes lost (RPO)", "数据损失（RPO）")} value={lossText(rpo)}>
+        <Figure name={t("Data loss (RPO)", "数据损失（RPO）")} value={lossText(rpo)}>
           <Promised measured={rpo ?? Infinity} promised={objectives?.rpoSeconds} />
         </Figure>
       </div>
@@ -179,7 +179,7 @@ function Measured({ run, report }: { run: RecoveryRun; report: v1Report }) {
       />
       <p class="quiet">
         {t(
-          "The level compares only these two times with the hub's configured table; a standard asks for more. The promises are those of today.",
+          "The level compares only these two times with the hub's configured table; a standard asks for more. The objectives shown are the current ones.",
           "等级仅依据以上两项实测指标与 Hub 所配置的等级表比对得出，标准另有其他要求。目标值为当前设定。",
         )}
       </p>

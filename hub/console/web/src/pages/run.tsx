@@ -59,19 +59,19 @@ export function RunPage({ name }: { name: string }) {
       )}
       {isOpen(run) && run.status?.waitingRuns && (
         <Notice tone="ask">
-          <strong>{t("These runs wait for a person", "以下任务等待人工处理")}</strong>
+          <strong>{t("These runs are waiting for an operator", "以下任务等待人工处理")}</strong>
           <span class="said">
             <Links page="runs" names={run.status.waitingRuns} />
           </span>
         </Notice>
       )}
       <div class="figures">
-        <Figure name={t("Way", "方向")} value={wayOf(run) || "–"} />
-        <Figure name={t("Ordered by", "发起人")} value={requesterOf(run)}>
+        <Figure name={t("Direction", "方向")} value={wayOf(run) || "–"} />
+        <Figure name={t("Requested by", "发起人")} value={requesterOf(run)}>
           {moment(run.metadata.creationTimestamp)}
         </Figure>
-        {outageOf(run) !== undefined && <Figure name={t("Time without writes", "写入中断")} value={duration(outageOf(run)!)} />}
-        {run.status?.measured?.rpo && <Figure name={t("Writes lost", "数据损失")} value={lossText(rpoOf(run))} />}
+        {outageOf(run) !== undefined && <Figure name={t("Write outage", "写入中断")} value={duration(outageOf(run)!)} />}
+        {run.status?.measured?.rpo && <Figure name={t("Data loss", "数据损失")} value={lossText(rpoOf(run))} />}
         {estimate !== undefined && <Figure name={t("Estimated RTO", "预计 RTO")} value={duration(estimate)} />}
         {run.status?.progress && (
           <Figure name={t("Applications done", "已完成应用")} value={`${run.status.progress.completed} / ${run.status.progress.applications}`} />
@@ -82,7 +82,7 @@ export function RunPage({ name }: { name: string }) {
       <Card title={t("Steps", "步骤")}>
         <Timeline run={run} />
       </Card>
-      <Card title={t("Belongs to", "关联")}>
+      <Card title={t("Related objects", "关联")}>
         <Facts
           of={[
             [t("Run", "任务名称"), name],
@@ -116,8 +116,8 @@ function Steering({ run, shown }: { run: RecoveryRun; shown: v1Run | undefined }
           {t("End the maintenance", "结束维护")}
         </button>
       )}
-      {row && moves && <button onClick={() => setWord("instead")}>{t("Take another target", "改用其他目标")}</button>}
-      {run.status?.phase === "Aborted" && moves && <button onClick={() => setWord("again")}>{t("Order again", "重新下达")}</button>}
+      {row && moves && <button onClick={() => setWord("instead")}>{t("Choose another target", "改用其他目标")}</button>}
+      {run.status?.phase === "Aborted" && moves && <button onClick={() => setWord("again")}>{t("Run again", "重新发起")}</button>}
       {!isOpen(run) && (
         <a class="button primary" href={to(["runs", name, "report"])}>
           {t("Report", "查看报告")}
@@ -126,7 +126,7 @@ function Steering({ run, shown }: { run: RecoveryRun; shown: v1Run | undefined }
       {word === "instead" && row && <OrderDialog action="Failover" row={row} insteadOf={name} close={close} />}
       {word === "again" && (
         <Ordering title={runTitle(run)} order={{ repeat: `runs/${name}` }} close={close}>
-          <p>{t(`The same order is given again in your name: ${wayOf(run)}`, `将以您的名义重新下达同一指令：${wayOf(run)}`)}</p>
+          <p>{t(`The same request is submitted again in your name: ${wayOf(run)}`, `将以您的名义重新提交同一请求：${wayOf(run)}`)}</p>
         </Ordering>
       )}
       {word === "end" && <EndDialog run={run} close={close} />}

@@ -25,7 +25,7 @@ function sessionHealth({ status }: TerminalSession): Health {
     Running: { tone: "busy", label: t("Open now", "进行中") },
     Ended: { tone: "unknown", label: t("Ended", "已结束") },
   };
-  return states[status?.phase ?? ""] ?? { tone: "ask", label: t("Waits for approval", "等待审批") };
+  return states[status?.phase ?? ""] ?? { tone: "ask", label: t("Awaiting approval", "等待审批") };
 }
 
 const placeOf = ({ spec }: TerminalSession) => [spec.cluster, spec.namespace, spec.pod].filter(Boolean).join(" / ");
@@ -42,15 +42,15 @@ function Asked({ session }: { session: TerminalSession }) {
       of={[
         [t("Who", "操作人"), whoOf(session)],
         [t("Where", "位置"), [placeOf(session), container].filter(Boolean).join(" / ")],
-        [t("Program", "程序"), <code>{programOf(session)}</code>],
-        [t("Way", "方式"), `${way} · ${input ? t("can type", "可输入") : t("cannot type", "不可输入")}`],
+        [t("Command", "命令"), <code>{programOf(session)}</code>],
+        [t("Method", "方式"), `${way} · ${input ? t("can type", "可输入") : t("cannot type", "不可输入")}`],
         [
           t("Piped input", "管道输入"),
           pipedInput && (pipedInput === "Recorded" ? t("recorded", "已记录") : t("only its size is recorded", "仅记录大小")),
         ],
         [t("Image", "镜像"), image],
         [t("Added container", "新增容器"), given && <code>{given}</code>],
-        [t("Longest time", "最长时间"), maxDuration],
+        [t("Maximum duration", "最长时间"), maxDuration],
       ]}
     />
   );
@@ -63,7 +63,7 @@ export function Sessions() {
     [t("When", "时间"), (session) => <time>{moment(session.metadata.creationTimestamp)}</time>],
     [t("Who", "操作人"), whoOf],
     [t("Where", "位置"), placeOf],
-    [t("Program", "程序"), (session) => <code>{programOf(session)}</code>],
+    [t("Command", "命令"), (session) => <code>{programOf(session)}</code>],
   ];
   const words = (session: TerminalSession) => `${session.metadata.name} ${session.spec.user} ${placeOf(session)} ${programOf(session)}`;
   const empty = t("No session is recorded. Sessions are recorded under a TerminalPolicy.", "暂无会话记录。配置 TerminalPolicy 后会话才会被记录。");
@@ -109,7 +109,7 @@ export function SessionPage({ name }: { name: string }) {
         <Facts
           of={[
             [t("Approved by", "批准人"), status.approver],
-            [t("Began", "开始时间"), status.startedAt && moment(status.startedAt)],
+            [t("Started", "开始时间"), status.startedAt && moment(status.startedAt)],
             [t("Ended", "结束时间"), status.endedAt && `${moment(status.endedAt)} ${status.endedBy ?? ""}`],
             [t("Reason", "原因"), status.reason && <Said text={status.reason} />],
             [t("Not recorded", "未录制"), status.unrecorded && <Said text={status.unrecorded} />],

@@ -19,7 +19,7 @@ export function SignIn() {
       <Page title={t("Sign in", "登录")}>
         <p>
           {t(
-            "The console has no rights of its own. All that you do here is judged and recorded under your name.",
+            "The console has no permissions of its own. Everything you do here is authorized and audited under your name.",
             "控制台自身没有任何权限。您的每项操作都将以您的名义鉴权并记录。",
           )}
         </p>

@@ -39,7 +39,7 @@ export function Terminal({ pod, containers }: { pod: string; containers: string[
     <>
       <form class="query" onSubmit={open}>
         <Choice name={t("Container", "容器")} value={container} choose={setContainer} options={containers.map((one) => [one, one])} />
-        <Field name={t("Program", "程序")}>
+        <Field name={t("Command", "命令")}>
           <input name="command" defaultValue="sh" required autocomplete="off" />
         </Field>
         <label class="tick">
@@ -55,7 +55,7 @@ export function Terminal({ pod, containers }: { pod: string; containers: string[
         {waits && (
           <Notice tone="ask">
             {t(
-              `Another person must approve the session ${waits.message}. Then open it again.`,
+              `Another user must approve the session ${waits.message}. Then open it again.`,
               `会话 ${waits.message} 须经他人批准，批准后请再次打开。`,
             )}
           </Notice>
@@ -63,7 +63,7 @@ export function Terminal({ pod, containers }: { pod: string; containers: string[
         {asked && !end && asked.at !== door.value.prefix && (
           <Notice tone="warn">
             {t(
-              "The hub member of this session was late to answer. If the terminal stands still, open it again.",
+              "The hub member that serves this session responded slowly. If the terminal is frozen, open it again.",
               "承载此会话的 Hub 成员应答超时。如终端无响应，请重新打开。",
             )}
           </Notice>

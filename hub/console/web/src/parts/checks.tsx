@@ -21,8 +21,8 @@ export function Checks({ of = [] }: { of: Check[] | undefined }) {
   const columns: Column<Check>[] = [
     [t("Result", "结果"), (c) => <State of={outcome(c.result)} />],
     [t("Check", "检查项"), (c) => checkName(c.check)],
-    [t("Of", "对象"), (c) => <span class="name">{c.target}</span>],
-    [t("The hub says", "Hub 说明"), (c) => <Said text={c.message} />],
+    [t("Target", "对象"), (c) => <span class="name">{c.target}</span>],
+    [t("Message", "Hub 说明"), (c) => <Said text={c.message} />],
   ];
   const passed = of.filter((c) => c.result === "Passed");
   const wrong = of.filter((c) => c.result !== "Passed").sort((a, b) => worstFirst(outcome(a.result), outcome(b.result)));

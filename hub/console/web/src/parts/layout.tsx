@@ -159,7 +159,7 @@ export function Conditions({ of = [] }: { of: Condition[] | undefined }) {
   const columns: Column<Condition>[] = [
     [t("Condition", "条件"), (c) => conditionName(c.type)],
     [t("State", "状态"), (c) => <State of={state(c)} />],
-    [t("The hub says", "Hub 说明"), (c) => <Said text={c.message} />],
+    [t("Message", "Hub 说明"), (c) => <Said text={c.message} />],
   ];
   return <Table rows={of} columns={columns} empty={t("Not assessed yet.", "尚未评估。")} />;
 }

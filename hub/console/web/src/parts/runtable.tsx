@@ -16,16 +16,16 @@ export function wayOf(run: RecoveryRun): string {
   return from || target ? `${from || "…"} → ${target || t("best replicas", "最佳副本")}` : "";
 }
 
-export const requesterOf = (run: RecoveryRun): string => run.spec.requester ?? t("the hub itself", "Hub 自动发起");
+export const requesterOf = (run: RecoveryRun): string => run.spec.requester ?? t("the hub (automatic)", "Hub 自动发起");
 
 export const runColumns = (): Column<RecoveryRun>[] => [
   [t("Run", "任务"), (run) => <a href={to(["runs", run.metadata.name])}>{runTitle(run)}</a>],
   [t("State", "状态"), (run) => <State of={runHealth(run)} />],
-  [t("Way", "方向"), wayOf],
-  [t("Began", "开始时间"), (run) => <time>{moment(run.metadata.creationTimestamp)}</time>],
-  [t("Ordered by", "发起人"), requesterOf],
+  [t("Direction", "方向"), wayOf],
+  [t("Started", "开始时间"), (run) => <time>{moment(run.metadata.creationTimestamp)}</time>],
+  [t("Requested by", "发起人"), requesterOf],
   [t("Change", "变更单号"), (run) => run.spec.changeNumber ?? "–"],
-  [t("Without writes", "写入中断"), (run) => (outageOf(run) === undefined ? "–" : duration(outageOf(run)!))],
+  [t("Write outage", "写入中断"), (run) => (outageOf(run) === undefined ? "–" : duration(outageOf(run)!))],
 ];
 
 /** The facts that say why a run was requested. */
