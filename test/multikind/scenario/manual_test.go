@@ -23,7 +23,7 @@ func TestS49TheManualIsFollowed(t *testing.T) {
 		func(ctx context.Context) (string, error) {
 			return "", f.prepare(ctx, "tripodctl", "apps").Run()
 		}))
-	says(t, f.follows(t, "first-hour", "Look around"), "ledger-db-0")
+	says(t, f.follows(t, "quick-start", "Look around"), "ledger-db-0")
 }
 
 // S49: the pages that move the ledger, word for word.
@@ -31,8 +31,8 @@ func TestS49TheManualMovesTheLedger(t *testing.T) {
 	f := fleet(t)
 	f.goHome(t)
 	f.follows(t, "plans-and-drills", "")
-	f.follows(t, "first-hour", "Move the ledger")
-	f.follows(t, "first-hour", "Lose a center")
+	f.follows(t, "quick-start", "Move the ledger")
+	f.follows(t, "quick-start", "Lose a center")
 }
 
 // follows runs the sh blocks of a page of docs, or of one section, until a command fails.
