@@ -30,7 +30,8 @@ func TestS49TheManualIsFollowed(t *testing.T) {
 func TestS49TheManualMovesTheLedger(t *testing.T) {
 	f := fleet(t)
 	f.goHome(t)
-	f.follows(t, "plans-and-drills", "")
+	f.follows(t, "drills", "")
+	f.follows(t, "plans", "")
 	f.follows(t, "quick-start", "Move the ledger")
 	f.follows(t, "quick-start", "Lose a center")
 }
