@@ -129,7 +129,7 @@ func beyondRBAC() map[deed]attempt {
 	}
 	step := func(text string) attempt { return creating("RecoveryPlan NS", stepping("", text)) }
 	all := map[deed]attempt{
-		{"hub", "runs of a whole place", "create"}:        creating("RecoveryRun NS.run", "spec: {action: Switchover, from: {center: north-1}, to: {}}"),
+		{"hub", "runs for a whole site", "create"}:        creating("RecoveryRun NS.run", "spec: {action: Switchover, from: {center: north-1}, to: {}}"),
 		{"placement", "in another cluster", "place"}:      creating("Placement NS/p", placing("ConfigMap", "app", "clusters: {names: [south-1]}")),
 		{"placement", "against PodSecurity", "override"}:  creating("Placement NS/p", placing("Deployment", "app", asRoot)),
 		{"plan", "calls", "create"}:                       step("http: {url: 'https://example.test'}"),

@@ -96,7 +96,7 @@ func (f *fleet) person(t *testing.T, name string, groups ...string) *actor {
 	return newActor(config)
 }
 
-// team makes the team of docs/access.md under another name, and returns one of its people.
+// team makes the team of docs/permissions.md under another name, and returns one of its people.
 func (f *fleet) team(t *testing.T, name string) *actor {
 	t.Helper()
 	_, example, _ := strings.Cut(manual(t), "## Teams\n\n```yaml\n")
@@ -148,7 +148,7 @@ func (a *actor) tripodctl(t *testing.T, code int, arguments string) string {
 }
 
 func manual(t *testing.T) string {
-	text, err := os.ReadFile("../../docs/access.md")
+	text, err := os.ReadFile("../../docs/permissions.md")
 	must(t, err)
 	return string(text)
 }

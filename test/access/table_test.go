@@ -10,7 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// deed is what a cell of the table in docs/access.md speaks of.
+// deed is what a cell of the table in docs/permissions.md speaks of.
 type deed struct{ door, objects, verb string }
 
 var shorthands = map[string][]string{"read": {"get", "list", "watch"}, "write": {"create", "update", "patch", "delete"}}
@@ -20,7 +20,7 @@ const ownNamespace, otherNamespace = "ours", "theirs"
 
 // readTable returns the roles, and for each deed the cells that are not empty.
 func readTable(t *testing.T) (roles []string, given map[deed]map[string]string) {
-	_, table, _ := strings.Cut(manual(t), "| door | objects | verbs ")
+	_, table, _ := strings.Cut(manual(t), "| interface | objects | verbs ")
 	table, _, _ = strings.Cut(table, "\n\n")
 	cells := func(line string) []string {
 		all := regexp.MustCompile("[ `]*\\|[ `]*").Split(line, -1)

@@ -16,7 +16,7 @@ func TestS49TheManualIsFollowed(t *testing.T) {
 	for _, c := range f.Lab.Centers() {
 		defer f.Kubectl(t.Context(), nil, "--context", "direct-"+c.Name, "delete", "namespace", "web", "--ignore-not-found", "--wait=false")
 	}
-	for page, want := range map[string]string{"place-an-application": "hello", "routes-and-dns": "ledger-db-0", "operations": "tripod_store_quota_bytes"} {
+	for page, want := range map[string]string{"place-an-application": "hello", "routes-and-dns": "ledger-db-0", "hub-configuration": "tripod_store_quota_bytes"} {
 		says(t, f.follows(t, page, ""), want)
 	}
 	noError(t, f.awaitEvery(t.Context(), time.Second, 2*time.Minute, "the applications of earlier scenarios are well, or gone",
