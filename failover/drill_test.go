@@ -141,7 +141,7 @@ func TestADrillEndsWithTheClusterOfItsCopy(t *testing.T) {
 	}
 	w.lose("south-1")
 	if run := w.planned(); run.Status.Phase != v1alpha1.RunCleaning || run.Status.Reason != ReasonDrillFailed ||
-		!strings.Contains(run.Status.Message, "south-1, where the copy of dataset ledger-db is drilled, is Lost") {
+		!strings.Contains(run.Status.Message, "south-1, where the replica of dataset ledger-db is drilled, is Lost") {
 		t.Fatalf("the drill is %s %s: %s", run.Status.Phase, run.Status.Reason, run.Status.Message)
 	}
 	gone = false
@@ -152,7 +152,7 @@ func TestADrillEndsWithTheClusterOfItsCopy(t *testing.T) {
 }
 
 func TestADrillIsRefusedWhereNoStandbyStreams(t *testing.T) {
-	for to, want := range map[string]string{"north-1": "is the primary", "elsewhere": "holds no copy", "north-2": "does not stream"} {
+	for to, want := range map[string]string{"north-1": "is the primary", "elsewhere": "has no replica", "north-2": "is not streaming"} {
 		w := newWorld(t).steady()
 		w.see("north-2", v1alpha1.RoleReplica, v1alpha1.StateDetached, 1)
 		w.rehearse(to)

@@ -42,7 +42,7 @@ func TestTwoApprovalsStayTwoOtherPeople(t *testing.T) {
 }
 
 func TestTheEvidenceHasTheRuleAndBothNames(t *testing.T) {
-	const want = "ordered by eve in the name of ann; approvals required for a question: 2"
+	const want = "requested by eve on behalf of ann; approvals required for each decision: 2"
 	if d := asked(t); !slices.ContainsFunc(d.notes, func(n Note) bool { return n.Text == want }) {
 		t.Errorf("no note says %q: %+v", want, d.notes)
 	}

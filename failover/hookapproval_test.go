@@ -39,5 +39,5 @@ func TestAQuestionInAnAutomaticPlanIsNotReady(t *testing.T) {
 	h.OnFailure = v1alpha1.HookContinue
 	d.runbook(v1alpha1.PlanAutomatic, h)
 	d.play(time.Second)
-	d.wantNotReady(ReasonPlanWouldStop, "asks a person")
+	d.wantNotReady(ReasonPlanWouldStop, "requires an approval")
 }

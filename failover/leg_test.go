@@ -38,7 +38,7 @@ func TestALegThatIsBeingCopiedIsNoTarget(t *testing.T) {
 	} {
 		after()
 		w.turn()
-		if _, why := targets.Evaluate(&w.s, w.det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "being made anew") {
+		if _, why := targets.Evaluate(&w.s, w.det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "being re-cloned") {
 			t.Errorf("%s: %q", name, why)
 		}
 		if c := checkOf(w.app(), "ReplicationLag", "south-1"); c.Result != v1alpha1.PreflightFailed {

@@ -38,11 +38,11 @@ func TestTheLossIsBoundedByWhatTheTargetSurelyHolds(t *testing.T) {
 		"one that fell silent with the copy's stream": {20 * time.Second, 20 * time.Second, func(*world) {}, 14, "in 14 s"},
 		"one that was cut off from the copy before":   {50 * time.Second, 20 * time.Second, func(*world) {}, 44, "in 44 s"},
 		"one that pledges may keep": {20 * time.Second, 20 * time.Second, (*world).livesOnPledges,
-			334, "in 26 s so far, and what is until north-1 is proven stopped"},
+			334, "in 26 s so far, and any writes until north-1 is proven stopped"},
 		"one that nothing guards":                      {20 * time.Second, 20 * time.Second, (*world).unguarded, 334, "not every process"},
 		"one that pledges may keep, and that is heard": {2 * time.Second, 0, (*world).livesOnPledges, 16, "in 16 s"},
 		"one that nobody has seen level with the target": {-1, 20 * time.Second, (*world).livesOnPledges, snapshot.UnknownLoss,
-			"unknown, because north-1 is not heard"},
+			"unknown, because north-1 is disconnected"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()
@@ -148,9 +148,9 @@ func TestWhatWasWrittenAfterAnApprovalIsNotMoreThanWasAccepted(t *testing.T) {
 	}{
 		"the copy says that it lacks little":            {seconds(5), false, ""},
 		"the copy says that it lacks more":              {seconds(60), false, "is 6"},
-		"the copy says nothing":                         {nil, false, "is unknown, because north-1 may have gone on"},
+		"the copy says nothing":                         {nil, false, "is unknown, because north-1 may have continued"},
 		"the copy says that it lacks more, two proofs":  {seconds(60), true, "is 6"},
-		"the copy says nothing, and there are two, too": {nil, true, "is unknown, because north-1 may have gone on"},
+		"the copy says nothing, and there are two, too": {nil, true, "is unknown, because north-1 may have continued"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()

@@ -78,12 +78,12 @@ func TestWhatWouldStopAPlanIsNamedBeforehand(t *testing.T) {
 			app := w.app().DeepCopy()
 			app.Spec.DependsOn = []v1alpha1.ApplicationReference{{Namespace: "pay", Name: "ledger"}}
 			replace(w.s.Applications, app)
-		}, "PlanReady", "in a circle"},
+		}, "PlanReady", "dependency cycle"},
 		"a policy that leaves it out": {func(w *world, _ *v1alpha1.RecoveryPlan) {
 			app := w.app().DeepCopy()
 			app.Spec.Failover.WithinRegion, app.Spec.Failover.AcrossRegions = v1alpha1.FailoverManual, v1alpha1.FailoverManual
 			replace(w.s.Applications, app)
-		}, "Application", "leaves it out"},
+		}, "Application", "an automatic run skips it"},
 		"a hook that could not run":        {fault(3), "Hook", "check: condition is not valid"},
 		"one of an older form of the plan": {fault(2), "PlanReady", ""},
 		"one whose failure stops nothing": {both(fault(3), func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Hooks[0].OnFailure = v1alpha1.HookContinue }),
@@ -93,12 +93,13 @@ func TestWhatWouldStopAPlanIsNamedBeforehand(t *testing.T) {
 		"a plan's Job without a cluster": {both(job(v1alpha1.JobHook{In: v1alpha1.HookActive, Namespace: "pay"}), at("BeforePlan", "")),
 			"Hook", "no Active cluster"},
 		"a plan's Job without a namespace": {both(job(v1alpha1.JobHook{In: v1alpha1.HookNamed, Cluster: "north-1"}), at("AfterWave", "data")),
-			"Hook", "give job.namespace"},
-		"a Job at a target that is not known": {both(job(v1alpha1.JobHook{In: v1alpha1.HookTarget}), at("BeforeFence", "")), "PlanReady", "order with --to"},
+			"Hook", "set job.namespace"},
+		"a Job at a target that is not known": {both(job(v1alpha1.JobHook{In: v1alpha1.HookTarget}), at("BeforeFence", "")),
+			"PlanReady", "request the run with --to"},
 		"groups of machines": {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Approvals.Groups = []string{"tripod:agents"} },
-			"Approvals", "groups of people"},
+			"Approvals", "groups of users"},
 		"a right that nobody has":            {people(1), "Approvals", "bind the ClusterRole tripod:approver"},
-		"more than there are":                {people(2, "ann"), "Approvals", "2 people must agree, and the hub gives the right to 1: ann"},
+		"more than there are":                {people(2, "ann"), "Approvals", "2 users must approve, but the number with permission is 1: ann"},
 		"as many as there are":               {people(2, "ann", "ben"), "PlanReady", "one more"},
 		"enough":                             {people(2, "ann", "ben", "cat"), "PlanReady", ""},
 		"a group, whoever is in it":          {func(w *world, _ *v1alpha1.RecoveryPlan) { w.s.Approvers = &Approvers{Groups: []string{"dr"}} }, "PlanReady", ""},
@@ -146,7 +147,7 @@ func TestAPlanAsksForTheRoomOfAllTogether(t *testing.T) {
 			t.Fatalf("the first alone: %s", c.Message)
 		}
 		if ready := w.assessed(city()).Conditions[0]; ready.Reason != want || want == "Capacity" &&
-			!strings.Contains(ready.Message, "north-2: with all that the plan brings there from center north-1 it would lack 1 of cpu") {
+			!strings.Contains(ready.Message, "north-2: with everything that the plan moves there from center north-1, it would lack 1 of cpu") {
 			t.Errorf("%s: %s", ready.Reason, ready.Message)
 		}
 	}

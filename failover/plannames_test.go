@@ -21,7 +21,7 @@ func TestAMisspeltPlanMovesNothing(t *testing.T) {
 		"hooks: [{name: a, at: AfterRun, weights: {service: legder}}]":                               "pay/legder does not exist",
 		"hooks: [{name: a, at: AfterRun, weights: {service: ledger, clusters: {nroth-1: 0}}}]":       "no endpoint in cluster nroth-1",
 		"hooks: [{name: a, at: AfterPlan, plan: {name: ctiy}}]":                                      "plan ctiy does not exist",
-		"hooks: [{name: a, at: AfterPlan, plan: {name: city}}]":                                      "in a circle",
+		"hooks: [{name: a, at: AfterPlan, plan: {name: city}}]":                                      "in a cycle",
 	} {
 		d := newDay(t)
 		d.runbook(v1alpha1.PlanOrdered)

@@ -230,7 +230,7 @@ func TestMistakesInDependenciesHoldUpNobodyElse(t *testing.T) {
 	if got := d.moved(); got != "ledger on-x early x y" {
 		d.failf("moved %q", got)
 	}
-	d.wantRun("out", v1alpha1.RunWaves, "", "in a circle of dependencies, and so last: pay/x; pay/y")
+	d.wantRun("out", v1alpha1.RunWaves, "", "moved last because of a dependency cycle: pay/x; pay/y")
 }
 
 func TestAnAbortEndsARunThatAHookHasStopped(t *testing.T) {

@@ -185,11 +185,11 @@ func TestWhoseRunCannotBeReplaced(t *testing.T) {
 			d := w.db().DeepCopy()
 			d.Status.UnsettledAfter = 0
 			w.s.Datasets[0] = d
-		}, v1alpha1.RunAborted, ReasonNothingToDo, "older version"},
+		}, v1alpha1.RunAborted, ReasonNothingToDo, "older hub version"},
 		"one of another application": {func(w *world) {
 			w.order("north-2")
 			w.run().Spec.Application.Name = "other"
-		}, v1alpha1.RunAborted, ReasonNothingToDo, "is not of pay/ledger"},
+		}, v1alpha1.RunAborted, ReasonNothingToDo, "does not belong to pay/ledger"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()

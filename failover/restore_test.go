@@ -158,13 +158,13 @@ func TestAnOrderedRestoreTakesThePlaceOfTheEnginesAnswerToALoss(t *testing.T) {
 
 func TestNothingIsStoppedForARestoreThatCannotBeDone(t *testing.T) {
 	for want, spoil := range map[string]func(*world){
-		"no good backup of the application": func(w *world) { w.run().Spec.Backup = "unchecked" },
+		"not a good backup of the application": func(w *world) { w.run().Spec.Backup = "unchecked" },
 		"cannot restore far":                func(w *world) { w.s.Policies[0].Spec.Application = "another" },
-		"does not reach store far":          func(w *world) { w.s.Policies[0].Status.Stores[1].AvailableIn = []string{"north-1"} },
-		"has no room": func(w *world) {
+		"cannot reach store far":          func(w *world) { w.s.Policies[0].Status.Stores[1].AvailableIn = []string{"north-1"} },
+		"cannot accept a restore": func(w *world) {
 			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}].Checks[0].Problem = "a claim is there"
 		},
-		"an agent of an older version": func(w *world) {
+		"older agents do not report this": func(w *world) {
 			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{State: v1alpha1.StateUnknown}
 		},
 		"while dataset beside is in it": func(w *world) {
@@ -203,7 +203,7 @@ func TestARestoreOfADatabaseChangesNothing(t *testing.T) {
 	w := newWorld(t).steady()
 	w.orderRestore("far", "north-2")
 	w.turns(5)
-	w.wantRun(v1alpha1.RunAborted, "no formed dataset that moves by restore")
+	w.wantRun(v1alpha1.RunAborted, "no initialized dataset that moves by restore")
 }
 
 func TestARestoreBesideADatabaseIsApprovedAndHoldsUpNoFailover(t *testing.T) {
@@ -214,7 +214,7 @@ func TestARestoreBesideADatabaseIsApprovedAndHoldsUpNoFailover(t *testing.T) {
 	if w.turns(3); len(w.turn().Besides) > 0 {
 		t.Fatal("it restores before anybody has agreed")
 	}
-	w.wantRun(v1alpha1.RunAwaitingApproval, "beside the application")
+	w.wantRun(v1alpha1.RunAwaitingApproval, "alongside the application")
 	w.approve("bob", 0)
 	w.turns(2)
 	w.lose("north-1")

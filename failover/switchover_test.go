@@ -393,7 +393,7 @@ func TestASwitchoverChangesNothingUntilItsPauseWouldBeShort(t *testing.T) {
 			o := w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}]
 			o.Streaming = []string{"south-1"}
 			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-1"}] = o
-		}, "does not receive the log"},
+		}, "is not replicating"},
 		"another replica that is far behind": {func(w *world) {
 			o := w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}]
 			lag := int64(1 << 30)

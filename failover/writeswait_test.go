@@ -23,7 +23,7 @@ func TestProtectionSaysWhoseWritesDoNotWait(t *testing.T) {
 		"a role does not wait":         {&Answers{Lowered: []string{"role ledger"}}, metav1.ConditionFalse, metav1.ConditionFalse, "role ledger"},
 		"some waits were cancelled":    {&Answers{Early: 7}, metav1.ConditionFalse, metav1.ConditionTrue, "7 writes"},
 		"they could be":                {&Answers{Reason: "planted"}, metav1.ConditionFalse, metav1.ConditionTrue, "because planted"},
-		"nobody counts them":           {nil, metav1.ConditionUnknown, metav1.ConditionTrue, "does not tell"},
+		"nobody counts them":           {nil, metav1.ConditionUnknown, metav1.ConditionTrue, "does not report"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()

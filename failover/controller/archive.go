@@ -223,7 +223,7 @@ func (a *archive) partFor(ctx context.Context, run *v1alpha1.RecoveryRun, number
 	aside := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: found.Namespace, Name: name + "." + found.Annotations[evidence.RunUID],
 		Labels: found.Labels, Annotations: found.Annotations}, Data: found.Data}
 	if err := a.client.Create(ctx, aside); err != nil && !apierrors.IsAlreadyExists(err) {
-		return part{}, fmt.Errorf("put the evidence of an older run %s aside: %w", run.Name, err)
+		return part{}, fmt.Errorf("set aside the evidence of an older run %s: %w", run.Name, err)
 	}
 	found.Annotations, found.Data = map[string]string{evidence.RunUID: uid}, nil
 	return part{&found, number}, nil

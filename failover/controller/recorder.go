@@ -51,7 +51,8 @@ func (r *recorder) seal(run *v1alpha1.RecoveryRun, notes []failover.Note) error 
 	e := &run.Status.Evidence
 	if len(e.Recent) > maxEvidenceBytes {
 		return fmt.Errorf(
-			"the journal holds %d bytes of evidence that could not be archived: what follows is not recorded; see why in this log, and mend ConfigMap %s/%s",
+			"the journal holds %d bytes of evidence that could not be archived: further evidence is not recorded; "+
+				"see the hub log for the cause, and fix ConfigMap %s/%s",
 			len(e.Recent), evidence.Namespace, evidence.ConfigMap(run.Name, 1))
 	}
 	head := e.Head

@@ -21,7 +21,7 @@ func (c *Controller) restoreBeside(ctx context.Context, b failover.Beside) {
 	c.sender.running.Go(func() {
 		bounded, cancel := context.WithTimeout(ctx, b.Bound)
 		defer cancel()
-		result := failover.Result{Outcome: failover.Refused, Message: "this hub restores nothing"}
+		result := failover.Result{Outcome: failover.Refused, Message: "restores are not configured on this hub"}
 		if c.cfg.Restorer != nil {
 			result = c.cfg.Restorer(bounded, b)
 		}

@@ -355,6 +355,6 @@ func (d *Diverged) Error() string {
 	} else if d.Divergence.Commits == 0 {
 		commits = fmt.Sprintf("%d bytes", d.Divergence.Bytes)
 	}
-	return fmt.Sprintf("dataset %s: this copy holds %s after %s that the primary does not, and %s: approve their discarding; they are kept aside",
+	return fmt.Sprintf("dataset %s: this copy holds %s after %s that the primary does not, and %s: approve discarding them; they are kept aside",
 		d.Dataset, commits, d.Divergence.Fork, d.Reason)
 }

@@ -45,7 +45,7 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 		return c.admitStopped()
 	case *agentv1.GuardCommand_Rewind:
 		if !c.memory.Formed || c.memory.Torn {
-			return fmt.Errorf("rewind needs a whole copy, this volume has none: copy afresh: %w", ErrRefused)
+			return fmt.Errorf("rewind requires a complete copy, and this volume has none: re-clone it: %w", ErrRefused)
 		}
 		return c.admitReplace(cmd.GetEpoch())
 	case *agentv1.GuardCommand_Copy:
@@ -95,11 +95,11 @@ func (c *Core) admitPrimary(epoch int64, now Instant, form bool) error {
 	}
 	switch {
 	case c.memory.Torn:
-		return fmt.Errorf("a rewind did not finish on this volume, copy it afresh: %w", ErrRefused)
+		return fmt.Errorf("a rewind did not finish on this volume: re-clone it: %w", ErrRefused)
 	case form && c.memory.Formed:
 		return fmt.Errorf("the volume holds a copy already, it is not formed again: %w", ErrRefused)
 	case form && epoch > 1:
-		return fmt.Errorf("an empty volume cannot be the primary at epoch %d, only epoch 1 forms: %w", epoch, ErrRefused)
+		return fmt.Errorf("an empty volume cannot be the primary at epoch %d: a database is initialized only at epoch 1: %w", epoch, ErrRefused)
 	case !form && !c.memory.Formed:
 		return fmt.Errorf("the volume is empty, there is nothing to start as primary: %w", ErrRefused)
 	case !form && c.memory.Standby:
@@ -123,7 +123,7 @@ func (c *Core) admitReplica() error {
 	case c.mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY:
 		return fmt.Errorf("the database runs as primary, stop it first: %w", ErrRefused)
 	case !c.memory.Formed || c.memory.Torn:
-		return fmt.Errorf("the volume holds no whole copy, copy it afresh: %w", ErrRefused)
+		return fmt.Errorf("the volume holds no complete copy: re-clone it: %w", ErrRefused)
 	}
 	return nil
 }

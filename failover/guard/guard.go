@@ -112,7 +112,7 @@ func (g *Guard) Run(ctx context.Context) error {
 		defer cancel()
 		if g.mode() != agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
 			if err := g.parts.Engine.Stop(stopping); err != nil {
-				g.cfg.Log.Warn("database did not stop in order", "dataset", g.cfg.Identity.Key(), "error", err)
+				g.cfg.Log.Warn("database did not shut down cleanly", "dataset", g.cfg.Identity.Key(), "error", err)
 			}
 		}
 		return nil

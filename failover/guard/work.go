@@ -180,7 +180,7 @@ func (g worker) stop(ctx context.Context) error {
 		if errors.Is(context.Cause(ctx), errStalled) && len(g.kill("the stop stood still")) == 0 {
 			g.stopped(nil)
 		}
-		return fmt.Errorf("stop in order: %w", err)
+		return fmt.Errorf("shut down cleanly: %w", err)
 	}
 	g.set(func() { g.lastStop = "stopped in order" })
 	g.stopped(nil)
@@ -192,11 +192,11 @@ func (g worker) stop(ctx context.Context) error {
 func (g worker) close(ctx context.Context) error {
 	g.set(func() { g.position, g.branch, g.serving = "", 0, nil })
 	if err := g.parts.Engine.Stop(ctx); err != nil {
-		if left := g.kill("it did not close in order"); len(left) > 0 {
-			return fmt.Errorf("close in order: %w; %d processes survived SIGKILL", err, len(left))
+		if left := g.kill("it did not shut down cleanly"); len(left) > 0 {
+			return fmt.Errorf("shut down cleanly: %w; %d processes survived SIGKILL", err, len(left))
 		}
 		g.stopped(nil)
-		return fmt.Errorf("close in order: %w", err)
+		return fmt.Errorf("shut down cleanly: %w", err)
 	}
 	g.set(func() { g.lastStop = "closed by a switchover" })
 	g.stopped(nil)

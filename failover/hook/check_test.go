@@ -58,7 +58,7 @@ func TestAHookThatCouldNotRunIsNamedBeforehand(t *testing.T) {
 		"one that does not compile":         {wait("datasets.al("), nil, "condition is not valid"},
 		"one that is no truth value":        {wait("size(datasets)"), nil, "want a bool"},
 		"headers that are there":            {v1alpha1.PlanHook{HTTP: &v1alpha1.HTTPHook{HeaderSecret: "there"}}, nil, ""},
-		"headers that are not":              {v1alpha1.PlanHook{Message: &v1alpha1.MessageHook{HeaderSecret: "gone"}}, nil, "not there"},
+		"headers that are not":              {v1alpha1.PlanHook{Message: &v1alpha1.MessageHook{HeaderSecret: "gone"}}, nil, "headerSecret does not exist"},
 		"authorities that are none":         {v1alpha1.PlanHook{GRPC: &v1alpha1.GRPCHook{CABundle: "x"}}, nil, "PEM"},
 		"a Job where the agent may make it": {job, []failover.JobPlace{{Cluster: "north-1", Namespace: "pay"}}, ""},
 		"a Job where it may not": {job, []failover.JobPlace{{Cluster: "north-1", Namespace: "pay"}, {Cluster: "north-2", Namespace: "closed"}},

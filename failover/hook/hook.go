@@ -78,13 +78,13 @@ func (r *Runner) Do(ctx context.Context, c failover.HookCall) failover.Result {
 	case h.Job != nil:
 		message, err = r.job(ctx, c)
 	case c.Unselected:
-		err = fmt.Errorf("plan %s does not select application %s, so its hooks change nothing of that application", c.Run.Spec.Plan, subject(c))
+		err = fmt.Errorf("plan %s does not select application %s, so its hooks cannot change that application", c.Run.Spec.Plan, subject(c))
 	case h.Scale != nil:
 		message, err = r.scale(ctx, c)
 	case h.Weights != nil:
 		message, err = r.weights(ctx, c)
 	default:
-		err = fmt.Errorf("hook %s has no kind that this hub knows", h.Name)
+		err = fmt.Errorf("hook %s has no type that this hub supports", h.Name)
 	}
 	if err == nil {
 		return failover.Result{Outcome: failover.Done, Message: message}

@@ -64,7 +64,7 @@ type request struct {
 func (r *Runner) call(ctx context.Context, c failover.HookCall, q request) (string, error) {
 	body, err := json.Marshal(account(c))
 	if err != nil {
-		return "", fmt.Errorf("write the account of the run: %w", err)
+		return "", fmt.Errorf("encode the description of the run: %w", err)
 	}
 	req, err := http.NewRequestWithContext(ctx, q.method, q.url, bytes.NewReader(body))
 	if err != nil {

@@ -42,13 +42,14 @@ func (r *Runner) job(ctx context.Context, c failover.HookCall) (string, error) {
 	}
 	job := jobOf(c)
 	if v1alpha1.ReservedNamespace(job.Namespace) {
-		return "", fmt.Errorf("no Job runs in namespace %s of cluster %s, which belongs to Kubernetes or to Tripod: name another one", job.Namespace, cluster)
+		return "", fmt.Errorf("Jobs are not allowed in namespace %s of cluster %s, which belongs to Kubernetes or to Tripod: name another one",
+			job.Namespace, cluster)
 	}
 	if c.Judged && c.Unselected {
 		return "", fmt.Errorf("plan %s does not select application %s, so none of its Jobs runs for it", c.Run.Spec.Plan, subject(c))
 	}
 	if r.cfg.Cluster == nil {
-		return "", errors.New("a Job is asked for, and this hub makes none")
+		return "", errors.New("the hook is a Job, and this hub does not run Jobs")
 	}
 	client, done, err := r.cfg.Cluster(cluster)
 	if err != nil {
@@ -101,7 +102,7 @@ func remove(ctx context.Context, client kubernetes.Interface, job *batchv1.Job) 
 	policy := metav1.DeletePropagationBackground
 	err := client.BatchV1().Jobs(job.Namespace).Delete(ctx, job.Name, metav1.DeleteOptions{PropagationPolicy: &policy})
 	if err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("remove it: %w; it ends by itself, at its deadline", err)
+		return fmt.Errorf("remove it: %w; it stops automatically at its deadline", err)
 	}
 	return nil
 }

@@ -130,7 +130,7 @@ func TestAJobThatCannotBeMadeSaysWhy(t *testing.T) {
 	for want, c := range map[string]failover.HookCall{
 		"reach cluster gone: no session with it": jobbing(v1alpha1.HookNamed, "gone"),
 		"the cluster Target is not known at":     unknown,
-		"no Job runs in namespace kube-system":   reserved,
+		"Jobs are not allowed in namespace kube-system":   reserved,
 	} {
 		if got := m.runner().Do(t.Context(), c); got.Outcome != failover.Failed || !strings.Contains(got.Message, want) {
 			t.Errorf("%+v, want %q", got, want)
@@ -142,10 +142,10 @@ func TestAJobThatCannotBeMadeSaysWhy(t *testing.T) {
 	if _, err := m.BatchV1().Jobs("pay").Create(t.Context(), foreign, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if got := m.runner().Do(t.Context(), taken); !strings.Contains(got.Message, "another Job has its name") {
+	if got := m.runner().Do(t.Context(), taken); !strings.Contains(got.Message, "another Job has the same name") {
 		t.Errorf("%+v", got)
 	}
-	if got := New(Config{}).Do(t.Context(), taken); !strings.Contains(got.Message, "makes none") {
+	if got := New(Config{}).Do(t.Context(), taken); !strings.Contains(got.Message, "does not run Jobs") {
 		t.Errorf("%+v", got)
 	}
 }

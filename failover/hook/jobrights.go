@@ -24,9 +24,9 @@ import (
 const sealComment = "tripod.dev/seal"
 
 var (
-	errNameTaken = errors.New("another Job has its name: it is left alone")
-	errNotLent   = errors.New("the hub has no right to its namespace")
-	errUnsealed  = errors.New("a Job of its name was not the hub's, and is made anew")
+	errNameTaken = errors.New("another Job has the same name and was not changed")
+	errNotLent   = errors.New("the hub has no permissions in its namespace")
+	errUnsealed  = errors.New("a Job with the same name was not created by the hub, and is being re-created")
 )
 
 // refused is true for an error that asking again does not mend.

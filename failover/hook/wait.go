@@ -23,7 +23,7 @@ func (r *Runner) wait(ctx context.Context, c failover.HookCall) (string, error) 
 		return "", err
 	}
 	if r.cfg.View == nil {
-		return "", errors.New("this hub shows conditions no view")
+		return "", errors.New("this hub provides no view data to conditions")
 	}
 	ticker := time.NewTicker(r.cfg.Pace)
 	defer ticker.Stop()
@@ -47,7 +47,7 @@ func (r *Runner) evaluate(ctx context.Context, program cel.Program, begun *v1alp
 	}
 	run, err := runtime.DefaultUnstructuredConverter.ToUnstructured(now)
 	if err != nil {
-		return false, fmt.Errorf("show the run to the condition: %w", err)
+		return false, fmt.Errorf("pass the run to the condition: %w", err)
 	}
 	view, err := r.cfg.View(ctx)
 	if err != nil {

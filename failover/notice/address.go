@@ -50,7 +50,7 @@ func readAddress(secret *corev1.Secret, dialer *net.Dialer) *address {
 		faults = append(faults, errors.New("key is not 24 bytes or more in base64, in UTF-8: make one with `head -c 32 /dev/urandom | base64`"))
 	}
 	if err := errors.Join(faults...); err != nil {
-		a.fault = fmt.Errorf("mend Secret %s/%s: %w", secret.Namespace, secret.Name, err)
+		a.fault = fmt.Errorf("fix Secret %s/%s: %w", secret.Namespace, secret.Name, err)
 	}
 	return a
 }

@@ -109,7 +109,7 @@ func TestAStandbyThatStandsStillIsSeen(t *testing.T) {
 	f.until("north-1", "a close would take long", func(o *agentv1.DatasetObservation) bool {
 		return o.GetSendMillis()["south-1"] > 60_000 && o.GetSendMillis()["north-2"] < 1000
 	})
-	f.says("south-1", "stands still")
+	f.says("south-1", "is stalled")
 	release()
 	f.answers("south-1", "SELECT count(*)::text FROM bulk", "8000")
 }

@@ -254,7 +254,7 @@ func TestAVolumeWithoutRoomSaysSo(t *testing.T) {
 	f.comeBack("north-1")
 	f.must("north-1", agentv1.Verb_VERB_PROMOTE, nil)
 	f.comeBack("north-2")
-	f.checks("north-2", "Room", "free for the log")
+	f.checks("north-2", "Room", "free for the WAL or binlog")
 	f.says("north-2", "enlarge the volume")
 	must(t, syscall.Mount("", f.volume("north-2"), "", syscall.MS_REMOUNT, "size=512m"))
 	f.waitState("north-2", "Streaming")

@@ -196,7 +196,7 @@ func TestTwoPromotionsToOneTimelineNumberAreToldApart(t *testing.T) {
 	f.silence("north-1", false)
 	f.powerOn("north-1")
 	f.waitState("north-1", "Diverged")
-	if m := f.observed("north-1").GetMessage(); !strings.Contains(m, "was begun by north-2") {
+	if m := f.observed("north-1").GetMessage(); !strings.Contains(m, "was started by north-2") {
 		t.Errorf("what is the matter is not told: %q", m)
 	}
 	f.must("north-1", agentv1.Verb_VERB_DISCARD, nil)
@@ -265,7 +265,7 @@ func TestAReplicaThatReconnectedByItselfIsKnownByItsLog(t *testing.T) {
 		f.silence("south-1", false)
 		f.powerOn("south-1")
 		f.waitState("south-1", "Diverged")
-		if m := f.observed("south-1").GetMessage(); !strings.Contains(m, "timeline 3 does not begin as the primary's") {
+		if m := f.observed("south-1").GetMessage(); !strings.Contains(m, "timeline 3 starts differently from the primary's") {
 			t.Errorf("what is the matter is not told: %q", m)
 		}
 	})

@@ -95,7 +95,7 @@ func (s Set) Stop(ctx context.Context) error {
 	}
 	for _, pod := range pods {
 		if metav1.GetControllerOf(&pod) == nil && pod.DeletionTimestamp == nil {
-			return fmt.Errorf("pod %s uses the claims and belongs to no workload: delete it, and order the move again: %w", pod.Name, driver.ErrRefused)
+			return fmt.Errorf("pod %s uses the claims and belongs to no workload: delete it, and request the move again: %w", pod.Name, driver.ErrRefused)
 		}
 	}
 	return s.vacate(ctx, func(corev1.Pod) error { return nil })
@@ -133,7 +133,8 @@ func stillUsed(pods []corev1.Pod) string {
 	if len(pods) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("pod %s on node %q still uses the claims: see that it can end, and that nothing starts it again", pods[0].Name, pods[0].Spec.NodeName)
+	return fmt.Sprintf("pod %s on node %q still uses the claims: check that it can terminate, and that nothing starts it again",
+		pods[0].Name, pods[0].Spec.NodeName)
 }
 
 // Unused is driver.Onlooker's look.

@@ -55,7 +55,7 @@ func (m memory) promote(c driver.Call, now time.Time) (memory, error) {
 	case (m.Mode == modeFenced || m.Mode == modeReplica) && c.Epoch == m.Epoch:
 		return m, refuse(c, "another cluster has the primary role at epoch %d", c.Epoch)
 	case !m.Whole && c.Epoch > 1:
-		return m, refuse(c, "the storage has never said that this cluster has a whole copy")
+		return m, refuse(c, "the storage has never reported a complete copy in this cluster")
 	case m.Mode == modePrimary && mark == m.Mark:
 		return m, nil
 	}

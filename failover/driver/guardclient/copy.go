@@ -20,7 +20,7 @@ const (
 	Primary = agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
 )
 
-const notConnected = "its guard is not connected; see that the pod runs tripod-guard and reaches the agent"
+const notConnected = "its guard is not connected; check that the pod runs tripod-guard and can reach the agent"
 
 // Host is the guard beside one database.
 type Host interface {

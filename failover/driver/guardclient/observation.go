@@ -24,7 +24,7 @@ func Observation(s *agentv1.GuardStatus) driver.Observation {
 	case Primary:
 		o.Role, o.State, o.Epoch = driver.RolePrimary, driver.StateRunning, s.GetHeldEpoch()
 		if o.ClientsAwait = s.GetClientsAwait(); len(o.ClientsAwait) > 0 {
-			o.Message = "clients are let in when " + strings.Join(o.ClientsAwait, ", ") + " has the log up to the last start"
+			o.Message = "connections are refused until " + strings.Join(o.ClientsAwait, ", ") + " has received the WAL written before the restart"
 		}
 	case Replica:
 		o.Role, o.State = driver.RoleReplica, driver.StateDetached

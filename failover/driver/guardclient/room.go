@@ -14,9 +14,9 @@ func RoomCheck(volume, free, database int64) driver.Check {
 	switch least := min(1<<30, volume/10); {
 	case volume == 0:
 	case free < least:
-		c.Problem = "less than " + humanize.IBytes(uint64(least)) + " are free for the log" + remedy
+		c.Problem = "less than " + humanize.IBytes(uint64(least)) + " are free for the WAL or binlog" + remedy
 	case free < database:
-		c.Problem, c.Advisory = "a fresh copy would not fit beside this copy"+remedy, true
+		c.Problem, c.Advisory = "there is not enough free space to re-clone this replica"+remedy, true
 	}
 	return c
 }

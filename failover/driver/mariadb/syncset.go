@@ -38,7 +38,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 		return driver.Observation{}, err
 	}
 	if g.Status.GetMode() != guardclient.Primary || g.Status.GetHeldEpoch() != c.Epoch {
-		return driver.Observation{}, fmt.Errorf("dataset %s: this copy is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
+		return driver.Observation{}, fmt.Errorf("dataset %s: this replica is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
 	}
 	if kept := choose(g.Standbys(), g.Status.GetWaitsFor(), nil); len(kept) > 0 || len(g.Standbys()) == 0 {
 		err = g.WaitFor(ctx, kept, true)
@@ -60,7 +60,7 @@ func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
 		standby = choose(g.Standbys(), nil, d.Observe(ctx, g.Call.Dataset).CaughtUp)
 		return standby != nil
 	}) {
-		return fmt.Errorf("no standby receives the log of this primary within %d transactions: one must follow and catch up first", caughtUpTransactions)
+		return fmt.Errorf("no standby receives the binlog of this primary within %d transactions: one must follow and catch up first", caughtUpTransactions)
 	}
 	var before string
 	if err := d.ask(ctx, g.Call.Dataset, g.Address, func(c *server.Client) (err error) {

@@ -79,7 +79,7 @@ func connectionsCheck(ctx context.Context, conn *pgx.Conn, set driver.Dataset) (
 	return c, err
 }
 
-const noSenders = "too few log senders are free for a standby to return: end backups or other readers in pg_stat_replication"
+const noSenders = "too few walsenders are free for a standby to return: end backups or other readers in pg_stat_replication"
 
 // credentialsCheck asks whether the primary accepts the passwords of this cluster's Secret.
 func (d *dialer) credentialsCheck(ctx context.Context, set driver.Dataset, primary string) driver.Check {

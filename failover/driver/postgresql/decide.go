@@ -155,14 +155,14 @@ func (e evidence) namesake() string {
 	for _, timeline := range slices.Sorted(maps.Keys(e.own)) {
 		mine, theirs := e.own[timeline], e.theirs[timeline]
 		if timeline <= d.GetForkTimeline() && theirs != "" && theirs != mine {
-			return fmt.Sprintf("its timeline %d was begun by %s, and the primary's of that number by %s", timeline, mine, theirs)
+			return fmt.Sprintf("its timeline %d was started by %s, and the primary's timeline of that number by %s", timeline, mine, theirs)
 		}
 	}
 	end := d.GetEndTimeline()
 	switch {
 	case d.GetForkTimeline() != end || e.kin == kinSame:
 	case e.kin == kinOther:
-		return fmt.Sprintf("its timeline %d does not begin as the primary's of that number does", end)
+		return fmt.Sprintf("its timeline %d starts differently from the primary's timeline of that number", end)
 	case s.GetStandby() && len(e.own) > 0 && e.own[end] == "":
 		return fmt.Sprintf("it is not known who began timeline %d, which it is on", end)
 	case !s.GetStandby() && s.GetHeldEpoch() > 0 && e.begun != "" && e.begun != e.cluster:

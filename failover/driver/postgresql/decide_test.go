@@ -81,8 +81,8 @@ func TestDecide(t *testing.T) {
 		refusal string
 	}{
 		"a replica of another timeline of that number needs approval": {e: replica(map[int64]string{1: "north-1@1", 2: "north-2@5"}),
-			refusal: "begun by north-2@5"},
-		"of the same cluster, promoted twice, too": {e: replica(map[int64]string{2: "south-1@5"}), refusal: "begun by south-1@5"},
+			refusal: "started by north-2@5"},
+		"of the same cluster, promoted twice, too": {e: replica(map[int64]string{2: "south-1@5"}), refusal: "started by south-1@5"},
 		"once it is approved that copy is kept aside": {e: approved(replica(map[int64]string{2: "north-2@5"})),
 			want: driver.MethodCopy, aside: true},
 		"a replica of the same timeline is attached": {e: replica(map[int64]string{1: "north-1@1", 2: "south-1@9"}),
@@ -90,7 +90,7 @@ func TestDecide(t *testing.T) {
 		"one that does not know who began its timeline needs approval": {e: replica(map[int64]string{1: "north-1@1"}),
 			refusal: "not known who began timeline 2"},
 		"unless its log begins as the primary's does":                  {e: unnamed(kinSame), want: driver.MethodAttach},
-		"a log that begins otherwise is another timeline's":            {e: unnamed(kinOther), refusal: "does not begin as the primary's"},
+		"a log that begins otherwise is another timeline's":            {e: unnamed(kinOther), refusal: "starts differently from the primary's"},
 		"a volume that remembers nothing of that is judged by numbers": {e: replica(nil), want: driver.MethodAttach},
 		"an empty volume is copied": {e: promoted(former(), &agentv1.Divergence{Measured: true, Empty: true}),
 			want: driver.MethodCopy},

@@ -120,7 +120,7 @@ func (d *Driver) repoint(ctx context.Context, c driver.Call) (guarded, error) {
 	case err != nil:
 		return g, err
 	case !g.Status.GetSupportsQuorum() || !g.Status.GetStandby():
-		return g, fmt.Errorf("dataset %s: this copy is no replica under a guard that supports quorum commit: %w", c.Dataset.Key(), driver.ErrRefused)
+		return g, fmt.Errorf("dataset %s: this instance is not a replica under a guard that supports quorum commit: %w", c.Dataset.Key(), driver.ErrRefused)
 	}
 	return g, g.follow(ctx, nil)
 }

@@ -40,16 +40,16 @@ func (s *session) observeReplica(ctx context.Context, o *driver.Observation) err
 	s.observeReplay(o, int64(lsnOf(replayed)), paused)
 	switch {
 	case still && receiver == "streaming":
-		o.State, o.Message, o.LagSeconds = driver.StateDetached, "the receiver of the log stands still", nil
-		o.Waits = "stands still and takes no log: look at its disk and its node"
+		o.State, o.Message, o.LagSeconds = driver.StateDetached, "the WAL receiver is stalled", nil
+		o.Waits = "is stalled and receives no WAL: check its disk and its node"
 	case receiver == "streaming" && o.LagBytes != nil && *o.LagBytes > catchingUpBytes:
 		o.State, o.Waits = driver.StateCatchingUp, "catches up with "+size(*o.LagBytes)+" of log"
 	case receiver == "streaming":
 		o.State = driver.StateStreaming
 	case receiver != "":
-		o.State, o.Message = driver.StateCatchingUp, "the receiver of the log is "+receiver
+		o.State, o.Message = driver.StateCatchingUp, "the WAL receiver is "+receiver
 	case ownLog && !paused:
-		o.State, o.Message, o.Waits = driver.StateDetached, replaysOwnLog, "replays the log on its volume, now at "+replayed
+		o.State, o.Message, o.Waits = driver.StateDetached, replaysOwnLog, "replays the WAL on its volume, now at "+replayed
 	default:
 		o.State, o.Message = driver.StateDetached, "it receives no log"
 	}
@@ -62,7 +62,7 @@ func (s *session) observeReplay(o *driver.Observation, replayed int64, paused bo
 	left := s.replay.left(sample{time.Now(), replayed, o.Position.Bytes - caughtUpBytes}, assumedReplay)
 	switch {
 	case paused:
-		left, o.Waits = driver.Never, "has paused its replay: unless it restarts by itself, enter SELECT pg_wal_replay_resume() there"
+		left, o.Waits = driver.Never, "has paused its replay: unless it restarts automatically, run SELECT pg_wal_replay_resume() there"
 	case left > paceSettles:
 		o.Waits = replays(o.Position.Bytes-replayed, left)
 	}

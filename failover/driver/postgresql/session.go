@@ -136,11 +136,11 @@ func (d *dialer) connect(ctx context.Context, set driver.Dataset, address string
 func (d *dialer) connectAside(ctx context.Context, set driver.Dataset, address string) (*pgx.Conn, error) {
 	conn, err := d.open(ctx, set, address, asSender)
 	if full(err) {
-		return nil, fmt.Errorf("connect to %s: clients hold every connection, and every log sender is taken, too (max_wal_senders): end some of them: %w",
+		return nil, fmt.Errorf("connect to %s: all client connections and all walsenders are in use (max_wal_senders): end some of them: %w",
 			address, err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s, where clients hold every connection, as a log sender: %w", address, err)
+		return nil, fmt.Errorf("connect to %s, whose client connections are all in use, as a walsender: %w", address, err)
 	}
 	if _, err := conn.Exec(ctx, "SET ROLE "+monitorUser); err != nil {
 		hangUp(conn)

@@ -73,7 +73,7 @@ func certificateCheck(conn *pgx.Conn) driver.Check {
 	c := driver.Check{Name: "Certificate", Advisory: true}
 	if secured, ok := conn.PgConn().Conn().(*tls.Conn); ok {
 		if end := secured.ConnectionState().PeerCertificates[0].NotAfter; time.Until(end) < certificateWarning {
-			c.Problem = "the database's certificate ends on " + end.UTC().Format(time.DateOnly) + ": renew it in its Secret"
+			c.Problem = "the database's certificate expires on " + end.UTC().Format(time.DateOnly) + ": renew it in its Secret"
 		}
 	}
 	return c

@@ -29,7 +29,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 		return driver.Observation{}, err
 	}
 	if g.Status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY || g.Status.GetHeldEpoch() != c.Epoch {
-		return driver.Observation{}, fmt.Errorf("dataset %s: this copy is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
+		return driver.Observation{}, fmt.Errorf("dataset %s: this replica is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
 	}
 	if err := d.setSyncSet(ctx, &g); err != nil {
 		return driver.Observation{}, fmt.Errorf("dataset %s: wait for %v: %w", c.Dataset.Key(), slices.Concat(g.Standbys(), c.Alternates), err)
@@ -109,7 +109,7 @@ func (d *Driver) ready(ctx context.Context, g *guarded, added []string) error {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("standbys %v do not receive the log of this primary or are more than %d bytes behind: they must follow and catch up first",
+			return fmt.Errorf("standbys %v do not receive WAL from this primary or are more than %d bytes behind: they must follow and catch up first",
 				missing, catchingUpBytes)
 		}
 	}

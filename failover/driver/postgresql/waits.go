@@ -33,7 +33,7 @@ func (d *Driver) work(set driver.Dataset, status *agentv1.GuardStatus) (sentence
 }
 
 func replays(bytes int64, left time.Duration) string {
-	return fmt.Sprintf("replays %s of log, %s", size(bytes), timeLeft(left))
+	return fmt.Sprintf("replays %s of WAL, %s", size(bytes), timeLeft(left))
 }
 
 // noteOutcome keeps the failure of a promotion or a resynchronisation for the observations.

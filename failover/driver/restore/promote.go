@@ -85,8 +85,8 @@ func (p *promotion) begin(ctx context.Context) (string, error) {
 		return p.adopt(ctx)
 	}
 	if name == "" {
-		return "", fmt.Errorf("the promotion names no backup, as that of a hub member of an older version does; "+
-			"upgrade the hub, and order a failover instead of this run: %w", driver.ErrRefused)
+		return "", fmt.Errorf("the promotion names no backup, because an older hub member sent it; "+
+			"upgrade the hub, and request a failover instead of this run: %w", driver.ErrRefused)
 	}
 	if why, err := p.occupied(ctx, set.Namespace, p.Used); err != nil {
 		return "", err
@@ -228,7 +228,7 @@ func (p *promotion) giveUp(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if p.Failures%tries == 0 {
-		return "", fmt.Errorf("%d restores of backup %s have failed, the last one so: %s: %w", p.Failures, p.Backup, p.failure, driver.ErrRefused)
+		return "", fmt.Errorf("%d restores of backup %s have failed, the last one with: %s: %w", p.Failures, p.Backup, p.failure, driver.ErrRefused)
 	}
 	return "", fmt.Errorf("restore backup %s: %s", p.Backup, p.failure)
 }

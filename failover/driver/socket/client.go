@@ -132,9 +132,9 @@ func (c *Client) Check(ctx context.Context) error {
 	}
 	switch {
 	case said.GetProtocol() != Protocol:
-		return fmt.Errorf("driver %s speaks version %d of tripod.driver.v1, this agent %d: install a version that fits", c.name, said.GetProtocol(), Protocol)
+		return fmt.Errorf("driver %s speaks version %d of tripod.driver.v1, this agent %d: install a compatible version", c.name, said.GetProtocol(), Protocol)
 	case said.GetName() != c.name:
-		return fmt.Errorf("driver %s: what answers for it calls itself %q: correct the name in the agent's --drivers or hooks", c.name, said.GetName())
+		return fmt.Errorf("driver %s: the server on its socket reports the name %q: correct the name in the agent's --drivers or hooks", c.name, said.GetName())
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

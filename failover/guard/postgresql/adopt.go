@@ -121,7 +121,7 @@ func (a adopter) check() error {
 	case !exists(l.own, "PG_VERSION") || !exists(l.own, "global", "pg_control"):
 		return errors.New("there is no database; the Dataset's first member must be the cluster that has it")
 	case l.own != l.data && len(inTheWay) > 0:
-		return fmt.Errorf("the guard needs the folder %s, which is not empty", l.data)
+		return fmt.Errorf("the guard needs the directory %s, which is not empty", l.data)
 	case exists(l.own, "standby.signal") || exists(l.own, "recovery.signal") || exists(l.own, "backup_label"):
 		return errors.New("it is a standby or a backup: let a plain PostgreSQL recover and promote it first")
 	case len(tablespaces) > 0:

@@ -290,7 +290,7 @@ func (e *Engine) Stop(ctx context.Context) error {
 	}
 	state, err := e.state()
 	if err == nil && state != shutDown && state != shutDownInRecovery {
-		err = fmt.Errorf("postgres has ended, but not in order: its pg_control is in state %d", state)
+		err = fmt.Errorf("postgres did not shut down cleanly: its pg_control is in state %d", state)
 	}
 	return err
 }

@@ -19,8 +19,9 @@ func Kind() guard.Kind {
 	return guard.Kind{
 		Name: guard.ReleasedDriver, Programs: "/usr/lib/postgresql/15/bin", Port: 5432, User: "postgres",
 		Flags: func(fs *pflag.FlagSet) {
-			fs.StringVar(&cfg.TLS, "tls", "/etc/tripod-db-tls", "folder of the tls.crt and tls.key that PostgreSQL shows its clients; without them it makes its own")
-			fs.StringVar(&cfg.Adopt, "adopt", "", "folder on the volume with a PostgreSQL database that the dataset's first member takes over")
+			fs.StringVar(&cfg.TLS, "tls", "/etc/tripod-db-tls",
+				"directory with the tls.crt and tls.key that PostgreSQL presents to clients; without them a certificate is generated")
+			fs.StringVar(&cfg.Adopt, "adopt", "", "directory on the volume with a PostgreSQL database that the dataset's first member takes over")
 		},
 		Open:      func(at guard.Place) (guard.Database, error) { return openAt(configAt(at), at) },
 		Unguarded: func(at guard.Place, folder string) unguarded.Database { return Unguarded(configAt(at), folder) },

@@ -56,7 +56,7 @@ func installed(given string) (found []installation) {
 func choose(found []installation, data string) (installation, error) {
 	if len(found) == 0 {
 		return installation{},
-			fmt.Errorf("PostgreSQL's programs are neither on the PATH nor in %s: name their folder by --programs", strings.Join(usualFolders, ", "))
+			fmt.Errorf("PostgreSQL's binaries are neither on the PATH nor in %s: specify their directory with --programs", strings.Join(usualFolders, ", "))
 	}
 	text, err := os.ReadFile(filepath.Join(data, "PG_VERSION"))
 	if err != nil {

@@ -160,7 +160,7 @@ func (e *Copies) Copy(ctx context.Context, source *agentv1.SourceFacts, epoch in
 	fresh := e.volume.Path("data.new")
 	err := e.baseCopy(ctx, source, fresh)
 	if err != nil {
-		return fmt.Errorf("copy afresh: %w", err)
+		return fmt.Errorf("re-clone: %w", err)
 	}
 	for _, name := range []string{"standby.signal", complete} {
 		if err := e.writeOwned(filepath.Join(fresh, name), nil, 0o600); err != nil {
@@ -189,7 +189,7 @@ func (e *Copies) baseCopy(ctx context.Context, source *agentv1.SourceFacts, fres
 		return err
 	}
 	if size, free := e.Room(); size > 0 && free < source.GetSizeBytes() {
-		return fmt.Errorf("the new copy needs %d MiB beside the old one, and the volume has %d MiB free: enlarge the volume, or remove the folders in %s",
+		return fmt.Errorf("the new copy needs %d MiB beside the old one, and the volume has %d MiB free: enlarge the volume, or remove the directories in %s",
 			source.GetSizeBytes()>>20, free>>20, e.volume.Path("tripod", "aside"))
 	}
 	args := []string{"-D", fresh, "-d", conninfo, "-X", "stream", "--checkpoint=fast"}

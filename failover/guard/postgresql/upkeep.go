@@ -96,7 +96,7 @@ func (u *upkeep) boundSlots() error {
 		return nil
 	}
 	if err := u.writeOwned(u.volume.Path("tripod", "slots.conf"), fmt.Appendf(nil, "max_slot_wal_keep_size = %dMB\n", bound), 0o600); err != nil {
-		return fmt.Errorf("bound the log that is kept for other copies: %w", err)
+		return fmt.Errorf("limit the WAL retained for other replicas: %w", err)
 	}
 	u.bound = bound
 	u.database.Signal(syscall.SIGHUP)

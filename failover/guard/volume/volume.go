@@ -56,7 +56,7 @@ func (v *Volume) Load(m any) error {
 		return fmt.Errorf("read the memory of the volume: %w", err)
 	}
 	if err := json.Unmarshal(b, m); err != nil {
-		return fmt.Errorf("%s is damaged, restore it or copy the database afresh into an empty volume: %w", v.state(), err)
+		return fmt.Errorf("%s is damaged, restore it or re-clone the database into an empty volume: %w", v.state(), err)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (q request) Count(s *snapshot.Snapshot, subject string, answers func(*v1alp
 		}
 		if why := q.whyIgnored(s, a); why != "" {
 			out.Missing += fmt.Sprintf("%s does not count: %s; ", a.Name, why)
-			out.Discounted = append(out.Discounted, fmt.Sprintf("the word of %s does not count: %s", a.Spec.Approver, why))
+			out.Discounted = append(out.Discounted, fmt.Sprintf("the action of %s does not count: %s", a.Spec.Approver, why))
 			continue
 		}
 		if a.Spec.Decision == v1alpha1.DecisionReject {
@@ -86,13 +86,13 @@ func (q request) whyIgnored(s *snapshot.Snapshot, a *v1alpha1.Approval) string {
 	made := a.CreationTimestamp.Time
 	switch {
 	case a.Spec.Approver == "":
-		return "the server stamped no approver"
+		return "the API server recorded no approver"
 	case q.spec.OrderedBy(a.Spec.Approver) && a.Spec.Decision != v1alpha1.DecisionReject:
 		return "the requester cannot approve"
 	case s.Now.Sub(made) > expire:
 		return "it has expired"
 	case made.Before(q.since.Truncate(time.Second)):
-		return "it was made before the question was asked"
+		return "it was made before approval was requested"
 	case len(q.policy.Groups) > 0 && !intersects(q.policy.Groups, a.Spec.ApproverGroups) && !q.spec.OrderedBy(a.Spec.Approver):
 		return fmt.Sprintf("%s is in none of the groups %v", a.Spec.Approver, q.policy.Groups)
 	case a.Spec.Decision == v1alpha1.DecisionApprove && !q.loss.AcceptedBy(a.Spec.AcceptLoss):

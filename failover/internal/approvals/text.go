@@ -15,7 +15,7 @@ func DescribeAcceptance(loss *v1alpha1.LossEstimate) string {
 	}
 	text := "accepts the loss that was shown: " + snapshot.DescribeLoss(loss)
 	if loss.Bytes > 0 {
-		text += fmt.Sprintf(", %d bytes of log", loss.Bytes)
+		text += fmt.Sprintf(", %d bytes of WAL or binlog", loss.Bytes)
 	}
 	if loss.Message != "" {
 		text += " (" + loss.Message + ")"

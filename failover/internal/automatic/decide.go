@@ -83,7 +83,8 @@ func whyUnconfirmed(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1
 			continue
 		}
 		return fmt.Sprintf(
-			"%s, the primary of dataset %s, is silent: %s; until then it moves on order only. Look at: tripodctl hub status. To move it: tripodctl failover %s/%s",
+			"%s, the primary of dataset %s, is disconnected: %s; until then it fails over only on request. See: "+
+				"tripodctl hub status. To move it: tripodctl failover %s/%s",
 			primary, d.Name, det.Reasons[primary], app.Namespace, app.Name)
 	}
 	return ""

@@ -42,7 +42,7 @@ func WhyNoFailback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	// An outage during which there was no leader has left no hold.
 	if stable, hold := s.Fleet.Sightings[home].Stable, replicas.HoldTime(app); stable < hold {
 		return snapshot.ReasonHeld,
-			fmt.Sprintf("the hub's present leader has heard %s without a gap for %v, and not for the hold time of %v yet", home, stable.Round(time.Second), hold)
+			fmt.Sprintf("%s has been connected to the current hub leader for %v, which is less than the hold time of %v", home, stable.Round(time.Second), hold)
 	}
 	for _, d := range away {
 		m := snapshot.Member(d, home)

@@ -76,7 +76,7 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 		return manual(snapshot.MaintenanceHold(target.Cluster))
 	}
 	if why != "" || target.NeedsApproval != "" || !det.Automatic() {
-		return manual("no standby may take over without a person now")
+		return manual("no standby can take over without an approval now")
 	}
 	for _, d := range moving {
 		if replicas.WhyPauseTooLong(s, det, d, target.Cluster, rolloutPause) != "" {

@@ -51,13 +51,13 @@ func Choose(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string) (Sto
 		case slices.Contains(b.store.AvailableIn, target) && !centerLost(s, b.store.Center):
 			return b, ""
 		case name != "":
-			return Stored{}, fmt.Sprintf("does not reach store %s, which holds backup %s (%s)", b.Store, name, see)
+			return Stored{}, fmt.Sprintf("cannot reach store %s, which holds backup %s (%s)", b.Store, name, see)
 		}
 	}
 	if name != "" {
-		return Stored{}, fmt.Sprintf("cannot restore %s, which is no good backup of the application (%s)", name, see)
+		return Stored{}, fmt.Sprintf("cannot restore %s, which is not a good backup of the application (%s)", name, see)
 	}
-	return Stored{}, fmt.Sprintf("reaches no good backup of dataset %s (%s)", snapshot.Key(d), see)
+	return Stored{}, fmt.Sprintf("cannot reach a good backup of dataset %s (%s)", snapshot.Key(d), see)
 }
 
 // FromDiscardedHistory is true for a backup from the history that the last restore discarded. It may contain the
@@ -92,9 +92,9 @@ func WhyUnusable(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string)
 	i := slices.IndexFunc(o.Checks, func(c snapshot.CopyCheck) bool { return c.Name == v1alpha1.CheckVacant })
 	switch {
 	case !seen || i < 0:
-		return "has not said whether its namespace is free for a restore, which an agent of an older version cannot"
+		return "has not reported whether its namespace is free for a restore (older agents do not report this)"
 	case o.Checks[i].Problem != "":
-		return "has no room for a restore: " + o.Checks[i].Problem
+		return "cannot accept a restore: " + o.Checks[i].Problem
 	}
 	return ""
 }
@@ -114,7 +114,7 @@ func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string
 	age := Age(s, b.StartedAt)
 	return v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(age + s.Config.Answer), Message: fmt.Sprintf(
 		"dataset %s: %s restores backup %s of %s, and lacks what is written after that until %s is proven stopped; "+
-			"the bound is kept if that takes no longer than %v, else the run asks again",
+			"this limit holds if that takes no longer than %v; otherwise the run asks for approval again",
 		snapshot.Key(d), target, b.Name, b.StartedAt.UTC().Format(time.RFC3339), d.Status.Primary, s.Config.Answer)}, snapshot.CeilSeconds(age)
 }
 
@@ -148,12 +148,12 @@ func Protects(s *snapshot.Snapshot, d *v1alpha1.Dataset, app *v1alpha1.Applicati
 		policies = s.Index().Policies[snapshot.Key(app)]
 	}
 	if len(policies) == 0 {
-		return false, "NoBackupPolicy", "it has no copy but backups, and no BackupPolicy names its application: create one"
+		return false, "NoBackupPolicy", "it is protected only by backups, and no BackupPolicy names its application: create one"
 	}
 	if slices.ContainsFunc(policies, func(p *v1alpha1.BackupPolicy) bool { return Within(s, p, p.Spec.MaxAge()) }) {
-		return true, "BackedUp", "a good backup outside the primary's center is as young as its policy wants"
+		return true, "BackedUp", "a good backup outside the primary's center is as recent as its policy requires"
 	}
-	return false, "NoFreshBackup", "no good backup outside the primary's center is as young as its policy wants: see tripodctl backups " +
+	return false, "NoFreshBackup", "no good backup outside the primary's center is as recent as its policy requires: see tripodctl backups " +
 		snapshot.Key(app).String()
 }
 

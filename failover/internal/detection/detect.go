@@ -102,16 +102,16 @@ func classify(c Config, f Fleet, cl Cluster) (Class, string) {
 		return Healthy, ""
 	}
 	if !s.LeaseOver {
-		return Silent, fmt.Sprintf("not heard for %v; its lease still runs", s.Silent.Round(100*time.Millisecond))
+		return Silent, fmt.Sprintf("no heartbeat for %v; its lease has not expired", s.Silent.Round(100*time.Millisecond))
 	}
 	if !f.observedLongEnough(c) {
-		return Silent, "its lease is over, but this leader has not watched for long enough to tell a loss from an outage of the hub, or who else is silent"
+		return Silent, "its lease has expired, but the hub leader has not observed the fleet long enough to rule out a hub outage or further losses"
 	}
 	if len(missing) < c.VantageCenters {
-		return Silent, fmt.Sprintf("its lease is over, but only %d of %d centers other than %s can confirm that it is gone",
+		return Silent, fmt.Sprintf("its lease has expired, but only %d of %d centers other than %s can confirm that it is gone",
 			len(missing), c.VantageCenters, cl.Center)
 	}
-	return Lost, fmt.Sprintf("its lease is over and hub members in %s do not hear it", strings.Join(SortedKeys(missing), ", "))
+	return Lost, fmt.Sprintf("its lease has expired and hub members in %s receive no heartbeat from it", strings.Join(SortedKeys(missing), ", "))
 }
 
 // outageOf keeps the start time of a known outage, so that it does not drift with each turn.
@@ -138,7 +138,7 @@ func whyBreakerOpen(c Config, losses []Loss) string {
 	for i, a := range losses {
 		for _, b := range losses[i+1:] {
 			if a.Center != b.Center && b.At-a.At < c.BreakerWindow {
-				return fmt.Sprintf("clusters %s (%s) and %s (%s) were lost within %v: no automatic action is taken, a person decides",
+				return fmt.Sprintf("clusters %s (%s) and %s (%s) were lost within %v: automatic failover is suspended, and an operator must decide",
 					a.Cluster, a.Center, b.Cluster, b.Center, c.BreakerWindow)
 			}
 		}
@@ -153,7 +153,7 @@ func whyWaiting(losses []Loss, classes map[string]Class, silent map[string][]str
 		}
 		for _, center := range SortedKeys(silent) {
 			if center != l.Center {
-				return fmt.Sprintf("cluster %s is lost, but %s in center %s is silent too: waiting until it is heard or lost",
+				return fmt.Sprintf("cluster %s is lost, but %s in center %s is also disconnected: waiting until it reconnects or is declared lost",
 					l.Cluster, strings.Join(silent[center], ", "), center)
 			}
 		}

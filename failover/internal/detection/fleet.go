@@ -95,7 +95,7 @@ func (c Config) Validate() error {
 		}
 	}
 	if c.VantageCenters < 1 {
-		return fmt.Errorf("failover VantageCenters is %d: at least one center must miss a cluster before it is lost", c.VantageCenters)
+		return fmt.Errorf("failover VantageCenters is %d: at least one center must confirm the loss of a cluster", c.VantageCenters)
 	}
 	return nil
 }

@@ -46,9 +46,10 @@ func finalLoss(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision i
 	}
 	switch outlives := targets.WhyOutlivesLease(c.Snapshot, d, cluster); {
 	case !trailed && outlives != "" && since > c.Config.LeaseBound():
-		return snapshot.UnboundedLoss(outlives + fmt.Sprintf("; that was for %v after it was last heard with its role", since.Round(time.Second)))
+		return snapshot.UnboundedLoss(outlives + fmt.Sprintf("; that was for %v after its last heartbeat as the primary", since.Round(time.Second)))
 	case !known:
-		return snapshot.UnboundedLoss(fmt.Sprintf("%s may have gone on writing after that was accepted, and %s does not tell how far it is behind", cluster, target))
+		return snapshot.UnboundedLoss(fmt.Sprintf("%s may have continued writing after the loss was accepted, and %s does not report how far it is behind",
+			cluster, target))
 	case outlives == "":
 		// This uses the latest renewal, whatever it named. For a cluster that has reconnected, the lease
 		// table may overstate the age of older renewals.
@@ -115,7 +116,7 @@ func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision 
 		found = loss.Message
 	}
 	grown.Bytes = st.Loss.Bytes
-	grown.Message = fmt.Sprintf("the loss at %s is %s, and not within the %s that were accepted: %s goes without what %s acknowledged until it stopped",
+	grown.Message = fmt.Sprintf("the loss at %s is %s, which exceeds the accepted %s: %s will lack the writes that %s acknowledged until it stopped",
 		target, found, snapshot.DescribeLoss(st.Loss), target, cluster)
 	return dataLoss{found: &loss, grown: &grown, question: describeExcess(c, d, &grown, grown.Message)}
 }
@@ -156,7 +157,8 @@ func finalLossAfterUnresolved(c *runstate.Case, d *v1alpha1.Dataset, cluster str
 	target := d.Status.Primary
 	lacks, known := targets.LagAfterUnresolved(c.Snapshot, d, target)
 	if !known {
-		return snapshot.UnboundedLoss(fmt.Sprintf("%s was named the primary and may have acknowledged writes, and this leader has not seen what %s holds",
+		return snapshot.UnboundedLoss(fmt.Sprintf(
+			"%s was named the primary and may have acknowledged writes, and the hub leader has not observed which writes %s has",
 			cluster, target))
 	}
 	if snapshot.InSyncSet(d, target) && targets.WhyOutlivesLease(c.Snapshot, d, cluster) == "" {

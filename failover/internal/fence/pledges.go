@@ -38,10 +38,11 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 	}
 	switch {
 	case len(lost) > 0:
-		f.Reason, f.Text = snapshot.ReasonFenceUnproven, fmt.Sprintf("%s is not heard, and pledges of %s, which is not heard either, may keep it alive: "+
-			"bring one of them back in reach; the run then goes on%s", cluster, strings.Join(lost, ", "), attestHint(c, cluster))
+		f.Reason, f.Text = snapshot.ReasonFenceUnproven,
+			fmt.Sprintf("%s is disconnected, and its primary may keep running on pledges from %s, which is also disconnected: "+
+				"reconnect one of them, and the run continues%s", cluster, strings.Join(lost, ", "), attestHint(c, cluster))
 	case len(missing) > 0:
-		f.Text = fmt.Sprintf("waiting until %s gives no more pledges to %s", strings.Join(missing, ", "), cluster)
+		f.Text = fmt.Sprintf("waiting until %s stops giving pledges to %s", strings.Join(missing, ", "), cluster)
 	}
 	return f
 }
@@ -52,7 +53,7 @@ func whyPledgesExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string) st
 	case !replicas.InFailsafe(c.Snapshot, d) && d.Status.Lingers != cluster:
 		return ""
 	case len(names) > 0:
-		return fmt.Sprintf("; %s has acknowledged the epoch, and its last pledge is over", strings.Join(names, ", "))
+		return fmt.Sprintf("; %s has acknowledged the epoch, and its last pledge has expired", strings.Join(names, ", "))
 	}
 	return fmt.Sprintf("; no pledge outlasts the one that %s itself waits for", d.Status.Primary)
 }

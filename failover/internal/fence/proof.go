@@ -60,10 +60,10 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		case kept.Text != "":
 		case !guarded:
 			kept.Reason, kept.Text = snapshot.ReasonFenceUnproven,
-				fmt.Sprintf("%s is not heard and dataset %s was not fully guarded there, so nothing proves that it has stopped: "+
-					"bring %s back in reach; it is then fenced and the run goes on%s", cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
+				fmt.Sprintf("%s is disconnected and dataset %s was not fully guarded there, so nothing proves that it has stopped: "+
+					"reconnect %s so that it can be fenced and the run can continue%s", cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
 		default:
-			kept.Text = fmt.Sprintf("waiting for the lease of %s to be surely over", cluster)
+			kept.Text = fmt.Sprintf("waiting for the lease of %s to expire", cluster)
 		}
 		return kept
 	}
@@ -87,11 +87,11 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 func leaseExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64) string {
 	// It takes an agent most of a full lease to report a guard that has stopped enforcing.
 	if over, age := c.Fence(cluster, revision); over && (c.Detection.Classes[cluster] == detection.Lost || age >= c.Config.Lease) {
-		return "every lease that named the role is surely over"
+		return "every lease for the primary role has expired"
 	}
 	former := snapshot.Copy{Dataset: snapshot.Key(d), Cluster: cluster}
 	if o := c.Observed[former]; o.Fault.DefeatsFence() && o.Age <= c.Config.Fresh && c.ProofsOver != nil && c.ProofsOver(former, revision) {
-		return "every proof of the role that its guard was given is surely over"
+		return "every lease proof that its guard received has expired"
 	}
 	return ""
 }
@@ -115,9 +115,9 @@ func whyNotFenced(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) s
 		return ""
 	}
 	if replicas.IsGuarded(c.Snapshot, d, cluster) {
-		return fmt.Sprintf("%s did not acknowledge the fence (%s): waiting until its guard's lease is surely over", cluster, why)
+		return fmt.Sprintf("%s did not acknowledge the fence (%s): waiting until its guard's lease has expired", cluster, why)
 	}
-	return fmt.Sprintf("%s is not proven stopped, and asked again: %s%s", cluster, why, attestHint(c, cluster))
+	return fmt.Sprintf("%s is not proven stopped, and the request is being retried: %s%s", cluster, why, attestHint(c, cluster))
 }
 
 // Combine combines the proof that the last target has stopped with the state of the primary before it, which
@@ -128,7 +128,7 @@ func (f Result) Combine(earlier Result, former, last string) Result {
 		return f
 	}
 	if earlier.Text == "" {
-		earlier.Text = fmt.Sprintf("%s may live on a pledge of %s: waiting for the proof that it has stopped, too", former, last)
+		earlier.Text = fmt.Sprintf("%s may keep running on a pledge from %s: waiting for proof that it has also stopped", former, last)
 	}
 	return earlier
 }
@@ -162,13 +162,13 @@ func byAttestation(c *runstate.Case, cluster string, attested approvals.Approved
 // whyProvable explains why a proof that a former primary has stopped has become possible, or is empty.
 func whyProvable(c *runstate.Case, d *v1alpha1.Dataset, cluster string) string {
 	if class := c.Detection.Classes[cluster]; class == detection.Healthy || class == detection.Unobservable {
-		return cluster + " is heard again"
+		return cluster + " is connected again"
 	}
 	if attested := Attestations(c, cluster); attested.Enough {
 		return fmt.Sprintf("%s attest that %s is without power", strings.Join(attested.By, " and "), cluster)
 	}
 	if canStopPledges(c, d, cluster) {
-		return "everybody whose pledges may keep " + cluster + " alive is heard again"
+		return "every cluster whose pledges may keep " + cluster + " running is connected again"
 	}
 	return ""
 }
@@ -195,7 +195,7 @@ func WhyProvableNow(c *runstate.Case) string {
 // primary's cluster is powered off. A connected cluster has power, whatever anybody attests.
 func Attestations(c *runstate.Case, cluster string) approvals.Approved {
 	if class := c.Detection.Classes[cluster]; class != detection.Lost && class != "" {
-		return approvals.Approved{Missing: cluster + " is heard"}
+		return approvals.Approved{Missing: cluster + " is connected"}
 	}
 	run := c.Committed.Run
 	since := run.CreationTimestamp.Time
@@ -209,6 +209,6 @@ func Attestations(c *runstate.Case, cluster string) approvals.Approved {
 
 // attestHint tells the user how to attest when no other proof is possible.
 func attestHint(c *runstate.Case, cluster string) string {
-	return fmt.Sprintf("; or, if every machine of %s is without power, two people swear it, neither of whom requested the run: tripodctl attest %s",
+	return fmt.Sprintf("; or, if every machine of %s is without power, two users other than the run's requester can attest to it: tripodctl attest %s",
 		cluster, c.Committed.Run.Name)
 }

@@ -23,9 +23,9 @@ func UpdateJournal(x *runstate.Step) {
 			x.Finish(s.Name, "", "", result.Message)
 			x.Note(snapshot.NoteResult, s.HookName(), id+": "+result.Message, 0)
 		case h == nil || s.Asks != "" && h.Ask == nil:
-			abandon(x, s, "it was taken out of the plan before its answer came")
+			abandon(x, s, "the hook was removed from the plan before it returned a result")
 		case ended:
-			abandon(x, s, "the run ended before its answer came")
+			abandon(x, s, "the run ended before the hook returned a result")
 		}
 	}
 }
@@ -56,7 +56,7 @@ func plannedHooks(c *runstate.Case) []v1alpha1.PlanHook {
 
 // SkipInDrill records the hooks that a move would run and this drill skips.
 func SkipInDrill(x *runstate.Step) {
-	const why = "it does not belong to drills: give it drills: Also to rehearse it"
+	const why = "the hook does not run in drills: set drills: Also to include it"
 	whole := x.Committed.Run.Spec.ForPlan()
 	for _, h := range plannedHooks(x.Case) {
 		if !h.BelongsTo(v1alpha1.ActionDrill) && h.OfWholePlan() == whole && (whole || planning.HookApplies(&h, x.Committed.App)) {

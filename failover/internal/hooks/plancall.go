@@ -33,9 +33,9 @@ func callResult(c *runstate.Case, h *v1alpha1.PlanHook, s *v1alpha1.RunStep) (sn
 	run, callers := c.FindRun(calledName(c, s)), c.Ancestors()
 	switch {
 	case c.IsAutomatic() || !c.Committed.Run.Spec.ForPlan():
-		return failed("only the ordered run of a plan calls another plan")
+		return failed("only a manually requested plan run can call another plan")
 	case len(callers) >= planning.MaxCallDepth || slices.ContainsFunc(callers, func(r *v1alpha1.RecoveryRun) bool { return r.Spec.Plan == h.Plan.Name }):
-		return failed("plan %s is called in a circle, or more than %d deep", h.Plan.Name, planning.MaxCallDepth)
+		return failed("plan %s is called in a cycle, or nested more than %d levels deep", h.Plan.Name, planning.MaxCallDepth)
 	case run == nil:
 	case c.Index().ParentOf(run) != c.Committed.Run:
 		return failed("another run is named %s", run.Name)

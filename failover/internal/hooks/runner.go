@@ -189,7 +189,7 @@ func ReportFailed(x *runstate.Step) {
 		h := &plan.Spec.Hooks[i]
 		if s := snapshot.FindStep(x.Status(), snapshot.StepHook+h.Name, ""); s != nil && s.State == v1alpha1.StepFailed &&
 			planning.IsFinalHook(h) && h.OnFailure != v1alpha1.HookContinue {
-			reported := fmt.Sprintf("%s; the move is done, but hook %s (%s) failed and is not tried again: %s", x.Status().Message, h.Name, h.At, s.Message)
+			reported := fmt.Sprintf("%s; the move is done, but hook %s (%s) failed and will not be retried: %s", x.Status().Message, h.Name, h.At, s.Message)
 			x.Wait(snapshot.ReasonHookFailed, strings.TrimPrefix(reported, "; "))
 		}
 	}
@@ -202,7 +202,7 @@ func applyFailurePolicy(x *runstate.Step, h *v1alpha1.PlanHook, why string) {
 	closed := x.IsPlanned() && slices.Contains([]v1alpha1.RunPhase{v1alpha1.RunClosing, v1alpha1.RunFencing, v1alpha1.RunPromoting}, x.Committed.Run.Status.Phase)
 	switch {
 	case planning.MayFail(h):
-		x.Wait("", text+": the run goes on")
+		x.Wait("", text+": the run continues")
 	case x.InPhase(v1alpha1.RunDrilling):
 		x.StartDrillCleanup(snapshot.ReasonHookFailed, text)
 	case h.OnFailure == v1alpha1.HookAbort && before:

@@ -28,7 +28,7 @@ func (x *Run) drainSteps() []task {
 		{name: snapshot.StepMoveLeader, after: []string{snapshot.StepSwitchOver}, check: x.hubNeeds, continuous: true,
 			result: "the hub's leader and majority do not depend on it"},
 		{name: snapshot.StepDrainNames, after: []string{snapshot.StepSwitchOver, snapshot.StepScaleUp}, check: x.namesLeft,
-			result: "the names lead to other clusters"},
+			result: "the DNS names resolve to other clusters"},
 		{name: snapshot.StepExpireNames, after: []string{snapshot.StepDrainNames}, check: x.namesCached, result: "the TTLs of the old DNS answers have expired"},
 		{name: snapshot.StepStopWorkloads, after: []string{snapshot.StepExpireNames}, check: x.workloadsLeft, result: "divided workloads are scaled to zero there"},
 	}
@@ -168,7 +168,7 @@ func (x *Run) namesLeft() (found findings) {
 		}
 		command := fmt.Sprintf("kubectl -n %s describe globalservice %s", g.Namespace, g.Name)
 		if i := slices.IndexFunc(g.Status.Active, x.inside); i >= 0 {
-			found = append(found, findingOf("GlobalService", g, command, "still leads to %s", g.Status.Active[i]))
+			found = append(found, findingOf("GlobalService", g, command, "still routes to %s", g.Status.Active[i]))
 		} else if meta.IsStatusConditionFalse(g.Status.Conditions, v1alpha1.ConditionSwitched) {
 			found = append(found, findingOf("GlobalService", g, command, "has a traffic driver that has not applied the new route"))
 		}

@@ -19,7 +19,7 @@ func (x *Run) restoreSteps() []task {
 		{name: snapshot.StepReconnect, check: x.disconnected, result: "the clusters are connected"},
 		{name: snapshot.StepStartWorkloads, after: []string{snapshot.StepReconnect}, check: x.workloadsDown, result: "the clusters are back in service"},
 		{name: snapshot.StepCatchUpCopies, after: []string{snapshot.StepStartWorkloads}, check: x.catchingUp, result: "the switchovers may begin"},
-		{name: snapshot.StepSwitchBack, after: []string{snapshot.StepCatchUpCopies}, check: x.primariesAway, result: "no switchover is left to do"},
+		{name: snapshot.StepSwitchBack, after: []string{snapshot.StepCatchUpCopies}, check: x.primariesAway, result: "no switchover remains"},
 		{name: snapshot.StepRejoinStandbys, after: []string{snapshot.StepSwitchBack}, check: x.replicasBehind, result: "the replicas have caught up"},
 	}
 }

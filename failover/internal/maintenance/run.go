@@ -268,7 +268,7 @@ func (x *Run) unfinishedRun(step string) findings {
 	case len(run.Questions()) > 0:
 		return findings{findingOf("RecoveryRun", run, run.WayToAnswer(run.Questions()[0]).Command, "waits for an approval")}
 	case run.WaitsForPerson():
-		return findings{findingOf("RecoveryRun", run, "tripodctl run "+run.Name, "waits for a person")}
+		return findings{findingOf("RecoveryRun", run, "tripodctl run "+run.Name, "waits for an operator")}
 	}
 	return findings{findingOf("RecoveryRun", run, "tripodctl run "+run.Name, "is switching primaries over")}
 }

@@ -70,12 +70,12 @@ func (x closing) close(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	}
 	if result.Outcome != snapshot.Done || result.PositionBytes <= 0 {
 		x.StartRollback(snapshot.ReasonNotClosed,
-			fmt.Sprintf("%s did not close %s in order: %s %s", rd.PreviousPrimary, snapshot.Key(d), result.Outcome, result.Message))
+			fmt.Sprintf("%s did not shut down %s cleanly: %s %s", rd.PreviousPrimary, snapshot.Key(d), result.Outcome, result.Message))
 		return
 	}
 	c := x.Next.Dataset(d.Name).Status.CatchUp
 	c.FinalPosition, c.FinalBytes = result.Position, result.PositionBytes
-	text := fmt.Sprintf("closed in order; its log ends at %s, timeline %d", result.Position, result.Timeline)
+	text := fmt.Sprintf("shut down cleanly; its WAL or binlog ends at %s, timeline %d", result.Position, result.Timeline)
 	x.Finish(snapshot.StepClose, rd.PreviousPrimary, d.Name, text)
 	x.Begin(snapshot.StepCatchUp, rd.Target, d.Name)
 	x.Note(snapshot.NoteResult, rd.PreviousPrimary, text, 0)

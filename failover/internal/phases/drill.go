@@ -65,7 +65,7 @@ func (x drill) drillPreflight() {
 			Target: target, PreviousEpoch: d.Status.Epoch, Epoch: d.Status.Epoch})
 		x.Begin(snapshot.StepDrill, target, d.Name)
 	}
-	x.Note(snapshot.NoteDecision, target, "a copy of its data is promoted and probed apart from production", 0)
+	x.Note(snapshot.NoteDecision, target, "a copy of its data is promoted and probed in isolation from production", 0)
 	hooks.SkipInDrill(x.Step)
 }
 
@@ -99,7 +99,7 @@ func (x drill) awaitResults() {
 		all = false
 		if class := x.Detection.Classes[rd.Target]; class == detection.Lost || class == "" {
 			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
-				fmt.Sprintf("%s, where the copy of dataset %s is drilled, is %s", rd.Target, rd.Name, snapshot.OrUnknown(class)))
+				fmt.Sprintf("%s, where the replica of dataset %s is drilled, is %s", rd.Target, rd.Name, snapshot.OrUnknown(class)))
 			return
 		}
 		x.Send(snapshot.StepDrill, snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbDrillStart,
@@ -114,7 +114,7 @@ func (x drill) awaitResults() {
 			x.Note(snapshot.NoteResult, rd.Target, text, 0)
 		default:
 			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
-				fmt.Sprintf("the copy of dataset %s at %s could not be drilled: %s %s", rd.Name, rd.Target, result.Outcome, result.Message))
+				fmt.Sprintf("the replica of dataset %s at %s could not be drilled: %s %s", rd.Name, rd.Target, result.Outcome, result.Message))
 			return
 		}
 	}
@@ -151,7 +151,7 @@ func (x drill) cleanUp() {
 		return
 	}
 	if reason, message := x.Status().Reason, x.Status().Message; reason != "" {
-		x.Abort(reason, message+"; nothing of the drill is left")
+		x.Abort(reason, message+"; the drill has been cleaned up")
 		return
 	}
 	x.estimateRTO()

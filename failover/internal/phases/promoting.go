@@ -58,7 +58,7 @@ func (x promoting) recordEarlierSteps(d *v1alpha1.Dataset, rd *v1alpha1.RunDatas
 	}
 	closed, caught := "closed in order", "nothing is missing"
 	if c := d.Status.CatchUp; c != nil {
-		closed, caught = closed+"; its log ends at "+c.FinalPosition, "holds "+c.TargetPosition+": "+caught
+		closed, caught = closed+"; its WAL or binlog ends at "+c.FinalPosition, "holds "+c.TargetPosition+": "+caught
 	}
 	x.Finish(snapshot.StepClose, rd.PreviousPrimary, d.Name, closed)
 	x.Finish(snapshot.StepCatchUp, rd.Target, d.Name, caught)
@@ -70,12 +70,13 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	catchUp := d.Status.CatchUp
 	switch {
 	case catchUp != nil && !catchUp.Proven():
-		x.StartRollback(snapshot.ReasonNotClosed, fmt.Sprintf("%s is not proven to hold all of dataset %s: it has the log up to %q, and the source has ended at %q",
-			rd.Target, snapshot.Key(d), catchUp.TargetPosition, catchUp.FinalPosition))
+		x.StartRollback(snapshot.ReasonNotClosed,
+			fmt.Sprintf("%s is not proven to hold all of dataset %s: it has replicated up to %q, and the source has ended at %q",
+				rd.Target, snapshot.Key(d), catchUp.TargetPosition, catchUp.FinalPosition))
 		return
 	case x.Detection.Classes[rd.Target] == detection.Lost && catchUp == nil:
 		x.Pause(snapshot.ReasonTargetLost,
-			fmt.Sprintf("%s was lost before it was promoted: the run goes on when it is back%s", rd.Target, runstate.ReplacementHint(x.Case)))
+			fmt.Sprintf("%s was lost before it was promoted: the run continues when it reconnects%s", rd.Target, runstate.ReplacementHint(x.Case)))
 		return
 	case rd.Promoted:
 		return // the dataset waits for the run's other datasets
@@ -100,7 +101,8 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 		x.recordPromotion(d, rd, result)
 	case catchUp == nil:
 		if why := x.StepError(snapshot.StepPromote, d.Name); why != "" { // the message remains during the next attempt
-			x.Wait("", fmt.Sprintf("%s is not the primary of %s yet, and asked again: %s%s", rd.Target, snapshot.Key(d), why, runstate.ReplacementHint(x.Case)))
+			x.Wait("", fmt.Sprintf("%s is not the primary of %s yet, and the request is being retried: %s%s", rd.Target,
+				snapshot.Key(d), why, runstate.ReplacementHint(x.Case)))
 		}
 	}
 }
@@ -143,7 +145,7 @@ func (x promoting) promoted() {
 		st.Measured.PromoteSeconds = snapshot.FormatSeconds(since - snapshot.SumSeconds(st.Measured.DetectSeconds, st.Measured.FenceSeconds))
 	}
 	// If no service points to the application, there is no route to wait for.
-	const direct = "nothing leads here by a name"
+	const direct = "there is no route to switch"
 	unrouted := len(x.Committed.Services) == 0 && !x.IsPlanned()
 	if unrouted {
 		recordRestored(x.Step, direct)

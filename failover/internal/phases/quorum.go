@@ -68,7 +68,7 @@ func (x fencing) detach(d *v1alpha1.Dataset) (ends map[string]snapshot.Result, w
 func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]snapshot.Result) (waits string) {
 	target, ahead := d.Status.Primary, d.Status.Primary
 	for _, name := range d.Status.Quorum.Members() {
-		x.Finish(snapshot.StepDetach+"."+name, name, d.Name, "its log ends at "+ends[name].Position)
+		x.Finish(snapshot.StepDetach+"."+name, name, d.Name, "its WAL or binlog ends at "+ends[name].Position)
 		if ends[name].PositionBytes > ends[ahead].PositionBytes {
 			ahead = name
 		}
@@ -78,11 +78,11 @@ func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]snapshot.Result) (wa
 		x.Send(snapshot.StepFetch, snapshot.Command{Cluster: target, Dataset: snapshot.Key(d), Verb: snapshot.VerbFetch,
 			Epoch: d.Status.Epoch, Primary: ahead, PositionBytes: end.PositionBytes})
 		if result, done := x.Result(snapshot.StepFetch, d.Name); !done || result.Outcome != snapshot.Done || result.PositionBytes < end.PositionBytes {
-			return fmt.Sprintf("waiting for %s to fetch the log up to %s from %s%s", target, end.Position, ahead, x.LastError(snapshot.StepFetch, d.Name))
+			return fmt.Sprintf("waiting for %s to fetch WAL up to %s from %s%s", target, end.Position, ahead, x.LastError(snapshot.StepFetch, d.Name))
 		}
 		x.Finish(snapshot.StepFetch, target, d.Name, fmt.Sprintf("fetched %d bytes from %s", end.PositionBytes-ends[target].PositionBytes, ahead))
 	}
-	text := fmt.Sprintf("%s has the log up to %s, and no standby of the quorum has more", target, end.Position)
+	text := fmt.Sprintf("%s has WAL up to %s, and no standby of the quorum has more", target, end.Position)
 	for _, step := range []string{snapshot.StepCompare, snapshot.StepFetch, snapshot.StepLoss} {
 		if step == snapshot.StepCompare || snapshot.FindStep(x.Status(), step, d.Name) != nil {
 			x.Finish(step, target, d.Name, text)

@@ -35,7 +35,7 @@ func reportTooLate(x *runstate.Step) {
 	}
 	run := x.Committed.Run
 	rd := x.Status().Datasets[0]
-	x.Wait(snapshot.ReasonTooLate, fmt.Sprintf("%s asked for an abort when %s was the primary already: to go back run tripodctl switchover %s/%s --to %s",
+	x.Wait(snapshot.ReasonTooLate, fmt.Sprintf("%s requested an abort after %s had become the primary: to switch back, run tripodctl switchover %s/%s --to %s",
 		by, rd.Target, run.Spec.Application.Namespace, run.Spec.Application.Name, rd.PreviousPrimary))
 }
 

@@ -60,7 +60,7 @@ func writeRoutes(x *runstate.Step) {
 	for i, g := range x.Committed.Services {
 		if next := routes.Route(x.Snapshot, x.Detection, x.Next.Datasets, g); next != nil {
 			x.Next.Services[i] = next
-			x.Note(snapshot.NoteDecision, g.Name, fmt.Sprintf("%s now leads to %s", g.Spec.Host, strings.Join(next.Status.Answers, ", ")), 0)
+			x.Note(snapshot.NoteDecision, g.Name, fmt.Sprintf("%s now routes to %s", g.Spec.Host, strings.Join(next.Status.Answers, ", ")), 0)
 		}
 	}
 }

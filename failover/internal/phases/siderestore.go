@@ -38,7 +38,7 @@ func (x sideRestore) advance() {
 		x.RecordRequest()
 		x.Enter(v1alpha1.RunAwaitingApproval)
 		x.Status().Timeline.AwaitingSince = x.Timestamp()
-		x.Wait(snapshot.ReasonApproval, fmt.Sprintf("backup %s of %s is to be restored in %s, beside the application, which goes on",
+		x.Wait(snapshot.ReasonApproval, fmt.Sprintf("backup %s of %s is to be restored in %s, alongside the application, which keeps running",
 			b.Name, b.StartedAt.UTC().Format(time.RFC3339), run.Spec.To.Cluster))
 		x.Begin(snapshot.StepApprove, "", "")
 	default:
@@ -52,7 +52,7 @@ func sideRestoreBackup(c *runstate.Case) (backups.Stored, string) {
 	spec := c.Committed.Run.Spec
 	// Admission has authorized the requester only for the members of the datasets.
 	if len(c.Committed.Datasets) == 0 || snapshot.Member(c.Committed.Datasets[0], spec.To.Cluster) == nil {
-		return backups.Stored{}, "is no member of the application's first dataset"
+		return backups.Stored{}, "is not a member of the application's first dataset"
 	}
 	return backups.Choose(c.Snapshot, c.Committed.Datasets[0], spec.To.Cluster, spec.Backup)
 }
@@ -80,7 +80,7 @@ func (x sideRestore) restore(b backups.Stored) {
 	attempt := snapshot.FindStep(&run.Status, snapshot.StepRestore, "")
 	switch result, done := x.Result(snapshot.StepRestore, ""); {
 	case attempt == nil: // an older leader has started the run as an ordinary drill
-		x.Abort(snapshot.ReasonOvertaken, "nothing was restored: order it again when every hub member is upgraded")
+		x.Abort(snapshot.ReasonOvertaken, "nothing was restored: request it again when every hub member is upgraded")
 	case attempt.State == v1alpha1.StepFailed:
 		x.Retry(attempt, x.Config.Retry)
 	case !done && b.Backup != nil:
@@ -88,7 +88,7 @@ func (x sideRestore) restore(b backups.Stored) {
 			RunUID: run.UID, Cluster: run.Spec.To.Cluster, Namespace: x.Committed.App.Namespace,
 			Backup: b.Name, Classes: x.StorageClasses[run.Spec.To.Cluster].Changes(x.StorageClasses[b.Cluster]), Bound: x.Config.Directive})
 	case !done:
-		x.Wait(snapshot.ReasonNoTarget, fmt.Sprintf("%s does not reach backup %s now", run.Spec.To.Cluster, run.Spec.Backup))
+		x.Wait(snapshot.ReasonNoTarget, fmt.Sprintf("%s cannot reach backup %s now", run.Spec.To.Cluster, run.Spec.Backup))
 	case result.Outcome == snapshot.Done:
 		x.Finish(snapshot.StepRestore, attempt.Cluster, "", result.Message)
 		x.Note(snapshot.NoteResult, attempt.Cluster, result.Message, 0)

@@ -45,7 +45,7 @@ func SortApplications(b snapshot.Runbook, g *snapshot.Graph, apps []*v1alpha1.Ap
 		if cycle := g.CycleOf[name]; cycle != 0 {
 			if a.Wave = int32(len(b.Waves)); !named[cycle] {
 				seq.Remarks = append(seq.Remarks,
-					fmt.Sprintf("applications depend on each other in a circle, and move last: %s; take one of these out of spec.dependsOn", g.Cycle(name)))
+					fmt.Sprintf("applications form a dependency cycle, and move last: %s; remove one of these from spec.dependsOn", g.Cycle(name)))
 			}
 			named[cycle] = true
 		}
@@ -72,7 +72,7 @@ func RunbookOf(s *snapshot.Snapshot, run *v1alpha1.RecoveryRun) (snapshot.Runboo
 	plan := PlanOf(s, run)
 	if plan == nil && run.Spec.Plan != "" {
 		return snapshot.Runbook{}, &snapshot.Refusal{Reason: snapshot.ReasonPlanMissing,
-			Message: fmt.Sprintf("plan %s does not exist: create it, or order the run without a plan", run.Spec.Plan)}
+			Message: fmt.Sprintf("plan %s does not exist: create it, or request the run without a plan", run.Spec.Plan)}
 	}
 	return snapshot.ParsePlan(plan)
 }

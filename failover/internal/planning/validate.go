@@ -98,7 +98,7 @@ func validateCalls(s *snapshot.Snapshot, name string, callers []string, sound ma
 	case i < 0:
 		return "plan " + name + " does not exist"
 	case slices.Contains(callers, name):
-		return "plans call each other in a circle: " + strings.Join(append(callers, name), " -> ")
+		return "plans call each other in a cycle: " + strings.Join(append(callers, name), " -> ")
 	case sound[name]:
 		return ""
 	}

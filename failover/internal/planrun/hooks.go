@@ -100,7 +100,7 @@ func (x planGates) retryAfterResume() {
 		if at := st.Timeline.PausedAt; at == nil || !a.CreationTimestamp.Time.Before(at.Truncate(time.Second)) {
 			x.RecordAction(a)
 			x.AdoptFixedHooks(x.Committed.Run)
-			x.Resume("ordered by " + a.Spec.Approver)
+			x.Resume("requested by " + a.Spec.Approver)
 		}
 	}
 }

@@ -66,13 +66,13 @@ func (x progressTracker) summary() string {
 		return "nothing was left to move of " + snapshot.JoinFirst(idle)
 	}
 	if len(stay) > 0 {
-		text += "; the lost side is heard again, and keeps " + snapshot.JoinFirst(stay)
+		text += "; the lost site is connected again, and keeps " + snapshot.JoinFirst(stay)
 	}
 	if len(idle) > 0 {
 		text += "; nothing was left to move of " + snapshot.JoinFirst(idle)
 	}
 	if len(cycle) > 0 {
-		text += "; in a circle of dependencies, and so last: " + snapshot.JoinFirst(cycle)
+		text += "; moved last because of a dependency cycle: " + snapshot.JoinFirst(cycle)
 	}
 	if len(not) > 0 {
 		text += "; " + snapshot.JoinFirst(not)

@@ -218,7 +218,7 @@ func (x *Run) Cover(covered map[types.NamespacedName]string) {
 	was, next := x.Committed.Run, x.Status()
 	why := "run " + was.Name + " moves it"
 	if next.Reason != "" { // the whole run waits
-		why = fmt.Sprintf("run %s, which moves it, waits (%s): tripodctl run %[1]s says for what", was.Name, next.Reason)
+		why = fmt.Sprintf("run %s, which moves it, waits (%s): tripodctl run %[1]s shows the reason", was.Name, next.Reason)
 	}
 	if len(was.Status.Applications) == 0 {
 		runbook, _ := planning.RunbookOf(x.Snapshot, was)

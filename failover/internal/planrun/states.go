@@ -62,7 +62,7 @@ func (x progressTracker) stateOf(a *v1alpha1.RunApplication) state {
 	switch phase := r.Status.Phase; {
 	case x.Index().ParentOf(r) != x.Committed.Run || r.Spec.Application.Name != a.Name || r.Spec.Application.Namespace != a.Namespace:
 		s.RunApplicationState, s.reason = v1alpha1.ApplicationFailed, snapshot.ReasonNameTaken
-		s.message = fmt.Sprintf("another run is named %s: tripodctl run retry %s takes another name", s.run, x.Committed.Run.Name)
+		s.message = fmt.Sprintf("another run is named %s: tripodctl run retry %s uses a new name", s.run, x.Committed.Run.Name)
 	case phase == v1alpha1.RunCompleted,
 		phase == v1alpha1.RunAborted && (s.reason == snapshot.ReasonNothingToDo || s.reason == snapshot.ReasonSourceBack):
 		s.RunApplicationState = v1alpha1.ApplicationCompleted
@@ -165,7 +165,7 @@ func (x progressTracker) nothingLeft(a *v1alpha1.RunApplication) (reason, messag
 	case len(planning.MovedBy(x.Snapshot, run, datasets)) == 0:
 		return snapshot.ReasonMoved, "it is not in " + detection.SiteName(run.Spec.From) + " any more"
 	case x.IsAutomatic() && !x.awaits(app):
-		return snapshot.ReasonSourceBack, "the lost side is heard again"
+		return snapshot.ReasonSourceBack, "the lost site is connected again"
 	}
 	return "", ""
 }

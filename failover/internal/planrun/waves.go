@@ -166,7 +166,7 @@ func (x *Run) stop(by string) {
 		}
 	}
 	if under > 0 {
-		x.Wait(snapshot.ReasonAborting, fmt.Sprintf("aborted by %s: nothing new is begun; %d runs under way end first", by, under))
+		x.Wait(snapshot.ReasonAborting, fmt.Sprintf("aborted by %s: no new runs are started; waiting for %d runs in progress to finish", by, under))
 		return
 	}
 	for i := range x.states {
@@ -198,14 +198,14 @@ func (x *Run) conclude() {
 	st, p := x.Status(), x.tracker.progress()
 	done := p.Completed == p.Applications
 	if st.Reason == snapshot.ReasonSomeFailed && (done || p.Waiting+p.Stuck > 0 && len(outages.CoveredClusters(x.Snapshot, x.Committed.Run)) > 0) {
-		x.Resume("another run has moved what had failed")
+		x.Resume("another run has moved the applications that had failed")
 	}
 	if st.Phase != v1alpha1.RunWaves || p.Waiting+p.Running+p.Stuck > 0 {
 		return
 	}
 	if !done {
 		x.Pause(snapshot.ReasonSomeFailed,
-			fmt.Sprintf("%s. Try these again with: tripodctl run retry %s; or end it with: tripodctl run abort %[2]s", x.tracker.summary(), x.Committed.Run.Name))
+			fmt.Sprintf("%s. Retry them with: tripodctl run retry %s; or end it with: tripodctl run abort %[2]s", x.tracker.summary(), x.Committed.Run.Name))
 		return
 	}
 	if h := x.gates.lastGate(); h.PlanHook != nil {

@@ -61,7 +61,7 @@ func Blockers(moves []*runstate.Case) []*runstate.Blocker {
 
 func displacedBy(run *v1alpha1.RecoveryRun) *runstate.Blocker {
 	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonReplaced,
-		Message: fmt.Sprintf("run %s, ordered by %s, takes its place: nothing was changed", run.Name, run.Spec.Requester)}
+		Message: fmt.Sprintf("run %s, requested by %s, replaces this run: nothing was changed", run.Name, run.Spec.Requester)}
 }
 
 func RefusedFor(run, first *v1alpha1.RecoveryRun) *runstate.Blocker {
@@ -108,7 +108,7 @@ func betterTarget(c *runstate.Case, moving []*v1alpha1.Dataset) *runstate.Blocke
 		return nil
 	}
 	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonNoTarget,
-		Message: fmt.Sprintf("%s is a better target than %s by now: nothing was changed, and a failover is decided upon anew", answer.Cluster, chosen)}
+		Message: fmt.Sprintf("%s is a better target than %s now: nothing was changed, and the hub will evaluate a failover again", answer.Cluster, chosen)}
 }
 
 // yieldToOutage ends a requested run that would keep the engine from handling an outage.
@@ -119,7 +119,7 @@ func yieldToOutage(c *runstate.Case, moving []*v1alpha1.Dataset) *runstate.Block
 	}
 	from := lost[0].Status.Primary
 	end := &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost,
-		Message: from + " was lost before anything was changed: a failover is decided upon by itself"}
+		Message: from + " was lost before anything was changed: the hub will evaluate an automatic failover"}
 	if c.IsPlanned() {
 		return end
 	}
@@ -150,15 +150,16 @@ func nextOutage(c *runstate.Case) *runstate.Blocker {
 	for _, d := range automatic.LostDatasets(c.Snapshot, c.Detection, c.Committed.App) {
 		if at := d.Status.Primary; at == run.Status.Datasets[0].Target {
 			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonTargetLost,
-				Message: at + " was lost after it took over: later steps are left out, and a failover is decided upon by itself"}
+				Message: at + " was lost after it took over: the remaining steps are skipped, and the hub will evaluate an automatic failover"}
 		} else if outages.WaitsForHookOrUser(run) {
 			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonGivesWay,
-				Message: fmt.Sprintf("%s, the primary of dataset %s, is lost: later steps are left out, and a failover is decided upon by itself", at, d.Name)}
+				Message: fmt.Sprintf("%s, the primary of dataset %s, is lost: the remaining steps are skipped, and the hub will evaluate an automatic failover",
+					at, d.Name)}
 		}
 	}
 	if next := outages.ReplacementOf(c.Snapshot, run); next != nil && next.Status.Phase == v1alpha1.RunPending && outages.WaitsForHookOrUser(run) {
 		return &runstate.Blocker{Action: then, Reason: snapshot.ReasonReplaced,
-			Message: fmt.Sprintf("run %s was ordered instead: the role has moved, and later steps are left out", next.Name)}
+			Message: fmt.Sprintf("run %s was requested instead: the primary role has moved, and the remaining steps are skipped", next.Name)}
 	}
 	return nil
 }
@@ -212,7 +213,7 @@ func againstPlanRun(c *runstate.Case, other *v1alpha1.RecoveryRun) *runstate.Blo
 	case snapshot.IsAutomaticFailover(other) && !second:
 		if slices.ContainsFunc(outages.CoveredClusters(c.Snapshot, other), func(lost string) bool { return outages.Leaves(c.Snapshot, run, lost) }) {
 			return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost,
-				Message: fmt.Sprintf("%s was lost before anything was changed: run %s answers the loss", detection.SiteName(other.Spec.From), other.Name)}
+				Message: fmt.Sprintf("%s was lost before anything was changed: run %s handles the loss", detection.SiteName(other.Spec.From), other.Name)}
 		}
 	case second || outages.HasChanged(c.Snapshot, other):
 		return RefusedFor(run, other)

@@ -25,7 +25,7 @@ func (p rollout) advance() {
 	case r != nil && r.Restarting != "":
 		p.restart(r)
 	case r != nil && r.StandIn != "":
-		p.rolling = r.StandIn + " leaves the sync set, where it has stood in"
+		p.rolling = r.StandIn + " leaves the sync set, where it was a temporary replacement"
 	case len(outdated) == 0:
 		st.Rollout = nil
 	default:
@@ -41,34 +41,34 @@ func (p rollout) advance() {
 func (p rollout) begin(next string) string {
 	r := p.next.Status.Rollout
 	if name := replicas.NotInSync(p.Snapshot, p.committed); name != "" {
-		return fmt.Sprintf("that waits until every copy is level (%s); to restart a copy now, delete its pod", waitReporter(p).describe(name))
+		return fmt.Sprintf("the restart waits until every replica has caught up (%s); to restart a replica now, delete its pod", waitReporter(p).describe(name))
 	}
 	if why := replicas.CollationHalt(p.Snapshot, p.committed); why != "" {
 		return why
 	}
 	if p.Now.Sub(r.Since.Time).Abs() < replicas.RolloutSettleTime {
-		return "that begins when the change has reached every cluster"
+		return "the restart begins when the change has reached every cluster"
 	}
 	if next == p.committed.Status.Primary {
 		_, how := automatic.RolloutTarget(p.Snapshot, p.detection, p.app, next)
 		return how
 	}
 	if p.strict() && snapshot.InSyncSet(p.committed, next) && !p.replicasConfirm(next, true) {
-		return "that begins when the other standbys' agents have confirmed the sync set; to restart the copy now, delete its pod"
+		return "the restart begins when the other standbys' agents have confirmed the sync set; to restart the replica now, delete its pod"
 	}
 	substitute := slices.ContainsFunc(p.committed.Spec.Members, func(m v1alpha1.DatasetMember) bool {
 		return m.Cluster != next && (p.mayStandIn(m) || p.awaited(m.Cluster))
 	})
 	if p.strict() && p.awaited(next) && !substitute {
 		if replicas.Recloning(p.committed, next) {
-			return "no third copy can stand in, so writes would wait for the whole clone. To let writes continue with one copy meanwhile: " +
+			return "no third replica can stand in, so writes would wait for the whole clone. To let writes continue with one replica meanwhile: " +
 				snapshot.LowerProtection(p.committed)
 		}
-		return "no third copy can stand in. Delete its pod, and writes wait until it is back; or let writes go on with one copy meanwhile: " +
+		return "no third replica can stand in. Delete its pod, and writes wait until it is back; or let writes continue with one replica meanwhile: " +
 			snapshot.LowerProtection(p.committed)
 	}
 	r.Restarting = next
-	return "its turn has come"
+	return "it is next in the rollout"
 }
 
 // covered is true when a standby other than name is in the sync set and streams.

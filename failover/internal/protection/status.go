@@ -109,7 +109,7 @@ func (p *reconciler) conditions() {
 	verification{p}.report()
 	if names := p.diverged(); len(names) > 0 {
 		p.condition("Diverged", true, "NeedsApproval",
-			fmt.Sprintf("%s holds writes that the primary does not have; to keep them aside and copy it anew: tripodctl approve %s",
+			fmt.Sprintf("%s holds writes that the primary does not have; to set them aside and re-clone the replica: tripodctl approve %s",
 				names[0], DiscardSubject(p.committed, names[0])))
 	} else {
 		meta.RemoveStatusCondition(&p.next.Status.Conditions, "Diverged")
@@ -146,7 +146,7 @@ func (p *reconciler) available() (bool, string, string) {
 		}
 		if p.refusal != "" {
 			return false, "FormationRefused",
-				fmt.Sprintf("%s does not begin as the first primary: %s; if an earlier dataset of this name was there, give this one another name",
+				fmt.Sprintf("%s cannot start as the first primary: %s; if an earlier dataset of this name was there, give this one another name",
 					st.Primary, p.refusal)
 		}
 		if ms := snapshot.MemberStatus(p.next, st.Primary); ms != nil && ms.Waits != "" {
@@ -155,7 +155,7 @@ func (p *reconciler) available() (bool, string, string) {
 		return false, phase, fmt.Sprintf("no primary serves while the dataset is %s; the next one is %q", phase, st.Primary)
 	}
 	if class := p.detection.Classes[st.Primary]; class == "" {
-		return false, "PrimaryLost", fmt.Sprintf("the primary's cluster %s is not in the fleet: let it join again, or order tripodctl failover", st.Primary)
+		return false, "PrimaryLost", fmt.Sprintf("the primary's cluster %s is not in the fleet: let it join again, or run tripodctl failover", st.Primary)
 	} else if class == detection.Lost || class == detection.Silent {
 		return false, "Primary" + string(class), fmt.Sprintf("the primary's cluster %s is %s", st.Primary, class)
 	}
@@ -175,7 +175,7 @@ func (p *reconciler) available() (bool, string, string) {
 	}
 	if o := p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed), Cluster: st.Primary}]; len(o.ClientsAwait) > 0 {
 		return false, "ClientsAwaitStandby",
-			fmt.Sprintf("%s has started, and lets clients in when %s has everything that they could read there: bring that cluster back%s",
+			fmt.Sprintf("%s has started, but refuses connections until %s has received all data written before the restart: bring that cluster back%s",
 				st.Primary, strings.Join(o.ClientsAwait, ", "), p.removalHint())
 	}
 	if absent := (waitReporter{p}).blockingStandbys(); len(absent) > 0 {
@@ -188,12 +188,12 @@ func (p *reconciler) available() (bool, string, string) {
 // removalHint tells the user how to make a primary stop waiting for an absent standby.
 func (p *reconciler) removalHint() string {
 	if names := p.next.Status.CurrentReplacement().StandIns; len(names) > 0 && !snapshot.InSyncSet(p.next, names[0]) {
-		return ", or wait until " + names[0] + " has taken its place"
+		return ", or wait until " + names[0] + " has replaced it"
 	}
 	if p.committed.Spec.Protection == v1alpha1.ZeroLoss {
-		return ", or set spec.protection to MaxAvailability to go on without it: " + snapshot.LowerProtection(p.committed)
+		return ", or set spec.protection to MaxAvailability to continue without it: " + snapshot.LowerProtection(p.committed)
 	}
-	return "; the hub leaves it out by itself when it stays away"
+	return "; the hub removes it from the sync set automatically if it stays unavailable"
 }
 
 func (p *reconciler) protected() (bool, string, string) {
@@ -220,7 +220,7 @@ func (p *reconciler) protected() (bool, string, string) {
 	standIns := slices.DeleteFunc(slices.Clone(p.next.Status.CurrentReplacement().StandIns), func(name string) bool { return !snapshot.InSyncSet(p.next, name) })
 	if len(missing) > len(standIns) || slices.ContainsFunc(missing, func(name string) bool { return snapshot.InSyncSet(p.next, name) }) {
 		return false, "SyncSetIncomplete",
-			fmt.Sprintf("new writes get no synchronous copy in %s (%s)", strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
+			fmt.Sprintf("new writes are not replicated synchronously to %s (%s)", strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
 	}
 	open := replicas.AckDoubt(p.next)
 	if c := meta.FindStatusCondition(p.next.Status.Conditions, v1alpha1.ConditionWritesWait); c != nil && c.Reason == snapshot.ReasonLowered {

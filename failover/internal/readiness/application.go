@@ -180,7 +180,7 @@ func preflightChecks(s *snapshot.Snapshot, det detection.Detection, app *v1alpha
 func fenceCoverageCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset) v1alpha1.PreflightCheck {
 	c := v1alpha1.PreflightCheck{Check: "FenceCoverage", Target: d.Status.Primary, Result: v1alpha1.PreflightPassed}
 	if s.TraitsOf(d).NeverGuarded {
-		c.Result, c.Message = v1alpha1.PreflightWarning, "no guard can stop the application: if its cluster is lost, two people attest that it is without power"
+		c.Result, c.Message = v1alpha1.PreflightWarning, "no guard can stop the application: if its cluster is lost, two users must attest that it is without power"
 	} else if !replicas.IsGuarded(s, d, d.Status.Primary) {
 		c.Result = v1alpha1.PreflightFailed
 		c.Message = fmt.Sprintf("not every process that can write to %s at %s is guarded: elapsed time could not prove that it stopped", d.Name, d.Status.Primary)
@@ -203,7 +203,7 @@ func syncMemberCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset, m v1alpha1.Datas
 	case s.TraitsOf(d).FromBackup:
 		c.Result, c.Message = v1alpha1.PreflightWarning, "it would restore a backup: a recovery to it needs an approval that accepts the loss"
 	case m.Link == v1alpha1.LinkAsynchronous || d.Spec.Protection == v1alpha1.Asynchronous:
-		c.Result, c.Message = v1alpha1.PreflightWarning, "an asynchronous copy: a recovery to it needs an approval that accepts the loss"
+		c.Result, c.Message = v1alpha1.PreflightWarning, "an asynchronous replica: a recovery to it needs an approval that accepts the loss"
 	default:
 		c.Result, c.Message = v1alpha1.PreflightFailed, "not in the sync set yet: a recovery to it could lose acknowledged writes"
 	}

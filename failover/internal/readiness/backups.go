@@ -22,7 +22,7 @@ func backupChecks(s *snapshot.Snapshot, app *v1alpha1.Application) (all []v1alph
 		age, stores := targetchecks.NewCheck("BackupAge", "policy "+p.Name), targetchecks.NewCheck("BackupStores", "policy "+p.Name)
 		if last := p.Status.LastGood; last == nil {
 			targetchecks.Fail(&age, "no backup outside the application's center has passed its check: see tripodctl backups "+snapshot.Key(app).String())
-		} else if age.Message = "the newest good backup is of " + last.UTC().Format(time.RFC3339); backups.Age(s, *last) > p.Spec.MaxAge() {
+		} else if age.Message = "the newest good backup is from " + last.UTC().Format(time.RFC3339); backups.Age(s, *last) > p.Spec.MaxAge() {
 			targetchecks.Fail(&age, fmt.Sprintf("%s, more than %v ago: see tripodctl backups %s", age.Message, p.Spec.MaxAge(), snapshot.Key(app)))
 		}
 		if c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionStored); c != nil && c.Status != metav1.ConditionTrue {

@@ -57,7 +57,7 @@ func (o forecast) policy() *snapshot.Refusal {
 	t, why := targets.ChooseBetween(o.Snapshot, o.detection, o.app, o.datasets, v1alpha1.Place{Center: o.center}, v1alpha1.Place{})
 	if why != "" {
 		return &snapshot.Refusal{Reason: snapshot.ReasonApproval,
-			Message: fmt.Sprintf("no copy outside center %s could take over: see tripodctl preflight %s", o.center, snapshot.Key(o.app))}
+			Message: fmt.Sprintf("no replica outside center %s could take over: see tripodctl preflight %s", o.center, snapshot.Key(o.app))}
 	}
 	if t.NeedsApproval == "" {
 		return nil
@@ -91,7 +91,7 @@ func (o forecast) plan() *snapshot.Refusal {
 	}
 	stop := func(why string) *snapshot.Refusal {
 		return &snapshot.Refusal{Reason: snapshot.ReasonPlanWouldStop,
-			Message: fmt.Sprintf("the loss of center %s would wait for a person: %s. To change that: kubectl edit recoveryplan %s", o.center, why, plan.Name)}
+			Message: fmt.Sprintf("the loss of center %s would wait for an operator: %s. To change that: kubectl edit recoveryplan %s", o.center, why, plan.Name)}
 	}
 	for i := range plan.Spec.Hooks {
 		h := &plan.Spec.Hooks[i]
@@ -100,10 +100,10 @@ func (o forecast) plan() *snapshot.Refusal {
 		}
 		why := o.HookFaults[snapshot.HookRef{Plan: plan.Name, Generation: plan.Generation, Hook: h.Name}]
 		if site := h.Site(); site.In == v1alpha1.HookActive || site.In == v1alpha1.HookNamed && o.CenterOf(site.Cluster) == o.center {
-			why = "its " + site.Object + " runs in the center that is lost then"
+			why = "its " + site.Object + " runs in the center that would be lost"
 		}
 		if h.Ask != nil {
-			why = "it asks a person"
+			why = "it requires an approval"
 		}
 		if why != "" && (h.OfWholePlan() || planning.HookApplies(h, o.app)) {
 			return stop(fmt.Sprintf("hook %s of plan %s would fail: %s", h.Name, plan.Name, why))

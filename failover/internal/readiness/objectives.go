@@ -30,15 +30,15 @@ func evaluateObjectives(s *snapshot.Snapshot, app *v1alpha1.Application, dataset
 	for _, d := range datasets {
 		if rpo != nil && !hasCopyWithin(s, d, int64(*rpo)) {
 			return metav1.ConditionFalse, "RPOAtRisk",
-				fmt.Sprintf("no other copy of dataset %s is within the objective of %d s: tripodctl preflight %s", d.Name, *rpo, snapshot.Key(app))
+				fmt.Sprintf("no other replica of dataset %s is within the objective of %d s: tripodctl preflight %s", d.Name, *rpo, snapshot.Key(app))
 		}
 	}
 	run := outages.LastMeasuredMove(s, app)
 	switch {
 	case run == nil && rto > 0:
-		return metav1.ConditionUnknown, "NotMeasured", fmt.Sprintf("no move was measured yet: tripodctl switchover %s makes one", snapshot.Key(app))
+		return metav1.ConditionUnknown, "NotMeasured", fmt.Sprintf("no switchover or failover has been measured yet: run tripodctl switchover %s", snapshot.Key(app))
 	case run == nil:
-		return metav1.ConditionTrue, "Met", "every dataset has a copy within the objective"
+		return metav1.ConditionTrue, "Met", "every dataset has a replica within the objective"
 	}
 	m := run.Status.Measured
 	took := m.RTO()

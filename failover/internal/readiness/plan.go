@@ -39,7 +39,7 @@ func AssessPlan(s *snapshot.Snapshot, det detection.Detection, plan *v1alpha1.Re
 func planReadiness(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) (bool, string, string) {
 	for _, run := range s.Index().PlanRuns {
 		if run.Spec.Plan == plan.Name && !snapshot.Finished(run.Status.Phase) {
-			return false, "RunInProgress", fmt.Sprintf("run %s of the plan is under way: tripodctl run %[1]s says who can do what next", run.Name)
+			return false, "RunInProgress", fmt.Sprintf("run %s of the plan is under way: tripodctl run %[1]s shows the next steps", run.Name)
 		}
 	}
 	for _, c := range plan.Status.Preflight {
@@ -92,7 +92,7 @@ func memberChecks(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, apps []*v1a
 		case ready == nil:
 			targetchecks.Fail(&c, "it has not been assessed yet")
 		case plan.Spec.Use == v1alpha1.PlanAutomatic && policy.WithinRegion == v1alpha1.FailoverManual && policy.AcrossRegions == v1alpha1.FailoverManual:
-			targetchecks.Fail(&c, "its policy is Manual, and the plan is used by itself: such a run leaves it out")
+			targetchecks.Fail(&c, "its policy is Manual, and the plan runs automatically: an automatic run skips it")
 		case ready.Status != metav1.ConditionTrue && (plan.Spec.Use == v1alpha1.PlanAutomatic || !needsUser(ready.Reason)):
 			targetchecks.Fail(&c, ready.Reason+": "+ready.Message)
 		default:
@@ -142,7 +142,7 @@ func safetyRulesCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) v1alpha
 			why = fmt.Sprintf("minVantageCenters %d: without %s there are hub members in %d centers", rules.MinVantageCenters, center, vantages)
 		}
 		if why != "" {
-			targetchecks.Fail(&c, why+"; so the loss of that center is always a person's to answer, and the plan is not used by itself")
+			targetchecks.Fail(&c, why+"; so the loss of that center always requires an operator, and the plan does not run automatically")
 		}
 	}
 	return c
@@ -196,7 +196,8 @@ func capacityChecks(s *snapshot.Snapshot, det detection.Detection, apps []*v1alp
 		}
 		if (sum.CPU.Sign() > 0 || sum.Memory.Sign() > 0) && (free.CPU.Sign() < 0 || free.Memory.Sign() < 0) {
 			targetchecks.Fail(&c,
-				fmt.Sprintf("with all that the plan brings there from center %s it would lack %s: add nodes or free some", w.center, targetchecks.Shortage(free)))
+				fmt.Sprintf("with everything that the plan moves there from center %s, it would lack %s: add nodes or free up capacity",
+					w.center, targetchecks.Shortage(free)))
 		}
 		checks = append(checks, c)
 	}
@@ -207,7 +208,7 @@ func capacityChecks(s *snapshot.Snapshot, det detection.Detection, apps []*v1alp
 func namesCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapshot.Runbook, apps []*v1alpha1.Application) v1alpha1.PreflightCheck {
 	c := targetchecks.NewCheck("Names", "")
 	if faults := planning.UnknownApplications(s, plan, runbook); len(faults) > 0 {
-		targetchecks.Fail(&c, snapshot.JoinFirst(faults)+". An operator mends that with: kubectl edit recoveryplan "+plan.Name)
+		targetchecks.Fail(&c, snapshot.JoinFirst(faults)+". An operator can fix that with: kubectl edit recoveryplan "+plan.Name)
 		return c
 	}
 	var empty []string
@@ -228,7 +229,7 @@ func overlapCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, apps []*v1a
 	c := targetchecks.NewCheck("Overlap", "")
 	for _, app := range apps {
 		if first := snapshot.AutomaticPlanFor(s, app); plan.Spec.Use == v1alpha1.PlanAutomatic && first != nil && first.Name != plan.Name {
-			targetchecks.Fail(&c, fmt.Sprintf("the loss of %s is answered by plan %s, not by this one: take the application out of one plan, or give one use: Ordered",
+			targetchecks.Fail(&c, fmt.Sprintf("the loss of %s is handled by plan %s, not by this one: remove the application from one plan, or set use: Ordered on one",
 				snapshot.Key(app), first.Name))
 			break
 		}

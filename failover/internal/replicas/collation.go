@@ -18,7 +18,7 @@ const (
 // pending check is ignored, because it must not delay a failover.
 func CollationMismatch(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) string {
 	if problem := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: cluster}].FailedCheck(CheckCollation); problem != "" {
-		return fmt.Sprintf("has other collation versions than dataset %s (%s)", snapshot.Key(d), problem)
+		return fmt.Sprintf("has different collation versions from dataset %s (%s)", snapshot.Key(d), problem)
 	}
 	return ""
 }

@@ -41,7 +41,7 @@ func CurrentFault(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) (sn
 	case o.Fault.Reason != "" && o.Fault.Epoch == d.Status.Epoch:
 		return o.Fault, true
 	case cluster == d.Status.Primary && o.Epoch == d.Status.Epoch && o.Crashes >= cmp.Or(failurePolicy(s, d).CrashLimit, defaultCrashLimit):
-		return snapshot.Fault{Reason: v1alpha1.FaultCrashLoop, Message: "the database crashes again and again; see its log", Epoch: o.Epoch}, true
+		return snapshot.Fault{Reason: v1alpha1.FaultCrashLoop, Message: "the database crashes repeatedly; see its log", Epoch: o.Epoch}, true
 	}
 	return snapshot.Fault{}, false
 }
@@ -121,7 +121,8 @@ func WhyFailureRepeats(s *snapshot.Snapshot, det detection.Detection, app *v1alp
 			continue
 		}
 		if f, _ := CurrentFault(s, d, d.Status.Primary); s.Now.Add(-f.Lasted).Sub(last.At.Time) < max(HoldTime(app), s.Config.BreakerWindow) {
-			return fmt.Sprintf("the fault has followed the role from %s (%s), so the engine does not move it again. Fix the cause, or move it: tripodctl failover %s",
+			return fmt.Sprintf(
+				"the same fault occurred on the previous primary in %s (%s), so the hub does not move it again. Fix the cause, or move it: tripodctl failover %s",
 				last.Cluster, last.Reason, snapshot.Key(app))
 		}
 	}

@@ -28,7 +28,7 @@ func HoldTime(app *v1alpha1.Application) time.Duration {
 // WhyHeld explains why a cluster should not take over the datasets now, or is empty.
 func WhyHeld(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, cluster string) string {
 	if c, ok := s.Fleet.Cluster(cluster); ok && c.Hold != "" {
-		return fmt.Sprintf("%s is held by a person (%s): to end that: tripodctl hold %s --clear", cluster, c.Hold, cluster)
+		return fmt.Sprintf("%s is held by an operator (%s). To release it: tripodctl hold %s --clear", cluster, c.Hold, cluster)
 	}
 	if s.UnderMaintenance(cluster) && !OnlyLosslessTarget(s, datasets, cluster) {
 		return snapshot.MaintenanceHold(cluster)

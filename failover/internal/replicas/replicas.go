@@ -52,9 +52,9 @@ func WhyIncomplete(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) st
 	case state == v1alpha1.CopyEmpty:
 		return "has an empty volume, and no copy of dataset " + snapshot.Key(d).String()
 	case state == v1alpha1.CopyPartial:
-		return "holds a part of a copy of dataset " + snapshot.Key(d).String() + " that is being made anew"
+		return "holds an incomplete copy of dataset " + snapshot.Key(d).String() + " that is being re-cloned"
 	case state == "" && !snapshot.InSyncSet(d, cluster):
-		return "was never seen with a whole copy of dataset " + snapshot.Key(d).String()
+		return "has never reported a complete copy of dataset " + snapshot.Key(d).String()
 	}
 	return ""
 }
@@ -90,20 +90,20 @@ func WhyPauseTooLong(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.
 	o, ok := snapshot.FreshObservation(s, d, source)
 	switch {
 	case s.TraitsOf(d).FromBackup:
-		return fmt.Sprintf("holds no copy of %s that could catch up, and takes over only by tripodctl restore or failover, with a loss", snapshot.Key(d))
+		return fmt.Sprintf("has no replica of %s that could catch up, and takes over only by tripodctl restore or failover, with a loss", snapshot.Key(d))
 	case det.Classes[source] != detection.Healthy:
 		return fmt.Sprintf("cannot take over from %s, which is %s", source, snapshot.OrUnknown(det.Classes[source]))
 	case !ok || o.Role != v1alpha1.RolePrimary || o.State != v1alpha1.StateRunning || o.Epoch != d.Status.Epoch:
 		return fmt.Sprintf("cannot take over from %s, which does not report a running primary of %s at epoch %d", source, snapshot.Key(d), d.Status.Epoch)
 	case !slices.Contains(o.Streaming, target):
-		return fmt.Sprintf("does not receive the log of %s from %s", snapshot.Key(d), source)
+		return fmt.Sprintf("is not replicating %s from %s", snapshot.Key(d), source)
 	}
 	if len(o.SendMillis) > 0 {
 		return whyReplayTooSlow(s, d, o, target, limit)
 	}
 	for _, name := range o.Streaming {
 		if r, ok := snapshot.FreshObservation(s, d, name); ok && r.LagBytes != nil && *r.LagBytes > s.Config.SyncLagBytes {
-			return fmt.Sprintf("has to wait: %s is %d bytes behind in %s, and the source closes only when it has everything", name, *r.LagBytes, snapshot.Key(d))
+			return fmt.Sprintf("has to wait: %s is %d bytes behind in %s, and the source shuts down only after it has caught up", name, *r.LagBytes, snapshot.Key(d))
 		}
 	}
 	return ""
@@ -115,13 +115,13 @@ func whyReplayTooSlow(s *snapshot.Snapshot, d *v1alpha1.Dataset, source snapshot
 	left := limit.Milliseconds() / 2
 	if o, ok := snapshot.FreshObservation(s, d, target); ok && o.ReplayMillis != nil {
 		if left -= *o.ReplayMillis; left < 0 {
-			return fmt.Sprintf("has to replay the log of %s first, which takes %s, and writes may pause for %v", snapshot.Key(d),
+			return fmt.Sprintf("has to replay the WAL or binlog of %s first, which takes %s, and writes may pause for %v", snapshot.Key(d),
 				snapshot.FormatMillis(*o.ReplayMillis), limit)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(source.SendMillis)) {
 		if millis := source.SendMillis[name]; millis > left {
-			return fmt.Sprintf("has to wait: %s needs %s for the log of %s, the source closes only when it has everything, and writes may pause for %v",
+			return fmt.Sprintf("has to wait: %s needs %s for the WAL or binlog of %s, the source shuts down only after it has caught up, and writes may pause for %v",
 				name, snapshot.FormatMillis(millis), snapshot.Key(d), limit)
 		}
 	}

@@ -74,9 +74,9 @@ func readyCondition(det detection.Detection, g *v1alpha1.GlobalService, decided 
 	case switched != nil && switched.Status == metav1.ConditionFalse:
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: switched.Reason, Message: switched.Message}
 	case unknown != "":
-		return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the name leads to status.answers; " + unknown}
+		return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the name resolves to status.answers; " + unknown}
 	}
-	return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the name leads to status.answers"}
+	return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the name resolves to status.answers"}
 }
 
 // unknownClusters returns the cluster of each endpoint that is not in the fleet.

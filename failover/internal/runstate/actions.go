@@ -50,7 +50,7 @@ func ApplyActions(x *Step) {
 			pauseFor(x, a)
 		case a.Spec.Step == v1alpha1.StepResume && byUser:
 			x.RecordAction(a)
-			x.Resume("ordered by " + a.Spec.Approver)
+			x.Resume("requested by " + a.Spec.Approver)
 		case a.Spec.Step == v1alpha1.StepResume:
 			stale = append(stale, a)
 		}
@@ -72,7 +72,7 @@ func pausedByUser(x *Step) bool {
 
 func pauseFor(x *Step, a *v1alpha1.Approval) {
 	x.RecordAction(a)
-	x.Pause(snapshot.ReasonPausedByPerson, fmt.Sprintf("paused by %s: to go on, tripodctl run resume %s", a.Spec.Approver, x.Committed.Run.Name))
+	x.Pause(snapshot.ReasonPausedByPerson, fmt.Sprintf("paused by %s: to continue, use tripodctl run resume %s", a.Spec.Approver, x.Committed.Run.Name))
 }
 
 // pausable is true where a pause causes no additional outage. A switchover cannot pause while writes are

@@ -90,7 +90,7 @@ func NothingToMove(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 	spec, message := c.Committed.Run.Spec, ""
 	switch {
 	case spec.Backup != "":
-		message = fmt.Sprintf("%s/%s has no formed dataset that moves by restore, which a backup could replace: nothing was changed",
+		message = fmt.Sprintf("%s/%s has no initialized dataset that moves by restore, which a backup could replace: nothing was changed",
 			spec.Application.Namespace, spec.Application.Name)
 	case spec.InsteadOf != "":
 		message = fmt.Sprintf("no dataset of %s/%s waits for the target of run %s: nothing was changed", spec.Application.Namespace,
@@ -115,7 +115,7 @@ func OutageEnded(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 }
 
 func SourceBack() *Blocker {
-	return &Blocker{Abort, snapshot.ReasonSourceBack, "the lost side is heard again: nothing was changed"}
+	return &Blocker{Abort, snapshot.ReasonSourceBack, "the lost site is connected again: nothing was changed"}
 }
 
 // outageUnconfirmed delays an automatic run while the outage is unconfirmed, or is not the only one.

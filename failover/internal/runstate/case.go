@@ -110,7 +110,7 @@ func (c *Case) retryDelay(failed *v1alpha1.RunStep) time.Duration {
 }
 
 func (c *Case) ResumeHint() string {
-	return fmt.Sprintf(". Go on with: tripodctl approve %s %s", c.Committed.Run.Name, snapshot.StepResume)
+	return fmt.Sprintf(". Continue with: tripodctl approve %s %s", c.Committed.Run.Name, snapshot.StepResume)
 }
 
 // AbortedBy returns the user who aborted this run or its parent, or is empty. Anyone who may create an

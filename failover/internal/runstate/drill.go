@@ -25,7 +25,7 @@ func DrillTarget(c *Case) (string, string) {
 		why += fmt.Sprintf("%s: %s; ", m.Cluster, reason)
 	}
 	if why == "" {
-		why = requested + ": holds no copy; "
+		why = requested + ": has no replica; "
 	}
 	return "", "no standby can be drilled: " + why + "start the drill again when one streams"
 }
@@ -39,11 +39,11 @@ func whyNotDrillable(c *Case, cluster string) string {
 		o, ok := snapshot.FreshObservation(c.Snapshot, d, cluster)
 		switch {
 		case snapshot.Member(d, cluster) == nil:
-			return "holds no copy of dataset " + d.Name
+			return "has no replica of dataset " + d.Name
 		case d.Status.Primary == cluster:
-			return "is the primary of dataset " + d.Name + ", which a drill leaves alone"
+			return "is the primary of dataset " + d.Name + ", which a drill never touches"
 		case !ok || o.State != v1alpha1.StateStreaming:
-			return "its copy of dataset " + d.Name + " does not stream"
+			return "its replica of dataset " + d.Name + " is not streaming"
 		}
 	}
 	return ""

@@ -200,7 +200,7 @@ func (j *Journal) NoteDecision() {
 	connected := metav1.NewMicroTime(j.input.Now.Add(-since))
 	st.Timeline.LastHeard = &connected
 	st.Measured = &v1alpha1.Measured{DetectSeconds: snapshot.FormatSeconds(since)}
-	j.Milestone(snapshot.MarkDetected, snapshot.NoteDecision, j.input.Committed.Run.Spec.From.Cluster, "the run is decided upon", since)
+	j.Milestone(snapshot.MarkDetected, snapshot.NoteDecision, j.input.Committed.Run.Spec.From.Cluster, "the hub decided to start the run", since)
 }
 
 // RecordAction records that a user's action was applied.

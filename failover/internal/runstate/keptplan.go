@@ -79,7 +79,7 @@ func (x *Step) RecordPlanEdits() {
 	}
 	// The annotation holds only the latest edits, which also bounds this loop.
 	for generation := max(kept.ObservedGeneration+1, plan.Generation-int64(len(editors))); generation <= plan.Generation; generation++ {
-		editor := cmp.Or(editors[generation], "a user whom only the audit log names")
+		editor := cmp.Or(editors[generation], "an unknown user (see the audit log)")
 		x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was edited by %s (generation %d); the run keeps its copy", name, editor, generation), 0)
 	}
 	kept.ObservedUID, kept.ObservedGeneration = plan.UID, plan.Generation

@@ -205,13 +205,13 @@ func restoredDatasets(c *Case) []*v1alpha1.Dataset {
 // requires another user's approval.
 func restoreTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, string) {
 	spec := c.Committed.Run.Spec
-	t, why := targets.Target{Cluster: spec.To.Cluster, NeedsApproval: "a restore gives up what was written after its backup"}, ""
+	t, why := targets.Target{Cluster: spec.To.Cluster, NeedsApproval: "a restore loses what was written after its backup"}, ""
 	for _, d := range moving {
 		switch class := c.Detection.Classes[t.Cluster]; {
 		case class != detection.Healthy:
 			why = "is " + snapshot.OrUnknown(class)
 		case snapshot.Member(d, t.Cluster) == nil:
-			why = "is no member of dataset " + snapshot.Key(d).String()
+			why = "is not a member of dataset " + snapshot.Key(d).String()
 		default:
 			why = backups.WhyUnusable(c.Snapshot, d, t.Cluster, spec.Backup)
 		}

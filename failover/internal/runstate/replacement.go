@@ -63,9 +63,9 @@ func ReplacementBlocker(c *Case) *Blocker {
 		return &Blocker{Action: Suspend}
 	case next != nil:
 		return &Blocker{pause, snapshot.ReasonReplaced,
-			fmt.Sprintf("run %s was ordered instead: to let this one go on, tripodctl run abort %s", next.Name, next.Name)}
+			fmt.Sprintf("run %s was requested instead: to continue this one, use tripodctl run abort %s", next.Name, next.Name)}
 	case resting && st.Phase == v1alpha1.RunPaused:
-		return &Blocker{Action: resume, Message: "the run that was ordered instead has ended and has changed nothing"}
+		return &Blocker{Action: resume, Message: "the run that was requested instead has ended and has changed nothing"}
 	}
 	return nil
 }
@@ -82,14 +82,14 @@ func awaitReplacedRun(c *Case) *Blocker {
 	case spec.InsteadOf == "":
 		return nil
 	case slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool { return Inherits(c, d) && d.Status.UnsettledAfter == 0 }):
-		return ending("run %s is of a hub of an older version, which did not note what its proofs rest on: bring its target back. Nothing was changed",
+		return ending("run %s was started by an older hub version, which did not record the basis of its fencing proofs: bring its target back. Nothing was changed",
 			spec.InsteadOf)
 	case old == nil:
 		return nil
 	case old.Spec.Application != spec.Application:
-		return ending("run %s is not of %s/%s: nothing was changed", old.Name, spec.Application.Namespace, spec.Application.Name)
+		return ending("run %s does not belong to %s/%s: nothing was changed", old.Name, spec.Application.Namespace, spec.Application.Name)
 	case old.Spec.Action.Planned() && !replacedRunEnded(c):
-		return ending("run %s is a %s and can go back: tripodctl run abort %s. Nothing was changed", old.Name, old.Spec.Action, old.Name)
+		return ending("run %s is a %s and can be rolled back: tripodctl run abort %s. Nothing was changed", old.Name, old.Spec.Action, old.Name)
 	case snapshot.Finished(old.Status.Phase) || isStalled(c, old) && old.Status.Phase == v1alpha1.RunPaused:
 		return nil
 	}
@@ -125,7 +125,7 @@ func inheritedDatasets(c *Case) []*v1alpha1.Dataset {
 // ReplacementHint tells the user how to choose another replica when the target cannot take over.
 func ReplacementHint(c *Case) string {
 	run := c.Committed.Run
-	return fmt.Sprintf("; or take another copy, or the old primary again: tripodctl failover %s/%s --instead-of %s",
+	return fmt.Sprintf("; or choose another replica or the old primary: tripodctl failover %s/%s --instead-of %s",
 		run.Spec.Application.Namespace, run.Spec.Application.Name, run.Name)
 }
 

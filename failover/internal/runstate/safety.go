@@ -27,7 +27,7 @@ func (c *Case) PlanBlocker() *Blocker {
 	}
 	if faults := planning.UnknownNames(c.Snapshot, planning.PlanOf(c.Snapshot, run)); len(faults) > 0 && run.Spec.Action != v1alpha1.ActionFailover {
 		return &Blocker{Abort, snapshot.ReasonPlanNames,
-			fmt.Sprintf("%s: nothing was changed. An operator mends that with: kubectl edit recoveryplan %s", snapshot.JoinFirst(faults), run.Spec.Plan)}
+			fmt.Sprintf("%s: nothing was changed. An operator can fix that with: kubectl edit recoveryplan %s", snapshot.JoinFirst(faults), run.Spec.Plan)}
 	}
 	return nil
 }

@@ -35,11 +35,11 @@ func (x *Step) RecordRequest() {
 		policy = planning.ApprovalPolicy(x.Snapshot, parent)
 	}
 	x.Status().Approvals = (*v1alpha1.RunApprovals)(policy.DeepCopy())
-	text := "ordered by " + cmp.Or(run.Spec.Requester, "the hub")
+	text := "requested by " + cmp.Or(run.Spec.Requester, "the hub")
 	if run.Spec.Impersonator != "" {
-		text = fmt.Sprintf("ordered by %s in the name of %s", run.Spec.Impersonator, run.Spec.Requester)
+		text = fmt.Sprintf("requested by %s on behalf of %s", run.Spec.Impersonator, run.Spec.Requester)
 	}
-	text += fmt.Sprintf("; approvals required for a question: %d", max(1, policy.Required))
+	text += fmt.Sprintf("; approvals required for each decision: %d", max(1, policy.Required))
 	if len(policy.Groups) > 0 {
 		text += ", of the groups " + strings.Join(policy.Groups, ", ")
 	}

@@ -112,7 +112,7 @@ func WhyRollBack(c *Case) (reason, message string) {
 		source, target := c.Detection.Classes[rd.PreviousPrimary], c.Detection.Classes[rd.Target]
 		switch {
 		case source == detection.Lost && closing:
-			return snapshot.ReasonSourceLost, fmt.Sprintf("%s was lost before the epoch was committed: a failover is decided upon by itself", rd.PreviousPrimary)
+			return snapshot.ReasonSourceLost, fmt.Sprintf("%s was lost before the epoch was committed: the hub will evaluate an automatic failover", rd.PreviousPrimary)
 		case source != detection.Healthy && source != detection.Unobservable && !closing:
 			return "", "" // there is nothing to return to: the target goes on
 		case target == detection.Lost:
@@ -123,7 +123,7 @@ func WhyRollBack(c *Case) (reason, message string) {
 		return snapshot.ReasonAborted, "aborted by " + by
 	}
 	if limit := pauseLimit(c); reason == "" && writesClosedFor(c) >= limit {
-		return snapshot.ReasonPauseLimit, fmt.Sprintf("writes were closed for %v and not open yet: %s", limit,
+		return snapshot.ReasonPauseLimit, fmt.Sprintf("writes were closed for %v and had not resumed: %s", limit,
 			cmp.Or(c.Committed.Run.BareMessage(), "the run was "+string(c.Committed.Run.Status.Phase)))
 	}
 	return reason, message

@@ -37,7 +37,7 @@ func Resources(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v1al
 		requireAll(&kinds, p, "kind", n.CustomKinds, k.CustomKinds)
 		for _, image := range n.Images {
 			if slices.Contains(k.MissingImages, image) {
-				Fail(&images, fmt.Sprintf("pods wait in vain for image %s, which placement %s names", image, p.Name))
+				Fail(&images, fmt.Sprintf("pods cannot pull image %s, which placement %s names", image, p.Name))
 			}
 		}
 		if p.Spec.WhenLost != v1alpha1.WhenLostMove {
@@ -52,9 +52,9 @@ func Resources(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v1al
 	}
 	switch {
 	case slices.Contains(k.Crowded, app.Namespace):
-		Fail(&capacity, "pods of namespace "+app.Namespace+" find no room there already")
+		Fail(&capacity, "pods of namespace "+app.Namespace+" are already unschedulable there")
 	case free.CPU.Sign() < 0 || free.Memory.Sign() < 0:
-		Fail(&capacity, fmt.Sprintf("with what runs in %s it would lack %s: add nodes or free some", active, Shortage(free)))
+		Fail(&capacity, fmt.Sprintf("with what runs in %s it would lack %s: add nodes or free up capacity", active, Shortage(free)))
 	}
 	return append(checks, capacity, storage, kinds, images)
 }
@@ -84,7 +84,7 @@ func endpointCheck(services []*v1alpha1.GlobalService, target string) v1alpha1.P
 func requireAll(c *v1alpha1.PreflightCheck, p *v1alpha1.Placement, what string, wanted, there []string) {
 	for _, name := range wanted {
 		if !slices.Contains(there, name) {
-			Fail(c, fmt.Sprintf("%s %s, which placement %s names, is not there", what, name, p.Name))
+			Fail(c, fmt.Sprintf("%s %s, which placement %s names, does not exist", what, name, p.Name))
 		}
 	}
 }

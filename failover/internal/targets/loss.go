@@ -64,8 +64,8 @@ func lossByTrail(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string, held,
 	}
 	soFar := snapshot.CeilSeconds(held + s.Config.Transit())
 	loss.Seconds = snapshot.CeilSeconds(held + s.Config.Transit() + s.Config.LeaseBound() + s.Config.Answer)
-	loss.Message = fmt.Sprintf("dataset %s: %s may lack what was acknowledged in %d s so far, and what is until %s is proven stopped, "+
-		"because %s; the bound is kept if that takes no longer than %v, else the run asks again",
+	loss.Message = fmt.Sprintf("dataset %s: %s may lack what was acknowledged in %d s so far, and any writes until %s is proven stopped, "+
+		"because %s; this limit holds if that takes no longer than %v; otherwise the run asks for approval again",
 		snapshot.Key(d), target, soFar, d.Status.Primary, outlives, s.Config.Answer)
 	return loss, soFar
 }
@@ -75,9 +75,9 @@ func lossByTrail(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string, held,
 func WhyOutlivesLease(s *snapshot.Snapshot, d *v1alpha1.Dataset, primary string) string {
 	switch {
 	case !replicas.IsGuarded(s, d, primary):
-		return fmt.Sprintf("not every process that can write to %s at %s is guarded, so it may go on writing", snapshot.Key(d), primary)
+		return fmt.Sprintf("not every process that can write to %s at %s is guarded, so it may continue writing", snapshot.Key(d), primary)
 	case replicas.InFailsafe(s, d):
-		return fmt.Sprintf("%s is not heard, and may go on writing to %s for as long as others pledge to it", primary, snapshot.Key(d))
+		return fmt.Sprintf("%s is disconnected, and may continue writing to %s while other clusters give it pledges", primary, snapshot.Key(d))
 	}
 	return ""
 }
@@ -99,7 +99,7 @@ func missingBytes(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) int6
 func lossByLag(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, outlives string) v1alpha1.LossEstimate {
 	behind, known := ReportedLag(s, d, target)
 	if !known {
-		return snapshot.UnboundedLoss(fmt.Sprintf("%s does not tell how far it is behind, and this leader has not seen it level with %s", target, d.Status.Primary))
+		return snapshot.UnboundedLoss(fmt.Sprintf("%s does not report its lag, and the hub leader has not seen it caught up with %s", target, d.Status.Primary))
 	}
 	// The lease counts for a connected primary too: it may fall silent just as the approval is given, and
 	// the target then stops following it.
@@ -157,7 +157,7 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 	lacks, known := LagAfterUnresolved(s, d, target)
 	if !known {
 		loss := snapshot.UnboundedLoss(fmt.Sprintf("%s was named the primary of %s and may have acknowledged writes, "+
-			"and this leader has not seen what %s holds of what came before", named, snapshot.Key(d), target))
+			"and the hub leader has not observed which earlier writes %s has", named, snapshot.Key(d), target))
 		return loss, loss.Seconds
 	}
 	stopsBy, soFar := s.Config.LeaseBound()+s.Config.Answer, lacks
@@ -166,7 +166,7 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 	}
 	loss := v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(soFar + stopsBy), Bytes: missingBytes(s, d, target)}
 	loss.Message = fmt.Sprintf("dataset %s: %s may lack what %s, which was named the primary, acknowledged until it is proven stopped: "+
-		"%d s at most if that takes no longer than %v, else the run asks again",
+		"%d s at most if that takes no longer than %v; otherwise the run asks for approval again",
 		snapshot.Key(d), target, named, loss.Seconds, s.Config.Answer)
 	return loss, snapshot.CeilSeconds(soFar)
 }

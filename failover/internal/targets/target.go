@@ -53,7 +53,7 @@ func ChooseBetween(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	for _, m := range datasets[0].Spec.Members {
 		c, reason := Evaluate(s, det, app, datasets, m.Cluster)
 		if site, _ := s.Fleet.Cluster(m.Cluster); reason == "" && !detection.MayTarget(site, from, to) {
-			reason = "is not where the run goes to"
+			reason = "is not the run's target"
 		}
 		if reason != "" {
 			if m.Cluster != datasets[0].Status.Primary {
@@ -87,7 +87,7 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 	}
 	for _, d := range datasets {
 		if snapshot.Member(d, name) == nil {
-			return c, "holds no copy of dataset " + snapshot.Key(d).String()
+			return c, "has no replica of dataset " + snapshot.Key(d).String()
 		}
 		if d.Status.Primary == name {
 			return c, "is the primary"

@@ -61,7 +61,7 @@ func hostFault(host string) string {
 			return fmt.Sprintf("spec.host %+q is not ASCII: write an international name in its xn-- form", host)
 		default:
 			return fmt.Sprintf(
-				"spec.host %q is no DNS name: write labels of up to 63 letters, digits and inner '-' between single dots, without scheme, port or space", host)
+				"spec.host %q is not a DNS name: write labels of up to 63 letters, digits and inner '-' between single dots, without scheme, port or space", host)
 		}
 	}
 	return ""
@@ -84,7 +84,7 @@ func targetFault(cluster, host string) string {
 	case !label.MatchString(cluster):
 		return fmt.Sprintf("spec.endpoints has the cluster %q, which cannot be a cluster's name: take one from `kubectl get clusters`", cluster)
 	case len(cluster)+1+len(traffic.CanonicalHost(host)) > longestName:
-		return fmt.Sprintf("spec.host %q leaves no room for the SRV target %s.HOST within %d characters: shorten the host", host, cluster, longestName)
+		return fmt.Sprintf("spec.host %q is too long for the SRV target %s.HOST within %d characters: shorten the host", host, cluster, longestName)
 	}
 	return ""
 }

@@ -29,7 +29,7 @@ func (s *Server) followStored(ctx context.Context) {
 			led = time.Now()
 		case time.Since(led) >= leaderPatience:
 			if read := s.readStored(ctx); s.stored.Swap(read) == nil && read != nil {
-				s.config.Log.Warn("this member finds no leader, and answers names from its own disk", "hosts", len(read.hosts))
+				s.config.Log.Warn("this member has no leader, and answers DNS queries from its local data", "hosts", len(read.hosts))
 			}
 		}
 		select {
@@ -53,7 +53,7 @@ func (s *Server) readCurrent(ctx context.Context) *names {
 func (s *Server) readStored(ctx context.Context) *names {
 	routes, err := s.storedRoutes(ctx)
 	if err != nil {
-		s.config.Log.Debug("names are not answered from this member's disk", "error", err)
+		s.config.Log.Debug("this member cannot answer DNS queries from its local data", "error", err)
 		return nil
 	}
 	return namesOf(routes, 1)

@@ -185,7 +185,7 @@ func TestASlowDriverHoldsUpNoOtherDriverAndNoOtherService(t *testing.T) {
 		b.route("slow", "c", "Local", "Outside")
 		b.has(b.local, "[n/slow:[c]]")
 		pass(callTimeout)
-		b.says("slow", "False DriverFailed: driver Outside has failed, and is tried again: no answer within 15s")
+		b.says("slow", "False DriverFailed: driver Outside has failed, and will be retried: no answer within 15s")
 
 		b.outside.have(nil)
 		pass(callTimeout + longestPause)
@@ -201,7 +201,7 @@ func TestAFailingDriverIsTriedAgainWithPausesAndANewRouteAtOnce(t *testing.T) {
 		pass(time.Second)
 		b.route("web", "a", "Outside")
 		pass(time.Minute)
-		b.says("web", "False DriverFailed: driver Outside has failed, and is tried again: request")
+		b.says("web", "False DriverFailed: driver Outside has failed, and will be retried: request")
 		if calls := b.outside.called(); calls < 10 || calls > 30 {
 			b.t.Errorf("%d calls in a minute", calls)
 		}

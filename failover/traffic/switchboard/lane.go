@@ -142,7 +142,7 @@ func (l *lane) do(ctx context.Context, service string) bool {
 	}
 	failed := err != nil && !errors.Is(err, traffic.ErrOff)
 	if failed && before.err == nil && ctx.Err() == nil {
-		l.board.config.Log.Warn("a traffic driver failed, and is tried again", "driver", l.Name, "service", service, "epoch", route.Epoch, "error", err)
+		l.board.config.Log.Warn("a traffic driver failed, and will be retried", "driver", l.Name, "service", service, "epoch", route.Epoch, "error", err)
 	}
 	l.returned(service, route, err)
 	l.board.tell(service)
@@ -195,7 +195,7 @@ func (l *lane) retain(ctx context.Context) bool {
 	l.mu.Unlock()
 	err := l.call(ctx, func(ctx context.Context) error { return l.Driver.Retain(ctx, services) })
 	if err != nil && ctx.Err() == nil {
-		l.board.config.Log.Warn("a traffic driver failed to forget old routes, and is tried again", "driver", l.Name, "error", err)
+		l.board.config.Log.Warn("a traffic driver failed to forget old routes, and will be retried", "driver", l.Name, "error", err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

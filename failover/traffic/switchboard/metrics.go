@@ -19,7 +19,7 @@ func newMetrics(registerer prometheus.Registerer) *metrics {
 			Name: "tripod_traffic_calls_total", Help: "Calls of a traffic driver, by result: done or failed.",
 		}, []string{"driver", "result"}),
 		behind: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "tripod_traffic_routes_behind", Help: "Routes that a traffic driver has not carried out or withdrawn yet.",
+			Name: "tripod_traffic_routes_behind", Help: "Routes that a traffic driver has not applied or withdrawn yet.",
 		}, []string{"driver"}),
 	}
 	if registerer != nil {

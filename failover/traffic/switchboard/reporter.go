@@ -114,10 +114,10 @@ func (r *reporter) switched(g *v1alpha1.GlobalService) (c metav1.Condition, know
 		case errors.Is(p.err, traffic.ErrOff):
 			off = append(off, fmt.Sprintf("driver %s on the leader: %v", l.Name, p.err))
 		case p.err != nil:
-			failed = append(failed, fmt.Sprintf("driver %s has failed, and is tried again: %.300s", l.Name, p.err))
+			failed = append(failed, fmt.Sprintf("driver %s has failed, and will be retried: %.300s", l.Name, p.err))
 		case p.has(route):
 		case !p.behindSince.IsZero() && behind >= slowAfter:
-			slow = append(slow, fmt.Sprintf("driver %s has not carried the route out within %v, and is waited for", l.Name, slowAfter))
+			slow = append(slow, fmt.Sprintf("driver %s has not applied the route within %v; still waiting", l.Name, slowAfter))
 		default:
 			waiting = true
 			r.queue.AddAfter(route.Service, slowAfter/4)
@@ -131,7 +131,7 @@ func (r *reporter) switched(g *v1alpha1.GlobalService) (c metav1.Condition, know
 	case len(off) > 0:
 		return metav1.Condition{Status: metav1.ConditionUnknown, Reason: "DriverOff", Message: strings.Join(off, "; ")}, !waiting
 	}
-	return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Switched", Message: "every driver has carried the route out"}, !waiting
+	return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Switched", Message: "every driver has applied the route"}, !waiting
 }
 
 func notSwitched(reason string, faults ...string) metav1.Condition {

@@ -22,7 +22,7 @@ func TestS30ARejectionAnswersOneLoss(t *testing.T) {
 	must(t)(f.Tripodctl(t.Context(), "approve", run, "--reject", "--comment", "the power is coming back"))
 	f.endsFor(t, run, v1alpha1.RunAborted, "Rejected")
 	must(t)(f.Tripodctl(t.Context(), "hold", standby, "--clear"))
-	f.awaitNotReady(t, "stands until "+primary+" is heard again")
+	f.awaitNotReady(t, "the rejection applies until "+primary+" recovers")
 	noError(t, f.Throughout(t.Context(), leaseTTL, "the rejection stands", unmoved(f, before, primary)))
 
 	noError(t, f.Repair(t.Context()))
@@ -88,7 +88,7 @@ wait: {condition: 'datasets.exists(d, d.metadata.namespace == "pay" && d.status.
 	}
 	f.cannotBeDeleted(t, run)
 	_, err := f.atHub(t, "-n", "pay", "delete", "application", "ledger", "--dry-run=server")
-	saysError(t, err, "run "+run+" is under way")
+	saysError(t, err, "run "+run+" is in progress")
 	loss, err := f.Inject(t.Context(), fault.Fault{Kind: fault.PowerOff, Center: first})
 	noError(t, err)
 	f.endsFor(t, run, v1alpha1.RunAborted, "TargetLost")

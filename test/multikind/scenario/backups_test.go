@@ -190,7 +190,7 @@ func TestS59ARestoreBesideAReplicatedVolume(t *testing.T) {
 	must(t)(askScribe(t.Context(), scribe, "mistake"))
 
 	run := f.order(t, "restore", p.Name(), "--from", good.Name, "--to", target)
-	f.comesTo(t, run, v1alpha1.RunAwaitingApproval, "beside the application")
+	f.comesTo(t, run, v1alpha1.RunAwaitingApproval, "alongside the application")
 	must(t)(f.Tripodctl(t.Context(), "approve", run, "--kubeconfig", approver))
 	message := f.awaitRunTo(t, run, "is completed", inPhase(v1alpha1.RunCompleted)).Status.Message
 	t.Log(must(t)(f.Tripodctl(t.Context(), "run", run)))

@@ -31,6 +31,6 @@ func TestATeamMovesItsOwnApplication(t *testing.T) {
 		t.Fatal(err)
 	}
 	run := strings.Fields(out)[1]
-	says(t, must(t)(f.Tripodctl(t.Context(), "--kubeconfig", team, "report", run)), "verified", "ordered by pay:tom", "they balance")
+	says(t, must(t)(f.Tripodctl(t.Context(), "--kubeconfig", team, "report", run)), "verified", "requested by pay:tom", "they balance")
 	audit(t, b)
 }

@@ -12,7 +12,7 @@ func CheckVersion(major, minor int) error {
 	case major < 15:
 		return fmt.Errorf("PostgreSQL %d is too old: a guard needs 15.13, 16.9, 17.5 or newer", major)
 	case minor < firstMinor[major]:
-		return fmt.Errorf("PostgreSQL %d.%d can answer a commit too early after a start: take an image of %[1]d.%[3]d or newer", major, minor, firstMinor[major])
+		return fmt.Errorf("PostgreSQL %d.%d can acknowledge a commit too early after a start: use an image of %[1]d.%[3]d or newer", major, minor, firstMinor[major])
 	}
 	return nil
 }
