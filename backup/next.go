@@ -57,7 +57,7 @@ func (t turn) follow(b *v1alpha1.Backup) {
 	report, taking := t.Reports[b.Name], b.Phase == v1alpha1.BackupTaking
 	switch store := t.status.Store(b.Store); {
 	case taking && t.moved(b):
-		t.enter(b, v1alpha1.BackupFailed, "the application began to move while the backup was taken")
+		t.enter(b, v1alpha1.BackupFailed, "the application began to move to another cluster while the backup was running")
 	case report.Outcome == Failed:
 		t.fail(b, report.Message)
 	case report.Outcome == Succeeded && taking:

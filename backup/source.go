@@ -20,7 +20,7 @@ func SourceOf(policy *v1alpha1.BackupPolicy, app *v1alpha1.Application, datasets
 		s.Epoch += d.Status.Epoch
 		active = append(active, d.Status.Primary)
 		if d.Status.Phase != v1alpha1.DatasetSteady {
-			s.Obstacle = fmt.Sprintf("dataset %s has no primary that serves", d.Name)
+			s.Obstacle = fmt.Sprintf("dataset %s has no primary that is serving", d.Name)
 		}
 	}
 	if len(app.DatasetNames()) == 0 {
@@ -37,9 +37,9 @@ func SourceOf(policy *v1alpha1.BackupPolicy, app *v1alpha1.Application, datasets
 	case len(datasets) < len(app.DatasetNames()):
 		s.Obstacle = "a dataset of the application does not exist"
 	case len(active) == 0:
-		s.Obstacle = "the application is active nowhere: give it a Dataset, of driver velero if it has no other"
+		s.Obstacle = "the application is not active in any cluster: add a Dataset to it (use the driver velero if it has no database)"
 	case len(active) > 1:
-		s.Obstacle = fmt.Sprintf("the application is active in %s, and a backup is of one cluster", strings.Join(active, " and "))
+		s.Obstacle = fmt.Sprintf("the application is active in %s, but a backup can cover only one cluster", strings.Join(active, " and "))
 	default:
 		s.Cluster = active[0]
 	}

@@ -61,7 +61,7 @@ func (t turn) unwritable(store string) string {
 	locations, answers := t.Locations[cluster]
 	switch l, found := locations[store]; {
 	case !slices.Contains(t.spec.Stores, store):
-		return "it has left spec.stores"
+		return "it was removed from spec.stores"
 	case t.Source.Obstacle != "":
 		return t.Source.Obstacle
 	case !answers:
@@ -72,7 +72,7 @@ func (t turn) unwritable(store string) string {
 		return fmt.Sprintf("it is not offered to policies in cluster %s: there, kubectl -n velero label backupstoragelocation %s %s=CENTER",
 			cluster, store, LabelCenter)
 	case l.Fault != "":
-		return fmt.Sprintf("Velero in cluster %s does not reach it: %s", cluster, l.Fault)
+		return fmt.Sprintf("Velero in cluster %s cannot reach it: %s", cluster, l.Fault)
 	case l.ReadOnly:
 		return fmt.Sprintf("its BackupStorageLocation in cluster %s is read-only", cluster)
 	}
@@ -96,10 +96,10 @@ func (t turn) judgeFresh() {
 	case last == nil:
 		t.condition(v1alpha1.ConditionFresh, "NoGoodBackup", "no backup outside the application's center has passed its check and can be read: "+see)
 	case t.Now.Sub(last.Time) > t.spec.MaxAge():
-		t.condition(v1alpha1.ConditionFresh, "TooOld", fmt.Sprintf("the newest good backup outside the application's center is of %s, more than %v ago: %s",
+		t.condition(v1alpha1.ConditionFresh, "TooOld", fmt.Sprintf("the newest good backup outside the application's center was taken at %s, more than %v ago: %s",
 			last.UTC().Format(time.RFC3339), t.spec.MaxAge(), see))
 	default:
-		t.condition(v1alpha1.ConditionFresh, "", "the newest good backup outside the application's center is of "+last.UTC().Format(time.RFC3339))
+		t.condition(v1alpha1.ConditionFresh, "", "the newest good backup outside the application's center was taken at "+last.UTC().Format(time.RFC3339))
 	}
 }
 
@@ -122,15 +122,15 @@ func (t turn) misstored() (reason, message string) {
 		store := t.status.Store(name)
 		switch failed := t.newest(name, v1alpha1.BackupFailed); {
 		case store.Message != "":
-			return "StoreUnavailable", fmt.Sprintf("store %s gets no backup: %s", name, store.Message)
+			return "StoreUnavailable", fmt.Sprintf("store %s is not receiving backups: %s", name, store.Message)
 		case store.Center == "":
-			return "CenterUnknown", fmt.Sprintf("the clusters differ in the label %s of store %s: give it the same value in all", LabelCenter, name)
+			return "CenterUnknown", fmt.Sprintf("the label %s of store %s differs between clusters: set the same value in all of them", LabelCenter, name)
 		case store.Failures > 0 && failed != nil:
 			return "BackupsFail", fmt.Sprintf("backup %s has failed: %s", failed.Name, failed.Message)
 		case int64(store.LockedDays)*24 < int64(longest):
 			return "NotLocked",
 				fmt.Sprintf("backups are kept for %d hours, and store %s locks them for %d days (%s): give its bucket a default retention in COMPLIANCE mode of %d days",
-					longest, name, store.LockedDays, cmp.Or(t.Locations[t.Source.Cluster][name].LockNote, "no agent has asked it yet"), (longest+23)/24)
+					longest, name, store.LockedDays, cmp.Or(t.Locations[t.Source.Cluster][name].LockNote, "no agent has checked it yet"), (longest+23)/24)
 		}
 		centers[store.Center] = true
 	}

@@ -36,7 +36,7 @@ type whereabouts struct {
 func (w *whereabouts) ApplicationState(ctx context.Context, namespace, name string, strict bool) (gateway.ApplicationState, error) {
 	if err := w.confirm(ctx, strict); err != nil {
 		return gateway.ApplicationState{},
-			fmt.Errorf("this hub member cannot ask a majority of the hub where it is active: %w; ask another member, or go to /clusters/NAME", err)
+			fmt.Errorf("this hub member cannot reach a quorum to find the application's active cluster: %w; ask another member, or go to /clusters/NAME", err)
 	}
 	state, err := w.committed.Application(ctx, namespace, name)
 	if err != nil {

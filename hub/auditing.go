@@ -83,7 +83,7 @@ func (m *Member) publishAudit(ctx context.Context) error {
 	for {
 		if head := m.audit.Head(); head != published {
 			if err := publishHead(ctx, api, head); err != nil {
-				m.logger.Info("head of the audit log is not published yet", "sequence", head.Sequence, "error", err)
+				m.logger.Info("cannot publish the head of the audit log yet", "sequence", head.Sequence, "error", err)
 			} else {
 				published = head
 			}

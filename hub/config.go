@@ -40,84 +40,84 @@ const (
 
 // Config is the small file that a hub member is started with.
 type Config struct {
-	// Name of this member; it is one of Members and never changes.
+	// Name is the name of this hub member. It must be listed in members, and it never changes.
 	Name string `json:"name"`
-	// DataDir holds everything this member keeps. It survives restarts.
+	// DataDir is the directory for all of this member's data. It must be on a durable disk.
 	DataDir string `json:"dataDir"`
-	// Bootstrap is true on exactly one member of a new hub: it makes the hub's
-	// CA and forms the first Raft configuration.
+	// Bootstrap must be true on exactly one member of a new hub. That member creates the hub's CA and the first Raft
+	// configuration.
 	Bootstrap bool `json:"bootstrap,omitempty"`
-	// HubTokenFile holds the secret that all members share. With it a new member
-	// proves itself to the bootstrap member, and the other way round.
+	// HubTokenFile is a file with the secret that all members share. A new member and the bootstrap member use it to
+	// authenticate each other.
 	HubTokenFile string `json:"hubTokenFile"`
-	// Members are members of the hub, this one included: all of a new hub, and
-	// later enough of them to find the others. Who is a member is what the hub has
-	// committed (tripodctl hub members), not this list.
+	// Members lists hub members, including this one. A new hub must list all members; later, the list only serves to find
+	// the others. `tripodctl hub members` shows the actual membership.
 	Members []MemberConfig `json:"members"`
-	// Listen is the IP address that this member listens on, if its address in Members
-	// is not one of its machine, as behind a Service. 0.0.0.0 is every interface.
+	// Listen is the IP address to listen on if the member's address does not belong to its machine, for example behind a
+	// Service. 0.0.0.0 means every interface.
 	Listen string `json:"listen,omitempty"`
-	// PreferredCenter is where the leader should be; empty is anywhere.
+	// PreferredCenter is the center in which the hub leader should run. If it is empty, the leader may run anywhere.
 	PreferredCenter string `json:"preferredCenter,omitempty"`
-	// RemoveDeadMembersAfter is after how long a member that does not answer is
-	// removed, for instance 72h; empty is never.
+	// RemoveDeadMembersAfter is how long a member may be unreachable before it is removed, for example 72h. The minimum is
+	// 1h. By default, no member is removed.
 	RemoveDeadMembersAfter metav1.Duration `json:"removeDeadMembersAfter,omitempty,omitzero"`
-	// DrillTimeout is how long a drill may take to copy, promote and read one dataset;
-	// the same on every member. The default, and the least, is 15m.
+	// DrillTimeout is how long a drill may take to copy, promote and read one dataset. It must be the same on every
+	// member. The default and minimum is 15m.
 	DrillTimeout metav1.Duration `json:"drillTimeout,omitempty,omitzero"`
-	// Profile is LAN (default), WAN, which multiplies every timeout, or Fast, which shortens leases.
+	// Profile selects the timeouts: LAN (the default), WAN, which lengthens every timeout, or Fast, which shortens leases.
 	Profile string `json:"profile,omitempty"`
-	// Traffic has the settings of each traffic driver, by its name. Only the driver reads them.
+	// Traffic has the settings of each traffic driver, by driver name.
 	Traffic map[string]json.RawMessage `json:"traffic,omitempty"`
-	// DNS is the released place of traffic.dns. Give one of the two.
+	// DNS configures the built-in DNS server. It is the older form of traffic.dns; set only one of the two.
 	DNS dns.Settings `json:"dns,omitempty"`
-	// Probes are where the leader may ask whether the endpoints of global services answer;
-	// the same on every member. Empty probes nothing.
+	// Probes lists the networks and ports in which the leader may probe the endpoints of global services. It must be the
+	// same on every member. By default, nothing is probed.
 	Probes []ProbeConfig `json:"probes,omitempty"`
-	// StoreQuota bounds what is in use of the database, for instance 8Gi, which is
-	// the default; the same on every member. Over it the hub refuses what grows.
+	// StoreQuota limits the used size of the hub's database. Above the limit, the hub refuses writes that add data. It
+	// must be the same on every member. The default is 8Gi.
 	StoreQuota *resource.Quantity `json:"storeQuota,omitempty"`
-	// StoreHistory is for how long superseded revisions stay if the API servers do
-	// not drop them before, which they do every five minutes; default 1h.
+	// StoreHistory is how long old revisions are kept, unless the API servers compact them earlier, which they do every
+	// five minutes. The default is 1h.
 	StoreHistory metav1.Duration `json:"storeHistory,omitempty,omitzero"`
-	// StoreHistoryRevisions is how many stay at most; 0 is any number.
+	// StoreHistoryRevisions is the maximum number of old revisions to keep. 0 means no limit.
 	StoreHistoryRevisions int64 `json:"storeHistoryRevisions,omitempty"`
-	// EncryptionConfigFile is an apiserver.config.k8s.io/v1 EncryptionConfiguration
-	// of your own, for instance with a KMS; the same on every member. Empty encrypts
-	// everything with keys that the hub makes and gives to joining members.
+	// EncryptionConfigFile is your own apiserver.config.k8s.io/v1 EncryptionConfiguration, for example with a KMS. It must
+	// be the same on every member. By default, the hub encrypts everything with keys that it generates and gives to
+	// joining members.
 	EncryptionConfigFile string `json:"encryptionConfigFile,omitempty"`
-	// AuthenticationConfigFile is an apiserver.config.k8s.io/v1
-	// AuthenticationConfiguration: OIDC issuers, as many as there are, with CEL. The
-	// same on every member; changes act without a restart, but for anonymous. Empty
-	// believes certificates and tokens of the hub's own only.
+	// AuthenticationConfigFile is an apiserver.config.k8s.io/v1 AuthenticationConfiguration with OIDC issuers. It must be
+	// the same on every member. Changes apply without a restart, except those to anonymous. By default, the hub accepts
+	// only its own certificates and tokens.
 	AuthenticationConfigFile string `json:"authenticationConfigFile,omitempty"`
-	// Console says how the console signs people in, and what its reports compare with.
+	// Console configures how users sign in to the console, and the targets that its reports compare with.
 	Console console.Settings `json:"console,omitempty,omitzero"`
-	// AuditPolicyFile is an audit.k8s.io/v1 Policy (--audit-policy-file); empty
-	// records metadata of all requests, and plans, runs and approvals with content.
+	// AuditPolicyFile is an audit.k8s.io/v1 Policy (--audit-policy-file). By default, the hub records the metadata of all
+	// requests, and the content of plans, runs and approvals.
 	AuditPolicyFile string `json:"auditPolicyFile,omitempty"`
-	// Audit says where audit events go.
+	// Audit configures where audit events are written.
 	Audit AuditConfig `json:"audit,omitempty,omitzero"`
-	// Tracing says where traces go; empty makes none.
+	// Tracing configures where traces are sent. By default, tracing is off.
 	Tracing tracing.Config `json:"tracing,omitempty,omitzero"`
-	// View bounds the history of the view.
+	// View limits the history of the fleet view.
 	View ViewConfig `json:"view,omitempty,omitzero"`
-	// Terminal bounds the recordings of terminal sessions.
+	// Terminal limits the recordings of terminal sessions.
 	Terminal TerminalConfig `json:"terminal,omitempty,omitzero"`
-	// DirectAccess limits where clusters in mode Direct may be.
+	// DirectAccess limits the addresses of clusters in access mode Direct.
 	DirectAccess DirectAccessConfig `json:"directAccess,omitempty,omitzero"`
-	// StepAccess lets steps of plans call servers on the members' own machines.
+	// StepAccess allows plan steps to call servers on the hub members' own machines.
 	StepAccess StepAccessConfig `json:"stepAccess,omitempty,omitzero"`
-	// Drivers are the dataset drivers that run beside the agents (their --drivers), by
-	// name; the same on every member. A dataset of any other driver than these and
-	// the built-in ones is refused.
+	// Drivers names the external dataset drivers that run next to the agents (the agents' --drivers flag). It must be the
+	// same on every member. The hub refuses a dataset whose driver is neither listed nor built in.
 	Drivers []string `json:"drivers,omitempty"`
 }
 
 // MemberConfig is one hub member as everyone else reaches it.
 type MemberConfig struct {
-	Name   string `json:"name"`
+	// Name is the member's name: lower-case letters, digits and hyphens.
+	Name string `json:"name"`
+	// Region is the region in which the member runs.
 	Region string `json:"region"`
+	// Center is the data center in which the member runs.
 	Center string `json:"center"`
 	// Address is a host name or an IP address without a port.
 	Address string `json:"address"`
@@ -189,7 +189,7 @@ func (c Config) Validate() error {
 	var wrong []error
 	add := func(format string, args ...any) { wrong = append(wrong, fmt.Errorf(format, args...)) }
 	if c.DataDir == "" {
-		add("dataDir is empty: name a folder on a durable disk")
+		add("dataDir is empty: specify a directory on a durable disk")
 	}
 	if c.HubTokenFile == "" {
 		add("hubTokenFile is empty: name a file with the secret all members share, for instance made by `openssl rand -hex 32`")
@@ -198,13 +198,13 @@ func (c Config) Validate() error {
 		add("profile is %q: use LAN, WAN or Fast", c.Profile)
 	}
 	if !slices.ContainsFunc(c.Members, func(m MemberConfig) bool { return m.Name == c.Name }) {
-		add("name is %q, which members does not list: it says which of the members this one is", c.Name)
+		add("name is %q, which is not listed in members: it must be the name of this member's own entry", c.Name)
 	}
 	switch {
 	case len(c.Members) == 0:
 		add("members is empty: list every member of the hub with name, region, center and address")
 	case c.Bootstrap && len(c.Members)%2 == 0:
-		add("members has %d entries: an even number survives no more losses than one less", len(c.Members))
+		add("members has %d entries: an even number of members tolerates no more failures than the odd number below it", len(c.Members))
 	}
 	names, addresses := map[string]bool{}, map[string]bool{}
 	for i, m := range c.Members {
@@ -212,7 +212,7 @@ func (c Config) Validate() error {
 			add("members[%d]: %w", i, err)
 		}
 		if names[m.Name] || addresses[m.Address] {
-			add("members[%d] (%s, %s) stands twice", i, m.Name, m.Address)
+			add("members[%d] (%s, %s) is listed twice", i, m.Name, m.Address)
 		}
 		names[m.Name], addresses[m.Address] = true, true
 	}
@@ -229,7 +229,7 @@ func (c Config) Validate() error {
 		add("storeHistoryRevisions is %d: clients that watch must be able to catch up; use 1000 at least, or leave it out", c.StoreHistoryRevisions)
 	}
 	if quota := c.StoreQuota; quota != nil && quota.Value() < smallestQuota {
-		add("storeQuota is %v: there is no database without a limit, and one under 64Mi is full of the hub's own objects; leave it out for 8Gi", quota)
+		add("storeQuota is %v: the quota cannot be disabled and must be at least 64Mi; omit it for the default of 8Gi", quota)
 	}
 	if err := errors.Join(c.Audit.validate(), c.Tracing.Validate(), c.View.validate(), c.Terminal.validate()); err != nil {
 		wrong = append(wrong, err)

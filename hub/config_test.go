@@ -43,7 +43,7 @@ func TestLoadConfig(t *testing.T) {
 		},
 		"a name that is no member is refused": {
 			change: func(s string) string { return strings.Replace(s, "name: hub-a\ndata", "name: hub-x\ndata", 1) },
-			want:   `name is "hub-x", which members does not list`,
+			want:   `name is "hub-x", which is not listed in members`,
 		},
 		"an even number of first members is refused": {
 			change: func(s string) string {
@@ -82,11 +82,11 @@ func TestLoadConfig(t *testing.T) {
 		"a quota may have a unit": {change: func(s string) string { return s + "storeQuota: 16Gi\n" }},
 		"a store without a quota is refused": {
 			change: func(s string) string { return s + "storeQuota: 0\n" },
-			want:   "there is no database without a limit",
+			want:   "the quota cannot be disabled",
 		},
 		"an address that stands twice is refused": {
 			change: func(s string) string { return strings.Replace(s, "192.0.2.3", "192.0.2.2", 1) },
-			want:   "stands twice",
+			want:   "is listed twice",
 		},
 		"a missing token is explained": {
 			change: func(s string) string { return strings.Replace(s, "hubTokenFile: /etc/tripod/hub-token\n", "", 1) },

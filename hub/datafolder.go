@@ -21,11 +21,11 @@ func (m *Member) openDataFolder(context.Context) (err error) {
 // the process releases the lock.
 func lockDataDirectory(path string) (*os.File, error) {
 	if err := os.MkdirAll(path, 0o755); err != nil {
-		return nil, fmt.Errorf("%w: dataDir must be a folder that this user can write", err)
+		return nil, fmt.Errorf("%w: dataDir must be a directory that this user can write", err)
 	}
 	lock, err := os.OpenFile(filepath.Join(path, "LOCK"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("lock %s: %w: dataDir must be a folder that this user can write", path, err)
+		return nil, fmt.Errorf("lock %s: %w: dataDir must be a directory that this user can write", path, err)
 	}
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		_ = lock.Close() // nothing was written
@@ -43,7 +43,7 @@ func remedy(err error, self MemberConfig) error {
 		return fmt.Errorf("%w: the address of %s in members (%s) must be one of this machine, or else listen must be; `ip address` lists them",
 			err, self.Name, self.Address)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("%w: ports below 1024 need root or CAP_NET_BIND_SERVICE, files need to be this user's", err)
+		return fmt.Errorf("%w: ports below 1024 need root or CAP_NET_BIND_SERVICE, and files must be accessible to this user", err)
 	default:
 		return err
 	}

@@ -51,7 +51,7 @@ func (c Config) validateDrivers() error {
 		case !memberName.MatchString(name):
 			return fmt.Errorf("drivers[%d] is %q: use lower-case letters, digits and '-', as in the agents' --drivers", i, name)
 		case slices.Contains(c.Drivers[:i], name):
-			return fmt.Errorf("drivers[%d] (%s) stands twice", i, name)
+			return fmt.Errorf("drivers[%d] (%s) is listed twice", i, name)
 		}
 	}
 	return nil

@@ -30,7 +30,8 @@ func (m *Member) openEncryption(context.Context) (err error) {
 	}
 	keys := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Namespace: "tripod", Subsystem: "encryption", Name: "keys",
-		Help: "Keys of the hub's own that are in force here: 0 keeps objects in plain text, 2 or more is a rotation under way or cut short.",
+		Help: "Number of hub-managed encryption keys active on this member: 0 means objects are not encrypted, " +
+			"2 or more means a rotation is running or was interrupted.",
 	}, func() float64 {
 		ring, err := encryption.ParseRing(m.identity.Encryption())
 		if err != nil {

@@ -358,7 +358,7 @@ func (f *fleet) leaks(key string) {
 	right := readText(t, path)
 	f.write(path, string(text))
 	founding := Founding{Config: restored, Backup: file, Logger: slog.New(slog.DiscardHandler)}
-	if _, err := founding.Draft(t.Context()); err == nil || !strings.Contains(err.Error(), key) || !strings.Contains(err.Error(), "folder pki") {
+	if _, err := founding.Draft(t.Context()); err == nil || !strings.Contains(err.Error(), key) || !strings.Contains(err.Error(), "pki directory") {
 		t.Errorf("a restore without the key: %v", err)
 	}
 	f.write(path, right)

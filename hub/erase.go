@@ -48,9 +48,9 @@ func Erase(_ context.Context, config Config, confirmed bool, out io.Writer) erro
 			}
 		}
 	}
-	fmt.Fprintf(out, "Yours to keep or delete: the audit log, backups, the configuration file and %s.\n", config.HubTokenFile)
+	fmt.Fprintf(out, "Not erased (keep or delete them yourself): the audit log, backups, the configuration file and %s.\n", config.HubTokenFile)
 	if !confirmed {
-		fmt.Fprintln(out, "Nothing was changed: add --yes. No backup can be read without a copy of the folder pki.")
+		fmt.Fprintln(out, "Nothing was changed: add --yes. No backup can be read without a copy of the pki directory.")
 		return nil
 	}
 	return os.Remove(lock.Name())

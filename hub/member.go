@@ -105,7 +105,7 @@ func newMember(ctx context.Context, config Config, logger *slog.Logger, metrics 
 		do   func(context.Context) error
 	}{
 		// 0. A place of our own.
-		{"data folder", m.openDataFolder},
+		{"data directory", m.openDataFolder},
 		// 1. Who we are: nothing is said or heard without a certificate.
 		{"identity", m.openIdentity},
 		{"encryption", m.openEncryption},

@@ -77,7 +77,8 @@ func (s standing) Add(ctx context.Context, request *hubv1.AddMemberRequest) erro
 	}
 	for _, other := range s.store.Membership().List() {
 		if other.Address == m.Address {
-			return status.Errorf(codes.InvalidArgument, "address %s is that of member %s: remove that one first, or give the new one its own", m.Address, other.Name)
+			return status.Errorf(codes.InvalidArgument, "address %s belongs to member %s: remove that member first, or give the new member a different address",
+				m.Address, other.Name)
 		}
 	}
 	return asStatus(s.autopilot.Add(ctx, m.stored(), request.GetReplaces()))
@@ -110,7 +111,7 @@ func asStatus(err error) error {
 	case errors.Is(err, member.ErrRefused), errors.Is(err, member.ErrIsLeader):
 		return status.Error(codes.FailedPrecondition, err.Error())
 	default:
-		return status.Error(codes.Unavailable, fmt.Sprintf("%v: look with tripodctl hub status whether it is done before you repeat it", err))
+		return status.Error(codes.Unavailable, fmt.Sprintf("%v: check with tripodctl hub status whether the change was applied before you retry", err))
 	}
 }
 

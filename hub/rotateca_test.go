@@ -332,7 +332,7 @@ func TestTheCAIsReplacedWithoutAnOutage(t *testing.T) {
 	f.start(c)
 	f.api(c)
 	begun = f.rotateCA(b, &hubv1.RotateAuthorityRequest{Begin: true})
-	f.expect(begun, "issue", "its agent 0 is of a version")
+	f.expect(begun, "issue", "its agent 0 runs a version")
 	for _, p := range f.members {
 		if got := f.trusts(p); !slices.Equal(got, []string{begun.GetPresent(), begun.GetNext()}) || got[0] != first[0] {
 			t.Errorf("%s trusts %q, want the old CA and then the new one", p.name, got)
@@ -370,7 +370,7 @@ func TestTheCAIsReplacedWithoutAnOutage(t *testing.T) {
 	f.eventually("who is away is named", func(context.Context) error {
 		answer := f.rotateCA(rest[0], &hubv1.RotateAuthorityRequest{Finish: true, Without: []string{"tripod:admin"}})
 		text := strings.Join(answer.GetWaits(), "\n")
-		if answer.GetStage() != "issue" || !strings.Contains(text, "member "+leader.name) || !strings.Contains(text, "cluster north: no member hears its agent") {
+		if answer.GetStage() != "issue" || !strings.Contains(text, "member "+leader.name) || !strings.Contains(text, "cluster north: its agent is disconnected") {
 			return fmt.Errorf("stage %s, waits for %q", answer.GetStage(), answer.GetWaits())
 		}
 		return nil
@@ -387,7 +387,7 @@ func TestTheCAIsReplacedWithoutAnOutage(t *testing.T) {
 	f.eventually("only the administrator is waited for", func(context.Context) error {
 		answer := f.rotateCA(a, &hubv1.RotateAuthorityRequest{Finish: true})
 		if waits := answer.GetWaits(); answer.GetStage() != "issue" || len(waits) == 0 || slices.ContainsFunc(waits, func(w string) bool {
-			return !strings.HasPrefix(w, "tripod:admin came with a certificate of the old CA")
+			return !strings.HasPrefix(w, "tripod:admin connected with a certificate of the old CA")
 		}) {
 			return fmt.Errorf("stage %s, waits for %q", answer.GetStage(), waits)
 		}

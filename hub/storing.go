@@ -30,7 +30,7 @@ func understood() (uint32, error) {
 	}
 	level, err := strconv.ParseUint(understands, 10, 32)
 	if err != nil {
-		return 0, fmt.Errorf("this program was built to understand level %q of the command set: build it with a number", understands)
+		return 0, fmt.Errorf("this binary was built to understand level %q of the command set: build it with a number", understands)
 	}
 	return uint32(level), nil
 }

@@ -145,7 +145,7 @@ func (a *Agent) recall(ctx context.Context) (incarnation uint64, revision int64,
 		if err == nil || ctx.Err() != nil {
 			return incarnation, revision, last, err
 		}
-		a.config.Logger.Warn("the agent cannot read its memory yet", "error", err)
+		a.config.Logger.Warn("the agent cannot read its persisted state yet", "error", err)
 		if err := sleep(ctx, time.Second); err != nil {
 			return 0, 0, nil, err
 		}

@@ -79,7 +79,7 @@ func (c *credentials) foreign(leaf *x509.Certificate) error {
 	for rest := present.authorityPEM; ; {
 		var block *pem.Block
 		if block, rest = pem.Decode(rest); block == nil {
-			return fmt.Errorf("the CA %s, which issues now, is not known here yet", told.GetIssuer())
+			return fmt.Errorf("the current issuing CA %s is not known here yet", told.GetIssuer())
 		}
 		sum := sha256.Sum256(block.Bytes)
 		if "sha256:"+hex.EncodeToString(sum[:]) != told.GetIssuer() {

@@ -108,7 +108,7 @@ func (c Config) Validate() error {
 		bad("no replica name: set it to the pod's name")
 	}
 	if c.RESTConfig == nil {
-		bad("no way to this cluster's API server: run in a pod, or give a kubeconfig")
+		bad("no configuration for this cluster's API server: run in a pod, or give a kubeconfig")
 	}
 	if c.RenewDeadline >= c.LeaseDuration || c.RetryPeriod >= c.RenewDeadline {
 		bad("election times are lease %v, renew %v, retry %v: each must be less than the one before", c.LeaseDuration, c.RenewDeadline, c.RetryPeriod)

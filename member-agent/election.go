@@ -111,7 +111,7 @@ func (e *election) set(leading context.Context, active bool) {
 		return
 	}
 	if e.active.Swap(active) != active {
-		e.log.Info("this replica's part changed", "active", active)
+		e.log.Info("this agent replica's role changed", "active", active)
 		e.became(active)
 	}
 }

@@ -35,10 +35,10 @@ func newHealth(listen string, ready func() error, lacking func() string, margins
 	}
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), margins,
-		gauge("sessions", "Hub members with whom a session is open.", sessions),
-		gauge("tunnels", "Hub members to whom a tunnel is open.", tunnels),
-		gauge("active", "1 on the replica that carries out effects.", active),
-		gauge("lease_remaining_seconds", "How long the roles of the last grant still hold; negative when they have ended.", leaseSeconds),
+		gauge("sessions", "Hub members with which a session is open.", sessions),
+		gauge("tunnels", "Hub members to which a tunnel is open.", tunnels),
+		gauge("active", "1 on the active agent replica.", active),
+		gauge("lease_remaining_seconds", "Time until the roles of the last lease grant expire; negative after they have expired.", leaseSeconds),
 	)
 	return &health{listen: listen, ready: ready, lacking: lacking, gauges: registry}
 }
@@ -84,6 +84,6 @@ func queueMetrics() ([]*dto.MetricFamily, error) {
 func newLeaseMargins() prometheus.Histogram {
 	return prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: "tripod", Subsystem: "agent", Name: "lease_margin_seconds", Buckets: []float64{0, 1, 2, 3, 5, 10},
-		Help: "How much of a lease was left when the next grant came. A grant in the bucket of 0 was late.",
+		Help: "Lease time remaining when the next grant arrived. A grant in the 0 bucket arrived late.",
 	})
 }

@@ -104,7 +104,7 @@ func (l *lastGrant) run(ctx context.Context) error {
 				break
 			}
 			if !apierrors.IsConflict(err) && !apierrors.IsAlreadyExists(err) {
-				l.log.Warn("the grant was not stored", "error", err)
+				l.log.Warn("cannot persist the lease grant", "error", err)
 			}
 			if err := sleep(ctx, time.Second); err != nil {
 				return err

@@ -73,7 +73,7 @@ func (m *memory) load(ctx context.Context) (incarnation uint64, revision int64, 
 		return 0, 0, nil
 	}
 	if err != nil {
-		return 0, 0, fmt.Errorf("read what the agent remembers: %w", err)
+		return 0, 0, fmt.Errorf("read the agent's persisted state: %w", err)
 	}
 	incarnation, revision, err = parseMemory(stored)
 	if err != nil {
@@ -158,7 +158,7 @@ func (m *memory) run(ctx context.Context) error {
 		case <-ticker.C:
 		}
 		if err := m.write(ctx); err != nil && ctx.Err() == nil {
-			m.log.Warn("the agent's memory was not written", "error", err)
+			m.log.Warn("cannot persist the agent's state", "error", err)
 			if err := sleep(ctx, time.Second); err != nil {
 				return err
 			}

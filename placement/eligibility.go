@@ -64,9 +64,9 @@ func rejections(p *v1alpha1.Placement, c Cluster, holds bool) ([]string, error) 
 	}
 	switch {
 	case !holds && c.Lease != LeaseHeld:
-		reasons = append(reasons, "it holds no lease: its agent is not heard")
+		reasons = append(reasons, "it holds no lease: its agent is disconnected")
 	case holds && c.Lease == LeaseOver && p.Spec.WhenLost == v1alpha1.WhenLostMove:
-		reasons = append(reasons, "it is lost: its lease is surely over and whenLost is Move")
+		reasons = append(reasons, "it is lost: its lease has expired and whenLost is Move")
 	}
 	if !divides(p) {
 		return reasons, nil

@@ -39,20 +39,20 @@ func Matches(p *v1alpha1.Placement, obj *unstructured.Unstructured) (bool, error
 func Withheld(p *v1alpha1.Placement, s v1alpha1.ResourceSelector, obj *unstructured.Unstructured) string {
 	kind, has, wide := obj.GroupVersionKind().GroupKind(), obj.GetLabels(), obj.GetNamespace() == ""
 	meant := has[v1alpha1.LabelPlace] == "true"
-	const unlabelled = "lacks the label " + v1alpha1.LabelPlace + "=true, which says that these rights are meant for clusters"
+	const unlabelled = "lacks the label " + v1alpha1.LabelPlace + "=true, which confirms that these permissions are meant for clusters"
 	switch labelled := p.PlacesLabelledRights(kind); {
 	case !wide && obj.GetNamespace() != p.Namespace:
 		return "is in another namespace"
 	case has[v1alpha1.LabelHistory] != "" || wide && hubsOwn(obj) || labelled && v1alpha1.ReservedRights(obj.GetName()):
 		return "belongs to Kubernetes or to Tripod, and is never placed"
 	case wide && has[v1alpha1.LabelAggregateToAgent] != "":
-		return "would give the agent rights, which is done in the cluster"
+		return "would grant the agent permissions, which can only be done in the cluster"
 	case labelled && s.LabelSelector != nil:
-		return "is selected by its name alone in this namespace"
+		return "can only be selected by name in this namespace"
 	case labelled && !meant:
 		return unlabelled
 	case wide && !labelled && !p.MayPlaceClusterWide(kind):
-		return "is in no namespace, and the placement's author had not the verb place for it"
+		return "is cluster-scoped, and the placement's author did not have the verb place for it"
 	case kind.Group == v1alpha1.GroupRights && (wide || p.Judged()) && !meant && s.LabelSelector != nil &&
 		s.LabelSelector.MatchLabels[v1alpha1.LabelRelease] == "":
 		return unlabelled

@@ -25,7 +25,7 @@ func Schedule(s Snapshot) Decision {
 	}
 	if len(w.eligible) == 0 {
 		return w.stand(ReasonNoCluster, fmt.Sprintf(
-			"placement %s/%s: none of %d clusters can take it: status.rejected says why for each; what ran before is left as it is",
+			"placement %s/%s: none of %d clusters is eligible: status.rejected gives the reason for each; existing workloads are not changed",
 			s.Placement.Namespace, s.Placement.Name, len(w.clusters)))
 	}
 	bs := bounds(s.Placement)
@@ -110,7 +110,7 @@ func (w *work) filter() error {
 			continue
 		}
 		if slices.Contains(w.previous.Left, c.Name) {
-			reasons = append(reasons, "it still holds what ran there before it was lost: taint it with effect Evacuate to have that deleted")
+			reasons = append(reasons, "it still has the workloads from before it was lost: taint it with effect Evacuate to delete them")
 		}
 		w.rejected = append(w.rejected, v1alpha1.RejectedCluster{Cluster: c.Name, Reasons: reasons})
 	}
@@ -259,8 +259,8 @@ func (w *work) shortage(d *division, t Template) string {
 	for i, c := range d.clusters {
 		parts = append(parts, fmt.Sprintf("%s %d", c.Name, d.limit[i]))
 	}
-	return fmt.Sprintf("placement %s/%s: the free capacity does not hold %s with %d replicas (survive %d): at most %s; "+
-		"add capacity, lower replicas or requests, or select more clusters",
+	return fmt.Sprintf("placement %s/%s: there is not enough free capacity for %s with %d replicas (survive %d): "+
+		"at most %s; add capacity, lower replicas or requests, or select more clusters",
 		w.placement.Namespace, w.placement.Name, t.Key(), d.declared, d.survive, strings.Join(parts, ", "))
 }
 

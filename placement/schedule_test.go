@@ -199,7 +199,7 @@ func TestSchedule(t *testing.T) {
 				Shares: map[string]int32{"n1": 1, "n2": 1}, Reason: placement.ReasonScheduled,
 				Rejected: map[string][]string{"s1": {
 					"center south-1 is not selected", "taint repair has effect NoPlacement",
-					"it is not accepted: set spec.admission of the Cluster to Accepted", "it holds no lease: its agent is not heard",
+					"it is not accepted: set spec.admission of the Cluster to Accepted", "it holds no lease: its agent is disconnected",
 				}},
 			},
 		},
@@ -224,7 +224,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n2": 3, "s1": 3}, Reason: placement.ReasonScheduled, Left: []string{"n1"},
-				Rejected: map[string][]string{"n1": {"it is lost: its lease is surely over and whenLost is Move"}},
+				Rejected: map[string][]string{"n1": {"it is lost: its lease has expired and whenLost is Move"}},
 			},
 		},
 		"a tainted cluster keeps what it holds unless it is evacuated": {

@@ -106,7 +106,7 @@ func (t tenancy) facts(key Key) *ownership.Facts {
 	case placed(live):
 		f.Written, f.Reserved, f.Holder = false, true, "placement "+live.GetAnnotations()[v1alpha1.AnnotationPlacement]+" has it"
 	case other != "":
-		f.Written, f.Reserved, f.Holder = false, t.isRival(other), fmt.Sprintf("application %s has it", other)
+		f.Written, f.Reserved, f.Holder = false, t.isRival(other), fmt.Sprintf("application %s owns it", other)
 	default:
 		f.Written, f.Reserved = false, !portable(key, live)
 	}

@@ -207,7 +207,7 @@ func (p planner) follow() {
 	for _, key := range p.picked.keys() {
 		if p.source[key] == nil && p.yielded[key] == "" && !p.busy[key] && p.ours(key, p.all[key]) {
 			p.findings.add(checkLeftovers,
-				fmt.Sprintf("%s is not the application's in %s, and would be after a move here: delete it here unless it is wanted", key, p.status.Active))
+				fmt.Sprintf("%s does not belong to the application in %s, but would after a move here: delete it here unless you want it", key, p.status.Active))
 		}
 	}
 }

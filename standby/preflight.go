@@ -41,7 +41,7 @@ func (p planner) inspect(key Key, o *unstructured.Unstructured) {
 		}
 		if field == "image" && site.Cluster != nil && site.Cluster.Status.Kubernetes != nil && slices.Contains(site.Cluster.Status.Kubernetes.MissingImages, name) {
 			p.findings.add(checkImages,
-				fmt.Sprintf("pods wait in vain for image %s, which %s names: push it, or name this cluster's registry in spec.standby.clusters", name, key))
+				fmt.Sprintf("pods cannot pull image %s, which %s names: push it, or name this cluster's registry in spec.standby.clusters", name, key))
 		}
 		for _, needed := range references(parent, field) {
 			p.need(key, needed)

@@ -124,7 +124,7 @@ func conflictOf(works map[string]*Work) metav1.Condition {
 		}
 	}
 	if len(found) == 0 {
-		return condition(v1alpha1.ConditionConflict, false, "Alone", "no other application has one of its objects")
+		return condition(v1alpha1.ConditionConflict, false, "Alone", "no other application selects any of its objects")
 	}
 	return condition(v1alpha1.ConditionConflict, true, "SelectedTwice",
 		found.say(checkObjects)+": an object moves with one application, so narrow one of the selectors")

@@ -61,12 +61,12 @@ type opening struct {
 }
 
 var errNoLeader = service.Failure(codes.Unavailable, hubv1.ReasonNoLeader,
-	"this member of the hub has no leader: `tripodctl hub status` tells which members it lacks")
+	"this member of the hub has no leader: `tripodctl hub status` shows which members are unreachable")
 
 // New makes an Entrance.
 func New(ctx context.Context, cfg Config) (e *Entrance, err error) {
 	e = &Entrance{cfg: cfg, health: health.NewServer(), quotas: quotas{of: map[string]*quota{}},
-		calls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_api_calls_total", Help: "Calls of Fleet and Recovery that have ended."},
+		calls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_api_calls_total", Help: "Completed calls to the Fleet and Recovery services."},
 			[]string{"method", "code"})}
 	if e.services, err = service.Connect(&rest.Config{Host: "http://hub", Transport: relay{&e.api}}); err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func (e *Entrance) enter(ctx context.Context, method string, watch bool) (_ cont
 	}()
 	now := e.opening.Load()
 	if now == nil {
-		return nil, nil, service.Failure(codes.Unavailable, "", "this member of the hub starts or stops: ask another one")
+		return nil, nil, service.Failure(codes.Unavailable, "", "this hub member is starting or stopping: try another member")
 	}
 	who := cmp.Or(callerOf(ctx), grpcCaller(ctx))
 	who.header.Set("User-Agent", strings.TrimSpace(method+" "+who.header.Get("User-Agent")))
@@ -165,12 +165,12 @@ func (e *Entrance) authenticate(ctx context.Context, who *caller) (string, error
 	answer, ok, err := e.cfg.Authenticate((&http.Request{Header: who.header.Clone(), TLS: who.tls}).WithContext(ctx))
 	if err == nil && ok && slices.Contains(answer.User.GetGroups(), groupAgents) {
 		e.services.Routes.Get().AbsPath(prefix).Do(ctx) // for the audit log
-		return "", service.Failure(codes.PermissionDenied, "", "an agent's certificate is for its sessions: show a person's or a pipeline's credentials")
+		return "", service.Failure(codes.PermissionDenied, "", "an agent certificate cannot be used for this API: use the credentials of a user or a pipeline")
 	}
 	if err == nil && ok && answer.User.GetName() != user.Anonymous {
 		return answer.User.GetName(), nil
 	}
 	e.services.Routes.Get().AbsPath(prefix).Do(ctx) // the API server audits the refusal
 	return "", service.Failure(codes.Unauthenticated, "",
-		"the hub does not accept these credentials: show a bearer token, or a client certificate as in a member's admin.kubeconfig")
+		"the hub does not accept these credentials: use a bearer token, or a client certificate such as the one in a member's admin.kubeconfig")
 }

@@ -83,7 +83,7 @@ func readBody(w http.ResponseWriter, r *http.Request) error {
 	case !strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "application/json"): // no page can have a browser send that with its certificate
 		return errors.New("send JSON, with the header Content-Type: application/json")
 	case r.URL.RawQuery != "":
-		return errors.New("a POST has its fields in the body: take them out of the address")
+		return errors.New("a POST request must have its fields in the body: remove them from the URL")
 	case bytes.IndexByte(body, 0) >= 0:
 		return errors.New("the body is not UTF-8: it may be UTF-16")
 	}

@@ -41,11 +41,12 @@ func (q *quotas) take(person string, watch bool) (release func(), _ error) {
 	switch {
 	case !own.calls.Allow():
 		return nil, service.Failure(codes.ResourceExhausted, hubv1.ReasonRateLimited,
-			"%s makes more than %d calls a second: wait, or watch instead of asking", person, callsPerSecond)
+			"%s makes more than %d calls a second: wait, or use a watch instead of polling", person, callsPerSecond)
 	case !watch:
 		return func() {}, nil
 	case own.watches >= mostWatches:
-		return nil, service.Failure(codes.ResourceExhausted, hubv1.ReasonTooManyWatches, "%s has %d watches open at this member: end some", person, mostWatches)
+		return nil, service.Failure(codes.ResourceExhausted, hubv1.ReasonTooManyWatches, "%s has %d watches open on this hub member: close some of them",
+			person, mostWatches)
 	}
 	own.watches++
 	return func() {

@@ -63,7 +63,7 @@ func (w *pipedResponse) serve(api http.Handler, r *http.Request) {
 	defer func() {
 		if fault := recover(); fault != nil { // handlers break a response off by a panic
 			w.WriteHeader(http.StatusInternalServerError)
-			_ = w.body.CloseWithError(&url.Error{Op: r.Method, URL: r.RequestURI, Err: fmt.Errorf("the answer was broken off: %v", fault)})
+			_ = w.body.CloseWithError(&url.Error{Op: r.Method, URL: r.RequestURI, Err: fmt.Errorf("the response was interrupted: %v", fault)})
 		}
 		w.Flush()
 		_ = w.body.Close()

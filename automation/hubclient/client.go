@@ -87,7 +87,7 @@ func Credentials(config *rest.Config) ([]grpc.DialOption, error) {
 		return nil, fmt.Errorf("read the credentials: %w", err)
 	}
 	if secured == nil {
-		return nil, errors.New("the kubeconfig has no certificate authority: the hub speaks TLS only")
+		return nil, errors.New("the kubeconfig has no certificate authority: the hub requires TLS")
 	}
 	secured.ServerName, secured.NextProtos = endpoint.ServerName, []string{"h2"}
 	return []grpc.DialOption{grpc.WithTransportCredentials(credentials.NewTLS(secured)), grpc.WithPerRPCCredentials(bearer{config})}, nil

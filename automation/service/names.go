@@ -44,7 +44,7 @@ func nameIn(collection, field, text string) (string, error) {
 // checkNamespace accepts the empty one, which is all.
 func checkNamespace(field, namespace string) error {
 	if namespace != "" && len(validation.IsDNS1123Label(namespace)) > 0 {
-		return invalid(field, "%q is no name of a namespace", namespace)
+		return invalid(field, "%q is not a valid namespace name", namespace)
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func (c Config) get(ctx context.Context, collection, field, text string, into cl
 func keyedName(prefix, key string, scope ...string) (string, error) {
 	const longestKey, longestPrefix = 128, 200
 	if len(key) > longestKey {
-		return "", invalid("request_id", "the key has %d bytes, and %d is the most", len(key), longestKey)
+		return "", invalid("request_id", "the key is %d bytes long, and the maximum is %d", len(key), longestKey)
 	}
 	return prefix[:min(len(prefix), longestPrefix)] + digest(prefix, cmp.Or(key, rand.Text()), scope), nil
 }

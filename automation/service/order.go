@@ -51,7 +51,7 @@ func (o *order) repeat(ctx context.Context) error {
 		return err
 	}
 	if run.Status.Phase != v1alpha1.RunAborted {
-		return Failure(codes.FailedPrecondition, "", "the run %s is not aborted, so its order is not given again%s", run.Name, run.Signpost())
+		return Failure(codes.FailedPrecondition, "", "the run %s is not aborted, so it cannot be repeated%s", run.Name, run.Signpost())
 	}
 	*o.spec = run.Spec
 	o.spec.Requester, o.spec.Impersonator, o.spec.Parent, o.spec.ParentUID = "", "", "", ""
@@ -77,7 +77,7 @@ func (o *order) ofPlace(ctx context.Context) error {
 			return nil
 		}
 	}
-	return invalid("to", "the target %s is no cluster, center or region: `tripodctl clusters` lists them", to)
+	return invalid("to", "the target %s is not a known cluster, center or region: `tripodctl clusters` lists them", to)
 }
 
 // fieldOf is the field of the request that names a place.
@@ -102,7 +102,8 @@ func (o *order) ofApplication(ctx context.Context) error {
 	case err != nil:
 		return err
 	case len(app.DatasetNames()) == 0:
-		return Failure(codes.FailedPrecondition, "", "application %s has no dataset, so no role moves: its routes follow what is healthy by themselves", name)
+		return Failure(codes.FailedPrecondition, "",
+			"application %s has no dataset, so there is no primary to move: its routes follow the healthy clusters automatically", name)
 	case len(datasets) == 0 || datasets[0].Status.Primary == "":
 		return Failure(codes.FailedPrecondition, "", "dataset %s of application %s does not exist, or has no primary yet: see its conditions",
 			app.DatasetNames()[0], name)
@@ -110,7 +111,7 @@ func (o *order) ofApplication(ctx context.Context) error {
 	from, to, already := datasets[0].Status.Primary, o.asked.GetTo(), "application %s is active in %s already"
 	for _, d := range datasets {
 		if to != "" && d.Status.Primary == from && !slices.Contains(membersOf(d), to) {
-			return invalid("to", "the target %s holds no copy of dataset %s of application %s: its members are %s", to, d.Name, name, strings.Join(membersOf(d), ", "))
+			return invalid("to", "the target %s has no replica of dataset %s of application %s: its members are %s", to, d.Name, name, strings.Join(membersOf(d), ", "))
 		}
 	}
 	if o.spec.Backup != "" {
@@ -118,7 +119,8 @@ func (o *order) ofApplication(ctx context.Context) error {
 	}
 	if o.spec.Action == v1alpha1.ActionFailback {
 		d := datasets[max(0, slices.IndexFunc(datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Primary != "" && d.Status.Primary != d.Home() }))]
-		from, to, already = d.Status.Primary, d.Home(), "every dataset of application %s is at home, the first in %s: there is nothing to bring back"
+		from, to, already = d.Status.Primary, d.Home(),
+			"every dataset of application %s already has its primary in its home cluster (the first is in %s): there is nothing to fail back"
 	}
 	o.spec.From.Cluster, o.spec.To.Cluster = from, to
 	if from == to && o.spec.Action != v1alpha1.ActionDrill {

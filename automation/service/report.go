@@ -29,7 +29,7 @@ func (r *recovery) GetReport(ctx context.Context, asked *hubv1.GetReportRequest)
 	}
 	next, err := strconv.Atoi(cmp.Or(asked.GetPageToken(), "0"))
 	if err != nil || next < 0 || next > len(e.Chain) {
-		return nil, invalid("page_token", "the page token is not one of this report: begin without one")
+		return nil, invalid("page_token", "the page token does not belong to this report: start again without a token")
 	}
 	shown := &hubv1.Report{Name: named(runs, run.Name) + "/report", Run: showRun(run, hubv1.View_BASIC), Verified: e.Verified,
 		Problem: e.Problem, Head: e.Head, Signature: e.Signature}

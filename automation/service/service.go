@@ -131,7 +131,7 @@ func receiveSmall(receive func(any) error, request any) error {
 		return invalid("", "the request cannot be read: %v", err)
 	}
 	if size := proto.Size(request.(proto.Message)); size > MaxRequestBytes {
-		return invalid("", "the request has %d bytes, and %d is the most", size, MaxRequestBytes)
+		return invalid("", "the request is %d bytes long, and the maximum is %d", size, MaxRequestBytes)
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func (r *recovery) StartRun(ctx context.Context, asked *hubv1.StartRunRequest) (
 	case apierrors.IsAlreadyExists(err):
 		return r.started(ctx, run)
 	case err != nil:
-		return nil, ofWrite(fmt.Errorf("order the %s: %w", strings.ToLower(string(run.Spec.Action)), err))
+		return nil, ofWrite(fmt.Errorf("request the %s: %w", strings.ToLower(string(run.Spec.Action)), err))
 	}
 	shown := showRun(run, hubv1.View_BASIC)
 	if asked.GetValidateOnly() { // no such run exists
@@ -62,7 +62,7 @@ func (c Config) started(ctx context.Context, wanted *v1alpha1.RecoveryRun) (*hub
 		return nil, err
 	}
 	if run.Annotations[annotationRequest] != wanted.Annotations[annotationRequest] {
-		return nil, &failure{error: fmt.Errorf("the key has started run %s with another order: give each order a key of its own", run.Name),
+		return nil, &failure{error: fmt.Errorf("the idempotency key already started run %s with a different request: use a new key for each request", run.Name),
 			code: codes.AlreadyExists, reason: hubv1.ReasonKeyReused, run: run.Name}
 	}
 	return showRun(run, hubv1.View_BASIC), nil
@@ -127,7 +127,7 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 	case asked.GetBreakGlass() && strings.TrimSpace(asked.GetReason()) == "":
 		return invalid("reason", "a break-glass request needs a reason")
 	case asked.GetRepeat() != "" && spec != (v1alpha1.RecoveryRunSpec{}):
-		return invalid("repeat", "repeat gives an earlier order again: leave the other fields out")
+		return invalid("repeat", "repeat resubmits an earlier request: omit the other fields")
 	case asked.GetRepeat() != "":
 	case spec.Action == "":
 		return invalid("action", "give an action: SWITCHOVER, FAILOVER, FAILBACK, DRILL, RESTORE or MAINTENANCE")
@@ -136,17 +136,17 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 	case spec.Action == v1alpha1.ActionMaintenance && ((spec.From.Center == "") == (spec.From.Cluster == "") || spec.From.Region+asked.GetTo() != ""):
 		return invalid("from_center", "a maintenance names either a center or a cluster, and no region or target")
 	case (asked.GetAction() == hubv1.Run_RESTORE) != (spec.Backup != ""), spec.Backup != "" && (spec.ForPlan() || asked.GetTo() == "" || spec.InsteadOf != ""):
-		return invalid("backup", "a restore, and nothing else, names an application, a backup (--from) and the cluster that restores it (--to)")
+		return invalid("backup", "a restore requires an application, a backup (--from) and a target cluster (--to); other actions do not accept a backup")
 	case asked.GetPauseLimit() != nil && (limit < time.Second || limit > time.Hour || limit%time.Second != 0):
 		return invalid("pause_limit", "the pause limit is %s: give whole seconds from 1s to 1h", limit)
 	case spec.From.Center != "" && spec.From.Region != "":
-		return invalid("from_region", "both a center and a region were given: give the one that is to be left")
+		return invalid("from_region", "both a center and a region were given: specify only the one to move applications out of")
 	case place && !spec.ForPlan():
-		return invalid("application", "both an application and a place were given: leave one of them out")
+		return invalid("application", "both an application and a center or region were given: specify only one of them")
 	case !place && spec.ForPlan() && (spec.Plan == "" || spec.Action == v1alpha1.ActionFailover || spec.Action == v1alpha1.ActionSwitchover):
-		return invalid("application", "name one application, or the center or region that is left; for a drill or a failback a plan is enough")
+		return invalid("application", "name one application, or the center or region to move applications out of; for a drill or a failback a plan is enough")
 	case spec.Action == v1alpha1.ActionFailback && asked.GetTo() != "":
-		return invalid("to", "a failback goes home: leave the target out, or order a switchover")
+		return invalid("to", "a failback always returns to the home cluster: omit the target, or request a switchover")
 	}
 	return nil
 }

@@ -107,7 +107,7 @@ func (t *term) reconcile(ctx context.Context, name toolscache.ObjectName) error 
 	defer cancel()
 	again, err := t.pass(bounded, name.AsNamespacedName())
 	if err != nil && ctx.Err() == nil {
-		t.Log.Warn("a backup policy could not be looked at", "policy", name.String(), "error", err)
+		t.Log.Warn("cannot reconcile a backup policy", "policy", name.String(), "error", err)
 		return err
 	}
 	if again > 0 {

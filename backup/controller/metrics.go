@@ -18,7 +18,7 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 
 var (
 	age      = describe("tripod_backup_age_seconds", "Age of the newest good backup outside the application's center; +Inf without one.")
-	maxAge   = describe("tripod_backup_max_age_seconds", "The age that the policy allows.")
+	maxAge   = describe("tripod_backup_max_age_seconds", "Maximum backup age that the policy allows.")
 	stored   = describe("tripod_backup_stored", "1 while the policy's stores are in different centers, available and locked.")
 	failures = describe("tripod_backup_store_failures", "Backups to a store that have failed since the last good one.", "store")
 	retained = describe("tripod_backup_retained",

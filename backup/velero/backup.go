@@ -21,7 +21,7 @@ import (
 func (c Cluster) Take(ctx context.Context, policy *v1alpha1.BackupPolicy, b v1alpha1.Backup) (backup.Report, error) {
 	found, err := Ensure(ctx, c, backupOf(policy, b))
 	if err != nil {
-		return backup.Report{}, fmt.Errorf("order it from Velero: %w", err)
+		return backup.Report{}, fmt.Errorf("request the backup from Velero: %w", err)
 	}
 	if found.Labels[LabelNamespace] != policy.Namespace {
 		return failed("Velero has another backup of this name"), nil
@@ -133,7 +133,7 @@ func because(causes []string) string {
 
 func phaseText[Phase ~string](phase Phase) string {
 	if phase == "" {
-		return "not taken up yet"
+		return "not started by Velero yet"
 	}
 	return string(phase)
 }

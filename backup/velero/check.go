@@ -83,12 +83,12 @@ func (c Cluster) isolate(ctx context.Context, name string, restricted bool, mark
 	case err != nil:
 		return nil, fmt.Errorf("make namespace %s: %w", name, err)
 	case !marks.AsSelector().Matches(labels.Set(apart.Labels)) || apart.Labels[v1alpha1.LabelHubNamespace] != "":
-		return nil, fmt.Errorf("namespace %s is somebody else's", name)
+		return nil, fmt.Errorf("namespace %s already exists and does not belong to this check", name)
 	}
 	_, err = Ensure(ctx, c, &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: name, Name: "apart"},
 		Spec: networkingv1.NetworkPolicySpec{PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress}}})
 	if err != nil {
-		return nil, fmt.Errorf("close namespace %s to the network: %w", name, err)
+		return nil, fmt.Errorf("isolate namespace %s with a network policy: %w", name, err)
 	}
 	return apart, nil
 }

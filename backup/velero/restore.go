@@ -53,7 +53,7 @@ func (c Cluster) Readable(ctx context.Context, name, namespace string) (*velerov
 	}
 	locations, err := c.Locations(ctx)
 	if fault := locations[b.Spec.StorageLocation].Fault; err != nil || fault != "" {
-		return nil, pending("Velero does not reach store %s: %s", b.Spec.StorageLocation, fault), err
+		return nil, pending("Velero cannot reach store %s: %s", b.Spec.StorageLocation, fault), err
 	}
 	return b, backup.Report{Outcome: backup.Succeeded}, nil
 }
@@ -95,7 +95,7 @@ const annotationVolumes = "tripod.dev/volumes"
 // restored distrusts Completed: Velero passes over a claim that exists, with its old data.
 func restored(r *velerov1.Restore) backup.Report {
 	if want, got := r.Annotations[annotationVolumes], strconv.Itoa(r.Status.RestoreItemOperationsCompleted); want != got {
-		return failed("Velero's restore %s has filled %s of %s volumes: a claim of the backup was there before it", r.Name, got, want)
+		return failed("Velero's restore %s has filled %s of %s volumes: a claim in the backup already existed before the restore", r.Name, got, want)
 	}
 	return backup.Report{Outcome: backup.Succeeded}
 }
@@ -119,9 +119,9 @@ func (c Cluster) begin(ctx context.Context, o Order) (backup.Report, error) {
 		r.Spec.ResourceModifier = &corev1.TypedLocalObjectReference{Kind: "ConfigMap", Name: settings.Name}
 	}
 	if err := c.Create(ctx, r); client.IgnoreAlreadyExists(err) != nil {
-		return backup.Report{}, fmt.Errorf("order restore %s from Velero: %w", o.Name, err)
+		return backup.Report{}, fmt.Errorf("request restore %s from Velero: %w", o.Name, err)
 	}
-	return pending("Velero's restore is ordered"), nil
+	return pending("the restore was requested from Velero"), nil
 }
 
 func restoreOf(o Order) *velerov1.Restore {

@@ -126,16 +126,16 @@ func (v Values) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if t.Replicas < 1 {
-		bad("replicas is %d: give 2, so that one may fail", t.Replicas)
+		bad("replicas is %d: use 2, so that the agent survives the loss of one pod", t.Replicas)
 	}
 	if all["logLevel"] == nil {
 		bad("logLevel is empty: use debug, info, warn or error")
 	}
 	if t.Image == "" && (t.Registry == "" || strings.Contains(t.Registry+"/", "//")) {
-		bad("registry is %q: give HOST/FOLDER, as in registry.example.test/tripod", t.Registry)
+		bad("registry is %q: give HOST/PATH, as in registry.example.test/tripod", t.Registry)
 	}
 	if t.Direct && slices.Contains(t.Without, "gateway") {
-		bad("mode Direct is for the gateway, which is left out: give one of the two")
+		bad("mode Direct requires the gateway feature, which is left out: remove one of the two settings")
 	}
 	for _, feature := range t.Without {
 		if !slices.Contains(Features, feature) {

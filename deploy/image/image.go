@@ -65,11 +65,11 @@ func Of(compression int, program File, more ...File) (v1.Image, error) {
 func staticArchitecture(program []byte) (string, error) {
 	file, err := elf.NewFile(bytes.NewReader(program))
 	if err != nil {
-		return "", fmt.Errorf("not a program for Linux: %w", err)
+		return "", fmt.Errorf("not a Linux binary: %w", err)
 	}
 	for _, part := range file.Progs {
 		if part.Type == elf.PT_INTERP {
-			return "", errors.New("the program is linked dynamically: build it with CGO_ENABLED=0, as make build does")
+			return "", errors.New("the binary is linked dynamically: build it with CGO_ENABLED=0, as make build does")
 		}
 	}
 	switch file.Machine {
@@ -78,7 +78,7 @@ func staticArchitecture(program []byte) (string, error) {
 	case elf.EM_AARCH64:
 		return "arm64", nil
 	}
-	return "", fmt.Errorf("the program is for %s: images are for amd64 and arm64", file.Machine)
+	return "", fmt.Errorf("the binary is for %s: images are for amd64 and arm64", file.Machine)
 }
 
 func pack(files []File) ([]byte, error) {

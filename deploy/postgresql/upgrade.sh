@@ -110,7 +110,7 @@ switch() {
 			fail "OLD has other tables than NEW follows, and nothing was changed"
 		[ "$(new -c "SELECT count(*) FROM pg_subscription_rel WHERE srsubstate NOT IN ('s', 'r')")" = 0 ] || fail "first: upgrade.sh copy"
 		[ "$(old -c "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'upgrade' AND wal_status <> 'lost'")" = 1 ] ||
-			fail "OLD has lost its slot, by a move or for lack of room: begin anew with an empty NEW"
+			fail "OLD has lost its slot, after a role change or for lack of disk space: start again with an empty NEW"
 		caught_up
 		limit old 0
 		# The limit holds no superuser back, and many an application is one.

@@ -21,7 +21,7 @@ usage() {
 fail() { echo "install.sh: $*" >&2; exit 1; }
 
 verify() {
-	[ -f "$1" ] || fail "$1 is missing: run this script in a release's folder"
+	[ -f "$1" ] || fail "$1 is missing: run this script in the release directory"
 	if command -v openssl >/dev/null; then sum=$(openssl dgst -sha256 -r <"$1"); else sum=$(sha256sum <"$1"); fi
 	grep -qxF "${sum%% *} *${1##*/}" "$from/SHA256SUMS" || fail "$1 does not match SHA256SUMS: copy both again"
 }
@@ -66,7 +66,7 @@ stop() {
 configure() {
 	if [ -f "$trial/started" ]; then
 		[ -z "${ADDRESS:-}" ] || grep -qF "\"$ADDRESS\"" "$trial/hub.yaml" ||
-			fail "the hub in $trial has another address: leave ADDRESS out, or begin anew after: PURGE=1 $0 remove"
+			fail "the hub in $trial has another address: omit ADDRESS, or start again after: PURGE=1 $0 remove"
 		return
 	fi
 	mkdir -p "$trial"

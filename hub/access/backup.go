@@ -35,6 +35,6 @@ func checkBackupPolicy(ctx context.Context, c *check, _, after *v1alpha1.BackupP
 func checkRestored(ctx context.Context, c *check, d *v1alpha1.Dataset) {
 	c.strict = true
 	for _, resource := range []string{"pods", "persistentvolumeclaims"} {
-		c.require(ctx, permission{Verb: "delete", Resource: resource, Namespace: d.Namespace}, "having agents stop and replace all that is in the namespace")
+		c.require(ctx, permission{Verb: "delete", Resource: resource, Namespace: d.Namespace}, "letting agents stop and replace everything in the namespace")
 	}
 }

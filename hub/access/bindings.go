@@ -48,7 +48,7 @@ func checkNoEscalation(ctx context.Context, c *check, template *unstructured.Uns
 	beyond := template.Object["aggregationRule"] != nil ||
 		role != nil && grant.Namespace == "" && slices.ContainsFunc(role.Rules, func(r rbacv1.PolicyRule) bool { return len(r.NonResourceURLs) > 0 })
 	if role == nil || beyond || slices.ContainsFunc(permissionsOf(role.Rules, grant.Namespace), func(r permission) bool { return !c.may(ctx, r) }) {
-		c.require(ctx, grant, fmt.Sprintf("placing %s %s, which gives more than one holds,", template.GetKind(), template.GetName()))
+		c.require(ctx, grant, fmt.Sprintf("placing %s %s, which grants permissions that the user does not have,", template.GetKind(), template.GetName()))
 	}
 	return err
 }
@@ -87,7 +87,7 @@ func warnUnselectedRole(c *check, p *v1alpha1.Placement, template *unstructured.
 	if _, ok := roleOf(template); !ok || template.GetLabels()["kubernetes.io/bootstrapping"] != "" {
 		return
 	}
-	text := fmt.Sprintf("a label selector picks %s %s only if it says that it is meant for clusters: `kubectl -n %s label %s %[2]s %[5]s=true`",
+	text := fmt.Sprintf("a label selector picks %s %s only if that object is labelled for placement: `kubectl -n %s label %s %[2]s %[5]s=true`",
 		template.GetKind(), template.GetName(), p.Namespace, strings.ToLower(template.GetKind()), v1alpha1.LabelPlace)
 	if c.rules.cfg.Places(p, placement.ReferenceOf(template)) {
 		c.refuse(text)

@@ -94,7 +94,7 @@ func (c *check) summary() string {
 	var parts []string
 	for _, refusal := range c.refusals[:min(len(c.refusals), most)] {
 		if refusal.Grant != (permission{}) {
-			refusal.Reason += fmt.Sprintf(" takes the verb %s, which %q has not", refusal.Grant, c.user.GetName())
+			refusal.Reason += fmt.Sprintf(" requires the verb %s, which %q does not have", refusal.Grant, c.user.GetName())
 		}
 		parts = append(parts, refusal.Reason)
 	}

@@ -48,7 +48,7 @@ func markClusterWide(ctx context.Context, c *check, object *unstructured.Unstruc
 func requirePlaceVerb(ctx context.Context, c *check, p *v1alpha1.Placement, template permission) {
 	if template.Namespace == "" {
 		template.Verb, c.strict = v1alpha1.VerbPlace, true
-		c.require(ctx, template, fmt.Sprintf("writing what placement %s/%s gives to whole clusters", p.Namespace, p.Name))
+		c.require(ctx, template, fmt.Sprintf("writing a cluster-scoped object that placement %s/%s distributes", p.Namespace, p.Name))
 	}
 }
 

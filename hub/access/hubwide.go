@@ -17,7 +17,7 @@ import (
 // checkCluster protects the address to which the gateway sends every user's requests for a cluster.
 func checkCluster(ctx context.Context, c *check, before, after *v1alpha1.Cluster) error {
 	if after != nil && after.Spec.Access.Mode == v1alpha1.AccessDirect && (before == nil || !reflect.DeepEqual(before.Spec.Access, after.Spec.Access)) {
-		c.require(ctx, onTripod(v1alpha1.VerbRedirect, "clusters", "", after.Name), "saying in spec.access where a cluster's requests go")
+		c.require(ctx, onTripod(v1alpha1.VerbRedirect, "clusters", "", after.Name), "setting a cluster's API endpoint in spec.access")
 	}
 	return nil
 }
@@ -27,7 +27,7 @@ func checkCluster(ctx context.Context, c *check, before, after *v1alpha1.Cluster
 func checkDecision(ctx context.Context, c *check, a admission.Attributes) {
 	if a.GetNamespace() != "" && a.GetOperation() != admission.Delete {
 		resource := path.Join(a.GetResource().Resource, a.GetSubresource())
-		c.require(ctx, onTripod(strings.ToLower(string(a.GetOperation())), resource, "", ""), "writing the hub's own decisions")
+		c.require(ctx, onTripod(strings.ToLower(string(a.GetOperation())), resource, "", ""), "writing objects or fields that only the hub may write")
 	}
 }
 

@@ -21,7 +21,7 @@ func checkRun(ctx context.Context, c *check, before, run *v1alpha1.RecoveryRun) 
 	anyRun, ref := onTripod("create", "recoveryruns", "", run.Name), run.Spec.Application
 	byTeam := !c.may(ctx, anyRun)
 	if run.Spec.ForPlan() || ref.Namespace == "" {
-		c.require(ctx, anyRun, "moving a whole place")
+		c.require(ctx, anyRun, "moving a whole center or region")
 		return nil
 	}
 	if byTeam {
@@ -77,7 +77,7 @@ func checkApproval(ctx context.Context, c *check, before, approval *v1alpha1.App
 		namespace, name, err := serviceaccount.SplitUsername(requester)
 		administrator := slices.Contains(c.user.GetGroups(), user.SystemPrivilegedGroup) // an administrator can impersonate anybody
 		if err == nil && !administrator && c.may(ctx, permission{Verb: "create", Resource: "serviceaccounts/token", Namespace: namespace, Name: name}) {
-			c.refuse(fmt.Sprintf("%q may get tokens of service account %s/%s, which ordered run %s: another person has to approve",
+			c.refuse(fmt.Sprintf("%q may get tokens of service account %s/%s, which requested run %s: a different user must approve it",
 				c.user.GetName(), namespace, name, run.Name))
 		}
 	}
@@ -100,5 +100,5 @@ func accountOf(u user.Info) (string, bool) {
 
 func serviceAccountRefusal(account string) string {
 	return fmt.Sprintf(
-		"a service account approves only runs whose plan names it in spec.approvals.serviceAccounts: have a person approve, or add %s there for later runs", account)
+		"a service account approves only runs whose plan names it in spec.approvals.serviceAccounts: have a user approve, or add %s there for later runs", account)
 }

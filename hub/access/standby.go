@@ -37,7 +37,7 @@ func checkApplication(ctx context.Context, c *check, before, after *v1alpha1.App
 		c.refuse("spec.standby.selector cannot be read: " + err.Error())
 	}
 	if v1alpha1.ReservedNamespace(after.Namespace) {
-		c.refuse(fmt.Sprintf("what is in namespace %s has rights over whole clusters, and is never copied", after.Namespace))
+		c.refuse(fmt.Sprintf("objects in namespace %s have cluster-wide permissions and are never copied", after.Namespace))
 	}
 	namespace, err := c.rules.namespace(ctx, after.Namespace)
 	for _, cluster := range after.Spec.Standby.ClusterNames() {

@@ -106,7 +106,7 @@ func testRunsWithFinalizers(t *testing.T, h *hub) {
 	succeeds(t, api.Delete(t.Context(), h.standing(t, run, "")))
 	succeeds(t, api.Get(t.Context(), client.ObjectKeyFromObject(run), run))
 	h.reaches(t, run, "phase: Promoting")
-	forbiddenFor(t, "the last finalizer", api.Patch(t.Context(), run, metadataPatch(`"finalizers":null`)), "under way")
+	forbiddenFor(t, "the last finalizer", api.Patch(t.Context(), run, metadataPatch(`"finalizers":null`)), "in progress")
 	h.reaches(t, run, "phase: Completed")
 	succeeds(t, api.Patch(t.Context(), run, metadataPatch(`"finalizers":null`)))
 }
@@ -146,8 +146,8 @@ func testWhatARunNeeds(t *testing.T, h *hub) {
 	crds := in(h.admin(), apiextensionsv1.SchemeGroupVersion.WithResource("customresourcedefinitions"), "")
 	dry := metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}
 	for _, crd := range []string{"recoveryruns.tripod.dev", "applications.tripod.dev"} {
-		forbiddenFor(t, crd, crds.Delete(t.Context(), crd, dry), "under way")
-		forbiddenFor(t, crd+" with others", crds.DeleteCollection(t.Context(), dry, metav1.ListOptions{FieldSelector: "metadata.name=" + crd}), "under way")
+		forbiddenFor(t, crd, crds.Delete(t.Context(), crd, dry), "in progress")
+		forbiddenFor(t, crd+" with others", crds.DeleteCollection(t.Context(), dry, metav1.ListOptions{FieldSelector: "metadata.name=" + crd}), "in progress")
 	}
 	h.reaches(t, run, "phase: Completed")
 	succeeds(t, api.Delete(t.Context(), app))

@@ -28,10 +28,10 @@ func testPeople(t *testing.T, h *hub) {
 		subject       pkix.Name
 	}{
 		{"a person with a group", "", pkix.Name{CommonName: "bob", Organization: []string{"operators"}}},
-		{"the hub's administrator", "no name of a person", pkix.Name{CommonName: identity.AdminName}},
-		{"an agent", "no name of a person", pkix.Name{CommonName: identity.Agent("north-1")}},
-		{"a group of the hub's", "the hub's own", pkix.Name{CommonName: "eve", Organization: []string{identity.OrganisationMembers}}},
-		{"a group of Kubernetes", "the hub's own", pkix.Name{CommonName: "eve", Organization: []string{"system:nodes"}}},
+		{"the hub's administrator", "not a valid user name", pkix.Name{CommonName: identity.AdminName}},
+		{"an agent", "not a valid user name", pkix.Name{CommonName: identity.Agent("north-1")}},
+		{"a group of the hub's", "reserved for the hub", pkix.Name{CommonName: "eve", Organization: []string{identity.OrganisationMembers}}},
+		{"a group of Kubernetes", "reserved for the hub", pkix.Name{CommonName: "eve", Organization: []string{"system:nodes"}}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			key, name := newKey(t), fmt.Sprint("person-", i)

@@ -85,9 +85,9 @@ func testApprovals(t *testing.T, h *hub) {
 	for text, want := range map[string]string{
 		"from: {center: north-1}, to: {}":                                                              "",
 		"from: {}, to: {center: north-2}":                                                              "a run requires an application, or a cluster",
-		"from: {region: north}, to: {}, parentUID: other":                                              "only the hub makes runs that belong to another one",
-		"from: {region: north}, to: {}, parent: other":                                                 "only the hub makes runs that belong to another one",
-		"application: {namespace: pay, name: none}, from: {center: north-1}, to: {}, parent: by-alice": "only the hub makes runs that belong to another one",
+		"from: {region: north}, to: {}, parentUID: other":                                              "only the hub can create child runs",
+		"from: {region: north}, to: {}, parent: other":                                                 "only the hub can create child runs",
+		"application: {namespace: pay, name: none}, from: {center: north-1}, to: {}, parent: by-alice": "only the hub can create child runs",
 	} {
 		run := object(t, "{apiVersion: tripod.dev/v1alpha1, kind: RecoveryRun, metadata: {generateName: place-}, spec: {action: Failover, "+text+"}}")
 		_, err := in(alice, runsResource, "").Create(context.Background(), run, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
@@ -219,7 +219,7 @@ func testWordsAreBound(t *testing.T, h *hub) {
 	succeeds(t, api.Delete(t.Context(), first))
 	h.standing(t, testRun("monthly"), "")
 	_, err = say(said)
-	forbiddenFor(t, "a word for the deleted run", err, "is of another run")
+	forbiddenFor(t, "a word for the deleted run", err, "does not match the current run")
 }
 
 // comesTo replaces the status of a stored run.

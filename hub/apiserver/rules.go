@@ -42,11 +42,11 @@ func (p rulesPlugin) Validate(ctx context.Context, a admission.Attributes, o adm
 func withRules(rbac authorizer.Authorizer, rules func() Rules) authorizer.Authorizer {
 	return authorizer.AuthorizerFunc(func(ctx context.Context, asked authorizer.Attributes) (authorizer.Decision, string, error) {
 		if asked.GetName() == user.APIServerUser && strings.HasPrefix(asked.GetVerb(), "impersonate") {
-			return authorizer.DecisionDeny, "that name is the hub's own", nil
+			return authorizer.DecisionDeny, "that name is reserved for the hub", nil
 		}
 		decision, reason, err := rbac.Authorize(ctx, asked)
 		if decision == authorizer.DecisionNoOpinion && rules != nil && rules().Allows(ctx, asked) {
-			return authorizer.DecisionAllow, "follows from a right to applications or their runs", nil
+			return authorizer.DecisionAllow, "implied by a permission on applications or their runs", nil
 		}
 		return decision, reason, err
 	})

@@ -84,7 +84,7 @@ func listen(ctx context.Context, address string) (net.Listener, error) {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, fmt.Errorf("apiserver: %s is in use by another process: stop it (`ss -ltnp` shows it) or set another API address: %w", address, err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return nil, fmt.Errorf("apiserver: %s is no address of this machine: correct the API address: %w", address, err)
+		return nil, fmt.Errorf("apiserver: %s is not an address of this machine: correct the API address: %w", address, err)
 	case err != nil:
 		return nil, fmt.Errorf("apiserver: listen on %s: %w", address, err)
 	}
@@ -168,7 +168,7 @@ func (s *Server) drain(done <-chan error) error {
 	case err := <-done:
 		return err
 	case <-limit.C:
-		s.config.Logger.Warn("API server stops with requests under way", "member", s.config.Member, "after", drainLimit)
+		s.config.Logger.Warn("API server is stopping with requests in flight", "member", s.config.Member, "after", drainLimit)
 		return nil
 	}
 }

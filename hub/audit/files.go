@@ -52,7 +52,7 @@ func (l *Log) openLocked() error {
 		if err := os.Rename(l.config.Path, aside); err != nil {
 			return err
 		}
-		l.config.Logger.Warn("audit log does not go on from the file that was there: it was moved", "path", l.config.Path, "to", aside, "error", err)
+		l.config.Logger.Warn("the existing audit log file cannot be continued and was moved aside", "path", l.config.Path, "to", aside, "error", err)
 		return l.beginLocked()
 	case err != nil:
 		return err
@@ -105,7 +105,7 @@ func (l *Log) beginLocked() error {
 		}
 		l.trail = hex.EncodeToString(id)
 		l.hash = audittrail.Genesis(l.config.Member, l.trail)
-		l.config.Logger.Info("audit log begins a new trail", "path", l.config.Path, "trail", l.trail)
+		l.config.Logger.Info("starting a new audit log chain", "path", l.config.Path, "trail", l.trail)
 	}
 	return l.createLocked()
 }
@@ -184,7 +184,7 @@ func timeOf(name, stem, extension string) (time.Time, error) {
 func (l *Log) pruneLocked() {
 	ended, err := l.endedFiles()
 	if err != nil {
-		l.config.Logger.Warn("old audit files are not deleted", "path", l.config.Path, "error", err)
+		l.config.Logger.Warn("cannot delete old audit files", "path", l.config.Path, "error", err)
 		return
 	}
 	stem, extension := l.parts()
@@ -194,7 +194,7 @@ func (l *Log) pruneLocked() {
 			continue
 		}
 		if err := os.Remove(name); err != nil {
-			l.config.Logger.Warn("an old audit file is not deleted", "path", name, "error", err)
+			l.config.Logger.Warn("cannot delete an old audit file", "path", name, "error", err)
 		}
 	}
 }

@@ -289,7 +289,7 @@ func (l *Log) Shutdown() {
 		return
 	}
 	if err := l.sealLocked(audittrail.End, ""); err != nil {
-		l.config.Logger.Error("audit log was not ended in order", "path", l.config.Path, "error", err)
+		l.config.Logger.Error("the audit log was not closed cleanly", "path", l.config.Path, "error", err)
 		return
 	}
 	l.file.abandon()

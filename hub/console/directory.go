@@ -118,7 +118,7 @@ func (d directory) discover(ctx context.Context) (found discovery, err error) {
 	case found.Issuer != d.issuer.URL:
 		return found, fmt.Errorf("%s names another issuer, %q", address, found.Issuer)
 	case !strings.HasPrefix(found.Authorize, "https://") || !strings.HasPrefix(found.Token, "https://"):
-		return found, errors.New("it has no authorization_endpoint and token_endpoint with https, so it signs no people in")
+		return found, errors.New("it has no authorization_endpoint and token_endpoint with https, so users cannot sign in with it")
 	}
 	return found, nil
 }
@@ -127,7 +127,7 @@ func (d directory) discover(ctx context.Context) (found discovery, err error) {
 func (d directory) flow(ctx context.Context, returnTo string) (*flow, error) {
 	found, err := d.discover(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("ask the directory %s: %w", d.issuer.URL, err)
+		return nil, fmt.Errorf("query the identity provider %s: %w", d.issuer.URL, err)
 	}
 	scopes := d.client.Scopes
 	if scopes == nil {

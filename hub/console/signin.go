@@ -106,13 +106,14 @@ func (s *signIn) serveToken(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case errors.As(err, &refused) && refused.ErrorCode != "":
 		fail(w, refusal{http.StatusForbidden,
-			fmt.Errorf("the directory %s refuses the sign-in: %s", asked.Issuer, cmp.Or(refused.ErrorDescription, refused.ErrorCode))})
+			fmt.Errorf("the identity provider %s refused the sign-in: %s", asked.Issuer, cmp.Or(refused.ErrorDescription, refused.ErrorCode))})
 	case err != nil:
-		fail(w, fmt.Errorf("ask the directory %s: %w", asked.Issuer, err))
+		fail(w, fmt.Errorf("query the identity provider %s: %w", asked.Issuer, err))
 	case token.Extra("id_token") == nil:
-		fail(w, refusal{http.StatusForbidden, fmt.Errorf("the directory %s gives no ID token: allow the client %s the scope openid", asked.Issuer, flow.ClientID)})
+		fail(w, refusal{http.StatusForbidden,
+			fmt.Errorf("the identity provider %s returned no ID token: allow the client %s the scope openid", asked.Issuer, flow.ClientID)})
 	case asked.RefreshToken == "" && !asked.answeredBy(fmt.Sprint(token.Extra("id_token"))):
-		fail(w, refusal{http.StatusForbidden, errors.New("the directory's code belongs to another sign-in: sign in again")})
+		fail(w, refusal{http.StatusForbidden, errors.New("the identity provider's authorization code belongs to another sign-in: sign in again")})
 	default:
 		answer(w, map[string]any{"token": token.Extra("id_token"), "refreshToken": token.RefreshToken})
 	}
@@ -130,7 +131,7 @@ func (s *signIn) begin(w http.ResponseWriter, r *http.Request) (asked step, _ *f
 	}
 	_ = connection.SetReadDeadline(time.Time{})
 	if !s.limit.Allow() {
-		return asked, nil, refusal{http.StatusTooManyRequests, errors.New("too many people sign in at this member: try again in a second")}
+		return asked, nil, refusal{http.StatusTooManyRequests, errors.New("too many concurrent sign-ins on this hub member: try again in a second")}
 	}
 	all, err := readDirectories(s.file, s.clients)
 	if err != nil {
@@ -138,7 +139,7 @@ func (s *signIn) begin(w http.ResponseWriter, r *http.Request) (asked step, _ *f
 	}
 	i := slices.IndexFunc(all, func(d directory) bool { return d.issuer.URL == asked.Issuer })
 	if i < 0 {
-		return asked, nil, refusal{http.StatusBadRequest, fmt.Errorf("%q is no issuer of the hub's AuthenticationConfiguration", asked.Issuer)}
+		return asked, nil, refusal{http.StatusBadRequest, fmt.Errorf("%q is not an issuer in the hub's AuthenticationConfiguration", asked.Issuer)}
 	}
 	// The directory compares this address with those that the client has registered.
 	flow, err := all[i].flow(r.Context(), "https://"+r.Host+consoledoor.Root)

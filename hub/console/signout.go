@@ -22,7 +22,7 @@ func (s *signIn) serveRevoke(w http.ResponseWriter, r *http.Request) {
 	}
 	revoked, err := flow.revoke(r.Context(), asked.RefreshToken)
 	if err != nil {
-		fail(w, fmt.Errorf("revoke the token at the directory %s: %w", asked.Issuer, err))
+		fail(w, fmt.Errorf("revoke the token at the identity provider %s: %w", asked.Issuer, err))
 		return
 	}
 	answer(w, map[string]bool{"revoked": revoked})
@@ -72,7 +72,7 @@ func (f *flow) revoke(ctx context.Context, refreshToken string) (bool, error) {
 	}
 	defer func() { _ = response.Body.Close() }() // Only the status is needed.
 	if response.StatusCode/100 != 2 {
-		return false, fmt.Errorf("the directory answers %s", response.Status)
+		return false, fmt.Errorf("the identity provider returned %s", response.Status)
 	}
 	return true, nil
 }

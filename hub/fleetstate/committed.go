@@ -130,7 +130,7 @@ func (c *Committed) Admitted(cluster string) error {
 	}
 	err, known := c.admitted[cluster]
 	if !known {
-		return fmt.Errorf("cluster %q is not known to the hub: make it one with `tripodctl join-token %s`, or apply a Cluster of that name", cluster, cluster)
+		return fmt.Errorf("cluster %q is not known to the hub: register it with `tripodctl join-token %s`, or apply a Cluster of that name", cluster, cluster)
 	}
 	return err
 }

@@ -105,7 +105,7 @@ func locateByServices(s ApplicationState) (location, error) {
 		}
 	}
 	if len(active) == 0 {
-		return location{}, errors.New("it has no dataset, and none of its services leads anywhere yet: its place is not decided")
+		return location{}, errors.New("it has no dataset, and none of its services has a target yet, so its active cluster is unknown")
 	}
 	at := location{cluster: active[0]}
 	if len(active) > 1 {

@@ -47,7 +47,7 @@ func TestWhereAnApplicationIsActive(t *testing.T) {
 		"a service in two clusters": {services: []*v1alpha1.GlobalService{serviceAt("www", "north-2", "north-1")},
 			want: location{cluster: "north-2", serial: 12,
 				unwritable: "it is active in several clusters at once (north-2, north-1): write its templates to the hub, or to one of them at /clusters/NAME"}},
-		"nothing that tells": {unsure: "its place is not decided"},
+		"nothing that tells": {unsure: "its active cluster is unknown"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -171,16 +171,16 @@ func (v *voyage) explain(w http.ResponseWriter, r *http.Request, err error) (ans
 	case !errors.As(err, &cut) || r.Context().Err() != nil:
 		return false
 	default:
-		why = fmt.Sprintf("the way to cluster %s broke while the request was under way (%v)", v.at.cluster, err)
+		why = fmt.Sprintf("the connection to cluster %s was lost during the request (%v)", v.at.cluster, err)
 	}
 	switch {
 	case v.moved() && v.info.Verb == "watch" && !v.writes:
 		refuse(w, v.expired())
 	case arrived && !v.repeatable():
-		refuse(w, v.status(http.StatusGatewayTimeout, metav1.StatusReasonTimeout, why+", and what that did there is not known: look and try again"))
+		refuse(w, v.status(http.StatusGatewayTimeout, metav1.StatusReasonTimeout, why+", so its outcome is unknown: check the result before you retry"))
 	case arrived && v.writes:
 		v.retry(w)
-		refuse(w, moving(v, why+"; sent again, it ends in the state that it asks for, in the cluster that is active then"))
+		refuse(w, moving(v, why+"; it is safe to retry, and the retry goes to the cluster that is active then"))
 	default:
 		v.retry(w)
 		refuse(w, moving(v, why))

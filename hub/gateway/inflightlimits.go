@@ -55,10 +55,10 @@ func (s *shares) take(who passenger) (why string, ok bool) {
 	switch {
 	case s.byCluster[who.cluster] >= max(left, ownOfCluster):
 		s.metrics.refused.WithLabelValues(who.cluster, "cluster").Inc()
-		return fmt.Sprintf("%d requests to it are not answered yet", s.byCluster[who.cluster]), false
+		return fmt.Sprintf("%d requests to it are still in flight", s.byCluster[who.cluster]), false
 	case 2*s.byPassenger[who] >= max(left, 2*ownOfPerson):
 		s.metrics.refused.WithLabelValues(who.cluster, "person").Inc()
-		return fmt.Sprintf("%d of your requests to it are not answered yet", s.byPassenger[who]), false
+		return fmt.Sprintf("%d of your requests to it are still in flight", s.byPassenger[who]), false
 	}
 	s.all++
 	s.byCluster[who.cluster]++
@@ -86,7 +86,7 @@ func busy(w http.ResponseWriter, cluster, why string) metav1.Status {
 	w.Header().Set("Retry-After", "1")
 	return metav1.Status{
 		Code: http.StatusTooManyRequests, Reason: metav1.StatusReasonTooManyRequests,
-		Message: fmt.Sprintf("cluster %q answers slowly: %s; try again when some are", cluster, why),
+		Message: fmt.Sprintf("cluster %q is responding slowly: %s; try again when some have completed", cluster, why),
 		Details: &metav1.StatusDetails{Name: cluster, Group: "tripod.dev", Kind: "clusters", RetryAfterSeconds: 1},
 	}
 }
@@ -99,9 +99,9 @@ type passMetrics struct {
 func newPassMetrics() *passMetrics {
 	return &passMetrics{
 		inFlight: prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: "tripod", Subsystem: "gateway", Name: "requests_in_flight",
-			Help: "Brief requests that are with a cluster, by cluster."}, []string{"cluster"}),
+			Help: "Short-lived requests in flight, by cluster."}, []string{"cluster"}),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "tripod", Subsystem: "gateway", Name: "requests_refused_total",
-			Help: "Requests refused with 429 because the share of the cluster, or of one person in it, was used up."}, []string{"cluster", "share"}),
+			Help: "Requests rejected with 429 because the in-flight limit of a cluster, or of one user in it, was reached."}, []string{"cluster", "share"}),
 	}
 }
 

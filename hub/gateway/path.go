@@ -44,8 +44,8 @@ const (
 
 var (
 	errAbsolute      = errors.New("the request names a scheme or host in its URL: send the path only")
-	errEncoded       = errors.New("the path holds an encoded slash, backslash, control character or part of a route: send it plain")
-	errDots          = errors.New("the path holds an empty, '.' or '..' segment: send it without")
+	errEncoded       = errors.New("the path holds an encoded slash, backslash, control character or part of a route: send the path without it")
+	errDots          = errors.New("the path holds an empty, '.' or '..' segment: remove that segment")
 	errNoApplication = errors.New("the path names no application: /applications/NAMESPACE/NAME/…; see `tripodctl apps`")
 	errNoName        = errors.New("the path names no cluster: /clusters/NAME/…; see `tripodctl clusters`")
 )

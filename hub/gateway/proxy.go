@@ -44,7 +44,7 @@ func (g *Routes) serveCluster(w http.ResponseWriter, r *http.Request, reading *r
 	if !ok || person.GetName() == "" {
 		// Without a name, the agent's own identity would be what acts.
 		g.config.Logger.Error("request without an identity reached the gateway", "cluster", route.cluster)
-		deny(r.Context(), w, route.cluster, badGateway(route.cluster, "the hub did not tell who is asking"))
+		deny(r.Context(), w, route.cluster, badGateway(route.cluster, "the hub did not pass on the caller's identity"))
 		return
 	}
 	if !expressible(person) {

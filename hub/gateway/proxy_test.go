@@ -284,14 +284,14 @@ func TestRefusals(t *testing.T) {
 	}{
 		"a cluster that is not in the fleet": {path: "/clusters/west-9/api", code: 404, message: "tripodctl clusters"},
 		"no cluster":                         {path: "/clusters/", code: 404, message: "names no cluster"},
-		"a path that can be read twice":      {path: "/clusters/north-1/..%2fx", code: 400, message: "send it plain"},
+		"a path that can be read twice":      {path: "/clusters/north-1/..%2fx", code: 400, message: "send the path without it"},
 		"a cluster that is not accepted":     {path: "/clusters/pending-1/api", code: 503, message: "accept it"},
 		"a method that no API server knows":  {method: "PURGE", path: "/clusters/north-1/api", code: 405, message: "PURGE"},
 		"a cluster that is not connected": {path: "/clusters/north-1/api", code: 503, message: "no agent is connected",
 			arrange: func(m *member) { m.dialErr = errors.New("no agent is connected") }},
-		"a request without an identity": {path: "/clusters/north-1/api", code: 502, message: "who is asking",
+		"a request without an identity": {path: "/clusters/north-1/api", code: 502, message: "the caller's identity",
 			arrange: func(m *member) { m.person = nil }},
-		"an identity without a name": {path: "/clusters/north-1/api", code: 502, message: "who is asking",
+		"an identity without a name": {path: "/clusters/north-1/api", code: 502, message: "the caller's identity",
 			arrange: func(m *member) { m.person = &user.DefaultInfo{Groups: []string{"g"}} }},
 		"a redirect": {path: "/clusters/north-1/api", code: 502, message: "redirect",
 			answer: func(w http.ResponseWriter, r *http.Request) {

@@ -27,7 +27,7 @@ func badPath(err error) metav1.Status {
 func unspeakable(name string) metav1.Status {
 	return metav1.Status{Code: http.StatusForbidden, Reason: metav1.StatusReasonForbidden,
 		Message: fmt.Sprintf(
-			"the identity %q, its groups or extras cannot be passed on to a cluster unchanged: they are empty or hold control characters or space at an end", name)}
+			"the identity %q, its groups or extras cannot be forwarded to a cluster: a value is empty, or has control characters or leading or trailing spaces", name)}
 }
 
 func revoked() metav1.Status {
@@ -68,7 +68,7 @@ func badGateway(name, why string) metav1.Status {
 func late(name string) metav1.Status {
 	return metav1.Status{
 		Code: http.StatusGatewayTimeout, Reason: metav1.StatusReasonTimeout,
-		Message: fmt.Sprintf("cluster %q did not answer in the time of this request, which is a minute, or what ?timeout= says if that is less", name),
+		Message: fmt.Sprintf("cluster %q did not respond within the request timeout (one minute, or ?timeout= if that is shorter)", name),
 		Details: &metav1.StatusDetails{Name: name, Group: "tripod.dev", Kind: "clusters"},
 	}
 }

@@ -24,7 +24,7 @@ type Judge interface {
 	Allowed(ctx context.Context) bool
 }
 
-var errRevoked = errors.New("the right to this was taken away while it went on")
+var errRevoked = errors.New("the permission for this request was revoked while it was running")
 
 // overseen are the requests that last: watches, logs, and everything upgraded, of
 // the hub, the view, clusters and applications alike.
@@ -107,6 +107,6 @@ func (g *Routes) judgeAgain(ctx context.Context) {
 		for _, stream := range streams {
 			stream.end(errRevoked)
 		}
-		g.config.Logger.Info("streams end: who opened them may no longer have them", "streams", len(streams), "asked", streams[0].asks)
+		g.config.Logger.Info("closing streams whose users are no longer authorized", "streams", len(streams), "asked", streams[0].asks)
 	}
 }

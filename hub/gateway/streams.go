@@ -103,7 +103,7 @@ func (g *Routes) followApplications(ctx context.Context, blind map[applicationNa
 func (g *Routes) endMoved(followed []*stream, at location) {
 	for _, f := range followed {
 		if f.voyage.at.cluster != at.cluster || f.voyage.at.serial != at.serial {
-			g.config.Logger.Debug("application moved: its request is ended", "application", f.voyage.namespace+"/"+f.voyage.name,
+			g.config.Logger.Debug("ending a request because its application moved", "application", f.voyage.namespace+"/"+f.voyage.name,
 				"from", f.voyage.at.cluster, "to", at.cluster)
 			f.end()
 		}

@@ -55,7 +55,8 @@ func (v *voyage) unstamp(r *http.Request, inner *url.URL) (*http.Request, *metav
 		status := v.status(http.StatusBadRequest, metav1.StatusReasonBadRequest, "read the request: "+err.Error())
 		return r, &status
 	case len(body) > maxRequest:
-		status := v.status(http.StatusRequestEntityTooLarge, metav1.StatusReasonRequestEntityTooLarge, "the request has more than 4 MiB: no API server takes it")
+		status := v.status(http.StatusRequestEntityTooLarge, metav1.StatusReasonRequestEntityTooLarge,
+			"the request is larger than 4 MiB, which no API server accepts")
 		return r, &status
 	}
 	mapped, err := unstampBody(r.Header.Get("Content-Type"), body, unstamped(v.stamp))

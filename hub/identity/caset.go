@@ -47,7 +47,7 @@ func (p CASet) Validate() error {
 	case p.Present == nil:
 		return errors.New("identity: the CA set has no present CA")
 	case p.Stage < StageSettled || p.Stage > StageServe:
-		return fmt.Errorf("identity: the CA set is in %s, which this program does not know: install the one that the other members run", p.Stage)
+		return fmt.Errorf("identity: the CA set is in %s, which this binary does not support: install the version that the other members run", p.Stage)
 	case (p.Stage == StageSettled) != (p.Next == nil):
 		return fmt.Errorf("identity: the CA set is in stage %s, and has a next CA: %t", p.Stage, p.Next != nil)
 	}

@@ -57,8 +57,8 @@ func (i *Identity) Certificates() []Certificate {
 		list = append(list, of(authority.cert, kindAuthority, files.CACertificate, "tripodctl hub certificates rotate-ca"))
 	}
 	list = append(list,
-		of(i.member.Load().Leaf, string(KindMember), "ports 6443, 6444, 6445 and 2379; "+files.MemberCertificate, "by the member itself"),
-		of(i.admin.Load(), string(KindAdmin), files.AdminKubeconfig, "by the member itself; copy the file again"),
+		of(i.member.Load().Leaf, string(KindMember), "ports 6443, 6444, 6445 and 2379; "+files.MemberCertificate, "automatically by the member"),
+		of(i.admin.Load(), string(KindAdmin), files.AdminKubeconfig, "automatically by the member; copy the file again"),
 	)
 	return append(list, i.shown.list()...)
 }
@@ -73,8 +73,8 @@ func (i *Identity) Problems() []string {
 	}
 	for _, ca := range i.trust.Load().lacking() {
 		out = append(out,
-			fmt.Sprintf("this member has not got the key of the CA %s: no member gives it; after a restore, "+
-				"put the pki that was kept with the backup into its data folder", Fingerprint(ca)))
+			fmt.Sprintf("this member does not have the key of the CA %s, and no other member provides it; after a restore, "+
+				"copy the pki directory that was saved with the backup into its data directory", Fingerprint(ca)))
 	}
 	return out
 }
@@ -183,7 +183,7 @@ func (s *shown) note(cert *x509.Certificate, issuer string, now time.Time) {
 		return // people have certificates of other lives, and no Kind of their own
 	}
 	renewal := map[Kind]string{
-		KindMember: "by that member itself", KindAgent: "by the agent, through the hub", KindGuard: "by the agent of its cluster",
+		KindMember: "automatically by that member", KindAgent: "by the agent, through the hub", KindGuard: "by the agent of its cluster",
 	}[peer.Kind]
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -109,7 +109,7 @@ func (c Config) Validate() error {
 		}
 	}
 	if !c.Bootstrap && len(c.Peers) == 0 {
-		bad("member %q neither bootstraps the hub nor has peers to fetch the hub's CA from: set one of both", c.Name)
+		bad("member %q neither bootstraps the hub nor has peers to fetch the hub's CA from: set one of the two", c.Name)
 	}
 	return errors.Join(errs...)
 }

@@ -55,8 +55,8 @@ func awaitPeers(ctx context.Context, config Config) (*Bundle, error) {
 			return bundle, err
 		}
 		if round == 5 || round%60 == 59 {
-			config.Logger.Warn("this member is to form the hub, and waits for the others to say that they have none yet; "+
-				"if this is a new hub and they do not run: tripod-hub found --config FILE",
+			config.Logger.Warn("this member bootstraps the hub and is waiting for the other members to confirm that no hub exists yet; "+
+				"if this is a new hub and they are not running, run: tripod-hub found --config FILE",
 				"member", config.Name, "silent", strings.Join(room.missing(), ", "))
 		}
 		wait := time.NewTimer(config.JoinRetry/2 + rand.N(config.JoinRetry))
@@ -66,7 +66,7 @@ func awaitPeers(ctx context.Context, config Config) (*Bundle, error) {
 			return nil, nil
 		case <-ctx.Done():
 			wait.Stop()
-			return nil, fmt.Errorf("identity: member %q is to form the hub and has not heard whether %s have one: start them: %w",
+			return nil, fmt.Errorf("identity: member %q bootstraps the hub but cannot confirm that %s have no hub yet: start them: %w",
 				config.Name, strings.Join(room.missing(), " and "), ctx.Err())
 		case <-wait.C:
 		}
@@ -115,7 +115,7 @@ func (w *waitingRoom) open(ctx context.Context) (stop func(), err error) {
 			serving.Go(func() {
 				defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 				if err := w.hear(conn.(*tls.Conn)); err != nil {
-					config.Logger.Debug("nothing was learnt from a caller", "address", conn.RemoteAddr().String(), "error", err)
+					config.Logger.Debug("an incoming connection gave no information about an existing hub", "address", conn.RemoteAddr().String(), "error", err)
 				}
 				_ = conn.Close() // who asked for the bundle asks again
 			})

@@ -82,9 +82,9 @@ func (i *Identity) refuse(hello joinHello) string {
 	case hello.Purpose != purposeFetch && hello.Purpose != purposeCompare:
 		return fmt.Sprintf("purpose %q is unknown: the joining member speaks another version of %s", hello.Purpose, ProtocolJoin)
 	case hello.Member == i.config.Name:
-		return fmt.Sprintf("member name %q is taken by the member you asked: names are unique in a hub", hello.Member)
+		return fmt.Sprintf("member name %q is taken by the member that was contacted: names are unique in a hub", hello.Member)
 	case !i.knows(hello.Member):
-		return fmt.Sprintf("the hub does not expect a member %q: tell it first, with tripodctl hub add %s or tripodctl hub replace", hello.Member, hello.Member)
+		return fmt.Sprintf("the hub does not expect a member %q: add it first with tripodctl hub add %s or tripodctl hub replace", hello.Member, hello.Member)
 	}
 	return ""
 }
@@ -104,13 +104,13 @@ func (i *Identity) tooOld(hello joinHello) string {
 	}
 	if understands, inForce := max(hello.Understands, 1), (*level)(); understands < inForce {
 		return fmt.Sprintf("the tripod-hub of member %q understands the command set up to level %d, and level %d is in force: "+
-			"install the one that the members run (tripodctl hub members shows their versions)", hello.Member, understands, inForce)
+			"install the version that the members run (tripodctl hub members shows their versions)", hello.Member, understands, inForce)
 	}
 	return ""
 }
 
 func (i *Identity) wrongToken(hello joinHello) string {
-	return fmt.Sprintf("the hub token of member %q is not the one of member %s (or someone sits between them): give every member the same token file",
+	return fmt.Sprintf("the hub token of member %q differs from that of member %s (or the connection is intercepted): give every member the same token file",
 		hello.Member, i.config.Name)
 }
 

@@ -4,7 +4,7 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	expiryDesc = prometheus.NewDesc("tripod_identity_certificate_expiry_timestamp_seconds",
-		"Unix time at which a certificate ends that this member holds or was shown.", []string{"name", "kind"}, nil)
+		"Expiry, as Unix time, of a certificate that this member holds or that a client presented.", []string{"name", "kind"}, nil)
 	failuresDesc = prometheus.NewDesc("tripod_identity_renewal_failures_total",
 		"Attempts of this member to renew its own certificates that failed.", nil, nil)
 )

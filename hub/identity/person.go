@@ -27,11 +27,11 @@ func (r request) judgePerson() (leaf, error) {
 	subject := r.csr.Subject
 	name := subject.CommonName
 	if strings.TrimSpace(name) == "" || reserved(name) {
-		return leaf{}, fmt.Errorf("%q is no name of a person: ask for one that does not begin with tripod: or system:", name)
+		return leaf{}, fmt.Errorf("%q is not a valid user name: request one that does not begin with tripod: or system:", name)
 	}
 	for _, group := range subject.Organization {
 		if reserved(group) {
-			return leaf{}, fmt.Errorf("group %q is the hub's own: ask for groups that do not begin with tripod: or system:, and bind roles to them", group)
+			return leaf{}, fmt.Errorf("group %q is reserved for the hub: request groups that do not begin with tripod: or system:, and bind roles to them", group)
 		}
 	}
 	if len(subject.Names) != 1+len(subject.Organization) || len(subject.ExtraNames) > 0 {

@@ -125,7 +125,7 @@ func (r request) judgeAgent(peer Peer) (grant, error) {
 		g.tokenID = strings.TrimPrefix(r.user, jointoken.UserPrefix)
 		return g, nil
 	default:
-		return grant{}, fmt.Errorf("%q may not ask for the certificate of agent %q: only that agent may, or who holds a join token for %q",
+		return grant{}, fmt.Errorf("%q may not ask for the certificate of agent %q: only that agent may, or the holder of a join token for %q",
 			r.user, peer.Cluster, peer.Cluster)
 	}
 }

@@ -15,7 +15,7 @@ import (
 var gauges []*prometheus.Desc
 
 func gauge(name, help string, labels ...string) *prometheus.Desc {
-	desc := prometheus.NewDesc(name, help+" Told by the leader.", labels, nil)
+	desc := prometheus.NewDesc(name, help+" Reported by the leader.", labels, nil)
 	gauges = append(gauges, desc)
 	return desc
 }
@@ -40,12 +40,14 @@ var (
 
 	datasetCondition = gauge("tripod_dataset_condition", ofCondition, "namespace", "dataset", "condition")
 	datasetEpoch     = gauge("tripod_dataset_epoch", "The dataset's epoch, which counts its role changes.", "namespace", "dataset")
-	datasetCopy      = gauge("tripod_dataset_copy", "1 for the role and the state of each copy.", "namespace", "dataset", "cluster", "role", "state")
-	datasetFault     = gauge("tripod_dataset_fault", "1 for each copy whose database does not work, by reason.",
+	datasetCopy      = gauge("tripod_dataset_copy", "1 for the role and the state of each replica.", "namespace", "dataset", "cluster", "role", "state")
+	datasetFault     = gauge("tripod_dataset_fault", "1 for each replica whose database does not work, by reason.",
 		"namespace", "dataset", "cluster", "role", "reason")
-	datasetStandIn = gauge("tripod_dataset_stand_in", "1 for each asynchronous copy that stands in for a synchronous standby.", "namespace", "dataset", "cluster")
-	lagBytes       = gauge("tripod_dataset_lag_bytes", "Log that a copy lacks, as the dataset's status has it.", "namespace", "dataset", "cluster")
-	lagSeconds     = gauge("tripod_dataset_lag_seconds", "How far a copy is behind, as the dataset's status has it.", "namespace", "dataset", "cluster")
+	datasetStandIn = gauge("tripod_dataset_stand_in", "1 for each asynchronous replica that stands in for a synchronous standby.",
+		"namespace", "dataset", "cluster")
+	lagBytes = gauge("tripod_dataset_lag_bytes", "Bytes of WAL or binlog that a replica is missing, as reported in the dataset's status.",
+		"namespace", "dataset", "cluster")
+	lagSeconds = gauge("tripod_dataset_lag_seconds", "Replication lag of a replica, as reported in the dataset's status.", "namespace", "dataset", "cluster")
 
 	replicaVerified = gauge("tripod_dataset_verification_timestamp_seconds", "When a replica's table contents were last compared with the primary, by result.",
 		"namespace", "dataset", "cluster", "result")
@@ -60,8 +62,8 @@ var (
 
 	runBreakGlass = gauge("tripod_run_break_glass_timestamp_seconds", "When a run was requested that may bypass mandatory plans.", "run", "requester")
 	runsByPhase   = gauge("tripod_runs", "Recovery runs that the hub keeps, by action and phase.", "action", "phase")
-	runStarted    = gauge("tripod_run_start_timestamp_seconds", "When a run was made that has not ended.", "run", "action", "phase")
-	runWaits      = gauge("tripod_run_waits_for_person", "1 while a run that has not ended waits for a person, else 0.", "run")
+	runStarted    = gauge("tripod_run_start_timestamp_seconds", "Creation time of each unfinished run.", "run", "action", "phase")
+	runWaits      = gauge("tripod_run_waits_for_person", "1 while an unfinished run is waiting for an operator, otherwise 0.", "run")
 )
 
 func (s scrape) cluster(c *v1alpha1.Cluster) {

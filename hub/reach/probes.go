@@ -26,7 +26,7 @@ func (l Limits) Probe(allowed []Probeable, cluster string, target netip.AddrPort
 	switch {
 	// An address in another's clothes is dialled as it is written, and may lead elsewhere.
 	case !named || address != target.Addr().Unmap():
-		return errors.New("probes in the hub's configuration does not name this address and port for its cluster")
+		return errors.New("this address and port are not listed for its cluster under probes in the hub's configuration")
 	case slices.Contains(l.OwnPorts, port) && l.own(address):
 		return errors.New("it is the hub itself")
 	}

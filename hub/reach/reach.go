@@ -43,9 +43,10 @@ func (l Limits) Cluster(target netip.AddrPort) error {
 		return fmt.Errorf("spec.access.server leads to %s, which is the hub itself", target)
 	case within(l.Clusters, address):
 	case len(l.Clusters) > 0:
-		return fmt.Errorf("spec.access.server leads to %s, which directAccess.allow in the hub's configuration does not name", target)
+		return fmt.Errorf("spec.access.server resolves to %s, which is not listed in directAccess.allow in the hub's configuration", target)
 	case local(address):
-		return fmt.Errorf("spec.access.server leads to %s, where no cluster's API server is: name it in directAccess.allow in the hub's configuration if one is",
+		return fmt.Errorf(
+			"spec.access.server resolves to %s, which is not allowed by default: if an API server runs there, add it to directAccess.allow in the hub's configuration",
 			target)
 	}
 	return nil

@@ -108,7 +108,7 @@ func (a *Admin) Status(ctx context.Context, request *hubv1.StatusRequest) (*hubv
 	}
 	members := a.config.Store.Members()
 	if !slices.ContainsFunc(members, func(m *hubv1.MemberStatus) bool { return m.GetName() == a.config.Self }) {
-		return nil, status.Errorf(codes.FailedPrecondition, "member %s is not in the hub any more: stop it and empty its data folder, and ask another (--hub)",
+		return nil, status.Errorf(codes.FailedPrecondition, "member %s is not in the hub any more: stop it and empty its data directory, and ask another (--hub)",
 			a.config.Self)
 	}
 	if leadership.Leader == a.config.Self {
@@ -184,7 +184,7 @@ func (a *Admin) TransferLeadership(ctx context.Context, request *hubv1.TransferL
 	}
 	to := request.GetTo()
 	if to != "" && a.member(to) == nil {
-		return nil, status.Errorf(codes.NotFound, "%q is no member of this hub: `tripodctl hub status` lists them", to)
+		return nil, status.Errorf(codes.NotFound, "%q is not a member of this hub: `tripodctl hub status` lists them", to)
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()

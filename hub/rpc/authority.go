@@ -57,7 +57,7 @@ func (a *Admin) RotateAuthority(ctx context.Context, request *hubv1.RotateAuthor
 func (a *Admin) askStanding(ctx context.Context, name string) (*hubv1.AuthorityStandingResponse, error) {
 	to := a.member(name)
 	if to == nil {
-		return nil, status.Errorf(codes.NotFound, "%q is no member of this hub", name)
+		return nil, status.Errorf(codes.NotFound, "%q is not a member of this hub", name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, standingTimeout)
 	defer cancel()
@@ -82,7 +82,7 @@ func (a *Admin) AuthorityStanding(ctx context.Context, _ *hubv1.AuthorityStandin
 		return nil, err
 	}
 	if !slices.Contains(groups, MembersOrganization) {
-		return nil, status.Error(codes.PermissionDenied, "members ask one another this: use `tripodctl hub certificates rotate-ca`")
+		return nil, status.Error(codes.PermissionDenied, "this call is for hub members only: use `tripodctl hub certificates rotate-ca`")
 	}
 	return a.config.Authority.Standing(ctx), nil
 }

@@ -48,7 +48,7 @@ func (r RBAC) Authorize(ctx context.Context, verb string) error {
 	}, metav1.CreateOptions{})
 	if err != nil {
 		return status.Errorf(codes.Unavailable,
-			"the API server of this member does not say whether %s may do this: %v; look at its log, or ask another member (--hub)", name, err)
+			"the API server of this member cannot check whether %s is authorized: %v; check its log, or ask another member (--hub)", name, err)
 	}
 	if !review.Status.Allowed {
 		return status.Errorf(codes.PermissionDenied, "user %q cannot %s members of the group tripod.dev: %s", name, verb, roleFor(verb))
@@ -61,7 +61,7 @@ func roleFor(verb string) string {
 	if verb == "get" {
 		return "bind the role tripod:viewer"
 	}
-	return "no role of Tripod's has that verb; ask an administrator, or for a ClusterRole with it"
+	return "no built-in Tripod role has that verb; ask an administrator for a ClusterRole that grants it"
 }
 
 // groupsOf adds the group of everybody, which a certificate does not name.

@@ -104,7 +104,7 @@ func identify(ctx context.Context, authenticate authenticator.Request) (user.Inf
 	if token := given.Get("authorization"); len(token) > 0 {
 		kind, _, _ := strings.Cut(token[0], " ")
 		if authenticate == nil || len(token) > 1 || !strings.EqualFold(kind, "bearer") {
-			return nil, status.Error(codes.Unauthenticated, "show one bearer token, or a client certificate")
+			return nil, status.Error(codes.Unauthenticated, "send one bearer token, or a client certificate")
 		}
 		request.Header.Set("Authorization", token[0])
 		return ask(ctx, authenticate, request)
@@ -147,7 +147,7 @@ func verified(ctx context.Context) (*tls.ConnectionState, error) {
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
 	if !ok || len(info.State.PeerCertificates) == 0 || len(info.State.VerifiedChains) == 0 {
-		return nil, status.Error(codes.Unauthenticated, "show a client certificate of the hub's CA, for instance that of admin.kubeconfig, or a bearer token")
+		return nil, status.Error(codes.Unauthenticated, "use a client certificate issued by the hub's CA, such as the one in admin.kubeconfig, or a bearer token")
 	}
 	return &info.State, nil
 }

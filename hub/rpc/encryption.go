@@ -41,7 +41,7 @@ func (a *Admin) RotateEncryption(ctx context.Context, request *hubv1.RotateEncry
 func (a *Admin) giveEncryption(ctx context.Context, name string, configuration []byte) error {
 	to := a.member(name)
 	if to == nil {
-		return status.Errorf(codes.NotFound, "%q is no member of this hub", name)
+		return status.Errorf(codes.NotFound, "%q is not a member of this hub", name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, setTimeout)
 	defer cancel()
@@ -59,7 +59,7 @@ func (a *Admin) SetEncryption(ctx context.Context, request *hubv1.SetEncryptionR
 		return nil, err
 	}
 	if !slices.Contains(groups, MembersOrganization) {
-		return nil, status.Error(codes.PermissionDenied, "only members give one another keys: use `tripodctl hub encryption rotate`")
+		return nil, status.Error(codes.PermissionDenied, "this call is for hub members only: use `tripodctl hub encryption rotate`")
 	}
 	if err := a.config.Encryption.Set(request.GetConfiguration()); err != nil {
 		return nil, err

@@ -59,14 +59,14 @@ func (a *Admin) RemoveMember(ctx context.Context, request *hubv1.RemoveMemberReq
 	return a.atLeader(ctx, request.GetName(), func(c hubv1.AdminClient) (*hubv1.ChangeMemberResponse, error) { return c.RemoveMember(ctx, request) },
 		func() (string, error) {
 			a.told(ctx, "member is removed", request.GetName())
-			return fmt.Sprintf("%s is no member any more: stop it there, and empty its data folder before it ever joins again", request.GetName()),
+			return fmt.Sprintf("%s is no longer a member: stop it, and empty its data directory before it joins again", request.GetName()),
 				a.config.Changes.Remove(ctx, request.GetName(), request.GetForce())
 		})
 }
 
 func (a *Admin) told(ctx context.Context, what, name string) {
 	user, _, _ := caller(ctx) // authorized already
-	a.config.Logger.Info("a change of the members was asked for", "change", what, "peer", name, "user", user)
+	a.config.Logger.Info("a membership change was requested", "change", what, "peer", name, "user", user)
 }
 
 // atLeader does a change here if this member leads, and else passes it on. The

@@ -73,7 +73,7 @@ func (a *Admin) ApproveRestore(ctx context.Context, request *hubv1.ApproveRestor
 		}
 	}
 	if len(blocking) > 0 {
-		return nil, status.Errorf(codes.FailedPrecondition, "the restored state is older than what runs, in %s: `tripodctl hub restore diff` says what to do",
+		return nil, status.Errorf(codes.FailedPrecondition, "the restored state is older than the live state in %s: `tripodctl hub restore diff` says what to do",
 			strings.Join(blocking, ", "))
 	}
 	if err := a.config.Restored.Approve(ctx, request.GetIncarnation(), user); err != nil {

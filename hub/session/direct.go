@@ -84,14 +84,14 @@ func (s *Server) Direct(ctx context.Context, cluster string, directive *agentv1.
 func (s *Server) directHere(ctx context.Context, cluster string, directive *agentv1.Directive) *agentv1.DirectiveResult {
 	session, retired := s.registry.active(cluster)
 	if session == nil {
-		return unreachable(directive, fmt.Sprintf("member %s hears no active agent of cluster %s", s.config.Name, cluster))
+		return unreachable(directive, fmt.Sprintf("member %s is not connected to an active agent of cluster %s", s.config.Name, cluster))
 	}
 	key := callKey{cluster, directive.GetId()}
 	c, fresh := s.pending.join(key)
 	defer s.pending.leave(key, c)
 	if fresh && !session.out.putDirective(directive) {
 		return unreachable(directive,
-			fmt.Sprintf("the agent of cluster %s does not take directives from member %s: %d wait", cluster, s.config.Name, directiveBacklog))
+			fmt.Sprintf("the agent of cluster %s is not accepting directives from member %s: %d are queued", cluster, s.config.Name, directiveBacklog))
 	}
 	s.metrics.directives.WithLabelValues(cluster, directive.GetVerb().String()).Inc()
 	select {

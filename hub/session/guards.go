@@ -35,7 +35,7 @@ func (g guardService) Attach(stream agentv1.Guards_AttachServer) error {
 	} else if first.GetHello() == nil {
 		return status.Error(codes.InvalidArgument, "the first message of a guard must be its hello")
 	}
-	s.config.Logger.Warn("a guard asks the hub itself: no agent of its cluster answers it",
+	s.config.Logger.Warn("a guard connected directly to the hub because no agent in its cluster responds",
 		"cluster", id.Guard.Cluster, "dataset", id.Guard.Namespace+"/"+id.Guard.Dataset)
 	if err := stream.Send(&agentv1.GuardOrder{Kind: &agentv1.GuardOrder_Welcome{Welcome: &agentv1.GuardWelcome{Replica: s.config.Name}}}); err != nil {
 		return err

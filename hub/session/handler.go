@@ -59,7 +59,7 @@ func (s *Server) hello(stream agentv1.Sessions_SessionServer) (*agentv1.Hello, e
 	incarnation := s.config.Incarnation()
 	if hello.GetIncarnation() > incarnation {
 		return nil, status.Errorf(codes.FailedPrecondition,
-			"hub member %q is of incarnation %d, the cluster has seen %d: this member was left behind by a recovery and must rejoin as new",
+			"hub member %q is at incarnation %d, but the cluster has seen %d: the hub was recovered without this member, which must rejoin as a new member",
 			s.config.Name, incarnation, hello.GetIncarnation())
 	}
 	return hello, nil

@@ -51,7 +51,7 @@ func (s *Store) letIn(ctx context.Context, member raft.Server) (*raftlogv1.Admit
 	record := commandset.PutRecord(commandset.AdmissionPrefix+name, &raftlogv1.AdmissionRecord{Voted: voter || s.book.Admission(name).GetVoted()})
 	result, err := s.Propose(ctx, record)
 	if err == nil && voter {
-		s.log.Warn("a member has lost its data: its vote is taken until it has caught up", "peer", name)
+		s.log.Warn("a member has lost its data and cannot vote until it has caught up", "peer", name)
 		err = s.configure(ctx, func(timeout time.Duration) raft.Future { return s.raft.DemoteVoter(member.ID, 0, timeout) })
 		if err == nil {
 			result, err = s.Propose(ctx, record)

@@ -30,7 +30,7 @@ func (s *Store) keepQuota(ctx context.Context) {
 			continue
 		}
 		if err := s.alignAlarm(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, ErrNotLeader) && !said.Lately(err.Error()) {
-			s.log.Warn("the alarm of the quota is not up to date yet", "error", err)
+			s.log.Warn("cannot update the quota alarm yet", "error", err)
 		}
 	}
 }
@@ -57,9 +57,9 @@ func (s *Store) alignAlarm(ctx context.Context) error {
 		})); err != nil {
 			return fmt.Errorf("raise the alarm: %w", err)
 		}
-		s.log.Error("the database is over its quota, what grows is refused", "error", s.space.OverText())
+		s.log.Error("the database exceeds its quota; writes that add data are rejected", "error", s.space.OverText())
 	case raised && s.space.Relieved():
-		s.log.Info("the database is well under its quota again, what grows is accepted", "bytes", s.space.Used.Load())
+		s.log.Info("the database is below its quota again; writes are accepted", "bytes", s.space.Used.Load())
 		return s.disarm(ctx, s.machine.Alarms.Load().Get(pb.AlarmType_NOSPACE))
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 func (s *Store) rememberBehind(newer uint64) {
 	path := filepath.Join(s.cfg.DataDir, datadir.BehindFile)
 	if err := os.WriteFile(path, []byte(strconv.FormatUint(newer, 10)+"\n"), 0o600); err != nil {
-		s.log.Error("cannot remember that this member was left behind", "path", path, "error", err)
+		s.log.Error("cannot record that the hub was recovered without this member", "path", path, "error", err)
 	}
 }
 

@@ -101,7 +101,7 @@ func TestASurvivorIsRecoveredAndTheOthersAreLeftBehind(t *testing.T) {
 		t.Fatalf("one signature: %v", err)
 	}
 	stale := bytes.Replace(text, []byte(`"lastIndex": `), []byte(`"lastIndex": 1`), 1)
-	if err := f.Carry(stale, signedBy(t, stale, "alice", "bob")); err == nil || !strings.Contains(err.Error(), "not about this data") {
+	if err := f.Carry(stale, signedBy(t, stale, "alice", "bob")); err == nil || !strings.Contains(err.Error(), "does not match this data") {
 		t.Fatalf("a statement about other data: %v", err)
 	}
 	if err := f.Carry(text, signedBy(t, text, "alice", "bob")); err != nil {

@@ -30,20 +30,20 @@ func registerMetrics(m *fsm.Metrics, r prometheus.Registerer, s *Store) error {
 		gauge("commit_index", "Index of the last entry known to be committed.", func() float64 { return float64(s.raft.CommitIndex()) }),
 		gauge("revision", "Revision of the key-value state.", func() float64 { return float64(s.Revision()) }),
 		gauge("command_level", "Level of the command set in force, as applied here.", func() float64 { return float64(s.Level()) }),
-		gauge("command_level_understood", "Highest level of the command set that this member's program understands.", func() float64 {
+		gauge("command_level_understood", "Highest level of the command set that this member's binary supports.", func() float64 {
 			return float64(s.Understands())
 		}),
-		gauge("compacted_revision", "Revision up to which superseded ones were dropped.", func() float64 { return float64(s.machine.KV.FirstRev()) }),
+		gauge("compacted_revision", "Revision up to which the history was compacted.", func() float64 { return float64(s.machine.KV.FirstRev()) }),
 		gauge("db_bytes", "Size of the database file.", func() float64 { size, _ := s.Maintenance().Size(); return float64(size) }),
 		gauge("db_in_use_bytes", "Part of the database file in use.", func() float64 { _, used := s.Maintenance().Size(); return float64(used) }),
 		gauge("quota_bytes", "Quota of the part of the database file in use.", func() float64 { return float64(s.cfg.Quota) }),
-		gauge("no_space", "1 while this member refuses what grows, for the quota or a full disk.", func() float64 {
+		gauge("no_space", "1 while this member rejects writes that add data, because of the quota or a full disk.", func() float64 {
 			if s.space.Short() || s.machine.Full.Load() {
 				return 1
 			}
 			return 0
 		}),
-		gauge("data_differ", "1 while this member's data are not those of another member and no majority agrees which are right.", func() float64 {
+		gauge("data_differ", "1 while this member's data differs from another member's and no majority agrees on which is correct.", func() float64 {
 			if s.Maintenance().Differs() {
 				return 1
 			}

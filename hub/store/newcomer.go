@@ -135,7 +135,7 @@ func (n *newcomer) step(ctx context.Context) (changed bool, err error) {
 			return false, err
 		}
 		changed, err = true, n.admission.Enters(answer.GetTerm(), answer.GetIndex())
-		s.log.Info("the hub has admitted this member, and fills it", "term", answer.GetTerm(), "index", answer.GetIndex())
+		s.log.Info("the hub has admitted this member and is replicating data to it", "term", answer.GetTerm(), "index", answer.GetIndex())
 	case admission.CatchingUp:
 		n.note("it catches up")
 		if changed, err = n.admission.Reaches(s.raft.LastIndex()); !changed {
@@ -181,7 +181,7 @@ func (n *newcomer) settle(ctx context.Context, now *admission.Record) (changed b
 		return n.ask(ctx, &raftlogv1.AdmitRequest{Member: s.cfg.Name, CaughtUp: true, AppliedIndex: s.AppliedIndex()}).GetSettled()
 	}
 	if err := os.RemoveAll(filepath.Join(s.cfg.DataDir, admission.AsideDir)); err != nil {
-		s.log.Warn("the data that were set aside are still there", "error", err)
+		s.log.Warn("cannot remove the data that was moved aside", "error", err)
 	}
 	return false
 }
@@ -202,7 +202,7 @@ func (s *Store) others() []string {
 
 func (n *newcomer) note(waits string) {
 	if before := n.waits.Swap(&waits); (before == nil || *before != waits) && time.Now().After(n.quiet) {
-		n.store.log.Warn("this member takes no part in any majority", "why", n.store.Unadmitted())
+		n.store.log.Warn("this member does not count toward quorum", "why", n.store.Unadmitted())
 	}
 }
 
@@ -258,11 +258,12 @@ func (s *Store) Unadmitted() string {
 	}
 	why, waits := now.Why, ""
 	if why == "" {
-		why = "its data folder was empty"
+		why = "its data directory was empty"
 	}
 	if w := s.newcomer.waits.Load(); w != nil && *w != "" {
 		waits = ": " + *w
 	}
-	return fmt.Sprintf("member %s takes no part in any majority (%s) until the hub has let it in again, which needs a majority of the others and no person%s",
+	return fmt.Sprintf(
+		"member %s takes no part in any majority (%s) until the hub readmits it, which happens automatically when a majority of the other members is available%s",
 		s.cfg.Name, why, waits)
 }

@@ -35,7 +35,7 @@ func TestAnOldCopyIsFound(t *testing.T) {
 			old.PutBack(copied, test.parts...)
 			old.Start()
 			if len(test.parts) == 0 {
-				if err := old.Ended(); err == nil || !strings.Contains(err.Error(), "put back") {
+				if err := old.Ended(); err == nil || !strings.Contains(err.Error(), "restored from a copy") {
 					t.Fatalf("the member ended with %v, want it to say that its disk was put back", err)
 				}
 			}

@@ -76,7 +76,7 @@ func (r *raiser) step(ctx context.Context) bool {
 func (r *raiser) note(waits string) {
 	before := r.waits.Swap(&waits)
 	if waits != "" && (before == nil || *before != waits) {
-		r.log.Info("the next level of the command set waits", "level", r.store.Level(), "for", waits)
+		r.log.Info("cannot raise the command set level yet", "level", r.store.Level(), "for", waits)
 	}
 }
 
@@ -133,7 +133,7 @@ func waitsFor(next uint32, incarnation uint64, members []MemberInfo, announced m
 
 func versionText(version string) string {
 	if version == "" {
-		return "a program without a version"
+		return "a binary without a version"
 	}
 	return version
 }

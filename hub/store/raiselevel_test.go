@@ -24,7 +24,7 @@ func TestTheLevelWaitsForEveryMember(t *testing.T) {
 		"a member without a vote does not": {all, map[string]announcement{"a": says(2, 4), "b": says(2, 4), "c": says(1, 4)}, "c runs v1"},
 		"one does not answer":              {all, map[string]announcement{"a": says(2, 4), "b": says(2, 4)}, "c does not answer"},
 		"one is of another incarnation":    {all, map[string]announcement{"a": says(2, 4), "b": says(2, 3), "c": says(2, 4)}, "b is of incarnation 3"},
-		"one is from before levels":        {all, map[string]announcement{"a": says(2, 4), "b": {}, "c": says(2, 4)}, "b runs a program without a version"},
+		"one is from before levels":        {all, map[string]announcement{"a": says(2, 4), "b": {}, "c": says(2, 4)}, "b runs a binary without a version"},
 		"nobody is known":                  {nil, nil, "no members"},
 	}
 	for name, test := range tests {

@@ -46,7 +46,7 @@ func TestFullDiskRefusesWritesAndLosesNothing(t *testing.T) {
 		t.Fatalf("a write on a full disk: %v", err)
 	}
 	_, err := c.Client().Put(ctx, "big", "x")
-	if err == nil || !strings.Contains(err.Error(), mount) || !strings.Contains(err.Error(), "free some or grow the volume") {
+	if err == nil || !strings.Contains(err.Error(), mount) || !strings.Contains(err.Error(), "free some space or expand the volume") {
 		t.Fatalf("the error does not name the path and the remedy: %v", err)
 	}
 	status, err := c.Client().Status(ctx, "https://"+m.Address.PeerAddress)

@@ -70,7 +70,7 @@ func New(cfg Config) (*Store, error) {
 	if !errors.Is(err, datadir.ErrLostLog) || len(cfg.Members) <= 2 {
 		return s, err
 	}
-	cfg.WithDefaults().Logger.Error("the data are set aside, and the other members fill this one again", "member", cfg.Name, "error", err)
+	cfg.WithDefaults().Logger.Error("the data was moved aside; this member will resynchronize from the other members", "member", cfg.Name, "error", err)
 	if _, err := admission.Create(cfg.DataDir, admission.Record{Stage: admission.Discarded, Why: datadir.ErrLostLog.Error()}); err != nil {
 		return nil, err
 	}
@@ -225,7 +225,7 @@ func (s *Store) handOver() {
 	select {
 	case err := <-done:
 		if err != nil {
-			s.log.Info("leadership not handed over", "error", err)
+			s.log.Info("cannot transfer leadership", "error", err)
 		}
 	case <-time.After(handOver):
 	}

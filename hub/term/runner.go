@@ -106,7 +106,7 @@ func (r *Runner) start(ctx context.Context, term uint64) *reign {
 		defer cancel()
 		log := r.config.Logger.With("term", term)
 		if err := r.barrier(ctx); err != nil {
-			log.Info("term ended before its work began", "error", err)
+			log.Info("the leadership term ended before its tasks started", "error", err)
 			return
 		}
 		log.Info("leader work starts")
@@ -148,7 +148,7 @@ func (r *Runner) reign(ctx context.Context, term uint64, log *slog.Logger) {
 		select {
 		case <-ended[i]:
 		case <-timer.C:
-			log.Error("leader work does not end with its term; the next one waits for it", "runnable", r.config.Runnables[i].Name)
+			log.Error("a leader task is still running after its term ended; the next term waits for it", "runnable", r.config.Runnables[i].Name)
 			<-ended[i]
 		}
 		timer.Stop()
@@ -168,7 +168,7 @@ func (r *Runner) keep(ctx context.Context, runnable Runnable, term uint64, log *
 		if time.Since(started) > fresh.Cap {
 			backoff = fresh
 		}
-		log.Error("leader work failed and is started again", "runnable", runnable.Name, "error", err)
+		log.Error("a leader task failed and is being restarted", "runnable", runnable.Name, "error", err)
 		if !pause(ctx, backoff.Step()) {
 			return
 		}

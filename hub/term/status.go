@@ -120,7 +120,7 @@ func (c *ClusterStatus) round(ctx context.Context) error {
 		c.written[cluster.Name] = now
 		err := c.config.Writer.UpdateStatus(ctx, next)
 		if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) && ctx.Err() == nil {
-			c.config.Logger.Warn("status of a cluster was not written", "cluster", cluster.Name, "error", err)
+			c.config.Logger.Warn("cannot write the status of a cluster", "cluster", cluster.Name, "error", err)
 		}
 	}
 	return nil
@@ -253,28 +253,29 @@ func (c *ClusterStatus) reached(name string, vantages []v1alpha1.Vantage) metav1
 	switch {
 	case len(hearing) == 0:
 		condition.Status, condition.Reason = metav1.ConditionFalse, "Silent"
-		condition.Message = fmt.Sprintf("no member of the hub hears an agent of cluster %s", name)
+		condition.Message = fmt.Sprintf("no hub member is connected to an agent of cluster %s", name)
 	case len(deaf) > 0:
 		condition.Status, condition.Reason = metav1.ConditionFalse, "Partial"
-		condition.Message = fmt.Sprintf("%d of %d hub members hear cluster %s, not %s: see `tripodctl hub members`, and whether the cluster reaches port 6444 there",
+		condition.Message = fmt.Sprintf(
+			"%d of %d hub members are connected to cluster %s, but not %s: check `tripodctl hub members`, and that the cluster can reach port 6444 on those members",
 			len(hearing), len(members), name, strings.Join(deaf, ", "))
 	default:
-		condition.Message = fmt.Sprintf("all %d hub members hear cluster %s", len(members), name)
+		condition.Message = fmt.Sprintf("all %d hub members are connected to cluster %s", len(members), name)
 	}
 	return condition
 }
 
 func leased(cluster *v1alpha1.Cluster, over, renewed bool) metav1.Condition {
-	c := metav1.Condition{Type: v1alpha1.ConditionLeased, Status: metav1.ConditionTrue, Reason: "Renewed", Message: "the lease is renewed each tick"}
+	c := metav1.Condition{Type: v1alpha1.ConditionLeased, Status: metav1.ConditionTrue, Reason: "Renewed", Message: "the lease is being renewed"}
 	switch {
 	case !over && !renewed:
 		c.Status, c.Reason = metav1.ConditionUnknown, "LeaderStarted"
-		c.Message = "this leader has not renewed the lease yet; one from before it started may still be held"
+		c.Message = "this leader has not renewed the lease yet; a lease from an earlier leader may still be valid"
 	case over && fleetstate.Admission(cluster) != nil:
 		c.Status, c.Reason, c.Message = metav1.ConditionFalse, "NotAccepted", fleetstate.Admission(cluster).Error()
 	case over:
 		c.Status, c.Reason = metav1.ConditionFalse, "Expired"
-		c.Message = "no agent holds a lease: no member of the hub hears one; look at the Deployment tripod-agent in namespace tripod-system of the cluster"
+		c.Message = "no agent holds a lease: none is connected to the hub; check the Deployment tripod-agent in namespace tripod-system of the cluster"
 	}
 	return c
 }
@@ -283,7 +284,7 @@ func observable(name string, heard bool, reason string) metav1.Condition {
 	c := metav1.Condition{Type: v1alpha1.ConditionObservable, Status: metav1.ConditionTrue, Reason: "Observed", Message: "the agent can observe what it reports"}
 	switch {
 	case !heard:
-		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "Silent", fmt.Sprintf("no member of the hub hears an agent of cluster %s", name)
+		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "Silent", fmt.Sprintf("no hub member is connected to an agent of cluster %s", name)
 	case reason != "":
 		c.Status, c.Reason, c.Message = metav1.ConditionFalse, "AgentCannotObserve", reason
 	}
@@ -294,7 +295,7 @@ func ready(name string, over, heard bool, unobservable string, k *v1alpha1.Kuber
 	c := metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionUnknown}
 	switch {
 	case over || !heard:
-		c.Reason, c.Message = "Silent", fmt.Sprintf("no member of the hub hears an agent of cluster %s", name)
+		c.Reason, c.Message = "Silent", fmt.Sprintf("no hub member is connected to an agent of cluster %s", name)
 	case unobservable != "":
 		c.Status, c.Reason, c.Message = metav1.ConditionFalse, "ApiServerUnreachable", unobservable
 	case k == nil:

@@ -120,7 +120,7 @@ func (v *Vantages) Unobservable(cluster string) string {
 	case s == nil:
 		return ""
 	case s.last-s.agent > v.gap:
-		return "only guards of the cluster are heard: look at the Deployment tripod-agent in its namespace tripod-system"
+		return "only the cluster's guards are connected, not its agent: check the Deployment tripod-agent in its namespace tripod-system"
 	}
 	return s.unobservable
 }

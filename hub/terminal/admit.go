@@ -155,7 +155,7 @@ func (t *Terminals) approved(ctx context.Context, spec v1alpha1.TerminalSessionS
 		}
 	}
 	if pending == nil && waiting >= mostWaiting {
-		return nil, forbidden("%d terminal sessions of %s wait already: have some approved or ended, or let them lapse", waiting, spec.User)
+		return nil, forbidden("%d terminal sessions of %s are already waiting for approval: have some approved or ended, or let them expire", waiting, spec.User)
 	}
 	if pending == nil {
 		pending = newObject(spec)
@@ -165,7 +165,8 @@ func (t *Terminals) approved(ctx context.Context, spec v1alpha1.TerminalSessionS
 		}
 	}
 	audit.AddAuditAnnotation(ctx, v1alpha1.AnnotationTerminalSession, pending.Name)
-	waits := forbidden("terminal session %[1]s waits for a second person: `tripodctl terminal approve %[1]s`; then run the same command again", pending.Name)
+	waits := forbidden("terminal session %[1]s requires approval by a second user: `tripodctl terminal approve %[1]s`; then run the same command again",
+		pending.Name)
 	if len(related) > 0 {
 		waits.ErrStatus.Message += ". Your other sessions for this pod wait too: " + strings.Join(related, ", ")
 	}

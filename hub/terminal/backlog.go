@@ -30,7 +30,7 @@ func (t *Terminals) postpone(object *v1alpha1.TerminalSession) {
 	text, _ := json.Marshal(object) // an API type
 	path := t.backlogPath(object.Name)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), durable.WriteConcurrently(path, text)); err != nil {
-		t.config.Logger.Error("terminal session is neither in the hub nor on the disk", "session", object.Name, "error", err)
+		t.config.Logger.Error("cannot save a terminal session to the hub or to disk", "session", object.Name, "error", err)
 	}
 }
 

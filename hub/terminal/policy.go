@@ -43,7 +43,7 @@ func decide(policies []v1alpha1.TerminalPolicy, groups []string, spec *v1alpha1.
 		}
 	}
 	if near == nil {
-		near = []string{"no rule names this person, namespace and pod"}
+		near = []string{"no rule matches this user, namespace and pod"}
 	}
 	return v1alpha1.TerminalRule{}, forbidden("terminal policy %s refuses %s of %s to %s in cluster %s: %s",
 		strings.Join(names, ", "), spec.Way, spec.User, path.Join("/", spec.Namespace, spec.Pod)[1:], spec.Cluster, strings.Join(near, "; "))
@@ -64,7 +64,7 @@ func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) s
 	}
 	switch {
 	case !slices.Contains(ways, spec.Way):
-		return "does not have the way " + string(spec.Way)
+		return "does not allow the access method " + string(spec.Way)
 	case spec.Way == v1alpha1.WayDebug && !wildcard.Admits(rule.Images, spec.Image):
 		return "allows only the images " + strings.Join(rule.Images, ", ")
 	case piped(spec) && rule.PipedInput == v1alpha1.PipedInputDenied:

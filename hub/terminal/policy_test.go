@@ -48,9 +48,9 @@ func TestTheFirstRuleThatFitsGivesTheTerms(t *testing.T) {
 		{"ann", "dba", "pay", "db-0", "ls", "quick 1m0s"},
 		{"ann", "dba", "pay", "db-0", "sh", "all 1h0m0s"},
 		{"ann", "dev", "pay", "db-0", "sh", "rule quick does not list this command line"},
-		{"ann", "dev", "pay", "web-0", "ls", "no rule names"},
-		{"bob", "dba", "web", "db-0", "ls", "no rule names"},
-		{"dba", "ann", "pay", "db-0", "ls", "no rule names"},
+		{"ann", "dev", "pay", "web-0", "ls", "no rule matches"},
+		{"bob", "dba", "web", "db-0", "ls", "no rule matches"},
+		{"dba", "ann", "pay", "db-0", "ls", "no rule matches"},
 	} {
 		spec := &v1alpha1.TerminalSessionSpec{User: c.user, Cluster: "north-1", Namespace: c.namespace, Pod: c.pod,
 			Way: v1alpha1.WayExec, Command: []string{c.program}}

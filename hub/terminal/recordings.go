@@ -180,7 +180,7 @@ func (t *Terminals) Rewrap(ctx context.Context) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("wrap the keys of the terminal recordings anew: %w", err)
+		return fmt.Errorf("re-wrap the keys of the terminal recordings: %w", err)
 	}
 	return nil
 }

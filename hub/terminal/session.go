@@ -84,7 +84,8 @@ func (s *session) begin(ctx context.Context) error {
 	if err != nil {
 		s.withdraw(context.WithoutCancel(ctx))
 		t.leave(s.object.Name)
-		return unavailable("hub member %s begins no terminal that it cannot record (rule %s): %v; try another member", t.config.Member, s.object.Spec.Rule, err)
+		return unavailable("hub member %s cannot record the terminal session and therefore refuses it (rule %s): %v; try another member",
+			t.config.Member, s.object.Spec.Rule, err)
 	}
 	if !s.stored.Load() {
 		status.Unrecorded = s.unrecorded
@@ -113,7 +114,7 @@ func (s *session) missed(what string, err error) error {
 	s.unrecorded = cmp.Or(s.unrecorded, err.Error())
 	s.mu.Unlock()
 	if first {
-		s.terminals.config.Logger.Warn("terminal session goes on without a whole record", "session", s.object.Name, "error", err)
+		s.terminals.config.Logger.Warn("a terminal session continues with an incomplete recording", "session", s.object.Name, "error", err)
 	}
 	return nil
 }
@@ -199,7 +200,7 @@ func (s *session) record(c channel, data []byte) error {
 func (s *session) supervise(ctx context.Context) string {
 	spec := s.object.Spec
 	// No call of the API outlasts the session's time.
-	ctx, cancel := context.WithTimeoutCause(ctx, spec.MaxDuration.Duration, fmt.Errorf("its time of %s is over", spec.MaxDuration.Duration))
+	ctx, cancel := context.WithTimeoutCause(ctx, spec.MaxDuration.Duration, fmt.Errorf("its time limit of %s was reached", spec.MaxDuration.Duration))
 	defer cancel()
 	look, vouch := time.NewTicker(lookEvery), time.NewTicker(vouchEvery)
 	defer look.Stop()
@@ -254,7 +255,7 @@ func (s *session) stillWanted(ctx context.Context, seen *time.Time) error {
 	case apierrors.IsNotFound(err):
 		return errors.New("its TerminalSession was deleted")
 	case err != nil && time.Since(*seen) > blindLimit:
-		return s.missed("nobody could end the session, because the hub does not answer", err)
+		return s.missed("the hub is unreachable, so the session could not have been terminated on request", err)
 	case err != nil:
 		return nil
 	}
@@ -337,7 +338,7 @@ func (s *session) update(ctx context.Context, change func(*v1alpha1.TerminalSess
 	}
 	_, err := s.terminals.change(ctx, s.object.Name, func(o *v1alpha1.TerminalSession) error { change(o); return nil })
 	if client.IgnoreNotFound(err) != nil {
-		s.terminals.config.Logger.Warn("terminal session is not up to date in the hub", "session", s.object.Name, "error", err)
+		s.terminals.config.Logger.Warn("cannot update a terminal session in the hub", "session", s.object.Name, "error", err)
 	}
 }
 

@@ -112,7 +112,7 @@ func TestASecondPersonWatchesAndEndsThroughAnotherMember(t *testing.T) {
 }
 
 func TestASessionEndsWithItsTime(t *testing.T) {
-	inBoth(t, "maxDuration: 2s", func(r *rig, protocol string) { r.open(protocol, shell).ends("its time of 2s is over") })
+	inBoth(t, "maxDuration: 2s", func(r *rig, protocol string) { r.open(protocol, shell).ends("its time limit of 2s was reached") })
 }
 
 func TestASessionEndsWithItsRule(t *testing.T) {
@@ -175,19 +175,19 @@ func TestAnApprovalIsASecondPersonsForOneCommandOnce(t *testing.T) {
 	r := newRig(t, "approval: {groups: [security]}")
 	const command = "exec?command=psql&container=old"
 	for _, protocol := range protocols {
-		r.open(protocol, command).ends("waits for a second person")
+		r.open(protocol, command).ends("requires approval by a second user")
 	}
 	if sessions, _ := r.members["a"].list(t.Context()); len(sessions) != 1 {
 		t.Fatalf("one request has made %d sessions", len(sessions))
 	}
 	approval := about(r.session(v1alpha1.TerminalPending), "approve")
-	for who, says := range map[string]string{"ann,security": "a second person", "bob": "only from the groups security",
-		"system:serviceaccount:pay:robot,security": "a person must"} {
+	for who, says := range map[string]string{"ann,security": "a different user", "bob": "only from the groups security",
+		"system:serviceaccount:pay:robot,security": "a user must"} {
 		r.wants(r.ask(who, http.MethodPost, approval, ""), http.StatusForbidden, says)
 	}
 	r.wants(r.ask("bob,security", http.MethodPost, approval, ""), http.StatusOK, `"phase":"Approved"`)
 	for _, other := range []string{command + "&stdin=true", command + "&command=-c", "exec?command=psql"} {
-		r.open("SPDY", other).ends("waits for a second person")
+		r.open("SPDY", other).ends("requires approval by a second user")
 	}
 	if len(r.arrivals()) > 0 {
 		t.Fatalf("the cluster got %q", r.arrivals())
@@ -198,7 +198,7 @@ func TestAnApprovalIsASecondPersonsForOneCommandOnce(t *testing.T) {
 	if ended := r.session(v1alpha1.TerminalEnded); ended.Status.Approver != "bob" {
 		t.Errorf("got %+v", ended.Status)
 	}
-	r.open("SPDY", command).ends("waits for a second person")
+	r.open("SPDY", command).ends("requires approval by a second user")
 	r.wants(r.ask("bob,security", http.MethodPost, approval, ""), http.StatusConflict, "it is Ended")
 }
 
@@ -207,7 +207,7 @@ func TestOnePersonCannotFillTheHubWithRequests(t *testing.T) {
 	for i := range mostWaiting {
 		r.wants(r.ask("ann", http.MethodGet, fmt.Sprint(thePod, "/exec?command=", i), ""), http.StatusForbidden, string(v1alpha1.CauseTerminalApproval))
 	}
-	r.wants(r.ask("ann", http.MethodGet, thePod+"/exec?command=more", ""), http.StatusForbidden, "wait already")
+	r.wants(r.ask("ann", http.MethodGet, thePod+"/exec?command=more", ""), http.StatusForbidden, "are already waiting")
 }
 
 func TestDebugAttachesOnlyToThePersonsOwnContainer(t *testing.T) {
@@ -219,7 +219,7 @@ func TestDebugAttachesOnlyToThePersonsOwnContainer(t *testing.T) {
 	r.wants(add("merge-patch", `{"name":"d","image":"tools:1"}`), http.StatusForbidden, "as kubectl debug does")
 	r.wants(add("strategic-merge-patch", `{"name":"d","image":"tools:1"},{"name":"e","image":"other"}`), http.StatusForbidden, "alone")
 	r.wants(add("strategic-merge-patch", `{"name":"d","image":"other","Image":"tools:1"}`), http.StatusForbidden, "only the images tools:*")
-	r.wants(add("strategic-merge-patch", `{"name":"first","image":"tools:1"}`), http.StatusForbidden, "waits for a second person")
+	r.wants(add("strategic-merge-patch", `{"name":"first","image":"tools:1"}`), http.StatusForbidden, "requires approval by a second user")
 	r.wants(r.ask("bob", http.MethodPost, about(r.session(v1alpha1.TerminalPending), "approve"), ""), http.StatusOK, "")
 	r.wants(add("strategic-merge-patch", `{"name":"second","image":"tools:1","securityContext":{"privileged":true}}`), http.StatusForbidden, "waits for")
 	r.wants(add("strategic-merge-patch", `{"name":"second","image":"other","image":"tools:1"}`), http.StatusOK, "")
@@ -231,7 +231,7 @@ func TestDebugAttachesOnlyToThePersonsOwnContainer(t *testing.T) {
 	if err := r.api.Update(t.Context(), &added); err != nil {
 		t.Fatal(err)
 	}
-	r.open("SPDY", "attach?container=database").ends("does not have the way Attach")
+	r.open("SPDY", "attach?container=database").ends("does not allow the access method Attach")
 	ann := r.open("WebSocket", "attach?container=second&stdin=true")
 	ann.sees("ran")
 	attached := r.session(v1alpha1.TerminalRunning)
@@ -240,7 +240,7 @@ func TestDebugAttachesOnlyToThePersonsOwnContainer(t *testing.T) {
 	}
 	r.wants(r.ask("bob", http.MethodPost, about(attached, "end"), ""), http.StatusOK, `"approver":"bob"`)
 	ann.ends("ended by bob")
-	r.open("SPDY", "attach?container=second").ends("does not have the way Attach")
+	r.open("SPDY", "attach?container=second").ends("does not allow the access method Attach")
 }
 
 // Kubernetes refuses a change of an ephemeral container, and accepts a patch that changes nothing.
@@ -307,7 +307,7 @@ func TestTheSweepEndsWhatNobodyServes(t *testing.T) {
 	for reason, status := range map[string]v1alpha1.TerminalSessionStatus{
 		"hub member a was interrupted":              {Phase: v1alpha1.TerminalRunning, Member: "a", StartedAt: new(metav1.Now())},
 		"hub member b has not reported its end":     {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: long},
-		"it was not approved, or not used, in time": {Phase: v1alpha1.TerminalApproved, ApprovedAt: long},
+		"it expired before it was approved or used": {Phase: v1alpha1.TerminalApproved, ApprovedAt: long},
 		"": {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: new(metav1.Now())},
 	} {
 		object := newObject(spec)

@@ -45,7 +45,7 @@ func (t *Terminals) Run(ctx context.Context) error {
 			err = errors.Join(err, unswept)
 		}
 		if err != nil && ctx.Err() == nil {
-			t.config.Logger.Debug("terminal sessions are not swept yet", "error", err)
+			t.config.Logger.Debug("cannot clean up terminal sessions yet", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -72,7 +72,7 @@ func (t *Terminals) sweep(ctx context.Context) (open bool, err error) {
 	for _, o := range sessions {
 		switch running := o.Status.Phase == v1alpha1.TerminalRunning; {
 		case !running && lapsed(&o, time.Now()):
-			conclude(&o, "it was not approved, or not used, in time")
+			conclude(&o, "it expired before it was approved or used")
 		case running && o.Status.Member == t.config.Member && !t.serves(o.Name):
 			conclude(&o, "hub member "+o.Status.Member+" was interrupted")
 			o.Status.Recording = t.recordings.measure(ctx, o.Name)
@@ -90,7 +90,7 @@ func (t *Terminals) sweep(ctx context.Context) (open bool, err error) {
 // has not done so for as long again.
 func (t *Terminals) prune(ctx context.Context) error {
 	if err := errors.Join(t.recordings.prune(time.Now().Add(-t.config.MaxAge)), t.Rewrap(ctx)); err != nil {
-		t.config.Logger.Warn("terminal recordings are not kept up", "error", err)
+		t.config.Logger.Warn("cannot maintain the terminal recordings", "error", err)
 	}
 	for page := (v1alpha1.TerminalSessionList{}); ; {
 		next := page.Continue

@@ -87,7 +87,7 @@ func New(config Config) (*Terminals, error) {
 		return t, nil
 	}
 	used := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tripod", Subsystem: "terminal", Name: "recordings_used_ratio",
-		Help: "Share of terminal.maxSizeMB that recordings take. At 1 no recorded session begins on this member."},
+		Help: "Share of terminal.maxSizeMB that recordings use. At 1, no recorded session can start on this member."},
 		func() float64 { return float64(t.recordings.used.Load()) / float64(config.MaxBytes) })
 	return t, errors.Join(config.Registerer.Register(t.requests), config.Registerer.Register(used))
 }

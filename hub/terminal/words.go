@@ -55,7 +55,7 @@ func (t *Terminals) serveWord(w http.ResponseWriter, r *http.Request, info *requ
 	}
 	ctx := r.Context()
 	if t.impersonator(ctx) != "" {
-		return forbidden("a terminal session is approved or ended in one's own name: leave out --as")
+		return forbidden("a terminal session must be approved or ended with your own credentials: omit --as")
 	}
 	var options []client.UpdateOption
 	if r.URL.Query().Has("dryRun") {
@@ -85,17 +85,17 @@ func approve(o *v1alpha1.TerminalSession, person user.Info, now time.Time) error
 	name := person.GetName()
 	switch {
 	case o.Status.Phase != v1alpha1.TerminalPending:
-		return conflict(o, "waits for no approval: it is "+string(o.Status.Phase))
+		return conflict(o, "is not waiting for approval: it is "+string(o.Status.Phase))
 	case lapsed(o, now):
-		return conflict(o, "has waited too long: its user must ask again")
+		return conflict(o, "has expired: its user must request it again")
 	case name == o.Spec.User || name == o.Spec.Impersonator:
-		return forbidden("%s has asked for terminal session %s: a second person must approve it", name, o.Name)
+		return forbidden("%s requested terminal session %s: a different user must approve it", name, o.Name)
 	case strings.HasPrefix(name, serviceaccount.ServiceAccountUsernamePrefix):
-		return forbidden("a service account cannot approve a terminal session: a person must")
+		return forbidden("a service account cannot approve a terminal session: a user must approve it")
 	}
 	groups := o.Spec.Approval.Groups
 	if len(groups) > 0 && !slices.ContainsFunc(person.GetGroups(), func(group string) bool { return slices.Contains(groups, group) }) {
-		return forbidden("rule %s takes approvals only from the groups %s", o.Spec.Rule, strings.Join(groups, ", "))
+		return forbidden("rule %s accepts approvals only from the groups %s", o.Spec.Rule, strings.Join(groups, ", "))
 	}
 	o.Status.Phase, o.Status.Approver, o.Status.ApprovedAt = v1alpha1.TerminalApproved, name, &metav1.Time{Time: now}
 	return nil

@@ -75,7 +75,7 @@ func (s *sender) UploadTraces(ctx context.Context, batch []*tracev1.ResourceSpan
 	}
 	s.batches.WithLabelValues(result).Inc()
 	if !s.failing.Swap(err != nil) && err != nil {
-		s.log.Warn("the receiver of tracing.endpoint takes no traces", "error", err)
+		s.log.Warn("the receiver at tracing.endpoint is not accepting traces", "error", err)
 	}
 	return err
 }

@@ -45,7 +45,7 @@ func (v *View) Load(ctx context.Context) {
 
 func (v *View) notLoaded(path string, err error) {
 	v.metrics.cacheFailures.Inc()
-	v.config.Logger.Warn("file of the view is not read to its end: the agents send the rest", "path", path, "error", err)
+	v.config.Logger.Warn("cannot read the whole view cache file; the agents will send the rest", "path", path, "error", err)
 }
 
 // loading is a collection on its way from the disk.

@@ -39,7 +39,7 @@ func (v *View) mend(name string, gvr schema.GroupVersionResource) {
 		return
 	}
 	v.metrics.differences.Inc()
-	v.config.Logger.Warn("view differs from a cluster: the cluster is read again", "cluster", name, "resource", gvr.GroupResource().String())
+	v.config.Logger.Warn("the view differs from a cluster; resynchronizing that cluster", "cluster", name, "resource", gvr.GroupResource().String())
 	if v.config.ReadAgain != nil {
 		v.config.ReadAgain(name)
 	}

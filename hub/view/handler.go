@@ -212,7 +212,7 @@ func (h *Handler) parsePosition(r *http.Request, q *query) (err error) {
 	}
 	asOf := cmp.Or(q.from.Moment, r.URL.Query().Get("asOf"))
 	if asOf != "" && q.info.Verb == "watch" {
-		return apierrors.NewBadRequest("a watch follows the present: leave asOf out, or ask /fleet/difference")
+		return apierrors.NewBadRequest("asOf cannot be used with a watch: omit asOf, or use /fleet/difference")
 	}
 	q.moment, err = h.config.View.moment("asOf", asOf)
 	return err
@@ -319,7 +319,7 @@ func (h *Handler) explain(header http.Header, q *query) {
 	const most = 8
 	for i, reason := range notes.reasons {
 		if i == most {
-			reason = fmt.Sprintf("%d more clusters are not whole or not fresh: see the header %s", len(notes.reasons)-most, AgesHeader)
+			reason = fmt.Sprintf("%d more clusters are incomplete or stale: see the header %s", len(notes.reasons)-most, AgesHeader)
 		}
 		if warning, err := utilnet.NewWarningHeader(299, "tripod", reason); err == nil {
 			header.Add("Warning", warning)

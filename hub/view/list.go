@@ -47,7 +47,7 @@ func parseToken(s string) (token, error) {
 		err = json.Unmarshal(decoded, &t)
 	}
 	if err != nil {
-		return token{}, apierrors.NewBadRequest("the continue token is not one of this view: list from the start")
+		return token{}, apierrors.NewBadRequest("the continue token was not issued by this view: list again without it")
 	}
 	return t, nil
 }

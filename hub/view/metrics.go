@@ -17,10 +17,10 @@ func newMetrics() metrics {
 	}
 	return metrics{
 		differences: prometheus.NewCounter(prometheus.CounterOpts(
-			named("differences_total", "Times that a cluster was read again because its agent's digest was not the view's."))),
+			named("differences_total", "Resynchronizations of a cluster because its agent's digest differed from the view's."))),
 		cacheFailures: prometheus.NewCounter(prometheus.CounterOpts(
 			named("cache_failures_total", "Files of the view that could not be read or written."))),
-		pastBytes:  prometheus.NewGauge(prometheus.GaugeOpts(named("history_bytes", "Memory of the objects' former states."))),
+		pastBytes:  prometheus.NewGauge(prometheus.GaugeOpts(named("history_bytes", "Memory used by earlier versions of objects."))),
 		cacheBytes: prometheus.NewGauge(prometheus.GaugeOpts(named("cache_bytes", "Size of the view's files."))),
 	}
 }

@@ -121,11 +121,11 @@ func (c *cluster) freshnessAt(name string, gvr schema.GroupVersionResource, mome
 	}
 	age := max(moment.Sub(from), time.Millisecond)
 	return Freshness{Cluster: name, Whole: true, Age: age,
-		Reason: fmt.Sprintf("this hub member did not hear it at that moment: what is shown of it is %s older", short(age))}
+		Reason: fmt.Sprintf("this hub member was not connected to it at that moment: what is shown of it is %s older", short(age))}
 }
 
 func forgottenAt(name string) Freshness {
-	return Freshness{Cluster: name, Reason: "it has changed so much that its history no longer reaches that moment: not everything of it is shown"}
+	return Freshness{Cluster: name, Reason: "its history no longer reaches back to that time: some of its objects are not shown"}
 }
 
 // worse is the freshness of an answer that is made of both.
@@ -142,7 +142,7 @@ func (v *View) standing(resources []schema.GroupVersionResource, moment time.Tim
 	expected, now := v.config.Expected(), v.config.Clock.Now()
 	found := map[string]Freshness{}
 	for _, name := range expected {
-		found[name] = Freshness{Cluster: name, Reason: "this hub member has never heard it: nothing of it is shown"}
+		found[name] = Freshness{Cluster: name, Reason: "this hub member has never been connected to it: its objects are not shown"}
 	}
 	v.mu.Lock()
 	for name, c := range v.clusters {

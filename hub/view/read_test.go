@@ -80,7 +80,7 @@ func TestRefusals(t *testing.T) {
 		"a subresource":                       {"/api/v1/namespaces/pay/pods/ledger-0/log", plain, 405, "/clusters/NAME"},
 		"a field label that the kind has not": {"/api/v1/pods?fieldSelector=spec.color%3Dred", plain, 400, "field label not supported"},
 		"a broken label selector":             {"/api/v1/pods?labelSelector=%3D%3D", plain, 400, ""},
-		"a continue token of somebody else":   {"/api/v1/pods?continue=abc", plain, 400, "list from the start"},
+		"a continue token of somebody else":   {"/api/v1/pods?continue=abc", plain, 400, "list again without it"},
 		"exactly a version that is gone":      {"/api/v1/pods?resourceVersion=7&resourceVersionMatch=Exact", plain, 410, "newest version only"},
 		"a streaming list of several clusters": {"/api/v1/pods?watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan",
 			plain, 422, "tripod.dev/cluster=NAME"},
@@ -166,7 +166,7 @@ func TestASilentClusterStaysVisibleWithItsAge(t *testing.T) {
 		t.Error(diff)
 	}
 	want := []string{
-		`299 tripod "cluster never-1: this hub member has never heard it: nothing of it is shown"`,
+		`299 tripod "cluster never-1: this hub member has never been connected to it: its objects are not shown"`,
 		`299 tripod "cluster south-1: it is disconnected: what is shown of it is 42s old"`,
 	}
 	if diff := cmp.Diff(want, header.Values("Warning")); diff != "" {

@@ -173,7 +173,7 @@ func TestSearchRefusesWhatItCannotRead(t *testing.T) {
 		"/search?fieldSelector=" + strings.Repeat("a!=b,", 65): "at most 64 fields",
 		"/difference":                                          "such as from=10m",
 		"/digests?namespace=pay":                               "no such parameter",
-		"/api/v1/pods?watch=true&asOf=0s":                      "a watch follows the present",
+		"/api/v1/pods?watch=true&asOf=0s":                      "asOf cannot be used with a watch",
 	} {
 		if code, _, status := f.fetch(path, plain); code/100 != 4 || !strings.Contains(fmt.Sprint(status["message"]), want) {
 			t.Errorf("%.60s: %d %v", path, code, status["message"])

@@ -117,5 +117,6 @@ func (h *Handler) leftOut(q *query) string {
 	if _, exact := q.only(); hidden == 0 || exact {
 		return ""
 	}
-	return fmt.Sprintf("clusters left out: %d. Without the verb get on a Cluster you see only the namespaces that it has lent to the hub, one at a time", hidden)
+	return fmt.Sprintf(
+		"clusters omitted: %d. Without the verb get on a Cluster, you can see only the namespaces that it has opted in to the hub, one at a time", hidden)
 }

@@ -42,7 +42,7 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, q *query) error 
 	switch {
 	case initial && watching.begin(ctx) != nil: // the client is gone
 	case !initial && h.lentAfter(q, from):
-		watching.fail(apierrors.NewResourceExpired("a cluster may have lent this namespace to the hub after that resourceVersion: list anew"))
+		watching.fail(apierrors.NewResourceExpired("a cluster may have opted this namespace in after that resourceVersion: list again"))
 	default:
 		watching.run(ctx)
 	}
@@ -119,7 +119,7 @@ func (w *watching) run(ctx context.Context) {
 	for {
 		events, upTo, more, ok := w.query.collection.since(w.version)
 		if !ok {
-			w.fail(apierrors.NewResourceExpired("the fleet's view does not know that resourceVersion, or no longer: list anew"))
+			w.fail(apierrors.NewResourceExpired("the resourceVersion is unknown to the fleet view or has expired: list again"))
 			return
 		}
 		for _, e := range events {
@@ -152,10 +152,10 @@ func (w *watching) run(ctx context.Context) {
 // recheck ends a watch whose person may see less, or more, than at its start.
 func (w *watching) recheck() *apierrors.StatusError {
 	if !w.query.audience.stillAllowed() {
-		return apierrors.NewForbidden(w.query.resource.GroupVersionResource.GroupResource(), "", fmt.Errorf("the right to watch was withdrawn"))
+		return apierrors.NewForbidden(w.query.resource.GroupVersionResource.GroupResource(), "", fmt.Errorf("the permission to watch was revoked"))
 	}
 	if w.query.audience.refresh(nil) {
-		return apierrors.NewResourceExpired("the clusters that you may see have changed: list anew")
+		return apierrors.NewResourceExpired("the clusters that you may see have changed: list again")
 	}
 	return nil
 }

@@ -69,15 +69,15 @@ func TestAnOrderThatLeadsNowhereMakesNoRun(t *testing.T) {
 		"failover pay/ledger --instead-of nothere": "get the run nothere",
 		"failover pay/Ledger":                      "lower-case",
 		"failover --from-center nroth-1":           "no cluster is in nroth-1",
-		"switchover --plan city":                   "the center or region that is left",
-		"failover pay/ledger --from-region north":  "leave one of them out",
+		"switchover --plan city":                   "the center or region to move applications out of",
+		"failover pay/ledger --from-region north":  "specify only one of them",
 		"failover pay/ledger -o yaml":              "unknown output format",
 		"failover pay/ledger --timeout -1s":        "above 0",
 		"switchover pay/ledger --pause-limit 0s":   "whole seconds",
 		"switchover pay/ledger --pause-limit 1.5s": "whole seconds",
 		"switchover pay/ledger --pause-limit 2h":   "whole seconds",
 		"approve first resmue":                     `no open question "resmue"`,
-		"failback pay/ledger":                      "is at home",
+		"failback pay/ledger":                      "in its home cluster",
 	} {
 		h := newLedgerHub(t, v1alpha1.RunCompleted)
 		if _, _, err := h.enter(t, strings.Fields(line)...); err == nil || !strings.Contains(err.Error(), want) || len(h.created) > 0 {

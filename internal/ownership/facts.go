@@ -98,7 +98,7 @@ func (f *Facts) holder(live *unstructured.Unstructured) string {
 		return fmt.Sprintf("placement %s of another fleet, %s, has it",
 			live.GetAnnotations()[v1alpha1.AnnotationPlacement], live.GetAnnotations()[v1alpha1.AnnotationFleet])
 	case f.Written && f.ManagedBy == v1alpha1.ManagedByAdopted:
-		return fmt.Sprintf("it was adopted, and given back when its label %s was taken away", v1alpha1.LabelAdopt)
+		return fmt.Sprintf("it was adopted, and released when its label %s was removed", v1alpha1.LabelAdopt)
 	}
 	var parts []string
 	if tool := toolOf(live); tool != "" {
@@ -110,7 +110,7 @@ func (f *Facts) holder(live *unstructured.Unstructured) string {
 	if writers := writersOf(live); len(writers) > 0 {
 		parts = append(parts, some(writers)+" wrote it")
 	}
-	return cmp.Or(strings.Join(parts, ", "), "nobody knows who made it")
+	return cmp.Or(strings.Join(parts, ", "), "its creator is unknown")
 }
 
 // toolOf names what deploys the object, by the marks that such tools leave.

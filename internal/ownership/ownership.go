@@ -158,7 +158,7 @@ func Decide(order Order, f *Facts) Decision {
 	case f.HoldsData:
 		return Decision{Leave, "holds data"}
 	case len(f.Claims) > 0:
-		return Decision{Leave, fmt.Sprintf("would take claims with their data along: %s", some(f.Claims))}
+		return Decision{Leave, fmt.Sprintf("would also delete these claims and their data: %s", some(f.Claims))}
 	case owner == Adopted || f.Earlier:
 		return Decision{Leave, "was there before it was placed"}
 	}

@@ -28,7 +28,8 @@ func (a *Applier) bury(ctx context.Context, id identity, o order, fleet string) 
 	}
 	facts := ownership.Read(live, fleet)
 	if facts.Owner() == ownership.SomebodyElse {
-		a.config.Log.Warn("left the object of a tombstone in place: it is not ours", "tombstone", o.tombstone, "object", id.String(), "holder", facts.Holder)
+		a.config.Log.Warn("left the object of a tombstone in place: it is not managed by Tripod", "tombstone", o.tombstone,
+			"object", id.String(), "holder", facts.Holder)
 		a.note(id, o, outcome{buried: o.tombstone})
 		return false
 	}

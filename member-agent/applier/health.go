@@ -47,7 +47,7 @@ func rollout(obj *unstructured.Unstructured) string {
 		}
 		return ""
 	}
-	const renewed = "replicas are of the new template"
+	const renewed = "replicas use the new template"
 	want := number(obj, 1, "spec", "replicas")
 	if obj.GetKind() == "DaemonSet" {
 		want = number(obj, 0, "status", "desiredNumberScheduled")

@@ -41,7 +41,8 @@ func (c *consent) relabel(ctx context.Context, o order, live *unstructured.Unstr
 	}
 	if slices.Sort(differing); len(differing) > 0 {
 		notice = fmt.Sprintf(
-			"namespace %s has labels of the cluster's own people, not the hub's. A person there sets the hub's by `kubectl label namespace %[1]s --overwrite %s`",
+			"namespace %s has labels that were set in the cluster and differ from the hub's. To apply the hub's labels, "+
+				"a cluster administrator runs `kubectl label namespace %[1]s --overwrite %s`",
 			live.GetName(), strings.Join(differing, " "))
 	}
 	if made && !maps.Equal(ours, wanted) {

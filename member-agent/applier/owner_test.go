@@ -343,7 +343,7 @@ func testWhatHoldsDataStays(t *testing.T, m *member) {
 			t.Fatal(err)
 		}
 		m.order("a", burial(wanted, false))
-		if reason := m.left("main"); reason != "would take claims with their data along: main-0" {
+		if reason := m.left("main"); reason != "would also delete these claims and their data: main-0" {
 			t.Errorf("left because %q", reason)
 		}
 		if _, err := databases.Get(t.Context(), "main", metav1.GetOptions{}); err != nil {

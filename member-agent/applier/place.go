@@ -108,7 +108,7 @@ func (p *placing) makeSo(ctx context.Context) (_ *unstructured.Unstructured, err
 	case ownership.Apply:
 		return p.update(ctx, live, facts)
 	case ownership.Adopt:
-		p.config.Log.Info("adopts an object that a person has allowed", "object", p.id.String(), "placement", p.order.placement)
+		p.config.Log.Info("adopting an object that an operator marked for adoption", "object", p.id.String(), "placement", p.order.placement)
 		mark(p.wanted, v1alpha1.ManagedByAdopted, p.fleet)
 	default:
 		p.cluster.watch(p.order.key, v1alpha1.LabelAdopt, p.changed)
@@ -152,7 +152,7 @@ func (p *placing) update(ctx context.Context, live *unstructured.Unstructured, f
 	p.outdated = live
 	at := believedStamp(live, p.key)
 	if p.order.before(at) {
-		return nil, fmt.Errorf("a newer revision %d is applied already; the hub's revision %d waits until it has caught up", at.newest(), p.order.newest())
+		return nil, fmt.Errorf("a newer revision %d is already applied; the hub's revision %d is not applied until the hub catches up", at.newest(), p.order.newest())
 	}
 	if p.order.replaces && at.version != 0 && templateUID(live) != templateUID(p.wanted) {
 		if err := p.removeEarlier(ctx, live, facts); err != nil {
@@ -180,14 +180,14 @@ func (p *placing) removeEarlier(ctx context.Context, live *unstructured.Unstruct
 			return fmt.Errorf("delete %s of an earlier template: %w", p.id, err)
 		}
 	}
-	return fmt.Errorf("%s of an earlier template is being deleted, and is made anew when it has gone", p.id)
+	return fmt.Errorf("%s of an earlier template is being deleted, and will be re-created afterwards", p.id)
 }
 
 func (p *placing) write(ctx context.Context) (*unstructured.Unstructured, error) {
 	written, err := p.cluster.apply(ctx, p.wanted, false)
 	switch {
 	case apierrors.IsInvalid(err) && strings.Contains(err.Error(), "immutable"):
-		return nil, fmt.Errorf("%s cannot be changed in this way: delete its template, and make it anew. The cluster says: %w", p.id, err)
+		return nil, fmt.Errorf("%s cannot be changed in this way: delete its template, and create it again. The cluster says: %w", p.id, err)
 	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), "cannot "):
 		return nil, fmt.Errorf("the agent may not write %s: in the cluster, give create, patch and delete on this kind to a ClusterRole with the label %s=true, "+
 			"or upgrade the agent's manifest. The cluster says: %w", p.id, v1alpha1.LabelAggregateToAgent, err)
@@ -203,14 +203,14 @@ func (p *placing) refuse(ctx context.Context, live *unstructured.Unstructured, f
 	id, result := p.id, p.result
 	result.Holder = facts.Holder
 	if facts.Reserved {
-		return fmt.Errorf("%s is in the cluster already and not ours: give the one of the hub another name, or delete this one", id)
+		return fmt.Errorf("%s already exists in the cluster and is not managed by Tripod: rename the hub's template, or delete the existing object", id)
 	}
 	result.Permit = "true"
 	if facts.Fleet == ownership.FleetOther {
 		result.Permit = p.fleet
 	}
 	result.Change = p.trial(ctx, id, p.order, p.wanted, live)
-	return fmt.Errorf("%s is in the cluster already, and is not Tripod's: %s. It is left alone until a person there says `kubectl%s label %s %s=%s`",
+	return fmt.Errorf("%s is in the cluster already, and is not Tripod's: %s. It is not changed until a cluster administrator runs `kubectl%s label %s %s=%s`",
 		id, facts.Holder, inNamespace(id.namespace), v1alpha1.KubectlName(id.group, id.kind, id.name), v1alpha1.LabelAdopt, result.Permit)
 }
 

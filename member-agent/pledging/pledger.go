@@ -72,7 +72,7 @@ func (p *pledger) setActive(active bool) {
 func (p *pledger) run(ctx context.Context) error {
 	for {
 		if err := p.open(ctx); err != nil && ctx.Err() == nil {
-			p.config.Log.Warn("the record of pledges is not available; none is given", "error", err)
+			p.config.Log.Warn("the pledge record is unavailable, so no pledges are given", "error", err)
 		}
 		retry := time.NewTimer(p.config.Lease.Tick)
 		select {

@@ -146,12 +146,12 @@ func (p *Pledges) report(said map[string]string) map[string]string {
 	now := p.asker.reasons()
 	for who, why := range now {
 		if said[who] == "" {
-			p.config.Log.Warn("a pledge is not to be had; without it the primary ends with its lease", "role", who, "reason", why)
+			p.config.Log.Warn("cannot obtain a pledge; without it the primary stops accepting writes when its lease expires", "role", who, "reason", why)
 		}
 	}
 	for who := range said {
 		if now[who] == "" {
-			p.config.Log.Info("the pledge is to be had again", "role", who)
+			p.config.Log.Info("the pledge is available again", "role", who)
 		}
 	}
 	return now

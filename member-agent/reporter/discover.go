@@ -24,13 +24,13 @@ type discoverer interface {
 func (r *Reporter) discover(ctx context.Context, watches *watches) bool {
 	info, err := r.config.discovery.ServerVersion()
 	if err != nil {
-		r.config.Logger.Warn("cluster's API server does not tell its version", "error", err)
+		r.config.Logger.Warn("cannot read the version of the cluster's API server", "error", err)
 		return false
 	}
 	lists, err := r.config.discovery.ServerPreferredResources()
 	failed, partial := discovery.GroupDiscoveryFailedErrorGroups(err)
 	if err != nil && !partial {
-		r.config.Logger.Warn("cluster's API server does not tell its resources", "error", err)
+		r.config.Logger.Warn("cannot discover the resources of the cluster's API server", "error", err)
 		return false
 	}
 	if partial {

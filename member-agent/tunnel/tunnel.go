@@ -203,7 +203,7 @@ func (t *Tunnel) introduce(conn net.Conn) error {
 			break
 		}
 		if answer = append(answer, one[0]); len(answer) > maxAnswer {
-			return errors.New("the member's answer is too long: is that port a hub's?")
+			return errors.New("the response is too long: check that the port belongs to a hub member")
 		}
 	}
 	if text := string(answer); text != "OK" {

@@ -43,7 +43,7 @@ func (n *namespace) describeAvailability(b *placementState, p *v1alpha1.Placemen
 		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NoReadyPod",
 			fmt.Sprintf("no reachable cluster has a ready pod of %s", strings.Join(down[:min(len(down), maxFailures)], ", ")))
 	default:
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionTrue, "Available", "no workload is known to lack a ready pod")
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionTrue, "Available", "no workload is known to be without a ready pod")
 	}
 }
 

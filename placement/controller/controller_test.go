@@ -310,8 +310,8 @@ func TestKindsThatCannotBePlacedAreRefusedWithTheReason(t *testing.T) {
 		selector v1alpha1.ResourceSelector
 		want     string
 	}{
-		"own":    {v1alpha1.ResourceSelector{APIVersion: "tripod.dev/v1alpha1", Kind: "Placement", Name: "x"}, "the hub's own"},
-		"global": {v1alpha1.ResourceSelector{APIVersion: "scheduling.k8s.io/v1", Kind: "PriorityClass", Name: "high"}, "in no namespace"},
+		"own":    {v1alpha1.ResourceSelector{APIVersion: "tripod.dev/v1alpha1", Kind: "Placement", Name: "x"}, "belongs to the hub"},
+		"global": {v1alpha1.ResourceSelector{APIVersion: "scheduling.k8s.io/v1", Kind: "PriorityClass", Name: "high"}, "cluster-scoped"},
 		"rights": {v1alpha1.ResourceSelector{APIVersion: "rbac.authorization.k8s.io/v1", Kind: "ClusterRole", Name: "admin"}, "the verb place"},
 	} {
 		p := ledger()

@@ -54,7 +54,7 @@ func (c *Controller) Explain(namespace, name string) *explanation.Placement {
 
 func placementReason(p *v1alpha1.Placement, share v1alpha1.PlacementDecision) string {
 	if !meta.IsStatusConditionTrue(p.Status.Conditions, v1alpha1.ConditionScheduled) {
-		return "an earlier decision stands, see condition Scheduled"
+		return "an earlier scheduling decision still applies, see condition Scheduled"
 	}
 	selector, _ := json.Marshal(p.Spec.Clusters) // it was read from JSON
 	reasons := []string{fmt.Sprintf("spec.clusters %s selects it", selector)}
@@ -88,7 +88,7 @@ func (c *Controller) explainObject(p *v1alpha1.Placement, entry v1alpha1.PlacedT
 		e.Missing = "the agent has not answered yet"
 	}
 	if cluster.Lease != placement.LeaseHeld {
-		e.Missing = "the cluster is not heard, so this is its last word: `tripodctl clusters` says since when"
+		e.Missing = "the cluster is disconnected, so this is its last report: `tripodctl clusters` shows since when"
 	}
 	return e
 }

@@ -100,7 +100,7 @@ func leftMessage(left []v1alpha1.LeftObject) string {
 	if more := len(left) - maximum; more > 0 {
 		parts = append(parts, fmt.Sprintf("%d more: `tripodctl left-behind` lists them", more))
 	}
-	return "no longer placed, and still there: " + strings.Join(parts, "; ")
+	return "no longer placed, but not deleted: " + strings.Join(parts, "; ")
 }
 
 // kubectl returns the start of a kubectl command for one cluster.

@@ -290,8 +290,8 @@ func TestNamesThatAreTakenAreTold(t *testing.T) {
 	h.within("the placement names it", func() (bool, any) {
 		c := meta.FindStatusCondition(h.placement("ledger").Status.Conditions, v1alpha1.ConditionNamesTaken)
 		return c != nil &&
-			c.Message == "not Tripod's, so neither changed nor deleted: ConfigMap theirs in cluster n1 (kubectl-create wrote it; adopting it changes data.k). "+
-				"To let this placement have them: kubectl --context n1 -n pay label configmap/theirs tripod.dev/adopt=true", c
+			c.Message == "not managed by Tripod, so neither changed nor deleted: ConfigMap theirs in cluster n1 (kubectl-create wrote it; adopting it changes data.k). "+
+				"To let this placement adopt them: kubectl --context n1 -n pay label configmap/theirs tripod.dev/adopt=true", c
 	})
 	h.report("n1")
 	h.within("it is no longer told", func() (bool, any) {

@@ -38,12 +38,12 @@ func (c *Controller) describeTaken(b *placementState, p *v1alpha1.Placement) {
 		return
 	}
 	slices.Sort(commands)
-	message := "not Tripod's, so neither changed nor deleted: " + strings.Join(objects[:min(len(objects), maximum)], "; ")
+	message := "not managed by Tripod, so neither changed nor deleted: " + strings.Join(objects[:min(len(objects), maximum)], "; ")
 	if more := len(objects) - maximum; more > 0 {
 		message += fmt.Sprintf("; and %d more", more)
 	}
 	if len(commands) > 0 {
-		message += ". To let this placement have them: " + strings.Join(commands, "; ")
+		message += ". To let this placement adopt them: " + strings.Join(commands, "; ")
 	}
 	c.set(p, v1alpha1.ConditionNamesTaken, metav1.ConditionTrue, "NotTripods", message)
 }

@@ -66,8 +66,9 @@ func (b *placementState) blockedDrains(p *v1alpha1.Placement) (notices []string)
 		all := b.podsOf(d.budget, v1alpha1.PlacementDecision{})
 		for _, share := range p.Status.Decisions {
 			if here := b.podsOf(d.budget, share); here > 0 && here <= d.budget.minAvailable && d.budget.minAvailable < all {
-				notices = append(notices, fmt.Sprintf("PodDisruptionBudget %s has minAvailable %d, and cluster %s runs %d of the %d pods, so no drain ends there: "+
-					"write maxUnavailable or a percentage, which hold in each cluster", id.Name, d.budget.minAvailable, share.Cluster, here, all))
+				notices = append(notices,
+					fmt.Sprintf("PodDisruptionBudget %s has minAvailable %d, and cluster %s runs %d of the %d pods, so a node drain cannot finish there: "+
+						"use maxUnavailable or a percentage, which work per cluster", id.Name, d.budget.minAvailable, share.Cluster, here, all))
 			}
 		}
 	}

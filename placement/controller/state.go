@@ -70,7 +70,7 @@ func (n *namespace) load(ctx context.Context, b *placementState) error {
 		p := b.p.DeepCopy()
 		controllerutil.AddFinalizer(p, v1alpha1.FinalizerPlaced)
 		if err := n.patchFinalizers(ctx, b.p, p); err != nil {
-			return fmt.Errorf("hold placement %s until its objects are buried: %w", b.key(), err)
+			return fmt.Errorf("hold placement %s until its objects are deleted: %w", b.key(), err)
 		}
 		b.p = p
 	}
@@ -117,7 +117,7 @@ func (n *namespace) release(ctx context.Context, b *placementState) error {
 		return nil
 	}
 	if err := n.patchFinalizers(ctx, b.p, p.DeepCopy()); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("let placement %s go: %w", b.key(), err)
+		return fmt.Errorf("remove the finalizer of placement %s: %w", b.key(), err)
 	}
 	b.p = p
 	return nil

@@ -84,7 +84,7 @@ func (c *Controller) describeConflicts(b *placementState, p *v1alpha1.Placement)
 		return
 	}
 	c.set(p, v1alpha1.ConditionConflict, metav1.ConditionTrue, "TemplateConflict",
-		"an older placement has "+strings.Join(conflicts, ", ")+": select each template in one placement only")
+		"an older placement already manages "+strings.Join(conflicts, ", ")+": select each template in one placement only")
 }
 
 // clusterStatus converts the counts to their API form. Without a report it keeps the last committed
@@ -149,7 +149,7 @@ func (c *Controller) summarize(p *v1alpha1.Placement, want int32) {
 func (c *Controller) summary(p *v1alpha1.Placement, kind, reason string, silent, missing []string) {
 	switch {
 	case len(missing) == 0:
-		c.set(p, kind, metav1.ConditionTrue, reason, "in every cluster decided for")
+		c.set(p, kind, metav1.ConditionTrue, reason, "in every scheduled cluster")
 	case len(silent) == len(missing):
 		c.set(p, kind, metav1.ConditionUnknown, "NotReported", "no report yet from "+strings.Join(silent, ", "))
 	default:

@@ -103,7 +103,7 @@ func overrideFilledIn(template *unstructured.Unstructured, target Target) (*unst
 func placeable(template *unstructured.Unstructured) error {
 	if template.GetKind() == "Secret" && template.GetAPIVersion() == "v1" {
 		if kind, _, _ := unstructured.NestedString(template.Object, "type"); kind == "kubernetes.io/service-account-token" {
-			return fmt.Errorf("%s: a service account token is good for one cluster only: take it out of the selection; every cluster makes its own", describe(template))
+			return fmt.Errorf("%s: a service account token is valid in one cluster only: remove it from the selection; each cluster creates its own", describe(template))
 		}
 	}
 	return nil
@@ -123,8 +123,8 @@ func override(obj *unstructured.Unstructured, target Target) (*unstructured.Unst
 				continue
 			}
 			if obj.GroupVersionKind().Group == v1alpha1.GroupRights {
-				return nil, fmt.Errorf("placement %s: overrides[%d].patches[%d] is for %s: "+
-					"the hub has judged who may give these rights as they are written, so no override changes them: take it out",
+				return nil, fmt.Errorf(
+					"placement %s: overrides[%d].patches[%d] is for %s: the hub authorized these permissions as written, so an override cannot change them: remove the patch",
 					target.Placement, i, j, describe(obj))
 			}
 			patched, err := apply(obj, patch.JSONPatch)

@@ -121,7 +121,7 @@ func TestRefusals(t *testing.T) {
 				r.Overrides[0].Patches[0] = v1alpha1.OverridePatch{Kind: "RoleBinding", JSONPatch: []v1alpha1.JSONPatchOperation{
 					{Op: "add", Path: "/subjects", Value: &apiextensionsv1.JSON{Raw: []byte(`[]`)}},
 				}}
-			}, "no override changes them",
+			}, "an override cannot change them",
 		},
 		"a service account token": {
 			func(o *unstructured.Unstructured, _ *render.Target) {
@@ -129,7 +129,7 @@ func TestRefusals(t *testing.T) {
 					"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/service-account-token",
 					"metadata": map[string]any{"name": "t", "namespace": "pay"},
 				}
-			}, "every cluster makes its own",
+			}, "each cluster creates its own",
 		},
 	}
 	for name, test := range tests {

@@ -60,7 +60,7 @@ type Controller struct {
 // New starts nothing.
 func New(config Config) (*Controller, error) {
 	c := &Controller{config: config, writes: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "tripod_standby_writes_total", Help: "Writes of the objects of standby applications, by what they do and whether the cluster took them.",
+		Name: "tripod_standby_writes_total", Help: "Writes of standby application objects, by operation and by whether the cluster accepted them.",
 	}, []string{"cluster", "act", "result"})}
 	if err := config.Registerer.Register(c.writes); err != nil {
 		return nil, fmt.Errorf("register the metrics of standby applications: %w", err)
@@ -102,7 +102,7 @@ func (c *Controller) Run(ctx context.Context) error {
 		t.assign(ctx, namespace, &running) // Its goroutines outlive this call.
 		err := t.tidy(ctx, namespace)
 		if err != nil && ctx.Err() == nil {
-			c.config.Log.Debug("could not tidy up after a standby application", "namespace", namespace, "error", err)
+			c.config.Log.Debug("cannot clean up after a standby application", "namespace", namespace, "error", err)
 		}
 		return err
 	})

@@ -105,7 +105,7 @@ func (r *rig) deletionBetweenLeaders(t *testing.T) {
 	r.lead(t)
 	m.has("b", "v1 ConfigMap deleted", gone)
 	m.has("b", "v1 ConfigMap again", "made: anew")
-	m.has("a", application, ready, "configmaps/unlabelled is not the application", "!tombstones")
+	m.has("a", application, ready, "configmaps/unlabelled does not belong to the application", "!tombstones")
 	m.has("b", "v1 ConfigMap unlabelled", "made: first")
 }
 
@@ -165,7 +165,7 @@ func (r *rig) kindLacking(t *testing.T) {
 	})
 	m.has("a", application, "caches.example.test of example.test/v1 are not served")
 	install("b")
-	m.has("a", application, "the agent lacks the right")
+	m.has("a", application, "the agent lacks permission")
 	everywhere := team{r, t, ""}
 	everywhere.apply("b", "rbac.authorization.k8s.io/v1 ClusterRole caches",
 		"rules: [{apiGroups: [example.test], resources: [caches], verbs: [create, patch, delete]}]")

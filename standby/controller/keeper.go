@@ -28,7 +28,7 @@ const (
 	firstLook = 5 * time.Second
 )
 
-var errOutdated = errors.New("the hub has decided otherwise since")
+var errOutdated = errors.New("the hub's decision has changed in the meantime")
 
 // keeper keeps one application at one generation of its spec. The goroutine of run has its fields.
 type keeper struct {
@@ -85,7 +85,7 @@ func (k *keeper) run(ctx context.Context, earlier *keeper) {
 		k.restless, k.surroundings = false, k.describeSurroundings()
 		if err := k.pass(ctx); err != nil && ctx.Err() == nil {
 			k.restless = true
-			k.log.Debug("a standby application is looked at again", "error", err)
+			k.log.Debug("retrying the reconciliation of a standby application", "error", err)
 		}
 	}
 }
@@ -232,7 +232,7 @@ func (k *keeper) turn(ctx context.Context, next v1alpha1.StandbyStatus) error {
 	if err := k.commit(ctx, next, turning.Conditions()); err != nil {
 		return err
 	}
-	k.log.Info("objects flow from another cluster", "cluster", next.Active, "epoch", next.Epoch)
+	k.log.Info("copying objects from a different source cluster", "cluster", next.Active, "epoch", next.Epoch)
 	return nil
 }
 

@@ -135,7 +135,7 @@ func explain(err error) string {
 	case apierrors.IsForbidden(err):
 		return reasonOf(err, false)
 	}
-	return "the hub does not reach the cluster's API server: see tripodctl clusters"
+	return "the hub cannot reach the cluster's API server: see tripodctl clusters"
 }
 
 func (s *site) watch(ctx context.Context) error {
@@ -263,7 +263,7 @@ func (s *site) enter(ctx context.Context, api dynamic.Interface) (string, error)
 	inHub := s.config.Catalog.Namespace(s.namespace)
 	switch {
 	case v1alpha1.ReservedNamespace(s.namespace):
-		return "", refusal("namespace " + s.namespace + " has rights over whole clusters, and is never copied")
+		return "", refusal("namespace " + s.namespace + " has cluster-wide permissions and is never copied")
 	case inHub == nil || s.config.Catalog.Cluster(s.cluster) == nil:
 		return "", refusal("the hub has no such cluster: let it join, or correct spec.standby.clusters")
 	}

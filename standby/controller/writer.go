@@ -192,7 +192,7 @@ func reasonOf(err error, secret bool) string {
 	case !errors.As(err, &answer):
 		return "the cluster's API server does not answer"
 	case apierrors.IsForbidden(err) && strings.Contains(answer.Status().Message, " cannot "):
-		return "the agent lacks the right: give it the feature standby, or a ClusterRole with the label tripod.dev/aggregate-to-agent for a resource of your own"
+		return "the agent lacks permission: give it the feature standby, or a ClusterRole with the label tripod.dev/aggregate-to-agent for a resource of your own"
 	case !secret:
 		return answer.Status().Message
 	}

@@ -15,8 +15,8 @@ func (f *fleet) wholeClustersTakeARight(t *testing.T) {
 		manifest("ClusterRole wide-secrets", `rules: [{apiGroups: [""], resources: [secrets], verbs: [get]}]`))
 	f.root.rightsHold(t)
 	class := manifest("Placement wide/class", placing("PriorityClass", "wide", "clusters: {names: [north-1]}"))
-	refused(t, team.create(ctx, class), "takes the verb place")
-	refused(t, team.create(ctx, manifest("Placement wide/role", placing("ClusterRole", "wide-secrets"))), "more than one holds")
+	refused(t, team.create(ctx, class), "requires the verb place")
+	refused(t, team.create(ctx, manifest("Placement wide/role", placing("ClusterRole", "wide-secrets"))), "permissions that the user does not have")
 
 	// The kind may come later, and have no namespace.
 	team.creates(t, manifest("Placement wide/forged", placing("ConfigMap", "none"), "annotations: {tripod.dev/cluster-wide: Later.example.test}"))
@@ -25,10 +25,10 @@ func (f *fleet) wholeClustersTakeARight(t *testing.T) {
 
 	f.root.creates(t, class)
 	f.north.awaits(t, "PriorityClass wide", there)
-	refused(t, team.patch(ctx, "PriorityClass wide", "{globalDefault: true}"), "takes the verb place")
-	refused(t, team.delete(ctx, "PriorityClass wide"), "takes the verb place")
-	refused(t, team.patch(ctx, "Placement wide/class", "{spec: {"+overriding("PriorityClass", "/globalDefault", "true")+"}}"), "takes the verb place")
-	refused(t, team.delete(ctx, "Placement wide/class"), "takes the verb place")
+	refused(t, team.patch(ctx, "PriorityClass wide", "{globalDefault: true}"), "requires the verb place")
+	refused(t, team.delete(ctx, "PriorityClass wide"), "requires the verb place")
+	refused(t, team.patch(ctx, "Placement wide/class", "{spec: {"+overriding("PriorityClass", "/globalDefault", "true")+"}}"), "requires the verb place")
+	refused(t, team.delete(ctx, "Placement wide/class"), "requires the verb place")
 
 	f.root.creates(t, manifest("Placement wide/own", placing("ClusterRole", "cluster-admin")))
 	f.root.awaits(t, "Placement wide/own", "is never placed")

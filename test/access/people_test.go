@@ -54,7 +54,7 @@ func (f *fleet) approvalsArePeople(t *testing.T) {
 	refused(t, eve.create(ctx, yes("masked")), "cannot approve it")
 	refused(t, eve.as(approvesAs).create(ctx, yes("masked")), "do not impersonate")
 	refused(t, approves.create(ctx, yes("masked")), "spec.approvals.serviceAccounts")
-	refused(t, f.root.as(user.APIServerUser).create(ctx, manifest("RecoveryRun nameless", ordering("ci", ""))), "the hub's own")
+	refused(t, f.root.as(user.APIServerUser).create(ctx, manifest("RecoveryRun nameless", ordering("ci", ""))), "reserved for the hub")
 
 	orders.creates(t, manifest("RecoveryRun token", ordering("ci", "robots")))
 	refused(t, eve.create(ctx, yes("token")), "may get tokens of service account ci/orders")
@@ -122,7 +122,7 @@ func (f *fleet) commandsWork(t *testing.T) {
 	_, err := operator.read(t.Context(), "ConfigMap tripod-system/private")
 	refused(t, err, "private")
 	operator.tripodctl(t, 0, "audit heads")
-	contains(t, operator.tripodctl(t, 1, "hub transfer hub-a"), "no role of Tripod's has that verb")
+	contains(t, operator.tripodctl(t, 1, "hub transfer hub-a"), "no built-in Tripod role has that verb")
 	contains(t, operator.tripodctl(t, 1, "access who-can get secrets"), "tripod:auditor")
 	contains(t, f.holder(t, "audrey", "tripod:auditor").tripodctl(t, 0, "access who-can get secrets -n shop"), "group oidc:shop")
 	contains(t, operator.tripodctl(t, 1, "join-token north-8 --region r --center c"), "nothing was changed")

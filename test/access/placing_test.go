@@ -101,7 +101,7 @@ func (f *fleet) namespaceMustBeLent(t *testing.T) {
 	told := team.awaits(t, "Placement payroll/app", "is not opted in to management by the hub")
 	f.north.lacks(t, "ConfigMap payroll/app")
 	team.through("/fleet").lacks(t, "ConfigMap payroll/salaries")
-	contains(t, fmt.Sprint(team.rest.Get().AbsPath("/fleet/api/v1/namespaces/payroll/configmaps").Do(ctx).Warnings()), "clusters left out: 1")
+	contains(t, fmt.Sprint(team.rest.Get().AbsPath("/fleet/api/v1/namespaces/payroll/configmaps").Do(ctx).Warnings()), "clusters omitted: 1")
 	refused(t, team.create(ctx, manifest("Dataset payroll/db", database)), "is not opted in to management by the hub")
 
 	label := regexp.MustCompile(`kubectl label namespace payroll (\S+)=(\S+)`).FindStringSubmatch(told)
@@ -132,11 +132,11 @@ func (f *fleet) bindingsMeanWhatWasJudged(t *testing.T) {
 	f.root.creates(t, manifest("ClusterRole capacity", ""), manifest("Role roles/quotas", ""), binding("roles", "big", "cluster-admin", "boss"))
 	f.root.rightsHold(t)
 	refused(t, team.create(ctx, manifest("RoleBinding roles/capacity", binds("ClusterRole", "capacity", "ann"), meant)), "may be any role in a cluster")
-	refused(t, team.create(ctx, manifest("Placement roles/big", placing("RoleBinding", "big"))), "gives more than one holds")
+	refused(t, team.create(ctx, manifest("Placement roles/big", placing("RoleBinding", "big"))), "grants permissions that the user does not have")
 
 	f.north.creates(t, manifest("Role roles/quotas", `rules: [{apiGroups: [""], resources: [resourcequotas], verbs: [delete]}]`))
 	team.creates(t, manifest("RoleBinding roles/quotas", binds("Role", "quotas", "ann"), meant))
-	team.awaits(t, "Placement roles/all", "which is the cluster's own")
+	team.awaits(t, "Placement roles/all", "which belongs to the cluster")
 	f.north.lacks(t, "RoleBinding roles/quotas")
 	must(t, f.north.patch(ctx, "Role roles/quotas", "metadata: {"+meant+"}"))
 	f.north.awaits(t, "RoleBinding roles/quotas", there)

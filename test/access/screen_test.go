@@ -103,14 +103,14 @@ func (f *fleet) terminalPolicyHolds(t *testing.T) {
 	asker := f.person(t, "typist", "system:masters")
 	cause, _ := apierrors.StatusCause(exec(asker), "TerminalApprovalNeeded")
 	contains(t, asker.tripodctl(t, 0, "terminal list --user typist"), cause.Message, "Pending", "exec sh")
-	contains(t, asker.tripodctl(t, 1, "terminal approve "+cause.Message), "a second person")
+	contains(t, asker.tripodctl(t, 1, "terminal approve "+cause.Message), "a different user")
 	second := f.holder(t, "second-typist", "tripod:approver")
 	refused(t, asker.as("second-typist").rest.Post().AbsPath("/apis/tripod.dev/v1alpha1/terminalsessions", cause.Message, "approve").Do(t.Context()).Error(),
-		"leave out --as")
+		"omit --as")
 	contains(t, second.tripodctl(t, 0, "terminal approve "+cause.Message), "Approved")
 	if err := exec(asker); !apierrors.IsBadRequest(err) {
 		t.Errorf("an approved request without an upgrade: %v", err)
 	}
 	contains(t, second.tripodctl(t, 0, "terminal end "+cause.Message), "ended by second-typist")
-	refused(t, exec(asker), "waits for a second person")
+	refused(t, exec(asker), "requires approval by a second user")
 }

@@ -158,7 +158,7 @@ func (c *databaseCheck) warnOfEvacuation(ctx context.Context, a admission.Attrib
 		return d.WhyRequires(next.Name)
 	})
 	if why != "" {
-		warning.AddWarning(ctx, "", fmt.Sprintf("databases stay in %s while they need it: %s. For planned work: tripodctl maintenance start %[1]s", next.Name, why))
+		warning.AddWarning(ctx, "", fmt.Sprintf("databases still depend on %s: %s. For planned work: tripodctl maintenance start %[1]s", next.Name, why))
 	}
 	return err
 }
@@ -199,5 +199,5 @@ func stepsToLeave(d *v1alpha1.Dataset, cluster string) string {
 			"%s has the primary of dataset %s/%s. First: 1. tripodctl switchover %[2]s/APPLICATION, or tripodctl failover if the cluster is lost; 2. %[4]s",
 			cluster, d.Namespace, d.Name, edit)
 	}
-	return fmt.Sprintf("%s has a copy of dataset %s/%s. First %s", cluster, d.Namespace, d.Name, edit)
+	return fmt.Sprintf("%s has a replica of dataset %s/%s. First %s", cluster, d.Namespace, d.Name, edit)
 }

@@ -88,11 +88,11 @@ func (c *rightsCheck) validateRole(ctx context.Context, a admission.Attributes, 
 	}
 	if role.AggregationRule != nil {
 		return admission.NewForbidden(a,
-			fmt.Errorf("what it aggregates differs from cluster to cluster: list the rules, or take the label %s away", v1alpha1.LabelPlace))
+			fmt.Errorf("its aggregated rules differ between clusters: list the rules explicitly, or remove the label %s", v1alpha1.LabelPlace))
 	}
 	if _, set := role.Labels[v1alpha1.LabelAggregateToAgent]; set {
 		return admission.NewForbidden(a,
-			fmt.Errorf("label %s gives the rights to the cluster's agent: that is done in the cluster, not from the hub", v1alpha1.LabelAggregateToAgent))
+			fmt.Errorf("label %s grants permissions to the cluster's agent, which can only be done in the cluster, not from the hub", v1alpha1.LabelAggregateToAgent))
 	}
 	return c.mayPlace(ctx, a, roleResource, role.Name)
 }
@@ -115,8 +115,9 @@ func (c *rightsCheck) validateBinding(ctx context.Context, a admission.Attribute
 		return apierrors.NewInternalError(fmt.Errorf("read ClusterRole %s of the binding: %w", name, err))
 	}
 	if err != nil || role.GetLabels()[v1alpha1.LabelPlace] != "true" {
-		return admission.NewForbidden(a, fmt.Errorf("it is meant for clusters and binds ClusterRole %s, which is not: bind one of %q, or one with the label %s=true",
-			name, v1alpha1.RolesOfEveryCluster, v1alpha1.LabelPlace))
+		return admission.NewForbidden(a,
+			fmt.Errorf("it is labelled for placement but binds ClusterRole %s, which is not: bind one of %q, or one with the label %s=true",
+				name, v1alpha1.RolesOfEveryCluster, v1alpha1.LabelPlace))
 	}
 	return nil
 }
@@ -132,7 +133,8 @@ func (c *rightsCheck) validatePlacement(ctx context.Context, a admission.Attribu
 			continue
 		}
 		if selected.Name == "" {
-			return admission.NewForbidden(a, fmt.Errorf("spec.resources[%d] selects every %s with a label: rights in whole clusters are selected by name", i, kind.Kind))
+			return admission.NewForbidden(a,
+				fmt.Errorf("spec.resources[%d] selects every %s with a label: cluster-wide permissions must be selected by name", i, kind.Kind))
 		}
 		resource := roleResource
 		if kind.Kind == "ClusterRoleBinding" {
@@ -165,7 +167,7 @@ func (c *rightsCheck) allow(ctx context.Context, a admission.Attributes, verb st
 		return apierrors.NewInternalError(fmt.Errorf("ask whether %q may %s %s %s: %w", who.GetName(), verb, resource.Resource, name, err))
 	}
 	if decision != authorizer.DecisionAllow {
-		return admission.NewForbidden(a, fmt.Errorf("%q may not %s: that takes the verb %s on %s %q %s",
+		return admission.NewForbidden(a, fmt.Errorf("%q may not %s: that requires the verb %s on %s %q %s",
 			who.GetName(), what, verb, resource.Resource, name, reason))
 	}
 	return nil

@@ -94,7 +94,7 @@ func (c *runCheck) mayDelete(ctx context.Context, a admission.Attributes) error 
 		return apierrors.NewInternalError(fmt.Errorf("ask whether %q may delete runs: %w", a.GetUserInfo().GetName(), err))
 	}
 	return admission.NewForbidden(a,
-		errors.New("a run is deleted with its owner, so an owner takes the verb delete on recoveryruns: leave metadata.ownerReferences out"))
+		errors.New("a run is deleted with its owner, so an owner requires the verb delete on recoveryruns: omit metadata.ownerReferences"))
 }
 
 // removes is true for a deletion, and for the update that takes the last finalizer off an
@@ -169,6 +169,7 @@ func (c *runCheck) begun(ctx context.Context, run *v1alpha1.RecoveryRun) (bool, 
 }
 
 func leftHalfWay(run *v1alpha1.RecoveryRun) string {
-	return fmt.Sprintf("run %s is under way, and what it has begun would be left as it is: abort it or let it end, `tripodctl run %[1]s` says what it waits for",
+	return fmt.Sprintf(
+		"run %s is in progress, and deleting it would leave its work unfinished: abort it or wait for it to end, `tripodctl run %[1]s` says what it waits for",
 		run.Name)
 }

@@ -81,7 +81,7 @@ func (s *stamp) Admit(ctx context.Context, a admission.Attributes, _ admission.O
 		for _, field := range []string{"parent", "parentUID"} {
 			if parent, _, _ := unstructured.NestedString(object.Object, "spec", field); parent != "" {
 				return admission.NewForbidden(a,
-					fmt.Errorf("spec.%s is %q: only the hub makes runs that belong to another one, whose approval covers them; leave it out", field, parent))
+					fmt.Errorf("spec.%s is %q: only the hub can create child runs, because the parent's approval covers them; omit the field", field, parent))
 			}
 		}
 		names := map[string]any{"requester": who.GetName()}
@@ -147,7 +147,7 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 	}
 	if filters.Impersonator(ctx) != "" {
 		return admission.NewForbidden(a,
-			fmt.Errorf("an approval is made with one's own credentials, not in the name of %q: do not impersonate", a.GetUserInfo().GetName()))
+			fmt.Errorf("an approval requires your own credentials and cannot be given as %q: do not impersonate", a.GetUserInfo().GetName()))
 	}
 	name, _, _ := unstructured.NestedString(object.Object, "spec", "run") // the schema has checked the type
 	uid, _, _ := unstructured.NestedString(object.Object, "spec", "runUID")
@@ -167,7 +167,7 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 	}
 	if uid != string(run.GetUID()) {
 		return admission.NewForbidden(a,
-			fmt.Errorf("spec.runUID %q is of another run than the one that is called %s now: look at `tripodctl run %[2]s`, and decide again", uid, name))
+			fmt.Errorf("spec.runUID %q does not match the current run named %s: review `tripodctl run %[2]s` and decide again", uid, name))
 	}
 	ordered, err := typedObject[v1alpha1.RecoveryRun](run)
 	if err != nil {
@@ -183,7 +183,7 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 	case asked && (decision == string(v1alpha1.DecisionReject) || steers):
 		return nil
 	case asked:
-		return admission.NewForbidden(a, fmt.Errorf("%q asked for run %q and cannot approve it: another person has to", a.GetUserInfo().GetName(), name))
+		return admission.NewForbidden(a, fmt.Errorf("%q requested run %q and cannot approve it: a different user must approve it", a.GetUserInfo().GetName(), name))
 	default:
 		return may
 	}
@@ -200,7 +200,7 @@ func (s *stamp) mayApprove(ctx context.Context, a admission.Attributes, run stri
 	}
 	if decision != authorizer.DecisionAllow {
 		return admission.NewForbidden(a,
-			fmt.Errorf("%q may withdraw what they asked for, and decide upon nothing else: that takes the verb approve on recoveryruns, as role %s has it %s",
+			fmt.Errorf("%q may only withdraw their own requests: other decisions require the verb approve on recoveryruns, which the role %s has %s",
 				a.GetUserInfo().GetName(), "tripod:approver", reason))
 	}
 	return nil
@@ -227,7 +227,7 @@ func (s *stamp) mayEnd(ctx context.Context, a admission.Attributes, run string) 
 func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, discard v1alpha1.Discard) error {
 	dataset, err := s.datasets.Namespace(discard.Namespace).Get(ctx, discard.Dataset, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		return admission.NewForbidden(a, fmt.Errorf("there is no dataset %s/%s to discard a copy of", discard.Namespace, discard.Dataset))
+		return admission.NewForbidden(a, fmt.Errorf("there is no dataset %s/%s whose replica could be discarded", discard.Namespace, discard.Dataset))
 	}
 	if err != nil {
 		return apierrors.NewInternalError(fmt.Errorf("read dataset %s/%s: %w", discard.Namespace, discard.Dataset, err))

@@ -52,7 +52,7 @@ type parsedDenial struct {
 	list denial.List
 }
 
-var errReserved = errors.New("a token of an issuer names a user or a group of the hub's own (system:, tripod:): give the issuer's claims a prefix")
+var errReserved = errors.New("the token names a reserved user or group (system:, tripod:): configure a prefix for the issuer's claims")
 
 // AuthenticateRequest implements authenticator.Request.
 func (p *Authenticator) AuthenticateRequest(r *http.Request) (*authenticator.Response, bool, error) {

@@ -89,7 +89,7 @@ func (g *writeGate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n := min(laneSeats, 1+int64(len(data))/seatBytes)
 	for _, seats := range []*semaphore.Weighted{g.lanes[crc32.ChecksumIEEE([]byte(namespace))%writeLanes], g.seats} {
 		if seats.Acquire(waiting, n) != nil {
-			g.refuse(w, r, apierrors.NewTooManyRequests("the hub takes no more writes at this moment, and has not done this one: send it again", 2))
+			g.refuse(w, r, apierrors.NewTooManyRequests("the hub is not accepting writes right now and did not apply this one: retry the request", 2))
 			return
 		}
 		defer seats.Release(n)

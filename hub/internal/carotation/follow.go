@@ -31,7 +31,7 @@ func (r *Rotation) Follow(ctx context.Context) error {
 			said = ""
 		case err.Error() != said:
 			said = err.Error()
-			r.Log.Warn("the member has not taken on the hub's CAs yet", "member", r.Member, "error", err)
+			r.Log.Warn("the member has not loaded the hub's CAs yet", "member", r.Member, "error", err)
 		}
 		select {
 		case <-ctx.Done():

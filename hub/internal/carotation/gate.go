@@ -32,9 +32,9 @@ func (g gate) members() (waits []string) {
 		standing := g.standings[name]
 		switch {
 		case standing.GetGeneration() < g.caSet.Generation:
-			waits = append(waits, fmt.Sprintf("member %s has not come to this stage: see its log", name))
+			waits = append(waits, fmt.Sprintf("member %s has not reached this stage: see its log", name))
 		case g.caSet.Next != nil && !standing.GetHasNext():
-			waits = append(waits, fmt.Sprintf("member %s has not got the key of the new CA: see its log", name))
+			waits = append(waits, fmt.Sprintf("member %s does not have the key of the new CA: see its log", name))
 		}
 		if g.caSet.Stage != identity.StageServe {
 			continue
@@ -84,14 +84,14 @@ func (g gate) cluster(cluster string) (waits []string) {
 		}
 	}
 	if len(newest) == 0 {
-		return []string{fmt.Sprintf("cluster %s: no member hears its agent: wait until it is back, or leave it behind (--without %s): it will need a join token",
+		return []string{fmt.Sprintf("cluster %s: its agent is disconnected: wait until it reconnects, or skip it (--without %s): it will need a join token",
 			cluster, cluster)}
 	}
 	for _, name := range slices.Sorted(maps.Keys(newest)) {
 		agent := newest[name]
 		switch {
 		case !agent.GetKnown():
-			waits = append(waits, fmt.Sprintf("cluster %s: its agent %s is of a version that does not follow the hub's CA: upgrade it", cluster, name))
+			waits = append(waits, fmt.Sprintf("cluster %s: its agent %s runs a version that does not support CA rotation: upgrade it", cluster, name))
 		case agent.GetGeneration() < g.caSet.Generation:
 			waits = append(waits, fmt.Sprintf("cluster %s: its agent %s does not know the new CA yet", cluster, name))
 		default:
@@ -120,7 +120,7 @@ func (g gate) people() (waits []string) {
 	list := slices.SortedFunc(maps.Values(last), func(a, b use) int { return strings.Compare(a.name+a.serial, b.name+b.serial) })
 	for _, u := range list {
 		waits = append(waits,
-			fmt.Sprintf("%s came with a certificate of the old CA (serial %s) at %s: have its kubeconfig made again, or leave it behind (--without %s)",
+			fmt.Sprintf("%s connected with a certificate of the old CA (serial %s) at %s: issue a new kubeconfig for it, or skip it (--without %s)",
 				u.name, u.serial, time.Unix(u.at, 0).UTC().Format(time.RFC3339), u.name))
 	}
 	return waits

@@ -140,7 +140,7 @@ func (r *Rotation) caSet() (identity.CASet, error) {
 		if own := r.Identity.CASet(); own.Generation == 0 {
 			return own, nil
 		}
-		return identity.CASet{}, errors.New("the hub has not committed yet what its members know of its CAs: try again")
+		return identity.CASet{}, errors.New("the hub has not yet committed its CA state: try again")
 	}
 	return caSetOf(record)
 }
@@ -211,7 +211,7 @@ func (r *Rotation) ask(ctx context.Context, ask rpc.AskStanding) (standings map[
 			defer mu.Unlock()
 			switch {
 			case status.Code(err) == codes.Unimplemented:
-				silent[info.Name] = "runs a program that cannot change its CA: upgrade it"
+				silent[info.Name] = "runs a version that cannot rotate its CA: upgrade it"
 			case err != nil:
 				silent[info.Name] = "does not answer: bring it back, or remove it (tripodctl hub remove)"
 			default:

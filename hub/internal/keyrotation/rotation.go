@@ -105,7 +105,7 @@ func (r *Rotation) Rotate(ctx context.Context, give func(context.Context, string
 	if err := r.everywhere(ctx, alone, give); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("key %s encrypts %d objects, and the old keys are forgotten; keep a new copy of the folder pki beside the next backup, "+
+	return fmt.Sprintf("key %s encrypts %d objects, and the old keys are discarded; keep a new copy of the pki directory with the next backup, "+
 		"and the old copy as long as the older backups", alone[0].Name, count), nil
 }
 
@@ -124,7 +124,7 @@ func (r *Rotation) everywhere(ctx context.Context, ring encryption.Ring, give fu
 		}
 		if err != nil {
 			return status.Errorf(codes.FailedPrecondition,
-				"member %s has not got the keys, and no key is used before all members know it: %s; the command can be repeated",
+				"member %s does not have the keys, and a key is not used until all members have it: %s; the command can be repeated",
 				info.Name, status.Convert(err).Message())
 		}
 	}
@@ -166,7 +166,7 @@ func (r *Rotation) rewrite(ctx context.Context, name string, settled <-chan time
 		if len(left) == 0 {
 			return count, nil
 		}
-		err = fmt.Errorf("%d objects are still encrypted with an older key: %s: delete them or mend what keeps them from being written",
+		err = fmt.Errorf("%d objects are still encrypted with an older key: %s: delete them or fix what prevents them from being rewritten",
 			len(left), strings.Join(left[:min(len(left), 5)], ", "))
 	}
 	return 0, err

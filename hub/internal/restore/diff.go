@@ -91,7 +91,7 @@ func objectDifferences(cluster string, wanted *agentv1.DesiredState, applied *ag
 		case has.GetRevision() != o.GetRevision() || has.GetContent() != o.GetContent():
 			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id,
 				Hub: fmt.Sprintf("revision %d", max(o.GetRevision(), o.GetVersion())), InCluster: fmt.Sprintf("revision %d", max(has.GetRevision(), has.GetVersion())),
-				Consequence: "it is set back to what the backup says"})
+				Consequence: "it is reverted to the version in the backup"})
 		}
 	}
 	for _, b := range wanted.GetBurials() {
@@ -142,8 +142,8 @@ func datasetDifferences(datasets []*v1alpha1.Dataset, observed map[fleetstate.Co
 		}
 		if newest.Primary == "" {
 			found.Cluster, found.Blocks = "-", true
-			found.InCluster = fmt.Sprintf("epoch %d, nobody who held it reports", newest.Epoch)
-			found.Consequence = "nothing is approved before the cluster of the primary reports: bring it back"
+			found.InCluster = fmt.Sprintf("epoch %d, but no cluster that held it is reporting", newest.Epoch)
+			found.Consequence = "the restore cannot be approved until the primary's cluster reports: bring that cluster back"
 		} else {
 			adoptions = append(adoptions, newest)
 		}

@@ -79,7 +79,7 @@ func TestObjectDifferencesNeverDeleteWhatTheHubDoesNotKnow(t *testing.T) {
 		got[d.Name] = d.Consequence
 	}
 	want := map[string]string{
-		"ConfigMap/shop/older":   "it is set back to what the backup says",
+		"ConfigMap/shop/older":   "it is reverted to the version in the backup",
 		"ConfigMap/shop/missing": "it is applied; an object of that name is updated if it is Tripod's",
 		"ConfigMap/shop/buried":  "it is DELETED; if that is wrong, delete the tombstone first: kubectl delete tombstones.tripod.dev",
 		"ConfigMap/shop/unknown": "it stays, and is neither repaired nor deleted until it is placed again",

@@ -45,17 +45,18 @@ func (a Record) Contradiction(k Known) string {
 	oldest, newest := a.Starts[0].Number, a.Starts[len(a.Starts)-1].Number
 	switch {
 	case k.Disk > a.Index:
-		return "its disk was replaced since, and the old one was put back"
+		return "its disk was restored from a copy that predates a disk replacement"
 	case k.Start < oldest:
 		return ""
 	case k.Start > newest, a.Starts[k.Start-oldest].Mark != k.Mark:
-		return "its disk was put back from a copy: it does not know of a start that others have heard of"
+		return "its disk was restored from a copy: it has no record of a start that other members have seen"
 	case k.Start == newest:
 		return "" // it is the present one
 	}
 	found := a.Starts[k.Start+1-oldest]
 	if found.Term < k.Term || found.Term == k.Term && found.Last < k.Index {
-		return fmt.Sprintf("its disk was put back from a copy, or has lost its end: it began in term %d with entry %d, and had been in term %d with entry %d",
+		return fmt.Sprintf(
+			"its disk was restored from a copy or lost its latest writes: it started in term %d with entry %d, but had already reached term %d with entry %d",
 			found.Term, found.Last, k.Term, k.Index)
 	}
 	return ""
@@ -82,7 +83,7 @@ func OpenAcquaintances(dataDir string, log *slog.Logger) *Acquaintances {
 		err = json.Unmarshal(text, &a.known)
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		log.Warn("what this member knew of the others is lost", "error", err)
+		log.Warn("this member's records about the other members are lost", "error", err)
 	}
 	return a
 }
@@ -153,7 +154,7 @@ func (a *Acquaintances) Run(ctx context.Context) {
 			continue
 		}
 		if err := a.save(); err != nil {
-			a.log.Warn("an old copy of another member's disk may not be found", "error", err)
+			a.log.Warn("a stale copy of another member's disk may go undetected", "error", err)
 		}
 	}
 }

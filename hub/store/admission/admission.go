@@ -58,7 +58,7 @@ type Record struct {
 }
 
 // ErrUnadmitted is what a member answers that takes no part in majorities.
-var ErrUnadmitted = errors.New("this member has lost its data, or is new, and takes no part before the hub has admitted it")
+var ErrUnadmitted = errors.New("this member has lost its data, or is new, and does not vote until the hub has admitted it")
 
 // Refusal is why a member does not do what another asks by Raft; nil if it may. It is a
 // pure function.

@@ -53,9 +53,8 @@ func (e *TooOldError) Error() string {
 	if versions := versionsOf(e.Members, e.Level); len(versions) > 0 {
 		ran = fmt.Sprintf(" (the members ran %s then)", strings.Join(versions, " and "))
 	}
-	return fmt.Sprintf("member %q understands the command set up to level %d, and %s is of level %d%s: "+
-		"there is no way back below it; install the tripod-hub that the other members run (tripodctl hub members shows "+
-		"their versions) and start it on the same data: nothing is lost",
+	return fmt.Sprintf("member %q understands the command set up to level %d, but %s is of level %d%s, and the level cannot be lowered; "+
+		"install the tripod-hub that the other members run (see tripodctl hub members) and start it on the same data: no data is lost",
 		e.Member, e.Understands, e.Met, e.Level, ran)
 }
 
@@ -75,6 +74,6 @@ func versionsOf(members []*raftlogv1.Announcement, level uint32) []string {
 }
 
 func AboveLevel(wanted, level uint32) error {
-	return fmt.Errorf("store: a command of level %d is not proposed while level %d is in force: "+
+	return fmt.Errorf("store: a command of level %d cannot be proposed while the hub is at level %d: "+
 		"upgrade every member of the hub first (tripodctl hub members shows what each understands)", wanted, level)
 }

@@ -88,7 +88,7 @@ func (f Founding) Carry(text []byte, signatures []statement.Signature) error {
 		return err
 	}
 	if string(expected) != string(text) {
-		return fmt.Errorf("the statement is not about this data: it says\n%sand the data says\n%sprint it again and have it signed again", text, expected)
+		return fmt.Errorf("the statement does not match this data: it says\n%sand the data says\n%sprint it again and have it signed again", text, expected)
 	}
 	if err := f.authorize(b, text, signatures); err != nil {
 		return err
@@ -136,7 +136,8 @@ func (f Founding) statement(b *base) (statement.Statement, error) {
 	slices.Sort(lost)
 	if f.Lost != nil && !slices.Equal(lost, b.others) {
 		return s, fmt.Errorf(
-			"the other members of this hub are %v, and %v are said to be lost: name all of them; those that still run must be stopped, and join anew", b.others, lost)
+			"the other members of this hub are %v, and %v are said to be lost: name all of them; those that still run must be stopped, and rejoin as new members",
+			b.others, lost)
 	}
 	return s, nil
 }
@@ -172,7 +173,7 @@ func (f Founding) open() (_ *base, err error) {
 // fromBackup takes the database out of a backup.
 func (b *base) fromBackup(file, dataDir string) (err error) {
 	if entries, err := os.ReadDir(dataDir); err == nil && len(entries) > 0 {
-		return fmt.Errorf("%s holds the data of a member: stop the member and move the folder away, a restore never overwrites", dataDir)
+		return fmt.Errorf("%s holds the data of a member: stop the member and move the directory away, a restore never overwrites", dataDir)
 	}
 	if b.backup, err = backup.Verify(file); err != nil {
 		return err
@@ -205,11 +206,11 @@ func (b *base) fromSurvivor(config settings.Config) (err error) {
 	}
 	if newer != 0 {
 		return fmt.Errorf("%w: %s belongs to a hub that has begun incarnation %d since: recover on a member of that one, "+
-			"or empty the folder and let this member join as new: tripodctl hub add", storeerr.ErrLeftBehind, config.DataDir, newer)
+			"or empty the directory and let this member join as new: tripodctl hub add", storeerr.ErrLeftBehind, config.DataDir, newer)
 	}
 	if now, err := admission.Read(config.DataDir); err != nil || now != nil && now.Stage == admission.Discarded {
 		return errors.Join(err,
-			fmt.Errorf("the data in %s are not to be used, the hub has gone on without them: recover on another member that survived", config.DataDir))
+			fmt.Errorf("the data in %s is obsolete because the hub continued without this member: recover on another member that survived", config.DataDir))
 	}
 	old, err := Open(config)
 	if err != nil {

@@ -71,9 +71,9 @@ func (s *Space) measure() error {
 	s.Free.Store(int64(free))
 	if low := free < s.Reserve; low != s.Low.Swap(low) {
 		if low {
-			s.log.Error("disk space is short, key-value writes are refused", "error", s.Check(s.Reserve))
+			s.log.Error("disk space is low; key-value writes are rejected", "error", s.Check(s.Reserve))
 		} else {
-			s.log.Info("disk space is back, key-value writes are accepted", "path", s.Path)
+			s.log.Info("disk space has recovered; key-value writes are accepted", "path", s.Path)
 		}
 	}
 	return nil
@@ -128,7 +128,8 @@ func (s *Space) Run(ctx context.Context) {
 
 // OverText is what an operator is told about the quota.
 func (s *Space) OverText() string {
-	return fmt.Sprintf("no space left in the database: %d of %d MiB of its quota are in use, so what grows is refused; reads, deletions and leases go on. "+
-		"Delete what is not needed and run `tripodctl hub compact`, or raise storeQuota on every member; the alarm goes by itself under %d MiB",
+	return fmt.Sprintf(
+		"no space left in the database: %d of %d MiB of its quota are in use, so writes that add data are rejected; reads, deletions and leases still work. "+
+			"Delete unneeded objects and run `tripodctl hub compact`, or raise storeQuota on every member; the alarm clears automatically below %d MiB",
 		s.Used.Load()>>20, s.quota>>20, relief(s.quota)>>20)
 }

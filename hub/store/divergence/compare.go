@@ -75,7 +75,7 @@ func (c *comparer) compare(ctx context.Context) {
 	case agree:
 		c.agreed = own
 		if c.alarm.Swap(nil) != nil {
-			c.log.Info("a majority of the members holds the same again", "index", own.Index)
+			c.log.Info("a majority of the members has identical data again", "index", own.Index)
 		}
 	case len(holders) > 1:
 		text := fmt.Sprintf("the members' data differ, and no majority of them agrees: %s: %s", describe(holders), noMajorityAgrees)

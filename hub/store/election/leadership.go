@@ -105,7 +105,7 @@ const GreetPatience = time.Second
 
 func (w *LeaderWatch) Elected(ctx context.Context) {
 	if err := w.knowsTheHub(ctx); err != nil {
-		w.log.Error("leadership is not begun", "term", w.Raft.CurrentTerm(), "error", err)
+		w.log.Error("cannot begin the leadership term", "term", w.Raft.CurrentTerm(), "error", err)
 		return
 	}
 	if err := w.Queue.Answer(ctx, func() raft.Future { return w.Raft.Barrier(0) }); err != nil {

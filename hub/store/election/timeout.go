@@ -93,7 +93,7 @@ func (p *Patience) look(now time.Time, luck float64) time.Duration {
 		return left
 	}
 	if err := p.end(); err != nil {
-		p.Log.Error("the leader is silent, and Raft's timer cannot be set", "error", err)
+		p.Log.Error("the leader is unresponsive, and Raft's timer cannot be set", "error", err)
 	}
 	return p.Heartbeat
 }

@@ -138,7 +138,7 @@ func TestEtcdctlShowsAndDisarmsTheAlarmOfTheQuota(t *testing.T) {
 		return strings.Contains(e.run("alarm", "list"), "alarm:NOSPACE")
 	})
 	e.run("compact", strconv.FormatInt(m.Store.Revision(), 10), "--physical")
-	c.Eventually("the alarm goes by itself", func() bool {
+	c.Eventually("the alarm clears automatically", func() bool {
 		return strings.TrimSpace(e.run("alarm", "list")) == ""
 	})
 	e.expect("OK", "put", "key", "small")

@@ -69,7 +69,7 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.
 		}
 		return &pb.AlarmResponse{Header: s.header.new(0), Alarms: taken}, nil
 	default:
-		return nil, status.Error(codes.InvalidArgument, "alarms are raised by the hub itself")
+		return nil, status.Error(codes.InvalidArgument, "alarms can only be raised by the hub")
 	}
 }
 

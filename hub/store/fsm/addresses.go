@@ -155,7 +155,7 @@ func (s *Machine) Operators() map[string]ed25519.PublicKey {
 	for _, value := range s.Values(commandset.OperatorsPrefix, prefixEnd(commandset.OperatorsPrefix)) {
 		record := &raftlogv1.OperatorKey{}
 		if err := proto.Unmarshal(value, record); err != nil || len(record.GetPublicKey()) != ed25519.PublicKeySize {
-			s.log.Error("an operator's key cannot be read and is passed over", "operator", record.GetOperator(), "error", err)
+			s.log.Error("skipping an operator's key that cannot be read", "operator", record.GetOperator(), "error", err)
 			continue
 		}
 		keys[record.GetOperator()] = record.GetPublicKey()

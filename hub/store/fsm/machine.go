@@ -305,7 +305,7 @@ type Lineage struct{ ClusterID, Incarnation uint64 }
 // was wrong.
 func (s *Machine) Forget(why string) {
 	if err := s.Admission.Doubts(why); err != nil {
-		s.log.Error("cannot note that the data are not to be used", "error", err)
+		s.log.Error("cannot mark the data as unusable", "error", err)
 	}
 	s.Halt(fmt.Errorf("%w: %s", storeerr.ErrStartAgain, why))
 }

@@ -37,12 +37,12 @@ func NewMetrics() *Metrics {
 		batch:   histogram("apply_batch_entries", "Entries per applied batch.", prometheus.ExponentialBuckets(1, 2, 11)),
 		Reads:   histogram("read_batch_size", "Linearizable reads confirmed together.", prometheus.ExponentialBuckets(1, 2, 11)),
 		Confirmations: prometheus.NewCounterVec(prometheus.CounterOpts(opts("read_confirmations_total",
-			"Confirmations of linearizable reads on the leader, by whose word they rest on: the followers', or that of the member that asks.")), []string{"by"}),
+			"Confirmations of linearizable reads on the leader, by their source: the followers, or the requesting member.")), []string{"by"}),
 		applies: counter("entries_applied_total", "Commands whose effects were applied."),
-		skipped: counter("entries_skipped_total", "Commands handed over again after a restart, whose effects were on disk."),
-		Defragmentations: histogram("defragmentation_seconds", "Time in which the database was rewritten without its holes, while this member's clients waited.",
+		skipped: counter("entries_skipped_total", "Commands replayed after a restart whose effects were already on disk."),
+		Defragmentations: histogram("defragmentation_seconds", "Time spent defragmenting the database, during which this member's clients waited.",
 			seconds),
-		restores: counter("snapshots_restored_total", "Snapshots put in place of the state."),
+		restores: counter("snapshots_restored_total", "Snapshots restored into the state machine."),
 	}
 }
 

@@ -97,7 +97,7 @@ func (a *Autopilot) round(ctx context.Context, term uint64) {
 	a.acting.Lock()
 	defer a.acting.Unlock()
 	if err := a.members.Reconcile(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrNotLeader) {
-		a.config.Logger.Warn("the address book is not up to date yet", "error", err)
+		a.config.Logger.Warn("cannot update the members' addresses yet", "error", err)
 	}
 	for range stepsPerRound {
 		peers := a.peers(time.Now())
@@ -110,7 +110,7 @@ func (a *Autopilot) round(ctx context.Context, term uint64) {
 		}
 		if err := a.take(ctx, step); err != nil {
 			if ctx.Err() == nil && !errors.Is(err, store.ErrNotLeader) {
-				a.config.Logger.Warn("a change of the members did not succeed yet", "promote", step.Promote, "remove", step.Remove, "error", err)
+				a.config.Logger.Warn("a membership change has not succeeded yet", "promote", step.Promote, "remove", step.Remove, "error", err)
 			}
 			return
 		}
@@ -127,7 +127,7 @@ func (a *Autopilot) take(ctx context.Context, step Step) error {
 		a.config.Logger.Info("member promoted to voter", "peer", step.Promote, "why", step.Why)
 	case step.Remove == a.members.Self():
 		// The next leader sees the same and goes on.
-		a.config.Logger.Info("handing the leadership over to be removed", "why", step.Why)
+		a.config.Logger.Info("transferring leadership so that this member can be removed", "why", step.Why)
 		return a.members.Transfer(ctx, "")
 	default:
 		if err := a.members.Remove(ctx, step.Remove); err != nil {
@@ -228,7 +228,7 @@ func unable(m store.MemberInfo, h *health, incarnation uint64, level uint32) str
 		return fmt.Sprintf("its tripod-hub is too old for the hub (it understands the command set up to level %d, and level %d is in force): upgrade %s",
 			h.standing.CommandVersion, level, m.Name)
 	case h.standing.Incarnation != 0 && h.standing.Incarnation != incarnation:
-		return fmt.Sprintf("its data is of incarnation %d, the hub's of %d: stop it, empty its data folder, start it again", h.standing.Incarnation, incarnation)
+		return fmt.Sprintf("its data is of incarnation %d, the hub's of %d: stop it, empty its data directory, start it again", h.standing.Incarnation, incarnation)
 	}
 	return ""
 }

@@ -141,7 +141,7 @@ func TestThreeGrowToFiveAndShrinkAgain(t *testing.T) {
 	}
 	d.Start()
 	c.Eventually("the fourth waits for a fifth", func() bool {
-		return strings.Contains(all[c.Leader()].Waiting("m3"), "survive no more")
+		return strings.Contains(all[c.Leader()].Waiting("m3"), "tolerate no more")
 	})
 	if list := voters(leader); list != "m0 m1 m2" {
 		t.Fatalf("voters %s", list)

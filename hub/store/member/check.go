@@ -39,7 +39,7 @@ func checkAdd(peers []Peer, name, center, replaces string) error {
 	}
 	for _, p := range peers {
 		if p.Replaces == name {
-			return fmt.Errorf("member %q is just taking the place of %q: wait until tripodctl hub status shows that it is done", p.Name, name)
+			return fmt.Errorf("member %q is currently replacing %q: wait until tripodctl hub status shows that it is done", p.Name, name)
 		}
 		if !p.Voter && replaces != "" && p.Replaces == replaces {
 			return fmt.Errorf("member %q replaces %q already: wait for it, or remove it (tripodctl hub remove %s)", p.Name, replaces, p.Name)
@@ -57,7 +57,7 @@ func checkAdd(peers []Peer, name, center, replaces string) error {
 	}
 	after := append(without(votersOf(peers), replaces), Peer{Name: name, Center: center, Voter: true, Alive: true})
 	if old.Voter && SurvivesCenter(votersOf(peers)) && !SurvivesCenter(after) {
-		return fmt.Errorf("with %q in center %s in the place of %q the loss of center %s would take the majority: put the new member into center %s",
+		return fmt.Errorf("if %q in center %s replaces %q, the loss of center %s would break quorum: put the new member into center %s",
 			name, center, replaces, strings.Join(fatalCenters(after), " or "), old.Center)
 	}
 	return nil
@@ -82,10 +82,10 @@ func checkPromote(peers []Peer, name string, policy Policy) error {
 	promoted.Voter = true
 	after := append(slices.Clone(voters), promoted)
 	if !Quorate(after) {
-		return fmt.Errorf("with %q as the %dth voter a majority of them would not answer: bring the silent ones back first", name, len(after))
+		return fmt.Errorf("with %q as the %dth voter no majority would be reachable: bring the unreachable members back first", name, len(after))
 	}
 	if SurvivesCenter(voters) && !SurvivesCenter(after) {
-		return fmt.Errorf("with %q voting the loss of center %s would take the majority: "+
+		return fmt.Errorf("with %q as a voter, the loss of center %s would break quorum: "+
 			"let it replace a member of its center (tripodctl hub replace), or add members in other centers and let the hub promote them together",
 			name, strings.Join(fatalCenters(after), " or "))
 	}
@@ -104,7 +104,7 @@ func checkRemove(peers []Peer, name string, force bool) error {
 	after := without(voters, name)
 	switch {
 	case len(after) == 0:
-		return fmt.Errorf("member %q is the last voter: a hub without one is gone; to end the hub stop the process and keep a backup", name)
+		return fmt.Errorf("member %q is the last voter: a hub needs at least one; to shut the hub down, stop the process and keep a backup", name)
 	case !Quorate(after):
 		return fmt.Errorf("without %q the hub has %d voters, of whom %d answer, and needs %d: bring %s back, or add a member, and wait until it votes",
 			name, len(after), alive(after, ""), quorum(len(after)), silentOnes(after))
@@ -117,7 +117,7 @@ func checkRemove(peers []Peer, name string, force bool) error {
 	}
 	if SurvivesCenter(voters) && !SurvivesCenter(after) {
 		return fmt.Errorf(
-			"without %q the loss of center %s would take the majority: replace it instead (tripodctl hub replace %s NEW --address ADDRESS), or repeat with --force",
+			"without %q, the loss of center %s would break quorum: replace it instead (tripodctl hub replace %s NEW --address ADDRESS), or repeat with --force",
 			name, strings.Join(fatalCenters(after), " or "), name)
 	}
 	return nil

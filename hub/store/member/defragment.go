@@ -72,9 +72,9 @@ func complete(files []File) error {
 	for _, f := range files {
 		switch {
 		case !f.Answers:
-			return refused(fmt.Errorf("member %s does not answer, and no file is rewritten while a member is missing: bring it back, or remove it", f.Name))
+			return refused(fmt.Errorf("member %s does not answer, and defragmentation does not run while a member is missing: bring it back, or remove it", f.Name))
 		case f.Behind > lag:
-			return refused(fmt.Errorf("member %s catches up, %d entries to go, and no file is rewritten meanwhile: wait", f.Name, f.Behind))
+			return refused(fmt.Errorf("member %s is catching up (%d entries to go), and defragmentation does not run meanwhile: wait", f.Name, f.Behind))
 		}
 	}
 	return nil
@@ -182,7 +182,7 @@ func (d *Defragmenter) Run(ctx context.Context) error {
 			continue
 		}
 		if err := d.round(ctx); err != nil && ctx.Err() == nil {
-			d.config.Logger.Warn("a database has holes and is not rewritten yet", "error", err)
+			d.config.Logger.Warn("a database is fragmented and cannot be defragmented yet", "error", err)
 		}
 	}
 }
@@ -196,7 +196,7 @@ func (d *Defragmenter) round(ctx context.Context) error {
 	name, to := NextDefragmented(files, d.config.Policy)
 	switch {
 	case to != "":
-		d.config.Logger.Info("handing the leadership over, this member's database is to be rewritten", "peer", to)
+		d.config.Logger.Info("transferring leadership before this member's database is defragmented", "peer", to)
 		return d.members.Transfer(ctx, to)
 	case name != "":
 		return d.rewrite(ctx, name)
@@ -224,8 +224,8 @@ func (d *Defragmenter) alone(files []File) {
 	}
 	files[0].Quiet = before > 0 && now-before <= policy.Quiet
 	if f := files[0]; f.Answers && policy.worth(f) && f.Used > policy.Alone {
-		why := fmt.Sprintf("the database file has %d MiB of which %d are in use, and the only member does not rewrite that much by itself: "+
-			"order it in a quiet hour, everybody waits for about %d s (tripodctl hub defragment %s)",
+		why := fmt.Sprintf("the database file has %d MiB of which %d are in use, and a single-member hub does not defragment that much automatically: "+
+			"run it at a quiet time, because all clients wait for about %d s (tripodctl hub defragment %s)",
 			f.Bytes>>20, f.Used>>20, max(f.Used>>30, 1), f.Name)
 		d.waiting.Store(&why)
 	}
@@ -243,7 +243,7 @@ func (d *Defragmenter) Defragment(ctx context.Context, name string) error {
 	}
 	files := d.look(ctx)
 	if !slices.ContainsFunc(files, func(f File) bool { return f.Name == name }) {
-		return refused(fmt.Errorf("%q is no member of this hub: `tripodctl hub members` lists them", name))
+		return refused(fmt.Errorf("%q is not a member of this hub: `tripodctl hub members` lists them", name))
 	}
 	if err := complete(files); err != nil {
 		return err
@@ -261,7 +261,7 @@ func (d *Defragmenter) rewrite(ctx context.Context, name string) error {
 	if err := d.members.Defragment(ctx, name); err != nil {
 		return fmt.Errorf("rewrite the database of member %s: %w", name, err)
 	}
-	d.config.Logger.Info("a member's database was rewritten without holes", "peer", name, "took", time.Since(start))
+	d.config.Logger.Info("a member's database was defragmented", "peer", name, "took", time.Since(start))
 	return nil
 }
 

@@ -69,7 +69,7 @@ func Next(peers []Peer, policy Policy) (step Step, waiting map[string]string) {
 	voters, ready := split(peers, policy, waiting)
 	if !Quorate(voters) {
 		for _, p := range ready {
-			waiting[p.Name] = "a majority of the voters does not answer: nothing is changed until it does"
+			waiting[p.Name] = "a majority of the voters is unreachable: membership cannot change until quorum is restored"
 		}
 		return Step{}, waiting
 	}
@@ -107,7 +107,7 @@ func split(peers []Peer, policy Policy, waiting map[string]string) (voters, read
 		case !p.Alive:
 			waiting[p.Name] = "it does not answer: start it with the hub token and the addresses of the members"
 		case p.Behind > policy.MaxBehind:
-			waiting[p.Name] = fmt.Sprintf("it catches up: %d entries to go", p.Behind)
+			waiting[p.Name] = fmt.Sprintf("it is catching up: %d entries to go", p.Behind)
 		case p.Steady < policy.SteadyFor:
 			waiting[p.Name] = fmt.Sprintf("it has caught up and must stay so for %v", policy.SteadyFor)
 		default:
@@ -135,7 +135,7 @@ func dead(peers []Peer, policy Policy) map[string]string {
 	}
 	for _, p := range peers {
 		if !p.Alive && p.Silent >= policy.RemoveDeadAfter {
-			leaving[p.Name] = fmt.Sprintf("it has been silent for %v", p.Silent.Round(time.Second))
+			leaving[p.Name] = fmt.Sprintf("it has been unreachable for %v", p.Silent.Round(time.Second))
 		}
 	}
 	return leaving
@@ -188,11 +188,13 @@ func refusal(voters []Peer, p Peer, leaving map[string]string) string {
 	after := append(remaining(voters, leaving), p)
 	switch {
 	case !Quorate(after):
-		return fmt.Sprintf("with it %d voters would need %d that answer: bring the silent ones back first", len(after), quorum(len(after)))
+		return fmt.Sprintf("with it %d voters would need %d that answer: bring the unreachable members back first", len(after), quorum(len(after)))
 	case len(after)%2 == 0:
-		return fmt.Sprintf("%d voters survive no more losses than %d: add one more member, or let it replace one (tripodctl hub replace)", len(after), len(after)-1)
+		return fmt.Sprintf("%d voters tolerate no more failures than %d: add one more member, or let it replace one (tripodctl hub replace)",
+			len(after), len(after)-1)
 	default:
-		return fmt.Sprintf("with it the loss of center %s would take the majority: add members in other centers, or let it replace one (tripodctl hub replace)",
+		return fmt.Sprintf(
+			"with it as a voter, the loss of center %s would break quorum: add members in other centers, or let it replace one (tripodctl hub replace)",
 			strings.Join(fatalCenters(after), " or "))
 	}
 }

@@ -51,7 +51,7 @@ func TestNext(t *testing.T) {
 		"three voters in three centers need nothing": {peers: three()},
 		"a fourth voter waits, because four survive no more than three": {
 			peers: append(three(), newcomer("d", "1")),
-			waits: map[string]string{"d": "survive no more losses"},
+			waits: map[string]string{"d": "tolerate no more failures"},
 		},
 		"two newcomers in two centers are promoted together, one after the other": {
 			peers: append(three(), newcomer("d", "1"), newcomer("e", "2")), promote: "d",
@@ -61,11 +61,11 @@ func TestNext(t *testing.T) {
 		},
 		"two newcomers in one center would make it fatal to lose": {
 			peers: append(three(), newcomer("d", "1"), newcomer("e", "1")),
-			waits: map[string]string{"d": "survive no more", "e": "survive no more"},
+			waits: map[string]string{"d": "tolerate no more", "e": "tolerate no more"},
 		},
 		"a newcomer that lags waits": {
 			peers: append(three(), newcomer("d", "1", func(p *Peer) { p.Behind = 10_000 }), newcomer("e", "2")),
-			waits: map[string]string{"d": "10000 entries", "e": "survive no more"},
+			waits: map[string]string{"d": "10000 entries", "e": "tolerate no more"},
 		},
 		"a newcomer that has just caught up waits": {
 			peers: append(three(), newcomer("d", "1", replacing("a"), func(p *Peer) { p.Steady = time.Second })),
@@ -113,12 +113,12 @@ func TestNext(t *testing.T) {
 		},
 		"a hub of one member does not become one of two": {
 			peers: append(votes("a:1"), newcomer("b", "2")),
-			waits: map[string]string{"b": "survive no more"},
+			waits: map[string]string{"b": "tolerate no more"},
 		},
 		"without a majority nothing is changed": {
 			peers:  append(silent(three(), "a", "b"), newcomer("d", "1", replacing("a"))),
 			policy: Policy{RemoveDeadAfter: time.Minute},
-			waits:  map[string]string{"d": "a majority of the voters does not answer"},
+			waits:  map[string]string{"d": "a majority of the voters is unreachable"},
 		},
 	}
 	for name, test := range tests {

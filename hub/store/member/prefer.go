@@ -41,6 +41,6 @@ func (a *Autopilot) prefer(ctx context.Context) {
 	}
 	a.config.Logger.Info("handing the leadership over to the preferred center", "peer", to, "center", a.config.PreferredCenter)
 	if err := a.members.Transfer(ctx, to); err != nil {
-		a.config.Logger.Warn("the leadership stays here", "peer", to, "error", err)
+		a.config.Logger.Warn("leadership was not transferred", "peer", to, "error", err)
 	}
 }

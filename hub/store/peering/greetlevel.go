@@ -29,7 +29,7 @@ func (i *Introduction) compareLevels(conn net.Conn, peer string, extended bool) 
 		}
 		var answer [8]byte
 		if _, err := io.ReadFull(conn, answer[:]); err != nil {
-			return fmt.Errorf("hear the level of member %q: %w", peer, err)
+			return fmt.Errorf("read the level of member %q: %w", peer, err)
 		}
 		theirs.Level, theirs.Understands = binary.BigEndian.Uint32(answer[:]), binary.BigEndian.Uint32(answer[4:])
 	}

@@ -31,7 +31,7 @@ func (i *Introduction) compareLives(conn net.Conn, peer string, deadline time.Ti
 	}
 	var answer [64]byte
 	if _, err := io.ReadFull(conn, answer[:]); err != nil {
-		return fmt.Errorf("hear of the start of member %q: %w", peer, err)
+		return fmt.Errorf("read the start record of member %q: %w", peer, err)
 	}
 	n := func(at int) uint64 { return binary.BigEndian.Uint64(answer[8*at:]) }
 	why := own.Contradiction(admission.Known{Disk: n(3), Start: n(4), Mark: n(5), Term: n(6), Index: n(7)})
@@ -47,7 +47,7 @@ func (i *Introduction) compareLives(conn net.Conn, peer string, deadline time.Ti
 		return admission.ErrUnadmitted
 	}
 	if _, err := io.ReadFull(conn, verdict); err != nil {
-		return fmt.Errorf("hear whether member %q remembers: %w", peer, err)
+		return fmt.Errorf("read whether member %q remembers: %w", peer, err)
 	}
 	if verdict[0] == 0 {
 		return fmt.Errorf("member %q has forgotten what this one knows of it, and starts again without its data", peer)

@@ -27,15 +27,15 @@ type lineageError struct {
 func (e *lineageError) Error() string {
 	switch {
 	case e.mine.ClusterID != e.theirs.ClusterID:
-		return fmt.Sprintf("member %q belongs to another hub (cluster %x, this one is %x): stop the one that is wrong here and empty its data folder",
+		return fmt.Sprintf("member %q belongs to another hub (cluster %x, this one is %x): stop the one that is wrong here and empty its data directory",
 			e.peer, e.theirs.ClusterID, e.mine.ClusterID)
 	case e.theirs.Incarnation > e.mine.Incarnation:
 		return fmt.Sprintf("this member is of incarnation %d and member %q of %d: the hub was recovered or restored without this member; "+
-			"stop it, empty its data folder, and let it join as new: tripodctl hub add",
+			"stop it, empty its data directory, and let it join as new: tripodctl hub add",
 			e.mine.Incarnation, e.peer, e.theirs.Incarnation)
 	default:
 		return fmt.Sprintf("member %q is of incarnation %d and the hub of %d: it was left behind by a recovery or a restore; "+
-			"stop it, empty its data folder, and let it join as new: tripodctl hub add",
+			"stop it, empty its data directory, and let it join as new: tripodctl hub add",
 			e.peer, e.theirs.Incarnation, e.mine.Incarnation)
 	}
 }
@@ -122,7 +122,7 @@ func (i *Introduction) greet(conn net.Conn, peer string, extended bool, deadline
 	}
 	var answer [24]byte
 	if _, err := io.ReadFull(conn, answer[:]); err != nil {
-		return fmt.Errorf("hear the lineage of member %q: %w", peer, err)
+		return fmt.Errorf("read the lineage of member %q: %w", peer, err)
 	}
 	if [8]byte(answer[:8]) != lineageMagic {
 		return fmt.Errorf("member %q does not tell its lineage: it runs another version of tripod-hub; upgrade it", peer)
@@ -148,6 +148,6 @@ func (i *Introduction) LeftBehind() error {
 	if newer == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: this member is of incarnation %d, the hub of %d: stop this member, empty its data folder, and let it join as new: tripodctl hub add",
+	return fmt.Errorf("%w: this member is of incarnation %d, the hub of %d: stop this member, empty its data directory, and let it join as new: tripodctl hub add",
 		storeerr.ErrLeftBehind, i.self().Incarnation, newer)
 }

@@ -243,7 +243,7 @@ func (p *Peers) AdmitOlder(ctx context.Context, name string, r *raftlogv1.AdmitR
 		}
 		if !m.IsLearner {
 			return &raftlogv1.AdmitResponse{Waits: fmt.Sprintf(
-				"%s runs an older tripod-hub, which lets no member in again: upgrade it, or let an upgraded one lead (tripodctl hub transfer)", name)}, nil
+				"%s runs an older tripod-hub, which cannot readmit members: upgrade it, or let an upgraded one lead (tripodctl hub transfer)", name)}, nil
 		}
 		now, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 		if err != nil {

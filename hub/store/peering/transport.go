@@ -241,7 +241,7 @@ func (l *StreamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 		if !isCertificateError(err) {
 			return nil, fmt.Errorf("greet member %q at %s: %w", name, address, err)
 		}
-		err = fmt.Errorf("member %q at %s does not prove to be one of this hub: %w: give it a certificate from this hub's CA, or mend the address",
+		err = fmt.Errorf("member %q at %s does not prove to be one of this hub: %w: give it a certificate from this hub's CA, or fix the address",
 			name, address, err)
 		if l.refused.say(name) {
 			l.log.Error("Raft peer refused", "member", name, "error", err)

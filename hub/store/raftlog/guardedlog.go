@@ -50,7 +50,7 @@ func (g *GuardedLog) admit(entries []*raft.Log) error {
 // write is StoreLogs for entries that were admitted.
 func (g *GuardedLog) write(entries []*raft.Log) error {
 	if err := g.append(entries); err != nil {
-		err = fmt.Errorf("store: write the Raft log under %s: %w: mend the disk and start this member again", g.Space.Path, err)
+		err = fmt.Errorf("store: write the Raft log under %s: %w: fix the disk and start this member again", g.Space.Path, err)
 		g.Fail(err)
 		return err
 	}

@@ -90,7 +90,7 @@ func Status(err error) error {
 }
 
 // ErrBusy says that the database file of this member is being copied or rewritten.
-var ErrBusy = errors.New("store: a backup or a snapshot of this member is being written, or its database rewritten: try again when that is done")
+var ErrBusy = errors.New("store: a backup or a snapshot of this member is being written, or its database is being defragmented: try again when that is done")
 
 type NoSpaceError struct {
 	Path          string
@@ -98,7 +98,7 @@ type NoSpaceError struct {
 }
 
 func (e *NoSpaceError) Error() string {
-	return fmt.Sprintf("no space left under %s: %d MiB free, %d MiB are kept in reserve: free some or grow the volume; nothing is lost and reads go on",
+	return fmt.Sprintf("no space left under %s: %d MiB free, %d MiB are reserved: free some space or expand the volume; no data is lost and reads still work",
 		e.Path, e.Free>>20, e.Reserve>>20)
 }
 

@@ -214,7 +214,7 @@ func memberWithoutToken(t *testing.T, f *Fleet) {
 		t.Fatal(err)
 	}
 	said := stranger.run(t, f, stranger.members(f), false, "refused")
-	says(t, said, "hub-north-1", `the hub token of member "hub-south-1" is not the one of member`, "give every member the same token file")
+	says(t, said, "hub-north-1", `the hub token of member "hub-south-1" differs from that of member`, "give every member the same token file")
 	healthyHub(t, f)
 }
 

@@ -32,7 +32,7 @@ func TestS26ApprovalsThatDoNotCount(t *testing.T) {
 	}
 	await(v1alpha1.RunAwaitingApproval)
 	_, err = f.Tripodctl(t.Context(), "approve", run, "--accept-loss", "100000")
-	saysError(t, err, "tripod:admin", "asked for run", run, "another person has to")
+	saysError(t, err, "tripod:admin", "requested run", run, "a different user must approve it")
 	bob := f.people(t, "bob")[0]
 	approve := func(decision string, as ...string) error {
 		_, err := f.Kubectl(t.Context(), strings.NewReader(fmt.Sprintf(approval, run, decision)), append([]string{"--context", "hub", "create", "-f", "-"}, as...)...)

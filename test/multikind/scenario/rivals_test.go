@@ -36,7 +36,7 @@ func TestS34OrdersMeetAndNamesComeAgain(t *testing.T) {
 	_, err = f.Tripodctl(t.Context(), "switchover", application, "--to", remoteCenter)
 	saysError(t, err, "exit status 2", "run "+monthly)
 	_, err = f.Tripodctl(t.Context(), "failover", application, "--to", "nowhere")
-	saysError(t, err, "holds no copy", there)
+	saysError(t, err, "has no replica", there)
 	f.cannotBeDeleted(t, monthly)
 	says(t, must(t)(f.Tripodctl(t.Context(), "run", "abort", monthly)), "Aborted")
 	must(t)(f.atHub(t, "delete", "recoveryrun", monthly))
@@ -128,5 +128,5 @@ func TestS35AnEvacuationBesideACircle(t *testing.T) {
 func (f *Fleet) cannotBeDeleted(t *testing.T, run string) {
 	t.Helper()
 	_, err := f.atHub(t, "delete", "recoveryrun", run)
-	saysError(t, err, "run "+run+" is under way")
+	saysError(t, err, "run "+run+" is in progress")
 }

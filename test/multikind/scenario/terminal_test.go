@@ -112,7 +112,7 @@ func (s terminals) bobSees(command, pattern string) {
 func (s terminals) approved(command string) (name string, screen *bufio.Scanner, typed *os.File) {
 	s.t.Helper()
 	_, err := s.kubectl(command)
-	saysError(s.t, err, "waits for a second person")
+	saysError(s.t, err, "requires approval by a second user")
 	name = regexp.MustCompile(`t-[a-z2-7]{10}`).FindString(fmt.Sprint(err))
 	s.t.Logf("%v\n%s", err, must(s.t)(s.asBob("terminal approve "+name)))
 	input, typed, err := os.Pipe()
@@ -191,15 +191,15 @@ func (s terminals) verified(name string) {
 
 func (s terminals) otherWaysAreClosed() {
 	for command, refusal := range map[string]string{
-		"attach -c database ledger-db-0": "does not have the way Attach",
-		"port-forward ledger-db-0 :5432": "does not have the way Tunnel",
+		"attach -c database ledger-db-0": "does not allow the access method Attach",
+		"port-forward ledger-db-0 :5432": "does not allow the access method Tunnel",
 		"get --raw /api/v1/nodes/south-1/proxy/exec/pay/ledger-db-0/database?command=id": "nodes/proxy only reads",
 	} {
 		_, err := s.kubectl(command)
 		saysError(s.t, err, refusal)
 	}
 	_, err := s.Kubectl(s.t.Context(), nil, "--context", "south-1", "-n", "pay", "exec", "-c", "database", "ledger-db-0", "--", "id")
-	saysError(s.t, err, "no rule names this person")
+	saysError(s.t, err, "no rule matches this user")
 	must(s.t)(s.Kubectl(s.t.Context(), nil, "--context", "north-2", "-n", "pay", "exec", "-c", "database", "ledger-db-0", "--", "id"))
 }
 
