@@ -46,8 +46,8 @@ func TestS48EverythingLeaves(t *testing.T) {
 	noError(t, b.AwaitTransfers(ctx, 100, time.Minute))
 	began := traffic.Monotonic()
 
-	f.follows(t, "leaving", "A cluster leaves the fleet")
-	f.follows(t, "leaving", "Tripod leaves a cluster")
+	f.follows(t, "leaving", "Remove a cluster from the hub")
+	f.follows(t, "leaving", "Uninstall an agent")
 	noError(t, f.AwaitApplication(ctx, time.Minute))
 	const erase = "/run/tripod/bin/tripod-hub erase --config /var/lib/tripod-hub/config.yaml --yes 2>&1; ls /var/lib/tripod-hub/data"
 	says(t, f.inside(ctx, t, remoteCenter, erase), "in use by another process", "pki")
@@ -59,7 +59,7 @@ func TestS48EverythingLeaves(t *testing.T) {
 	for _, step := range []string{"2/", "3/", "4/"} {
 		f.killsAt(t, step, "remove", "protection", "pay/ledger-db", "--yes")
 	}
-	f.follows(t, "leaving", "Protection leaves a database")
+	f.follows(t, "leaving", "Remove protection from a database")
 	noError(t, b.AwaitTransfers(ctx, 100, time.Minute))
 	noError(t, b.Stop())
 	pauses, err := b.pauses(began)
@@ -72,7 +72,7 @@ func TestS48EverythingLeaves(t *testing.T) {
 	must(t)(f.Kubectl(ctx, nil, "--context", "direct-"+standby, "-n", "pay", "wait", "--for=delete", "pod/ledger-db-0"))
 	must(t)(f.Kubectl(ctx, nil, "--context", "direct-"+standby, "-n", "pay", "get", "secret/ledger-db-credentials"))
 
-	f.follows(t, "leaving", "The hub is taken down")
+	f.follows(t, "leaving", "Remove the hub")
 	for _, c := range f.Lab.Centers() {
 		f.inject(t, fault.Fault{Kind: fault.Kill, Process: "hub", Center: c.Name})
 		if out := f.inside(ctx, t, c.Name, erase); !strings.HasSuffix(out, ".\napiserver\n") {
