@@ -1,10 +1,11 @@
-// Command record passes a benchmark's output on, and writes each of its JSON lines into the table
-// of docs/performance.md, in the place of the row with the same figure and peer.
+// Command record copies a benchmark's output, and writes each of its JSON lines into docs/data/benchmarks.csv.
+// A new row replaces the row with the same figure and peer.
 package main
 
 import (
 	"bufio"
 	"bytes"
+	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -18,15 +19,14 @@ import (
 	"strings"
 )
 
-// header begins the table, which is the end of the page.
-const header = "| figure | peer | ours | theirs | unit | ratio | machine | commit |\n|---|---|---|---|---|---|---|---|\n"
+var header = []string{"figure", "peer", "ours", "theirs", "unit", "ratio", "machine", "commit"}
 
 func main() {
-	page := flag.String("page", "docs/performance.md", "the page with the table")
+	file := flag.String("file", "docs/data/benchmarks.csv", "the file of results")
 	commit := flag.String("commit", "unknown", "the commit that is measured")
 	machine := flag.String("machine", thisMachine(), "the machine that measures")
 	flag.Parse()
-	if err := record(*page, io.TeeReader(os.Stdin, os.Stdout), *machine+" | "+*commit); err != nil {
+	if err := record(*file, io.TeeReader(os.Stdin, os.Stdout), *machine, *commit); err != nil {
 		fmt.Fprintln(os.Stderr, "record:", err)
 		os.Exit(1)
 	}
@@ -41,41 +41,41 @@ func thisMachine() string {
 	return fmt.Sprintf("%d × %s", runtime.NumCPU(), model)
 }
 
-// record writes the page after each row: a benchmark that fails late keeps its earlier figures.
-func record(page string, output io.Reader, origin string) error {
+// record updates the file after each row, so that a benchmark that fails late keeps its earlier figures.
+func record(file string, output io.Reader, machine, commit string) error {
 	result := errors.New("the benchmark printed no JSON line with the field bench")
 	lines := bufio.NewScanner(output)
 	for lines.Scan() {
-		key, figures := rowOf(lines.Bytes())
-		if key == "" {
+		row := rowOf(lines.Bytes())
+		if row == nil {
 			continue
 		}
-		if result = put(page, key, fmt.Sprintf("%s %s | %s |\n", key, figures, origin)); result != nil {
+		if result = put(file, append(row, machine, commit)); result != nil {
 			break
 		}
 	}
 	return errors.Join(result, lines.Err())
 }
 
-// rowOf returns the cells that name a line's row, and those with its figures; nothing for other
-// output. A line without the field ours, which tells of one play, shows all its plain fields.
-func rowOf(line []byte) (key, figures string) {
+// rowOf returns the columns from figure to ratio for a benchmark's JSON line, and nil for other output.
+// If the line has no field ours, that column lists all of its scalar fields.
+func rowOf(line []byte) []string {
 	var fields map[string]any
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.UseNumber()
 	if decoder.Decode(&fields) != nil || fields["bench"] == nil {
-		return "", ""
+		return nil
 	}
 	take := func(name string) string {
 		defer delete(fields, name)
 		if fields[name] == nil {
 			return ""
 		}
-		return strings.ReplaceAll(fmt.Sprint(fields[name]), "|", `\|`)
+		return fmt.Sprint(fields[name])
 	}
-	key = fmt.Sprintf("| %s | %s |", strings.TrimSuffix(take("bench")+"/"+take("system"), "/"), take("peer"))
+	figure, peer := strings.TrimSuffix(take("bench")+"/"+take("system"), "/"), take("peer")
 	if fields["ours"] != nil {
-		return key, strings.Join([]string{take("ours"), take("theirs"), take("unit"), take("ratio")}, " | ")
+		return []string{figure, peer, take("ours"), take("theirs"), take("unit"), take("ratio")}
 	}
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
@@ -83,20 +83,26 @@ func rowOf(line []byte) (key, figures string) {
 			all = append(all, name+" "+take(name))
 		}
 	}
-	return key, strings.Join(all, ", ") + " |  |  | "
+	return []string{figure, peer, strings.Join(all, ", "), "", "", ""}
 }
 
-func put(page, key, row string) error {
-	text, err := os.ReadFile(page)
+func put(file string, row []string) error {
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	prose, table, found := strings.Cut(string(text), header)
-	if !found {
-		return fmt.Errorf("%s has no table that begins with\n%s", page, header)
+	rows, err := csv.NewReader(bytes.NewReader(text)).ReadAll()
+	if err != nil {
+		return fmt.Errorf("parse %s: %w", file, err)
 	}
-	rows := slices.DeleteFunc(slices.Collect(strings.Lines(table)), func(old string) bool { return strings.HasPrefix(old, key) })
-	rows = append(rows, row)
-	slices.Sort(rows)
-	return os.WriteFile(page, []byte(prose+header+strings.Join(rows, "")), 0o644)
+	if len(rows) == 0 || !slices.Equal(rows[0], header) {
+		return fmt.Errorf("%s does not begin with the line %s", file, strings.Join(header, ","))
+	}
+	rows = append(slices.DeleteFunc(rows[1:], func(old []string) bool { return slices.Equal(old[:2], row[:2]) }), row)
+	slices.SortFunc(rows, slices.Compare)
+	var updated bytes.Buffer
+	if err := csv.NewWriter(&updated).WriteAll(append([][]string{header}, rows...)); err != nil {
+		return err
+	}
+	return os.WriteFile(file, updated.Bytes(), 0o644)
 }

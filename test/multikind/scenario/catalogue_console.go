@@ -2,12 +2,12 @@ package scenario
 
 func console() []Scenario {
 	return []Scenario{
-		{ID: "S62", Disaster: "two people watch in Chromium while a center loses power, with the hub member that serves their pages",
-			Passes: "both pages follow; the second person signs in with OpenID Connect and accepts the loss; " +
-				"the report prints with verified evidence; axe-core finds nothing on any page",
+		{ID: "S62", Disaster: "Two users watch the console while a center and the hub member that serves them lose power",
+			Passes: "Both pages update. One user signs in with OIDC and accepts the loss. The report has verified evidence, and axe-core finds no " +
+				"violation.",
 			Proofs: []Proof{sometimes("TestS62TheConsoleThroughTheLossOfACenter")}},
-		{ID: "S62", Disaster: "a person in Chromium moves a standby application, and orders a restore, aborts it and orders it again",
-			Passes: "the application runs in the other center; the restored one lacks the mistake; axe-core finds nothing",
+		{ID: "S62", Disaster: "A console user moves a standby application, then starts, aborts and restarts a restore",
+			Passes: "The application runs in the other center, the restore undoes the mistake, and axe-core finds no violation.",
 			Proofs: []Proof{sometimes("TestS62TheConsoleRestoresABackup")}},
 	}
 }

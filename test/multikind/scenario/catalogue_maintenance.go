@@ -2,9 +2,9 @@ package scenario
 
 func maintenances() []Scenario {
 	return []Scenario{
-		{ID: "S86", Disaster: "the primary's center, which also leads the hub, is drained for maintenance, switched off and on, and restored",
-			Passes: "nothing lost; two switchovers and no failover; writes continue while the power is off; evidence verified; " +
-				"the console starts and ends a maintenance",
+		{ID: "S86", Disaster: "The center with the primary and the hub leader is drained for maintenance, power-cycled and restored",
+			Passes: "Two switchovers and no failover occur. Writes continue, nothing is lost, and the evidence verifies. The console can do the " +
+				"same.",
 			Proofs: []Proof{sometimes("TestS86ACenterIsSwitchedOffForMaintenance"), sometimes("TestS86TheConsoleStartsAndEndsAMaintenance")}},
 	}
 }

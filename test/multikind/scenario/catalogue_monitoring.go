@@ -2,15 +2,15 @@ package scenario
 
 func monitoring() []Scenario {
 	return []Scenario{
-		{ID: "S68", Disaster: "endpoints of a name are drained and fall silent, the primary's too, and the hub's leader changes",
-			Passes: "the name leads only to what answers, keeps its last address, and never leads to a standby; nothing is probed that the configuration does not name",
+		{ID: "S68", Disaster: "Endpoints of a DNS name, including the primary's, are drained or stop responding; the hub leader changes",
+			Passes: "The name resolves to responding endpoints or its last address, never to a standby. Only configured networks are probed.",
 			Proofs: []Proof{sometimes("TestS68EndpointsAreDrainedAndFallSilent")}},
-		{ID: "S69", Disaster: "Prometheus and a receiver of traces watch a drill, the loss of a center, and a run whose leader changes",
-			Passes: "every query of the dashboards has data; the alerts of the loss fire, and none before; a request and each run are one trace",
+		{ID: "S69", Disaster: "Prometheus and a trace receiver watch a drill, a center's loss and a leader change during a run",
+			Passes: "Every dashboard query has data. Alerts fire only after the loss. Each request and each run is one trace.",
 			Proofs: []Proof{sometimes("TestS69OthersToolsWatchADisaster")}},
-		{ID: "S93", Disaster: "a release has no ready pod, a probe fails, a scheduled drill is due, and a center loses power",
-			Passes: "the health names each fault; the drill estimates an RTO; the compliance table has the run's RTO; " +
-				"the support bundle has logs of the other centers and no password",
+		{ID: "S93", Disaster: "A release has no ready pod, a probe fails, a drill is due, and a center loses power",
+			Passes: "Health names each fault, drills estimate the RTO, and the compliance table shows the measured RTO. The support bundle has " +
+				"logs but no password.",
 			Proofs: []Proof{sometimes("TestS93StatusAndReportsTellTheTruth")}},
 	}
 }

@@ -2,13 +2,12 @@ package scenario
 
 func standbys() []Scenario {
 	return []Scenario{
-		{ID: "S54", Disaster: "a Helm release that was installed straight into a cluster is changed and deleted from, " +
-			"moved by plan and by a power loss, and the lost center returns",
-			Passes: "the copies follow, stopped and in each center's words; the release runs in one place and `helm upgrade` works there; " +
-				"nothing flows back from the returned center",
+		{ID: "S54", Disaster: "A directly installed Helm release is changed, switched over and failed over; the lost center returns",
+			Passes: "Stopped copies follow each change. The release runs in one center, where `helm upgrade` works. Nothing flows back from the " +
+				"returned center.",
 			Proofs: []Proof{sometimes("TestS54AReleaseIsKeptReadyAndMoves"), sometimes("TestS54AReleaseMovesWithItsDatabase")}},
-		{ID: "S55", Disaster: "two applications select one object",
-			Passes: "the older one has it and the younger one says so; the younger one moves without it, and inherits it when the older one is deleted",
+		{ID: "S55", Disaster: "Two applications select the same object",
+			Passes: "The older one owns it. The newer one reports that, moves without it, and inherits it when the older one is deleted.",
 			Proofs: []Proof{sometimes("TestS55TwoApplicationsSelectOneObject")}},
 	}
 }

@@ -2,16 +2,17 @@ package scenario
 
 func volumes() []Scenario {
 	return []Scenario{
-		{ID: "S50", Disaster: "an application with files on a volume moves by plan and back; once its storage stands still",
-			Passes: "nothing lost, one writer; the move that cannot end returns",
+		{ID: "S50", Disaster: "An application with a volume switches over and back; its storage stalls once",
+			Passes: "Nothing is lost, and there is one writer. The switchover that cannot finish rolls back.",
 			Proofs: []Proof{sometimes("TestS50AVolumeMovesByPlan")}},
-		{ID: "S51", Disaster: "the center of a volume loses power, and returns with its old pods",
-			Passes: "no more lost than was shown and accepted; the old pods write nothing; what was lost is measured, and kept in a snapshot",
+		{ID: "S51", Disaster: "A volume's center loses power and returns with its old pods",
+			Passes: "The loss is within what was approved, is measured and is kept in a snapshot. The old pods write nothing.",
 			Proofs: []Proof{sometimes("TestS51AVolumesCenterLosesPowerAndReturns")}},
-		{ID: "S52", Disaster: "two volumes are a consistency group, and fail over", Passes: "every state that the other center holds is of one instant",
+		{ID: "S52", Disaster: "A consistency group of two volumes fails over",
+			Passes: "Both volumes in the other center always reflect the same instant.",
 			Proofs: []Proof{sometimes("TestS52AConsistencyGroupFailsOver")}},
-		{ID: "S53", Disaster: "snapshots are taken in both centers while the primary moves",
-			Passes: "the move loses nothing; every snapshot is a state that the volume had",
+		{ID: "S53", Disaster: "Snapshots are taken in both centers while the primary moves",
+			Passes: "Nothing is lost, and every snapshot is a state that the volume really had.",
 			Proofs: []Proof{sometimes("TestS53SnapshotsWhileThePrimaryMoves")}},
 	}
 }

@@ -1,75 +1,73 @@
 package scenario
 
 import (
+	"encoding/csv"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
 
-// The table's place in its page.
+// The marks around the catalogue in docs/scenarios.md.
 const (
-	tableBegin = "<!-- table of make scenarios: begin -->"
-	tableEnd   = "<!-- table of make scenarios: end -->"
+	tableBegin = "<!-- generated catalogue: begin -->"
+	tableEnd   = "<!-- generated catalogue: end -->"
 )
 
-const neverPlayed = "not played yet"
-
-// document returns the page with the table of the catalogue and the outcomes. It
-// is pure.
-func document(page string, outcomes []Outcome) (string, error) {
+// withCatalogue returns the page with the current catalogue between its marks.
+func withCatalogue(page string) (string, error) {
 	before, rest, ok := strings.Cut(page, tableBegin)
-	old, after, found := strings.Cut(rest, tableEnd)
+	_, after, found := strings.Cut(rest, tableEnd)
 	if !ok || !found {
 		return "", errNoMarks
 	}
-	figures := oldFigures(old)
-	for test, of := range byTest(outcomes) {
-		figures[test] = summary(of)
-	}
-	return before + tableBegin + "\n" + table(figures) + tableEnd + after, nil
+	return before + tableBegin + "\n" + table() + tableEnd + after, nil
 }
 
-func table(figures map[string]string) string {
+func table() string {
 	var covered, missing strings.Builder
-	covered.WriteString("| # | disaster | passes when | test | in `make test` | last figures |\n|---|---|---|---|---|---|\n")
-	missing.WriteString("\nNot covered in the lab yet:\n\n| # | disaster | why |\n|---|---|---|\n")
-	none := true
+	covered.WriteString("| # | Scenario | Expected result | Tests in `make test` |\n|---|---|---|---|\n")
 	for _, s := range Catalogue() {
-		for _, p := range s.Proofs {
-			slice := "no"
-			if p.Slice {
-				slice = "yes"
-			}
-			figure := figures[p.Test]
-			if figure == "" {
-				figure = neverPlayed
-			}
-			fmt.Fprintf(&covered, "| %s | %s | %s | `%s` | %s | %s |\n", s.ID, s.Disaster, s.Passes, p.Test, slice, figure)
-		}
 		if s.Missing != "" {
-			none = false
 			fmt.Fprintf(&missing, "| %s | %s | %s |\n", s.ID, s.Disaster, s.Missing)
-		}
-	}
-	if none {
-		return covered.String()
-	}
-	return covered.String() + missing.String()
-}
-
-// oldFigures reads the last cell of each row that names a test.
-func oldFigures(table string) map[string]string {
-	figures := map[string]string{}
-	for line := range strings.Lines(table) {
-		cells := strings.Split(strings.Trim(strings.TrimSpace(line), "|"), "|")
-		if len(cells) != 6 {
 			continue
 		}
-		if test := strings.Trim(strings.TrimSpace(cells[3]), "`"); strings.HasPrefix(test, "Test") {
-			figures[test] = strings.TrimSpace(cells[5])
+		inSlice := 0
+		for _, p := range s.Proofs {
+			if p.Slice {
+				inSlice++
+			}
 		}
+		fmt.Fprintf(&covered, "| %s | %s | %s | %d of %d |\n", s.ID, s.Disaster, s.Passes, inSlice, len(s.Proofs))
 	}
-	return figures
+	if missing.Len() == 0 {
+		return covered.String()
+	}
+	return covered.String() + "\nThe lab does not cover these scenarios:\n\n| # | Scenario | Reason |\n|---|---|---|\n" + missing.String()
+}
+
+// document merges outcomes into the text of docs/data/scenarios.csv. Tests that did not run keep their last result.
+func document(old string, outcomes []Outcome) (string, error) {
+	reader := csv.NewReader(strings.NewReader(old))
+	reader.FieldsPerRecord = 2
+	rows, err := reader.ReadAll()
+	if err != nil {
+		return "", err
+	}
+	results := map[string]string{}
+	for _, row := range rows[min(1, len(rows)):] {
+		results[row[0]] = row[1]
+	}
+	for test, rounds := range byTest(outcomes) {
+		results[test] = summary(rounds)
+	}
+	rows = [][]string{{"test", "result"}}
+	for _, test := range slices.Sorted(maps.Keys(results)) {
+		rows = append(rows, []string{test, results[test]})
+	}
+	var text strings.Builder
+	err = csv.NewWriter(&text).WriteAll(rows)
+	return text.String(), err
 }
 
 func byTest(outcomes []Outcome) map[string][]Outcome {
@@ -80,7 +78,7 @@ func byTest(outcomes []Outcome) map[string][]Outcome {
 	return tests
 }
 
-// summary is one test's rounds in words: counts are summed up, times are the worst.
+// summary describes one test's rounds. Counts are totals, and times are the maximum.
 func summary(rounds []Outcome) string {
 	passed, longest := 0, 0.0
 	var rto, beyond []float64
@@ -107,8 +105,8 @@ func summary(rounds []Outcome) string {
 	if len(beyond) > 0 {
 		words = append(words, fmt.Sprintf("%.1f s beyond the drivers", slices.Max(beyond)))
 	}
-	for i, name := range []string{"lost", "found and lost", "read and lost", "double", "by two epochs"} {
-		// Nothing lost is said once, not for each way to know of a transfer.
+	for i, name := range []string{"lost", "found and lost", "read and lost", "duplicated", "by two epochs"} {
+		// A zero is reported only for the first kind of loss.
 		if counts[i] != nil && (*counts[i] > 0 || !strings.HasSuffix(name, " and lost")) {
 			words = append(words, fmt.Sprintf("%d %s", *counts[i], name))
 		}

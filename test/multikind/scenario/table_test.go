@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"encoding/json"
+	"flag"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -17,8 +18,12 @@ import (
 
 const (
 	folder = "../../.."
-	page   = folder + "/docs/scenarios.md"
+	// page is the file of results that `make scenarios` updates.
+	page          = folder + "/docs/data/scenarios.csv"
+	cataloguePage = folder + "/docs/scenarios.md"
 )
+
+var updateCatalogue = flag.Bool("update-catalogue", false, "write the catalogue into docs/scenarios.md")
 
 // TestTheCatalogueIsTheSuite: what the documents name exists, and every test of the
 // lab is named there, in the slice of `make test` or not.
@@ -104,18 +109,24 @@ func callsOfTests(t *testing.T) map[string][]string {
 	return calls
 }
 
-// The page in the tree is what the catalogue says, whatever its figures.
 func TestThePageIsOfThisCatalogue(t *testing.T) {
-	text, err := os.ReadFile(page)
+	text, err := os.ReadFile(cataloguePage)
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := document(string(text), nil)
+	current, err := withCatalogue(string(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if again != string(text) {
-		t.Errorf("%s is stale: `make scenarios ONLY=TheCatalogueIsTheSuite` writes it", filepath.Base(page))
+	if *updateCatalogue {
+		if err := os.WriteFile(cataloguePage, []byte(current), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if current != string(text) {
+		t.Errorf("docs/scenarios.md is stale: run `go test ./test/multikind/scenario -run %s -update-catalogue`", t.Name())
+	}
+	if _, err := withCatalogue("# A page without marks"); err == nil {
+		t.Error("a page without marks was overwritten")
 	}
 }
 
@@ -125,8 +136,7 @@ func TestFiguresOfTestsThatWereNotPlayedStay(t *testing.T) {
 		o.measure(rto, &validate.Report{Lost: lost, ReadLost: 2 * lost})
 		return o
 	}
-	empty := "# Head\n" + tableBegin + tableEnd + "\ntail\n"
-	first, err := document(empty, []Outcome{outcome("TestS1CenterLosesPower", 5100*time.Millisecond, 0), outcome("TestS4OneWayPartition", 0, 0)})
+	first, err := document("", []Outcome{outcome("TestS1CenterLosesPower", 5100*time.Millisecond, 0), outcome("TestS4OneWayPartition", 0, 0)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,18 +144,15 @@ func TestFiguresOfTestsThatWereNotPlayedStay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{
-		"# Head\n", "\ntail\n",
-		"| `TestS1CenterLosesPower` | yes | 1 of 2 passed, RTO 7.0 s, 2 lost, 4 read and lost, 0 double, 0 by two epochs, 31 s long |",
-		"| `TestS4OneWayPartition` | yes | 1 of 1 passed, 0 lost, 0 double, 0 by two epochs, 31 s long |",
-		"| `TestS10AllHubMembersDie` | yes | " + neverPlayed + " |",
-	} {
-		if !strings.Contains(second, want) {
-			t.Errorf("the page lacks %q:\n%s", want, second)
-		}
+	const want = `test,result
+TestS1CenterLosesPower,"1 of 2 passed, RTO 7.0 s, 2 lost, 4 read and lost, 0 duplicated, 0 by two epochs, 31 s long"
+TestS4OneWayPartition,"1 of 1 passed, 0 lost, 0 duplicated, 0 by two epochs, 31 s long"
+`
+	if second != want {
+		t.Errorf("the results are\n%s\nwant\n%s", second, want)
 	}
-	if _, err := document("# A page without marks", nil); err == nil {
-		t.Error("a page without marks was written over")
+	if _, err := document("# Not a file of results", nil); err == nil {
+		t.Error("a file of another format was overwritten")
 	}
 }
 
