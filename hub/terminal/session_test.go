@@ -221,7 +221,7 @@ func TestDebugAttachesOnlyToThePersonsOwnContainer(t *testing.T) {
 	r.wants(add("strategic-merge-patch", `{"name":"d","image":"other","Image":"tools:1"}`), http.StatusForbidden, "only the images tools:*")
 	r.wants(add("strategic-merge-patch", `{"name":"first","image":"tools:1"}`), http.StatusForbidden, "requires approval by a second user")
 	r.wants(r.ask("bob", http.MethodPost, about(r.session(v1alpha1.TerminalPending), "approve"), ""), http.StatusOK, "")
-	r.wants(add("strategic-merge-patch", `{"name":"second","image":"tools:1","securityContext":{"privileged":true}}`), http.StatusForbidden, "waits for")
+	r.wants(add("strategic-merge-patch", `{"name":"second","image":"tools:1","securityContext":{"privileged":true}}`), http.StatusForbidden, "requires approval")
 	r.wants(add("strategic-merge-patch", `{"name":"second","image":"other","image":"tools:1"}`), http.StatusOK, "")
 	if got := r.arrivals(); len(got) != 1 || strings.Contains(got[0], "other") {
 		t.Errorf("the cluster got %q", got)
