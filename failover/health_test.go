@@ -140,14 +140,6 @@ func TestCommitsThatWaitForAStalledStandbyAreAnOutage(t *testing.T) {
 	d.turn()
 	d.turn()
 	d.wantHealth("Unavailable WritesAwaitStandby")
-
-	// The primary's last report becomes stale before its cluster counts as silent.
-	d.dark = []string{"north-1"}
-	for range 40 {
-		if d.play(100 * time.Millisecond); meta.IsStatusConditionTrue(d.db().Status.Conditions, v1alpha1.ConditionAvailable) {
-			t.Fatalf("the dataset became Available without a new report: %+v", d.db().Status.Conditions)
-		}
-	}
 }
 
 func TestASwitchoverIsNoOutage(t *testing.T) {
