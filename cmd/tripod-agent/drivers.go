@@ -15,7 +15,7 @@ func driverSettings(text string) (map[string]map[string]string, error) {
 		setting, value, ok := strings.Cut(one, "=")
 		name, key, _ := strings.Cut(setting, ".")
 		if _, twice := settings[name][key]; !ok || name == "" || key == "" || twice {
-			return nil, fmt.Errorf("--driver-settings holds %q, wants NAME.KEY=VALUE, each key once", one)
+			return nil, fmt.Errorf("invalid --driver-settings entry %q: use NAME.KEY=VALUE, and each key only once", one)
 		}
 		if settings[name] == nil {
 			settings[name] = map[string]string{}

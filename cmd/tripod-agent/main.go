@@ -24,9 +24,9 @@ import (
 
 var version = "dev"
 
-const help = `tripod-agent joins this cluster to a Tripod hub and acts for the hub in it.
+const help = `tripod-agent joins this cluster to a Tripod hub and carries out the hub's requests.
 
-It runs as a Deployment of two replicas in namespace tripod-system; make the
+It runs as a Deployment of two replicas in namespace tripod-system. Generate the
 manifest with:
 
   tripodctl agent-manifest NAME | kubectl apply -f -
@@ -67,17 +67,17 @@ func newCommand() *cobra.Command {
 		}
 		set.StringVar(into, name, fallback, usage)
 	}
-	text(&f.cluster, "cluster", "", "this cluster's name in the hub, as the join token was made for (required)")
+	text(&f.cluster, "cluster", "", "this cluster's name in the hub, which must match the join token (required)")
 	text(&f.hub, "hub", "", "every hub member, HOST or HOST:6444, separated by commas (required)")
 	text(&f.hubAPI, "hub-api", "", "every hub member's Kubernetes API, HOST:PORT; default: the hosts of --hub with port 6443")
 	text(&f.proxy, "hub-proxy", "", "http://[USER:PASSWORD@]HOST:PORT of a proxy for the connections to the hub")
 	text(&f.tokenFile, "join-token-file", "/etc/tripod/join/token", "file with the join token; read only while the agent has no certificate")
-	text(&f.namespace, "namespace", envOr("POD_NAMESPACE", "tripod-system"), "namespace of the agent, its identity and its memory")
+	text(&f.namespace, "namespace", envOr("POD_NAMESPACE", "tripod-system"), "namespace in which the agent runs and stores its identity and state")
 	text(&f.replica, "replica", envOr("POD_NAME", hostName()), "name of this replica")
-	text(&f.guard, "listen-guard", ":7443", "address where the guards of databases attach")
-	text(&f.health, "listen-health", ":7080", "address of /healthz, /readyz and /metrics; empty serves none")
-	text(&f.dns, "listen-dns", ":7053", "address of the DNS server that answers for the hub's zones while the hub is down; empty serves none")
-	text(&f.drivers, "drivers", "", "dataset drivers beside the agent, NAME=/path/of/its.sock, separated by commas")
+	text(&f.guard, "listen-guard", ":7443", "address on which the agent listens for database guards")
+	text(&f.health, "listen-health", ":7080", "address of /healthz, /readyz and /metrics; empty disables them")
+	text(&f.dns, "listen-dns", ":7053", "address of the DNS server that answers for the hub's zones while the hub is down; empty disables it")
+	text(&f.drivers, "drivers", "", "external dataset drivers, NAME=/path/to/driver.sock, separated by commas")
 	text(&f.settings, "driver-settings", "", "settings of built-in dataset drivers, NAME.KEY=VALUE, separated by commas")
 	text(&f.kubeconfig, "kubeconfig", "", "kubeconfig of this cluster; default: the pod's service account")
 	text(&f.level, "log-level", "info", "debug, info, warn or error")
@@ -148,7 +148,7 @@ func sockets(text string) (map[string]string, error) {
 		}
 		name, path, ok := strings.Cut(one, "=")
 		if !ok || name == "" || !filepath.IsAbs(path) || drivers[name] != "" {
-			return nil, fmt.Errorf("--drivers holds %q, wants NAME=/path/of/its.sock, each name once", one)
+			return nil, fmt.Errorf("invalid --drivers entry %q: use NAME=/path/to/driver.sock, and each name only once", one)
 		}
 		drivers[name] = path
 	}

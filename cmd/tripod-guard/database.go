@@ -38,8 +38,8 @@ func (d *database) addTo(fs *pflag.FlagSet) {
 	released := d.kinds[slices.Index(names, guard.ReleasedDriver)]
 	fs.StringVar(&d.driver, "driver", cmp.Or(os.Getenv(guard.DriverVariable), released.Name),
 		"the dataset's driver, which has its own defaults for --programs, --port and --user: "+strings.Join(names, ", "))
-	fs.StringVar(&d.place.Secrets, "secrets", "/etc/tripod-db", "folder of the database's credentials")
-	fs.StringVar(&d.place.Programs, "programs", released.Programs, "folder of the database's programs")
+	fs.StringVar(&d.place.Secrets, "secrets", "/etc/tripod-db", "directory with the database's credentials")
+	fs.StringVar(&d.place.Programs, "programs", released.Programs, "directory with the database's binaries")
 	fs.StringVar(&d.user, "user", released.User, "user the database runs as when the guard is root")
 }
 

@@ -21,7 +21,7 @@ func drillCommand() *cobra.Command {
 	var timeout time.Duration
 	var options map[string]string
 	c := &cobra.Command{
-		Use: "drill", Short: "Copy a standby, promote and probe the copy apart from production, and tell what was measured",
+		Use: "drill", Short: "Clone a standby, promote and probe the clone in isolation, and report the timings",
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGTERM, syscall.SIGINT)
@@ -50,10 +50,10 @@ func drillCommand() *cobra.Command {
 	fs := c.Flags()
 	d.addTo(fs)
 	fs.StringVar(&source, "source", "", "HOST:PORT of the standby")
-	fs.StringVar(&d.volume, "volume", "/var/lib/tripod-drill", "an empty folder for the copy")
-	fs.IntVar(&d.place.Port, "port", 5433, "names the copy's socket; it listens on no network")
-	fs.StringVar(&result, "result", "/dev/termination-log", "file for what was measured, or why nothing was")
-	fs.StringToStringVar(&options, "option", nil, "settings of the dataset, as max_connections=200")
-	fs.DurationVar(&timeout, "timeout", 14*time.Minute, "the most that it may take")
+	fs.StringVar(&d.volume, "volume", "/var/lib/tripod-drill", "an empty directory for the clone")
+	fs.IntVar(&d.place.Port, "port", 5433, "port number in the name of the clone's Unix socket; the clone does not listen on the network")
+	fs.StringVar(&result, "result", "/dev/termination-log", "file to which the timings or the error are written")
+	fs.StringToStringVar(&options, "option", nil, "settings of the dataset, such as max_connections=200")
+	fs.DurationVar(&timeout, "timeout", 14*time.Minute, "timeout for the drill")
 	return c
 }

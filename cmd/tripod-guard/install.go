@@ -15,7 +15,7 @@ import (
 
 func installCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "install DEST", Short: "Copy this program to DEST, for an init container",
+		Use: "install DEST", Short: "Copy this binary to DEST, for use in an init container",
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error { return install(args[0]) },
 	}

@@ -21,12 +21,12 @@ import (
 
 var version = "dev"
 
-const help = `tripod-guard runs a database as its child and can always stop it.
+const help = `tripod-guard runs a database as its child process, and stops it when it must be fenced.
 
 It is PID 1 of the database's container: an init container copies it there with
 "tripod-guard install", and "tripod-guard run" is the container's command. It
-asks the cluster's agents for the proof of the role each tick, and kills the
-database in time when the proof runs out. deploy/ledger/20-database.yaml shows a
+renews the primary's lease through the cluster's agents on every tick, and kills
+the database before the lease expires. deploy/ledger/20-database.yaml shows a
 StatefulSet with it.`
 
 func main() {
@@ -38,7 +38,7 @@ func main() {
 
 func newCommand() *cobra.Command {
 	root := &cobra.Command{
-		Use: "tripod-guard", Short: "Runs a database and can always stop it", Long: help,
+		Use: "tripod-guard", Short: "Run a database, and stop it when it must be fenced", Long: help,
 		Version: version, SilenceUsage: true, SilenceErrors: true,
 	}
 	root.AddCommand(installCommand(), runCommand(), drillCommand(), releaseCommand())
@@ -72,14 +72,14 @@ func runCommand() *cobra.Command {
 func (f *flags) addTo(c *cobra.Command) {
 	fs := c.Flags()
 	fs.StringSliceVar(&f.guard.Agents, "agents", []string{"tripod-agent-replicas.tripod-system.svc:7443"},
-		"HOST:PORT of every replica of the agent; names are resolved again and again")
-	fs.StringSliceVar(&f.guard.Hubs, "hubs", nil, "HOST:PORT of hub members to ask while no agent answers, beside those that the agent writes to the credentials")
+		"HOST:PORT of every agent replica; names are re-resolved periodically")
+	fs.StringSliceVar(&f.guard.Hubs, "hubs", nil, "HOST:PORT of hub members to contact while no agent responds, in addition to those in the credentials directory")
 	fs.StringVar(&f.guard.Address, "address", os.Getenv("POD_IP"), "address where pods of this cluster reach the database; the port is added when missing")
 	fs.StringVar(&f.guard.Pod, "pod", os.Getenv("HOSTNAME"), "this pod's name")
-	fs.DurationVar(&f.guard.Tick, "tick", time.Second, "how often a proof is asked for")
-	fs.DurationVar(&f.guard.Margin, "margin", 500*time.Millisecond, "how long before its deadline the database is killed")
-	fs.StringVar(&f.credentials, "credentials", "/etc/tripod-guard", "folder of tls.crt, tls.key, ca.crt and hubs, as the agent makes them")
-	fs.StringVar(&f.volume, "volume", "/var/lib/tripod-db", "folder of the copy and of the guard's memory")
+	fs.DurationVar(&f.guard.Tick, "tick", time.Second, "how often the guard requests a renewal of its lease")
+	fs.DurationVar(&f.guard.Margin, "margin", 500*time.Millisecond, "how long before the lease expires the guard kills the database")
+	fs.StringVar(&f.credentials, "credentials", "/etc/tripod-guard", "directory with tls.crt, tls.key, ca.crt and hubs, from the Secret that the agent creates")
+	fs.StringVar(&f.volume, "volume", "/var/lib/tripod-db", "directory for the replica's data and the guard's state")
 	fs.IntVar(&f.place.Port, "port", 5432, "port of the database")
 	f.database.addTo(fs)
 }
@@ -95,7 +95,7 @@ func run(ctx context.Context, f flags, kind guard.Kind) error {
 	}
 	_, _, identity, err := credentials.Load()
 	if err != nil {
-		return fmt.Errorf("%w; mount the Secret that the agent makes for the dataset at %s", err, f.credentials)
+		return fmt.Errorf("%w; mount the Secret that the agent creates for the dataset at %s", err, f.credentials)
 	}
 	if f.guard.Address != "" && !strings.Contains(f.guard.Address, ":") {
 		f.guard.Address += ":" + strconv.Itoa(f.place.Port)

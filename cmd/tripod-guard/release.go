@@ -17,7 +17,7 @@ func releaseCommand() *cobra.Command {
 	var epoch int64
 	var check bool
 	c := &cobra.Command{
-		Use: "release", Short: "Make a plain database of a stopped primary; `tripodctl remove protection` runs this, with the flags of run",
+		Use: "release", Short: "Turn a stopped primary into a plain database; `tripodctl remove protection` runs this with the flags of run",
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			kind, err := f.choose(c.Flags())
@@ -25,7 +25,7 @@ func releaseCommand() *cobra.Command {
 			case err != nil:
 				return err
 			case kind.Unguarded == nil:
-				return fmt.Errorf("a database of driver %s is not released by the guard: restore a dump of it elsewhere", kind.Name)
+				return fmt.Errorf("the guard cannot release a database of driver %s: dump it, and restore the dump elsewhere", kind.Name)
 			case check:
 				return checkRelease(f, kind, epoch, c.OutOrStdout())
 			}
@@ -33,7 +33,7 @@ func releaseCommand() *cobra.Command {
 		},
 	}
 	f.addTo(c)
-	c.Flags().Int64Var(&epoch, "epoch", 0, "the dataset's epoch, of which this copy must be the primary")
+	c.Flags().Int64Var(&epoch, "epoch", 0, "the dataset's epoch, in which this replica must be the primary")
 	c.Flags().BoolVar(&check, "check", false, "change nothing, and print how the released database is run")
 	return c
 }

@@ -23,15 +23,14 @@ import (
 const usage = `tripod-hub runs one member of a Tripod hub.
 
   tripod-hub --config FILE
-  tripod-hub recover …     after the loss of the majority, on a survivor
-  tripod-hub restore …     from a backup
-  tripod-hub backup …      of a member that does not run
-  tripod-hub found …       a new hub, although not all of its members run yet
-  tripod-hub erase …       this member's data and keys, when the hub is taken down
+  tripod-hub recover …     recover the hub on a surviving member after the loss of quorum
+  tripod-hub restore …     restore the hub from a backup
+  tripod-hub backup …      back up a stopped member
+  tripod-hub found …       create a new hub before all of its members are running
+  tripod-hub erase …       delete this member's data and keys when you decommission the hub
 
-A member needs nothing else: the store, the Kubernetes API, the gateway and the
-DNS server are in this program. FILE, the same on every member but for name,
-bootstrap and dns.listen:
+This binary includes the store, the Kubernetes API, the gateway and the DNS server.
+FILE is the same on every member, except for name, bootstrap and dns.listen:
 
   name: hub-a                    # this member
   dataDir: /var/lib/tripod
@@ -43,12 +42,12 @@ bootstrap and dns.listen:
   - {name: hub-c, region: south, center: south-1, address: 192.0.2.3}
   dns: {listen: "192.0.2.1:53", zones: [example.test]}
   # encryptionConfigFile: FILE   # your own instead of the hub's keys, e.g. a KMS
-  # drivers: [NAME]              # dataset drivers beside the agents; the same on every member
-  storeQuota: 8Gi                # over it what grows is refused; the same on every member
+  # drivers: [NAME]              # external dataset drivers; the same on every member
+  storeQuota: 8Gi                # above this size, writes that add data are rejected; the same on every member
 
 Ports: 6443 Kubernetes API and gateway, 6444 agents and automation, 6445 Raft,
-2379 etcd API. The first start writes DATADIR/admin.kubeconfig; the member is
-ready when it says so in its log.
+2379 etcd API. The first start writes DATADIR/admin.kubeconfig; the member logs
+a message when it is ready.
 
 Flags:
 `
@@ -135,7 +134,7 @@ func run(path, level string) error {
 	return nil
 }
 
-// startAgain begins this process anew, in its place, so that it needs no supervisor.
+// startAgain re-executes this process, so that it needs no supervisor.
 func startAgain() error {
 	program, err := os.Executable()
 	if err == nil {

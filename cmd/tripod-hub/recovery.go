@@ -17,16 +17,16 @@ import (
 	"tripod.dev/tripod/hub/api/textfile"
 )
 
-const foundUsage = `tripod-hub %[1]s begins a new incarnation of the hub on this member, which must
-not run. It is done in two steps.
+const foundUsage = `tripod-hub %[1]s starts a new incarnation of the hub on this member, which must
+be stopped. Two operators must sign a statement first.
 
   tripod-hub %[1]s --config FILE %[2]s > statement.json
       prints the statement and changes nothing
   tripodctl hub sign --key KEY statement.json > NAME.signature
-      by two operators, anywhere
+      signs it; each of two operators runs this, on any machine
   tripod-hub %[1]s --config FILE %[2]s --statement statement.json \
       --signature NAME.signature --signature NAME.signature
-      carries it out; the old data stays beside the new
+      creates the new incarnation, and keeps the old data next to it
 
 Flags:
 `
@@ -49,12 +49,13 @@ type foundOptions struct {
 func newFoundFlags(action string, into *foundOptions) *flag.FlagSet {
 	flags := flag.NewFlagSet("tripod-hub "+action, flag.ContinueOnError)
 	flags.StringVar(&into.config, "config", "", "this member's configuration file (required)")
-	flags.Uint64Var(&into.incarnation, "incarnation", 0, "the incarnation to begin (default the next one; higher than any that an agent has seen)")
+	flags.Uint64Var(&into.incarnation, "incarnation", 0,
+		"the new incarnation number, which must be higher than any that an agent has seen (default: the next one)")
 	flags.StringVar(&into.statement, "statement", "", "the statement, as printed and signed")
-	flags.Var(&into.signatures, "signature", "an operator's signature of the statement; give it twice")
+	flags.Var(&into.signatures, "signature", "a file with an operator's signature of the statement; pass this flag once for each of two operators")
 	example := "--lost MEMBER,MEMBER"
 	if action == statement.Recover {
-		flags.StringVar(&into.lost, "lost", "", "all other members, which do not run and will be emptied: MEMBER,MEMBER (required)")
+		flags.StringVar(&into.lost, "lost", "", "all other members, which must be stopped and will have their data deleted: MEMBER,MEMBER (required)")
 	} else {
 		example = "--backup BACKUP"
 		flags.StringVar(&into.backup, "backup", "", "the backup to restore (required)")
@@ -128,7 +129,7 @@ func newBackUpFlags(config, file *string) *flag.FlagSet {
 	flags.StringVar(file, "backup", "", "the file to write (required)")
 	flags.Usage = func() {
 		fmt.Fprint(flags.Output(),
-			"tripod-hub backup writes a backup of this member, which must not run.\nFor one that runs, use `tripodctl hub backup FILE`.\n\nFlags:\n")
+			"tripod-hub backup writes a backup of this member, which must be stopped.\nFor a running member, use `tripodctl hub backup FILE`.\n\nFlags:\n")
 		flags.PrintDefaults()
 	}
 	return flags
@@ -160,8 +161,9 @@ func allowFounding(ctx context.Context, args []string) error {
 	path := flags.String("config", "", "this member's configuration file (required)")
 	flags.Usage = func() {
 		fmt.Fprint(flags.Output(), `tripod-hub found lets the member with "bootstrap: true" form a new hub at its next
-start, although it does not hear all the others. Without it the member waits: it may
-have lost its disk, and they may be the hub. It must not run.
+start, even if it cannot reach all other members. Normally the member waits for them,
+because it may have lost its disk while they still hold an existing hub.
+Stop the member before you run this command.
 
 Flags:
 `)

@@ -76,7 +76,7 @@ func TestWrongUseNamesTheRemedy(t *testing.T) {
 		args string
 		want string
 	}{
-		"a missing argument":             {"run", "use `tripodctl run NAME"},
+		"a missing argument":             {"run", "use `tripodctl run RUN"},
 		"an argument too many":           {"clusters all", "use `tripodctl clusters"},
 		"an unknown command of a group":  {"hub bogus", "`tripodctl hub --help` lists them"},
 		"an unknown flag":                {"clusters --bogus", "`tripodctl clusters --help`"},

@@ -35,7 +35,7 @@ func TestTheSameOrderFollowsTheFirstRun(t *testing.T) {
 			h := newLedgerHub(t, v1alpha1.RunCompleted)
 			h.refuses(by, h.first.Spec)
 			out, notes, err := h.enter(t, strings.Fields(line)...)
-			if err != nil || !strings.Contains(out, "run first\n") || !strings.Contains(out, "Completed") || !strings.Contains(notes, "the same order") {
+			if err != nil || !strings.Contains(out, "run first\n") || !strings.Contains(out, "Completed") || !strings.Contains(notes, "the same request") {
 				t.Errorf("%s, answered by %s: %q, %q, %v", line, by, out, notes, err)
 			}
 			if out, _, err := h.enter(t, strings.Fields(line+" --detach")...); err != nil || out != "run first\n" {

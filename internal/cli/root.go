@@ -24,56 +24,69 @@ import (
 
 // NewCommand returns the root command with all its subcommands.
 func NewCommand(version string) *cobra.Command {
-	var conn hubconn.Connection
+	return newRoot(new(hubconn.Connection), version)
+}
+
+func newRoot(conn *hubconn.Connection, version string) *cobra.Command {
 	root := &cobra.Command{
 		Use:     "tripodctl",
 		Version: version,
-		Short:   "Operate a Tripod hub: clusters, applications, recovery runs",
-		Long: `Operate a Tripod hub.
+		Short:   "Manage a Tripod hub, its clusters, applications and recovery runs",
+		Long: `Manage a Tripod hub, its clusters, applications and recovery runs.
 
-The hub is found through a kubeconfig (--kubeconfig, or KUBECONFIG) and its
-context "hub", or the current one. When TRIPOD_HUB or --hub lists the members
-(HOST,HOST,HOST), one that does not answer is passed over.
+tripodctl finds the hub in a kubeconfig (--kubeconfig or KUBECONFIG). It uses the context
+"hub" if there is one, and otherwise the current context. If TRIPOD_HUB or --hub lists the
+hub members (HOST,HOST,HOST), tripodctl skips any member that does not respond.
 
-Exit codes: 0 done, 1 failed, 2 the report was printed and something is not well, or
-nothing was moved, 3 a run waits for a person, 4 what became of a run is not known.`,
+Exit codes:
+  0  The command succeeded.
+  1  The command failed.
+  2  The report shows a problem, or nothing was moved.
+  3  A run is waiting for an operator.
+  4  The outcome of a run is unknown.`,
+		Example: `  tripodctl apps
+  tripodctl preflight pay/ledger
+  tripodctl switchover pay/ledger --to north-2`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
 	conn.AddFlags(root.PersistentFlags())
-	root.AddCommand(
-		hubadmin.NewCommand(&conn),
-		clusters.NewJoinTokenCommand(&conn),
-		clusters.NewAgentManifestCommand(&conn, version),
-		login.NewConsoleCommand(&conn),
-		clusters.NewCommand(&conn),
-		apps.NewCommand(&conn), views.NewListCommand(&conn),
-		views.NewSearchCommand(&conn), views.NewDigestsCommand(&conn),
-		placements.NewPlacementForCommand(&conn),
-		placements.NewExplainCommand(&conn),
-		placements.NewLeftBehindCommand(&conn),
-		protection.NewProtectCommand(&conn),
-		protection.NewRemoveCommand(&conn),
-		apps.NewPlansCommand(&conn),
-		apps.NewPreflightCommand(&conn),
-		runs.NewSwitchoverCommand(&conn),
-		runs.NewFailoverCommand(&conn),
-		runs.NewFailbackCommand(&conn),
-		apps.NewBackupsCommand(&conn), apps.NewBackupCommand(&conn), runs.NewRestoreCommand(&conn),
-		clusters.NewHoldCommand(&conn), runs.NewMaintenanceCommand(&conn),
-		runs.NewDrillCommand(&conn), apps.NewVerifyCommand(&conn),
-		drivers.NewCommand(version),
-		runs.NewRunsCommand(&conn),
-		runs.NewRunCommand(&conn),
-		runs.NewApproveCommand(&conn),
-		runs.NewAttestCommand(&conn),
-		audit.NewReportCommand(&conn), audit.NewComplianceCommand(&conn), support.NewCommand(&conn, version),
-		audit.NewEvidenceCommand(&conn), audit.NewCommand(&conn), terminal.NewCommand(&conn),
-		login.NewKubeconfigCommand(&conn), login.NewUserCertificateCommand(&conn), access.NewCommand(&conn),
-	)
+	addCommands(root, conn, version)
+	addCompletions(root, conn)
 	addUsageToErrors(root)
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return fmt.Errorf("%w: `%s --help` lists the flags", err, c.CommandPath())
 	})
 	return root
+}
+
+// addCommands adds the subcommands in the groups that the help shows.
+func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) {
+	group := func(id, title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: id, Title: title})
+		for _, c := range commands {
+			c.GroupID = id
+		}
+		root.AddCommand(commands...)
+	}
+	group("status", "Status Commands:",
+		apps.NewCommand(conn), clusters.NewCommand(conn), apps.NewPreflightCommand(conn), apps.NewPlansCommand(conn),
+		views.NewListCommand(conn), views.NewSearchCommand(conn), login.NewConsoleCommand(conn))
+	group("recovery", "Failover and Maintenance Commands:",
+		runs.NewSwitchoverCommand(conn), runs.NewFailoverCommand(conn), runs.NewFailbackCommand(conn), runs.NewDrillCommand(conn),
+		runs.NewRunsCommand(conn), runs.NewRunCommand(conn), runs.NewApproveCommand(conn), runs.NewAttestCommand(conn),
+		clusters.NewHoldCommand(conn), runs.NewMaintenanceCommand(conn))
+	group("data", "Data Protection Commands:",
+		protection.NewProtectCommand(conn), apps.NewVerifyCommand(conn),
+		apps.NewBackupsCommand(conn), apps.NewBackupCommand(conn), runs.NewRestoreCommand(conn))
+	group("placement", "Placement Commands:",
+		placements.NewPlacementForCommand(conn), placements.NewExplainCommand(conn), placements.NewLeftBehindCommand(conn))
+	group("admin", "Hub and Cluster Administration Commands:",
+		hubadmin.NewCommand(conn), clusters.NewAgentManifestCommand(conn, version), clusters.NewJoinTokenCommand(conn), protection.NewRemoveCommand(conn))
+	group("access", "Access Commands:",
+		login.NewKubeconfigCommand(conn), login.NewUserCertificateCommand(conn), access.NewCommand(conn), terminal.NewCommand(conn))
+	group("audit", "Audit Commands:",
+		audit.NewReportCommand(conn), audit.NewComplianceCommand(conn), audit.NewEvidenceCommand(conn), audit.NewCommand(conn))
+	group("troubleshooting", "Troubleshooting Commands:",
+		support.NewCommand(conn, version), views.NewDigestsCommand(conn), drivers.NewCommand(version))
 }

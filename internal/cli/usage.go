@@ -30,7 +30,7 @@ func addUsageToErrors(c *cobra.Command) {
 			return nil
 		}
 		if err := check(cmd, args); err != nil {
-			return fmt.Errorf("%d arguments do not fit: use `%s`", len(args), cmd.UseLine())
+			return fmt.Errorf("wrong number of arguments (%d): use `%s`", len(args), cmd.UseLine())
 		}
 		return nil
 	}

@@ -34,36 +34,39 @@ func NewCommand(conn *hubconn.Connection) *cobra.Command {
 	a := query{conn: conn}
 	c := &cobra.Command{
 		Use:   "access",
-		Short: "Say who may do what in the hub or in a cluster, and why",
-		Long: `Say who may do what in the hub or in a cluster, and why.
+		Short: "Show who has which permissions in the hub or in a cluster",
+		Long: `Show who has which permissions in the hub or in a cluster.
 
-A request to a cluster is judged twice: in the hub, by "clusters/proxy" of that
-cluster (or "applications/proxy"), and in the cluster, by its own RBAC. Both must
-let the person through, and both are shown.
+A request to a cluster is authorized twice. The hub checks the permission "clusters/proxy"
+for that cluster (or "applications/proxy"), and the cluster checks its own RBAC. Both must
+allow the request, and these commands show both results.
 
-The answers are read from the RBAC objects that you may list (in the hub, role
-tripod:auditor may); webhooks and other authorizers of a cluster are not asked.`,
+The results come from the RBAC objects that you can list. In the hub, the role
+tripod:auditor grants that. Webhooks and other authorizers of a cluster are not consulted.`,
+		Example: "  tripodctl access who-can delete pods --cluster north-1 -n pay",
 	}
 	flags := c.PersistentFlags()
-	flags.StringVar(&a.cluster, "cluster", "", "in this cluster, through the gateway (default in the hub itself)")
-	flags.StringVar(&a.application, "application", "", "NAMESPACE/NAME: through this application, in its active cluster")
-	flags.StringVarP(&a.namespace, "namespace", "n", "", "in this namespace (default in all)")
-	flags.StringVar(&a.name, "name", "", "for the object of this name (default any)")
+	flags.StringVar(&a.cluster, "cluster", "", "check this cluster, through the gateway (default: the hub)")
+	flags.StringVar(&a.application, "application", "", "check the active cluster of this application, NAMESPACE/NAME")
+	flags.StringVarP(&a.namespace, "namespace", "n", "", "check this namespace (default: all)")
+	flags.StringVar(&a.name, "name", "", "check the object with this name (default: any)")
 	flags.StringVar(&a.group, "api-group", "", "API group of the resource, for instance apps (default core)")
 	explain := &cobra.Command{
-		Use:     "explain USER VERB RESOURCE[/SUBRESOURCE]",
-		Short:   "Say whether somebody may do something, and by which bindings and rules",
-		Long:    "Say whether somebody may do something, and by which bindings and rules. Exit code 2: they may not.",
+		Use:   "explain USER VERB RESOURCE[/SUBRESOURCE]",
+		Short: "Show whether a user may perform an action, and which bindings allow it",
+		Long: `Show whether a user may perform an action, and which bindings allow it.
+
+Exit code 2 means that the action is not allowed.`,
 		Example: "  tripodctl access explain oidc:ann delete pods --group oidc:sre --cluster north-1 -n pay",
 		Args:    cobra.ExactArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.explain(cmd.Context(), cmd.OutOrStdout(), identity{args[0], a.groups}, args[1], args[2])
 		},
 	}
-	explain.Flags().StringSliceVar(&a.groups, "group", nil, "group of the person; may be repeated")
+	explain.Flags().StringSliceVar(&a.groups, "group", nil, "a group of the user; may be repeated")
 	c.AddCommand(newAccessReviewCommand(conn, &a.namespace), newAccessEnforceCommand(conn), explain, &cobra.Command{
 		Use:     "who-can VERB RESOURCE[/SUBRESOURCE]",
-		Short:   "List who may do something, and by which binding and rule",
+		Short:   "List who may perform an action, and which binding allows it",
 		Example: "  tripodctl access who-can create pods/exec --cluster north-1 -n pay",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -90,7 +93,7 @@ func (a query) stages(ctx context.Context, verb, resource string) ([]stage, erro
 	inner.resource, inner.subresource, _ = strings.Cut(resource, "/")
 	hub, err := a.read(ctx, "", "the hub")
 	if apierrors.IsForbidden(err) {
-		return nil, fmt.Errorf("%w; role tripod:auditor has that right, and `kubectl auth can-i` tells you your own", err)
+		return nil, fmt.Errorf("%w; the role tripod:auditor grants this permission, and `kubectl auth can-i` shows your own permissions", err)
 	}
 	if err != nil {
 		return nil, err
@@ -233,6 +236,6 @@ func writeWhoCan(out io.Writer, stages []stage) {
 		}
 	}
 	if len(stages) > 1 {
-		fmt.Fprintln(out, "A person needs both: a line of their own, or of a group of theirs, in each list.")
+		fmt.Fprintln(out, "A user needs an entry in each list, either directly or through a group.")
 	}
 }

@@ -17,23 +17,25 @@ func newAccessEnforceCommand(conn *hubconn.Connection) *cobra.Command {
 	var undo bool
 	c := &cobra.Command{
 		Use:   "enforce",
-		Short: "Have an upgraded hub refuse what the rules of access have only warned of",
-		Long: `Have an upgraded hub refuse what the rules of access have only warned of.
+		Short: "Enforce the access rules on an upgraded hub that only warns about violations",
+		Long: `Enforce the access rules on an upgraded hub that only warns about violations.
 
-Upgrade every hub member and agent, and read "tripodctl access review" first. From
-then on changes are judged by the rules, Tripod's roles are those of docs/access.md,
-and service accounts of the hub arrive in clusters under names of their own. What
-runs goes on. A new hub enforces the rules from its first start.`,
+First upgrade every hub member and agent, and check "tripodctl access review". After this
+command, the hub rejects changes that violate the rules, Tripod's roles have the permissions
+listed in docs/access.md, and the hub's service accounts appear in clusters under separate
+names. Running workloads are not affected. A new hub enforces the rules from its first start.`,
+		Example: `  tripodctl access enforce
+  tripodctl access enforce --undo`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			value, done := "Warn", "the rules of access only warn, and Tripod's roles have their wider rights"
+			value, done := "Warn", "the access rules only produce warnings, and Tripod's roles have their earlier, broader permissions"
 			if !undo {
 				review, err := readReview(cmd.Context(), conn)
 				if err != nil {
 					return err
 				}
 				value = v1alpha1.AccessEnforced
-				done = fmt.Sprintf("the rules of access are enforced; findings of the review: %d; to go back: tripodctl access enforce --undo", len(review.Findings))
+				done = fmt.Sprintf("the access rules are enforced; review findings: %d; to undo: tripodctl access enforce --undo", len(review.Findings))
 			}
 			api, err := conn.Client()
 			if err != nil {
@@ -47,6 +49,6 @@ runs goes on. A new hub enforces the rules from its first start.`,
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&undo, "undo", false, "have the rules only warn again")
+	c.Flags().BoolVar(&undo, "undo", false, "stop enforcing the rules, and only warn")
 	return c
 }

@@ -25,16 +25,16 @@ func newAccessReviewCommand(conn *hubconn.Connection, namespace *string) *cobra.
 	var format string
 	c := &cobra.Command{
 		Use:   "review",
-		Short: "List what the rules of access refuse or would refuse, for whom, and the smallest grant",
-		Long: `List what the rules of access refuse or would refuse, for whom, and the smallest grant.
+		Short: "List violations of the access rules, and the smallest grant that fixes each",
+		Long: `List violations of the access rules, and the smallest grant that fixes each.
 
-Each object is judged as if it were written again, once for every user, group and
-service account that may change it. Nothing that runs is stopped by a line here:
-the next change is refused. A person in several groups may have by one group what
-another group lacks; the hub does not know who is in which.
+The review checks each object as if it were written again by every user, group and service
+account that may change it. A finding does not stop anything that is running. It means that
+the next change is rejected. The hub does not know group memberships, so a user may already
+have the missing permission through another group.
 
--o yaml prints the grants as roles and bindings. Take out those that you do not
-want to give, and apply the rest. Exit code 2 means that something is listed.`,
+-o yaml prints the grants as roles and bindings. Delete those that you do not want to give,
+and apply the rest. Exit code 2 means that there are findings.`,
 		Example: "  tripodctl access review\n  tripodctl access review -n pay -o yaml > grants.yaml",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -66,9 +66,9 @@ want to give, and apply the rest. Exit code 2 means that something is listed.`,
 func readReview(ctx context.Context, conn *hubconn.Connection) (review accessreview.Review, err error) {
 	switch err := conn.GetJSON(ctx, accessreview.Path, &review); {
 	case apierrors.IsNotFound(err):
-		return review, errors.New("this hub member is older than the rules of access: upgrade every member first")
+		return review, errors.New("this hub member's version does not support access rules: upgrade every hub member first")
 	case apierrors.IsForbidden(err):
-		return review, fmt.Errorf("%w; role tripod:auditor has that right", err)
+		return review, fmt.Errorf("%w; the role tripod:auditor grants this permission", err)
 	default:
 		return review, err
 	}
@@ -97,12 +97,12 @@ func printReview(table, notes io.Writer, review accessreview.Review) error {
 		rows = append(rows, []string{f.Object, subject, grant, f.Reason})
 	}
 	if len(rows) == 0 {
-		fmt.Fprintln(notes, "the rules refuse nothing of what the hub has")
+		fmt.Fprintln(notes, "no object in the hub violates the access rules")
 	} else if err := output.Table(table, []string{"OBJECT", "REFUSED-TO", "SMALLEST-GRANT", "WHY"}, rows); err != nil {
 		return err
 	}
 	if !review.Enforced {
-		fmt.Fprintln(notes, "the rules only warn until `tripodctl access enforce`")
+		fmt.Fprintln(notes, "violations only produce warnings until you run `tripodctl access enforce`")
 	}
 	return nil
 }

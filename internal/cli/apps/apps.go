@@ -21,15 +21,18 @@ func NewCommand(conn *hubconn.Connection) *cobra.Command {
 	var format, namespace string
 	c := &cobra.Command{
 		Use:   "apps",
-		Short: "List the applications, where they are active and whether they could move",
-		Long: `List the applications, where they are active and whether they could move.
+		Short: "List applications with their active cluster, health and failover readiness",
+		Long: `List applications with their active cluster, health and failover readiness.
 
-HEALTH is the hub's assessment of an application with its placements, datasets, names,
-backups, probe and checks. An application is Ready when the next loss would be handled
-automatically. Lines below the table, on standard error, name each problem and the next command.
+HEALTH summarizes an application's placements, datasets, DNS names, backups, probe and checks.
+An application is Ready when Tripod would handle the next failure automatically. Each problem
+and the command to run next are printed below the table, on standard error.
 
 Exit code 2 means that an application is Unavailable or Degraded, or that it is not
 Available, not Protected or not Ready.`,
+		Example: `  tripodctl apps
+  tripodctl apps -n pay --watch
+  tripodctl apps -o jsonpath='{.items[*].metadata.name}'`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			apps, err := conn.Applications(cmd.Context(), namespace)
@@ -40,19 +43,23 @@ Available, not Protected or not Ready.`,
 				return cmp.Or(output.JSON(cmd.OutOrStdout(), apps), checkHealthy(apps))
 			}
 			if len(apps) == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "no application yet: deploy/ledger shows one")
+				fmt.Fprintln(cmd.ErrOrStderr(), "no applications found; see deploy/ledger for an example")
 				return nil
 			}
-			return printApps(cmd.OutOrStdout(), cmd.ErrOrStderr(), apps)
+			return printApps(cmd.OutOrStdout(), cmd.ErrOrStderr(), apps, format == "wide")
 		},
 	}
 	hubconn.NamespaceFlag(c, &namespace)
-	output.Flag(c, &format, "table", "json")
+	output.ListFlags(c, &format, "table", "wide", "json")
 	return c
 }
 
 // printApps writes the notes apart from the table, because scripts read the table.
-func printApps(table, notes io.Writer, apps []v1alpha1.Application) error {
+func printApps(table, notes io.Writer, apps []v1alpha1.Application, wide bool) error {
+	header := []string{"NAMESPACE", "NAME", "ACTIVE", "AVAILABLE", "PROTECTED", "READY", "LAST-RUN", "HEALTH"}
+	if wide {
+		header = append(header, "DATASETS", "AGE")
+	}
 	var rows [][]string
 	for _, a := range apps {
 		last := ""
@@ -67,9 +74,10 @@ func printApps(table, notes io.Writer, apps []v1alpha1.Application) error {
 			output.Condition(a.Status.Conditions, v1alpha1.ConditionAvailable),
 			output.Condition(a.Status.Conditions, v1alpha1.ConditionProtected),
 			output.Condition(a.Status.Conditions, v1alpha1.ConditionReady), last, string(a.CurrentHealth().State),
-		})
+			strings.Join(a.Spec.Datasets, ","), output.Age(a.CreationTimestamp.Time),
+		}[:len(header)])
 	}
-	if err := output.Table(table, []string{"NAMESPACE", "NAME", "ACTIVE", "AVAILABLE", "PROTECTED", "READY", "LAST-RUN", "HEALTH"}, rows); err != nil {
+	if err := output.Table(table, header, rows); err != nil {
 		return err
 	}
 	for i := range apps {

@@ -22,12 +22,16 @@ import (
 )
 
 func NewBackupsCommand(conn *hubconn.Connection) *cobra.Command {
-	return &cobra.Command{
+	var format string
+	c := &cobra.Command{
 		Use:   "backups [NAMESPACE/APPLICATION]",
-		Short: "Show how old the good backups are, or list those of one application",
-		Long: `Show how old the newest good backup of each policy is, or list the backups of one
-application. A backup is good when it was restored in another cluster and has passed
-its check. The exit code is 2 when a policy is not Fresh or not Stored.`,
+		Short: "Show the age of the latest verified backups, or list an application's backups",
+		Long: `Show the age of the latest verified backups, or list an application's backups.
+
+A backup counts as good after Tripod has restored it in another cluster and it has passed its
+check. Exit code 2 means that a BackupPolicy is not Fresh or not Stored.`,
+		Example: `  tripodctl backups
+  tripodctl backups files/archive`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := conn.Client()
@@ -38,9 +42,15 @@ its check. The exit code is 2 when a policy is not Fresh or not Stored.`,
 			if err != nil {
 				return err
 			}
+			if format == "json" {
+				// The exit code is the same as with the table.
+				return cmp.Or(output.JSON(cmd.OutOrStdout(), policies), printBackups(io.Discard, policies, false, time.Now()))
+			}
 			return printBackups(cmd.OutOrStdout(), policies, len(args) > 0, time.Now())
 		},
 	}
+	output.ListFlags(c, &format, "table", "json")
+	return c
 }
 
 // policiesOf returns the backup policies of the application in args, or all of them.
@@ -100,11 +110,14 @@ func printBackups(w io.Writer, policies []v1alpha1.BackupPolicy, each bool, now 
 func NewBackupCommand(conn *hubconn.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "backup NAMESPACE/APPLICATION",
-		Short: "Have an application backed up now, beside its schedules",
-		Long: `Have an application backed up now to each of its stores, beside its schedules. The
-backups are kept as long as those of the policy's first schedule. The command does not
-wait: "tripodctl backups" shows how far they have come.`,
-		Args: cobra.ExactArgs(1),
+		Short: "Start a backup of an application now",
+		Long: `Start a backup of an application now.
+
+The application is backed up to each of its stores, in addition to its scheduled backups. These
+backups have the retention of the policy's first schedule. The command does not wait. Use
+"tripodctl backups" to see the progress.`,
+		Example: "  tripodctl backup files/archive",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := conn.Client()
 			if err != nil {
@@ -117,7 +130,7 @@ wait: "tripodctl backups" shows how far they have come.`,
 				if err := api.Patch(cmd.Context(), p, client.MergeFrom(before)); err != nil {
 					return fmt.Errorf("ask policy %s for a backup: %w", p.Name, err)
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "policy %s is asked for a backup: tripodctl backups %s\n", p.Name, args[0])
+				fmt.Fprintf(cmd.OutOrStdout(), "requested a backup from policy %s; to see its progress: tripodctl backups %s\n", p.Name, args[0])
 			}
 			return err
 		},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +23,13 @@ func NewPreflightCommand(conn *hubconn.Connection) *cobra.Command {
 	var plan, format string
 	c := &cobra.Command{
 		Use:   "preflight NAMESPACE/APP | --plan PLAN",
-		Short: "Tell whether a recovery of the application, or a run of the plan, would succeed now",
+		Short: "Check whether a failover of an application or a plan would succeed now",
+		Long: `Check whether a failover of an application or a plan would succeed now.
+
+Failed checks are listed first, then warnings, then passed checks. Nothing is changed.
+Exit code 2 means that the preflight did not pass.`,
+		Example: `  tripodctl preflight pay/ledger
+  tripodctl preflight --plan city`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if (plan == "") == (len(args) != 1) {
 				return fmt.Errorf("name one application as NAMESPACE/NAME, or a plan with --plan")
@@ -41,9 +48,9 @@ func NewPreflightCommand(conn *hubconn.Connection) *cobra.Command {
 			case format == "json":
 				err = output.Message(cmd.OutOrStdout(), answer)
 			case plan != "":
-				err = cmp.Or(printChecks(cmd.OutOrStdout(), answer), printForecast(cmd.OutOrStdout(), answer))
+				err = cmp.Or(printChecks(cmd.OutOrStdout(), cmd.ErrOrStderr(), answer), printForecast(cmd.OutOrStdout(), answer))
 			default:
-				err = printChecks(cmd.OutOrStdout(), answer)
+				err = printChecks(cmd.OutOrStdout(), cmd.ErrOrStderr(), answer)
 				if ready := answer.GetReady(); ready != nil && ready.GetStatus() != string(metav1.ConditionTrue) {
 					fmt.Fprintf(cmd.ErrOrStderr(), "%s is not Ready: %s\n", args[0], ready.GetMessage())
 				}
@@ -54,14 +61,29 @@ func NewPreflightCommand(conn *hubconn.Connection) *cobra.Command {
 			return err
 		}),
 	}
-	c.Flags().StringVar(&plan, "plan", "", "a RecoveryPlan in place of an application; also says how long its parts have taken")
+	c.Flags().StringVar(&plan, "plan", "", "check this RecoveryPlan instead of an application, and show how long its steps took in earlier runs")
 	output.Flag(c, &format, "table", "json")
 	return c
 }
 
-func printChecks(w io.Writer, answer *hubv1.PreflightResponse) error {
-	var rows [][]string
+// printChecks prints failed checks first, then warnings. The summary goes to notes, because scripts read the table.
+func printChecks(w, notes io.Writer, answer *hubv1.PreflightResponse) error {
+	var failed, warnings, others []*hubv1.PreflightResponse_Check
 	for _, c := range answer.GetChecks() {
+		switch v1alpha1.PreflightResult(c.GetResult()) {
+		case v1alpha1.PreflightFailed:
+			failed = append(failed, c)
+		case v1alpha1.PreflightWarning:
+			warnings = append(warnings, c)
+		default:
+			others = append(others, c)
+		}
+	}
+	if len(failed) > 0 {
+		fmt.Fprintf(notes, "%d of %d preflight checks failed. The failed checks are listed first.\n", len(failed), len(answer.GetChecks()))
+	}
+	var rows [][]string
+	for _, c := range slices.Concat(failed, warnings, others) {
 		rows = append(rows, []string{c.GetCheck(), c.GetTarget(), c.GetResult(), c.GetMessage()})
 	}
 	return output.Table(w, []string{"CHECK", "TARGET", "RESULT", "MESSAGE"}, rows)
@@ -83,7 +105,7 @@ func printForecast(w io.Writer, answer *hubv1.PreflightResponse) error {
 	if ready := answer.GetReady(); ready != nil {
 		fmt.Fprintf(w, "\nready     %s %s: %s\n", ready.GetStatus(), ready.GetReason(), ready.GetMessage())
 	} else {
-		fmt.Fprintln(w, "\nnot assessed yet: ask again")
+		fmt.Fprintln(w, "\nnot assessed yet: the hub has not checked this version of the plan, so try again shortly")
 	}
 	return err
 }
@@ -91,9 +113,10 @@ func printForecast(w io.Writer, answer *hubv1.PreflightResponse) error {
 func NewPlansCommand(conn *hubconn.Connection) *cobra.Command {
 	var format string
 	c := &cobra.Command{
-		Use:   "plans",
-		Short: "List the recovery plans and whether a run of each would succeed now",
-		Args:  cobra.NoArgs,
+		Use:     "plans",
+		Short:   "List recovery plans, and whether each would succeed now",
+		Example: "  tripodctl plans",
+		Args:    cobra.NoArgs,
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, _ []string) error {
 			all, err := hubconn.AllPages[v1alpha1.RecoveryPlan](func(token string) ([]*hubv1.Plan, string, error) {
 				page, err := api.ListPlans(cmd.Context(), &hubv1.ListPlansRequest{PageToken: token, View: hubv1.View_FULL})
@@ -106,13 +129,13 @@ func NewPlansCommand(conn *hubconn.Connection) *cobra.Command {
 				return output.JSON(cmd.OutOrStdout(), all)
 			}
 			if len(all) == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "no plan yet: deploy/plans shows one")
+				fmt.Fprintln(cmd.ErrOrStderr(), "no recovery plans found; see deploy/plans for an example")
 				return nil
 			}
 			return printPlans(cmd.OutOrStdout(), all)
 		}),
 	}
-	output.Flag(c, &format, "table", "json")
+	output.ListFlags(c, &format, "table", "json")
 	return c
 }
 

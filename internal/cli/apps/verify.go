@@ -44,7 +44,9 @@ func NewVerifyCommand(conn *hubconn.Connection) *cobra.Command {
 		Use:   "verify NAMESPACE/APP",
 		Short: "Compare the table contents of an application's replicas with their primaries",
 		Long:  verifyHelp,
-		Args:  cobra.ExactArgs(1),
+		Example: `  tripodctl verify pay/ledger
+  tripodctl verify pay/ledger --last`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := hubconn.ApplicationName(args); err != nil {
 				return err

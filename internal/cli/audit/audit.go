@@ -51,7 +51,11 @@ func (h Heads) Public() (ed25519.PublicKey, error) {
 }
 
 func NewCommand(conn *hubconn.Connection) *cobra.Command {
-	c := &cobra.Command{Use: "audit", Short: "Check the audit logs of hub members"}
+	c := &cobra.Command{
+		Use:     "audit",
+		Short:   "Verify the audit logs of hub members",
+		Example: "  tripodctl audit verify audit.log",
+	}
 	c.AddCommand(newAuditVerifyCommand(conn), newHeadsCommand(conn))
 	return c
 }
@@ -59,12 +63,13 @@ func NewCommand(conn *hubconn.Connection) *cobra.Command {
 func newHeadsCommand(conn *hubconn.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "heads",
-		Short: "Print the hub's public key and the published heads of its audit logs",
-		Long: `Print the hub's public key and the published heads of its audit logs, as JSON.
+		Short: "Print the hub's public key and the latest signed hashes of its audit logs",
+		Long: `Print the hub's public key and the latest signed hashes of its audit logs.
 
-Take them together with a copy of the files, and before it:
-"tripodctl audit verify --heads FILE" then needs no hub.`,
-		Args: cobra.NoArgs,
+The output is JSON. Save it just before you copy the audit log files. You can then verify the
+copy without the hub, with "tripodctl audit verify --heads FILE".`,
+		Example: "  tripodctl audit heads > heads.json",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			heads, err := fetchHeads(cmd.Context(), conn)
 			if err != nil {
@@ -79,17 +84,18 @@ func newAuditVerifyCommand(conn *hubconn.Connection) *cobra.Command {
 	var format, from string
 	c := &cobra.Command{
 		Use:   "verify FILE ...",
-		Short: "Verify audit logs: nothing was edited, removed, reordered or cut off",
-		Long: `Verify audit logs: nothing was edited, removed, reordered or cut off.
+		Short: "Verify that audit logs were not edited, reordered or truncated",
+		Long: `Verify that audit logs were not edited, reordered or truncated.
 
-Give all files of a member, or of several, in any order: DATADIR/apiserver/audit/*.log.
-Each record is hashed again, the hub's signatures are checked, and the logs are
-compared with the heads that the hub has published in its own store, here and not at
-the hub. Exit code 2 means that a log does not hold: each place is named.
+Pass all files of one or more hub members, in any order: DATADIR/apiserver/audit/*.log.
+tripodctl recomputes each record's hash locally, checks the hub's signatures, and compares the
+logs with the latest hashes (heads) that the hub has published. Exit code 2 means that a log
+failed verification, and the output shows where.
 
-Records after the last signature (SIGNED) are a few seconds' worth in the log of a
-member that runs, or of one that was killed. Old files that rotation has deleted are
-not missed.`,
+A running or killed member normally has a few seconds of records after its last signature
+(column SIGNED). Old files that log rotation has deleted are not reported as missing.`,
+		Example: `  tripodctl audit verify /var/lib/tripod/apiserver/audit/*.log
+  tripodctl audit verify --heads heads.json audit.log`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			// The heads are read before the files, so the files reach at least as far.
@@ -116,7 +122,7 @@ not missed.`,
 			return err
 		},
 	}
-	c.Flags().StringVar(&from, "heads", "", "file that `tripodctl audit heads` has printed, instead of asking the hub")
+	c.Flags().StringVar(&from, "heads", "", "use this output of `tripodctl audit heads` instead of contacting the hub")
 	output.Flag(c, &format, "table", "json")
 	return c
 }

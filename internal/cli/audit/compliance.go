@@ -24,13 +24,13 @@ func NewComplianceCommand(conn *hubconn.Connection) *cobra.Command {
 	request := &hubv1.ListComplianceRequest{PageSize: 1000}
 	c := &cobra.Command{
 		Use:   "compliance",
-		Short: "Compare each application's objectives with its drills, moves and backups in a time range",
-		Long: `Compare each application's objectives with its drills, moves and backups in a time range.
+		Short: "Compare each application's RTO and RPO with its drills, failovers and backups",
+		Long: `Compare each application's RTO and RPO with its drills, failovers and backups.
 
 Times are dates in UTC, or RFC 3339 times. A date in --to includes that whole day. Durations are
 in seconds. The console's page Audit > Compliance has the same table for printing.
 
-Exit code 2 means that a move has missed an objective, or that a scheduled drill is overdue.`,
+Exit code 2 means that a run has missed an objective, or that a scheduled drill is overdue.`,
 		Example: "  tripodctl compliance --from 2026-01-01 --to 2026-12-31 -o csv > compliance.csv",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {

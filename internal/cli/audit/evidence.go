@@ -17,7 +17,11 @@ import (
 )
 
 func NewEvidenceCommand(conn *hubconn.Connection) *cobra.Command {
-	c := &cobra.Command{Use: "evidence", Short: "Check what recovery runs have recorded of themselves"}
+	c := &cobra.Command{
+		Use:     "evidence",
+		Short:   "Verify the signed records (evidence) of recovery runs",
+		Example: "  tripodctl evidence verify",
+	}
 	c.AddCommand(newEvidenceVerifyCommand(conn))
 	return c
 }
@@ -26,13 +30,14 @@ func newEvidenceVerifyCommand(conn *hubconn.Connection) *cobra.Command {
 	var format string
 	c := &cobra.Command{
 		Use:   "verify [RUN ...]",
-		Short: "Verify the evidence of runs: of those named, or of all that have ended",
-		Long: `Verify the evidence of runs: of those named, or of all that have ended.
+		Short: "Verify the evidence of the named runs, or of all finished runs",
+		Long: `Verify the evidence of the named runs, or of all finished runs.
 
-Each chain of records is hashed again and its head compared with the run's and
-with the hub's signature, here and not at the hub; RTO and RPO are computed again
-from the records. Exit code 2 means that some evidence does not hold: the first
-record that was edited is named.`,
+tripodctl recomputes each run's hash chain locally, and compares the result with the run and
+with the hub's signature. It also recomputes RTO and RPO from the records. Exit code 2 means
+that verification failed, and the output names the first modified record.`,
+		Example: `  tripodctl evidence verify
+  tripodctl evidence verify pay.ledger.7`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := conn.Client()
 			if err != nil {

@@ -26,13 +26,14 @@ func NewReportCommand(conn *hubconn.Connection) *cobra.Command {
 	var format string
 	c := &cobra.Command{
 		Use:   "report RUN",
-		Short: "Report a recovery run and verify its evidence",
-		Long: `Report a recovery run and verify its evidence.
+		Short: "Print the report of a recovery run, and verify its evidence",
+		Long: `Print the report of a recovery run, and verify its evidence.
 
-The hash chain and the hub's signature are checked here, and the times are
-computed again from the records. Exit code 2 means that the evidence does not
-hold; the report names the first record that was edited.`,
-		Args: cobra.ExactArgs(1),
+tripodctl checks the hash chain and the hub's signature locally, and recomputes the timings from
+the records. Exit code 2 means that verification failed, and the report names the first
+modified record.`,
+		Example: "  tripodctl report pay.ledger.7",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, run, err := conn.Run(cmd.Context(), args[0])
 			if err != nil {
@@ -69,7 +70,7 @@ func printReport(w io.Writer, run *v1alpha1.RecoveryRun, e report.Evidence) erro
 		fmt.Fprintf(w, "          verified; recomputed: detect %.3fs, fence %.3fs, promote %.3fs, route %.3fs, RTO %.3fs, RPO %s\n",
 			e.Measured.Detect, e.Measured.Fence, e.Measured.Promote, e.Measured.Route, e.Measured.RTO, e.Measured.RPO)
 	default:
-		fmt.Fprintln(w, "          verified; the run has moved no role itself, so nothing is measured")
+		fmt.Fprintln(w, "          verified; this run did not move a primary itself, so it has no timings")
 	}
 	var rows [][]string
 	for _, r := range e.Chain {

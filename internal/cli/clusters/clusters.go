@@ -19,8 +19,10 @@ func NewCommand(conn *hubconn.Connection) *cobra.Command {
 	var format string
 	c := &cobra.Command{
 		Use:   "clusters",
-		Short: "List the member clusters and who hears them",
-		Args:  cobra.NoArgs,
+		Short: "List the clusters and their connection to the hub",
+		Example: `  tripodctl clusters
+  tripodctl clusters -o wide --watch`,
+		Args: cobra.NoArgs,
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, _ []string) error {
 			all, err := hubconn.AllPages[v1alpha1.Cluster](func(token string) ([]*hubv1.Cluster, string, error) {
 				page, err := api.ListClusters(cmd.Context(), &hubv1.ListClustersRequest{PageToken: token, View: hubv1.View_FULL})
@@ -33,7 +35,7 @@ func NewCommand(conn *hubconn.Connection) *cobra.Command {
 				return output.JSON(cmd.OutOrStdout(), all)
 			}
 			if len(all) == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "no cluster yet: `tripodctl agent-manifest NAME --region R --center C | kubectl apply -f -` lets one join")
+				fmt.Fprintln(cmd.ErrOrStderr(), "no clusters found; to join one: `tripodctl agent-manifest NAME --region R --center C | kubectl apply -f -`")
 				return nil
 			}
 			if err := printClusters(cmd, all, format == "wide"); err != nil {
@@ -48,7 +50,7 @@ func NewCommand(conn *hubconn.Connection) *cobra.Command {
 			return nil
 		}),
 	}
-	output.Flag(c, &format, "table", "wide", "json")
+	output.ListFlags(c, &format, "table", "wide", "json")
 	return c
 }
 

@@ -18,15 +18,15 @@ func NewHoldCommand(conn *hubconn.Connection) *cobra.Command {
 	var clearIt bool
 	c := &cobra.Command{
 		Use:   "hold CLUSTER [--until 2h|TIME] [--reason TEXT] | --clear",
-		Short: "Keep the primary role away from a cluster until somebody says otherwise",
-		Long: `Keep the primary role away from a cluster until somebody says otherwise.
+		Short: "Prevent primaries from moving to a cluster automatically",
+		Long: `Prevent primaries from moving to a cluster automatically.
 
-A held cluster is no automatic target and no target of a failback, and any other
-move to it needs an approval. What it runs now stays: to move it away use
-"tripodctl switchover". --until takes a duration or a time as
-2026-11-21T18:00:00Z; without it the hold lasts until --clear.
+Tripod does not choose a held cluster as the target of an automatic failover or a failback.
+Any other move to it requires an approval. Primaries that already run there stay. To move them,
+use "tripodctl switchover". --until accepts a duration or a time such as 2026-11-21T18:00:00Z.
+Without --until, the hold lasts until you run --clear.
 
-A hold does not make it safe to switch a cluster off: writes may still wait for its
+A hold does not make it safe to shut a cluster down, because commits may still wait for its
 standbys. Use "tripodctl maintenance start" for that.`,
 		Example: "  tripodctl hold north-1 --until 4h --reason 'unstable storage'\n  tripodctl hold north-1 --clear",
 		Args:    cobra.ExactArgs(1),
@@ -52,8 +52,8 @@ standbys. Use "tripodctl maintenance start" for that.`,
 			return nil
 		},
 	}
-	c.Flags().StringVar(&until, "until", "", "when the hold ends by itself: a duration, or a time as 2026-11-21T18:00:00Z")
-	c.Flags().StringVar(&reason, "reason", "", "why, for those who meet the hold")
+	c.Flags().StringVar(&until, "until", "", "when the hold expires: a duration, or a time such as 2026-11-21T18:00:00Z")
+	c.Flags().StringVar(&reason, "reason", "", "the reason for the hold, which other users will see")
 	c.Flags().BoolVar(&clearIt, "clear", false, "end the hold")
 	return c
 }
@@ -75,7 +75,7 @@ func holdOf(until, reason string, clearIt bool, now time.Time) (*v1alpha1.Cluste
 		at, err = now.Add(d), nil
 	}
 	if err != nil || !at.After(now) {
-		return nil, fmt.Errorf("--until %s: give a duration such as 2h, or a time to come such as %s", until, now.Add(2*time.Hour).UTC().Format(time.RFC3339))
+		return nil, fmt.Errorf("--until %s: use a duration such as 2h, or a future time such as %s", until, now.Add(2*time.Hour).UTC().Format(time.RFC3339))
 	}
 	hold.Until = &metav1.Time{Time: at.Truncate(time.Second)}
 	return hold, nil

@@ -33,7 +33,7 @@ func (j *joinRequest) flags(f *pflag.FlagSet) {
 	f.StringVar(&j.center, "center", "", "center of the cluster (needed when the hub does not know the cluster yet)")
 	f.StringVar(&j.address, "agent-address", "",
 		"HOST:PORT where the agents of other clusters reach this cluster's agent; default: discovered from its Service and the nodes")
-	f.DurationVar(&j.ttl, "ttl", time.Hour, "how long the token is good")
+	f.DurationVar(&j.ttl, "ttl", time.Hour, "how long the token is valid")
 	f.BoolVar(&j.rejoin, "rejoin", false, "let a cluster that has joined join again, with a new key")
 }
 
@@ -41,13 +41,14 @@ func NewJoinTokenCommand(conn *hubconn.Connection) *cobra.Command {
 	var j joinRequest
 	c := &cobra.Command{
 		Use:   "join-token CLUSTER",
-		Short: "Make a token with which one cluster can join once",
-		Long: `Make a token with which one cluster can join once.
+		Short: "Create a single-use token that lets a cluster join the hub",
+		Long: `Create a single-use token that lets a cluster join the hub.
 
-The token is good for this cluster's name, at this hub, until it is used or
-expires. Making it accepts the cluster: the hub makes the Cluster object if
-there is none. The token is a secret; it is the only thing printed on standard
-output.`,
+The token is valid only for this cluster name and this hub, until it is used or expires.
+Creating it accepts the cluster, and creates the Cluster object if there is none. Keep the
+token secret. It is the only text on standard output.`,
+		Example: `  tripodctl join-token north-1 --region north --center north-1
+  tripodctl join-token north-1 --rejoin`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			token, err := j.token(cmd.Context(), conn, args[0])
@@ -65,7 +66,7 @@ output.`,
 // token accepts the cluster and records a new token for it in the hub.
 func (j *joinRequest) token(ctx context.Context, conn *hubconn.Connection, cluster string) (jointoken.Token, error) {
 	if j.ttl <= 0 {
-		return jointoken.Token{}, fmt.Errorf("--ttl is %s: a token must be good for some time, for instance 1h", j.ttl)
+		return jointoken.Token{}, fmt.Errorf("--ttl is %s: use a positive duration, such as 1h", j.ttl)
 	}
 	config, err := conn.RESTConfig()
 	if err != nil {
@@ -108,7 +109,7 @@ func (j *joinRequest) accept(ctx context.Context, api client.Client, name string
 	switch {
 	case apierrors.IsNotFound(err):
 		if j.region == "" || j.center == "" {
-			return fmt.Errorf("the hub does not know the cluster %s: say where it is with --region and --center", name)
+			return fmt.Errorf("cluster %s is new to the hub: set its location with --region and --center", name)
 		}
 		cluster = v1alpha1.Cluster{
 			ObjectMeta: metav1.ObjectMeta{Name: name},
@@ -118,7 +119,7 @@ func (j *joinRequest) accept(ctx context.Context, api client.Client, name string
 			},
 		}
 		if err := api.Create(ctx, &cluster); err != nil {
-			return fmt.Errorf("make the cluster %s: %w", name, err)
+			return fmt.Errorf("create cluster %s: %w", name, err)
 		}
 		return nil
 	case err != nil:
@@ -149,7 +150,7 @@ func (j *joinRequest) accept(ctx context.Context, api client.Client, name string
 func signingCA(text []byte) (*x509.Certificate, error) {
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, errors.New("the kubeconfig holds no CA certificate, which a join token pins: use the admin.kubeconfig of a hub member")
+		return nil, errors.New("the kubeconfig has no CA certificate, which the join token must pin: use the admin.kubeconfig of a hub member")
 	}
 	ca, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {

@@ -15,17 +15,17 @@ import (
 	"tripod.dev/tripod/internal/cli/hubconn"
 )
 
-const manifestHelp = `Print what puts the agent into a cluster: pipe it to kubectl apply -f -.
+const manifestHelp = `Print the manifest that installs the agent in a cluster. Pipe it to kubectl apply -f -.
 
-The manifest holds a new join token, good for this cluster's name and once, and
-the addresses of every hub member as the hub knows them. It is a secret.
+The manifest contains a new single-use join token for this cluster name, and the
+addresses of all hub members. Keep it secret.
 
-Your nodes must be able to pull the agent's image: a release has it as an archive,
-and "make images" writes one. Name your registry with --registry.
+Your nodes must be able to pull the agent's image. A release includes the image as an
+archive, and "make images" builds one. Set your registry with --registry.
 
-The hub keeps the values that you give, by flags or by --values. --upgrade prints
-the manifest of this version for a cluster that has joined: with the kept values,
-changed by those you give now, and without a token.
+The hub stores the values that you set with flags or --values. For a cluster that has
+already joined, --upgrade prints this version's manifest without a token. It uses the
+stored values, and any values that you set now override them.
 
 Databases keep accepting writes while the hub is down only if the agents reach each
 other. By default the manifest exposes the agent on a node port, and the agent reports
@@ -33,20 +33,24 @@ its addresses to the hub. If the other clusters cannot reach the nodes, give
 --agent-address HOST:PORT. The Service is then a node port if PORT is 30000 to 32767,
 and a load balancer otherwise. Point HOST at it, and allow the other clusters' traffic.
 
-The agent's rights in the cluster are a role for each feature, never cluster-admin:
-every agent sees the cluster; "datasets" keeps databases' certificates, "volumes" moves
-replicated volumes and stops their workloads (not without "datasets"), "placement"
-applies templates, "roles" applies templates of Roles and RoleBindings,
-"clusterroles" of ClusterRoles, CRDs and other objects of the whole cluster (not without "roles"),
-"backups" has Velero back up and restore (not without "placement", "roles" and "clusterroles"),
-"standby" keeps the copies of standby applications (not without "placement"),
-"gateway" passes people on, as themselves. --without leaves out what you do not use; delete
-the ClusterRole and the ClusterRoleBinding tripod-agent-FEATURE of a cluster that
-had it.
+The agent never gets cluster-admin. It can always read the cluster, and gets one more
+role for each feature:
 
---direct lets the hub's members pass people on without the tunnel, for a Cluster with
-spec.access.mode Direct. Its API server must believe the hub's CA, too: add
-ca.crt of a member's DATADIR/pki to what its --client-ca-file names.
+  datasets      manages the certificates of databases
+  volumes       moves replicated volumes and stops their workloads (requires datasets)
+  placement     applies templates
+  roles         applies templates of Roles and RoleBindings
+  clusterroles  applies ClusterRoles, CRDs and other cluster-scoped objects (requires roles)
+  backups       runs Velero backups and restores (requires placement, roles and clusterroles)
+  standby       maintains the copies of standby applications (requires placement)
+  gateway       forwards users' requests under their own identity
+
+--without disables the features that you do not use. If the cluster had such a feature
+before, delete its ClusterRole and ClusterRoleBinding tripod-agent-FEATURE.
+
+--direct lets hub members forward users' requests without the tunnel, for a Cluster with
+spec.access.mode Direct. The cluster's API server must also trust the hub's CA: add
+DATADIR/pki/ca.crt of a hub member to the file that its --client-ca-file names.
 
 `
 
@@ -62,15 +66,17 @@ func NewAgentManifestCommand(conn *hubconn.Connection, version string) *cobra.Co
 	var r manifestRequest
 	c := &cobra.Command{
 		Use:   "agent-manifest CLUSTER",
-		Short: "Print what puts the agent into a cluster: pipe it to kubectl apply -f -",
+		Short: "Print the manifest that installs the agent in a cluster",
 		Long:  manifestHelp + string(agent.DefaultValues),
-		Args:  cobra.ExactArgs(1),
-		RunE:  func(cmd *cobra.Command, args []string) error { return r.run(cmd, conn, args[0]) },
+		Example: `  tripodctl agent-manifest north-1 --region north --center north-1 | kubectl apply -f -
+  tripodctl agent-manifest north-1 --upgrade | kubectl apply -f -`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error { return r.run(cmd, conn, args[0]) },
 	}
 	r.flags(c.Flags())
 	r.given = valueFlags(c.Flags(), version)
-	c.Flags().BoolVar(&r.upgrade, "upgrade", false, "print the manifest for a cluster that has joined, with the values that the hub keeps")
-	c.Flags().BoolVar(&r.reset, "reset-values", false, "begin with the default values instead of the kept ones")
+	c.Flags().BoolVar(&r.upgrade, "upgrade", false, "print the manifest for a cluster that has already joined, using the values stored in the hub")
+	c.Flags().BoolVar(&r.reset, "reset-values", false, "start from the default values instead of the stored ones")
 	c.Flags().BoolVar(&r.wait, "wait", false, "after printing, wait until the cluster is Ready; exit code 2 if it is not in time")
 	c.Flags().DurationVar(&r.timeout, "timeout", 5*time.Minute, "how long --wait waits")
 	c.MarkFlagsMutuallyExclusive("upgrade", "rejoin")
@@ -80,7 +86,7 @@ func NewAgentManifestCommand(conn *hubconn.Connection, version string) *cobra.Co
 func (r *manifestRequest) run(cmd *cobra.Command, conn *hubconn.Connection, name string) error {
 	ctx, notes := cmd.Context(), cmd.ErrOrStderr()
 	if r.upgrade && r.wait {
-		return fmt.Errorf("a cluster stays Ready during an upgrade: leave --wait out, and run `%s` there", rolloutStatus)
+		return fmt.Errorf("--wait cannot detect the end of an upgrade, because the cluster stays Ready: omit --wait, and run `%s` in the cluster", rolloutStatus)
 	}
 	given, err := r.given()
 	if err != nil {
@@ -100,7 +106,7 @@ func (r *manifestRequest) run(cmd *cobra.Command, conn *hubconn.Connection, name
 		return err
 	}
 	if err := storeValues(ctx, api, name, values); err != nil {
-		fmt.Fprintf(notes, "warning: the hub has not kept these values, so give them again at the next upgrade: %v\n", err)
+		fmt.Fprintf(notes, "warning: the hub could not store these values, so pass them again at the next upgrade: %v\n", err)
 	}
 	if _, err := cmd.OutOrStdout().Write(manifest); err != nil {
 		return err
@@ -126,19 +132,19 @@ func (r *manifestRequest) values(ctx context.Context, api client.Client, name st
 		return nil, fmt.Errorf("get the cluster %s: %w", name, err)
 	}
 	if r.upgrade && !cluster.HasJoined() {
-		return nil, fmt.Errorf("no cluster %s has joined: leave --upgrade out to let it join; `tripodctl clusters` lists the others", name)
+		return nil, fmt.Errorf("no cluster %s has joined: omit --upgrade to join it, or list the clusters with `tripodctl clusters`", name)
 	}
 	var kept agent.Values
 	if err == nil && !r.reset {
 		kept, err = storedValues(ctx, api, &cluster)
 		// Creating join tokens requires no permission to read Secrets.
 		if err != nil && (r.upgrade || !apierrors.IsForbidden(err)) {
-			return nil, fmt.Errorf("read the kept values of %s: %w; --reset-values does without them", name, err)
+			return nil, fmt.Errorf("read the stored values of %s: %w; use --reset-values to ignore them", name, err)
 		}
 		// The defaults would restore the permissions that --without removed.
 		if r.upgrade && kept == nil {
-			return nil, fmt.Errorf("the hub keeps no values of %s, which joined by Helm, kustomize or an older tripodctl: "+
-				"upgrade by Helm or kustomize, or give --reset-values with the flags that it joined with", name)
+			return nil, fmt.Errorf("the hub has no stored values for %s, which was installed with Helm, kustomize or an older tripodctl: "+
+				"upgrade it with Helm or kustomize, or pass --reset-values and the flags of the original installation", name)
 		}
 	}
 	port, err := peerPort(r.address)
@@ -177,13 +183,14 @@ const rolloutStatus = "kubectl -n " + agent.Namespace + " rollout status deploym
 
 func (r *manifestRequest) printNextSteps(notes io.Writer, name string, given, values agent.Values) {
 	if image, _ := values["image"].(string); image != "" && given["image"] == nil {
-		fmt.Fprintf(notes, "# the image stays %s: --image changes it, --registry lets it follow the version\n", image)
+		fmt.Fprintf(notes, "# the image stays %s: use --image to change it, or --registry to make it follow the tripodctl version\n", image)
 	}
 	if values["autoNodePort"] == false && values["peerPort"] == nil {
 		fmt.Fprintln(notes, "#", askForAgentAddress(name))
 	}
 	if r.upgrade && given["without"] != nil {
-		fmt.Fprintln(notes, "# applying removes no rights: for each feature left out, `kubectl delete clusterrole,clusterrolebinding tripod-agent-FEATURE`")
+		fmt.Fprintln(notes,
+			"# applying this manifest removes no permissions: for each disabled feature, run `kubectl delete clusterrole,clusterrolebinding tripod-agent-FEATURE`")
 	}
 	fmt.Fprintf(notes, "# next: apply the manifest to %s (`| kubectl apply -f -`), run `%s` there, then `tripodctl clusters`\n", name, rolloutStatus)
 }

@@ -19,7 +19,7 @@ func TestAnUpgradeKeepsTheValuesOrIsRefused(t *testing.T) {
 	cluster := &v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "north-1", UID: "first"}}
 	cluster.Status.Vantages = []v1alpha1.Vantage{{Member: "hub-a", LastHeard: metav1.NowMicro()}}
 	api, upgrade := newFakeHub(t, cluster), manifestRequest{upgrade: true}
-	for name, want := range map[string]string{"north-1": "--reset-values", "north-2": "leave --upgrade out"} {
+	for name, want := range map[string]string{"north-1": "--reset-values", "north-2": "omit --upgrade"} {
 		if _, err := upgrade.values(t.Context(), api, name, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", name, err, want)
 		}

@@ -23,12 +23,12 @@ import (
 // valueFlags declares the flags that set values of the agent's chart. The returned function reads the
 // given values, without defaults.
 func valueFlags(f *pflag.FlagSet, version string) func() (agent.Values, error) {
-	files := f.StringArrayP("values", "f", nil, "file of values; later files and flags win")
-	registry := f.String("registry", agent.DefaultRegistry, "where the nodes find the image: REGISTRY/agent:VERSION")
-	image := f.String("image", agent.DefaultRegistry+"/agent:"+version, "whole name of the image, which upgrades keep")
-	replicas := f.Int("replicas", 2, "replicas of the agent; with 2, one may fail")
-	without := f.StringSlice("without", nil, "features that the agent gets no rights for: "+strings.Join(agent.Features, ", "))
-	direct := f.Bool("direct", false, "also let the hub's members pass people on by themselves, for mode Direct")
+	files := f.StringArrayP("values", "f", nil, "a values file; later files and flags override earlier ones")
+	registry := f.String("registry", agent.DefaultRegistry, "the registry from which nodes pull REGISTRY/agent:VERSION")
+	image := f.String("image", agent.DefaultRegistry+"/agent:"+version, "the full image reference, which upgrades do not change")
+	replicas := f.Int("replicas", 2, "number of agent replicas; 2 tolerate the failure of one")
+	without := f.StringSlice("without", nil, "features for which the agent gets no permissions: "+strings.Join(agent.Features, ", "))
+	direct := f.Bool("direct", false, "also allow hub members to impersonate users directly, for gateway mode Direct")
 	level := f.String("log-level", "info", "debug, info, warn or error")
 	return func() (agent.Values, error) {
 		values := agent.Values{}

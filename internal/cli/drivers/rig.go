@@ -57,7 +57,7 @@ func (s driverUnderTest) rig(ctx context.Context) (rig conformance.Rig, err erro
 	_, err = exec.LookPath(s.restart)
 	rig.Lapse = func() {
 		if err := exec.CommandContext(ctx, s.restart).Run(); err != nil {
-			s.log.Error("the program of --restart failed, so the next rule proves nothing", "error", err)
+			s.log.Error("the --restart command failed, so the result of the next rule is not meaningful", "error", err)
 		}
 	}
 	return rig, err
@@ -66,7 +66,7 @@ func (s driverUnderTest) rig(ctx context.Context) (rig conformance.Rig, err erro
 func (s driverUnderTest) replica() (driver.Dataset, error) {
 	d := driver.Dataset{Cluster: s.cluster, Parameters: map[string]string{}}
 	if d.Namespace, d.Name, _ = strings.Cut(s.dataset, "/"); d.Namespace == "" || d.Name == "" {
-		return d, fmt.Errorf("--dataset is %q: give NAMESPACE/NAME of a copy that was made for this test", s.dataset)
+		return d, fmt.Errorf("--dataset is %q: use the NAMESPACE/NAME of a replica that was created for this test", s.dataset)
 	}
 	for _, parameter := range s.parameters {
 		name, value, ok := strings.Cut(parameter, "=")
@@ -104,15 +104,15 @@ func (s driverUnderTest) builtIn() (driver.Driver, error) {
 	entry := builtin.Drivers().Find(s.name)
 	switch {
 	case entry.New == nil || entry.Name == hook.Name:
-		return nil, fmt.Errorf("say where driver %q is, with --socket or --hooks", s.name)
+		return nil, fmt.Errorf("specify how to reach driver %q, with --socket or --hooks", s.name)
 	case entry.Guard != nil:
-		return nil, fmt.Errorf("driver %s acts only through a guard that a hub gives its role: try it with `tripodctl drill`", s.name)
+		return nil, fmt.Errorf("driver %s requires a guard that is connected to a hub: test it with `tripodctl drill`", s.name)
 	}
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = s.kubeconfig
 	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &clientcmd.ConfigOverrides{CurrentContext: s.context}).ClientConfig()
 	if err != nil {
-		return nil, fmt.Errorf("find the cluster of the copy: %w", err)
+		return nil, fmt.Errorf("find the replica's cluster: %w", err)
 	}
 	return entry.New(catalog.Agent{Cluster: s.cluster, Namespace: "tripod-system", RESTConfig: config, Log: s.log})
 }

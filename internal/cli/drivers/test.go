@@ -20,19 +20,23 @@ import (
 
 const driverTestHelp = `Run the conformance suite against a dataset driver, and report each rule.
 
-The suite promotes, fences and closes one copy, so give it one that was made for
-the test. It refuses a copy that has had an epoch. It needs no hub.
+The suite promotes, fences and stops one replica, so use a replica that you created for the test.
+It refuses a replica that already has an epoch. It does not need a hub.
 
 The driver is one of:
   NAME --socket PATH   a driver that serves tripod.driver.v1 at a Unix socket
   NAME --hooks FILE    a hook in an agent's file of hooks: HTTP, gRPC or a command
   NAME                 a built-in driver without a guard, in the cluster of --kubeconfig
 
-The suite does not try replication between two copies, divergence or a loss of power.
+The suite does not test replication between two replicas, divergence or power loss.
 The exit code is 2 if a rule was broken.`
 
 func NewCommand(version string) *cobra.Command {
-	c := &cobra.Command{Use: "driver", Short: "Check dataset drivers"}
+	c := &cobra.Command{
+		Use:     "driver",
+		Short:   "Test dataset drivers",
+		Example: "  tripodctl driver test array --hooks hooks.yaml --dataset test/one",
+	}
 	c.AddCommand(newDriverTestCommand(version))
 	return c
 }
@@ -61,12 +65,12 @@ func newDriverTestCommand(version string) *cobra.Command {
 	set := c.Flags()
 	set.StringVar(&subject.socket, "socket", "", "path of the driver's Unix socket")
 	set.StringVar(&subject.hooks, "hooks", "", "file that declares the hook")
-	set.StringVar(&subject.dataset, "dataset", "", "NAMESPACE/NAME that the driver is told (required)")
-	set.StringVar(&subject.cluster, "cluster", "test", "name of the cluster that the driver is told")
-	set.StringArrayVar(&subject.parameters, "parameter", nil, "NAME=VALUE of the copy; may be repeated")
-	set.StringVar(&subject.address, "address", "", "HOST:PORT where the copy listens: it must refuse connections after a stop")
-	set.StringVar(&subject.restart, "restart", "", "program that kills the driver and starts it again, for the rules about its death")
-	set.DurationVar(&subject.timeout, "patience", 30*time.Second, "how long a call that fails is asked again")
+	set.StringVar(&subject.dataset, "dataset", "", "NAMESPACE/NAME of the dataset, passed to the driver (required)")
+	set.StringVar(&subject.cluster, "cluster", "test", "cluster name passed to the driver")
+	set.StringArrayVar(&subject.parameters, "parameter", nil, "NAME=VALUE parameter of the replica; may be repeated")
+	set.StringVar(&subject.address, "address", "", "HOST:PORT where the replica listens; it must refuse connections after it is stopped")
+	set.StringVar(&subject.restart, "restart", "", "command that kills and restarts the driver, for the crash recovery rules")
+	set.DurationVar(&subject.timeout, "patience", 30*time.Second, "how long to retry a failing call")
 	set.StringVarP(&output, "output", "o", "text", "text or json")
 	return c
 }
@@ -119,11 +123,11 @@ func checkUnused(ctx context.Context, rig conformance.Rig) error {
 	defer cancel()
 	switch o := rig.Driver.Observe(ctx, rig.Dataset); {
 	case o.State == driver.StateUnknown:
-		return fmt.Errorf("nothing was tried, because the copy cannot be observed: %s", o.Message)
+		return fmt.Errorf("no rule was tested, because the driver cannot report the replica's state: %s", o.Message)
 	case o.State == "":
 		return errors.New(`nothing was tried, because Observe names no state: a new copy answers {"role": "ROLE_NONE", "state": "Stopped"}`)
 	case o.Epoch != 0:
-		return fmt.Errorf("nothing was tried, because dataset %s has had epoch %d: the suite stops the copy, so give it a new one", rig.Dataset.Key(), o.Epoch)
+		return fmt.Errorf("no rule was tested, because dataset %s already has epoch %d: the suite stops the replica, so use a new one", rig.Dataset.Key(), o.Epoch)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ const (
 var ErrNotReady = errors.New("not ready")
 
 // These errors end the program with exit codes 3 and 4.
-var ErrNeedsUser, ErrUnknown = errors.New("waits for a person"), errors.New("cannot say")
+var ErrNeedsUser, ErrUnknown = errors.New("is waiting for an operator"), errors.New("cannot determine")
 
 // Code returns the exit code for a command's error.
 func Code(err error) int {

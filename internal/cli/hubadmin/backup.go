@@ -3,7 +3,6 @@ package hubadmin
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -27,15 +26,17 @@ func newBackupCommand(conn *hubconn.Connection) *cobra.Command {
 	var local bool
 	c := &cobra.Command{
 		Use:   "backup FILE",
-		Short: "Write a backup of the hub's whole state, and check it",
-		Long: `Write a backup of the hub's whole state, from any member, while it runs, and read
-it back to check it. Objects in it are encrypted with the keys of this time, which
-are in the folder pki of every member: keep a copy of that with it, encrypted.
-Without it nothing can be read, and a restored hub is not believed.
+		Short: "Back up the hub's state to a file, and verify the backup",
+		Long: `Back up the hub's state to a file, and verify the backup.
 
-Nobody may do it but administrators, or who has the verb "backup" on "members" of
-the group tripod.dev.`,
-		Args: cobra.ExactArgs(1),
+The backup is taken from any running hub member. Its objects are encrypted with the current keys,
+which are in the directory pki of every member. Keep an encrypted copy of that directory with the
+backup. Without it, the backup cannot be read and agents do not trust the restored hub.
+
+This command requires an administrator, or the verb "backup" on the resource "members" in the
+API group tripod.dev.`,
+		Example: "  tripodctl hub backup hub.backup",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			facts, err := takeBackup(cmd.Context(), conn, args[0], local)
 			if err != nil {
@@ -44,7 +45,7 @@ the group tripod.dev.`,
 			return printBackup(cmd.OutOrStdout(), args[0], facts, "table")
 		},
 	}
-	c.Flags().BoolVar(&local, "local", false, "take what the member has that answers, also when the hub has no leader")
+	c.Flags().BoolVar(&local, "local", false, "back up the responding member's local state, even if the hub has no leader")
 	c.AddCommand(newBackupVerifyCommand())
 	return c
 }
@@ -52,9 +53,10 @@ the group tripod.dev.`,
 func newBackupVerifyCommand() *cobra.Command {
 	var format string
 	c := &cobra.Command{
-		Use:   "verify FILE",
-		Short: "Check a backup: its SHA-256 and every page; say what it is of",
-		Args:  cobra.ExactArgs(1),
+		Use:     "verify FILE",
+		Short:   "Verify a backup file's checksum and pages, and show which hub it is from",
+		Example: "  tripodctl hub backup verify hub.backup",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			facts, err := backup.Verify(args[0])
 			if err != nil {
@@ -70,7 +72,7 @@ func newBackupVerifyCommand() *cobra.Command {
 // takeBackup leaves no file behind when it fails.
 func takeBackup(ctx context.Context, conn *hubconn.Connection, path string, local bool) (facts backup.Facts, err error) {
 	if _, err := os.Stat(path); err == nil {
-		return facts, fmt.Errorf("%s is there already: name a new file", path)
+		return facts, fmt.Errorf("%s already exists: choose a new file name", path)
 	}
 	admin, done, err := conn.Admin()
 	if err != nil {
@@ -101,7 +103,7 @@ func takeBackup(ctx context.Context, conn *hubconn.Connection, path string, loca
 		return facts, err
 	}
 	if err := os.Rename(part, path); err != nil {
-		return facts, fmt.Errorf("put the backup in its place: %w", err)
+		return facts, fmt.Errorf("move the backup to its final path: %w", err)
 	}
 	return facts, nil
 }
@@ -118,7 +120,7 @@ func receive(path string, next func() (*hubv1.BackupPart, error)) (origin *hubv1
 		part, err := next()
 		if err != nil {
 			if errors.Is(err, io.EOF) {
-				err = errors.New("the hub stopped sending before the end")
+				err = errors.New("the hub closed the stream before the backup was complete")
 			}
 			return nil, fmt.Errorf("receive the backup: %w", hubconn.PlainError(err))
 		}
@@ -127,7 +129,7 @@ func receive(path string, next func() (*hubv1.BackupPart, error)) (origin *hubv1
 		}
 		if want := part.GetSha256(); want != nil {
 			if got := hash.Sum(nil); string(got) != string(want) {
-				return nil, fmt.Errorf("the backup was altered on its way: SHA-256 %x, want %x: take it again", got, want)
+				return nil, fmt.Errorf("the backup was corrupted in transit: SHA-256 %x, want %x: run the command again", got, want)
 			}
 			return origin, nil
 		}
@@ -139,9 +141,7 @@ func receive(path string, next func() (*hubv1.BackupPart, error)) (origin *hubv1
 
 func printBackup(out io.Writer, path string, facts backup.Facts, format string) error {
 	if format == "json" {
-		encoder := json.NewEncoder(out)
-		encoder.SetIndent("", "  ")
-		return encoder.Encode(facts)
+		return output.JSON(out, facts)
 	}
 	made := "unknown"
 	if !facts.Origin.Made.IsZero() {

@@ -18,18 +18,19 @@ func newCertificatesCommand(conn *hubconn.Connection) *cobra.Command {
 	var format string
 	c := &cobra.Command{
 		Use:   "certificates",
-		Short: "List the certificates of the hub's CA, the first to end first",
-		Long: `List the certificates of the hub's CA, the first to end first: those of the
-members, and those that agents and guards have shown to a member since it started.
+		Short: "List the certificates issued by the hub's CA, ordered by expiry",
+		Long: `List the certificates issued by the hub's CA, ordered by expiry.
 
-All but the CA's own are renewed by themselves with a third of their life left,
-without a restart; open connections go on. PROBLEM names one that should have been
-renewed by now. The exit code is 2 when there is one, or a member does not answer.
+The list has the hub members' certificates, and those that agents and guards have presented to a
+member since it started. It does not include copies of an administrator's kubeconfig.
 
-CA is the beginning of the fingerprint of the CA that issued it.
+Every certificate except the CA's is renewed automatically when a third of its lifetime remains,
+without a restart or dropped connections. PROBLEM marks an overdue renewal. CA is the start of
+the issuing CA's fingerprint.
 
-Copies that people have taken of an administrator's kubeconfig are not known here.`,
-		Args: cobra.NoArgs,
+Exit code 2 means that a renewal is overdue, or that a member does not respond.`,
+		Example: "  tripodctl hub certificates",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.Certificates(ctx, &hubv1.CertificatesRequest{})
@@ -65,7 +66,7 @@ func printCertificates(cmd *cobra.Command, answer *hubv1.CertificatesResponse, n
 		return err
 	}
 	if silent := answer.GetSilent(); len(silent) > 0 {
-		fmt.Fprintf(cmd.OutOrStdout(), "\nno answer from %s: what only they know is missing\n", strings.Join(silent, ", "))
+		fmt.Fprintf(cmd.OutOrStdout(), "\nno answer from %s: certificates that only those members have seen are not listed\n", strings.Join(silent, ", "))
 	}
 	if !healthy {
 		return exit.ErrNotReady

@@ -21,14 +21,16 @@ func newCompactCommand(conn *hubconn.Connection) *cobra.Command {
 	request := &hubv1.CompactRequest{}
 	c := &cobra.Command{
 		Use:   "compact",
-		Short: "Drop superseded revisions now, to free their space",
-		Long: `Drop superseded revisions now. The API servers do it every five minutes by
-themselves, and keep those of the last five; do it by hand when the database is
-over its quota and something was deleted.
+		Short: "Delete old revisions from the hub's store now",
+		Long: `Delete old revisions from the hub's store now.
 
-The files do not become smaller by it: what is freed is used again. See
+The API servers compact the store every five minutes, and keep the last five minutes of revisions.
+Use this command when the store is over its quota and you have deleted objects.
+
+Compaction frees space for reuse, but does not shrink the database file. For that, use
 "tripodctl hub defragment".`,
-		Args: cobra.NoArgs,
+		Example: "  tripodctl hub compact",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.Compact(ctx, request)
@@ -40,7 +42,7 @@ The files do not become smaller by it: what is freed is used again. See
 			})
 		},
 	}
-	c.Flags().Int64Var(&request.Keep, "keep", 0, "how many revisions before the newest one stay")
+	c.Flags().Int64Var(&request.Keep, "keep", 0, "number of revisions to keep before the newest one")
 	return c
 }
 
@@ -48,14 +50,17 @@ func newDefragmentCommand(conn *hubconn.Connection) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use:   "defragment MEMBER | --all",
-		Short: "Rewrite the database file of a member without its holes",
-		Long: `Rewrite the database file of a member without its holes, to give space back to
-the disk. While it lasts, about a second per GiB in use, that member's clients
-wait; the hub goes on. It is refused while another member is missing. A member
-that leads hands the leadership over first.
+		Short: "Shrink a hub member's database file by removing unused space",
+		Long: `Shrink a hub member's database file by removing unused space.
 
-The hub does it by itself, one member after the other, when a file has more
-than 45 % and 100 MiB of holes.`,
+Defragmentation lasts about one second per GiB in use. That member's clients wait meanwhile, and
+the other members keep serving. The command is refused while another member is down. If the member
+is the leader, it transfers the leadership first.
+
+The hub defragments its members automatically, one at a time, when more than 45 % and 100 MiB of
+a file are unused.`,
+		Example: `  tripodctl hub defragment hub-b
+  tripodctl hub defragment --all`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if all == (len(args) == 1) || len(args) > 1 {
 				return errors.New("name one member, or --all")
@@ -81,7 +86,7 @@ than 45 % and 100 MiB of holes.`,
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&all, "all", false, "all members, one after the other, the leader last")
+	c.Flags().BoolVar(&all, "all", false, "defragment all members one at a time, the leader last")
 	return c
 }
 

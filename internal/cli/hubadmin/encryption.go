@@ -15,19 +15,22 @@ const rotateTimeout = time.Hour
 
 func newEncryptionCommand(conn *hubconn.Connection) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "encryption",
-		Short: "The key that encrypts what the hub keeps",
+		Use:     "encryption",
+		Short:   "Manage the key that encrypts the hub's data at rest",
+		Example: "  tripodctl hub encryption rotate",
 	}
 	c.AddCommand(&cobra.Command{
 		Use:   "rotate",
-		Short: "Make a new key, write everything with it, forget the old one",
-		Long: `Make a new key, give it to every member, write every object again and forget the
-old key. All members must run. A rotation that was cut short is repeated: it goes
-on where it was. In a hub that keeps its objects in plain text it begins to
-encrypt them.
+		Short: "Create a new encryption key, re-encrypt all objects, and delete the old key",
+		Long: `Create a new encryption key, re-encrypt all objects, and delete the old key.
 
-Backups keep the key of their time: keep the folder pki of their time with them.`,
-		Args: cobra.NoArgs,
+All hub members must be running. If a rotation is interrupted, run the command again to resume it.
+If the hub stores its objects unencrypted, this command turns encryption on.
+
+Existing backups still need the old key. Keep each backup with the copy of the directory pki
+from the time of that backup.`,
+		Example: "  tripodctl hub encryption rotate",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAdminFor(cmd, conn, rotateTimeout, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.RotateEncryption(ctx, &hubv1.RotateEncryptionRequest{})

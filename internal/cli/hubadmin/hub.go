@@ -16,7 +16,11 @@ import (
 )
 
 func NewCommand(conn *hubconn.Connection) *cobra.Command {
-	c := &cobra.Command{Use: "hub", Short: "Look at and operate the hub itself"}
+	c := &cobra.Command{
+		Use:     "hub",
+		Short:   "Inspect and administer the hub",
+		Example: "  tripodctl hub status",
+	}
 	c.AddCommand(
 		newStatusCommand(conn), newTransferCommand(conn),
 		newMembersCommand(conn), newAddCommand(conn), newReplaceCommand(conn), newPromoteCommand(conn), newRemoveCommand(conn),
@@ -31,8 +35,10 @@ func newStatusCommand(conn *hubconn.Connection) *cobra.Command {
 	var format string
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "Show every hub member: reachable, leader, applied index, revision, size",
-		Args:  cobra.NoArgs,
+		Short: "Show each hub member's reachability, role, applied index, revision and size",
+		Example: `  tripodctl hub status
+  tripodctl hub status --watch`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				status, err := hubconn.GetStatus(ctx, admin)
@@ -46,7 +52,7 @@ func newStatusCommand(conn *hubconn.Connection) *cobra.Command {
 			})
 		},
 	}
-	output.Flag(c, &format, "table", "json")
+	output.ListFlags(c, &format, "table", "json")
 	return c
 }
 
@@ -128,10 +134,13 @@ func shortDialError(err string) string {
 func newTransferCommand(conn *hubconn.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "transfer [MEMBER]",
-		Short: "Hand the leadership to another member",
-		Long: `Hand the leadership to another member, before the leader's machine is taken
-down. Without a name, the member that is furthest takes it.`,
-		Args: cobra.MaximumNArgs(1),
+		Short: "Transfer the leadership to another hub member",
+		Long: `Transfer the leadership to another hub member.
+
+Use this command before you shut down the leader's machine. Without MEMBER, the most up-to-date
+member becomes the leader.`,
+		Example: "  tripodctl hub transfer hub-b",
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request := &hubv1.TransferLeadershipRequest{}
 			if len(args) == 1 {
@@ -140,7 +149,7 @@ down. Without a name, the member that is furthest takes it.`,
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.TransferLeadership(ctx, request)
 				if err != nil {
-					return fmt.Errorf("hand the leadership over: %w", hubconn.PlainError(err))
+					return fmt.Errorf("transfer the leadership: %w", hubconn.PlainError(err))
 				}
 				fmt.Fprintf(cmd.OutOrStdout(), "%s leads now\n", answer.GetLeader())
 				return nil

@@ -39,21 +39,26 @@ func printChange(cmd *cobra.Command, what string, answer *hubv1.ChangeMemberResp
 }
 
 func newMembersCommand(conn *hubconn.Connection) *cobra.Command {
-	return &cobra.Command{
+	var format string
+	c := &cobra.Command{
 		Use:   "members",
-		Short: "List the members of the hub, and what those without a vote wait for",
-		Long: `List the members of the hub, and what those without a vote wait for.
+		Short: "List the hub members, and why any of them cannot vote yet",
+		Long: `List the hub members, and why any of them cannot vote yet.
 
-VERSION is that of the program there, LEVEL the level of the command set that is
-in force there, and UNDERSTANDS the highest one that its program understands. The
-leader raises the level by itself when every member understands the next; from
-then on an older program is refused. See docs/upgrade.md.`,
-		Args: cobra.NoArgs,
+VERSION is the version of the member's binary. LEVEL is the level of the store's command set that
+is active on the member, and UNDERSTANDS is the highest level that its binary supports. The leader
+raises the level automatically when every member supports the next one. After that, the hub
+rejects older binaries. See docs/upgrade.md.`,
+		Example: "  tripodctl hub members",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				status, err := hubconn.GetStatus(ctx, admin)
 				if err != nil {
 					return err
+				}
+				if format == "json" {
+					return output.JSON(cmd.OutOrStdout(), status.GetMembers())
 				}
 				var rows [][]string
 				for _, m := range status.GetMembers() {
@@ -77,6 +82,8 @@ then on an older program is refused. See docs/upgrade.md.`,
 			})
 		},
 	}
+	output.ListFlags(c, &format, "table", "json")
+	return c
 }
 
 // The level and the highest supported level are unknown for a member that does not answer.
@@ -98,14 +105,17 @@ func newAddCommand(conn *hubconn.Connection) *cobra.Command {
 	request := &hubv1.AddMemberRequest{}
 	c := &cobra.Command{
 		Use:   "add MEMBER --region REGION --center CENTER --address ADDRESS",
-		Short: "Let a new member join; it votes when it has caught up",
-		Long: `Let a new member join. It gets everything and has no vote until it has caught
-up, and until the hub survives as much with it as without: an even number of
-voters waits for one more.
+		Short: "Add a hub member, which votes after it has caught up",
+		Long: `Add a hub member, which votes after it has caught up.
 
-Then start tripod-hub there, with the hub token and a file that lists the present
-members and itself, without "bootstrap".`,
-		Args: cobra.ExactArgs(1),
+The new member receives all data but does not vote until it has caught up, and until its vote
+would not reduce the hub's fault tolerance. If it would make the number of voters even, it waits
+for one more member.
+
+After this command, start tripod-hub on the new machine. Give it the hub token and a configuration
+file that lists the current members and the new one, without "bootstrap".`,
+		Example: "  tripodctl hub add hub-d --region south --center south-2 --address 192.0.2.4",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.Name = args[0]
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
@@ -122,11 +132,13 @@ func newReplaceCommand(conn *hubconn.Connection) *cobra.Command {
 	request := &hubv1.AddMemberRequest{}
 	c := &cobra.Command{
 		Use:   "replace OLD NEW --address ADDRESS",
-		Short: "Let a new member take the place of another, dead or alive",
-		Long: `Let a new member take the place of another, dead or alive. The new one joins
-without a vote; when it has caught up it gets the vote and the old one leaves,
-without a step between. Region and center are the old one's unless given.`,
-		Args: cobra.ExactArgs(2),
+		Short: "Replace a running or failed hub member with a new one",
+		Long: `Replace a running or failed hub member with a new one.
+
+The new member joins without a vote. When it has caught up, it becomes a voter and the old member
+is removed in one atomic step. Region and center default to those of the old member.`,
+		Example: "  tripodctl hub replace hub-c hub-d --address 192.0.2.4",
+		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.Replaces, request.Name = args[0], args[1]
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
@@ -148,9 +160,10 @@ func locationFlags(c *cobra.Command, request *hubv1.AddMemberRequest) {
 
 func newPromoteCommand(conn *hubconn.Connection) *cobra.Command {
 	return &cobra.Command{
-		Use:   "promote MEMBER",
-		Short: "Give a member that has caught up its vote now",
-		Args:  cobra.ExactArgs(1),
+		Use:     "promote MEMBER",
+		Short:   "Make a hub member that has caught up a voter now",
+		Example: "  tripodctl hub promote hub-d",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.PromoteMember(ctx, &hubv1.PromoteMemberRequest{Name: args[0]})
@@ -164,14 +177,16 @@ func newRemoveCommand(conn *hubconn.Connection) *cobra.Command {
 	request := &hubv1.RemoveMemberRequest{}
 	c := &cobra.Command{
 		Use:   "remove MEMBER",
-		Short: "Take a member out of the hub",
-		Long: `Take a member out of the hub. It is refused when the rest would have no majority
-that answers, when a member of another center is down, and, without --force, when
-the hub would no longer survive the loss of a center.
+		Short: "Remove a member from the hub",
+		Long: `Remove a member from the hub.
 
-The certificates that the member had stay valid: stop it and empty its data
-folder.`,
-		Args: cobra.ExactArgs(1),
+The command is refused if the remaining members would have no reachable majority, or if a member in
+another center is down. Without --force, it is also refused if the hub would no longer survive
+the loss of a center.
+
+The removed member's certificates remain valid. Stop it, and empty its data directory.`,
+		Example: "  tripodctl hub remove hub-d",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.Name = args[0]
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
@@ -180,6 +195,6 @@ folder.`,
 			})
 		},
 	}
-	c.Flags().BoolVar(&request.Force, "force", false, "accept that the hub afterwards does not survive the loss of a center")
+	c.Flags().BoolVar(&request.Force, "force", false, "remove the member even if the hub would no longer survive the loss of a center")
 	return c
 }

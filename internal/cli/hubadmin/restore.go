@@ -22,7 +22,11 @@ import (
 )
 
 func newRestoreCommand(conn *hubconn.Connection) *cobra.Command {
-	c := &cobra.Command{Use: "restore", Short: "Look at and approve a hub that was restored from a backup"}
+	c := &cobra.Command{
+		Use:     "restore",
+		Short:   "Review and approve a hub that was restored from a backup",
+		Example: "  tripodctl hub restore diff",
+	}
 	c.AddCommand(newRestoreDiffCommand(conn), newRestoreApproveCommand(conn))
 	return c
 }
@@ -30,9 +34,10 @@ func newRestoreCommand(conn *hubconn.Connection) *cobra.Command {
 func newRestoreDiffCommand(conn *hubconn.Connection) *cobra.Command {
 	var format string
 	c := &cobra.Command{
-		Use:   "diff",
-		Short: "Show what the clusters have otherwise than the restored hub, and what approving does",
-		Args:  cobra.NoArgs,
+		Use:     "diff",
+		Short:   "Show how the clusters differ from the restored hub, and what approval will change",
+		Example: "  tripodctl hub restore diff",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.RestoreDifference(ctx, &hubv1.RestoreDifferenceRequest{})
@@ -58,10 +63,10 @@ func printDifference(cmd *cobra.Command, answer *hubv1.RestoreDifferenceResponse
 	}
 	fmt.Fprintf(out, "incarnation %d, %s\n", answer.GetIncarnation(), state)
 	if len(answer.GetSignedBy()) > 0 {
-		fmt.Fprintf(out, "begun on the signatures of %s\n", strings.Join(answer.GetSignedBy(), " and "))
+		fmt.Fprintf(out, "recovery signed by %s\n", strings.Join(answer.GetSignedBy(), " and "))
 	}
 	if len(answer.GetSilent()) > 0 {
-		fmt.Fprintf(out, "clusters that have not reported, so nothing is known of them: %s\n", strings.Join(answer.GetSilent(), ", "))
+		fmt.Fprintf(out, "clusters whose state is unknown because they have not reported: %s\n", strings.Join(answer.GetSilent(), ", "))
 	}
 	fmt.Fprintln(out)
 	healthy := len(answer.GetSilent()) == 0
@@ -87,16 +92,17 @@ func printDifference(cmd *cobra.Command, answer *hubv1.RestoreDifferenceResponse
 func newRestoreApproveCommand(conn *hubconn.Connection) *cobra.Command {
 	var incarnation uint64
 	c := &cobra.Command{
-		Use:   "approve --incarnation N",
-		Short: "Let a restored hub work, after you have looked at the difference",
-		Args:  cobra.NoArgs,
+		Use:     "approve --incarnation N",
+		Short:   "Make a restored hub writable after you have reviewed the differences",
+		Example: "  tripodctl hub restore approve --incarnation 2",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.ApproveRestore(ctx, &hubv1.ApproveRestoreRequest{Incarnation: incarnation})
 				if err != nil {
 					return fmt.Errorf("approve the restored hub: %w", hubconn.PlainError(err))
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "incarnation %d works, approved by %s\n", incarnation, answer.GetApprovedBy())
+				fmt.Fprintf(cmd.OutOrStdout(), "incarnation %d is now writable, approved by %s\n", incarnation, answer.GetApprovedBy())
 				return nil
 			})
 		},
@@ -109,28 +115,33 @@ func newRestoreApproveCommand(conn *hubconn.Connection) *cobra.Command {
 func newOperatorCommand(conn *hubconn.Connection) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "operator-key",
-		Short: "Make and register the key with which you sign a recovery",
-		Long: `Make and register the key with which you sign a recovery from the loss of the
-hub's majority, or a restore. Two operators must sign. Register it while all is
-well: a hub without a majority learns nothing any more.`,
+		Short: "Create and register your key for signing a recovery of the hub",
+		Long: `Create and register your key for signing a recovery of the hub.
+
+Two operators must sign a restore of the hub, or its recovery after the loss of quorum. Register
+your key while the hub is healthy, because a hub without quorum cannot store a new key.`,
+		Example: `  tripodctl hub operator-key new operator.key
+  tripodctl hub operator-key register operator.key`,
 	}
 	c.AddCommand(
 		&cobra.Command{
-			Use:   "new FILE",
-			Short: "Make a key; keep the file to yourself",
-			Args:  cobra.ExactArgs(1),
+			Use:     "new FILE",
+			Short:   "Create a private key file",
+			Example: "  tripodctl hub operator-key new operator.key",
+			Args:    cobra.ExactArgs(1),
 			RunE: func(cmd *cobra.Command, args []string) error {
 				if err := makeKey(args[0]); err != nil {
 					return err
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "%s is made; register it with `tripodctl hub operator-key register %s`\n", args[0], args[0])
+				fmt.Fprintf(cmd.OutOrStdout(), "created %s; register it with `tripodctl hub operator-key register %s`\n", args[0], args[0])
 				return nil
 			},
 		},
 		&cobra.Command{
-			Use:   "register FILE",
-			Short: "Register your key, under the name by which the hub knows you",
-			Args:  cobra.ExactArgs(1),
+			Use:     "register FILE",
+			Short:   "Register your key under your user name in the hub",
+			Example: "  tripodctl hub operator-key register operator.key",
+			Args:    cobra.ExactArgs(1),
 			RunE: func(cmd *cobra.Command, args []string) error {
 				key, err := readKey(args[0])
 				if err != nil {
@@ -153,11 +164,14 @@ func newSignCommand() *cobra.Command {
 	var keyFile, operator string
 	c := &cobra.Command{
 		Use:   "sign --key KEY --as NAME STATEMENT",
-		Short: "Sign the statement of a recovery or a restore; the hub is not asked",
-		Long: `Sign the statement that tripod-hub recover or restore printed. Read it first: you
-say that the members it calls lost do not run, and will be emptied before they
-run again. NAME is the one under which your key was registered.`,
-		Args: cobra.ExactArgs(1),
+		Short: "Sign the statement for a recovery or restore of the hub, offline",
+		Long: `Sign the statement for a recovery or restore of the hub, offline.
+
+"tripod-hub recover" and "tripod-hub restore" print the statement. Read it first. By signing, you
+confirm that the members it lists as lost are not running, and that their data will be deleted
+before they start again. NAME is the name under which your key was registered.`,
+		Example: "  tripodctl hub sign --key operator.key --as alice statement.json > alice.signature",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key, err := readKey(keyFile)
 			if err != nil {
@@ -174,8 +188,8 @@ run again. NAME is the one under which your key was registered.`,
 			return output.JSON(cmd.OutOrStdout(), signature)
 		},
 	}
-	c.Flags().StringVar(&keyFile, "key", "", "your key (required)")
-	c.Flags().StringVar(&operator, "as", "", "the name under which it is registered (required)")
+	c.Flags().StringVar(&keyFile, "key", "", "your private key file (required)")
+	c.Flags().StringVar(&operator, "as", "", "the name under which your key is registered (required)")
 	for _, required := range []string{"key", "as"} {
 		_ = c.MarkFlagRequired(required) // the flag exists
 	}

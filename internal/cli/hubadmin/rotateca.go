@@ -23,25 +23,29 @@ func newRotateCACommand(conn *hubconn.Connection) *cobra.Command {
 	var format string
 	c := &cobra.Command{
 		Use:   "rotate-ca",
-		Short: "Replace the hub's CA, or show how far that is",
-		Long: `Replace the hub's CA, without a restart. Without a flag it shows how far that is,
-and what the next step waits for; the exit code is 2 while there is something.
+		Short: "Rotate the hub's CA, or show the progress of a rotation",
+		Long: `Rotate the hub's CA, or show the progress of a rotation.
 
---begin makes a new CA, has every member trust it, and then issues by it. Nothing
-stops: the members show certificates of the old one still. Agents and guards follow
-by themselves in about ten minutes; people have their kubeconfigs made again.
+A rotation needs no restart. Without a flag, the command shows the current stage and what blocks
+the next one. Exit code 2 means that something blocks it.
 
---finish has the members show certificates of the new CA and then drops the old one.
-It is refused, with the names, while something in use still chains to the old CA.
-Name with --without whom you leave behind: a cluster then needs a join token
-(tripodctl join-token CLUSTER --rejoin), a person a new kubeconfig.
+--begin creates a new CA, makes every hub member trust it, and then issues certificates from it.
+The members still present certificates of the old CA, so nothing is interrupted. Agents and guards
+renew their certificates automatically in about ten minutes. Users must get new kubeconfigs.
 
-Every step can be repeated and goes on where it was, also at another leader. See
-docs/hub-at-night.md, "A new CA".`,
+--finish makes the members present certificates of the new CA, and then removes the old CA. It is
+refused while a certificate of the old CA is in use, and lists the owners. Use --without to finish
+without them. Such a cluster then needs a new join token (tripodctl join-token CLUSTER --rejoin),
+and such a user needs a new kubeconfig.
+
+You can repeat any step to resume it, even after a change of leader. See docs/hub-runbook.md.`,
+		Example: `  tripodctl hub certificates rotate-ca --begin
+  tripodctl hub certificates rotate-ca
+  tripodctl hub certificates rotate-ca --finish`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if request.GetBegin() && request.GetFinish() {
-				return errors.New("--begin and --finish are two steps, minutes to weeks apart: give one of them")
+				return errors.New("--begin and --finish are separate steps: pass only one of them")
 			}
 			return withAdminFor(cmd, conn, rotateCATimeout, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.RotateAuthority(ctx, request)
@@ -55,9 +59,9 @@ docs/hub-at-night.md, "A new CA".`,
 			})
 		},
 	}
-	c.Flags().BoolVar(&request.Begin, "begin", false, "make a new CA, have it trusted, issue by it")
-	c.Flags().BoolVar(&request.Finish, "finish", false, "drop the old CA if nothing that is in use chains to it")
-	c.Flags().StringSliceVar(&request.Without, "without", nil, "cluster or person that is left behind; may be repeated")
+	c.Flags().BoolVar(&request.Begin, "begin", false, "create a new CA, distribute it, and start issuing certificates from it")
+	c.Flags().BoolVar(&request.Finish, "finish", false, "remove the old CA if none of its certificates is still in use")
+	c.Flags().StringSliceVar(&request.Without, "without", nil, "a cluster or user to finish without, which then loses access; may be repeated")
 	output.Flag(c, &format, "table", "json")
 	return c
 }
@@ -65,10 +69,10 @@ docs/hub-at-night.md, "A new CA".`,
 // printRotation prints the rotation's stage and the next step.
 func printRotation(w io.Writer, answer *hubv1.RotateAuthorityResponse) error {
 	next := map[string]string{
-		"settled": "there is one CA; --begin replaces it",
-		"trust":   "the new CA is being trusted; --begin goes on",
-		"issue":   "the new CA issues, both are trusted; --finish drops the old one when nothing is waited for",
-		"serve":   "the members show certificates of the new CA, both are trusted; --finish goes on",
+		"settled": "no rotation is in progress; --begin starts one",
+		"trust":   "the new CA is being distributed; run --begin again to continue",
+		"issue":   "the new CA issues certificates, and both CAs are trusted; --finish removes the old CA when nothing uses it",
+		"serve":   "the hub members present certificates of the new CA, and both CAs are trusted; run --finish again to continue",
 	}[answer.GetStage()]
 	fmt.Fprintf(w, "stage %s: %s\npresent CA  %s\n", answer.GetStage(), next, answer.GetPresent())
 	if answer.GetNext() != "" {

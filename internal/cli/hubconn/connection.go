@@ -37,8 +37,8 @@ type Connection struct {
 
 func (c *Connection) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&c.Kubeconfig, "kubeconfig", "", "path of the kubeconfig (default $KUBECONFIG, then ~/.kube/config)")
-	f.StringVar(&c.context, "context", "", `kubeconfig context (default "hub" where there is one)`)
-	f.StringVar(&c.hosts, "hub", "", "hub members, HOST,HOST,HOST (default $TRIPOD_HUB, then those that the kubeconfig knows)")
+	f.StringVar(&c.context, "context", "", `kubeconfig context (default "hub" if it exists)`)
+	f.StringVar(&c.hosts, "hub", "", "hub members, HOST,HOST,HOST (default $TRIPOD_HUB, then the members listed in the kubeconfig)")
 }
 
 // load reads the kubeconfig and returns the context to use. An empty name means the current context.
@@ -56,7 +56,7 @@ func (c *Connection) load() (*clientcmdapi.Config, string, error) {
 	}
 	if len(raw.Contexts) == 0 {
 		return nil, "",
-			fmt.Errorf("find the hub: no kubeconfig in %s: give --kubeconfig FILE or set KUBECONFIG, for instance to the admin.kubeconfig in a hub member's data folder",
+			fmt.Errorf("find the hub: no kubeconfig in %s: give --kubeconfig FILE or set KUBECONFIG, for example to admin.kubeconfig in a hub member's data directory",
 				strings.Join(rules.GetLoadingPrecedence(), ", "))
 	}
 	if _, ok := raw.Contexts[name]; name != "" && !ok {
@@ -87,7 +87,7 @@ func (c *Connection) RESTConfig() (*rest.Config, error) {
 	}
 	config, err := clientcmd.NewNonInteractiveClientConfig(*raw, name, &clientcmd.ConfigOverrides{}, nil).ClientConfig()
 	if err != nil {
-		return nil, fmt.Errorf("find the hub: %w; give --kubeconfig FILE, for instance the admin.kubeconfig in a hub member's data folder", err)
+		return nil, fmt.Errorf("find the hub: %w; give --kubeconfig FILE, for example admin.kubeconfig in a hub member's data directory", err)
 	}
 	// A gateway context has a path, but the hub's own API is at the root.
 	if server, err := url.Parse(config.Host); err == nil && server.Scheme != "" {
@@ -191,7 +191,7 @@ func (c *Connection) SingleMemberConfig(ctx context.Context) (*rest.Config, erro
 // ClusterConfig returns the context that --context names, as a cluster's own API server.
 func (c *Connection) ClusterConfig() (*rest.Config, error) {
 	if c.context == "" {
-		return nil, errors.New("name the cluster by --context, of the kubeconfig with which its agent was installed")
+		return nil, errors.New("select the cluster with --context, using the kubeconfig with which its agent was installed")
 	}
 	raw, name, err := c.load()
 	if err != nil {
@@ -233,7 +233,7 @@ func (c *Connection) GetView(ctx context.Context, route string, query url.Values
 	body, err := answer.Raw()
 	switch {
 	case apierrors.IsNotFound(err), apierrors.IsForbidden(err):
-		return errors.Join(answer.Error(), errors.New("a hub member that is older than tripodctl has no search: upgrade it"))
+		return errors.Join(answer.Error(), errors.New("hub members that are older than tripodctl may not support search: upgrade the hub"))
 	case err != nil:
 		return answer.Error()
 	}

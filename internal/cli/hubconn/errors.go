@@ -27,13 +27,13 @@ func Explain(err error) error {
 	case errors.As(err, &unknown):
 		return fmt.Errorf("%w: the server is not a member of the hub that this kubeconfig belongs to; compare --kubeconfig, --context and TRIPOD_HUB", err)
 	case meta.IsNoMatchError(err), errors.As(err, &failed):
-		return fmt.Errorf("%w: the server serves no Tripod kinds; is it a hub, and does its log say that it is ready?", err)
+		return fmt.Errorf("%w: the server does not serve Tripod's API; check that it is a hub member, and that its log reports it as ready", err)
 	case apierrors.IsUnauthorized(err):
-		return fmt.Errorf("%w: the hub does not accept these credentials; a fresh admin.kubeconfig is in a member's data folder", err)
+		return fmt.Errorf("%w: the hub does not accept these credentials; a current admin.kubeconfig is in each hub member's data directory", err)
 	case apierrors.IsTooManyRequests(err), apierrors.IsTimeout(err), apierrors.IsServerTimeout(err), errors.As(err, &request) && request.Timeout():
-		return fmt.Errorf("%s: the hub may have no leader; `tripodctl hub status` tells which members it lacks", withoutRequest(err, request))
+		return fmt.Errorf("%s: the hub may have no leader; `tripodctl hub status` shows which members are unreachable", withoutRequest(err, request))
 	case request != nil:
-		return fmt.Errorf("%s; see that tripod-hub runs there and that port 6443 can be reached, or name other members with --hub or TRIPOD_HUB",
+		return fmt.Errorf("%s; check that tripod-hub is running and that port 6443 is reachable, or list other members with --hub or TRIPOD_HUB",
 			withoutRequest(err, request))
 	default:
 		return err
@@ -63,7 +63,7 @@ func PlainError(err error) error {
 	case strings.Contains(message, "x509: certificate signed by unknown authority"):
 		return fmt.Errorf("%s: the server is not a member of the hub that this kubeconfig belongs to; compare --kubeconfig, --context and TRIPOD_HUB", message)
 	case s.Code() == codes.Unavailable && message != s.Message(), s.Code() == codes.DeadlineExceeded:
-		return fmt.Errorf("%s; see that tripod-hub runs there and that port 6444 can be reached, or name other members with --hub or TRIPOD_HUB", message)
+		return fmt.Errorf("%s; check that tripod-hub is running and that port 6444 is reachable, or list other members with --hub or TRIPOD_HUB", message)
 	default:
 		return errors.New(message)
 	}

@@ -162,7 +162,7 @@ func (c *Connection) MemberHosts(ctx context.Context) ([]string, error) {
 		hosts = append(hosts, m.GetAddress())
 	}
 	if len(hosts) == 0 {
-		return nil, errors.New("the hub names no member: look at tripodctl hub status")
+		return nil, errors.New("the hub returned no members: check tripodctl hub status")
 	}
 	return hosts, nil
 }

@@ -21,7 +21,7 @@ import (
 )
 
 func NamespaceFlag(c *cobra.Command, namespace *string) {
-	c.Flags().StringVarP(namespace, "namespace", "n", "", "only of this namespace (default all that you may see)")
+	c.Flags().StringVarP(namespace, "namespace", "n", "", "show only this namespace (default: all that you may read)")
 }
 
 // Applications returns the applications of a namespace or, if it is empty, all that the user may see.

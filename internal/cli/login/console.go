@@ -19,14 +19,16 @@ func NewConsoleCommand(conn *hubconn.Connection) *cobra.Command {
 	var noBrowser bool
 	c := &cobra.Command{
 		Use:   "console",
-		Short: "Open the console in a browser, with your own kubeconfig",
-		Long: `Open the console in a browser, with your own kubeconfig.
+		Short: "Open the web console in a browser, using your kubeconfig",
+		Long: `Open the web console in a browser, using your kubeconfig.
 
-The command listens on 127.0.0.1 until it is interrupted, and passes the page's
-requests to a hub member that answers, as yours. The address that it prints has a
-key: whoever has that address acts as you, until the command ends.
+The command listens on 127.0.0.1 until you interrupt it, and forwards the page's requests to a
+reachable hub member with your credentials. The printed URL contains a secret key. Anyone who has
+that URL can act as you until the command ends.
 
 From another machine: ssh -L 8443:127.0.0.1:8443 HOST tripodctl console --port 8443`,
+		Example: `  tripodctl console
+  tripodctl console --port 8443 --no-browser`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			config, err := conn.RESTConfig()

@@ -29,34 +29,33 @@ func NewKubeconfigCommand(conn *hubconn.Connection) *cobra.Command {
 	k := kubeconfig{conn: conn}
 	c := &cobra.Command{
 		Use:   "kubeconfig",
-		Short: "Print a kubeconfig with the contexts hub, fleet, every cluster and every application",
-		Long: `Print a kubeconfig for kubectl and everything like it, with the credentials in use
-now. Its contexts are
+		Short: "Print a kubeconfig with contexts for the hub, all clusters and all applications",
+		Long: `Print a kubeconfig with contexts for the hub, all clusters and all applications.
 
-  hub              the hub itself
-  fleet            all clusters at once, for reading
+The kubeconfig uses your current credentials, and has these contexts:
+
+  hub              the hub
+  fleet            all clusters at once, read-only
   CLUSTER          one cluster
-  NAMESPACE/NAME   an application, in the cluster where it is active
+  NAMESPACE/NAME   the cluster in which that application is active
 
-and each of them again as CONTEXT@MEMBER for every member of the hub.
+Each context also exists as CONTEXT@MEMBER for every hub member.
 
-kubectl knows one server for each context, and does not look for another when
-that one is away. The plain contexts lead to the member that answered now. When
-it dies, any of these helps:
+kubectl uses one server per context, and does not fail over to another. The contexts without
+a member name point to the member that responded to this command. If that member fails, you can:
 
-  kubectl --context CONTEXT@OTHERMEMBER …          without changing anything
-  tripodctl kubeconfig --refresh FILE              the plain contexts lead to a
-                                                   member that answers; run it from
-                                                   cron, or before a script
-  tripodctl kubeconfig --server NAME               NAME is in your DNS, with the
-                                                   addresses of all members: kubectl
-                                                   tries one after the other
+  - Use another member: kubectl --context CONTEXT@OTHERMEMBER
+  - Point the contexts to a reachable member, for example from cron or before a script:
+    tripodctl kubeconfig --refresh FILE
+  - Use a DNS name with the addresses of all members, which kubectl tries in turn:
+    tripodctl kubeconfig --server NAME
 
-With a name, a member whose machine refuses is passed over at once. One that
-answers nothing at all, for instance because its center has no power, costs each
-new connection about 10 s (30 s divided by the number of addresses), until it is
-taken out of the DNS. tripodctl itself needs none of this: it reads the members
-from the kubeconfig.`,
+With a DNS name, kubectl immediately skips a member that refuses connections. A member that does
+not respond at all, for example after a power failure, delays each new connection by about 10 s
+(30 s divided by the number of addresses) until you remove it from DNS. tripodctl needs none of
+this, because it reads the list of members from the kubeconfig.`,
+		Example: `  tripodctl kubeconfig > fleet.kubeconfig
+  tripodctl kubeconfig --refresh fleet.kubeconfig`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if k.refresh != "" {
@@ -65,9 +64,9 @@ from the kubeconfig.`,
 			return k.write(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
-	c.Flags().StringVar(&k.server, "server", "", "HOST[:PORT] that the plain contexts lead to (default the member that answered)")
+	c.Flags().StringVar(&k.server, "server", "", "HOST[:PORT] for the contexts without @MEMBER (default: the member that responded)")
 	c.Flags().BoolVar(&k.each, "each-member", true, "also write CONTEXT@MEMBER for every member of the hub")
-	c.Flags().StringVar(&k.refresh, "refresh", "", "FILE made by this command: have its plain contexts lead to a member that answers")
+	c.Flags().StringVar(&k.refresh, "refresh", "", "update this FILE, created by this command, so that its contexts point to a reachable member")
 	return c
 }
 
@@ -107,7 +106,7 @@ func (k kubeconfig) write(ctx context.Context, out, notes io.Writer) error {
 	if lacking := withoutServerNames(ctx, members, authority); len(lacking) > 0 {
 		made.unnamed = true
 		fmt.Fprintf(notes, "%s: older than this tripodctl. Until all members are upgraded and the kubeconfig is refreshed, "+
-			"kubectl before version 1.36 does in the hub what --raw is asked of a cluster\n", strings.Join(lacking, ", "))
+			"kubectl before version 1.36 sends --raw requests to the hub instead of the cluster\n", strings.Join(lacking, ", "))
 	}
 	encoded, err := made.config()
 	if err != nil {
@@ -161,7 +160,7 @@ func (k kubeconfig) members(ctx context.Context, notes io.Writer) ([]hubconn.Mem
 	if configErr != nil {
 		return nil, configErr
 	}
-	fmt.Fprintf(notes, "the hub does not say which members it has (%v): writing those that are known here\n", hubconn.PlainError(err))
+	fmt.Fprintf(notes, "could not read the hub's list of members (%v): using the locally known members\n", hubconn.PlainError(err))
 	if members := k.conn.KnownMembers(); len(members) > 0 {
 		return members, nil
 	}

@@ -38,7 +38,7 @@ func (k kubeconfig) refreshFile(ctx context.Context, out io.Writer) error {
 	case err != nil:
 		return err
 	case all == 0:
-		return fmt.Errorf("%s does not say which members the hub has: make it anew with tripodctl kubeconfig", k.refresh)
+		return fmt.Errorf("%s does not list the hub members: re-create it with tripodctl kubeconfig", k.refresh)
 	case changed == 0:
 		fmt.Fprintf(out, "%s leads to a member that answers\n", k.refresh)
 		return nil

@@ -39,31 +39,33 @@ func NewUserCertificateCommand(conn *hubconn.Connection) *cobra.Command {
 	var u userCertificate
 	c := &cobra.Command{
 		Use:   "user-certificate NAME --out KUBECONFIG",
-		Short: "Ask for the certificate of a person, and write a kubeconfig with it",
-		Long: `Ask for the client certificate of a person, and write a kubeconfig with it.
+		Short: "Request a client certificate for a user, and write a kubeconfig with it",
+		Long: `Request a client certificate for a user, and write a kubeconfig with it.
 
-The hub signs when somebody has approved the request: "kubectl certificate approve
-NAME", or --approve for who may do both. That says who the person is, and nothing
-about what they may: bind roles to the name or to a group. The key never leaves
-KUBECONFIG. A certificate ends when its time is over; until then take the rights
-away to lock somebody out.`,
-		Args: cobra.ExactArgs(1),
+The hub signs the certificate after someone approves the request with "kubectl certificate approve
+NAME". If you have permission to approve it yourself, use --approve. The certificate only identifies
+the user. To grant permissions, bind roles to the user or to a group.
+
+The private key is stored only in KUBECONFIG. A certificate cannot be revoked. To lock a user out
+before it expires, remove the user's permissions.`,
+		Example: "  tripodctl user-certificate alice --group sre --out alice.kubeconfig --approve",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			u.name = args[0]
 			return u.run(cmd, conn)
 		},
 	}
-	c.Flags().StringSliceVar(&u.groups, "group", nil, "group of the person; may be repeated")
+	c.Flags().StringSliceVar(&u.groups, "group", nil, "a group of the user; may be repeated")
 	c.Flags().StringVar(&u.out, "out", "", "the kubeconfig to write, a new file (required)")
-	c.Flags().DurationVar(&u.valid, "valid", 30*24*time.Hour, "how long, at most a year")
-	c.Flags().BoolVar(&u.approve, "approve", false, "approve the request at once, in your own name")
+	c.Flags().DurationVar(&u.valid, "valid", 30*24*time.Hour, "how long the certificate is valid, at most one year")
+	c.Flags().BoolVar(&u.approve, "approve", false, "approve the request immediately, as yourself")
 	_ = c.MarkFlagRequired("out") // the flag exists
 	return c
 }
 
 func (u userCertificate) run(cmd *cobra.Command, conn *hubconn.Connection) error {
 	if _, err := os.Stat(u.out); err == nil {
-		return fmt.Errorf("%s is there already: name a new file", u.out)
+		return fmt.Errorf("%s already exists: choose a new file name", u.out)
 	}
 	config, err := conn.RESTConfig()
 	if err != nil {

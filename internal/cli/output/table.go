@@ -1,18 +1,16 @@
-// Package output prints tables and JSON, and makes users' text safe for a terminal.
+// Package output implements the flags --output and --watch, prints tables, and makes users' text safe for a terminal.
 package output
 
 import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
 	"github.com/dustin/go-humanize"
-	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -22,19 +20,12 @@ import (
 	"k8s.io/cli-runtime/pkg/printers"
 )
 
-// Flag declares -o with a command's formats. The first is the default.
-func Flag(c *cobra.Command, output *string, formats ...string) {
-	c.Flags().StringVarP(output, "output", "o", formats[0], "one of "+strings.Join(formats, ", "))
-	c.PreRunE = func(*cobra.Command, []string) error {
-		if !slices.Contains(formats, *output) {
-			return fmt.Errorf("unknown output format %q: use one of %s", *output, strings.Join(formats, ", "))
-		}
-		return nil
-	}
-}
-
 // Table writes rows in kubectl's layout.
 func Table(w io.Writer, header []string, rows [][]string) error {
+	if s, ok := w.(*snapshot); ok {
+		s.rememberTable(header, rows)
+		w = &s.text
+	}
 	tw := printers.GetNewTabWriter(w)
 	fmt.Fprintln(tw, strings.Join(header, "\t"))
 	for _, r := range rows {
@@ -48,7 +39,11 @@ func Table(w io.Writer, header []string, rows [][]string) error {
 	return tw.Flush()
 }
 
+// JSON writes v as JSON. If w is the output of a command that was given -o yaml or -o jsonpath, it uses that format instead.
 func JSON(w io.Writer, v any) error {
+	if f, ok := w.(formatted); ok {
+		return f.print(v)
+	}
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
 	return e.Encode(v)

@@ -22,12 +22,16 @@ func NewExplainCommand(conn *hubconn.Connection) *cobra.Command {
 	var format, namespace, file string
 	c := &cobra.Command{
 		Use:   "placement [NAMESPACE/]NAME",
-		Short: "Say what became of each object in each cluster, or what a change would do",
-		Long: `Say why each cluster was chosen or not, and of each object there whether it is sent,
-applied and healthy in its present version, or what is missing.
+		Short: "Show the status of a placement's objects in each cluster, or preview a change",
+		Long: `Show the status of a placement's objects in each cluster, or preview a change.
 
-With --diff, say what would be made, changed, deleted and left in each cluster if FILE
-were applied. FILE has the placement, templates, or both. Nothing is changed.`,
+The output shows why each cluster was or was not selected. For each object, it shows whether the
+current version was sent, was applied and is healthy, or what is missing.
+
+--diff shows what would be created, changed, deleted and left behind in each cluster if you applied
+FILE. FILE contains the placement, templates, or both. Nothing is changed.`,
+		Example: `  tripodctl explain placement shop -n shop
+  tripodctl explain placement shop/shop --diff changed.yaml`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key := client.ObjectKey{Namespace: namespace, Name: args[0]}
@@ -47,10 +51,14 @@ were applied. FILE has the placement, templates, or both. Nothing is changed.`,
 			return printExplanation(cmd.OutOrStdout(), e)
 		},
 	}
-	c.Flags().StringVarP(&namespace, "namespace", "n", metav1.NamespaceDefault, "of the placement")
+	c.Flags().StringVarP(&namespace, "namespace", "n", metav1.NamespaceDefault, "namespace of the placement")
 	c.Flags().StringVar(&file, "diff", "", "a `FILE` of changed manifests; - is standard input")
 	output.Flag(c, &format, "table", "json")
-	parent := &cobra.Command{Use: "explain", Short: "Say what the hub has made of an object, and why"}
+	parent := &cobra.Command{
+		Use:     "explain",
+		Short:   "Explain the hub's decisions about an object",
+		Example: "  tripodctl explain placement shop/shop",
+	}
 	parent.AddCommand(c)
 	return parent
 }
@@ -65,7 +73,7 @@ func getExplanation(ctx context.Context, c *hubconn.Connection, key client.Objec
 		return nil, fmt.Errorf("placement %s: %w", key, err)
 	}
 	if answer.Kind != "" {
-		return nil, fmt.Errorf("the hub member has not heard of placement %s yet, or is too old to explain it: ask again, or upgrade the hub", key)
+		return nil, fmt.Errorf("the hub member has not loaded placement %s yet, or its version cannot explain placements: try again, or upgrade the hub", key)
 	}
 	return &answer.Placement, nil
 }

@@ -25,13 +25,16 @@ func NewLeftBehindCommand(conn *hubconn.Connection) *cobra.Command {
 	var format, namespace string
 	c := &cobra.Command{
 		Use:   "left-behind",
-		Short: "List what placements have left in clusters, and how to delete it",
-		Long: `List the objects in all clusters that Tripod has made or adopted and that no
-placement places any more: claims with their data, and what was to be kept. A
-placement that selects their templates again goes on with them.
+		Short: "List objects that placements have left in clusters, and how to delete them",
+		Long: `List objects that placements have left in clusters, and how to delete them.
 
-What is listed is what the hub's view shows, and what you may read.`,
-		Args: cobra.NoArgs,
+These are objects that Tripod created or adopted, and that no placement selects any more, such as
+PersistentVolumeClaims and objects that were marked to be kept. If a placement selects their
+templates again, it reuses them.
+
+The list comes from the hub's cache of the clusters, and includes only objects that you may read.`,
+		Example: "  tripodctl left-behind -n shop",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			config, err := conn.RESTConfig()
 			if err != nil {
@@ -50,7 +53,7 @@ What is listed is what the hub's view shows, and what you may read.`,
 				return err
 			}
 			if len(hidden) > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "not looked at, because you may not list them: %s\n", output.FirstNames(hidden))
+				fmt.Fprintf(cmd.ErrOrStderr(), "skipped, because you may not list them: %s\n", output.FirstNames(hidden))
 			}
 			left := known.leftBehind(objects)
 			if format == "json" {
@@ -67,7 +70,7 @@ What is listed is what the hub's view shows, and what you may read.`,
 			return output.Table(cmd.OutOrStdout(), []string{"CLUSTER", "NAMESPACE", "KIND", "NAME", "PLACED-BY", "TO-DELETE-IT"}, rows)
 		},
 	}
-	c.Flags().StringVarP(&namespace, "namespace", "n", "", "only of this namespace")
+	c.Flags().StringVarP(&namespace, "namespace", "n", "", "show only this namespace")
 	output.Flag(c, &format, "table", "json")
 	return c
 }
@@ -99,7 +102,7 @@ func readPlaced(ctx context.Context, api client.Client, namespace string) (place
 	known := placedSet{objects: map[placedObject]bool{}}
 	var placements v1alpha1.PlacementList
 	if err := api.List(ctx, &placements, client.InNamespace(namespace)); err != nil {
-		return known, fmt.Errorf("list placements: %w; of one namespace: -n NAMESPACE", err)
+		return known, fmt.Errorf("list placements: %w; use -n NAMESPACE to list only one namespace", err)
 	}
 	var more v1alpha1.PlacementSliceList
 	unlisted := api.List(ctx, &more, client.InNamespace(v1alpha1.NamespaceSystem))

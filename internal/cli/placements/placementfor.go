@@ -19,9 +19,11 @@ func NewPlacementForCommand(conn *hubconn.Connection) *cobra.Command {
 	var clusters v1alpha1.ClusterSelector
 	c := &cobra.Command{
 		Use:   "placement-for NAME -f FILE",
-		Short: "Print the placements that bring a release to clusters",
-		Long: `Print one Placement for each namespace of the objects in FILE, which selects them by
-name. Objects of the whole cluster go with the namespace that has most objects.
+		Short: "Generate the Placements that deploy a set of manifests to clusters",
+		Long: `Generate the Placements that deploy a set of manifests to clusters.
+
+The command prints one Placement for each namespace in FILE, which selects that namespace's objects
+by name. Cluster-scoped objects go into the Placement of the namespace with the most objects.
 Nothing is changed.`,
 		Example: "  helm template shop ./chart -n shop --include-crds | tripodctl placement-for shop -n shop -f - | kubectl --context hub apply -f -",
 		Args:    cobra.ExactArgs(1),
@@ -49,7 +51,7 @@ Nothing is changed.`,
 		},
 	}
 	c.Flags().StringVarP(&file, "filename", "f", "", "manifests as YAML or JSON; - is standard input")
-	c.Flags().StringVarP(&namespace, "namespace", "n", metav1.NamespaceDefault, "of the objects that name none")
+	c.Flags().StringVarP(&namespace, "namespace", "n", metav1.NamespaceDefault, "namespace for objects that do not specify one")
 	c.Flags().StringSliceVar(&clusters.Names, "cluster", nil, "only these clusters")
 	c.Flags().StringSliceVar(&clusters.Regions, "region", nil, "only the clusters of these regions")
 	_ = c.MarkFlagRequired("filename") // the flag exists

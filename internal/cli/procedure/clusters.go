@@ -23,7 +23,7 @@ func NewClient(config *rest.Config) (client.Client, error) {
 	return kinds.NewClient(config)
 }
 
-// Gateway leads through the hub to one cluster, with the caller's own rights.
+// Gateway leads through the hub to one cluster, with the caller's own permissions.
 func Gateway(hub *rest.Config, cluster string) *rest.Config {
 	config := rest.CopyConfig(hub)
 	config.Host += "/clusters/" + cluster

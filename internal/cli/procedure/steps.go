@@ -18,7 +18,7 @@ import (
 // Steps are the changes of one procedure, in their order.
 type Steps struct {
 	steps []step
-	// notes say what stays, and what a person does next.
+	// notes say what stays, and what the user does next.
 	notes []string
 }
 
@@ -64,7 +64,7 @@ func (s *Steps) Run(ctx context.Context, out io.Writer, limit time.Duration) err
 		err := step.do(bounded)
 		cancel()
 		if err != nil {
-			return fmt.Errorf("step %d failed: %w; the same command goes on from here", i+1, err)
+			return fmt.Errorf("step %d failed: %w; run the same command again to resume from this step", i+1, err)
 		}
 	}
 	s.printNotes(out)

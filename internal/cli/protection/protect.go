@@ -16,20 +16,28 @@ import (
 	"tripod.dev/tripod/internal/cli/takeover"
 )
 
+const protectHelp = `Take over a running PostgreSQL StatefulSet, and add standbys in other clusters.
+
+Without --yes, the command inspects the database and prints either the unmet requirements or the
+planned steps. With --yes, it performs the steps, which restart the database once. If the command
+is interrupted, run it again.
+
+If the database does not start after the restart, or you interrupt the restart, the command rolls
+back to the original StatefulSet. --rollback abandons an unfinished takeover.
+
+-o yaml only prints the manifests for the hub, for use with kubectl or Git. Applying them does not
+affect the running database. Run the command with --yes afterwards to complete the takeover.
+To undo a completed takeover, use "tripodctl remove protection".`
+
 func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 	var r takeover.Request
 	var confirmed bool
 	var output string
 	var limit time.Duration
 	c := &cobra.Command{
-		Use:   "protect NAMESPACE/STATEFULSET --cluster CLUSTER [--to CLUSTER]",
-		Short: "Take a running PostgreSQL over in place, and give it copies in other clusters",
-		Long: `Look at a PostgreSQL that runs in a cluster's StatefulSet, and say what is missing or what
-will be done. --yes does it, at the cost of one restart; after an interruption, enter it again.
-If the database does not come up after the restart, or you interrupt the restart, the command
-rolls back to the original StatefulSet. --rollback abandons an unfinished takeover.
--o yaml prints the manifests for the hub instead, for kubectl or Git. They leave the running
-database alone: --yes then does the rest. tripodctl remove protection is the way back.`,
+		Use:     "protect NAMESPACE/STATEFULSET --cluster CLUSTER [--to CLUSTER]",
+		Short:   "Take over a running PostgreSQL StatefulSet, and add standbys in other clusters",
+		Long:    protectHelp,
 		Example: "  tripodctl protect shop/postgres --cluster north-1 --to north-2,south-1 --host db.shop.example.test",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -38,7 +46,7 @@ database alone: --yes then does the rest. tripodctl remove protection is the way
 			case r.Set.Namespace == "" || r.Set.Name == "":
 				return fmt.Errorf("%q is not NAMESPACE/STATEFULSET: `kubectl --context fleet get statefulsets -A` lists them", args[0])
 			case output != "" && (output != "yaml" || confirmed):
-				return fmt.Errorf("-o is yaml, and changes nothing: leave out -o %s, or --yes", output)
+				return fmt.Errorf("-o accepts only yaml, and cannot be combined with --yes: omit -o %s, or --yes", output)
 			}
 			if cmd.Flags().Changed("timeout") && !cmd.Flags().Changed("restart-timeout") {
 				r.RestartTimeout = limit
@@ -67,26 +75,26 @@ database alone: --yes then does the rest. tripodctl remove protection is the way
 	fs := c.Flags()
 	addTakeoverFlags(fs, &r)
 	fs.StringVarP(&output, "output", "o", "", "yaml prints the manifests")
-	fs.BoolVar(&confirmed, "yes", false, "carry the steps out; without it they are only printed")
-	fs.DurationVar(&limit, "timeout", 5*time.Minute, "the most that one step may take")
+	fs.BoolVar(&confirmed, "yes", false, "perform the steps; without this flag they are only printed")
+	fs.DurationVar(&limit, "timeout", 5*time.Minute, "timeout for each step")
 	_ = c.MarkFlagRequired("cluster") // the flag exists
 	return c
 }
 
 func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
 	fs.StringVar(&r.Cluster, "cluster", "", "the cluster in which the database runs")
-	fs.StringSliceVar(&r.To, "to", nil, "the clusters that get a copy: synchronous in the same region, asynchronous in another (default: ask on the terminal)")
+	fs.StringSliceVar(&r.To, "to", nil, "the clusters that get a standby: synchronous in the same region, asynchronous in another (default: prompt)")
 	fs.StringVar((*string)(&r.Protection), "protection", string(v1alpha1.ZeroLoss), "ZeroLoss, MaxAvailability or Asynchronous")
-	fs.StringVar(&r.Host, "host", "", "the name that leads clients to the primary, in one of the hub's zones")
-	fs.Int32Var(&r.Port, "port", 30432, "the node port of every copy")
+	fs.StringVar(&r.Host, "host", "", "the DNS name that points clients to the primary, in one of the hub's zones")
+	fs.Int32Var(&r.Port, "port", 30432, "the node port of every replica")
 	fs.StringToStringVar(&r.Addresses, "address", nil, "CLUSTER=IP at which a cluster's node ports are reached (default: one of its nodes)")
 	fs.StringVar(&r.TLSSecret, "tls-secret", "", `a Secret with the tls.crt and tls.key for clients, or "none" for a self-signed certificate`)
-	fs.StringVar(&r.GuardImage, "guard-image", "", "the image of tripod-guard (default: beside the agent's)")
-	fs.StringVar(&r.Data, "pgdata", "", "the database's folder, where the container's environment does not name it")
-	fs.StringVar(&r.Image, "image", "", "the database's image for every copy (default: the running image, pinned by its digest)")
+	fs.StringVar(&r.GuardImage, "guard-image", "", "the image of tripod-guard (default: from the same registry as the agent's image)")
+	fs.StringVar(&r.Data, "pgdata", "", "the data directory, if the container's environment does not set it")
+	fs.StringVar(&r.Image, "image", "", "the database image for every replica (default: the running image, pinned by its digest)")
 	fs.DurationVar(&r.RestartTimeout, "restart-timeout", 2*time.Minute,
 		"how long the database may take to come up under the guard before the takeover is rolled back; follows --timeout if only that is given")
 	fs.DurationVar(&r.RTO, "rto", 30*time.Second, "the application's recovery time objective; 0 declares none")
-	fs.DurationVar(&r.RPO, "rpo", time.Minute, "the application's recovery point objective if no copy is synchronous; with one it is 0")
+	fs.DurationVar(&r.RPO, "rpo", time.Minute, "the application's recovery point objective if no standby is synchronous; otherwise the RPO is 0")
 	fs.BoolVar(&r.Rollback, "rollback", false, "abandon an unfinished takeover, and restore the original StatefulSet")
 }

@@ -16,9 +16,13 @@ import (
 func NewRemoveCommand(conn *hubconn.Connection) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove",
-		Short: "Leave: take the protection from a database, a cluster from the fleet, or Tripod away",
-		Long: `Each of these commands prints its steps, and carries them out with --yes. It
-refuses what would stop a database. After an interruption, enter it again.`,
+		Short: "Remove a database's protection, a cluster, an agent or the whole hub",
+		Long: `Remove a database's protection, a cluster, an agent or the whole hub.
+
+Each subcommand prints its steps, and performs them only with --yes. It refuses to do anything that
+would stop a database. If it is interrupted, run it again.`,
+		Example: `  tripodctl remove protection shop/postgres
+  tripodctl remove cluster south-1 --yes`,
 	}
 	atHub := func(prepare func(context.Context, *removal.Hub, []string) (*removal.Steps, error)) prepareFunc {
 		return func(ctx context.Context, args []string) (*removal.Steps, error) {
@@ -30,7 +34,7 @@ refuses what would stop a database. After an interruption, enter it again.`,
 		}
 	}
 	c.AddCommand(
-		removalCommand("protection NAMESPACE/DATASET", "Let a database go on as a plain PostgreSQL in its primary's cluster", 1,
+		removalCommand("protection NAMESPACE/DATASET", "Turn a protected database back into a plain PostgreSQL in its primary's cluster", 1,
 			atHub(func(ctx context.Context, hub *removal.Hub, args []string) (*removal.Steps, error) {
 				namespace, name, _ := strings.Cut(args[0], "/")
 				if namespace == "" || name == "" {
@@ -38,11 +42,11 @@ refuses what would stop a database. After an interruption, enter it again.`,
 				}
 				return hub.Protection(ctx, client.ObjectKey{Namespace: namespace, Name: name})
 			})),
-		removalCommand("cluster CLUSTER", "Take a cluster out of the fleet; its workloads go on", 1,
+		removalCommand("cluster CLUSTER", "Remove a cluster from the fleet, and leave its workloads running", 1,
 			atHub(func(ctx context.Context, hub *removal.Hub, args []string) (*removal.Steps, error) {
 				return hub.Cluster(ctx, args[0])
 			})),
-		removalCommand("hub", "Take every cluster out of the fleet, so that the hub's members can be erased", 0,
+		removalCommand("hub", "Remove every cluster from the fleet, so that the hub members can be erased", 0,
 			atHub(func(ctx context.Context, hub *removal.Hub, _ []string) (*removal.Steps, error) { return hub.Fleet(ctx) })),
 		newRemoveAgentCommand(conn),
 	)
@@ -51,7 +55,7 @@ refuses what would stop a database. After an interruption, enter it again.`,
 
 func newRemoveAgentCommand(conn *hubconn.Connection) *cobra.Command {
 	var namespace string
-	c := removalCommand("agent --context CONTEXT", "Take Tripod out of a cluster that has left the fleet; the hub is not asked", 0,
+	c := removalCommand("agent --context CONTEXT", "Uninstall Tripod from a cluster that has left the fleet, without contacting the hub", 0,
 		func(ctx context.Context, _ []string) (*removal.Steps, error) {
 			config, err := conn.ClusterConfig()
 			if err != nil {
@@ -67,10 +71,12 @@ func newRemoveAgentCommand(conn *hubconn.Connection) *cobra.Command {
 type prepareFunc func(ctx context.Context, args []string) (*removal.Steps, error)
 
 func removalCommand(use, short string, arguments int, prepare prepareFunc) *cobra.Command {
+	example := strings.NewReplacer("NAMESPACE/DATASET", "shop/postgres", "CLUSTER", "south-1", "CONTEXT", "south-1").Replace(use)
 	var confirmed bool
 	var limit time.Duration
 	c := &cobra.Command{
 		Use: use, Short: short, Args: cobra.ExactArgs(arguments),
+		Example: "  tripodctl remove " + example + "\n  tripodctl remove " + example + " --yes",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			steps, err := prepare(cmd.Context(), args)
 			if err != nil {
@@ -83,8 +89,8 @@ func removalCommand(use, short string, arguments int, prepare prepareFunc) *cobr
 			return steps.Run(cmd.Context(), cmd.OutOrStdout(), limit)
 		},
 	}
-	c.Flags().BoolVar(&confirmed, "yes", false, "carry the steps out; without it they are only printed")
-	c.Flags().DurationVar(&limit, "timeout", 5*time.Minute, "the most that one step may take")
+	c.Flags().BoolVar(&confirmed, "yes", false, "perform the steps; without this flag they are only printed")
+	c.Flags().DurationVar(&limit, "timeout", 5*time.Minute, "timeout for each step")
 	return c
 }
 

@@ -68,7 +68,7 @@ func (a *agent) prepare(ctx context.Context, s *Steps) error {
 		return err
 	}
 	if len(found.marked) > 0 {
-		s.Add(a.unmarkAll, "take Tripod's labels and annotations from %d objects, which stay and are not restarted", len(found.marked))
+		s.Add(a.unmarkAll, "remove Tripod's labels and annotations from %d objects, without deleting or restarting them", len(found.marked))
 	}
 	if len(found.own) > 0 {
 		slices.Reverse(found.own) // Helm's Secrets before the Deployment that names them
@@ -79,7 +79,7 @@ func (a *agent) prepare(ctx context.Context, s *Steps) error {
 	switch {
 	case err != nil:
 	case len(found.tenants) > 0:
-		s.Note("Namespace %s stays, for objects that are not the agent's:%s", a.namespace, listed(found.tenants))
+		s.Note("Namespace %s is kept, because it contains objects that do not belong to the agent:%s", a.namespace, listed(found.tenants))
 	case a.namespace == v1alpha1.NamespaceSystem || namespace.Labels["app.kubernetes.io/name"] == agentName:
 		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, &namespace) }, "delete namespace %s", a.namespace)
 	}
@@ -103,7 +103,7 @@ func (a *agent) stopFormerCopies(ctx context.Context, s *Steps) error {
 		err := a.api.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: secret}, &corev1.Secret{})
 		if err == nil {
 			err = fmt.Errorf("StatefulSet %s/%s runs a database that needs the agent. First `tripodctl remove protection %[1]s/%[3]s`, or `tripodctl remove cluster`. "+
-				"If the cluster was away when it left the fleet: kubectl -n %[1]s scale statefulset %[2]s --replicas=0",
+				"If the cluster was disconnected when it left the fleet: kubectl -n %[1]s scale statefulset %[2]s --replicas=0",
 				set.Namespace, set.Name, strings.TrimPrefix(secret, v1alpha1.GuardSecretPrefix))
 		}
 		if !apierrors.IsNotFound(err) {
@@ -117,7 +117,7 @@ func (a *agent) stopFormerCopies(ctx context.Context, s *Steps) error {
 				set.Spec.Replicas = new(int32(0))
 				return nil
 			})
-		}, "scale StatefulSet %s/%s, a former copy of a dataset, to 0; its volume stays", set.Namespace, set.Name)
+		}, "scale StatefulSet %s/%s, a former replica of a dataset, to 0; its volume is kept", set.Namespace, set.Name)
 	}
 	return errors.Join(refusals...)
 }
@@ -130,14 +130,14 @@ func (a *agent) stop(ctx context.Context, s *Steps) error {
 	}
 	for _, d := range agents.Items {
 		if d.Namespace != a.namespace {
-			return fmt.Errorf("an agent runs in namespace %s: give --namespace %[1]s. If that agent is another fleet's and stays, "+
-				"it needs the roles and marks: delete only namespace %s", d.Namespace, a.namespace)
+			return fmt.Errorf("an agent runs in namespace %s: give --namespace %[1]s. If that agent belongs to another fleet and must keep running, "+
+				"it needs the roles, labels and annotations: delete only namespace %s", d.Namespace, a.namespace)
 		}
 		bounded, cancel := context.WithTimeout(ctx, unreadyWithin)
 		err := procedure.AwaitObject(bounded, a.api, &d, "the agent has no session", func() bool { return d.Status.ReadyReplicas == 0 })
 		cancel()
 		if err != nil {
-			return errors.New("the agent has a session with its hub, so the cluster is in a fleet. First: tripodctl remove cluster CLUSTER")
+			return errors.New("the agent is connected to its hub, so the cluster is still in a fleet. First: tripodctl remove cluster CLUSTER")
 		}
 		a.release = client.ObjectKey{Namespace: d.Annotations["meta.helm.sh/release-namespace"], Name: d.Annotations["meta.helm.sh/release-name"]}
 		s.AddFirst("stop the agent", func(ctx context.Context) error {

@@ -35,7 +35,7 @@ func (h *Hub) Cluster(ctx context.Context, name string) (*Steps, error) {
 		if d.Member(name) != nil || slices.Contains(d.Status.FormerMembers, name) {
 			refusals = append(refusals, needsCopy(&d, name))
 			s.Add(func(ctx context.Context) error { return h.dropCopy(ctx, &d, &cluster) },
-				"take the copy in %s out of Dataset %s/%s; its volume stays", name, d.Namespace, d.Name)
+				"remove the replica in %s from Dataset %s/%s; its volume is kept", name, d.Namespace, d.Name)
 		}
 	}
 	for _, g := range services.Items {
@@ -60,7 +60,7 @@ func (h *Hub) Fleet(ctx context.Context) (*Steps, error) {
 		h.deleteCluster(s, &cluster)
 	}
 	for _, g := range services.Items {
-		s.Note("The name %s ends with the hub's members: enter %v for it in your own DNS.", g.Spec.Host, g.Status.Answers)
+		s.Note("The name %s stops resolving when the hub members stop: point it to %v in your own DNS.", g.Spec.Host, g.Status.Answers)
 	}
 	s.Note("Next, for each cluster: %s\nLast, on each member's machine: stop tripod-hub, then tripod-hub erase --config FILE", removeAgent)
 	return s, errors.Join(refusals...)
@@ -78,7 +78,7 @@ func needsCopy(d *v1alpha1.Dataset, cluster string) error {
 			"or keep it there by `tripodctl remove protection %[2]s/%[3]s`", cluster, d.Namespace, d.Name)
 	case d.Spec.Protection == v1alpha1.ZeroLoss && (m.Link != v1alpha1.LinkAsynchronous || slices.Contains(d.Status.SyncSet, cluster)) &&
 		!slices.ContainsFunc(d.Status.LastingSyncSet(), otherStandby):
-		return fmt.Errorf("%s has the last synchronous standby of dataset %s/%s, which promises ZeroLoss. First give another copy `link: Synchronous`, "+
+		return fmt.Errorf("%s has the last synchronous standby of dataset %s/%s, which requires ZeroLoss. First give another replica `link: Synchronous`, "+
 			"or choose another protection: kubectl --context hub -n %[2]s edit dset %[3]s", cluster, d.Namespace, d.Name)
 	}
 	return nil
@@ -87,7 +87,7 @@ func needsCopy(d *v1alpha1.Dataset, cluster string) error {
 func steady(d *v1alpha1.Dataset) error {
 	switch {
 	case d.Status.Run != "":
-		return fmt.Errorf("a run moves dataset %s/%s. First let it end: tripodctl run %s -w", d.Namespace, d.Name, d.Status.Run)
+		return fmt.Errorf("a run is moving dataset %s/%s. Wait until it ends: tripodctl run %s -w", d.Namespace, d.Name, d.Status.Run)
 	case d.Status.Phase != v1alpha1.DatasetSteady:
 		return fmt.Errorf("dataset %s/%s has no primary: `tripodctl apps` says why", d.Namespace, d.Name)
 	}
@@ -116,7 +116,7 @@ func (h *Hub) dropCopy(ctx context.Context, d *v1alpha1.Dataset, cluster *v1alph
 
 // awaitSyncSet returns when the primary waits for no copy that spec.members has lost.
 func (h *Hub) awaitSyncSet(ctx context.Context, d *v1alpha1.Dataset) error {
-	return procedure.AwaitObject(ctx, h.api, d, "the primary waits for no removed copy (`tripodctl apps` says how it is)", func() bool {
+	return procedure.AwaitObject(ctx, h.api, d, "the primary no longer waits for a removed replica (see `tripodctl apps`)", func() bool {
 		awaited := slices.Concat(d.Status.SyncTarget, d.Status.Quorum.Members())
 		for _, m := range d.Status.Members {
 			if m.Cluster == d.Status.Primary {
@@ -143,7 +143,7 @@ func (h *Hub) dropEndpoints(s *Steps, g *v1alpha1.GlobalService, goes func(v1alp
 			g.Spec.Endpoints = slices.DeleteFunc(g.Spec.Endpoints, goes)
 			return nil
 		})
-	}, "take the endpoints %v out of GlobalService %s/%s", addresses, g.Namespace, g.Name)
+	}, "remove the endpoints %v from GlobalService %s/%s", addresses, g.Namespace, g.Name)
 }
 
 func (h *Hub) deleteCluster(s *Steps, cluster *v1alpha1.Cluster) {
@@ -159,5 +159,5 @@ func (h *Hub) deleteCluster(s *Steps, cluster *v1alpha1.Cluster) {
 			return err
 		}
 		return procedure.DeleteAndAwait(ctx, h.api, cluster)
-	}, "delete Cluster %s and its join tokens; what was placed there goes on running", cluster.Name)
+	}, "delete Cluster %s and its join tokens; workloads placed there keep running", cluster.Name)
 }

@@ -13,7 +13,7 @@ import (
 // Steps are the changes of one removal.
 type Steps = procedure.Steps
 
-// Hub is the hub's API, and its clusters' through the gateway, with the caller's own rights.
+// Hub is the hub's API, and its clusters' through the gateway, with the caller's own permissions.
 type Hub struct {
 	api    client.Client
 	config *rest.Config

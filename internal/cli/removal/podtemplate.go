@@ -73,20 +73,20 @@ func unguard(pod *corev1.PodSpec, epoch int64, plain unguarded.Database) {
 }
 
 // dropGuard takes the guard's init containers out of a pod whose volume was released, and the
-// volume that carried the program.
+// volume that held the guard's binary.
 func dropGuard(pod *corev1.PodSpec) {
 	release := guardWith("release", pod.InitContainers).DeepCopy()
 	if release == nil {
 		return
 	}
-	folder := path.Dir(release.Command[0])
+	directory := path.Dir(release.Command[0])
 	pod.InitContainers = slices.DeleteFunc(pod.InitContainers, func(c corev1.Container) bool {
 		command := commandOf(&c) // the guard may be the image's entrypoint
 		i := slices.Index(command, "install")
-		return c.Name == releaseContainer || i >= 0 && i == len(command)-2 && slices.Contains([]string{folder, release.Command[0]}, path.Clean(command[i+1]))
+		return c.Name == releaseContainer || i >= 0 && i == len(command)-2 && slices.Contains([]string{directory, release.Command[0]}, path.Clean(command[i+1]))
 	})
 	for _, mount := range release.VolumeMounts {
-		if path.Clean(mount.MountPath) == folder && slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool {
+		if path.Clean(mount.MountPath) == directory && slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool {
 			return v.Name == mount.Name && v.EmptyDir != nil
 		}) {
 			dropVolume(pod, mount.Name)

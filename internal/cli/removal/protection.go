@@ -33,7 +33,7 @@ type database struct {
 	// there is the primary's cluster, with the StatefulSet set.
 	there client.Client
 	set   appsv1.StatefulSet
-	// placement is nil for a StatefulSet that people keep in the cluster themselves.
+	// placement is nil for a StatefulSet that users manage directly in the cluster.
 	placement *v1alpha1.Placement
 	plain     unguarded.Database
 }
@@ -48,23 +48,23 @@ func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, err
 		return nil, err
 	}
 	s := &Steps{}
-	s.Add(db.dropStandbys, "keep only the copy in %s in Dataset %s: no failover is possible from then on", db.primary, key)
+	s.Add(db.dropStandbys, "keep only the replica in %s in Dataset %s; failover is no longer possible after this step", db.primary, key)
 	if db.placement != nil {
 		s.Add(db.stopStandbys, "scale StatefulSet %s to 0 in the other clusters, by an override in Placement %s", db.set.Name, db.placement.Name)
 	} else {
 		s.Note("No placement runs the standbys: stop them yourself.")
 	}
 	s.Add(db.restartPlain, "restart pod %s as a plain PostgreSQL, without Tripod's roles, slots and files: clients have to connect again", db.pod().Name)
-	s.Add(db.dropGuard, "take the guard out of StatefulSet %s, without another restart", db.set.Name)
+	s.Add(db.dropGuard, "remove the guard from StatefulSet %s, without another restart", db.set.Name)
 	if err := errors.Join(db.removeBudget(ctx, s), db.leaveApplications(ctx, s)); err != nil {
 		return nil, err
 	}
 	s.Add(db.deleteDataset, "delete Dataset %s; the agents delete its guards' Secrets", key)
-	s.Note("The standbys' volumes hold outdated copies: they are yours to delete.")
+	s.Note("The standbys' volumes contain outdated data. Delete them when you no longer need them.")
 	if takeover.TookOver(&db.set) {
-		s.Note("The database returns to its own folder, command and configuration files: the Dataset's parameters end, and ALTER SYSTEM stays.")
+		s.Note("The database returns to its original directory, command and configuration files. The Dataset's parameters no longer apply; ALTER SYSTEM settings do.")
 	}
-	s.Note("If Git has these objects, stop their syncing first and copy the changes there: the old StatefulSet does not start the database.")
+	s.Note("If these objects are in Git, first stop syncing them, and copy the changes to Git. The old StatefulSet can no longer start the database.")
 	return s, nil
 }
 
@@ -102,7 +102,7 @@ func (db *database) askGuard(ctx context.Context) error {
 	pod := db.pod()
 	if guardWith("run", db.set.Spec.Template.Spec.Containers) == nil {
 		if guardVolume(&db.set.Spec.Template.Spec) != nil || len(db.dataset.Spec.Members) > 1 {
-			return fmt.Errorf("StatefulSet %s has no container with the command `tripod-guard run`: write it so, without a shell around it", db.set.Name)
+			return fmt.Errorf("StatefulSet %s has no container with the command `tripod-guard run`: use that command directly, without a shell wrapper", db.set.Name)
 		}
 		return nil // an earlier attempt has come so far
 	}
@@ -111,11 +111,11 @@ func (db *database) askGuard(ctx context.Context) error {
 	}
 	c := guardWith("run", pod.Spec.Containers)
 	if c == nil || pod.Labels[appsv1.StatefulSetRevisionLabel] != db.set.Status.UpdateRevision {
-		return fmt.Errorf("pod %s has not run its StatefulSet's present template yet. First let the rollout end: tripodctl apps", pod.Name)
+		return fmt.Errorf("pod %s does not run its StatefulSet's current template yet. Wait until the rollout ends: tripodctl apps", pod.Name)
 	}
 	out, err := procedure.Exec(ctx, db.hub.config, db.primary, client.ObjectKeyFromObject(pod), c.Name, append(releaseCommand(c, db.epoch), "--check"))
 	if err != nil {
-		return fmt.Errorf("ask the guard, which must be of this version: %w", err)
+		return fmt.Errorf("query the guard, which must have the same version as tripodctl: %w", err)
 	}
 	return json.Unmarshal(out, &db.plain)
 }
@@ -145,7 +145,7 @@ func (db *database) dropStandbys(ctx context.Context) error {
 	return db.unmoved()
 }
 
-// stopStandbys takes nothing else from their clusters: clients there may need the credentials.
+// stopStandbys removes nothing else from their clusters, because clients there may need the credentials.
 func (db *database) stopStandbys(ctx context.Context) error {
 	p := db.placement
 	return procedure.Edit(ctx, db.hub.api, p, func() error {
@@ -170,7 +170,7 @@ func (db *database) stopStandbys(ctx context.Context) error {
 	})
 }
 
-// editTemplate changes the StatefulSet where people keep it, and waits until the primary's cluster
+// editTemplate changes the StatefulSet where users manage it, and waits until the primary's cluster
 // has the change. No pod is replaced.
 func (db *database) editTemplate(ctx context.Context, change func(*appsv1.StatefulSet) error) error {
 	home, set := db.there, db.set.DeepCopy()
@@ -272,7 +272,7 @@ func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
 				app.Spec.Datasets = slices.DeleteFunc(app.Spec.Datasets, func(d string) bool { return d == name })
 				return nil
 			})
-		}, "take the dataset out of Application %s", app.Name)
+		}, "remove the dataset from Application %s", app.Name)
 	}
 	return err
 }

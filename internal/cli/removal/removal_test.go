@@ -87,7 +87,7 @@ func TestTheGuardStaysUntilNoOtherCopyCounts(t *testing.T) {
 		db := &database{hub: &Hub{api: serving(ledgerDataset())}, dataset: *ledgerDataset(), primary: "b"}
 		refused(t, db.dropStandbys(ctx), "has moved from b to a")
 		db.primary, db.epoch = "a", 1
-		refused(t, db.dropStandbys(ctx), "waits for no removed copy")
+		refused(t, db.dropStandbys(ctx), "no longer waits for a removed replica")
 	})
 }
 
@@ -145,7 +145,7 @@ func TestTheAgentGoesAndTheUsersObjectsStay(t *testing.T) {
 			corev1.SchemeGroupVersion.WithKind("Secret"), appsv1.SchemeGroupVersion.WithKind("Deployment"), appsv1.SchemeGroupVersion.WithKind("StatefulSet")}}
 		refused(t, a.prepare(ctx, &Steps{}), "runs a database that needs the agent")
 		refused(t, a.api.Delete(ctx, certificate), "")
-		refused(t, a.prepare(ctx, &Steps{}), "the cluster is in a fleet")
+		refused(t, a.prepare(ctx, &Steps{}), "the cluster is still in a fleet")
 		running.Status.ReadyReplicas = 0
 		refused(t, a.api.Status().Update(ctx, running), "")
 

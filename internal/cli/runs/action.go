@@ -23,34 +23,35 @@ type action struct {
 
 func actions() []action {
 	return []action{{
-		step: v1alpha1.StepPause, call: hubconn.API.PauseRun, short: "Pause a run that is under way",
-		long: `Pause a run that is under way.
+		step: v1alpha1.StepPause, call: hubconn.API.PauseRun, short: "Pause a run that is in progress",
+		long: `Pause a run that is in progress.
 
-Nothing new is begun until "tripodctl run resume". The run of a plan lets the
-applications that are under way arrive. A switchover that keeps writes closed is
-not paused: it arrives or returns within its limit. A failover that has fenced the
-old primary is paused all the same, and nobody serves meanwhile. A paused run that
-has changed nothing ends when its source is lost, and holds up no failover.`,
+The run starts no new step until "tripodctl run resume". In a plan's run, applications that are
+already moving finish their move. A switchover that is blocking writes is not paused: it completes
+or rolls back within its pause limit. A failover that has fenced the old primary is paused, and the
+database is unavailable until you resume it. If the source fails before a paused run has changed
+anything, the run ends and does not block a failover.`,
 	}, {
-		step: v1alpha1.StepResume, call: hubconn.API.ResumeRun, short: "Let a paused run go on",
-		long: `Let a paused run go on.
+		step: v1alpha1.StepResume, call: hubconn.API.ResumeRun, short: "Resume a paused run",
+		long: `Resume a paused run.
 
-The requester or one approver resumes what a person has paused, the run of a plan,
-and an order that a hook has stopped before any change. Any other pause takes the
-approvals of other people. "tripodctl run NAME" names them.`,
+The requester or one approver can resume a run that a user has paused, a plan's run, or a requested
+run that a hook paused before it changed anything. Any other pause requires approvals from other
+users. "tripodctl run RUN" lists them.`,
 	}}
 }
 
 func newActionCommand(conn *hubconn.Connection, s action) *cobra.Command {
 	var comment string
 	c := &cobra.Command{
-		Use: s.step + " NAME", Short: s.short, Long: s.long, Args: cobra.ExactArgs(1),
+		Use: s.step + " RUN", Short: s.short, Long: s.long, Args: cobra.ExactArgs(1),
+		Example: "  tripodctl run " + s.step + " pay.ledger.7",
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			_, err := s.send(cmd.Context(), api, cmd.OutOrStdout(), &hubv1.SteerRunRequest{Name: hubconn.RunName(args[0]), Comment: comment})
 			return err
 		}),
 	}
-	c.Flags().StringVar(&comment, "comment", "", "why, for the evidence")
+	c.Flags().StringVar(&comment, "comment", "", "a comment to record in the run's evidence")
 	return c
 }
 
@@ -60,12 +61,15 @@ func newRetryCommand(conn *hubconn.Connection) *cobra.Command {
 	again := &request{spec: &hubv1.StartRunRequest{}}
 	var comment string
 	c := &cobra.Command{
-		Use: "retry NAME", Short: "Try again what a run could not do, and wait for the result", Args: cobra.ExactArgs(1),
-		Long: `Try again what a run could not do.
+		Use:   "retry RUN",
+		Short: "Retry the failed parts of a run, and wait for the result",
+		Long: `Retry the failed parts of a run, and wait for the result.
 
-The run of a plan tries the applications again that have failed, then those that
-they hold. A paused run of one application goes on, as with resume. One that was
-aborted is ordered again, as a new run.`,
+For a plan's run, the command retries the failed applications, and then those that they blocked.
+A paused run of one application continues, as with "resume". An aborted run is requested again as
+a new run.`,
+		Example: "  tripodctl run retry pay.ledger.7",
+		Args:    cobra.ExactArgs(1),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			run, err := api.Run(cmd.Context(), args[0])
 			switch {
@@ -89,7 +93,7 @@ aborted is ordered again, as a new run.`,
 			return again.follow(cmd, api, approval.GetRun(), hubv1.Run_COMPLETED)
 		}),
 	}
-	c.Flags().StringVar(&comment, "comment", "", "why, for the evidence")
+	c.Flags().StringVar(&comment, "comment", "", "a comment to record in the run's evidence")
 	again.waitFlags(c)
 	return c
 }
@@ -98,24 +102,26 @@ func newAbortCommand(conn *hubconn.Connection) *cobra.Command {
 	var comment string
 	var waits follower
 	c := &cobra.Command{
-		Use:   "abort NAME",
-		Short: "Abort a run that is under way, and wait until everything is as before",
-		Long: `Abort a run that is under way, and wait until everything is as before.
+		Use:   "abort RUN",
+		Short: "Abort a run, and wait until it has ended",
+		Long: `Abort a run, and wait until it has ended.
 
-A run that has changed nothing yet just ends, also when a hook has paused it. The
-abort of a failover stands until the lost cluster is heard again: the next loss is
-answered anew.
+The effect depends on the run:
 
-A switchover or failback returns to its source,
-which writes again, until its target is open; from then on only another
-switchover leads back. A failover is not undone: its source may be lost. The run
-of a plan begins nothing new, aborts the runs of its applications where that is
-possible, and waits for the others; what was moved stays where it is.
-A run's requester may abort it; others need the right to approve runs.
+  - A run that has changed nothing ends immediately, even if a hook has paused it.
+  - A switchover or failback returns to the old primary, unless the target already accepts
+    writes. After that, only another switchover moves the primary back.
+  - A failover is not rolled back, because its source may be lost. The abort stays in effect
+    until the lost cluster reconnects. Tripod then handles the next failure normally.
+  - A plan's run starts nothing new, aborts its applications' runs where possible, and waits
+    for the others. Applications that have already moved stay where they are.
 
-Exit code 2 means that the run was completed all the same, 3 and 4 that it has not
-ended at --timeout.`,
-		Args: cobra.ExactArgs(1),
+The requester of a run may abort it. Other users need permission to approve runs.
+
+Exit code 2 means that the run completed despite the abort. Exit codes 3 and 4 mean that it had
+not ended when --timeout expired.`,
+		Example: "  tripodctl run abort pay.ledger.7 --comment 'wrong target'",
+		Args:    cobra.ExactArgs(1),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			defer waits.begin(cmd)()
 			abort := action{step: v1alpha1.StepAbort, call: hubconn.API.AbortRun}
@@ -126,7 +132,7 @@ ended at --timeout.`,
 			return waits.follow(cmd, api, approval.GetRun(), hubv1.Run_ABORTED)
 		}),
 	}
-	c.Flags().StringVar(&comment, "comment", "", "why, for the evidence")
+	c.Flags().StringVar(&comment, "comment", "", "a comment to record in the run's evidence")
 	waits.flags(c)
 	return c
 }
@@ -140,7 +146,7 @@ func (s action) send(ctx context.Context, api hubconn.API, w io.Writer, request 
 // printRecorded prints whether the hub has recorded an approval or action.
 func printRecorded(api hubconn.API, w io.Writer, what string, approval *hubv1.Word, err error) error {
 	if api.MayHaveCommitted(err) {
-		return fmt.Errorf("%w whether the hub has taken the word: %w; `tripodctl run NAME` shows it", exit.ErrUnknown, err)
+		return fmt.Errorf("%w whether the hub has recorded the action: %w; check with `tripodctl run NAME`", exit.ErrUnknown, err)
 	}
 	if err == nil {
 		fmt.Fprintf(w, "%s of run %s recorded as %s by %s; see: tripodctl run %[2]s\n", what, hubconn.ObjectName(approval.GetRun().GetName()),

@@ -20,23 +20,26 @@ func NewApproveCommand(conn *hubconn.Connection) *cobra.Command {
 	var acceptLoss string
 	c := &cobra.Command{
 		Use:   "approve RUN [STEP]",
-		Short: "Approve or reject a recovery run that waits for a person",
-		Long: `Approve or reject a recovery run that waits for a person.
+		Short: "Approve or reject a recovery run that is waiting for approval",
+		Long: `Approve or reject a recovery run that is waiting for approval.
 
-The hub stamps who approved from the identity it authenticated; the one who
-requested a run cannot approve it, but may withdraw it with --reject. Where the promotion may lose writes, the
-approval must accept at least the loss that "tripodctl run RUN" shows: a number of seconds,
-or the word unknown where nothing bounds it.
+The hub records your authenticated identity as the approver. The requester of a run cannot approve
+it, but can withdraw it with --reject. If the promotion may lose writes, --accept-loss must be at
+least the loss that "tripodctl run RUN" shows: a number of seconds, or "unknown" if there is no bound.
 
-STEP names a later question: resume, or hook.NAME of a hook that asks. A word that
-would not count is refused, with the words that would.
+STEP selects a later approval: "resume", or "hook.NAME" for a hook that requires one. If your
+approval would have no effect, the hub refuses it and lists the valid actions.
 
-A word counts for this run, and for no later run of its name. The rejection of a
-failover stands until the lost cluster is heard again: the next loss is answered anew.
+An approval applies only to this run, not to a later run with the same name. The rejection of a
+failover stays in effect until the lost cluster reconnects. Tripod then handles the next failure
+normally.
 
-A copy that has diverged from its primary waits for a person, too: its dataset's
-condition Diverged names what to give for RUN. For a replica whose table contents
-differ, "tripodctl verify" and the condition ReplicasEqual name it.`,
+Re-cloning a replica that has diverged from its primary also requires approval. The dataset's
+condition Diverged shows what to pass as RUN. For a replica whose table contents differ,
+"tripodctl verify" and the condition ReplicasEqual show it.`,
+		Example: `  tripodctl approve pay.ledger.7
+  tripodctl approve pay.ledger.7 --accept-loss 5
+  tripodctl approve pay.ledger.7 --reject --comment 'false alarm'`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			loss, err := acceptedLoss(acceptLoss)
@@ -52,8 +55,8 @@ differ, "tripodctl verify" and the condition ReplicasEqual name it.`,
 			return printRecorded(api, cmd.OutOrStdout(), string(decisionOf(reject)), approval, err)
 		}),
 	}
-	c.Flags().BoolVar(&reject, "reject", false, "reject instead: the run is aborted")
-	c.Flags().StringVar(&comment, "comment", "", "why, for the evidence")
+	c.Flags().BoolVar(&reject, "reject", false, "reject the run, which aborts it")
+	c.Flags().StringVar(&comment, "comment", "", "a comment to record in the run's evidence")
 	c.Flags().StringVar(&acceptLoss, "accept-loss", "", "accept the loss of at most this many seconds of writes, or of an `unknown` number")
 	return c
 }
@@ -71,7 +74,7 @@ func acceptedLoss(text string) (*hubv1.Loss, error) {
 	}
 	seconds, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || seconds < 0 {
-		return nil, fmt.Errorf("--accept-loss %s: give a number of seconds, or the word %s", text, lossUnknown)
+		return nil, fmt.Errorf("--accept-loss %s: give a number of seconds, or %s", text, lossUnknown)
 	}
 	return &hubv1.Loss{Seconds: seconds}, nil
 }

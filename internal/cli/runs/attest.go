@@ -13,16 +13,16 @@ import (
 )
 
 // attestationText is the statement that the user confirms. It says that data is lost if the statement is false.
-const attestationText = `You are about to swear, for the run %[1]s:
+const attestationText = `You are about to attest the following for run %[1]s:
 
   Every machine of cluster %[2]s that runs a database, its guard or Tripod's agent
-  is WITHOUT POWER now. I have seen it, or the one who has seen it has told me so
+  is WITHOUT POWER now. I have seen this myself, or someone who has seen it told me
   in person. It stays without power until %[2]s reaches the hub again.
 
-"It does not answer", "the link is down" and "it was shut down from here" are not
-that. If %[2]s still runs somewhere, two databases will accept writes, and one
-side's acknowledged writes will be lost. Your name goes into the evidence of the
-run for good. Two different people are needed; the one who requested the run is
+"It does not respond", "the link is down" and "it was shut down remotely" are not enough.
+If %[2]s is still running, two databases will accept writes (split brain), and one side's
+acknowledged writes will be lost. Your name is recorded permanently in the run's evidence.
+Two different users must attest, and the requester of the run can be
 neither of them.
 `
 
@@ -31,13 +31,15 @@ func NewAttestCommand(conn *hubconn.Connection) *cobra.Command {
 	var reject bool
 	c := &cobra.Command{
 		Use:   "attest RUN --powered-off CLUSTER",
-		Short: "Swear that a cluster is without power, so that a run may go on without another proof",
-		Long: `Swear that a cluster is without power, so that a run may go on without another proof.
+		Short: "Confirm that a cluster is powered off, so that a paused failover can continue",
+		Long: `Confirm that a cluster is powered off, so that a paused failover can continue.
 
-Before Tripod promotes a copy it proves that the old primary has stopped. When
-nothing else can prove it, the run pauses with FenceUnproven, and two different
-people may swear that the old primary's cluster is without power. Without
---powered-off the command shows what you would swear, and swears nothing.`,
+To prevent split brain, Tripod proves that the old primary has stopped before it promotes a standby.
+If it cannot, the run pauses with the reason FenceUnproven. Two different users can then attest that
+the old primary's cluster is powered off. Without --powered-off, the command only prints the
+statement that you would confirm.`,
+		Example: `  tripodctl attest pay.ledger.7
+  tripodctl attest pay.ledger.7 --powered-off north-1 --comment 'confirmed on site'`,
 		Args: cobra.ExactArgs(1),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			shown, err1 := api.Run(cmd.Context(), args[0])
@@ -51,20 +53,20 @@ people may swear that the old primary's cluster is without power. Without
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), attestationText, run.Name, cluster)
 			if poweredOff == "" {
-				return fmt.Errorf("nothing was sworn: if it is true, repeat with --powered-off %s", cluster)
+				return fmt.Errorf("nothing was attested: if the statement is true, repeat with --powered-off %s", cluster)
 			}
 			approval, err := sendAnswer(cmd.Context(), api, reject,
 				&hubv1.AnswerRunRequest{Name: shown.GetName(), Uid: shown.GetUid(), Step: v1alpha1.StepAttest, PoweredOff: cluster, Comment: comment})
 			if err == nil {
-				printed := map[bool]string{false: "swears", true: "doubts"}[reject]
+				printed := map[bool]string{false: "attests", true: "doubts"}[reject]
 				fmt.Fprintf(cmd.OutOrStdout(), "%s %s that %s is without power, recorded as %s\n", approval.GetPerson(), printed, cluster, approval.GetApproval())
 			}
 			return printRecorded(api, io.Discard, "", approval, err)
 		}),
 	}
-	c.Flags().StringVar(&poweredOff, "powered-off", "", "the cluster that is without power, by name: this is the oath")
-	c.Flags().StringVar(&comment, "comment", "", "how you know, for the evidence")
-	c.Flags().BoolVar(&reject, "doubt", false, "swear the contrary instead: nobody's attestation counts while this one does")
+	c.Flags().StringVar(&poweredOff, "powered-off", "", "the name of the cluster that is powered off; setting this flag makes the attestation")
+	c.Flags().StringVar(&comment, "comment", "", "how you verified it, recorded in the run's evidence")
+	c.Flags().BoolVar(&reject, "doubt", false, "dispute that the cluster is powered off; no attestation counts while your objection stands")
 	return c
 }
 

@@ -11,28 +11,25 @@ func NewDrillCommand(conn *hubconn.Connection) *cobra.Command {
 	o := &request{spec: &hubv1.StartRunRequest{Action: hubv1.Run_DRILL}}
 	c := &cobra.Command{
 		Use:   "drill NAMESPACE/APPLICATION | --plan PLAN | --from-center CENTER | --from-region REGION [--in CLUSTER]",
-		Short: "Promote and probe a copy of a standby's data, apart from production, and follow the run",
-		Long: `Promote and probe a copy of a standby's data, apart from production, and follow the run.
+		Short: "Test a failover on a temporary clone of a standby, without affecting production",
+		Long: `Test a failover on a temporary clone of a standby, without affecting production.
 
-In a namespace of its own, from which only the standby can be reached, a base copy
-of it is made, promoted, written to and read; then all of it is removed.
-Replication goes on all the time and no role moves. A loss, or a move of the
-application, ends the drill at once. The cluster needs room on a node's disk for
-one more copy. The result is in the run's journal and evidence, and in the
-application's status.lastDrill.
+Tripod clones the standby into a separate namespace that can reach only that standby. It promotes
+the clone, tests a write and a read, and then deletes everything. Replication continues, and the
+primary does not move. A real failure or a move of the application ends the drill immediately.
+A node in the cluster needs enough free disk space for the clone. The result is in the run's
+journal and evidence, and in the application's status.lastDrill.
 
-With a plan or a place the applications are drilled in one run, wave by wave, each
-in a run of its own: tripodctl run pause, resume, retry and abort steer it.
+With a plan, a center or a region, one parent run drills the applications wave by wave, each in its
+own run. Control it with "tripodctl run pause", "resume", "retry" and "abort". A drill runs only
+those hooks of a plan that have "drills: Also" or "drills: Only".
 
-Of a plan's hooks a drill does only those with drills: Also or Only.
-
-A drill is refused while a move of its application, or of its plan, is under way.
-Exit code 2 means that the drill was refused or did not succeed; nothing of it is
-left then either.`,
+A drill is refused while its application or plan is being moved. Exit code 2 means that the drill
+was refused or failed. Its temporary objects are deleted in that case too.`,
 		Example: "  tripodctl drill pay/ledger --in north-2\n  tripodctl drill --plan city\n  tripodctl run abort RUN",
 		Args:    o.args, RunE: conn.WithAPI(o.run),
 	}
 	o.flags(c, "drill")
-	c.Flags().StringVar(&o.spec.To, "in", "", "the cluster whose standby is drilled; empty lets the engine choose")
+	c.Flags().StringVar(&o.spec.To, "in", "", "the cluster whose standby is tested (default: chosen by Tripod)")
 	return c
 }

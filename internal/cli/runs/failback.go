@@ -11,23 +11,21 @@ func NewFailbackCommand(conn *hubconn.Connection) *cobra.Command {
 	o := &request{spec: &hubv1.StartRunRequest{Action: hubv1.Run_FAILBACK}}
 	c := &cobra.Command{
 		Use:   "failback NAMESPACE/APPLICATION | --plan PLAN | --from-center CENTER | --from-region REGION [--pause-limit 10s]",
-		Short: "Bring an application back to its home, as planned, and follow the run",
-		Long: `Bring an application back to its home, as planned, and follow the run.
+		Short: "Switch an application back to its home cluster, and follow the run",
+		Long: `Switch an application back to its home cluster, and follow the run.
 
-The home of a dataset is the first of its spec.members. A failback is a
-switchover to it behind a gate, and refused with the reason while the home is
-not a caught-up copy, was lost less than the application's hold time ago
-(spec.failover.holdSeconds), or is held by a person (tripodctl hold). To move it
-all the same: tripodctl switchover --to CLUSTER.
+A dataset's home is the first cluster in its spec.members. A failback is a switchover to that
+cluster with extra checks. It is refused while the home replica has not caught up, while the home
+failed less than spec.failover.holdSeconds ago, or while the home is held ("tripodctl hold").
+To move the application anyway, use "tripodctl switchover --to CLUSTER".
 
-A plan, or everything that is active in a place and not at home, goes home in one
-run, dependencies first and wave by wave, with one round of approvals. Where a gate
-is shut, only what depends on that application stays behind.
+With a plan, a center or a region, one run returns all selected applications that are not at home.
+It moves dependencies first, wave by wave, with one round of approvals. An application that fails
+the checks blocks only the applications that depend on it.
 
 ` + oneMoveHelp + `
 
-Exit code 2 also means that the run ended without the move: nothing was changed, or
-the primary is where it was.`,
+Exit code 2 also means that the run ended without moving the primary.`,
 		Example: "  tripodctl failback pay/ledger\n  tripodctl failback --from-center north-2 --plan city",
 		Args:    o.args, RunE: conn.WithAPI(o.run),
 	}

@@ -11,35 +11,33 @@ func NewFailoverCommand(conn *hubconn.Connection) *cobra.Command {
 	o := &request{spec: &hubv1.StartRunRequest{Action: hubv1.Run_FAILOVER}}
 	c := &cobra.Command{
 		Use:   "failover NAMESPACE/APPLICATION | --from-center CENTER | --from-region REGION [--to PLACE] [--plan PLAN]",
-		Short: "Move an application, or everything in a place, away from where it is active",
-		Long: `Move an application, or everything in a place, away from where it is active, and
-follow the run.
+		Short: "Fail over an application, or all applications in a center or region",
+		Long: `Fail over an application, or all applications in a center or region.
 
-The primary is fenced first, and its stop is proven, whether it is healthy or
-not: users notice a short pause. A healthy one is better moved with "tripodctl
-switchover", which can go back. Without --to the engine takes the best target. A
-target that may lack acknowledged writes, is in another region or has just
-changed needs the approval of another person: the run then says so and waits.
+Tripod first fences the primary and proves that it has stopped, even if it is healthy, so clients
+see a short outage. For a healthy primary, prefer "tripodctl switchover", which can roll back.
+Without --to, Tripod chooses the best target. The run waits for another user's approval if the
+target may lack acknowledged writes, is in another region, or has just changed.
 
-A place moves in one run, dependencies first, with one round of approvals; each
-application has a run of its own. With --plan it moves those that the plan selects,
-in its waves. What fails holds what depends on it, and nothing else.
+For a center or region, one parent run moves the applications, dependencies first, with one round
+of approvals. Each application has its own run. With --plan, the plan selects the applications and
+their waves. An application that fails blocks only those that depend on it.
 
-` + oneMoveHelp + ` But a failover takes the place of a run that has changed nothing,
-whatever that run waits for; the failover needs its proofs and approvals as ever.
+` + oneMoveHelp + ` However, a failover replaces a run that has not changed
+anything yet. It still requires the usual fencing and approvals.
 
-A failover whose target was lost or refuses after the old primary was fenced waits
-for it. With --instead-of RUN another copy takes over, the old primary for instance
-if it is back: the target is proven stopped, too, and what it may have acknowledged
-is shown as the loss, which another person accepts. --instead-of also ends a run
-that has moved the role and waits for a later hook.`,
+If the target fails or refuses promotion after the old primary was fenced, the run waits for it.
+Use --instead-of RUN to promote another replica, such as the old primary if it is back. Tripod then
+also fences the first target. Writes that it may have acknowledged are reported as possible data
+loss, which another user must accept. --instead-of also ends a run that has promoted its target
+and is waiting for a later hook.`,
 		Example: "  tripodctl failover pay/ledger --to north-2\n  tripodctl failover --from-center north-1 --plan city\n" +
 			"  tripodctl failover pay/ledger --instead-of pay.ledger.7 --to south-1",
 		Args: o.args, RunE: conn.WithAPI(o.run),
 	}
 	o.flags(c, "move")
-	c.Flags().StringVar(&o.spec.To, "to", "", "the cluster that takes over, for a place also a center or region; empty lets the engine choose")
-	c.Flags().StringVar(&o.insteadOf, "instead-of", "", "a failover of the application whose target cannot take over, "+
-		"or a run that waits after its promotion; that run goes on if the new one ends before it has changed anything")
+	c.Flags().StringVar(&o.spec.To, "to", "", "the target cluster; with --from-center or --from-region, also a center or region (default: the best target)")
+	c.Flags().StringVar(&o.insteadOf, "instead-of", "", "the run to replace: a failover whose target cannot be promoted, "+
+		"or a run that is waiting after its promotion; that run continues if the new one ends without changing anything")
 	return c
 }

@@ -21,10 +21,15 @@ import (
 )
 
 // exitCodesHelp is in the help of each command that follows a run.
-const exitCodesHelp = `Exit codes: 0 the run is completed; 2 it has ended without that, or applications of
-a plan have failed; 3 it waits for a person: a hook has stopped it, or a question is
-open at --timeout or with --until-asked; 4 the time is over or the hub is gone, and
-the run may go on; 1 an error. The end of this command never ends the run.`
+const exitCodesHelp = `Exit codes:
+  0  The run completed.
+  1  The command failed.
+  2  The run ended without completing, or some applications of a plan failed.
+  3  The run is waiting for an operator: a hook has paused it, or an approval is pending
+     at --timeout or with --until-asked.
+  4  --timeout expired or the hub is unreachable. The run may still be in progress.
+
+Interrupting this command never stops the run.`
 
 // follower holds the flags of a command that waits for a run.
 type follower struct {
@@ -39,8 +44,8 @@ type follower struct {
 }
 
 func (f *follower) flags(c *cobra.Command) {
-	c.Flags().DurationVar(&f.timeout, "timeout", 0, "wait no longer than this, for instance 10m; the run goes on (default no limit)")
-	c.Flags().BoolVar(&f.untilUserNeeded, "until-asked", false, "exit with 3 as soon as the run waits for a person")
+	c.Flags().DurationVar(&f.timeout, "timeout", 0, "stop waiting after this time, such as 10m; the run continues (default: no limit)")
+	c.Flags().BoolVar(&f.untilUserNeeded, "until-asked", false, "exit with code 3 as soon as the run is waiting for an operator")
 	output.Flag(c, &f.output, "text", "json")
 	checkOutput := c.PreRunE
 	c.PreRunE = func(cmd *cobra.Command, args []string) error {
@@ -108,13 +113,13 @@ func (f *follower) wait(cmd *cobra.Command, api hubconn.API, run *hubv1.Run, wan
 	}
 	switch state := run.GetState(); {
 	case err != nil:
-		return run, fmt.Errorf("%w what has become of run %s: %w; `tripodctl run %[2]s -w` follows it", exit.ErrUnknown, name, err)
+		return run, fmt.Errorf("%w the outcome of run %s: %w; follow it with `tripodctl run %[2]s -w`", exit.ErrUnknown, name, err)
 	case state == wanted:
 		return run, nil
 	case state == hubv1.Run_RUNNING:
-		return run, fmt.Errorf("%w yet: run %s goes on after %v; `tripodctl run %[2]s -w` follows it", exit.ErrUnknown, name, f.timeout)
+		return run, fmt.Errorf("%w the outcome yet: run %s is still in progress after %v; follow it with `tripodctl run %[2]s -w`", exit.ErrUnknown, name, f.timeout)
 	case state == hubv1.Run_WAITING_FOR_PERSON && run.GetReason() != v1alpha1.ReasonSomeFailed:
-		return run, fmt.Errorf("run %s %w; after that `tripodctl run %[1]s -w` follows it", name, exit.ErrNeedsUser)
+		return run, fmt.Errorf("run %s %w; afterwards, follow it with `tripodctl run %[1]s -w`", name, exit.ErrNeedsUser)
 	}
 	return run, exit.ErrNotReady
 }

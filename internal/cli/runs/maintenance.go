@@ -21,7 +21,7 @@ import (
 func NewMaintenanceCommand(conn *hubconn.Connection) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "maintenance",
-		Short: "Drain a center or a cluster for planned work, and restore it afterwards",
+		Short: "Drain a center or a cluster for planned work, and return it to service afterwards",
 		Example: `  tripodctl maintenance start north-1
   tripodctl maintenance status
   tripodctl maintenance end north-1`,
@@ -35,17 +35,23 @@ func newMaintenanceStartCommand(conn *hubconn.Connection) *cobra.Command {
 	var onlyCluster bool
 	c := &cobra.Command{
 		Use:   "start CENTER|CLUSTER",
-		Short: "Drain a center or a cluster, and wait until it may be switched off",
-		Long: `Drain a center or a cluster, and wait until it may be switched off.
+		Short: "Drain a center or a cluster, and wait until it is safe to shut down",
+		Long: `Drain a center or a cluster, and wait until it is safe to shut down.
 
-The hub switches the primaries over, replaces the synchronous standbys, moves names
-and divided workloads to other clusters, and moves its own leadership out of a center.
-The command prints what the run waits for, and the command that resolves it.
+The hub switches the primaries over, replaces the synchronous standbys, moves DNS names and
+divided workloads to other clusters, and moves its own leader out of a drained center.
+The command prints what the run is waiting for, and the command that resolves it.
 
-There is one maintenance at a time. The same command again follows the first run.
+Only one maintenance can run at a time. Repeating the command follows the existing run.
 
-Exit codes: 0 it may be switched off; 2 the maintenance was refused or has been ended;
-3 the run waits for a person; 4 the time is over, and the run continues; 1 an error.`,
+Exit codes:
+  0  It is safe to shut down.
+  1  The command failed.
+  2  The maintenance was refused or has been ended.
+  3  The run is waiting for an operator.
+  4  --timeout expired, and the run continues.`,
+		Example: `  tripodctl maintenance start north-1
+  tripodctl maintenance start north-1 --dry-run`,
 		Args: cobra.ExactArgs(1),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			inCenter, err := api.ListClusters(cmd.Context(), &hubv1.ListClustersRequest{Center: args[0], PageSize: 1000})
@@ -74,11 +80,13 @@ func newMaintenanceStatusCommand(conn *hubconn.Connection) *cobra.Command {
 	var shows follower
 	c := &cobra.Command{
 		Use:   "status [CENTER|CLUSTER]",
-		Short: "Show whether a center or a cluster may be switched off, or what prevents it",
-		Long: `Show whether a center or a cluster may be switched off, or what prevents it.
+		Short: "Show whether a center or a cluster is safe to shut down, or what prevents it",
+		Long: `Show whether a center or a cluster is safe to shut down, or what prevents it.
 
-Exit codes: 0 it may be switched off now; 2 it may not, or there is no maintenance; 1 an error.`,
-		Args: cobra.MaximumNArgs(1),
+Exit code 0 means that it is safe to shut down now. Exit code 2 means that it is not, or that there
+is no maintenance.`,
+		Example: "  tripodctl maintenance status north-1",
+		Args:    cobra.MaximumNArgs(1),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			run, err := findMaintenance(cmd.Context(), api, cmd.ErrOrStderr(), cmp.Or(args...))
 			if err != nil {
@@ -100,15 +108,17 @@ func newMaintenanceEndCommand(conn *hubconn.Connection) *cobra.Command {
 	var detach bool
 	c := &cobra.Command{
 		Use:   "end CENTER|CLUSTER",
-		Short: "Restore a center or a cluster after its maintenance",
-		Long: `Restore a center or a cluster after its maintenance, or while it is still being drained.
+		Short: "Return a center or a cluster to service after maintenance",
+		Long: `Return a center or a cluster to service after maintenance.
 
-The run waits until the clusters are connected, starts their workloads, returns the
-names and the standbys, and switches the primaries back that were there at the start.
-To end a maintenance at once and leave the primaries where they are, abort its run.
+You can also use this command while the drain is still in progress. The run waits until the clusters
+are connected, starts their workloads, restores their DNS names and standbys, and switches back the
+primaries that ran there before. To end a maintenance immediately and leave the primaries where
+they are, abort its run.
 
 ` + exitCodesHelp,
-		Args: cobra.ExactArgs(1),
+		Example: "  tripodctl maintenance end north-1",
+		Args:    cobra.ExactArgs(1),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			defer waits.begin(cmd)()
 			run, err := findMaintenance(cmd.Context(), api, cmd.ErrOrStderr(), args[0])

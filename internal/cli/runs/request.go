@@ -20,9 +20,9 @@ import (
 )
 
 // oneMoveHelp is in the help of each command that requests a move.
-const oneMoveHelp = `There is one move of an application, or of a plan, at a time. The same order given
-again follows the first run. Another order is refused with that run's name and
-exit code 2.`
+const oneMoveHelp = `Only one run can move an application or a plan at a time. Repeating the same request follows the
+existing run. A different request is refused with exit code 2, and the error names the run that is
+in progress.`
 
 // processedTimeout is how long --detach waits for the engine to process a new run, which decides between two
 // simultaneous requests.
@@ -44,14 +44,15 @@ type request struct {
 func (o *request) flags(c *cobra.Command, what string) {
 	c.Flags().StringVar(&o.spec.FromCenter, "from-center", "", what+" every application that is active in this center, dependencies first")
 	c.Flags().StringVar(&o.spec.FromRegion, "from-region", "", what+" every application that is active in this region, dependencies first")
-	c.Flags().StringVar(&o.plan, "plan", "", "the RecoveryPlan with the order, hooks and approvals; without an application it also selects them")
+	c.Flags().StringVar(&o.plan, "plan", "", "the RecoveryPlan that defines the waves, hooks and approvals; if you name no application, it also selects them")
 	c.Flags().BoolVar(&o.detach, "detach", false, "do not follow the run")
-	c.Flags().BoolVar(&o.spec.ValidateOnly, "dry-run", false, "check the order's names and your rights, and start nothing")
+	c.Flags().BoolVar(&o.spec.ValidateOnly, "dry-run", false, "validate the request's names and your permissions, and start nothing")
 	o.waitFlags(c)
 }
 
 func (o *request) waitFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.key, "key", "", "a text of your own, such as a ticket: the same order with the same key follows the first run, also after its end")
+	c.Flags().StringVar(&o.key, "key", "",
+		"an idempotency key, such as a ticket number; the same request with the same key follows the first run, even after it has ended")
 	o.reasonFlags(c)
 	o.follower.flags(c)
 	c.Long += "\n\n" + exitCodesHelp
@@ -65,7 +66,7 @@ func (o *request) reasonFlags(c *cobra.Command) {
 }
 
 func (o *request) pauseLimitFlag(c *cobra.Command) {
-	o.pauseLimit = c.Flags().Duration("pause-limit", 10*time.Second, "the longest that writes may be closed before the run returns to its source")
+	o.pauseLimit = c.Flags().Duration("pause-limit", 10*time.Second, "how long writes may be blocked before the run rolls back to the old primary")
 }
 
 func (o *request) args(cmd *cobra.Command, args []string) error {
@@ -100,11 +101,11 @@ func (o *request) run(cmd *cobra.Command, api hubconn.API, args []string) (err e
 		return o.failed(cmd, err, exit.ErrNotReady)
 	case api.MayHaveCommitted(err):
 		return o.failed(cmd, err,
-			fmt.Errorf("%w whether the hub has taken the order: %w; with --key %s it can be given again, and counts once", exit.ErrUnknown, err, o.spec.GetRequestId()))
+			fmt.Errorf("%w whether the hub has accepted the request: %w; you can safely repeat it with --key %s", exit.ErrUnknown, err, o.spec.GetRequestId()))
 	case err != nil:
 		return o.failed(cmd, err, err)
 	case o.spec.GetValidateOnly():
-		fmt.Fprintln(o.progress(cmd), "the hub would take the order: nothing was started")
+		fmt.Fprintln(o.progress(cmd), "the hub would accept the request: nothing was started")
 		return o.print(cmd, run)
 	}
 	return o.await(cmd, api, run)
@@ -125,7 +126,7 @@ func (o *request) await(cmd *cobra.Command, api hubconn.API, run *hubv1.Run) (er
 	} else {
 		fmt.Fprintf(o.progress(cmd), "run %s\n", name)
 		if run.GetAction() == hubv1.Run_SWITCHOVER && run.GetEndTime() == nil {
-			fmt.Fprintf(o.progress(cmd), "to go back while it is under way: tripodctl run abort %s\n", name)
+			fmt.Fprintf(o.progress(cmd), "to abort it while it is in progress: tripodctl run abort %s\n", name)
 		}
 		if run.GetAction() == hubv1.Run_MAINTENANCE {
 			run, err = o.awaitDrained(cmd, api, run)
@@ -153,7 +154,7 @@ func (o *request) await(cmd *cobra.Command, api hubconn.API, run *hubv1.Run) (er
 }
 
 func (o *request) followExisting(cmd *cobra.Command, api hubconn.API, first string) error {
-	fmt.Fprintf(cmd.ErrOrStderr(), "the same order is under way as run %s: it is carried out once\n", hubconn.ObjectName(first))
+	fmt.Fprintf(cmd.ErrOrStderr(), "the same request is already in progress as run %s, so no new run was started\n", hubconn.ObjectName(first))
 	run, err := api.Run(cmd.Context(), first)
 	if err != nil {
 		return err

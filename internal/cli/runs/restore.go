@@ -11,29 +11,30 @@ func NewRestoreCommand(conn *hubconn.Connection) *cobra.Command {
 	o := &request{spec: &hubv1.StartRunRequest{Action: hubv1.Run_RESTORE}}
 	c := &cobra.Command{
 		Use:   "restore NAMESPACE/APPLICATION --from BACKUP --to CLUSTER",
-		Short: "Restore a good backup, in place of an application or beside it",
-		Long: `Restore a good backup, and follow the run. Nothing is changed before another person
-has agreed.
+		Short: "Restore a verified backup, replacing an application or next to it",
+		Long: `Restore a verified backup, replacing an application or next to it.
 
-An application whose datasets replicate goes on. The backup's volumes and settings are
-restored beside it, into a namespace that the run names, and that stays until you delete it.
+Nothing is changed until another user approves the run.
 
-An application whose Dataset has the driver velero begins again with the backup, and
-loses what was written after it. First the application is proven stopped where it runs, or two people
-attest that its cluster is without power. Only then is the backup restored.
+If the application's datasets are replicated, it keeps running. The backup's volumes and settings are
+restored into a separate namespace, which the run names and which remains until you delete it.
 
-CLUSTER may be the one where the application runs. The volumes that a restore replaces
-are kept, with the label tripod.dev/set-aside.
+If the application's Dataset has the driver velero, the application restarts from the backup, and
+loses everything written after it. Before the restore, Tripod proves that the application has
+stopped, or two users attest that its cluster is powered off.
+
+CLUSTER may be the cluster in which the application runs. Volumes that a restore replaces are kept,
+with the label tripod.dev/set-aside.
 
 ` + oneMoveHelp,
 		Example: "  tripodctl backups files/archive\n  tripodctl restore files/archive --from archive-south-20261121-180000-5f3c9a1e --to north-2",
 		Args:    cobra.ExactArgs(1), RunE: conn.WithAPI(o.run),
 	}
-	c.Flags().StringVar(&o.spec.Backup, "from", "", "a good backup, as tripodctl backups lists it")
+	c.Flags().StringVar(&o.spec.Backup, "from", "", "a verified backup, as listed by tripodctl backups")
 	c.Flags().StringVar(&o.spec.To, "to", "", "the cluster that restores it")
 	c.Flags().StringVar(&o.plan, "plan", "", "the RecoveryPlan with the hooks and approvals")
 	c.Flags().BoolVar(&o.detach, "detach", false, "do not follow the run")
-	c.Flags().BoolVar(&o.spec.ValidateOnly, "dry-run", false, "check the order's names and your rights, and start nothing")
+	c.Flags().BoolVar(&o.spec.ValidateOnly, "dry-run", false, "validate the request's names and your permissions, and start nothing")
 	o.waitFlags(c)
 	return c
 }

@@ -15,8 +15,10 @@ func NewRunsCommand(conn *hubconn.Connection) *cobra.Command {
 	var format, namespace string
 	c := &cobra.Command{
 		Use:   "runs",
-		Short: "List the recovery runs, oldest first",
-		Args:  cobra.NoArgs,
+		Short: "List recovery runs, oldest first",
+		Example: `  tripodctl runs
+  tripodctl runs -n pay -o wide --watch`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			runs, err := conn.Runs(cmd.Context(), namespace)
 			if err != nil {
@@ -29,18 +31,22 @@ func NewRunsCommand(conn *hubconn.Connection) *cobra.Command {
 				fmt.Fprintln(cmd.ErrOrStderr(), "no recovery run yet")
 				return nil
 			}
+			header := []string{"NAME", "ACTION", "APPLICATION", "FROM", "TO", "PHASE", "REASON", "RTO", "AGE"}
+			if format == "wide" {
+				header = append(header, "REQUESTER")
+			}
 			var rows [][]string
 			for _, r := range runs {
 				rows = append(rows, []string{
 					r.Name, r.Spec.Deed(), subject(&r), r.Spec.Leaves().Name(), r.Destination().Name(), string(r.Status.Phase),
-					r.Status.Reason, r.Status.Measured.RTO(), output.Age(r.CreationTimestamp.Time),
-				})
+					r.Status.Reason, r.Status.Measured.RTO(), output.Age(r.CreationTimestamp.Time), output.OneLine(r.Spec.Requester),
+				}[:len(header)])
 			}
-			return output.Table(cmd.OutOrStdout(), []string{"NAME", "ACTION", "APPLICATION", "FROM", "TO", "PHASE", "REASON", "RTO", "AGE"}, rows)
+			return output.Table(cmd.OutOrStdout(), header, rows)
 		},
 	}
 	hubconn.NamespaceFlag(c, &namespace)
-	output.Flag(c, &format, "table", "json")
+	output.ListFlags(c, &format, "table", "wide", "json")
 	return c
 }
 
@@ -48,10 +54,16 @@ func NewRunCommand(conn *hubconn.Connection) *cobra.Command {
 	var follow bool
 	var waits follower
 	c := &cobra.Command{
-		Use:   "run NAME",
-		Short: "Show one recovery run, follow it with --watch, or steer it",
-		Long:  "Show one recovery run and who can do what next, or steer it. With --watch, follow it.\n\n" + exitCodesHelp,
-		Args:  cobra.ExactArgs(1),
+		Use:   "run RUN",
+		Short: "Show, follow or control a recovery run",
+		Long: `Show, follow or control a recovery run.
+
+The output includes the possible next actions, and who may perform them.
+
+` + exitCodesHelp,
+		Example: `  tripodctl run pay.ledger.7
+  tripodctl run pay.ledger.7 --watch`,
+		Args: cobra.ExactArgs(1),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			defer waits.begin(cmd)()
 			run, err := api.Run(cmd.Context(), args[0])

@@ -11,26 +11,25 @@ func NewSwitchoverCommand(conn *hubconn.Connection) *cobra.Command {
 	o := &request{spec: &hubv1.StartRunRequest{Action: hubv1.Run_SWITCHOVER}}
 	c := &cobra.Command{
 		Use:   "switchover NAMESPACE/APPLICATION | --from-center CENTER | --from-region REGION [--to PLACE] [--plan PLAN] [--pause-limit 10s]",
-		Short: "Move a healthy application, or a place, as planned, without losing a write",
-		Long: `Move a healthy application, or everything in a place, as planned, without losing a
-write, and follow the run.
+		Short: "Move a healthy application, center or region without losing writes",
+		Long: `Move a healthy application, center or region without losing writes.
 
-Writes are closed, the source stops in order, the target proves that it holds
-everything, takes over and is opened: users notice a pause of about a second. Any
-copy that receives the log can be the target, an asynchronous one too; without
---to the engine takes the best. If the pause takes longer than the limit, a side
-is lost, or somebody aborts the run, the source is opened again. Once the target
-is open there is no way back but another switchover.
+Tripod blocks writes, shuts the primary down cleanly, confirms that the target has all data, and
+promotes it. Clients see a pause of about one second. Any standby that is replicating can be the
+target, including an asynchronous one. Without --to, Tripod chooses the best target.
 
-` + oneMoveHelp + ` A switchover that has changed nothing ends when its source is lost,
-and holds up no failover.
+The old primary accepts writes again if the pause exceeds --pause-limit, if either side fails, or if
+someone aborts the run. After the target accepts writes, only another switchover moves the primary back.
 
-Exit code 2 also means that the run ended without the move: the source is the primary.`,
+` + oneMoveHelp + ` If the source fails before a switchover has changed anything,
+the switchover ends and does not block a failover.
+
+Exit code 2 also means that the run ended without moving the primary.`,
 		Example: "  tripodctl switchover pay/ledger --to north-2\n  tripodctl switchover --from-center north-1 --to north-2\n  tripodctl run abort RUN",
 		Args:    o.args, RunE: conn.WithAPI(o.run),
 	}
 	o.flags(c, "move")
 	o.pauseLimitFlag(c)
-	c.Flags().StringVar(&o.spec.To, "to", "", "the cluster that takes over, for a place also a center or region; empty lets the engine choose")
+	c.Flags().StringVar(&o.spec.To, "to", "", "the target cluster; with --from-center or --from-region, also a center or region (default: the best target)")
 	return c
 }

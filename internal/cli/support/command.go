@@ -29,7 +29,8 @@ of users, hosts and objects remain, so read the archive before you send it.
 
 The command continues past a center that is down. missing.txt lists what it could not read,
 and the exit code is then 2.`,
-		Args: cobra.NoArgs,
+		Example: "  tripodctl support-bundle --since 2h -f support.tar.gz",
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			config, err := conn.RESTConfig()
 			if err != nil {
@@ -53,7 +54,7 @@ and the exit code is then 2.`,
 		},
 	}
 	c.Flags().StringVarP(&file, "file", "f", "", "the archive to create (default tripod-support-TIME.tar.gz)")
-	c.Flags().DurationVar(&options.Since, "since", 24*time.Hour, "how far the logs of pods reach back")
+	c.Flags().DurationVar(&options.Since, "since", 24*time.Hour, "how far back to collect pod logs")
 	c.Flags().DurationVar(&options.Timeout, "request-timeout", 15*time.Second, "how long one request may take")
 	c.PreRun = func(*cobra.Command, []string) {
 		if file == "" {

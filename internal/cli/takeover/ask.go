@@ -12,20 +12,20 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
-// Terminal is a person who can be asked for what the flags leave open.
+// Terminal prompts the user for values that the flags do not set.
 type Terminal struct {
 	In  io.Reader
 	Out io.Writer
 }
 
-// askForClusters fills To, if a person is there and no flag has.
+// askForClusters prompts for To if the flag is unset and the command is interactive.
 func (t *Takeover) askForClusters(ctx context.Context) error {
 	if t.Terminal == nil || len(t.To) > 0 {
 		return nil
 	}
 	var fleet v1alpha1.ClusterList
 	if err := t.hub.List(ctx, &fleet); err != nil {
-		return fmt.Errorf("list the clusters that could get a copy: %w; name them by --to", err)
+		return fmt.Errorf("list the clusters that could get a standby: %w; name them with --to", err)
 	}
 	// A read from a terminal cannot be cancelled. It ends with the process.
 	answer := make(chan []string, 1)
@@ -46,7 +46,7 @@ func (p Terminal) clusters(home string, fleet []v1alpha1.Cluster) []string {
 		return nil
 	}
 	var others []string
-	fmt.Fprintf(p.Out, "The database runs in %s. These clusters can hold a copy:\n", home)
+	fmt.Fprintf(p.Out, "The database runs in %s. These clusters can run a standby:\n", home)
 	for _, c := range fleet {
 		if c.Name != home {
 			others = append(others, c.Name)
@@ -54,7 +54,7 @@ func (p Terminal) clusters(home string, fleet []v1alpha1.Cluster) []string {
 		}
 	}
 	for lines := bufio.NewScanner(p.In); ; {
-		fmt.Fprint(p.Out, "Which of them get one? Type their names, or nothing to stop: ")
+		fmt.Fprint(p.Out, "Which clusters should get a standby? Type their names, or press Enter to cancel: ")
 		lines.Scan() // at the end of the input the text is empty
 		chosen := strings.FieldsFunc(strings.ToLower(lines.Text()), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 		if len(chosen) == 0 {
@@ -64,7 +64,7 @@ func (p Terminal) clusters(home string, fleet []v1alpha1.Cluster) []string {
 			fmt.Fprintf(p.Out, "%.63q is not in the list, or is named twice.\n", wrong)
 			continue
 		}
-		fmt.Fprintf(p.Out, "Next time, --to %s gives this answer.\n\n", strings.Join(chosen, ","))
+		fmt.Fprintf(p.Out, "To skip this prompt next time, pass --to %s.\n\n", strings.Join(chosen, ","))
 		return chosen
 	}
 }

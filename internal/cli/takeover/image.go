@@ -28,7 +28,7 @@ func pinnedImage(pod *corev1.Pod, c *corev1.Container, f *findings) string {
 		tag, badTag := name.NewTag(running.Image)
 		if badDigest == nil && badTag == nil && digest.Context().Name() == tag.Context().Name() {
 			pinned := running.Image + "@" + digest.DigestStr()
-			f.note("The image is pinned to the digest that is running, so that every copy sorts text alike: %s.", pinned)
+			f.note("The image is pinned to the digest that is running, so that every replica uses the same collation: %s.", pinned)
 			return pinned
 		}
 	}

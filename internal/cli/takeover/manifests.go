@@ -104,7 +104,7 @@ func (r Request) placement(name string, clusters []string, resources []v1alpha1.
 		Resources: resources, Clusters: v1alpha1.ClusterSelector{Names: clusters}, WhenLost: v1alpha1.WhenLostKeep, WhenRemoved: v1alpha1.WhenRemovedKeepAll}}
 }
 
-// written is an object as a person would write it: with its kind, and without status and empty parts.
+// written is an object as a user would write it: with its kind, and without status and empty parts.
 func written(api client.Client, o client.Object) (*unstructured.Unstructured, error) {
 	kind, err := api.GroupVersionKindFor(o)
 	content, err2 := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
@@ -130,7 +130,7 @@ func written(api client.Client, o client.Object) (*unstructured.Unstructured, er
 // PrintManifests writes the hub's objects as YAML.
 func (t *Takeover) PrintManifests(out io.Writer) error {
 	if len(t.objects) == 0 {
-		return fmt.Errorf("the hub has the manifests of %s already: --yes goes on from there", t.Set)
+		return fmt.Errorf("the hub already has the manifests of %s: use --yes to continue the takeover", t.Set)
 	}
 	for _, o := range t.objects {
 		text, err := yaml.Marshal(o.Object)

@@ -128,7 +128,7 @@ func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1
 	for _, claim := range set.Spec.VolumeClaimTemplates {
 		if class := claim.Spec.StorageClassName; class != nil && *class != "" &&
 			apierrors.IsNotFound(api.Get(ctx, client.ObjectKey{Name: *class}, &storagev1.StorageClass{})) {
-			t.note("%s has no storage class %s: its copy waits until it has one, or the name is mapped to another.", cluster, *class)
+			t.note("%s has no storage class %s: its replica cannot start until you create that class or map the name to another.", cluster, *class)
 		}
 	}
 }
@@ -146,12 +146,13 @@ func (t *Takeover) address(ctx context.Context, cluster string) string {
 				continue
 			}
 			if len(nodes.Items) > 1 {
-				t.note("The copy in %s is reached through node %s alone: give an address that outlasts a node by --address %[1]s=IP.", cluster, node.Name)
+				t.note("The replica in %s is reachable only through node %s. Set an address that survives the loss of that node with --address %[1]s=IP.",
+					cluster, node.Name)
 			}
 			return a.Address
 		}
 	}
-	t.miss("say where the node ports of %s are reached: --address %[1]s=IP", cluster)
+	t.miss("specify the address at which the node ports of %s are reachable: --address %[1]s=IP", cluster)
 	return ""
 }
 
@@ -171,10 +172,10 @@ func (t *Takeover) guardImage(ctx context.Context) string {
 // checkStatefulSet reports what keeps the guard from running the StatefulSet's pod.
 func (t *Takeover) checkStatefulSet(set *appsv1.StatefulSet) {
 	if set.Spec.Replicas != nil && *set.Spec.Replicas != 1 || set.Spec.Ordinals != nil && set.Spec.Ordinals.Start != 0 {
-		t.miss("the StatefulSet must have the one pod %s-0: each cluster holds one copy", set.Name)
+		t.miss("the StatefulSet must have exactly one pod, %s-0, because each cluster runs one replica", set.Name)
 	}
 	if pod := set.Spec.Template.Spec; pod.HostPID || pod.ShareProcessNamespace != nil && *pod.ShareProcessNamespace {
-		t.miss("the guard must be the first process of its container: take hostPID and shareProcessNamespace out")
+		t.miss("the guard must be PID 1 of its container: remove hostPID and shareProcessNamespace")
 	}
 	t.note("If Helm, Argo CD or Flux writes this StatefulSet in %s, stop that first.", t.Cluster)
 }

@@ -35,7 +35,7 @@ func (t *Takeover) preflight(ctx context.Context, set *appsv1.StatefulSet) (db d
 		return db, t.refuseOperator(operator, evidence)
 	}
 	if noPod != nil {
-		return db, fmt.Errorf("ask the database, which must run: %w", noPod)
+		return db, fmt.Errorf("query the database, which must be running: %w", noPod)
 	}
 	if db.survey, db.container, err = t.survey(ctx, set); err != nil {
 		return db, err

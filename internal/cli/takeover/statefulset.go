@@ -43,8 +43,8 @@ var (
 // TookOver is true for a StatefulSet that a takeover has written.
 func TookOver(set *appsv1.StatefulSet) bool { return set.Annotations[annotationFormer] != "" }
 
-func within(folder, file string) bool {
-	return strings.HasPrefix(path.Clean(file)+"/", path.Clean(folder)+"/")
+func within(directory, file string) bool {
+	return strings.HasPrefix(path.Clean(file)+"/", path.Clean(directory)+"/")
 }
 
 // literal escapes text in a container's command or environment, where Kubernetes expands $(NAME).
@@ -153,7 +153,7 @@ func mountAll(pod *corev1.PodSpec, r Request) {
 	}
 }
 
-// ownMeta is what people have written of an object's metadata.
+// ownMeta is the part of an object's metadata that users set.
 func ownMeta(o metav1.Object) metav1.ObjectMeta {
 	meta := metav1.ObjectMeta{Namespace: o.GetNamespace(), Name: o.GetName(), Labels: maps.Clone(o.GetLabels()), Annotations: maps.Clone(o.GetAnnotations())}
 	for _, marks := range []map[string]string{meta.Labels, meta.Annotations} {

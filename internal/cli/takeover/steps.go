@@ -25,17 +25,17 @@ func (t *Takeover) Steps() *procedure.Steps {
 		return t.rollbackSteps()
 	}
 	s := &procedure.Steps{}
-	s.Add(t.lend, "lend namespace %s in %s to the hub's namespace of that name", t.Set.Namespace, strings.Join(t.all(), ", "))
+	s.Add(t.optIn, "opt namespace %s in %s in to management by the hub's namespace of the same name", t.Set.Namespace, strings.Join(t.all(), ", "))
 	if len(t.objects) > 0 {
 		var names []string
 		for _, o := range t.objects {
 			names = append(names, o.GetKind()+" "+o.GetName())
 		}
-		s.Add(t.create, "make in the hub what -o yaml prints: %s", strings.Join(names, ", "))
+		s.Add(t.create, "create these objects in the hub (-o yaml prints them): %s", strings.Join(names, ", "))
 	}
 	s.Add(t.awaitStandbys, "wait until a guard runs in %s", strings.Join(t.To, " and "))
-	s.Add(t.handOver, "replace StatefulSet %s in %s by the hub's; its pod and its volume stay", t.Set.Name, t.Cluster)
-	s.Add(t.restart, "restart pod %s under the guard, which adds its roles and renames the database's folder: "+
+	s.Add(t.handOver, "replace StatefulSet %s in %s with the hub's version, keeping its pod and its volume", t.Set.Name, t.Cluster)
+	s.Add(t.restart, "restart pod %s under the guard, which adds its roles and renames the data directory: "+
 		"clients have to connect again. If it does not come up, roll back", t.pod().Name)
 	s.Add(t.verifyArchiving, "if WAL archiving is on, check that it still works")
 	for _, note := range t.notes {
@@ -54,7 +54,7 @@ func (t *Takeover) create(ctx context.Context) error {
 	return nil
 }
 
-// createOnce asks again while the hub refuses: it hears of a lent namespace a moment late.
+// createOnce retries while the hub refuses, because the hub sees the opt-in of a namespace after a short delay.
 func (t *Takeover) createOnce(ctx context.Context, o client.Object) error {
 	if err := t.hub.Get(ctx, client.ObjectKeyFromObject(o), o); !apierrors.IsNotFound(err) {
 		return err
@@ -64,8 +64,8 @@ func (t *Takeover) createOnce(ctx context.Context, o client.Object) error {
 	})
 }
 
-// lend comes first: the hub takes no Dataset for a cluster's own namespace.
-func (t *Takeover) lend(ctx context.Context) error {
+// optIn is the first step, because the hub rejects a Dataset in a namespace that has not opted in.
+func (t *Takeover) optIn(ctx context.Context) error {
 	ours := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: t.Set.Namespace}}
 	if err := t.createOnce(ctx, ours); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (t *Takeover) awaitMembers(ctx context.Context, clusters []string, what str
 	})
 }
 
-// awaitStandbys proves image, volume and rights of the new pod where no client depends on it.
+// awaitStandbys tests the new pod's image, volume and permissions in clusters where no client depends on it.
 func (t *Takeover) awaitStandbys(ctx context.Context) error {
 	if t.sizeKiB == 0 {
 		return nil // the restart has begun, and a standby must not hold up its rollback

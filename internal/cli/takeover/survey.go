@@ -101,7 +101,7 @@ func (s survey) parameters(f *findings) map[string]string {
 		}
 	}
 	if len(replaced) > 0 {
-		f.note("The guard sets these itself: %s.", strings.Join(replaced, ", "))
+		f.note("The guard overrides these settings: %s.", strings.Join(replaced, ", "))
 	}
 	given := map[string]string{parameters.Settings: parameters.Format(settings),
 		parameters.Rules: remark.ReplaceAllString(s.Rules, ""), parameters.UserMaps: remark.ReplaceAllString(s.Maps, "")}
@@ -111,16 +111,16 @@ func (s survey) parameters(f *findings) map[string]string {
 			f.miss("%v", err)
 		}
 		if line := otherFile.FindString(given[name]); line != "" && parameters.IsFile(name) {
-			f.miss("%s names another file, which the copies would lack: write that file's content into it", name)
+			f.miss("%s includes another file, which the standbys would not have: copy that file's content into it", name)
 		}
 	}
 	for _, rule := range trustsHosts.FindAllString(given[parameters.Rules], -1) {
 		if !loopback.MatchString(rule) {
-			f.miss("the node port would let in without a password whoever reaches a node: change the rule %q", strings.Join(strings.Fields(rule), " "))
+			f.miss("anyone who can reach a node could connect through the node port without a password: change the rule %q", strings.Join(strings.Fields(rule), " "))
 		}
 	}
 	if strings.Contains(s.Rules, "ldapbindpasswd") || strings.Contains(s.Rules, "radiussecret") {
-		f.note("pg_hba.conf has a password, and whoever may read the Dataset will see it.")
+		f.note("pg_hba.conf contains a password, which anyone who can read the Dataset will see.")
 	}
 	return given
 }
@@ -134,16 +134,16 @@ func (s survey) check(r Request, f *findings) {
 		f.miss("the database is a standby: name the primary's StatefulSet, or promote this one")
 	}
 	if s.Awaits != "" {
-		f.miss("its commits wait for standbys of its own (%s), and would not any more: empty synchronous_standby_names first", s.Awaits)
+		f.miss("the database already has synchronous standbys (%s), which commits would no longer wait for: clear synchronous_standby_names first", s.Awaits)
 	}
 	if len(s.Tablespaces) > 0 {
 		f.miss("tablespaces are not copied: move the tables of %s to pg_default, and drop the tablespaces", strings.Join(s.Tablespaces, ", "))
 	}
 	if s.Ordinary {
-		f.miss("the guard works as the role postgres: ALTER ROLE postgres SUPERUSER LOGIN, or rename that role")
+		f.miss("the guard connects as the role postgres: run ALTER ROLE postgres SUPERUSER LOGIN, or rename the superuser to postgres")
 	}
 	if s.TLS && r.TLSSecret == "" {
-		f.miss("the database has a certificate, which its clients may verify: name a Secret with one for all copies by --tls-secret, or say --tls-secret none")
+		f.miss("the database has a certificate that clients may verify: pass a Secret with a certificate for all replicas as --tls-secret, or use --tls-secret none")
 	}
 	if strings.HasPrefix(s.User, "0:") {
 		f.miss("the database's files belong to root")

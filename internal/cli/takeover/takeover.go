@@ -22,7 +22,7 @@ import (
 	"tripod.dev/tripod/internal/cli/procedure"
 )
 
-// Request is what a person asks for; the flags of tripodctl protect explain the fields.
+// Request holds the user's options; the flags of tripodctl protect explain the fields.
 type Request struct {
 	Set        client.ObjectKey
 	Cluster    string
@@ -46,7 +46,7 @@ type Request struct {
 	Terminal *Terminal
 }
 
-// findings are what keeps a database from being taken over, and what a person should know.
+// findings are the problems that block a takeover, and notes for the user.
 type findings struct{ missing, notes []string }
 
 func (f *findings) miss(format string, values ...any) {
@@ -63,7 +63,7 @@ type Takeover struct {
 	findings
 	hub      client.Client
 	clusters map[string]client.Client
-	// objects are for the hub; there are none when an earlier attempt, or a person, has applied them.
+	// objects are for the hub; there are none when an earlier attempt, or the user, has applied them.
 	objects []*unstructured.Unstructured
 	// container is the database's.
 	container string
@@ -114,7 +114,7 @@ func Prepare(ctx context.Context, hub *rest.Config, r Request) (t *Takeover, err
 	return t, err
 }
 
-// resume is true when the hub has the objects. They count then, and not the flags.
+// resume is true when the hub has the objects. They then take precedence over the flags.
 func (t *Takeover) resume(ctx context.Context) (bool, error) {
 	var set appsv1.StatefulSet
 	var d v1alpha1.Dataset
@@ -124,7 +124,7 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 	case err != nil:
 		return false, err
 	case noDataset == nil && (d.Home() != t.Cluster || d.Member(t.Cluster).Parameters["credentialsSecret"] != t.credentials()):
-		return false, fmt.Errorf("the hub has a Dataset %s already, which is not of a takeover in %s", t.Set, t.Cluster)
+		return false, fmt.Errorf("the hub already has a Dataset %s, which does not belong to a takeover in %s", t.Set, t.Cluster)
 	case t.Rollback && !canRollBack:
 		return false, fmt.Errorf("the hub has no unfinished takeover of %s to roll back", t.Set)
 	case noSet != nil, TookOver(&set) && noDataset != nil && !t.rollingBack:
@@ -178,9 +178,10 @@ func (t *Takeover) plan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.note("PostgreSQL %d has %s in %s, which each standby copies while writes go on: tripodctl apps shows how far.", s.Version/10000, s.Size, s.Data)
+	t.note("PostgreSQL %d has %s in %s. Each standby clones this data while writes continue, and tripodctl apps shows the progress.",
+		s.Version/10000, s.Size, s.Data)
 	t.note("While the hub is down, the database accepts writes only if the agents reach each other: see the check HubOutage of tripodctl preflight %s.", t.Set)
-	t.note("A Service of one cluster leads to that cluster's copy, which takes no writes after a move: give clients %s, port %d.",
+	t.note("A Service in one cluster points to that cluster's replica, which is read-only after a failover. Configure clients with %s, port %d.",
 		cmp.Or(t.Host, "every member's address and target_session_attrs=read-write"), t.Port)
 	for _, o := range t.manifests(set, s, members, needs, t.budgetManifests(ctx, set)...) {
 		u, err := written(t.hub, o)
@@ -213,11 +214,11 @@ func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMembe
 	near := slices.ContainsFunc(members[1:], func(m v1alpha1.DatasetMember) bool { return m.Link == v1alpha1.LinkSynchronous })
 	switch {
 	case len(t.To) == 0:
-		t.miss("name the clusters that get a copy by --to: `tripodctl clusters` lists them")
+		t.miss("name the clusters that get a standby with --to: `tripodctl clusters` lists them")
 	case !slices.Contains([]v1alpha1.Protection{v1alpha1.ZeroLoss, v1alpha1.MaxAvailability, v1alpha1.Asynchronous}, t.Protection):
 		t.miss("--protection is ZeroLoss, MaxAvailability or Asynchronous")
 	case !near && t.Protection != v1alpha1.Asynchronous:
-		t.miss("%s needs a second cluster in region %s: add one to --to, or say --protection Asynchronous", t.Protection, regions[t.Cluster])
+		t.miss("%s needs a second cluster in region %s: add one to --to, or use --protection Asynchronous", t.Protection, regions[t.Cluster])
 	}
 	return members, nil
 }
@@ -233,7 +234,7 @@ func (t *Takeover) survey(ctx context.Context, set *appsv1.StatefulSet) (s surve
 		}
 		err = errors.Join(err, refusal)
 	}
-	return s, 0, fmt.Errorf("ask the database, which must run: %w", err)
+	return s, 0, fmt.Errorf("query the database, which must be running: %w", err)
 }
 
 func (t *Takeover) pod() client.ObjectKey {

@@ -80,14 +80,14 @@ func TestSettingsAndRulesBecomeParameters(t *testing.T) {
 
 func TestWhatIsMissingIsSaid(t *testing.T) {
 	for words, change := range map[string]func(*appsv1.StatefulSet, *survey){
-		"too old":            func(_ *appsv1.StatefulSet, s *survey) { s.Version = 140012 },
-		"is a standby":       func(_ *appsv1.StatefulSet, s *survey) { s.Standby = true },
-		"standbys of its":    func(_ *appsv1.StatefulSet, s *survey) { s.Awaits = "other" },
-		"tablespaces":        func(_ *appsv1.StatefulSet, s *survey) { s.Tablespaces = []string{"fast"} },
-		"--tls-secret":       func(_ *appsv1.StatefulSet, s *survey) { s.TLS = true },
-		"names another file": func(_ *appsv1.StatefulSet, s *survey) { s.Rules = "host all @admins all md5" },
-		"without a password": func(_ *appsv1.StatefulSet, s *survey) { s.Rules = "host all all 10.0.0.0/8 trust" },
-		"the one pod":        func(set *appsv1.StatefulSet, _ *survey) { set.Spec.Replicas = new(int32(2)) },
+		"too old":                          func(_ *appsv1.StatefulSet, s *survey) { s.Version = 140012 },
+		"is a standby":                     func(_ *appsv1.StatefulSet, s *survey) { s.Standby = true },
+		"already has synchronous standbys": func(_ *appsv1.StatefulSet, s *survey) { s.Awaits = "other" },
+		"tablespaces":                      func(_ *appsv1.StatefulSet, s *survey) { s.Tablespaces = []string{"fast"} },
+		"--tls-secret":                     func(_ *appsv1.StatefulSet, s *survey) { s.TLS = true },
+		"includes another file":            func(_ *appsv1.StatefulSet, s *survey) { s.Rules = "host all @admins all md5" },
+		"without a password":               func(_ *appsv1.StatefulSet, s *survey) { s.Rules = "host all all 10.0.0.0/8 trust" },
+		"exactly one pod":                  func(set *appsv1.StatefulSet, _ *survey) { set.Spec.Replicas = new(int32(2)) },
 	} {
 		set, s := example(t)
 		change(set, &s)

@@ -24,18 +24,20 @@ import (
 // longestPause is the longest idle time that a replay keeps.
 const longestPause = 2 * time.Second
 
-const recordingFormats = `-o screen shows colours and moves the cursor, and drops every sequence that could make
-your own terminal answer or act. -o text drops all sequences, and so shows what they
-have hidden. -o cast is the recording itself, asciicast v2. Lines of piped input
-begin with "< ".`
+const recordingFormats = `-o screen shows colors and cursor movement, and removes escape sequences that could make your own
+terminal respond or act. -o text removes all escape sequences, which reveals any text that they hid.
+-o cast prints the raw recording in asciicast v2 format. Lines of piped input begin with "< ".`
 
 func newTerminalWatchCommand(conn *hubconn.Connection) *cobra.Command {
 	var format string
 	c := &cobra.Command{
 		Use:   "watch SESSION",
-		Short: "Show a session from its start, and then as it goes on",
-		Long:  "Show a session from its start, and then as it goes on.\n\n" + recordingFormats,
-		Args:  cobra.ExactArgs(1),
+		Short: "Show a session from its start, and then follow it live",
+		Long: `Show a session from its start, and then follow it live.
+
+` + recordingFormats,
+		Example: "  tripodctl terminal watch t-x7k2m9qdab",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return showRecording(cmd, conn, args[0], player{format: format, follow: true})
 		},
@@ -48,15 +50,17 @@ func newTerminalPlayCommand(conn *hubconn.Connection) *cobra.Command {
 	var p player
 	c := &cobra.Command{
 		Use:   "play SESSION",
-		Short: "Play a session again",
-		Long: "Play a session again.\n\n" + recordingFormats + `
+		Short: "Replay a recorded session",
+		Long: `Replay a recorded session.
 
-Exit code 2 means that the recording is not the one that the hub noted at the session's end.`,
+` + recordingFormats + `
+
+Exit code 2 means that the recording does not match the digest that the hub stored when the session ended.`,
 		Example: "  tripodctl terminal play t-x7k2m9qdab --speed 4\n  tripodctl terminal play t-x7k2m9qdab -o cast > session.cast",
 		Args:    cobra.ExactArgs(1),
 		RunE:    func(cmd *cobra.Command, args []string) error { return showRecording(cmd, conn, args[0], p) },
 	}
-	c.Flags().Float64Var(&p.speed, "speed", 1, "of -o screen; 0 makes no pauses")
+	c.Flags().Float64Var(&p.speed, "speed", 1, "playback speed for -o screen; 0 skips all pauses")
 	output.Flag(c, &p.format, "screen", "text", "cast")
 	return c
 }

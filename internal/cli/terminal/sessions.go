@@ -28,11 +28,12 @@ const endTimeout = 20 * time.Second
 func NewCommand(conn *hubconn.Connection) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "terminal",
-		Short: "Approve, watch, end and replay people's terminals in pods",
-		Long: `Approve, watch, end and replay people's terminals in pods.
+		Short: "Approve, watch, end and replay users' terminal sessions in pods",
+		Long: `Approve, watch, end and replay users' terminal sessions in pods.
 
-There are sessions only where a TerminalPolicy governs a cluster. People open them
-with kubectl exec, attach and debug through the gateway.`,
+Sessions exist only for clusters that a TerminalPolicy covers. Users open them with kubectl exec,
+attach and debug through the gateway.`,
+		Example: "  tripodctl terminal list",
 	}
 	c.AddCommand(newTerminalListCommand(conn), newTerminalApproveCommand(conn), newTerminalEndCommand(conn),
 		newTerminalWatchCommand(conn), newTerminalPlayCommand(conn), newTerminalVerifyCommand(conn))
@@ -44,8 +45,10 @@ func newTerminalListCommand(conn *hubconn.Connection) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use:   "list",
-		Short: "List the sessions that wait or run",
-		Args:  cobra.NoArgs,
+		Short: "List pending and running sessions",
+		Example: `  tripodctl terminal list
+  tripodctl terminal list --all --user alice`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := conn.Client()
 			if err != nil {
@@ -63,15 +66,15 @@ func newTerminalListCommand(conn *hubconn.Connection) *cobra.Command {
 			case format == "json":
 				return output.JSON(cmd.OutOrStdout(), sessions)
 			case len(sessions) == 0:
-				fmt.Fprintf(cmd.ErrOrStderr(), "no session to show, of %d: --all shows those that have ended\n", len(list.Items))
+				fmt.Fprintf(cmd.ErrOrStderr(), "no sessions match (%d in total): --all includes ended sessions\n", len(list.Items))
 				return nil
 			}
 			return printSessions(cmd, sessions)
 		},
 	}
-	c.Flags().BoolVar(&all, "all", false, "also those that have ended")
-	c.Flags().StringVar(&user, "user", "", "only this person's")
-	output.Flag(c, &format, "table", "json")
+	c.Flags().BoolVar(&all, "all", false, "include ended sessions")
+	c.Flags().StringVar(&user, "user", "", "show only this user's sessions")
+	output.ListFlags(c, &format, "table", "json")
 	return c
 }
 
@@ -151,12 +154,13 @@ func newTerminalApproveCommand(conn *hubconn.Connection) *cobra.Command {
 	var approval v1alpha1.TerminalWord
 	c := &cobra.Command{
 		Use:   "approve SESSION",
-		Short: "Let another person's session begin, once",
-		Long: `Let another person's session begin, once.
+		Short: "Approve another user's session for a single use",
+		Long: `Approve another user's session for a single use.
 
-"tripodctl terminal list" shows what is asked for. The approval is good for exactly
-that command in that pod; the person then runs the command again.`,
-		Args: cobra.ExactArgs(1),
+"tripodctl terminal list" shows the request. The approval is valid only for that command in that
+pod. After the approval, the user runs the command again.`,
+		Example: "  tripodctl terminal approve t-x7k2m9qdab --reason 'incident 4711'",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			session, err := updateSession(cmd.Context(), conn, args[0], v1alpha1.SubresourceApprove, approval)
 			if err != nil {
@@ -165,16 +169,17 @@ that command in that pod; the person then runs the command again.`,
 			return printSessions(cmd, []v1alpha1.TerminalSession{session})
 		},
 	}
-	c.Flags().StringVar(&approval.Reason, "reason", "", "for the audit log")
+	c.Flags().StringVar(&approval.Reason, "reason", "", "a reason to record in the audit log")
 	return c
 }
 
 func newTerminalEndCommand(conn *hubconn.Connection) *cobra.Command {
 	var approval v1alpha1.TerminalWord
 	c := &cobra.Command{
-		Use:   "end SESSION",
-		Short: "Cut a session that runs, or reject one that waits",
-		Args:  cobra.ExactArgs(1),
+		Use:     "end SESSION",
+		Short:   "Terminate a running session, or reject a pending one",
+		Example: "  tripodctl terminal end t-x7k2m9qdab --reason 'wrong cluster'",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			session, err := updateSession(cmd.Context(), conn, args[0], v1alpha1.SubresourceEnd, approval)
 			if err != nil {
@@ -185,11 +190,11 @@ func newTerminalEndCommand(conn *hubconn.Connection) *cobra.Command {
 				session, _ = terminalSession(ctx, conn, args[0]) // the loop retries
 				return session.Status.Phase == v1alpha1.TerminalEnded, nil
 			}); err != nil {
-				return fmt.Errorf("%w whether %s has ended: the order is stored, and hub member %s has not confirmed it", exit.ErrUnknown, args[0], member)
+				return fmt.Errorf("%w whether %s has ended: the request is stored, but hub member %s has not confirmed it", exit.ErrUnknown, args[0], member)
 			}
 			return printSessions(cmd, []v1alpha1.TerminalSession{session})
 		},
 	}
-	c.Flags().StringVar(&approval.Reason, "reason", "", "for the person and the audit log")
+	c.Flags().StringVar(&approval.Reason, "reason", "", "a reason to show to the user and record in the audit log")
 	return c
 }

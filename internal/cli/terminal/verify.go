@@ -36,12 +36,13 @@ func newTerminalVerifyCommand(conn *hubconn.Connection) *cobra.Command {
 		Short: "Verify a recording against the signed audit log",
 		Long: `Verify a recording against the signed audit log.
 
-Give the audit files of the member that served the session. They are verified as by
+Pass the audit log files of the hub member that served the session. They are verified as with
 "tripodctl audit verify", and the recording is compared with every digest in them.
-With --recording and --heads no hub is needed.
+With --recording and --heads, the command does not need the hub.
 
-Exit code 2 means that the signatures do not vouch for the whole session.`,
-		Args: cobra.MinimumNArgs(2),
+Exit code 2 means that the signatures do not cover the whole session, or do not match it.`,
+		Example: "  tripodctl terminal verify t-x7k2m9qdab audit.log",
+		Args:    cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			checkpoints, err := signedCheckpoints(cmd, conn, heads, args[0], args[1:])
 			if err != nil {
@@ -64,8 +65,8 @@ Exit code 2 means that the signatures do not vouch for the whole session.`,
 			return err
 		},
 	}
-	c.Flags().StringVar(&heads, "heads", "", "file that `tripodctl audit heads` has printed, instead of asking the hub")
-	c.Flags().StringVar(&saved, "recording", "", "file that `tripodctl terminal play -o cast` has printed, instead of asking the hub")
+	c.Flags().StringVar(&heads, "heads", "", "use this output of `tripodctl audit heads` instead of contacting the hub")
+	c.Flags().StringVar(&saved, "recording", "", "use this output of `tripodctl terminal play -o cast` instead of contacting the hub")
 	return c
 }
 
@@ -156,7 +157,8 @@ func verifyRecording(recording io.Reader, checkpoints []checkpoint) (verdict str
 	case last.digest == "":
 		return "these files have no signed record of it: give the audit log of the member that served it", exit.ErrNotReady
 	case !last.last:
-		return fmt.Sprintf("the first %d bytes are signed; %d more and the end are not: it runs, has just ended, or its member was killed", last.bytes, more),
+		return fmt.Sprintf("the first %d bytes are signed; %d more and the end are not: the session is running or has just ended, or its hub member was killed",
+				last.bytes, more),
 			exit.ErrNotReady
 	case more > 0:
 		return fmt.Sprintf("NOT what was recorded: %d bytes follow its end", more), exit.ErrNotReady

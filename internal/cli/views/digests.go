@@ -28,15 +28,15 @@ func NewDigestsCommand(conn *hubconn.Connection) *cobra.Command {
 	var verify bool
 	c := &cobra.Command{
 		Use:   "digests",
-		Short: "Show whether the view is equal to the clusters, kind by kind",
-		Long: `Show whether the view is equal to the clusters, kind by kind.
+		Short: "Check that the hub's search cache matches the clusters",
+		Long: `Check that the hub's search cache matches the clusters.
 
-A digest covers the names and resourceVersions of all objects of a kind in a cluster.
-Agents send theirs with every change, and STATE says how the hub member's compares.
-With --verify tripodctl does not rely on the agents: it lists each kind in the cluster
-itself, through the gateway, and computes the digest here.
+A digest is a hash of the names and resourceVersions of all objects of one kind in one cluster.
+Agents send their digests with every change, and STATE shows whether the hub member's digest matches.
+With --verify, tripodctl does not rely on the agents. It lists each kind in the cluster through the
+gateway, and computes the digest locally.
 
-Exit code 2 means that a digest is not proved equal.`,
+Exit code 2 means that a digest differs or could not be compared.`,
 		Example: "  tripodctl digests --cluster north-1\n  tripodctl digests -k pods,deploy --verify",
 		Args:    cobra.NoArgs,
 	}
@@ -47,7 +47,7 @@ Exit code 2 means that a digest is not proved equal.`,
 			return err
 		}
 		if len(digests.Items) == 0 {
-			return fmt.Errorf("there is no digest that you may see: that takes get on the Cluster, and list on the kind in all namespaces")
+			return fmt.Errorf("there is no digest that you may see: you need permission to get the Cluster, and to list the kind in all namespaces")
 		}
 		var rows [][]string
 		for i := range digests.Items {
@@ -71,7 +71,7 @@ Exit code 2 means that a digest is not proved equal.`,
 		}
 		return err
 	}
-	c.Flags().BoolVar(&verify, "verify", false, "compare with lists of the clusters themselves")
+	c.Flags().BoolVar(&verify, "verify", false, "list the objects in the clusters, instead of trusting the agents' digests")
 	output.Flag(c, &format, "table", "json")
 	return c
 }

@@ -18,7 +18,7 @@ import (
 )
 
 func NewListCommand(conn *hubconn.Connection) *cobra.Command {
-	var namespace, selector string
+	var namespace, selector, format string
 	resources := kinds.Resources(func(kinds.Kind) bool { return true })
 	c := &cobra.Command{
 		Use:       "list KIND",
@@ -43,22 +43,30 @@ func NewListCommand(conn *hubconn.Connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			accept := "application/json"
+			if format != "json" {
+				accept += ";as=Table;v=v1;g=meta.k8s.io"
+			}
 			result := hub.RESTClient().Get().AbsPath("/apis", v1alpha1.GroupVersion.String()).
 				NamespaceIfScoped(namespace, kind.Namespaced && namespace != "").Resource(kind.Resource).Param("labelSelector", selector).
-				SetHeader("Accept", "application/json;as=Table;v=v1;g=meta.k8s.io").Do(cmd.Context())
+				SetHeader("Accept", accept).Do(cmd.Context())
 			body, err := result.Raw()
 			if err != nil {
 				return result.Error()
 			}
-			return printServerTable(cmd.OutOrStdout(), body, kind.Namespaced && namespace == "")
+			if format == "json" {
+				return output.JSON(cmd.OutOrStdout(), json.RawMessage(body))
+			}
+			return printServerTable(cmd.OutOrStdout(), body, kind.Namespaced && namespace == "", format == "wide")
 		},
 	}
 	c.Flags().StringVarP(&namespace, "namespace", "n", "", "only this namespace (default: all)")
 	c.Flags().StringVarP(&selector, "selector", "l", "", "only objects with these labels")
+	output.ListFlags(c, &format, "table", "wide", "json")
 	return c
 }
 
-func printServerTable(w io.Writer, body []byte, withNamespace bool) error {
+func printServerTable(w io.Writer, body []byte, withNamespace, wide bool) error {
 	var table metav1.Table
 	if err := json.Unmarshal(body, &table); err != nil {
 		return fmt.Errorf("read the hub's table: %w", err)
@@ -68,7 +76,7 @@ func printServerTable(w io.Writer, body []byte, withNamespace bool) error {
 			cells = append(cells, namespace)
 		}
 		for i, column := range table.ColumnDefinitions {
-			if column.Priority == 0 {
+			if wide || column.Priority == 0 {
 				cells = append(cells, cell(i))
 			}
 		}

@@ -33,8 +33,8 @@ var objectFlags = []searchFlag{
 	{"owner", "", "owner", "NAME or Kind/NAME of an owner"},
 	{"status", "", "status", "as in the column STATUS, such as CrashLoopBackOff or 0/*"},
 	{"condition", "", "condition", "conditions that all hold, such as Ready=False"},
-	{"older-than", "", "olderThan", "least age, such as 7d"},
-	{"younger-than", "", "youngerThan", "greatest age, such as 10m"},
+	{"older-than", "", "olderThan", "minimum age, such as 7d"},
+	{"younger-than", "", "youngerThan", "maximum age, such as 10m"},
 	{"sort", "", "sort", "name, namespace, cluster, kind, node, status or age; -age reverses"},
 	{"group-by", "", "groupBy", "count by cluster, region, center, namespace, kind, node, image, owner, status or label:KEY"},
 	{"limit", "", "limit", "objects to show, at most 1000 (default 100)"},
@@ -67,15 +67,15 @@ func NewSearchCommand(conn *hubconn.Connection) *cobra.Command {
 	var count bool
 	c := &cobra.Command{
 		Use:   "search [WORD ...]",
-		Short: "Find objects in all clusters, now or at a past moment",
-		Long: `Find objects in all clusters, now or at a past moment.
+		Short: "Find objects in all clusters, now or at an earlier time",
+		Long: `Find objects in all clusters, now or at an earlier time.
 
-Every word must occur in an object's name, namespace, labels, images, owner, node,
-address or status. A flag takes several values with commas, and * for any text.
-You find what you could list in the context "fleet". A cluster that the hub member
-does not hear is searched as it was last heard, and named in a warning.
+Every word must occur in an object's name, namespace, labels, images, owner, node, address or
+status. Flags accept comma-separated values, and * matches any text. The results include only
+objects that you may list in the context "fleet". For a disconnected cluster, the command searches
+its last known state and prints a warning.
 
-With --as-of the column NOW says where an object of the same name is today.`,
+With --as-of, the column NOW shows where an object of the same name is now.`,
 		Example: `  tripodctl search ledger
   tripodctl search -k pods --condition Ready=False --group-by cluster,status
   tripodctl search -k deploy,sts --center north-1 --as-of 5m

@@ -81,7 +81,7 @@ func currentLocations(namesakes []search.Namesake) string {
 	for _, n := range namesakes {
 		switch {
 		case n.AgeSeconds > 0:
-			places = append(places, fmt.Sprintf("%s (not heard for %s)", n.Cluster, duration.HumanDuration(time.Duration(n.AgeSeconds*float64(time.Second)))))
+			places = append(places, fmt.Sprintf("%s (disconnected for %s)", n.Cluster, duration.HumanDuration(time.Duration(n.AgeSeconds*float64(time.Second)))))
 		case n.Status != "":
 			places = append(places, fmt.Sprintf("%s (%s)", n.Cluster, n.Status))
 		default:
@@ -93,7 +93,7 @@ func currentLocations(namesakes []search.Namesake) string {
 
 func showDifference(cmd *cobra.Command, conn *hubconn.Connection, query url.Values, format string) error {
 	if query.Has("sort") || query.Has("groupBy") {
-		return fmt.Errorf("a difference is neither sorted nor grouped: leave out --sort and --group-by, or --changed-since")
+		return fmt.Errorf("--changed-since cannot be combined with --sort or --group-by")
 	}
 	if query.Has("asOf") {
 		query["to"] = query["asOf"]

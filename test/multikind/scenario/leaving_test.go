@@ -31,7 +31,7 @@ func TestS48LeavingIsRefusedOrAnnounced(t *testing.T) {
 		saysError(t, err, refusal)
 	}
 	says(t, must(t)(f.Tripodctl(t.Context(), "remove", "protection", "pay/ledger-db")), "restart pod ledger-db-0", "Nothing was changed")
-	says(t, must(t)(f.Tripodctl(t.Context(), "remove", "cluster", remoteCenter)), "out of Dataset pay/ledger-db", "Nothing was changed")
+	says(t, must(t)(f.Tripodctl(t.Context(), "remove", "cluster", remoteCenter)), "from Dataset pay/ledger-db", "Nothing was changed")
 	if _, _, after := f.pair(t); after.Generation != before.Generation {
 		t.Errorf("the dataset was changed: %+v", after.Spec)
 	}

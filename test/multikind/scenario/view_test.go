@@ -60,7 +60,7 @@ func TestS60TheViewKnowsWhatALostCenterRan(t *testing.T) {
 	if c := now.Clusters; len(c) != 1 || !c[0].Whole || c[0].AgeSeconds < 15 {
 		t.Errorf("the lost cluster is shown as %+v", c)
 	}
-	shows("search -k sts -n pay --center "+lost+" --as-of "+before, `ledger-db .*north-1 \(./1\), north-2 \(./1\), south-1 \(not heard for`)
+	shows("search -k sts -n pay --center "+lost+" --as-of "+before, `ledger-db .*north-1 \(./1\), north-2 \(./1\), south-1 \(disconnected for`)
 	shows("search -k cm --name rates --as-of "+before, `rates .* nowhere`)
 	says(t, must(t)(f.Kubectl(t.Context(), nil, "--context", "hub", "get", "--raw",
 		fmt.Sprintf("/fleet/api/v1/namespaces/%s/configmaps?asOf=%s", namespace, before))), "a-canary-of-the-view")
