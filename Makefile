@@ -124,12 +124,18 @@ console: $(WEB)/node_modules/.package-lock.json ## Generate hub/console/dist fro
 	cd $(WEB) && node tools/build.js
 
 .PHONY: generate
-generate: console ## Regenerate deepcopy, CRDs, protobuf code, the guard's list of databases and the console
+generate: console ## Regenerate deepcopy, CRDs, protobuf code, the guard's list of databases, the console and the reference
 	$(CONTROLLER_GEN) object paths=./hub/api/v1alpha1
 	$(CONTROLLER_GEN) crd:crdVersions=v1 output:crd:artifacts:config=hub/api/crds paths=./hub/api/v1alpha1
 	./proto/generate.sh
 	$(GO) test ./failover/driver/builtin -count 1 -run TheGuardsList -update
 	$(GO) run ./deploy/hub/dashboards deploy/hub/dashboards
+	@$(MAKE) --no-print-directory reference
+
+.PHONY: reference
+reference: ## Generate docs/reference from the source code
+	@$(MAKE) --no-print-directory deps PACKAGES='protobuf-compiler libprotobuf-dev'
+	$(GO) run ./test/reference
 
 .PHONY: release
 release: ## Write archives, packages, images and charts into _release/VERSION; PLATFORMS=linux/amd64 chooses
@@ -155,6 +161,8 @@ test: toolbox build clients ## Run the unit, conformance and simulation tests, t
 	$(STORED)
 	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 40m -v
 
+GENERATED := hub/api proto hub/console/dist docs/reference
+
 .PHONY: verify
 verify: lint ## Check formatting, lint, and that generated code is current
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); echo 'run gofmt -w on these'; exit 1; }
@@ -164,7 +172,7 @@ verify: lint ## Check formatting, lint, and that generated code is current
 	cd test/multikind/storage/sidecars && $(GO) mod tidy -diff
 	$(MAKE) generate
 	cd $(WEB) && npm run --silent check
-	@test -z "$$(git status --porcelain -- hub/api proto hub/console/dist)" || { git status --short -- hub/api proto hub/console/dist; echo 'generated code is stale: commit the result of `make generate`'; exit 1; }
+	@test -z "$$(git status --porcelain -- $(GENERATED))" || { git status --short -- $(GENERATED); echo 'generated code is stale: commit the result of `make generate`'; exit 1; }
 
 .PHONY: lint
 lint: $(GOLANGCI_LINT) ## Check import rules, size limits and common mistakes
@@ -200,7 +208,7 @@ shell: toolbox ## Start a root shell with the toolbox's programs, to run single 
 ##@ Longer tests
 
 .PHONY: scenarios
-scenarios: toolbox build clients velero ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/scenarios.md
+scenarios: toolbox build clients velero ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/data/scenarios.csv
 	cd test/multikind/otlpreceiver && $(GO) build -ldflags '-s -w' -o ../../../bin/ .
 	$(GO_TEST) ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
 
@@ -318,7 +326,7 @@ test-workload: SEED = 1
 ##@ Benchmarks; each prints one JSON line per row
 
 .PHONY: performance
-performance: ## Run a benchmark and write its figures into docs/performance.md; OF=bench-store
+performance: ## Run a benchmark and write its figures into docs/data/benchmarks.csv; OF=bench-store
 	@set -o pipefail; $(MAKE) --no-print-directory $(or $(OF),$(error name a benchmark: make performance OF=bench-store)) | $(GO) run ./test/bench/record -commit $$(git rev-parse --short=7 HEAD)
 
 .PHONY: bench-engine

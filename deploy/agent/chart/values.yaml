@@ -1,28 +1,28 @@
 # The values of the Helm chart and of `tripodctl agent-manifest --values`.
 
-# These four are for Helm; tripodctl asks the hub.
+# Only Helm needs these four values. tripodctl gets them from the hub.
 cluster: ""    # the cluster's name in the hub
 hub: []        # the address of every hub member, HOST or HOST:6444
-hubAPI: []     # HOST:PORT of every member's Kubernetes API, where the port is not 6443
-joinToken: ""  # from `tripodctl join-token`; or make the Secret tripod-agent-join with the key token
+hubAPI: []     # HOST:PORT of every member's Kubernetes API, if the port is not 6443
+joinToken: ""  # from `tripodctl join-token`; or create the Secret tripod-agent-join with the key token
 
 # The port where the agents of other clusters reach this agent: a node port if it is
-# 30000 to 32767, else a load balancer's port. --agent-address sets it.
+# 30000 to 32767, otherwise a load balancer's port. --agent-address sets it.
 peerPort: 0
 # While peerPort is 0, expose the agent on a node port that Kubernetes chooses. Without
 # either, databases with a replica in this cluster stop while the hub is down.
 autoNodePort: true
 
-# The image is REGISTRY/agent:VERSION. A whole name in image replaces it, at upgrades too.
+# The image is REGISTRY/agent:VERSION. A complete name in image overrides it, also during upgrades.
 registry: tripod.dev
 image: ""
 imagePullSecrets: []  # [{name: SECRET}], in tripod-system
 
 replicas: 2
 logLevel: info
-# Features that the agent gets no rights for: datasets, volumes, placement, roles, clusterroles, backups, standby, gateway.
+# Features for which the agent gets no permissions: datasets, volumes, placement, roles, clusterroles, backups, standby, gateway.
 without: []
-# Lets the hub's members pass people on without the tunnel, for spec.access.mode Direct.
+# Allows hub members to forward users' requests without the tunnel, for spec.access.mode Direct.
 direct: false
 # http://[USER:PASSWORD@]HOST:PORT of a proxy for the connections to the hub.
 proxy: ""
@@ -34,9 +34,9 @@ resources:
   requests: {cpu: 50m, memory: 64Mi}
   limits: {memory: 1Gi}
 priorityClassName: system-cluster-critical
-priorityQuota: true  # a ResourceQuota for the priority class, which GKE demands
+priorityQuota: true  # a ResourceQuota for the priority class, which GKE requires
 
-# The image names its user, 65532. No ID stands here, so OpenShift can assign its own.
+# The image runs as user 65532. No ID is set here, so that OpenShift can assign its own.
 podSecurityContext:
   runAsNonRoot: true
   seccompProfile: {type: RuntimeDefault}

@@ -1,7 +1,7 @@
-# One release is one member of the hub.
+# Each Helm release runs one hub member.
 
 # The member's hub.yaml (`tripod-hub --help`), without dataDir and hubTokenFile.
-# Without members it is a hub of one member, at RELEASE.NAMESPACE.svc.
+# Without members, the hub has one member at RELEASE.NAMESPACE.svc.
 config:
   name: hub-a
   # bootstrap: true  # on exactly one member
@@ -9,22 +9,22 @@ config:
   # - {name: hub-a, region: north, center: north-1, address: hub-a.example.test}
   # - {name: hub-b, region: north, center: north-2, address: hub-b.example.test}
   # - {name: hub-c, region: south, center: south-1, address: hub-c.example.test}
-  # dns: {listen: ":5353", zones: [pay.example.test]}  # the Service has it on port 53
+  # dns: {listen: ":5353", zones: [pay.example.test]}  # the Service exposes it on port 53
 
 # Your Secret with the key hub-token, the same in every cluster. Each of its keys is a
 # file in /etc/tripod/secret, for authenticationConfigFile and the like.
 secret: tripod-hub
 
-# The member's address must lead to this Service. Give LoadBalancer
-# when other clusters must reach the member.
+# The member's address must lead to this Service. Use LoadBalancer
+# if other clusters must reach the member.
 service: {type: ClusterIP, annotations: {}}
-# With true, the address is that of a node; choose the node with nodeSelector.
+# If true, the member's address is a node's address. Choose the node with nodeSelector.
 hostNetwork: false
 
-# The claim outlives the release. An empty className is the cluster's default.
+# The volume claim remains after an uninstall. An empty className selects the cluster's default.
 storage: {size: 32Gi, className: ""}
 
-# The image is REGISTRY/hub:VERSION, or the whole name in image.
+# The image is REGISTRY/hub:VERSION, unless image has a complete name.
 registry: tripod.dev
 image: ""
 imagePullSecrets: []
@@ -36,5 +36,5 @@ resources:
 podSecurityContext:
   runAsNonRoot: true
   seccompProfile: {type: RuntimeDefault}
-  fsGroup: 65532  # left out on OpenShift, which assigns its own
+  fsGroup: 65532  # omitted on OpenShift, which assigns its own
   fsGroupChangePolicy: OnRootMismatch

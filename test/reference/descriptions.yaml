@@ -1,0 +1,220 @@
+# Descriptions for docs/reference of what has no comment in the source, or none that suits users.
+# An entry here takes precedence over a comment.
+
+# Condition types that have no constant in hub/api/v1alpha1.
+conditions:
+  Diverged: "`Diverged` is True on a Dataset while a replica has writes that the primary lacks."
+
+# Fields of hub.yaml.
+config:
+  audit.maxAgeDays: How many days rotated audit files are kept. The default is 30.
+  audit.maxBackups: How many rotated audit files are kept. The default is 10.
+  audit.maxSizeMB: The size at which the audit file is rotated. The default is 100.
+  audit.path: The audit log file. The default is DATADIR/apiserver/audit/audit.log.
+  audit.webhookConfigFile: A kubeconfig for a webhook that also receives every audit event. By default, no webhook is used.
+  console.clients: The console's registrations with OIDC providers. Without an entry, the console is a public client named after the issuer's first audience.
+  console.clients[].scopes: >-
+    The scopes to request besides openid. The default is whichever of email, profile, groups and offline_access the provider offers,
+    without offline_access for Keycloak.
+  console.clients[].secretFile: A file with the client secret, if the provider requires one.
+  directAccess.allow: >-
+    The only networks (CIDR) to which the hub connects. By default, it connects to any address except loopback, link-local, multicast
+    and cloud metadata addresses. It never connects to its own ports.
+  dns.listen: The HOST:PORT on which DNS is served over UDP and TCP. If it is empty, DNS is off.
+  dns.zones: The zones for which the server is authoritative, for example example.test.
+  probes[].cluster: The cluster whose endpoints may be probed.
+  terminal.maxAgeDays: How many days a recording is kept. The default is 30.
+  terminal.maxSizeMB: The space for all recordings. When it is full, no recorded session can start. The default is 1024.
+  tracing.caFile: The CA certificates of an https endpoint. The default is the system's.
+  tracing.endpoint: The OTLP gRPC receiver, as `https://HOST:PORT`, or `http://HOST:PORT` without TLS. If it is empty, tracing is off.
+  tracing.requestsPerMillion: How many of a million requests are traced when the caller has made no sampling decision.
+  view.historyMemory: The memory limit of the history. The default is 128Mi.
+
+# Labels, annotations and finalizers.
+keys:
+  gateway.tripod.dev/as-groups: In an audit event, the groups that the gateway impersonated in the cluster.
+  gateway.tripod.dev/as-user: In an audit event, the user that the gateway impersonated in the cluster.
+  gateway.tripod.dev/cluster: In an audit event, the cluster to which the gateway request was addressed.
+  gateway.tripod.dev/inner: In an audit event, the operation in the cluster, as VERB RESOURCE/SUBRESOURCE.
+  terminal.tripod.dev/approver: In an audit event, the user who approved the terminal session.
+  terminal.tripod.dev/bytes: In an audit event, the number of bytes of the recording that the digest covers.
+  terminal.tripod.dev/debugger: Marks the TerminalSessions in a debug container. The value is a hash of the user and the container.
+  terminal.tripod.dev/digest: In an audit event, the digest of the terminal session's recording so far.
+  terminal.tripod.dev/open: Marks a TerminalSession until it ends. The value is a hash of the user.
+  terminal.tripod.dev/reason: In an audit event, why the terminal session ended, or the reason that a user gave for an action on it.
+  terminal.tripod.dev/refusal: In an audit event, why the terminal request was refused.
+  terminal.tripod.dev/request: In an audit event, what the terminal session requested.
+  terminal.tripod.dev/session: In an audit event, the name of the TerminalSession.
+  terminal.tripod.dev/unrecorded: In an audit event, the error that interrupted the recording of the terminal session.
+  tripod.dev/ages: In a list from the fleet view, the age of each cluster's data.
+  tripod.dev/attempt: On a hook's Job, identifies the attempt that created it.
+  tripod.dev/autoupdate: Allows a new hub version to update a built-in API Priority and Fairness object. Remove it or set it to "false" to keep your changes.
+  tripod.dev/credentials-changed: The agent sets it on a pod, so that the kubelet refreshes the pod's mounted Secrets immediately.
+  tripod.dev/dataset: Marks a dataset's volume claims, so that its consistency group selects them, and the data that was set aside from it.
+  tripod.dev/drill: Marks the namespace that a drill has created.
+  tripod.dev/expendable: On a Velero Backup, records that the backup has failed or that a newer good one exists.
+  tripod.dev/filled-in: On a template, the fields that the hub filled in, as JSON.
+  tripod.dev/hook: Marks the Job and the pod of a hook.
+  tripod.dev/incomplete: In a list from the fleet view, why the list is incomplete.
+  tripod.dev/locked-days: >-
+    On a BackupStorageLocation, the bucket's default retention in COMPLIANCE mode. The agent sets it if it can query the store.
+    Otherwise an operator may set it.
+  tripod.dev/memory: On a csi-addons replication object, the driver's own state as JSON.
+  tripod.dev/raised-by: On a NetworkFence, the datasets that may activate it. The cluster's administrator sets it, and only an operator lifts the fence.
+  tripod.dev/restored: On a namespace, the backup that was restored into it next to the running application.
+  tripod.dev/run: On a drill's namespace, the name of the run.
+  tripod.dev/run-uid: The UID of the run to which an evidence archive or a drill's namespace belongs.
+  tripod.dev/seal: A seal by which Tripod recognizes a hook's Job or a placed object as one that it wrote.
+  tripod.dev/set-aside: On a PersistentVolume that a restore has replaced, names the namespace. The volume remains until an operator deletes it.
+
+# Reasons of conditions, runs and Events.
+reasons:
+  AbortedByPerson: An operator aborted the run.
+  Aborting: The plan's run was aborted. It starts no new runs, and waits for those in progress.
+  AcknowledgedEarly: Writes were acknowledged or readable before the sync set had them, because their wait was cancelled.
+  AgentCannotObserve: The agent cannot observe the state that it reports.
+  AgentUnreachable: The primary's agent cannot reach the agent of a cluster whose pledge it would need during a hub outage.
+  AllMembers: Every hub member is connected to the cluster.
+  Alone: No other application selects any of this application's objects.
+  Answering: Every endpoint of the active clusters responds.
+  ApiServerUnreachable: The agent cannot reach its cluster's API server.
+  Applied: The placement's objects are applied in the selected clusters.
+  ApprovalNeeded: The run waits for an approval, or a failover of the application would.
+  AsDeclared: The datasets or backups are as their specs declare.
+  Available: No workload of the placement is known to be without a ready pod.
+  BackupExpired: A backup has expired and will be deleted from its store.
+  BackupFailed: A backup or its check has failed.
+  BackupGood: A backup was restored and has passed its check.
+  BackupRetained: A backup is kept although it has expired.
+  BackupTooOld: The application fails the preflight check BackupAge.
+  BreakerOpen: The circuit breaker is open, so no failover starts automatically.
+  CheckFailed: A preflight check of the application fails.
+  ClusterLost: A cluster in which the application is placed is lost.
+  ClustersLost: All clusters of the placement are lost.
+  CopyWaits: A replica is not up to date yet. The message says what it waits for.
+  DatasetMissing: A Dataset that the application names does not exist.
+  DependencyCycle: The hub no longer reports this reason.
+  DependencyNotReady: A failover would wait for a dependency that is not Ready.
+  DependencyNotRecovered: The application is held, because a dependency is held or has failed.
+  DrillFailed: The drill has failed, or its target cluster is not healthy.
+  DrillOverdue: No drill has succeeded since a scheduled one was due.
+  DriverFailed: A traffic driver has failed to apply the route.
+  DriverOff: A traffic driver that the service uses is not enabled.
+  DriverSlow: A traffic driver has not applied the route in time.
+  Empty: The application names no placement, dataset or service.
+  EndpointDown: An endpoint of the application's GlobalService does not respond.
+  Enforced: No write is acknowledged or readable before the sync set has it.
+  Expired: The cluster's lease has expired.
+  FenceCoverage: The hub could not prove automatically that the primary has stopped.
+  Forming: A dataset is being initialized and has no primary yet.
+  GivesWay: The run ended early to make way for an outage or another run.
+  Healthy: The placement's objects are healthy in the selected clusters.
+  Held: The target cluster is on hold, or has not been connected for the hold time.
+  HomeNotCaughtUp: The failback's target is not in the committed sync set yet.
+  HomeNotHealthy: The failback's target cluster is not healthy.
+  HostTaken: An older GlobalService has the same host.
+  InsufficientCapacity: The eligible clusters lack the capacity for the placement.
+  Invalid: The placement's spec is invalid, for example one of its label selectors.
+  InvalidSchedule: The schedule in `spec.drills.schedule` cannot be parsed.
+  KindNotPlaceable: The placement selects a kind that cannot be placed.
+  KindUnknown: The placement selects a kind that the hub does not know.
+  LeaderStarted: The new hub leader has not renewed the lease yet. A lease from an earlier leader may still be valid.
+  Manual: The failover policy is Manual, so an outage would wait for `tripodctl failover`.
+  MovedAlready: The application has already left the site that the run evacuates.
+  Moving: A run is moving the application.
+  NameTaken: Another run has the name that the plan's run needs for this application.
+  NeedsApproval: A replica has writes that the primary lacks. Re-cloning it requires an approval.
+  NoAgentAddress: An agent whose pledge the primary would need during a hub outage has no address.
+  NoCluster: No cluster is eligible for the placement. `status.rejected` has the reason for each.
+  NoEndpoint: The GlobalService has no endpoint to resolve to.
+  NoGoodBackup: No backup outside the application's center has passed its check and is readable.
+  NoHome: The application's datasets have different homes, so a failback has no single target.
+  NoLongerPlaced: Objects that are no longer placed remain in clusters.
+  NoPledger: The dataset has no replica in another cluster, so its primary would stop during a hub outage.
+  NoPrimary: The hub cannot determine the cluster in which the standby application is active.
+  NoReadyNode: None of the cluster's nodes is ready.
+  NoReadyPod: No reachable cluster has a ready pod of one of the placement's workloads.
+  NotAccepted: The cluster has not been admitted to the fleet, so it gets no lease.
+  NoTarget: No cluster can take over, or the approved one is no longer the target.
+  NoTargetReady: No cluster is ready to take over the application.
+  NotAsWritten: The placement has a notice, for example that a cluster is not evacuated yet.
+  NotClosed: The source of a switchover did not shut down cleanly.
+  NotEnforced: A client that cancels a commit or lowers its settings can get an acknowledgement for a write that the sync set lacks.
+  NothingPlaced: The placement has not placed anything.
+  NothingSelected: The selector matches no object.
+  NothingToDo: The run has nothing to move.
+  NotJoined: The cluster is registered, but its agent has not joined yet.
+  NotKnown: The guard or driver does not report whether writes were acknowledged before the sync set had them.
+  NotProbed: The application's probe has no result yet, or was skipped.
+  NotProtected: The application's Protected condition is False.
+  NotReported: The agent has not reported the cluster's nodes yet.
+  NotRunning: The hub no longer reports this reason.
+  NotTripods: Clusters already have objects of the same names that Tripod does not manage.
+  NotVerified: A replica has no conclusive verification result.
+  Observed: The agent can observe the state that it reports.
+  OnSchedule: No scheduled drill is overdue.
+  Overtaken: Another role change has taken over the run's dataset, or the dataset was deleted.
+  ParentPaused: The plan's run that created this run is paused.
+  Partial: Only some hub members are connected to the cluster.
+  PauseLimit: The switchover paused writes for longer than its limit.
+  Pending: The run has not started yet.
+  PlacementMissing: A Placement that the application names does not exist.
+  PlanMissing: The run's plan does not exist.
+  PlanSelector: A selector of the plan is invalid.
+  PlanWouldStop: After the loss of a center, the automatic plan would wait for an operator.
+  PledgerDisconnected: A cluster whose pledge the primary would need during a hub outage is disconnected.
+  PledgesNotEnabled: Failsafe mode is not enabled for the dataset yet.
+  ProbeFailed: The application's probe fails.
+  ProbePartlyFailed: The application's probe fails at some of its addresses.
+  ProbeSucceeded: Every address of the application's GlobalService passes the probe.
+  Ready: Every other cluster has the standby application's objects and what they require.
+  RecoveryBlocked: The application's Ready condition is False, so a recovery would not succeed automatically.
+  RecoveryNotReady: An application or plan is no longer ready for a recovery.
+  RecoveryReady: An application or plan has become ready for a recovery.
+  Refused: An agent or driver refused a command of the run.
+  Rejected: An approver rejected the run.
+  Renewed: The cluster's lease is being renewed.
+  ReplicaDiffers: A replica's table contents differ from the primary's, so it is not a failover target.
+  ReplicaDiverged: A replica has writes that the primary lacks.
+  RetentionNotEnforced: A backup store does not enforce the retention that the policy requires.
+  Returns: The switchover is being rolled back to its source.
+  RollingOut: A placement of the application is still being rolled out.
+  Rollout: The dataset's replicas are being restarted with a new configuration.
+  Routed: The name resolves to the addresses in `status.answers`.
+  RouteNotApplied: The route of the application's GlobalService has not been applied.
+  RunWaits: A run of the application waits for an operator.
+  Scheduled: Clusters have been selected for the placement.
+  SelectedTwice: Another application selects some of the same objects.
+  ServiceMissing: A GlobalService that the application names does not exist.
+  Serving: The cluster's API server works, and it has ready nodes.
+  SettingsLetOff: A database setting exempts some writes from waiting for the sync set.
+  Silent: The cluster is disconnected from the hub, or an endpoint of the GlobalService does not respond.
+  SingleCenter: The application would not survive the loss of one center.
+  Slow: The application's run is taking so long that the next wave no longer waits for it.
+  SourceIsBack: The lost site has reconnected, so the failover is no longer needed.
+  SourceLost: The run's source cluster was lost. The hub evaluates an automatic failover instead.
+  SourceUnseen: The hub cannot read the standby application's objects in the active cluster.
+  SpreadUnsatisfiable: The eligible clusters cannot satisfy the placement's spread constraints.
+  Starting: The standby application is starting in the active cluster.
+  Stuck: A placed object keeps failing in a cluster.
+  Switched: Every traffic driver has applied the route.
+  TemplateConflict: An older placement already manages some of the selected templates.
+  TooFewVantages: Too few hub members in other centers could confirm the loss of the primary's center.
+  TooLateToAbort: An abort was requested after the target had become the primary.
+  TooOld: The newest good backup outside the application's center is older than the policy allows.
+  TripodctlApproved: A certificate request was approved with `tripodctl user-certificate --approve`.
+  TripodRefused: The hub refused a certificate request.
+  TripodSigned: The hub approved a certificate request.
+  Turning: The standby application has just become active in another cluster.
+  UnknownCluster: The GlobalService names a cluster that does not exist.
+  UnknownDriver: The GlobalService names a traffic driver that does not exist.
+  Unservable: A traffic driver cannot serve the GlobalService as it is written.
+  Unsupported: The hub no longer reports this reason.
+  Unverified: The new primary refused the probe write.
+  Verification: The Event reports the result of a replica's verification. The result is appended to this reason.
+  Verified: Every replica had the primary's table contents in its last verification.
+  WaitsForDependency: The application waits for a dependency to be recovered.
+  WaitsForOtherRun: The run waits until the run that it replaces can be replaced.
+  WaitsForTurn: The application waits for its wave, or for the plan's parallelism limit.
+  WaveOrder: The hub no longer reports this reason.
+  WorkloadsNotRunning: The application's Running condition is False.
