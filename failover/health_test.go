@@ -131,15 +131,22 @@ func TestAPrimaryThatCannotBeObservedIsUnknownAndNotUnavailable(t *testing.T) {
 	}
 }
 
-func TestCommitsThatWaitForAStalledStandbyAreAnOutage(t *testing.T) {
+func TestCommitsThatWaitForAStalledStandbyCountTowardsTheRTO(t *testing.T) {
 	d := newDay(t)
+	d.db().Spec.StandIn = v1alpha1.StandInNever
 	primary := Copy{Dataset: snapshot.Key(d.db()), Cluster: "north-1"}
-	o := d.s.Observed[primary]
-	o.Stalled = []string{"north-2"}
-	d.s.Observed[primary] = o
-	d.turn()
-	d.turn()
+	for range 60 {
+		d.play(100 * time.Millisecond)
+		o := d.s.Observed[primary]
+		o.Stalled = []string{"north-2"}
+		d.s.Observed[primary] = o
+	}
 	d.wantHealth("Unavailable WritesAwaitStandby")
+	d.dark = []string{"north-1"}
+	d.play(9 * time.Second)
+	if rto, _ := time.ParseDuration(d.run().Status.Measured.RTO() + "s"); rto < 10*time.Second {
+		t.Errorf("the RTO is %v after commits had waited for 6 s and the lease had run for 5 s", rto)
+	}
 }
 
 func TestASwitchoverIsNoOutage(t *testing.T) {
