@@ -138,7 +138,8 @@ func TestCommitsThatWaitForAStalledStandbyCountTowardsTheRTO(t *testing.T) {
 	for range 60 {
 		d.play(100 * time.Millisecond)
 		o := d.s.Observed[primary]
-		o.Stalled = []string{"north-2"}
+		// The report is older than the heartbeat that carried it, so it is stale before its cluster is silent.
+		o.Stalled, o.Age = []string{"north-2"}, time.Second
 		d.s.Observed[primary] = o
 	}
 	d.wantHealth("Unavailable WritesAwaitStandby")

@@ -16,6 +16,8 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
+const reasonWritesAwaitStandby = "WritesAwaitStandby"
+
 // members reports the latest observation of each replica. Values that change constantly (position, lag,
 // age) are written along with other changes, and otherwise rarely.
 func (p *reconciler) members() {
@@ -179,8 +181,14 @@ func (p *reconciler) available() (bool, string, string) {
 				st.Primary, strings.Join(o.ClientsAwait, ", "), p.removalHint())
 	}
 	if absent := (waitReporter{p}).blockingStandbys(); len(absent) > 0 {
-		return false, "WritesAwaitStandby",
+		return false, reasonWritesAwaitStandby,
 			fmt.Sprintf("writes are waiting for %s (%s): bring the standby back%s", strings.Join(absent, ", "), waitReporter{p}.describe(absent[0]), p.removalHint())
+	}
+	// Only a fresh report ends an outage. Otherwise the RTO would restart when the primary's cluster falls silent.
+	if _, fresh := p.primary(); !fresh {
+		if c := snapshot.FalseCondition(st.Conditions, v1alpha1.ConditionAvailable); c != nil && c.Reason == reasonWritesAwaitStandby {
+			return false, c.Reason, c.Message
+		}
 	}
 	return true, "PrimaryRuns", st.Primary + " serves"
 }
