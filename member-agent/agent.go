@@ -61,11 +61,11 @@ func New(config Config) (*Agent, error) {
 	local.QPS, local.Burst, local.Timeout = 50, 100, 10*time.Second
 	client, err := kubernetes.NewForConfig(local)
 	if err != nil {
-		return nil, fmt.Errorf("agent: make the client of this cluster: %w", err)
+		return nil, fmt.Errorf("agent: create the Kubernetes client: %w", err)
 	}
 	datasets, err := kubernetes.NewForConfig(local)
 	if err != nil {
-		return nil, fmt.Errorf("agent: make the datasets' client of this cluster: %w", err)
+		return nil, fmt.Errorf("agent: create the Kubernetes client for datasets: %w", err)
 	}
 	a := &Agent{leaseMargins: newLeaseMargins(), config: config, local: client, datasets: datasets,
 		credentials: newCredentials(guardsSettle), memory: newMemory(client, config.Namespace, config.Logger),

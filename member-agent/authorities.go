@@ -131,7 +131,7 @@ func (c *credentials) progress(guards []string) *agentv1.AuthorityProgress {
 	}
 	progress := &agentv1.AuthorityProgress{Generation: present.generation, Pending: guards}
 	if outdated, _ := c.Outdated(present.certificate.Leaf); outdated {
-		progress.Pending = append(progress.Pending, "its agent has a certificate of the old CA")
+		progress.Pending = append(progress.Pending, "its agent still has a certificate from the old CA")
 	}
 	return progress
 }

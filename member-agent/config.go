@@ -94,10 +94,10 @@ func (c Config) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf("agent: "+format, args...)) }
 	if !clusterName.MatchString(c.Cluster) {
-		bad("cluster name %q is not a DNS label: give the name that the join token was made for", c.Cluster)
+		bad("cluster name %q is not a DNS label: use the name that the join token was created for", c.Cluster)
 	}
 	if len(c.Hub) == 0 {
-		bad("no hub member: give host:%s of every one", endpoint.RPCPort)
+		bad("no hub member is configured: specify host:%s for each hub member", endpoint.RPCPort)
 	}
 	for _, member := range append(append([]string{}, c.Hub...), c.HubAPI...) {
 		if _, _, err := net.SplitHostPort(member); err != nil {
@@ -108,7 +108,7 @@ func (c Config) Validate() error {
 		bad("no replica name: set it to the pod's name")
 	}
 	if c.RESTConfig == nil {
-		bad("no configuration for this cluster's API server: run in a pod, or give a kubeconfig")
+		bad("no configuration for this cluster's API server: run the agent in a pod, or specify a kubeconfig")
 	}
 	if c.RenewDeadline >= c.LeaseDuration || c.RetryPeriod >= c.RenewDeadline {
 		bad("election times are lease %v, renew %v, retry %v: each must be less than the one before", c.LeaseDuration, c.RenewDeadline, c.RetryPeriod)

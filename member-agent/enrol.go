@@ -82,7 +82,7 @@ func (e *enrolment) attempt(ctx context.Context) error {
 	if len(secret.Data[entryCertificate]) > 0 {
 		present, err := identityIn(secret)
 		if err != nil {
-			return fmt.Errorf("secret %s/%s: %w: delete it and join again with a token made by `tripodctl join-token %s --rejoin`",
+			return fmt.Errorf("secret %s/%s: %w: delete it and join again with a token from `tripodctl join-token %s --rejoin`",
 				e.namespace, IdentitySecret, err, e.cluster)
 		}
 		if !present.expired(e.now()) {
@@ -127,7 +127,7 @@ func (e *enrolment) secret(ctx context.Context) (*corev1.Secret, error) {
 func (e *enrolment) requestWithToken(ctx context.Context, key []byte) (certificate, authority []byte, err error) {
 	text, err := textfile.Read(e.tokenFile)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the join token: %w: make one with `tripodctl join-token %s` and put it into the agent's Secret", err, e.cluster)
+		return nil, nil, fmt.Errorf("read the join token: %w: create one with `tripodctl join-token %s` and put it into the agent's Secret", err, e.cluster)
 	}
 	token, err := jointoken.Parse(string(text))
 	if err != nil {

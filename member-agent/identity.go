@@ -100,7 +100,7 @@ func (c *credentials) clientTLS() *tls.Config {
 // verifyHub is what crypto/tls does, with the CAs of now.
 func (c *credentials) verifyHub(chain []*x509.Certificate) error {
 	if len(chain) == 0 {
-		return errors.New("the hub shows no certificate")
+		return errors.New("the hub presented no certificate")
 	}
 	intermediates := x509.NewCertPool()
 	for _, cert := range chain[1:] {

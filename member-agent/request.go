@@ -50,7 +50,7 @@ func serverNames(cluster string) []string {
 func newKey() ([]byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make a key: %w", err)
+		return nil, fmt.Errorf("generate a key: %w", err)
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
@@ -70,7 +70,7 @@ func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 	}
 	ec, ok := key.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("the key is %T, wants ECDSA", key)
+		return nil, fmt.Errorf("the key is %T, expected ECDSA", key)
 	}
 	return ec, nil
 }
@@ -86,7 +86,7 @@ func agentRequest(cluster string, keyPEM []byte) ([]byte, error) {
 		DNSNames: serverNames(cluster),
 	}, key)
 	if err != nil {
-		return nil, fmt.Errorf("make a signing request: %w", err)
+		return nil, fmt.Errorf("create a signing request: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der}), nil
 }
@@ -163,7 +163,7 @@ func hubClient(config *rest.Config) (kubernetes.Interface, error) {
 	config.Timeout = 10 * time.Second
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("make the client of the hub: %w", err)
+		return nil, fmt.Errorf("create the hub client: %w", err)
 	}
 	return client, nil
 }

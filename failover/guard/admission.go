@@ -15,7 +15,7 @@ import (
 // the command has an effect, also when it was refused.
 func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 	if cmd.GetIncarnation() < c.memory.Incarnation || cmd.GetEpoch() < c.memory.Epoch {
-		return fmt.Errorf("command at incarnation %d epoch %d, seen %d and %d: %w",
+		return fmt.Errorf("the command has incarnation %d and epoch %d, but the guard has already seen incarnation %d and epoch %d: %w",
 			cmd.GetIncarnation(), cmd.GetEpoch(), c.memory.Incarnation, c.memory.Epoch, ErrOlder)
 	}
 	c.advance(cmd.GetIncarnation(), cmd.GetEpoch())
@@ -24,7 +24,7 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 		return fmt.Errorf("the driver's lineage in command %s is not JSON: %w", cmd.GetId(), ErrRefused)
 	}
 	if r := cmd.GetRevision(); r != 0 && r < c.memory.Revision {
-		return fmt.Errorf("command decided at revision %d, one of revision %d was carried out: %w", r, c.memory.Revision, ErrOlder)
+		return fmt.Errorf("the command was issued at revision %d, but the guard has already accepted a command of revision %d: %w", r, c.memory.Revision, ErrOlder)
 	}
 	c.memory.Revision = max(c.memory.Revision, cmd.GetRevision())
 	switch work := cmd.GetWork().(type) {
@@ -45,7 +45,7 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 		return c.admitStopped()
 	case *agentv1.GuardCommand_Rewind:
 		if !c.memory.Formed || c.memory.Torn {
-			return fmt.Errorf("rewind requires a complete copy, and this volume has none: re-clone it: %w", ErrRefused)
+			return fmt.Errorf("rewind requires a complete database, and this volume has none; re-clone the replica: %w", ErrRefused)
 		}
 		return c.admitReplace(cmd.GetEpoch())
 	case *agentv1.GuardCommand_Copy:
@@ -53,7 +53,7 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 	case *agentv1.GuardCommand_WaitFor:
 		return c.admitWaitFor(work.WaitFor)
 	}
-	return fmt.Errorf("unknown work in command %s, the agent is newer than the guard: %w", cmd.GetId(), ErrRefused)
+	return fmt.Errorf("the guard does not recognize command %s because the agent is newer than the guard: %w", cmd.GetId(), ErrRefused)
 }
 
 func lineageOf(cmd *agentv1.GuardCommand) []byte {
@@ -67,7 +67,7 @@ func lineageOf(cmd *agentv1.GuardCommand) []byte {
 // happens to the guard then, nothing starts it again by itself.
 func (c *Core) admitClose(epoch, revision int64) error {
 	if c.memory.Held != epoch || c.memory.Standby || c.mode == agentv1.DatabaseMode_DATABASE_MODE_REPLICA {
-		return fmt.Errorf("only the primary of epoch %d is closed at it, this copy is not: %w", epoch, ErrRefused)
+		return fmt.Errorf("a switchover can shut down only the primary of epoch %d, and this replica is not that primary: %w", epoch, ErrRefused)
 	}
 	c.memory.Closed = max(1, revision)
 	return nil
@@ -77,14 +77,15 @@ func (c *Core) admitClose(epoch, revision int64) error {
 // an agent does by itself has no revision.
 func (c *Core) admitOpen(revision int64) error {
 	if c.memory.Closed != 0 && revision <= c.memory.Closed {
-		return fmt.Errorf("closed by a switchover at revision %d, only a later decision opens it: %w", c.memory.Closed, ErrRefused)
+		return fmt.Errorf("a switchover shut this primary down at revision %d; only a later command from the hub can make it writable again: %w",
+			c.memory.Closed, ErrRefused)
 	}
 	return nil
 }
 
 func (c *Core) proven(epoch int64, now Instant) error {
 	if !c.MayBePrimary(now) || c.claim.GetEpoch() != epoch {
-		return fmt.Errorf("primary at epoch %d: %w", epoch, ErrNoProof)
+		return fmt.Errorf("cannot run as the primary at epoch %d: %w", epoch, ErrNoProof)
 	}
 	return nil
 }
@@ -95,15 +96,15 @@ func (c *Core) admitPrimary(epoch int64, now Instant, form bool) error {
 	}
 	switch {
 	case c.memory.Torn:
-		return fmt.Errorf("a rewind did not finish on this volume: re-clone it: %w", ErrRefused)
+		return fmt.Errorf("a rewind did not finish on this volume; re-clone the replica: %w", ErrRefused)
 	case form && c.memory.Formed:
-		return fmt.Errorf("the volume holds a copy already, it is not formed again: %w", ErrRefused)
+		return fmt.Errorf("the volume already contains a database, so it cannot be initialized again: %w", ErrRefused)
 	case form && epoch > 1:
 		return fmt.Errorf("an empty volume cannot be the primary at epoch %d: a database is initialized only at epoch 1: %w", epoch, ErrRefused)
 	case !form && !c.memory.Formed:
 		return fmt.Errorf("the volume is empty, there is nothing to start as primary: %w", ErrRefused)
 	case !form && c.memory.Standby:
-		return fmt.Errorf("the copy is a replica, it must be promoted: %w", ErrRefused)
+		return fmt.Errorf("the database is a standby, so it must be promoted instead of started as the primary: %w", ErrRefused)
 	}
 	return nil
 }
@@ -113,7 +114,7 @@ func (c *Core) admitPromote(epoch int64, now Instant) error {
 		return err
 	}
 	if c.mode == agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
-		return fmt.Errorf("the replica does not run, start it before promoting it: %w", ErrRefused)
+		return fmt.Errorf("the replica is not running; start it before promoting it: %w", ErrRefused)
 	}
 	return nil
 }
@@ -121,16 +122,16 @@ func (c *Core) admitPromote(epoch int64, now Instant) error {
 func (c *Core) admitReplica() error {
 	switch {
 	case c.mode == agentv1.DatabaseMode_DATABASE_MODE_PRIMARY:
-		return fmt.Errorf("the database runs as primary, stop it first: %w", ErrRefused)
+		return fmt.Errorf("the database is running as the primary; stop it first: %w", ErrRefused)
 	case !c.memory.Formed || c.memory.Torn:
-		return fmt.Errorf("the volume holds no complete copy: re-clone it: %w", ErrRefused)
+		return fmt.Errorf("the volume does not contain a complete database; re-clone the replica: %w", ErrRefused)
 	}
 	return nil
 }
 
 func (c *Core) admitStopped() error {
 	if c.mode != agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
-		return fmt.Errorf("the database runs, stop it first: %w", ErrRefused)
+		return fmt.Errorf("the database is running; stop it first: %w", ErrRefused)
 	}
 	return nil
 }
@@ -143,7 +144,7 @@ func (c *Core) admitReplace(epoch int64) error {
 	}
 	primary := c.claim.GetRole() == agentv1.Role_ROLE_PRIMARY && c.claim.GetEpoch() == c.memory.Epoch
 	if primary || (c.memory.Held != 0 && c.memory.Held >= epoch) {
-		return fmt.Errorf("this copy is the primary of epoch %d, it is the source and not the target: %w", epoch, ErrRefused)
+		return fmt.Errorf("this replica is the primary of epoch %d, so it cannot be rewound or re-cloned: %w", epoch, ErrRefused)
 	}
 	return nil
 }
@@ -152,7 +153,7 @@ func (c *Core) admitReplace(epoch int64) error {
 // memory, durable before the database stops waiting for anyone.
 func (c *Core) admitWaitFor(w *agentv1.WaitFor) error {
 	if c.mode != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY {
-		return fmt.Errorf("only a running primary waits for standbys: %w", ErrRefused)
+		return fmt.Errorf("synchronous standbys can be set only on a running primary: %w", ErrRefused)
 	}
 	if len(c.memory.Alternates)+len(w.GetAlternates()) > 0 {
 		return c.admitQuorum(w)
@@ -166,7 +167,7 @@ func (c *Core) admitWaitFor(w *agentv1.WaitFor) error {
 	}
 	for _, s := range c.memory.WaitsFor {
 		if !slices.Contains(w.GetStandbys(), s) {
-			return fmt.Errorf("standby %s is waited for and is not in the unconfirmed list: %w", s, ErrRefused)
+			return fmt.Errorf("standby %s is synchronous, and an unconfirmed change of the sync set cannot remove it: %w", s, ErrRefused)
 		}
 	}
 	return nil
@@ -178,14 +179,15 @@ func (c *Core) admitQuorum(w *agentv1.WaitFor) error {
 	standbys, alternates := slices.Clone(w.GetStandbys()), slices.Clone(w.GetAlternates())
 	switch {
 	case len(alternates) > 0 && (!w.GetConfirmed() || len(standbys) != 1 || !slices.Equal(standbys, c.memory.WaitsFor)):
-		return fmt.Errorf("a quorum begins with the one confirmed standby, and this primary waits for %v: %w", c.memory.WaitsFor, ErrRefused)
+		return fmt.Errorf("quorum commit can be enabled only from a confirmed sync set of exactly one standby, and this primary's sync set is %v: %w",
+			c.memory.WaitsFor, ErrRefused)
 	case !w.GetConfirmed() && len(standbys) == 0:
-		return fmt.Errorf("an unconfirmed list must name a standby while there is a quorum: %w", ErrRefused)
+		return fmt.Errorf("an unconfirmed sync set must contain a standby while quorum commit is enabled: %w", ErrRefused)
 	case !w.GetConfirmed():
 		c.narrowed = standbys
 		return nil
 	case len(alternates) == 0 && slices.ContainsFunc(standbys, func(s string) bool { return !slices.Contains(c.narrowed, s) }):
-		return fmt.Errorf("commits have not waited for %v since the database started", standbys)
+		return fmt.Errorf("cannot confirm the sync set %v: commits have not been required to wait for these standbys since the database started", standbys)
 	}
 	c.memory.WaitsFor, c.memory.Alternates, c.narrowed = standbys, alternates, nil
 	return nil

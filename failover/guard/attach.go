@@ -15,7 +15,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var errNotNeeded = errors.New("an agent answers again")
+var errNotNeeded = errors.New("the guard is connected to an agent again")
 
 // quietTicks without any answer from an agent make the guard ask the hub.
 const quietTicks = 2

@@ -40,7 +40,7 @@ func (g *Guard) countCancelled(ctx context.Context) {
 			g.core.memory.Commits.Last = time.Now()
 		})
 		if err := g.save(); err != nil {
-			g.cfg.Log.Error("cannot record that commits were acknowledged before their standbys had them",
+			g.cfg.Log.Error("cannot record that commits were acknowledged before the synchronous standbys received them",
 				"dataset", g.cfg.Identity.Key(), "commits", n, "error", err)
 		}
 		g.notify()

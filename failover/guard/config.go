@@ -57,9 +57,9 @@ func (c Config) Validate() error {
 	case c.Identity.Cluster == "" || c.Identity.Namespace == "" || c.Identity.Dataset == "":
 		return errors.New("guard: identity is incomplete, expected the certificate of one dataset in one cluster")
 	case len(c.Agents) == 0:
-		return errors.New("guard: no agent to ask, give at least one HOST:PORT")
+		return errors.New("guard: no agent address is configured; specify at least one HOST:PORT")
 	case c.Address == "":
-		return errors.New("guard: address is empty, give the HOST:PORT where pods reach the database")
+		return errors.New("guard: the address is empty; specify the HOST:PORT where pods reach the database")
 	case c.Margin < 0 || c.Tick < 0:
 		return fmt.Errorf("guard: tick %v and margin %v must be positive", c.Tick, c.Margin)
 	}

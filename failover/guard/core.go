@@ -19,8 +19,8 @@ func (i Instant) Add(d time.Duration) Instant { return i + Instant(d) }
 // Errors of Core. ErrOlder is final; ErrNoProof may be tried again after the
 // next proof.
 var (
-	ErrOlder   = errors.New("older than what this volume has seen")
-	ErrNoProof = errors.New("no fresh proof of the primary role")
+	ErrOlder   = errors.New("older than the state recorded on this volume")
+	ErrNoProof = errors.New("the guard has no valid lease for the primary role")
 	ErrRefused = errors.New("not allowed")
 )
 
@@ -77,14 +77,15 @@ func (c *Core) Deadline() Instant {
 func (c *Core) Learn(asked Instant, proof *agentv1.Proof) (changed bool, err error) {
 	role := proof.GetRole()
 	if proof.GetIncarnation() < c.memory.Incarnation {
-		return false, fmt.Errorf("proof of incarnation %d, seen %d: %w", proof.GetIncarnation(), c.memory.Incarnation, ErrOlder)
+		return false, fmt.Errorf("the lease has incarnation %d, but the guard has already seen incarnation %d: %w",
+			proof.GetIncarnation(), c.memory.Incarnation, ErrOlder)
 	}
 	if role == nil {
 		// Absence is no instruction: the claim ends at its deadline.
 		return false, nil
 	}
 	if role.GetEpoch() < c.memory.Epoch {
-		return false, fmt.Errorf("proof of epoch %d, seen %d: %w", role.GetEpoch(), c.memory.Epoch, ErrOlder)
+		return false, fmt.Errorf("the lease has epoch %d, but the guard has already seen epoch %d: %w", role.GetEpoch(), c.memory.Epoch, ErrOlder)
 	}
 	changed = c.advance(proof.GetIncarnation(), role.GetEpoch())
 	c.take(asked.Add(time.Duration(proof.GetRemainingMillis())*time.Millisecond), proof)
@@ -154,13 +155,13 @@ func (c *Core) Check(now Instant) (kill bool, reason string) {
 	}
 	switch {
 	case c.claim == nil:
-		return true, "no proof of the primary role"
+		return true, "the guard has no lease for the primary role"
 	case c.claim.GetEpoch() < c.memory.Epoch:
 		return true, "a newer epoch was committed"
 	case c.claim.GetRole() != agentv1.Role_ROLE_PRIMARY:
-		return true, "the primary role is another cluster's"
+		return true, "another cluster has the primary role"
 	}
-	return true, "the proof of the primary role ran out"
+	return true, "the lease for the primary role expired"
 }
 
 // Waits returns the standbys that a primary starting now must wait for: those

@@ -41,7 +41,7 @@ func ParseIdentity(cert *x509.Certificate) (Identity, error) {
 	parts := strings.Split(strings.TrimPrefix(cert.Subject.CommonName, guardPrefix), ":")
 	if !strings.HasPrefix(cert.Subject.CommonName, guardPrefix) || len(parts) != 3 ||
 		!contains(cert.Subject.Organization, GuardsOrganization) {
-		return Identity{}, fmt.Errorf("certificate of %q is not a guard's, expected %sCLUSTER:NAMESPACE:DATASET of %s",
+		return Identity{}, fmt.Errorf("the certificate of %q is not a guard certificate; expected %sCLUSTER:NAMESPACE:DATASET of %s",
 			cert.Subject.CommonName, guardPrefix, GuardsOrganization)
 	}
 	return Identity{Cluster: parts[0], Namespace: parts[1], Dataset: parts[2]}, nil
@@ -89,7 +89,7 @@ func (c Credentials) Load() (tls.Certificate, *x509.CertPool, Identity, error) {
 	}
 	pem, err := os.ReadFile(c.Authority)
 	if err != nil {
-		return pair, nil, Identity{}, fmt.Errorf("read the hub's authority: %w", err)
+		return pair, nil, Identity{}, fmt.Errorf("read the hub's CA certificate: %w", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
@@ -132,14 +132,14 @@ func VerifyAgent(state tls.ConnectionState, pool *x509.CertPool, cluster string)
 func AgentOf(cert *x509.Certificate) (string, error) {
 	cluster, ok := strings.CutPrefix(cert.Subject.CommonName, agentPrefix)
 	if !ok || cluster == "" || !contains(cert.Subject.Organization, agentsOrganization) {
-		return "", fmt.Errorf("certificate of %q is not an agent's, expected %sCLUSTER of %s", cert.Subject.CommonName, agentPrefix, agentsOrganization)
+		return "", fmt.Errorf("the certificate of %q is not an agent certificate; expected %sCLUSTER of %s", cert.Subject.CommonName, agentPrefix, agentsOrganization)
 	}
 	return cluster, nil
 }
 
 func verifyPeer(state tls.ConnectionState, pool *x509.CertPool, cluster string, hub bool) error {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("the peer shows no certificate")
+		return errors.New("the peer presented no certificate")
 	}
 	leaf := state.PeerCertificates[0]
 	intermediates := x509.NewCertPool()

@@ -32,7 +32,7 @@ type absent struct{}
 
 func (absent) Prepare(context.Context) {}
 func (absent) Enforced() (bool, string) {
-	return false, "the guard does not watch this database's commits"
+	return false, "the guard does not monitor this database's commits"
 }
 func (absent) Awaits() []string                        { return nil }
 func (absent) Progress() (*agentv1.WorkProgress, bool) { return nil, false }
@@ -47,5 +47,5 @@ func (absent) Cancelled(ctx context.Context) (int64, error) {
 }
 
 func (absent) SetOptions(context.Context, map[string]string) error {
-	return errors.New("this database takes new options at its next start")
+	return errors.New("this database applies new options at its next start")
 }

@@ -150,7 +150,7 @@ func (g *Guard) enforce() {
 	if replica {
 		// A replica that someone promoted behind the guard's back is a writer.
 		if writable, err := g.parts.Engine.Writable(); err == nil && writable && g.mode() == agentv1.DatabaseMode_DATABASE_MODE_REPLICA {
-			kill, reason = true, "it became writable without the primary role"
+			kill, reason = true, "the standby became writable without the primary role"
 		}
 	}
 	if kill {
@@ -193,7 +193,7 @@ func (g *Guard) exits() func(error) {
 
 func (g *Guard) endedLocked(err error) {
 	if err != nil && g.lastStop == "" {
-		g.lastStop = "the database ended: " + err.Error()
+		g.lastStop = "the database exited: " + err.Error()
 	}
 	g.run++
 	g.core.SetMode(agentv1.DatabaseMode_DATABASE_MODE_STOPPED)
@@ -311,7 +311,7 @@ func (g worker) proveStopped(ctx context.Context) error {
 	}
 	g.stopped(nil)
 	if g.parts.Probe(ctx) {
-		return errors.New("something still listens on the database's port; it is not this guard's child")
+		return errors.New("a process that this guard did not start is still listening on the database's port")
 	}
 	return nil
 }

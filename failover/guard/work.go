@@ -74,7 +74,7 @@ func (g worker) startPrimary(ctx context.Context, epoch int64, w *agentv1.StartP
 		return g.configure(ctx, epoch, s)
 	}
 	if g.mode() == replica {
-		return fmt.Errorf("the database runs as replica, promote it: %w", ErrRefused)
+		return fmt.Errorf("the database is running as a standby, so it must be promoted: %w", ErrRefused)
 	}
 	if w.GetForm() {
 		if err := g.parts.Vacant(); err != nil {
@@ -177,12 +177,12 @@ func (g worker) stop(ctx context.Context) error {
 		return nil
 	}
 	if err := g.parts.Engine.Stop(ctx); err != nil {
-		if errors.Is(context.Cause(ctx), errStalled) && len(g.kill("the stop stood still")) == 0 {
+		if errors.Is(context.Cause(ctx), errStalled) && len(g.kill("the shutdown made no progress")) == 0 {
 			g.stopped(nil)
 		}
 		return fmt.Errorf("shut down cleanly: %w", err)
 	}
-	g.set(func() { g.lastStop = "stopped in order" })
+	g.set(func() { g.lastStop = "shut down cleanly" })
 	g.stopped(nil)
 	return nil
 }
@@ -192,17 +192,17 @@ func (g worker) stop(ctx context.Context) error {
 func (g worker) close(ctx context.Context) error {
 	g.set(func() { g.position, g.branch, g.serving = "", 0, nil })
 	if err := g.parts.Engine.Stop(ctx); err != nil {
-		if left := g.kill("it did not shut down cleanly"); len(left) > 0 {
+		if left := g.kill("the database did not shut down cleanly"); len(left) > 0 {
 			return fmt.Errorf("shut down cleanly: %w; %d processes survived SIGKILL", err, len(left))
 		}
 		g.stopped(nil)
 		return fmt.Errorf("shut down cleanly: %w", err)
 	}
-	g.set(func() { g.lastStop = "closed by a switchover" })
+	g.set(func() { g.lastStop = "shut down by a switchover" })
 	g.stopped(nil)
 	position, branch, err := g.parts.Copier.Position(ctx)
 	if err != nil {
-		return fmt.Errorf("read where the log ends: %w", err)
+		return fmt.Errorf("read the final WAL or binlog position: %w", err)
 	}
 	g.set(func() { g.position, g.branch = position, branch })
 	return nil
@@ -244,14 +244,14 @@ func (g worker) copy(ctx context.Context, epoch int64, w *agentv1.FreshCopy) err
 // database stops waiting; Admit has changed the memory and do has saved it.
 func (g worker) waitFor(ctx context.Context, w *agentv1.WaitFor) error {
 	if g.mode() != primary {
-		return errors.New("the primary has stopped meanwhile")
+		return errors.New("the primary stopped before the sync set could be changed")
 	}
 	return g.parts.Engine.Configure(ctx, &agentv1.DatabaseSettings{WaitFor: w.GetStandbys(), Alternates: w.GetAlternates(), Cluster: g.cfg.Identity.Cluster})
 }
 
 func (g worker) setOptions(ctx context.Context, options map[string]string) error {
 	if g.mode() == agentv1.DatabaseMode_DATABASE_MODE_STOPPED {
-		return errors.New("the database has stopped meanwhile")
+		return errors.New("the database stopped before the options could be applied")
 	}
 	g.set(func() {
 		if g.serving != nil {

@@ -169,7 +169,7 @@ func (c *consent) toBind(ctx context.Context, wanted *unstructured.Unstructured,
 	role, err := c.cluster.get(ctx, key)
 	switch {
 	case apierrors.IsNotFound(err):
-		return fmt.Errorf("it binds %s, which does not exist in the cluster: place that role, too", identityOf(key))
+		return fmt.Errorf("it binds %s, which does not exist in the cluster: create a template for that role on the hub, too", identityOf(key))
 	case err != nil:
 		return fmt.Errorf("read %s, which it binds: %w", identityOf(key), err)
 	case role.GetLabels()[v1alpha1.LabelPlace] != "true" && ownership.Read(role, fleet).Owner() == ownership.SomebodyElse:

@@ -89,7 +89,7 @@ func (p *placing) whyPodsWait(ctx context.Context, pods []corev1.Pod) string {
 		}
 		for _, c := range pod.Status.Conditions {
 			if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-				return fmt.Sprintf("pod %s has no node: %s", pod.Name, c.Message)
+				return fmt.Sprintf("pod %s is not scheduled: %s", pod.Name, c.Message)
 			}
 		}
 	}

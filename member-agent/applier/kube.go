@@ -62,15 +62,15 @@ func newKube(config *rest.Config) (*kube, error) {
 	config.QPS, config.RateLimiter = -1, nil // see workers
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a client of the cluster: %w", err)
+		return nil, fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	typed, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a typed client of the cluster: %w", err)
+		return nil, fmt.Errorf("create the typed Kubernetes client: %w", err)
 	}
 	names, err := metadata.NewForConfig(config)
 	if err != nil {
-		return nil, fmt.Errorf("make a metadata client of the cluster: %w", err)
+		return nil, fmt.Errorf("create the Kubernetes metadata client: %w", err)
 	}
 	k := &kube{
 		client: client, core: typed.CoreV1(), disco: typed.Discovery(),

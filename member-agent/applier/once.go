@@ -52,7 +52,7 @@ func (p *placing) recordRun(ctx context.Context) error {
 		},
 	}}
 	if _, err := p.cluster.apply(ctx, record, false); err != nil {
-		return fmt.Errorf("note in %s that %s was made: %w", identityOf(key), p.id, err)
+		return fmt.Errorf("record in %s that %s was created: %w", identityOf(key), p.id, err)
 	}
 	return nil
 }

@@ -187,10 +187,10 @@ func (p *placing) write(ctx context.Context) (*unstructured.Unstructured, error)
 	written, err := p.cluster.apply(ctx, p.wanted, false)
 	switch {
 	case apierrors.IsInvalid(err) && strings.Contains(err.Error(), "immutable"):
-		return nil, fmt.Errorf("%s cannot be changed in this way: delete its template, and create it again. The cluster says: %w", p.id, err)
+		return nil, fmt.Errorf("%s cannot be changed in this way: delete its template, and create it again. The API server returned: %w", p.id, err)
 	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), "cannot "):
-		return nil, fmt.Errorf("the agent may not write %s: in the cluster, give create, patch and delete on this kind to a ClusterRole with the label %s=true, "+
-			"or upgrade the agent's manifest. The cluster says: %w", p.id, v1alpha1.LabelAggregateToAgent, err)
+		return nil, fmt.Errorf("the agent may not write %s: in the cluster, grant create, patch and delete on this kind to a "+
+			"ClusterRole with the label %s=true, or upgrade the agent's manifest. The API server returned: %w", p.id, v1alpha1.LabelAggregateToAgent, err)
 	case err != nil:
 		return nil, fmt.Errorf("apply %s: %w", p.id, err)
 	}
@@ -210,7 +210,8 @@ func (p *placing) refuse(ctx context.Context, live *unstructured.Unstructured, f
 		result.Permit = p.fleet
 	}
 	result.Change = p.trial(ctx, id, p.order, p.wanted, live)
-	return fmt.Errorf("%s is in the cluster already, and is not Tripod's: %s. It is not changed until a cluster administrator runs `kubectl%s label %s %s=%s`",
+	return fmt.Errorf("%s already exists in the cluster and is not managed by Tripod: %s. It is not changed until a "+
+		"cluster administrator runs `kubectl%s label %s %s=%s`",
 		id, facts.Holder, inNamespace(id.namespace), v1alpha1.KubectlName(id.group, id.kind, id.name), v1alpha1.LabelAdopt, result.Permit)
 }
 

@@ -76,7 +76,7 @@ func (c *Center) Start(ctx context.Context, o Order) (string, error) {
 	}
 	set, err := c.client.AppsV1().StatefulSets(o.Namespace).Get(ctx, o.StatefulSet, metav1.GetOptions{})
 	if err != nil {
-		return "", fmt.Errorf("read StatefulSet %s/%s, whose images the drill takes: %w", o.Namespace, o.StatefulSet, err)
+		return "", fmt.Errorf("read StatefulSet %s/%s to find the images for the drill: %w", o.Namespace, o.StatefulSet, err)
 	}
 	pod, err := podOf(o, set)
 	if err != nil {
@@ -122,7 +122,7 @@ func (c *Center) prepare(ctx context.Context, o Order, secret *corev1.Secret, ho
 		return fmt.Errorf("create namespace %s: %w", o.Place(), err)
 	}
 	if space.DeletionTimestamp != nil || space.Annotations[runAnnotation] != o.Run {
-		return fmt.Errorf("namespace %s is being removed, or is not the drill's: ask again later", o.Place())
+		return fmt.Errorf("namespace %s is being deleted, or does not belong to the drill: try again later", o.Place())
 	}
 	policy, err := policyOf(o, host, port)
 	if err != nil {
@@ -215,7 +215,7 @@ func (c *Center) remove(ctx context.Context, place, run string) error {
 		case apierrors.IsNotFound(err):
 			return nil
 		case err == nil && space.Annotations[runAnnotation] != run:
-			return fmt.Errorf("namespace %s is not that of a drill: it is left alone", place)
+			return fmt.Errorf("namespace %s does not belong to a drill, so it is not deleted", place)
 		case err == nil && space.DeletionTimestamp == nil:
 			err = spaces.Delete(ctx, place, metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &space.UID}})
 		}

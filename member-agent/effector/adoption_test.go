@@ -151,7 +151,7 @@ func TestADatabaseIsTakenOverInPlaceAndGivenBack(t *testing.T) {
 			release := func(name string) *exec.Cmd {
 				return exec.Command(guardBinary, append([]string{"release", "--epoch=2", "--volume", f.volume(name)}, f.centers[name].flags...)...)
 			}
-			if out, _ := release("north-1").CombinedOutput(); !strings.Contains(string(out), "not the open primary") {
+			if out, _ := release("north-1").CombinedOutput(); !strings.Contains(string(out), "not the writable primary") {
 				t.Errorf("the release of a standby: %s", out)
 			}
 			succeeds(t, release("north-2"))
@@ -204,7 +204,7 @@ func TestOnlyTheFirstMemberTakesOverAndOnlyWhatIsThere(t *testing.T) {
 	f.commit(func() { f.primary, f.epoch = "north-2", 1 })
 	f.comeBack("north-2")
 	f.direct("north-2", agentv1.Verb_VERB_PROMOTE, time.Minute, nil)
-	f.says("north-2", "first member must be the cluster that has it")
+	f.says("north-2", "spec.members must be the cluster that has the database")
 	if o := f.observed("north-2"); strings.Contains(o.GetMessage(), "is empty") {
 		t.Errorf("the hub is told %q", o.GetMessage())
 	}

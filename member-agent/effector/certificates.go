@@ -90,7 +90,7 @@ func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err 
 		if err := e.put(ctx, identity, name, data); err != nil {
 			return err
 		}
-		behind = fmt.Sprintf("the guard of %s is about to be told the new CA", s.key)
+		behind = fmt.Sprintf("the guard of %s has not received the new CA yet", s.key)
 	case len(hubs) > 0 && !bytes.Equal(hubs, data[guard.HubsFile]):
 		data = maps.Clone(data)
 		data[guard.HubsFile] = hubs
@@ -99,7 +99,7 @@ func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err 
 		}
 	}
 	if outdated && !due && behind == "" {
-		behind = fmt.Sprintf("the guard of %s has a certificate of the old CA", s.key)
+		behind = fmt.Sprintf("the guard of %s still has a certificate from the old CA", s.key)
 	}
 	s.mu.Lock()
 	s.certified = now
@@ -132,7 +132,7 @@ func (e certifier) issue(ctx context.Context, identity guard.Identity, name stri
 	certificate, authority, err := e.cfg.Certificates.GuardCertificate(ctx, identity.Namespace, identity.Dataset,
 		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request}))
 	if err != nil {
-		return fmt.Errorf("have the hub sign the certificate of %s: %w", identity.CommonName(), err)
+		return fmt.Errorf("request the certificate of %s from the hub: %w", identity.CommonName(), err)
 	}
 	return e.put(ctx, identity, name, map[string][]byte{
 		"tls.crt": certificate, "tls.key": pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), "ca.crt": authority,

@@ -164,11 +164,11 @@ func (c Config) Validate() error {
 	case c.Cluster == "":
 		return errors.New("effector: cluster is empty, expected this cluster's name in the hub")
 	case c.Identity == nil:
-		return errors.New("effector: identity is missing, guards could not attach")
+		return errors.New("effector: identity is missing; guards cannot connect without it")
 	case c.Secrets == nil || c.Certificates == nil:
-		return errors.New("effector: secrets or certificates are missing, guards could not be given theirs")
+		return errors.New("effector: secrets or certificates are missing; guard certificates cannot be issued without them")
 	case c.Active == nil:
-		return errors.New("effector: active is missing, two replicas would act at once")
+		return errors.New("effector: active is missing; without it two agent replicas would act at once")
 	}
 	return nil
 }

@@ -73,11 +73,11 @@ func (e *Effector) proofInsteadOfWrite(d *agentv1.Directive) string {
 
 func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.Observation, string, error) {
 	if !e.cfg.Active() {
-		return nil, "", fmt.Errorf("replica %s of the agent in cluster %s is not the active one", e.cfg.Replica, e.cfg.Cluster)
+		return nil, "", fmt.Errorf("agent replica %s in cluster %s is not the active one", e.cfg.Replica, e.cfg.Cluster)
 	}
 	role := proto.CloneOf(d.GetRole())
 	if role == nil {
-		return nil, "", fmt.Errorf("directive %s has no role to carry out: %w", d.GetId(), driver.ErrRefused)
+		return nil, "", fmt.Errorf("directive %s does not specify a role: %w", d.GetId(), driver.ErrRefused)
 	}
 	role.Dataset, role.Epoch = d.GetDataset(), d.GetEpoch()
 	drv, err := e.driver(role)
@@ -105,7 +105,7 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 		s.preempt()
 		w := e.newStopCheck(ctx, s, drv, role)
 		o, err := drv.Fence(ctx, c)
-		return w.stopped(ctx, o, "stopped, and a probe found nobody listening", err)
+		return w.stopped(ctx, o, "the database is stopped, and a probe confirmed that nothing is listening", err)
 	}
 	switch d.GetVerb() {
 	case agentv1.Verb_VERB_PROMOTE, agentv1.Verb_VERB_DETACH:
@@ -115,7 +115,7 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 		}
 	case agentv1.Verb_VERB_WITHHOLD:
 		err := e.cfg.Pledges.Yield(ctx, d.GetIncarnation(), d.GetDataset(), d.GetEpoch())
-		return nil, "gives no more pledges for an older epoch, and none runs", err
+		return nil, "the agent gives no more pledges for an older epoch, and all earlier pledges have expired", err
 	case agentv1.Verb_VERB_CLOSE, agentv1.Verb_VERB_FETCH:
 		s.preempt()
 	case agentv1.Verb_VERB_DRILL_START:
@@ -159,13 +159,13 @@ func (e *Effector) follow(ctx context.Context, s *replica, resync func(context.C
 	}) {
 		cancel()
 		done()
-		return nil, "", errors.New("the agent is ending")
+		return nil, "", errors.New("the agent is shutting down")
 	}
 	select {
 	case a := <-answers:
 		return resynced(a.resynced, a.err)
 	case <-ctx.Done():
-		return nil, "", fmt.Errorf("dataset %s: the resynchronisation goes on, ask again: %w", s.key, ctx.Err())
+		return nil, "", fmt.Errorf("dataset %s: the resynchronization is still in progress; try again later: %w", s.key, ctx.Err())
 	}
 }
 
@@ -188,7 +188,7 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 	case agentv1.Verb_VERB_CLOSE:
 		w := e.newStopCheck(ctx, e.replica(keyOf(d.GetDataset())), drv, role)
 		o, err := drv.Demote(ctx, c)
-		return w.stopped(ctx, o, "closed in order", err)
+		return w.stopped(ctx, o, "the primary was shut down cleanly", err)
 	case agentv1.Verb_VERB_SET_SYNC_SET:
 		o, err := drv.SetSyncSet(ctx, c)
 		return seen(o, err), "", err
@@ -203,7 +203,7 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 		}
 		o := drv.Observe(ctx, c.Dataset)
 		if !p.Writable {
-			return &o, "", fmt.Errorf("dataset %s accepts no write in cluster %s (listening: %t): %s", c.Dataset.Key(), e.cfg.Cluster, p.Listening, p.Message)
+			return &o, "", fmt.Errorf("dataset %s does not accept writes in cluster %s (listening: %t): %s", c.Dataset.Key(), e.cfg.Cluster, p.Listening, p.Message)
 		}
 		return &o, cmp.Or(drv.Identity().Proof, "a write was accepted"), nil
 	}
@@ -220,7 +220,7 @@ func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1
 		changed := e.grants.changes()
 		p := e.grants.proof(k, time.Now())
 		if p.GetRole().GetEpoch() > c.Epoch {
-			return nil, "", fmt.Errorf("dataset %s: epoch %d was granted meanwhile: %w", k, p.GetRole().GetEpoch(), driver.ErrOlder)
+			return nil, "", fmt.Errorf("dataset %s: the hub has granted the newer epoch %d in the meantime: %w", k, p.GetRole().GetEpoch(), driver.ErrOlder)
 		}
 		if p.GetRole().GetEpoch() == c.Epoch && p.GetRole().GetRole() == agentv1.Role_ROLE_PRIMARY {
 			break
@@ -231,7 +231,7 @@ func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return nil, "", fmt.Errorf("dataset %s: no grant names this cluster primary at epoch %d yet: %w", k, c.Epoch, ctx.Err())
+			return nil, "", fmt.Errorf("dataset %s: the hub has not yet granted this cluster the primary role at epoch %d: %w", k, c.Epoch, ctx.Err())
 		}
 	}
 	e.guards.push()
@@ -244,10 +244,10 @@ func (e *Effector) compare(ctx context.Context, drv driver.Driver, d *agentv1.Di
 	replica, ok := drv.(driver.QuorumDriver)
 	switch {
 	case !ok:
-		return nil, "", fmt.Errorf("driver %s has no quorum commit: %w", drv.Identity().Name, driver.ErrRefused)
+		return nil, "", fmt.Errorf("driver %s does not support quorum commit: %w", drv.Identity().Name, driver.ErrRefused)
 	case d.GetVerb() == agentv1.Verb_VERB_DETACH:
 		o, err := replica.Detach(ctx, c)
-		return seen(o, err), "follows no primary, and gives no pledges for an older epoch", err
+		return seen(o, err), "the standby is detached from the primary, and the agent gives no pledges for an older epoch", err
 	}
 	if err := replica.Fetch(ctx, c); err != nil {
 		return nil, "", err
@@ -263,7 +263,7 @@ func (e *Effector) catchUp(ctx context.Context, drv driver.Driver, c driver.Call
 		o := drv.Observe(ctx, c.Dataset)
 		switch {
 		case position <= 0 || o.Role == driver.RolePrimary:
-			return &o, "", fmt.Errorf("dataset %s: only a replica catches up with a position, this is %s and the position is %d: %w",
+			return &o, "", fmt.Errorf("dataset %s: catching up requires a standby and a positive target position, but the role is %s and the target position is %d: %w",
 				c.Dataset.Key(), o.Role, position, driver.ErrRefused)
 		case hasFreshPosition(o) && o.Position.Bytes >= position:
 			return &o, "holds " + o.Position.Text, nil
@@ -271,7 +271,7 @@ func (e *Effector) catchUp(ctx context.Context, drv driver.Driver, c driver.Call
 		select {
 		case <-probe.C:
 		case <-ctx.Done():
-			return &o, "", fmt.Errorf("dataset %s: this copy holds %s (%d), and not %d yet (%s %s): %w",
+			return &o, "", fmt.Errorf("dataset %s: this replica is at position %s (%d) and has not reached %d yet (%s %s): %w",
 				c.Dataset.Key(), o.Position.Text, o.Position.Bytes, position, o.State, o.Message, ctx.Err())
 		}
 	}
@@ -300,7 +300,7 @@ func resynced(r driver.Resynced, err error) (*driver.Observation, string, error)
 	}
 	message := "method " + string(r.Method)
 	if r.Divergence.Bytes > 0 {
-		message += fmt.Sprintf("; took back %d bytes with %d transactions after %s, which are kept aside", r.Divergence.Bytes,
+		message += fmt.Sprintf("; rolled back %d bytes with %d transactions after %s, and saved a copy of their WAL or binlog", r.Divergence.Bytes,
 			r.Divergence.Commits, r.Divergence.Fork)
 	}
 	return &r.Observation, message, nil

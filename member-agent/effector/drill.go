@@ -34,7 +34,7 @@ func (e *Effector) startDrill(ctx context.Context, d *agentv1.Directive, role *a
 	}
 	status, address, ok := e.guards.Host(o.Namespace, o.Dataset).Status()
 	if !ok || status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_REPLICA {
-		return nil, "", fmt.Errorf("dataset %s/%s: only a running replica is drilled: %w", o.Namespace, o.Dataset, driver.ErrRefused)
+		return nil, "", fmt.Errorf("dataset %s/%s: a drill requires a running standby: %w", o.Namespace, o.Dataset, driver.ErrRefused)
 	}
 	o.Source = address
 	message, err := e.cfg.Drills.Start(ctx, o)
@@ -42,7 +42,7 @@ func (e *Effector) startDrill(ctx context.Context, d *agentv1.Directive, role *a
 }
 
 func (e *Effector) stopDrill(ctx context.Context, d *agentv1.Directive, role *agentv1.RoleGrant) (*driver.Observation, string, error) {
-	const done = "nothing of the drill is left"
+	const done = "the drill's resources were removed"
 	if own, can := e.drivers[role.GetDriver()].(driver.Driller); can {
 		return nil, done, own.StopDrill(ctx, drillOf(d, e.dataset(role)))
 	}

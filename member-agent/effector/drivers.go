@@ -39,7 +39,7 @@ func newDrivers(cfg Config, guards *guardSessions) (map[string]driver.Driver, er
 	}
 	for name := range cfg.Settings {
 		if drivers[name] == nil {
-			return nil, fmt.Errorf("effector: there are settings for driver %q, and built in are %s", name, strings.Join(cfg.Catalog.Names(), ", "))
+			return nil, fmt.Errorf("effector: there are settings for driver %q, but the built-in drivers are %s", name, strings.Join(cfg.Catalog.Names(), ", "))
 		}
 	}
 	return drivers, nil
@@ -53,7 +53,7 @@ func (e *Effector) mismatch(role *agentv1.RoleGrant) error {
 	k := keyOf(role.GetDataset())
 	status, _, attached := e.guards.Host(k.namespace, k.name).Status()
 	if runs := cmp.Or(status.GetDriver(), guard.ReleasedDriver); attached && runs != role.GetDriver() {
-		return fmt.Errorf("dataset %s has driver %s, and its guard in cluster %s runs %s: give tripod-guard --driver=%[2]s, or correct spec.driver",
+		return fmt.Errorf("dataset %s has driver %s, but its guard in cluster %s runs %s: start tripod-guard with --driver=%[2]s, or correct spec.driver",
 			k, role.GetDriver(), e.cfg.Cluster, runs)
 	}
 	return nil

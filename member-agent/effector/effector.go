@@ -145,7 +145,7 @@ func (e *Effector) serverTLS() *tls.Config {
 // verifyChain does not check the subject, which the server does.
 func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 	if len(chain) == 0 {
-		return errors.New("the peer shows no certificate")
+		return errors.New("the peer presented no certificate")
 	}
 	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {

@@ -49,15 +49,15 @@ func diagnose(s symptoms, answers func() bool) (reason v1alpha1.FaultReason, mes
 	case size > 0 && free < min(minimumFreeBytes, size/100):
 		return v1alpha1.FaultDiskFull, "the volume is full; expand it"
 	case health.GetStorageError() != "":
-		return v1alpha1.FaultStorageError, "the volume fails: " + health.GetStorageError()
+		return v1alpha1.FaultStorageError, "the volume returned an error: " + health.GetStorageError()
 	case s.established && !s.status.GetFormed():
 		return v1alpha1.FaultCannotStart, "the primary's volume is empty"
 	case health.GetFailedStarts() >= 2 && s.status.GetProgress() == nil:
 		return v1alpha1.FaultCannotStart, health.GetStartError()
 	case health.GetStorageStalled():
-		return v1alpha1.FaultStorageTimeout, "a write to the volume does not return"
+		return v1alpha1.FaultStorageTimeout, "a write to the volume is hanging"
 	case (health.GetSuspended() || health.GetIdle() && s.queriesFail) && !answers():
-		return v1alpha1.FaultUnresponsive, "the database runs, but does no work and answers no connection"
+		return v1alpha1.FaultUnresponsive, "the database is running, but makes no progress and does not respond to connections"
 	}
 	return "", ""
 }

@@ -77,7 +77,7 @@ func (l *guardSessions) Attach(stream agentv1.Guards_AttachServer) error {
 	}
 	hello := first.GetHello()
 	if hello == nil {
-		return status.Error(codes.InvalidArgument, "a guard says hello first")
+		return status.Error(codes.InvalidArgument, "the guard's first message must be Hello")
 	}
 	n := &guardSession{outbox: make(chan *agentv1.GuardOrder, 64), done: make(chan struct{}), results: map[string]chan *agentv1.GuardResult{}}
 	n.address = hello.GetAddress()
@@ -112,7 +112,7 @@ func (l *guardSessions) authenticate(ctx context.Context) (k key, host string, e
 		return k, "", err
 	}
 	if id.Cluster != l.effector.cfg.Cluster {
-		return k, "", fmt.Errorf("the guard is of cluster %s, this is %s", id.Cluster, l.effector.cfg.Cluster)
+		return k, "", fmt.Errorf("the guard belongs to cluster %s, but this agent runs in cluster %s", id.Cluster, l.effector.cfg.Cluster)
 	}
 	host, _, _ = net.SplitHostPort(p.Addr.String())
 	return key{id.Namespace, id.Dataset}, host, nil
@@ -325,7 +325,7 @@ func (h host) Do(ctx context.Context, cmd *agentv1.GuardCommand) (*agentv1.Guard
 	select {
 	case n.outbox <- &agentv1.GuardOrder{Kind: &agentv1.GuardOrder_Command{Command: cmd}}:
 	default:
-		return nil, errors.New("the guard takes no orders: look at its pod")
+		return nil, errors.New("the guard is not accepting commands: check its pod")
 	}
 	select {
 	case r := <-reply:

@@ -58,23 +58,23 @@ func TestAFenceThatSaysYesAndDoesNothingIsNotBelieved(t *testing.T) {
 		return c.effector.BuiltIn(besideName).Observe(t.Context(), copied).State == driver.StateRunning
 	})
 
-	accepts := c.address + " accepts connections"
+	accepts := c.address + " still accepts connections"
 	f.unbelieved(agentv1.Verb_VERB_CLOSE, c.address, accepts)
 	f.unbelieved(agentv1.Verb_VERB_FENCE, c.address, accepts)
 	wrong := freeport.Addresses(t, 1)[0]
-	f.unbelieved(agentv1.Verb_VERB_FENCE, wrong, "nobody accepted a connection at "+wrong+" while the driver said that the copy runs")
-	f.unbelieved(agentv1.Verb_VERB_FENCE, "", "give the member of cluster north-1 an address")
+	f.unbelieved(agentv1.Verb_VERB_FENCE, wrong, "the agent could not connect to "+wrong+" even while the driver reported the replica as running")
+	f.unbelieved(agentv1.Verb_VERB_FENCE, "", "set the address of cluster north-1")
 
 	if err := f.writes("north-1"); err != nil {
 		t.Fatalf("the copy is not what the driver lies about: %v", err)
 	}
 	l.lies.Store(false)
-	f.unbelieved(agentv1.Verb_VERB_FENCE, "", "give the member of cluster north-1 an address")
+	f.unbelieved(agentv1.Verb_VERB_FENCE, "", "set the address of cluster north-1")
 	if err := f.writes("north-1"); err == nil {
 		t.Fatal("the driver lied no longer, and the copy still writes")
 	}
 	r := f.aside(agentv1.Verb_VERB_FENCE, c.address)
-	if r.GetOutcome() != done || !strings.Contains(r.GetMessage(), "connections of the agent's own to "+c.address+" were refused") {
+	if r.GetOutcome() != done || !strings.Contains(r.GetMessage(), "connections from the agent to "+c.address+" were refused") {
 		t.Errorf("a real fence is %v: %s", r.GetOutcome(), r.GetMessage())
 	}
 }

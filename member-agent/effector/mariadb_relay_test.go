@@ -147,7 +147,7 @@ func TestMariaDBNeitherPromotesNorDiscardsAStandbyWithATransactionOfItsOwn(t *te
 	f.waitState("north-2", "Diverged")
 	f.powerOff("north-1")
 	f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })
-	if r := f.direct("north-2", agentv1.Verb_VERB_PROMOTE, time.Minute, nil); !strings.Contains(r.GetMessage(), "a transaction of its own") &&
+	if r := f.direct("north-2", agentv1.Verb_VERB_PROMOTE, time.Minute, nil); !strings.Contains(r.GetMessage(), "has a local transaction") &&
 		!strings.Contains(r.GetMessage(), "out-of-order") {
 		t.Fatalf("the promotion would lose an acknowledged transfer: %v", r)
 	}

@@ -157,11 +157,11 @@ func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 	}
 	switch {
 	case w.address == "":
-		return "", w.unproven("nothing says where to look for it: give the member of cluster %s an address in spec.members of the dataset, "+
-			"and see that no member of the hub is older than this agent", w.dataset.Cluster)
+		return "", w.unproven("the replica has no address to probe: set the address of cluster %s in the Dataset's spec.members, "+
+			"and make sure that no hub member is older than this agent", w.dataset.Cluster)
 	case w.replica.isUnreachable(w.address):
-		return "", w.unproven("nobody accepted a connection at %s while the driver said that the copy runs, "+
-			"so that refusals there prove nothing: correct spec.members[].address of cluster %s, or what keeps the agent from it",
+		return "", w.unproven("the agent could not connect to %s even while the driver reported the replica as running, so a "+
+			"refused connection proves nothing: correct spec.members[].address of cluster %s, or fix the network path from the agent",
 			w.address, w.dataset.Cluster)
 	}
 	every := time.NewTicker(probeInterval)
@@ -170,32 +170,33 @@ func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 		found, err := w.probe(ctx, w.address)
 		switch {
 		case found == dialAccepted:
-			return "", w.unproven("%s accepts connections: stop it there, and whatever starts it again", w.address)
+			return "", w.unproven("%s still accepts connections: stop the database there, and anything that restarts it", w.address)
 		case found == dialInconclusive:
 			return "", w.unproven(
-				"%s neither accepts connections nor refuses them (%w), so it may serve others: stop what runs there, or bring it in reach of the agent", w.address, err)
+				"%s neither accepts nor refuses connections (%w), so the database may still serve other clients: "+
+					"stop it, or make the address reachable from the agent", w.address, err)
 		case n == probeDials:
 			return w.proof(), nil
 		}
 		select {
 		case <-every.C:
 		case <-ctx.Done():
-			return "", w.unproven("there was no time to look at %s: %w", w.address, ctx.Err())
+			return "", w.unproven("the probe of %s did not finish in time: %w", w.address, ctx.Err())
 		}
 	}
 }
 
 func (w *stopCheck) unproven(format string, a ...any) error {
-	return fmt.Errorf("dataset %s: driver %s says that its copy in %s has stopped, which is not believed: "+format,
+	return fmt.Errorf("dataset %s: driver %s reports that its replica in %s has stopped, but the agent cannot confirm it: "+format,
 		append([]any{w.dataset.Key(), w.drv.Identity().Name, w.dataset.Cluster}, a...)...)
 }
 
 func (w *stopCheck) proof() string {
-	before := "nobody accepted one before, nor did the driver say that it ran"
+	before := "the address never accepted a connection earlier, nor did the driver report the database as running"
 	if w.seen {
-		before = "one was accepted before"
+		before = "the address accepted a connection earlier"
 	}
-	return fmt.Sprintf("%d connections of the agent's own to %s were refused, and %s", probeDials, w.address, before)
+	return fmt.Sprintf("%d connections from the agent to %s were refused, and %s", probeDials, w.address, before)
 }
 
 // setUnreachable records an address at which a running replica was unreachable. An empty address clears it.

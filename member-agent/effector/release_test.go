@@ -41,7 +41,7 @@ func TestAReleasedPrimaryRunsWithoutAnythingOfTripod(t *testing.T) {
 		f.powerOff(name)
 		wait(t, 10*time.Second, "the guard has ended", func() bool { return len(below(first)) == 0 && unlocked(volume(name)) })
 	}
-	release("north-2", "not the open primary")
+	release("north-2", "not the writable primary")
 	release("north-1", "")
 	release("north-1", "")
 

@@ -78,7 +78,7 @@ func (s *replica) lock(waiting, work context.Context) (ctx context.Context, done
 	select {
 	case s.opLock <- struct{}{}:
 	case <-waiting.Done():
-		return nil, nil, fmt.Errorf("dataset %s: wait for the work under way: %w", s.key, waiting.Err())
+		return nil, nil, fmt.Errorf("dataset %s: wait for the operation in progress: %w", s.key, waiting.Err())
 	}
 	ctx, cancel := context.WithCancel(work)
 	s.mu.Lock()
@@ -108,7 +108,7 @@ func (s *replica) admit(incarnation uint64, epoch, revision int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if incarnation < s.incarnation || epoch < s.epoch {
-		return fmt.Errorf("dataset %s: incarnation %d epoch %d, seen %d and %d: %w",
+		return fmt.Errorf("dataset %s: the request has incarnation %d and epoch %d, but the agent has already seen incarnation %d and epoch %d: %w",
 			s.key, incarnation, epoch, s.incarnation, s.epoch, driver.ErrOlder)
 	}
 	if epoch > s.epoch || incarnation > s.incarnation {
@@ -117,7 +117,7 @@ func (s *replica) admit(incarnation uint64, epoch, revision int64) error {
 	}
 	s.incarnation, s.epoch = incarnation, epoch
 	if revision != 0 && revision < s.revision {
-		return fmt.Errorf("dataset %s: decided at revision %d, one of revision %d was carried out: %w",
+		return fmt.Errorf("dataset %s: the request was issued at revision %d, but the agent has already accepted a request of revision %d: %w",
 			s.key, revision, s.revision, driver.ErrOlder)
 	}
 	s.revision = max(s.revision, revision)
@@ -222,11 +222,11 @@ func (e *Effector) driver(role *agentv1.RoleGrant) (driver.Driver, error) {
 		zeroLoss := role.GetProtection() == agentv1.Protection_PROTECTION_ZERO_LOSS
 		switch {
 		case zeroLoss && id.Unfenced:
-			return nil, fmt.Errorf("dataset %s: driver %s has no fence by time, "+
-				"so a primary that lost its role may tell clients that what nobody else holds is durable: set spec.protection to MaxAvailability or Asynchronous",
+			return nil, fmt.Errorf("dataset %s: driver %s does not fence a primary when its lease expires, so a former primary could "+
+				"acknowledge writes that no other replica has: set spec.protection to MaxAvailability or Asynchronous",
 				keyOf(role.GetDataset()), id.Name)
 		case zeroLoss && id.Version != "" && !id.ZeroLoss:
-			return nil, fmt.Errorf("dataset %s: driver %s %s cannot hold a write until others have it: set spec.protection to Asynchronous",
+			return nil, fmt.Errorf("dataset %s: driver %s %s does not support synchronous replication: set spec.protection to Asynchronous",
 				keyOf(role.GetDataset()), id.Name, id.Version)
 		}
 		return d, e.mismatch(role)
@@ -236,7 +236,7 @@ func (e *Effector) driver(role *agentv1.RoleGrant) (driver.Driver, error) {
 		known = append(known, name)
 	}
 	slices.Sort(known)
-	return nil, fmt.Errorf("dataset %s: no driver %q in cluster %s, there is %s: correct spec.driver",
+	return nil, fmt.Errorf("dataset %s: no driver %q in cluster %s (available: %s): correct spec.driver",
 		keyOf(role.GetDataset()), role.GetDriver(), e.cfg.Cluster, strings.Join(known, ", "))
 }
 

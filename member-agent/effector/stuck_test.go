@@ -233,13 +233,13 @@ func TestNoDatabaseIsMadeWhereAnotherOneIs(t *testing.T) {
 		if r := f.direct("north-1", agentv1.Verb_VERB_PROMOTE, time.Minute, nil); r.GetOutcome() != failed {
 			t.Fatalf("beside %s: %v", folder, r)
 		}
-		f.says("north-1", "holds a PostgreSQL database")
+		f.says("north-1", "contains a PostgreSQL database")
 		must(t, os.Remove(file))
 	}
 	f.must("north-1", agentv1.Verb_VERB_PROMOTE, nil)
 	files := []string{plant("north-2", "data"), plant("north-2", "data.old")}
 	f.comeBack("north-2")
-	f.says("north-2", "holds a PostgreSQL database")
+	f.says("north-2", "contains a PostgreSQL database")
 	for _, file := range files {
 		must(t, os.Remove(file))
 	}
@@ -255,7 +255,7 @@ func TestAVolumeWithoutRoomSaysSo(t *testing.T) {
 	f.must("north-1", agentv1.Verb_VERB_PROMOTE, nil)
 	f.comeBack("north-2")
 	f.checks("north-2", "Room", "free for the WAL or binlog")
-	f.says("north-2", "enlarge the volume")
+	f.says("north-2", "expand the volume")
 	must(t, syscall.Mount("", f.volume("north-2"), "", syscall.MS_REMOUNT, "size=512m"))
 	f.waitState("north-2", "Streaming")
 	f.checks("north-2", "Room", "")

@@ -60,7 +60,7 @@ func (c Config) Validate() error {
 	case c.Identity == nil || c.Record == nil:
 		return errors.New("pledges: identity or record is missing")
 	case c.Tenure == nil:
-		return errors.New("pledges: tenure is missing, two replicas would pledge at once")
+		return errors.New("pledges: tenure is missing; without it two agent replicas would pledge at once")
 	}
 	return c.Lease.Validate()
 }

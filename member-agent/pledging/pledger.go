@@ -135,7 +135,7 @@ func (p *pledger) beginLocked() {
 			p.book.Saw(dataset, epoch)
 		}
 	}
-	p.config.Log.Info("this replica gives pledges", "datasets", len(p.grant), "ttl", times.TTL)
+	p.config.Log.Info("this agent replica now gives pledges", "datasets", len(p.grant), "ttl", times.TTL)
 }
 
 // seenLocked is what should be durable, and whether it is.
@@ -221,9 +221,9 @@ func (p *pledger) refusalLocked(cluster string, role *agentv1.PledgedRole) strin
 	n, ok := p.grant[keyOf(role.GetDataset())]
 	switch {
 	case !ok:
-		return "this cluster holds no copy of the dataset"
+		return "this cluster has no replica of the dataset"
 	case !slices.Contains(n.peers, cluster):
-		return cluster + " holds no copy of the dataset"
+		return cluster + " has no replica of the dataset"
 	case role.GetIncarnation() == n.incarnation && role.GetEpoch() == n.epoch && n.primary != "" && n.primary != cluster:
 		return fmt.Sprintf("%s is the primary of epoch %d", n.primary, n.epoch)
 	}
@@ -238,7 +238,7 @@ func (p *pledger) yield(ctx context.Context, incarnation uint64, dataset string,
 	term, book := p.terms, p.book
 	if book == nil {
 		p.mu.Unlock()
-		return fmt.Errorf("dataset %s: %w, or has just become so", dataset, errInactive)
+		return fmt.Errorf("dataset %s: %w, or has only just become active", dataset, errInactive)
 	}
 	p.incarnation = max(p.incarnation, incarnation)
 	book.Granted(incarnation)
@@ -248,7 +248,7 @@ func (p *pledger) yield(ctx context.Context, incarnation uint64, dataset string,
 	if !durable {
 		all, err := p.config.Record.Keep(ctx, Promises{Epochs: map[string]int64{dataset: epoch}})
 		if err != nil {
-			return fmt.Errorf("dataset %s: remember epoch %d before it is acknowledged: %w", dataset, epoch, err)
+			return fmt.Errorf("dataset %s: persist epoch %d before acknowledging it: %w", dataset, epoch, err)
 		}
 		p.mu.Lock()
 		p.storedLocked(all)
@@ -264,7 +264,7 @@ func (p *pledger) yield(ctx context.Context, incarnation uint64, dataset string,
 		case <-timer.C:
 		case <-ctx.Done():
 			timer.Stop()
-			return fmt.Errorf("dataset %s: the last pledge to an older primary is over in %v: %w", dataset, free.Round(time.Millisecond), ctx.Err())
+			return fmt.Errorf("dataset %s: the last pledge to an older primary expires in %v: %w", dataset, free.Round(time.Millisecond), ctx.Err())
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (s *service) asker(ctx context.Context, onBehalfOf string) (string, error) 
 	case onBehalfOf == "":
 		return cluster, nil
 	case cluster != s.config.Cluster:
-		return "", fmt.Errorf("the agent of %s speaks for %s: an agent asks for its own cluster only", cluster, onBehalfOf)
+		return "", fmt.Errorf("the agent of %s requested a pledge for %s, but an agent may request pledges only for its own cluster", cluster, onBehalfOf)
 	}
 	return onBehalfOf, nil
 }
@@ -109,7 +109,7 @@ func (s *service) replicas(ctx context.Context) []string {
 	defer cancel()
 	ips, err := net.DefaultResolver.LookupHost(ctx, host)
 	if err != nil {
-		s.config.Log.Warn("the replicas of this agent are not found", "name", host, "error", err)
+		s.config.Log.Warn("cannot find the other replicas of this agent", "name", host, "error", err)
 		return nil
 	}
 	slices.Sort(ips)

@@ -162,9 +162,9 @@ func TestNobodyPledgesForAnother(t *testing.T) {
 		"a guard answers":                    {agent(t, hub, "a"), issue(t, hub, "tripod:guard:b:pay:db", "tripod:guards"), "", "not the agent of cluster b"},
 		"another hub's agent answers":        {agent(t, hub, "a"), agent(t, other, "b"), "", "not of this hub"},
 		"another cluster asks":               {agent(t, hub, "d"), agent(t, hub, "b"), "", "d holds no copy"},
-		"a guard asks":                       {issue(t, hub, "tripod:guard:a:pay:db", "tripod:guards"), agent(t, hub, "b"), "", "not an agent's"},
-		"another cluster asks in its name":   {agent(t, hub, "d"), agent(t, hub, "b"), "a", "for its own cluster only"},
-		"an agent's name of another's group": {issue(t, hub, "tripod:agent:a", "tripod:members"), agent(t, hub, "b"), "", "not an agent's"},
+		"a guard asks":                       {issue(t, hub, "tripod:guard:a:pay:db", "tripod:guards"), agent(t, hub, "b"), "", "not an agent certificate"},
+		"another cluster asks in its name":   {agent(t, hub, "d"), agent(t, hub, "b"), "a", "only for its own cluster"},
+		"an agent's name of another's group": {issue(t, hub, "tripod:agent:a", "tripod:members"), agent(t, hub, "b"), "", "not an agent certificate"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.answers.pool = hub.Pool()

@@ -76,10 +76,10 @@ func (c Config) withDefaults() Config {
 // Validate reports what cannot work.
 func (c Config) Validate() error {
 	if c.RESTConfig == nil {
-		return errors.New("reporter: RESTConfig is missing: give the configuration of the cluster's own API server")
+		return errors.New("reporter: RESTConfig is missing: set it to the configuration of the cluster's own API server")
 	}
 	if c.Batch.Objects < 0 || c.Batch.Bytes < 0 || c.KeepDeletes < 0 {
-		return errors.New("reporter: Batch and KeepDeletes are counts: give positive numbers, or 0 for the default")
+		return errors.New("reporter: Batch and KeepDeletes must be positive, or 0 for the default")
 	}
 	return nil
 }
@@ -126,11 +126,11 @@ func (c *Config) connect() (rest.Interface, error) {
 	rc.DisableCompression = true
 	client, err := rest.UnversionedRESTClientFor(dynamic.ConfigFor(rc))
 	if err != nil {
-		return nil, fmt.Errorf("make the client for lists and watches: %w", err)
+		return nil, fmt.Errorf("create the client for lists and watches: %w", err)
 	}
 	if c.discovery == nil {
 		if c.discovery, err = discovery.NewDiscoveryClientForConfig(rc); err != nil {
-			return nil, fmt.Errorf("make the discovery client: %w", err)
+			return nil, fmt.Errorf("create the discovery client: %w", err)
 		}
 	}
 	return client, nil

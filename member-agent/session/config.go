@@ -128,7 +128,7 @@ func (c Config) WithDefaults() Config {
 func (c Config) Validate() error {
 	var errs []error
 	if len(c.Members) == 0 {
-		errs = append(errs, errors.New("sessions: no hub member: give host:6444 of every one"))
+		errs = append(errs, errors.New("sessions: no hub member is configured: specify host:6444 for each hub member"))
 	}
 	seen := map[string]bool{}
 	for _, address := range c.Members {

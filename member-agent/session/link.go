@@ -65,7 +65,7 @@ func (l *link) leadsTo() string {
 	return ""
 }
 
-var errHeld = errors.New("another address leads to the same member")
+var errHeld = errors.New("another configured address leads to the same hub member")
 
 // post is the outbox of the open session, nil while there is none.
 func (l *link) post() *outbox { return l.out.Load() }
@@ -158,18 +158,18 @@ func (l *link) greet(stream agentv1.Sessions_SessionClient) (*agentv1.Welcome, e
 	}}})
 	if err != nil {
 		_, err = stream.Recv() // the reason is there
-		return nil, fmt.Errorf("greet hub member %q: %w", l.address, err)
+		return nil, fmt.Errorf("handshake with hub member %q: %w", l.address, err)
 	}
 	message, err := stream.Recv()
 	if err != nil {
-		return nil, fmt.Errorf("greet hub member %q: %w", l.address, err)
+		return nil, fmt.Errorf("handshake with hub member %q: %w", l.address, err)
 	}
 	welcome := message.GetWelcome()
 	if welcome == nil {
-		return nil, fmt.Errorf("hub member %q answered %T before Welcome: it is not of this version", l.address, message.GetKind())
+		return nil, fmt.Errorf("hub member %q sent %T before Welcome: its version is incompatible with this agent", l.address, message.GetKind())
 	}
 	if !l.sessions.saw(welcome.GetIncarnation()) {
-		return nil, fmt.Errorf("hub member %q is of incarnation %d, this cluster has seen %d: refused until it has rejoined the hub",
+		return nil, fmt.Errorf("hub member %q has incarnation %d, but this cluster has seen %d: the agent refuses that hub member until it has rejoined the hub",
 			l.address, welcome.GetIncarnation(), incarnation)
 	}
 	return welcome, nil
@@ -221,7 +221,7 @@ func (l *link) receive(ctx context.Context, from *source, stream agentv1.Session
 		case *agentv1.HubMessage_Grant:
 			from.granted(kind.Grant)
 			if verdict := l.sessions.answer(kind.Grant); verdict != lease.Accepted {
-				l.log.Debug("grant not used", "verdict", verdict.String(), "seq", kind.Grant.GetSeq())
+				l.log.Debug("the lease grant was not used", "verdict", verdict.String(), "seq", kind.Grant.GetSeq())
 			}
 		case *agentv1.HubMessage_Desired:
 			if l.sessions.saw(kind.Desired.GetIncarnation()) {
@@ -249,7 +249,7 @@ func (l *link) direct(directive *agentv1.Directive) {
 		seen, _ := l.sessions.Seen()
 		report(&agentv1.DirectiveResult{
 			Id: directive.GetId(), Outcome: agentv1.Outcome_OUTCOME_REFUSED,
-			Message: fmt.Sprintf("directive of incarnation %d refused: this cluster has seen %d", directive.GetIncarnation(), seen),
+			Message: fmt.Sprintf("directive of incarnation %d refused: this cluster has already seen incarnation %d", directive.GetIncarnation(), seen),
 		})
 		return
 	}

@@ -88,7 +88,7 @@ func (c clone) fill(ctx context.Context) error {
 		return err
 	}
 	if err := c.converge(ctx); err != nil {
-		return fmt.Errorf("apply what was written to tables without transactions during the dump: %w", err)
+		return fmt.Errorf("apply the writes made to non-transactional tables during the dump: %w", err)
 	}
 	return c.inherit(ctx)
 }
@@ -212,7 +212,7 @@ func (c clone) converge(ctx context.Context) error {
 func (c clone) inherit(ctx context.Context) error {
 	state, err := c.source.State(ctx)
 	if err != nil {
-		return fmt.Errorf("ask the source for its history: %w", err)
+		return fmt.Errorf("read the source's GTID history: %w", err)
 	}
 	row, err := c.fresh.Row(ctx, "SELECT @@gtid_slave_pos AS dumped")
 	if err != nil {
@@ -220,7 +220,7 @@ func (c clone) inherit(ctx context.Context) error {
 	}
 	dumped, err := gtid.Parse(row["dumped"])
 	if err != nil || !state.History.Holds(dumped.End()) {
-		return fmt.Errorf("the dump ends at %q, which is not of the source's history %s", row["dumped"], state.History)
+		return fmt.Errorf("the dump ends at %q, which is not in the source's GTID history %s", row["dumped"], state.History)
 	}
 	return c.fresh.Exec(ctx, "SET GLOBAL gtid_binlog_state = ?", state.History.Until(dumped.End()).String())
 }

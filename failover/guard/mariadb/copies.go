@@ -55,7 +55,7 @@ func (c copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	}
 	// A database keeps the collation that it was created with, so a refused option cannot be left out.
 	if err := c.tryOptions(ctx, s.GetOptions()); err != nil {
-		return fmt.Errorf("MariaDB refuses the member's parameters, correct them in the Dataset: %w", err)
+		return fmt.Errorf("MariaDB rejects the replica's parameters; correct them in the Dataset: %w", err)
 	}
 	text := maps.Clone(s.GetOptions())
 	maps.DeleteFunc(text, func(name, _ string) bool { return name != "character_set_server" && name != "collation_server" })
@@ -65,7 +65,7 @@ func (c copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 		for user, key := range map[string]string{secrets["client-user"]: "client-password", server.MonitorUser: "monitor-password",
 			server.ReplicationUser: "replication-password"} {
 			if err := db.Exec(ctx, "CREATE USER ? IDENTIFIED BY ?", user, secrets[key]); err != nil {
-				return fmt.Errorf("make the account %s: %w", user, err)
+				return fmt.Errorf("create the account %s: %w", user, err)
 			}
 		}
 		database := server.Quote(secrets["database"])
@@ -159,8 +159,8 @@ func (c copies) vacant() error {
 		case path == c.Volume.Path(coming), path == c.data() && exists(c.data(unused)), path == c.Volume.Path("tripod"):
 			return fs.SkipDir
 		case entry.Name() == "ibdata1", entry.Name() == "aria_log_control", filepath.Dir(path) == c.data(), filepath.Dir(path) == c.Volume.Path(going):
-			return fmt.Errorf("%s holds files that this guard did not make, and nothing was changed: "+
-				"give the guard an empty volume and restore a dump into its database, or move those files off the volume", filepath.Dir(path))
+			return fmt.Errorf("%s contains files that this guard did not create, and nothing was changed: give the guard an empty "+
+				"volume and restore a dump into its database, or move those files off the volume", filepath.Dir(path))
 		}
 		return nil
 	})

@@ -29,7 +29,7 @@ func (p *place) launch(ctx context.Context, args []string) (*daemon, error) {
 	d := &daemon{Client: server.Open(p.local()), child: child}
 	err = every(ctx, 20*time.Millisecond, func() (bool, error) {
 		if d.ended() {
-			return false, errors.Join(errors.New("MariaDB did not start: the log of the pod says why"), child.Err())
+			return false, errors.Join(errors.New("MariaDB did not start; see the pod's log for the cause"), child.Err())
 		}
 		return d.Exec(ctx, "DO 1") == nil, nil
 	})
@@ -63,7 +63,7 @@ func (d *daemon) shutDown(ctx context.Context) error {
 	case <-d.child.Done():
 		return d.child.Err()
 	case <-ctx.Done():
-		return fmt.Errorf("wait for MariaDB to end: %w", errors.Join(ctx.Err(), refused))
+		return fmt.Errorf("wait for MariaDB to exit: %w", errors.Join(ctx.Err(), refused))
 	}
 }
 

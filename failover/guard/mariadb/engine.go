@@ -236,7 +236,7 @@ func (e *engine) Stop(ctx context.Context) error {
 			release, err := l.blockCommits(ctx)
 			defer release()
 			if err != nil {
-				slog.Warn("primary shuts down while commits may be under way", "error", err)
+				slog.Warn("the primary is shutting down while commits may still be in progress", "error", err)
 			}
 		}
 		if err := l.shutDown(ctx); err != nil {
@@ -245,7 +245,7 @@ func (e *engine) Stop(ctx context.Context) error {
 	}
 	log, err := e.readLog(ctx)
 	if err == nil && log.unclean {
-		err = fmt.Errorf("MariaDB has ended after %s without closing its log", log.history.End())
+		err = fmt.Errorf("MariaDB exited after %s without closing its binlog", log.history.End())
 	}
 	return err
 }

@@ -62,7 +62,7 @@ func (f *follower) step(ctx context.Context) (err error) {
 	}
 	awaited, err := f.primary.Row(asking, "SELECT cluster FROM tripod.awaited")
 	if err != nil {
-		return fmt.Errorf("ask the primary: %w", err)
+		return fmt.Errorf("query the primary: %w", err)
 	}
 	account := server.ReplicationUser
 	if awaited["cluster"] == f.Cluster {
@@ -155,7 +155,7 @@ func resetReplication(ctx context.Context, c *server.Client) error {
 }
 
 // errApplierStopped means that the replica's applier has stopped before it had applied everything.
-var errApplierStopped = errors.New("the applier has stopped")
+var errApplierStopped = errors.New("the replication SQL thread has stopped")
 
 // awaitApplied returns when the replica has applied the transaction last, which may be zero. It
 // compares whole GTIDs: a transaction made on the replica may have the same sequence number.

@@ -45,7 +45,7 @@ func (c copies) Measure(ctx context.Context, source *agentv1.SourceFacts) (*agen
 func (c copies) measure(ctx context.Context, source *agentv1.SourceFacts) (found *agentv1.Divergence, files []string, err error) {
 	theirs, err := gtid.Parse(string(source.GetFacts()))
 	if err != nil {
-		return nil, nil, fmt.Errorf("the source's history: %w", err)
+		return nil, nil, fmt.Errorf("parse the source's GTID history: %w", err)
 	}
 	own, unapplied, err := c.holds(ctx)
 	if err != nil {
@@ -100,7 +100,7 @@ func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch i
 		}
 	}
 	if err != nil {
-		return false, fmt.Errorf("keep the log aside: %w", err)
+		return false, fmt.Errorf("save a copy of the diverged binlog: %w", err)
 	}
 	if err := c.recoverAsReplica(ctx); err != nil {
 		return false, err

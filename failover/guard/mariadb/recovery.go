@@ -63,7 +63,7 @@ func recoveryWrites(ctx context.Context, d *daemon) (gtid.History, error) {
 	return slices.DeleteFunc(history, func(id gtid.ID) bool { return int64(id.Server) != row.Int("server") }), err
 }
 
-var errRecoveryWrote = errors.New("MariaDB's crash recovery has completed a schema change under a GTID of its own")
+var errRecoveryWrote = errors.New("MariaDB's crash recovery completed a schema change under a local GTID that the primary does not have")
 
 // launchAndRecover is launch for a copy that may have crashed.
 func (p *place) launchAndRecover(ctx context.Context, args []string, primary bool) (*daemon, error) {

@@ -28,28 +28,28 @@ func (r rehearsal) run(ctx context.Context, source string, options map[string]st
 	var m measured
 	e, began := r.engine, time.Now()
 	if !e.Apart {
-		return m, errors.New("a drill's database must be apart from production")
+		return m, errors.New("a drill's database must be isolated from production")
 	}
 	if err := r.copies.vacant(); err != nil {
 		return m, err
 	}
 	if err := r.copies.Copy(ctx, &agentv1.SourceFacts{Address: source}, 0, false); err != nil {
-		return m, fmt.Errorf("copy the standby: %w", err)
+		return m, fmt.Errorf("clone the standby: %w", err)
 	}
 	m.CopySeconds, began = time.Since(began).Seconds(), time.Now()
 	settings := &agentv1.DatabaseSettings{Options: options}
 	if err := e.Start(ctx, agentv1.DatabaseMode_DATABASE_MODE_REPLICA, settings, func(error) {}); err != nil {
-		return m, fmt.Errorf("start the copy: %w", err)
+		return m, fmt.Errorf("start the drill's database: %w", err)
 	}
 	if err := e.Promote(ctx, settings); err != nil {
-		return m, fmt.Errorf("promote the copy: %w", err)
+		return m, fmt.Errorf("promote the drill's database: %w", err)
 	}
 	if err := e.current.Load().Exec(ctx, "REPLACE INTO tripod.probe VALUES ('drill', 0, UTC_TIMESTAMP(6))"); err != nil {
-		return m, fmt.Errorf("write to the copy: %w", err)
+		return m, fmt.Errorf("write to the drill's database: %w", err)
 	}
 	m.PromoteSeconds = time.Since(began).Seconds()
 	if err := r.count(ctx, &m); err != nil {
-		return m, fmt.Errorf("read the copy: %w", err)
+		return m, fmt.Errorf("read from the drill's database: %w", err)
 	}
 	return m, e.Stop(ctx)
 }

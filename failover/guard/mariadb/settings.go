@@ -77,7 +77,7 @@ func (p *place) network() ([]string, error) {
 			err = durable.WriteFile(pair, content, 0o600)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("make the database's certificate: %w", err)
+			return nil, fmt.Errorf("create the database's certificate: %w", err)
 		}
 	}
 	return []string{fmt.Sprint("--port=", p.Port), "--ssl-cert=" + pair, "--ssl-key=" + pair, "--require-secure-transport"}, p.own(pair)

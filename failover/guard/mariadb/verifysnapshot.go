@@ -168,7 +168,7 @@ func (s *snapshot) Import(ctx context.Context, position []byte) error {
 		return err
 	}
 	if reached, err := s.isAt(ctx, wanted); err != nil || !reached {
-		return errors.Join(errors.New("the replica has passed the primary's snapshot"), err)
+		return errors.Join(errors.New("the replica has already applied transactions beyond the primary's snapshot"), err)
 	}
 	if err := s.begin(ctx); err != nil {
 		return err

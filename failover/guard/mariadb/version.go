@@ -21,7 +21,7 @@ func (p *place) version(ctx context.Context) (server.Version, error) {
 	}
 	out, err := p.Processes.Output(ctx, p.tool("sbin/mariadbd", "--version"), "")
 	if err != nil {
-		return server.Version{}, fmt.Errorf("ask MariaDB for its version; the image must be one of MariaDB: %w", err)
+		return server.Version{}, fmt.Errorf("read the MariaDB version (the image must be a MariaDB image): %w", err)
 	}
 	version, err := server.ParseVersion(string(out))
 	if err == nil {
@@ -46,7 +46,7 @@ func (p *place) needsUpgrade(ctx context.Context) (bool, error) {
 	}
 	switch order := installed.CompareSeries(stored); {
 	case order < 0:
-		return false, fmt.Errorf("the data is of MariaDB %s, and MariaDB %s cannot downgrade it: use the newer image again", stored, installed)
+		return false, fmt.Errorf("the data was written by MariaDB %s, and MariaDB %s cannot downgrade it: use the newer image again", stored, installed)
 	case order > 0:
 		return true, installed.CheckSupported()
 	}

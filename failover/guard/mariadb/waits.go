@@ -29,7 +29,7 @@ func (e *engine) waitFor(ctx context.Context, l *life, standbys []string, grace 
 	case 1:
 		return e.waitForOne(ctx, l, standbys[0], grace)
 	}
-	return fmt.Errorf("MariaDB waits for one standby, not for %v", standbys)
+	return fmt.Errorf("MariaDB supports only one synchronous standby, but the sync set is %v", standbys)
 }
 
 func (e *engine) waitForOne(ctx context.Context, l *life, standby string, grace time.Duration) error {
@@ -46,7 +46,7 @@ func (e *engine) waitForOne(ctx context.Context, l *life, standby string, grace 
 		return err
 	}
 	if err := l.Exec(ctx, "GRANT REPLICATION SLAVE, CONNECTION ADMIN ON *.* TO ? IDENTIFIED BY ?", account, password); err != nil {
-		return fmt.Errorf("make the account %s: %w", account, err)
+		return fmt.Errorf("create the account %s: %w", account, err)
 	}
 	if err := l.Exec(ctx, "REPLACE INTO tripod.awaited VALUES (1, ?)", standby); err != nil {
 		return err
@@ -128,7 +128,7 @@ func (a *earlyAnswers) look(ctx context.Context, c *server.Client) {
 func (*earlyAnswers) Prepare(context.Context) {}
 
 func (*earlyAnswers) Enforced() (bool, string) {
-	return false, "MariaDB lets KILL end the wait of a commit, and of those in its group"
+	return false, "in MariaDB, KILL can end a commit's wait for the standby, and also the waits of the other commits in its commit group"
 }
 
 func (a *earlyAnswers) Cancelled(ctx context.Context) (int64, error) {

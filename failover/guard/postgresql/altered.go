@@ -65,7 +65,7 @@ func (p *place) altered() (settings map[string]string, mended bool, err error) {
 		harm := parameters.Harm(name, value)
 		if harm != nil {
 			mended = true
-			fmt.Fprintln(os.Stderr, "tripod-guard: a setting of ALTER SYSTEM is taken back:", harm)
+			fmt.Fprintln(os.Stderr, "tripod-guard: reverted a setting made with ALTER SYSTEM:", harm)
 		}
 		return harm != nil
 	})
@@ -85,7 +85,7 @@ func (u *upkeep) shareAltered(ctx context.Context, primary bool) error {
 	if !u.asPrimary && (primary || time.Since(u.looked) > alteredEvery) {
 		u.looked = time.Now()
 		if err := u.takeShared(ctx); err != nil {
-			return fmt.Errorf("take over what ALTER SYSTEM has set on the primary: %w", err)
+			return fmt.Errorf("apply the primary's ALTER SYSTEM settings: %w", err)
 		}
 		u.asPrimary = primary
 	}
@@ -100,7 +100,7 @@ func (u *upkeep) shareAltered(ctx context.Context, primary bool) error {
 		return err
 	}
 	if _, err := u.ask(ctx, fmt.Sprintf(writeShared, parameters.Format(own))); err != nil {
-		return fmt.Errorf("tell the standbys what ALTER SYSTEM has set: %w", err)
+		return fmt.Errorf("publish the ALTER SYSTEM settings to the standbys: %w", err)
 	}
 	return u.writeSettings(u.agreedFile(), own)
 }

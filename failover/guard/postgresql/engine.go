@@ -163,7 +163,7 @@ func (e *Engine) arrange(ctx context.Context, s *agentv1.DatabaseSettings, repli
 			return nil, err
 		}
 		if err := e.dropUnwritten(ctx, c); err != nil {
-			return nil, fmt.Errorf("look for timelines without a record: %w", err)
+			return nil, fmt.Errorf("look for timelines that have no WAL record: %w", err)
 		}
 		args = append(args, Tuner{e}.raisedLimits(c, altered)...)
 	}

@@ -110,11 +110,11 @@ func (e *Copies) Form(ctx context.Context, s *agentv1.DatabaseSettings) error {
 	}
 	if _, err := e.tool(ctx, "", "initdb", "-D", fresh, "--username=postgres", "--encoding=UTF8", "--locale=C.UTF-8",
 		"--data-checksums", "--auth-local=peer", "--auth-host=scram-sha-256", "--no-instructions"); err != nil {
-		return fmt.Errorf("form the first copy: %w", err)
+		return fmt.Errorf("initialize the database: %w", err)
 	}
 	for _, statements := range [][]string{roles, database} {
 		if err := e.alone(ctx, statements, "-D", fresh); err != nil {
-			return fmt.Errorf("make the roles of the first copy: %w", err)
+			return fmt.Errorf("create the roles of the new database: %w", err)
 		}
 	}
 	if err := e.writeOwned(fresh+"/"+formed, nil, 0o600); err != nil {
@@ -136,5 +136,5 @@ func (e *Copies) alreadyFormed() (bool, error) {
 	if marked == nil && started != nil {
 		return true, nil
 	}
-	return false, fmt.Errorf("%s holds a database that this guard did not form: move it away or restore tripod/state.json", e.data())
+	return false, fmt.Errorf("%s contains a database that this guard did not initialize: move it away or restore tripod/state.json", e.data())
 }

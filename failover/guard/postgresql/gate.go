@@ -98,7 +98,8 @@ func (e *Engine) opened() {
 	if !e.cfg.Apart {
 		e.alongside(func(ctx context.Context) {
 			if err := e.amend(ctx); err != nil && ctx.Err() == nil {
-				fmt.Fprintln(os.Stderr, "tripod-guard: the agent cannot ask while clients hold every connection:", err)
+				fmt.Fprintln(os.Stderr,
+					"tripod-guard: cannot grant the monitoring role to the replication user, so the agent's queries will fail when clients use all connections:", err)
 			}
 		})
 	}
@@ -122,7 +123,7 @@ func (e *Engine) admit() {
 		e.gate.await(nil)
 		if err := e.writeOwned(e.clients(), []byte(e.gate.rules()), 0o600); err != nil {
 			e.gate.await(awaits)
-			fmt.Fprintln(os.Stderr, "tripod-guard: clients are not let in:", err)
+			fmt.Fprintln(os.Stderr, "tripod-guard: client connections are still refused because the pg_hba rules could not be written:", err)
 			return
 		}
 		child.Signal(syscall.SIGHUP)

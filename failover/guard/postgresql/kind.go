@@ -21,7 +21,8 @@ func Kind() guard.Kind {
 		Flags: func(fs *pflag.FlagSet) {
 			fs.StringVar(&cfg.TLS, "tls", "/etc/tripod-db-tls",
 				"directory with the tls.crt and tls.key that PostgreSQL presents to clients; without them a certificate is generated")
-			fs.StringVar(&cfg.Adopt, "adopt", "", "directory on the volume with a PostgreSQL database that the dataset's first member takes over")
+			fs.StringVar(&cfg.Adopt, "adopt", "",
+				"directory on the volume with an existing PostgreSQL database to take over; applies to the first entry in the Dataset's spec.members")
 		},
 		Open:      func(at guard.Place) (guard.Database, error) { return openAt(configAt(at), at) },
 		Unguarded: func(at guard.Place, folder string) unguarded.Database { return Unguarded(configAt(at), folder) },

@@ -43,7 +43,7 @@ func (p *place) dropLogicalSlots() error {
 			continue
 		}
 		slot := filepath.Dir(path)
-		fmt.Fprintln(os.Stderr, "tripod-guard: this copy is no longer the primary, and drops its logical slot", filepath.Base(slot))
+		fmt.Fprintln(os.Stderr, "tripod-guard: this replica is no longer the primary, so it drops its logical replication slot", filepath.Base(slot))
 		// PostgreSQL removes such a folder at its start.
 		if err := os.Rename(slot, slot+".tmp"); err != nil {
 			return err

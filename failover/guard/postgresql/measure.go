@@ -184,7 +184,7 @@ func (p *place) sum(ctx context.Context, from wal.LSN, first, last string, more 
 		err = errors.New("pg_waldump has printed no statistics")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the log in %s from %v: %w", first, from, err)
+		return nil, fmt.Errorf("read the WAL in %s from %v: %w", first, from, err)
 	}
 	return stats, nil
 }
@@ -200,9 +200,9 @@ func (p *place) dump(ctx context.Context, from wal.LSN, first, last string, more
 	case len(out) > 0 || endsThere(err):
 		return string(out), nil
 	case err != nil:
-		return "", fmt.Errorf("read the log in %s from %v: %w", first, from, err)
+		return "", fmt.Errorf("read the WAL in %s from %v: %w", first, from, err)
 	}
-	return "", fmt.Errorf("read the log in %s from %v: pg_waldump has printed nothing", first, from)
+	return "", fmt.Errorf("read the WAL in %s from %v: pg_waldump printed nothing", first, from)
 }
 
 // endsThere is true when pg_waldump says that no record is where it was told to begin;

@@ -58,7 +58,7 @@ func (e *Copies) Release(ctx context.Context) error {
 		return adopter(*e).giveBack(ctx)
 	}
 	if err := e.writeReleased(); err != nil {
-		return fmt.Errorf("write the database's own configuration: %w", err)
+		return fmt.Errorf("write the configuration for running without the guard: %w", err)
 	}
 	return e.dropOwn(ctx, "-D", e.volume.Path(releasedFolder))
 }
@@ -73,7 +73,7 @@ func (p *place) dropOwn(ctx context.Context, where ...string) error {
 	}
 	if err := p.alone(ctx, []string{dropOwn}, where...); err != nil {
 		// Two idle roles are no reason to keep a database down.
-		fmt.Fprintf(os.Stderr, "tripod-guard: Tripod's roles may be left: %v\nAs the superuser: %s\n", err, dropOwn)
+		fmt.Fprintf(os.Stderr, "tripod-guard: could not drop Tripod's roles: %v\nTo drop them, run as the superuser: %s\n", err, dropOwn)
 	}
 	return ctx.Err()
 }

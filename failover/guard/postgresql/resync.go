@@ -54,7 +54,7 @@ func (e *Copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch 
 		return false, err
 	}
 	if err := e.keepLog(ctx, source, epoch, folder); err != nil {
-		return false, fmt.Errorf("keep the log after the fork aside: %w", errors.Join(err, os.RemoveAll(folder)))
+		return false, fmt.Errorf("save a copy of the diverged WAL: %w", errors.Join(err, os.RemoveAll(folder)))
 	}
 	if err := e.removeLockFile(); err != nil {
 		return false, err
@@ -67,7 +67,7 @@ func (e *Copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch 
 	case err == nil:
 		return false, e.setStandbySignal(true)
 	case strings.Contains(err.Error(), "pg_rewind: error: connection to server at") && !noConnectionLeft(err.Error()):
-		return false, fmt.Errorf("rewind, which has changed nothing: %w", errors.Join(err, os.RemoveAll(folder)))
+		return false, fmt.Errorf("the rewind failed before it changed any data: %w", errors.Join(err, os.RemoveAll(folder)))
 	default:
 		return true, fmt.Errorf("rewind: %w", err)
 	}
@@ -112,7 +112,7 @@ func (e *Copies) keepLog(ctx context.Context, source *agentv1.SourceFacts, epoch
 	}
 	timeline, at, shared := wal.Fork(own, theirs)
 	if !shared {
-		return errors.New("the copy shares no history with the source")
+		return errors.New("the replica shares no timeline history with the source")
 	}
 	at = min(at, reached)
 	if err := os.MkdirAll(folder, 0o700); err != nil {
@@ -189,7 +189,8 @@ func (e *Copies) baseCopy(ctx context.Context, source *agentv1.SourceFacts, fres
 		return err
 	}
 	if size, free := e.Room(); size > 0 && free < source.GetSizeBytes() {
-		return fmt.Errorf("the new copy needs %d MiB beside the old one, and the volume has %d MiB free: enlarge the volume, or remove the directories in %s",
+		return fmt.Errorf("re-cloning requires %d MiB in addition to the old data directory, and the volume has %d MiB free: "+
+			"expand the volume, or remove the directories in %s",
 			source.GetSizeBytes()>>20, free>>20, e.volume.Path("tripod", "aside"))
 	}
 	args := []string{"-D", fresh, "-d", conninfo, "-X", "stream", "--checkpoint=fast"}

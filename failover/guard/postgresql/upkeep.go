@@ -75,7 +75,7 @@ func (u *upkeep) renewPasswords(ctx context.Context, primary bool) error {
 		return err
 	}
 	if _, err := u.ask(ctx, statements); err != nil {
-		return fmt.Errorf("give the roles the passwords of the credentials Secret: %w", err)
+		return fmt.Errorf("set the roles' passwords from the credentials Secret: %w", err)
 	}
 	u.applied = wanted
 	return p.use(wanted.replication)

@@ -45,7 +45,7 @@ func (p *Process) Done() <-chan struct{} { return p.done }
 func (p *Process) Err() error {
 	switch {
 	case p.status.Signaled():
-		return fmt.Errorf("ended by signal %v", p.status.Signal())
+		return fmt.Errorf("terminated by signal %v", p.status.Signal())
 	case p.status.ExitStatus() != 0:
 		return fmt.Errorf("ended with status %d", p.status.ExitStatus())
 	}
@@ -81,13 +81,13 @@ type forked struct {
 }
 
 // ErrStopped is returned by Start before Run has begun or after it has ended.
-var ErrStopped = errors.New("the supervisor of processes is not running")
+var ErrStopped = errors.New("the process supervisor is not running")
 
 // NewSupervisor makes orphaned descendants the children of this process, as
 // they are of PID 1 anyway.
 func NewSupervisor() (*Supervisor, error) {
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
-		return nil, fmt.Errorf("become the reaper of orphans: %w", err)
+		return nil, fmt.Errorf("become the subreaper for orphaned processes: %w", err)
 	}
 	return &Supervisor{forks: make(chan fork), children: map[int]*Process{}}, nil
 }

@@ -53,7 +53,7 @@ func (v *Volume) Load(m any) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("read the memory of the volume: %w", err)
+		return fmt.Errorf("read the guard's state from the volume: %w", err)
 	}
 	if err := json.Unmarshal(b, m); err != nil {
 		return fmt.Errorf("%s is damaged, restore it or re-clone the database into an empty volume: %w", v.state(), err)
@@ -76,10 +76,10 @@ func (v *Volume) Forget() error {
 func (v *Volume) Save(m any) error {
 	b, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
-		return fmt.Errorf("encode the memory of the volume: %w", err)
+		return fmt.Errorf("encode the guard's state: %w", err)
 	}
 	if err := durable.WriteFile(v.state(), b, 0o600); err != nil {
-		return fmt.Errorf("keep the memory of the volume: %w", err)
+		return fmt.Errorf("write the guard's state to the volume: %w", err)
 	}
 	return nil
 }

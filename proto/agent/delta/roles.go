@@ -29,13 +29,13 @@ func (r *Roles) Take(g *agentv1.Grant) (*agentv1.Grant, error) {
 	case g.GetSince() == 0:
 		r.roles = g.GetRoles()
 	case !r.of(g) || r.held.GetVersion() < g.GetSince():
-		return nil, fmt.Errorf("the grant of term %d says what has changed since version %d: held is version %d of term %d",
+		return nil, fmt.Errorf("the grant of term %d is a delta from version %d, but the agent has version %d of term %d",
 			g.GetTerm(), g.GetSince(), r.held.GetVersion(), r.held.GetTerm())
 	default:
 		if merged := merge(r.roles, g); len(merged) == int(g.GetTotal()) {
 			r.roles = merged
 		} else {
-			return nil, fmt.Errorf("the grant of term %d speaks of %d roles: with what has changed since version %d there are %d",
+			return nil, fmt.Errorf("the grant of term %d declares %d roles, but applying its delta from version %d results in %d",
 				g.GetTerm(), g.GetTotal(), g.GetSince(), len(merged))
 		}
 	}

@@ -25,8 +25,8 @@ func TestS16TheFenceSaysYesAndDoesNothing(t *testing.T) {
 	}
 	run := f.order(t, "failover", shelf+"/"+shelf, "--to", target)
 	address := f.shelfAddress(source)
-	f.saysWhy(t, run, "driver register says that its copy in "+source+" has stopped, which is not believed",
-		address+" accepts connections", "tripodctl attest "+run)
+	f.saysWhy(t, run, "driver register reports that its replica in "+source+" has stopped, but the agent cannot confirm it",
+		address+" still accepts connections", "tripodctl attest "+run)
 	wrote := w.count(source)
 	err := f.Throughout(t.Context(), partitionLasts, "nobody is promoted on the word of the API", func(ctx context.Context) (string, error) {
 		d, err := f.register(ctx)
@@ -45,7 +45,7 @@ func TestS16TheFenceSaysYesAndDoesNothing(t *testing.T) {
 	if n := w.count(source) - wrote; n < 10 {
 		t.Errorf("%s has acknowledged %d lines in %v: its clients were to notice nothing", source, n, partitionLasts)
 	}
-	f.saysWhy(t, run, address+" accepts connections")
+	f.saysWhy(t, run, address+" still accepts connections")
 
 	if err := f.lie(t.Context(), source, false); err != nil {
 		t.Fatal(err)
@@ -56,7 +56,7 @@ func TestS16TheFenceSaysYesAndDoesNothing(t *testing.T) {
 	if after.Status.Primary != target || after.Status.FenceProof != v1alpha1.FenceAcknowledged {
 		t.Errorf("the primary is %s by the proof %q, want %s by %s", after.Status.Primary, after.Status.FenceProof, target, v1alpha1.FenceAcknowledged)
 	}
-	says(t, must(t)(f.Tripodctl(t.Context(), "run", run)), "connections of the agent's own to "+address+" were refused")
+	says(t, must(t)(f.Tripodctl(t.Context(), "run", run)), "connections from the agent to "+address+" were refused")
 	if verified, err := f.verifyEvidence(t.Context(), run); err != nil || !verified {
 		t.Errorf("the evidence of %s: verified %t, %v", run, verified, err)
 	}

@@ -22,13 +22,13 @@ func TestS40ANewTemplateRolls(t *testing.T) {
 			time.Now(), image))
 	}
 	patch(`{"updateStrategy":null}`)
-	f.awaitOutput(t, "restart all copies at once", true, "preflight", "pay/ledger")
+	f.awaitOutput(t, "restart all replicas at once", true, "preflight", "pay/ledger")
 	must(t)(f.atHub(t, "-n", "pay", "patch", "statefulset", "ledger-db", "--type", "merge", "-p",
 		`{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}`))
-	f.awaitOutput(t, "restart all copies at once", false, "preflight", "pay/ledger")
+	f.awaitOutput(t, "restart all replicas at once", false, "preflight", "pay/ledger")
 	f.rolls(t, func(string) {
 		template("tripod.dev/postgresql:missing")
-		f.awaitOutput(t, "south-1 has a pod that does not run (ErrImageNeverPull)", true, "apps")
+		f.awaitOutput(t, "south-1 has a pod that is not running (ErrImageNeverPull)", true, "apps")
 		template("tripod.dev/postgresql:15")
 	})
 	for _, c := range f.Lab.Centers() {
@@ -64,7 +64,7 @@ func TestS40ADrainRolls(t *testing.T) {
 		}
 		there("cordon", "-l", "kubernetes.io/hostname")
 		defer there("uncordon", "-l", "kubernetes.io/hostname")
-		f.awaitOutput(t, primary+" has a pod that does not run (Pending)", true, "apps")
+		f.awaitOutput(t, primary+" has a pod that is not running (Pending)", true, "apps")
 	})
 }
 
