@@ -334,7 +334,7 @@ type Divergence struct {
 // Errors of a driver. Both are final for the call.
 var (
 	// ErrOlder: a newer incarnation or epoch has been seen (invariant I5).
-	ErrOlder = errors.New("older than what this copy has seen")
+	ErrOlder = errors.New("the request is older than one that this replica has already seen")
 	// ErrRefused: not allowed, or the driver is not sure.
 	ErrRefused = errors.New("refused")
 )
@@ -355,6 +355,7 @@ func (d *Diverged) Error() string {
 	} else if d.Divergence.Commits == 0 {
 		commits = fmt.Sprintf("%d bytes", d.Divergence.Bytes)
 	}
-	return fmt.Sprintf("dataset %s: this copy holds %s after %s that the primary does not, and %s: approve discarding them; they are kept aside",
+	return fmt.Sprintf("dataset %s: this replica has diverged: it holds %s after %s that the primary does not have, and %s. "+
+		"Approve discarding the diverged data; it is saved first",
 		d.Dataset, commits, d.Divergence.Fork, d.Reason)
 }

@@ -50,14 +50,14 @@ func TestDriverTestReportsToAVendor(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(stale, "observed"), []byte(`{"state": "Stopped"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, _ := try(stale, "--patience", "2s"); !strings.Contains(out, `then Observe answered role None, state "Stopped"`) {
+	if out, _ := try(stale, "--patience", "2s"); !strings.Contains(out, `after the call, Observe returned role None, state "Stopped"`) {
 		t.Errorf("a hook that observes no change:\n%s", out)
 	}
 	if err := os.WriteFile(filepath.Join(liar, "lies"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	out, err = try(liar)
-	for _, want := range []string{"FAILED   a fence stops it", "Probe(epoch 2, revision 0) answered writable true",
+	for _, want := range []string{"FAILED   Fence stops the primary", "Probe(epoch 2, revision 0) returned writable true",
 		"Why it matters", "4 passed, 1 failed, 8 skipped."} {
 		if exit.Code(err) != exit.CodeNotReady || !strings.Contains(out, want) {
 			t.Errorf("a hook whose fence does nothing: %v, want %q in\n%s", err, want, out)

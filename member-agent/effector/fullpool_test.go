@@ -91,7 +91,7 @@ func TestAStandbyComesBackWhileClientsHoldEveryConnection(t *testing.T) {
 		f.freeze("north-2", syscall.SIGCONT)
 		f.failOver("north-2")
 		f.fillPool("north-2", 200000)
-		f.checks("north-2", "Connections", "nearly every connection")
+		f.checks("north-2", "Connections", "nearly all connections")
 		defer f.neverCopied("north-1")()
 		f.comeBack("north-1")
 		f.waitState("north-1", "Streaming")

@@ -50,7 +50,7 @@ func TestMariaDBTakesNewPasswordsFromTheSecret(t *testing.T) {
 	}
 	const suffix = ` "新'\`
 	f.newPasswords("north-2", suffix)
-	f.awaitCheck("north-2", "Credentials", "refuses the replication-password")
+	f.awaitCheck("north-2", "Credentials", "rejects the replication-password")
 	f.restart("north-2")
 	writes("while only the standby has the new Secret")
 

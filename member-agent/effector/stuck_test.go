@@ -135,7 +135,7 @@ func TestPatienceWithALongReplay(t *testing.T) {
 	release := f.hold("north-2", ": startup")
 	f.exec("north-1", eightMegabytes)
 	f.until("north-2", "a long replay is told beforehand", func(o *agentv1.DatasetObservation) bool {
-		return o.GetReplayMillis() > 60_000 && strings.Contains(o.GetWaits(), "MiB of log")
+		return o.GetReplayMillis() > 60_000 && strings.Contains(o.GetWaits(), "MiB of WAL")
 	})
 	f.off("north-1")
 	f.commit(func() { f.primary, f.epoch, f.syncSet = "north-2", 2, []string{"north-2"} })

@@ -115,7 +115,7 @@ func TestSettingsRulesAndCertificatesOfOnesOwnHoldAfterAMove(t *testing.T) {
 	}
 	f.begin(given())
 	f.answers("north-1", "SELECT concat_ws('|', current_setting('work_mem'), current_setting('fsync'), current_setting('bank.motto'))", "7MB|on|"+odd)
-	f.checks("north-1", "Parameters", "colour is no setting")
+	f.checks("north-1", "Parameters", "colour is neither a PostgreSQL setting")
 	f.checks("north-1", "Settings", "")
 	f.verifies("north-1", "db.example.test")
 	f.rootDoes("north-1", "ledger", "CREATE EXTENSION pg_stat_statements SCHEMA public", "ALTER SYSTEM SET random_page_cost = 1.5",
@@ -188,7 +188,7 @@ func TestLogicalSlotsOutliveAMoveOrAreSaidNotTo(t *testing.T) {
 		})
 		f.rootDoes("north-1", "ledger", "INSERT INTO changed VALUES (4712)")
 	} else {
-		f.checks("north-1", "LogicalSlots", "a move loses the logical slots cdc")
+		f.checks("north-1", "LogicalSlots", "failover loses the logical replication slots cdc")
 	}
 	f.off("north-1")
 	f.failOver("north-2")

@@ -35,7 +35,7 @@ const (
 func Parse(parameter string) ([]string, error) {
 	names := strings.Fields(strings.ReplaceAll(parameter, ",", " "))
 	if len(names) > most {
-		return nil, fmt.Errorf("there are %d claims, and a dataset has %d at most", len(names), most)
+		return nil, fmt.Errorf("%d claims are listed, but a dataset can have at most %d", len(names), most)
 	}
 	for _, name := range names {
 		if len(validation.IsDNS1123Subdomain(name)) > 0 {
@@ -80,7 +80,7 @@ type Set struct {
 // Of returns the claims that a dataset names. c may be nil, which is an error.
 func (c *Cluster) Of(d driver.Dataset) (Set, error) {
 	if c == nil {
-		return Set{}, errors.New("this agent has no cluster")
+		return Set{}, errors.New("this agent has no Kubernetes API client")
 	}
 	names, err := Parse(d.Parameters[Parameter])
 	return Set{Names: names, cluster: c, namespace: d.Namespace, holder: "dataset." + d.Name}, err
@@ -146,7 +146,7 @@ func (s Set) Unused(ctx context.Context) (proof string, err error) {
 	case len(pods) > 0:
 		return "", errors.New(stillUsed(pods))
 	}
-	return "the cluster's API lists no pod that uses " + strings.Join(s.Names, ", "), nil
+	return "the Kubernetes API lists no pod that uses " + strings.Join(s.Names, ", "), nil
 }
 
 // Unserved says which workload wants pods on the claims while none runs, or is empty.
@@ -183,7 +183,7 @@ func (s Set) pods(ctx context.Context) ([]corev1.Pod, error) {
 func Await(ctx context.Context, look func() (missing string, err error)) error {
 	tick := time.NewTicker(pace)
 	defer tick.Stop()
-	last := "the cluster's API has not answered"
+	last := "the Kubernetes API server has not responded"
 	for {
 		missing, err := look()
 		switch {

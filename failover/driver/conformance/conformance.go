@@ -62,21 +62,25 @@ type rule struct {
 }
 
 func (r Rig) rules() []rule {
-	const repeated, died = "the hub asks again whenever an answer is lost", "a driver's process may die between an effect and its answer"
+	const repeated, died = "the hub repeats a call whenever the response is lost", "the driver can crash after it acts and before it responds"
 	return []rule{
-		{name: "it is who it is said to be", why: "the agent refuses a driver of another name", check: r.identifies, founds: true},
-		{name: "a promotion makes a primary that writes", why: "clients are sent to it", check: r.promotes(1, 11), founds: true},
-		{name: "a second promotion changes nothing", why: repeated, check: r.promotes(1, 11)},
-		{name: "nor does one after the driver has died", why: died, check: r.promotes(1, 11), lapse: true},
-		{name: "a fence stops it, and a probe finds nobody", why: "another copy is promoted on this word", check: r.fences(2, 20), founds: true},
-		{name: "a second fence changes nothing", why: repeated, check: r.fences(2, 20)},
-		{name: "it stays fenced after the driver has died", why: died, check: r.staysFenced(2, 20), lapse: true},
-		{name: "what is older is refused", why: "a late call would make a second primary", check: r.refuses(1, 11), founds: true},
-		{name: "a later epoch opens it again", why: "a move may return to its source", check: r.promotes(3, 30), founds: true},
-		{name: "a closed primary tells where its log ends", why: "a planned move waits until its target has that position", check: r.closes(3, 31), founds: true},
-		{name: "only a later decision opens it", why: "a write after the last position would be lost", check: r.staysClosed(3, 0)},
-		{name: "a later decision does open it", why: "a planned move may be given up", check: r.promotes(3, 32)},
-		{name: "a replica of nobody is refused", why: "a copy in the wrong direction destroys the newer data", check: r.followsNobody(3, 33)},
+		{name: "the driver reports the expected name and a version", why: "the agent rejects a driver that reports a different name",
+			check: r.identifies, founds: true},
+		{name: "Promote creates a writable primary", why: "client traffic is routed to the promoted replica", check: r.promotes(1, 11), founds: true},
+		{name: "Promote is idempotent", why: repeated, check: r.promotes(1, 11)},
+		{name: "Promote is idempotent after a driver restart", why: died, check: r.promotes(1, 11), lapse: true},
+		{name: "Fence stops the primary, and Probe finds nothing listening", why: "the hub promotes another replica once the fence is confirmed",
+			check: r.fences(2, 20), founds: true},
+		{name: "Fence is idempotent", why: repeated, check: r.fences(2, 20)},
+		{name: "the replica stays fenced after a driver restart", why: died, check: r.staysFenced(2, 20), lapse: true},
+		{name: "calls from an older epoch are rejected", why: "a delayed call could create a second primary", check: r.refuses(1, 11), founds: true},
+		{name: "Promote at a later epoch reopens a fenced replica", why: "the primary role can return to the original cluster",
+			check: r.promotes(3, 30), founds: true},
+		{name: "Demote reports the primary's final replication position", why: "a switchover waits until its target has reached that position",
+			check: r.closes(3, 31), founds: true},
+		{name: "Promote without a later revision is rejected after Demote", why: "a write after the final position would be lost", check: r.staysClosed(3, 0)},
+		{name: "Promote at a later revision reopens a demoted primary", why: "a switchover can be aborted", check: r.promotes(3, 32)},
+		{name: "Resync without a primary is rejected", why: "replication in the wrong direction destroys the newer data", check: r.followsNobody(3, 33)},
 	}
 }
 
@@ -94,9 +98,9 @@ func Run(ctx context.Context, r Rig) iter.Seq[Result] {
 			result := Result{Rule: rule.name, Why: rule.why, Verdict: Skipped}
 			switch {
 			case broken != "":
-				result.Found = fmt.Sprintf("it rests on %q", broken)
+				result.Found = fmt.Sprintf("this rule depends on the failed rule %q", broken)
 			case rule.lapse && r.Lapse == nil:
-				result.Found = "nothing was given that restarts the driver (--restart)"
+				result.Found = "this rule requires a command that restarts the driver (--restart)"
 			default:
 				result = r.play(ctx, rule)
 			}
@@ -142,7 +146,7 @@ func (r Rig) again(ctx context.Context, call func(context.Context) error) error 
 		select {
 		case <-pace.C:
 		case <-ctx.Done():
-			return fmt.Errorf("asked for %v: %w", r.Patience, before)
+			return fmt.Errorf("the call still failed after %v of retries: %w", r.Patience, before)
 		}
 	}
 }

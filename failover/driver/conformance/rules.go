@@ -29,7 +29,7 @@ func (r Rig) expect(ctx context.Context, method string, do change, c driver.Call
 	case err != nil:
 		return fmt.Errorf("%s failed: %w", spell(method, c), err)
 	case !fits(o):
-		return fmt.Errorf("%s answered %s; expected %s", spell(method, c), describe(o), want)
+		return fmt.Errorf("%s returned %s; expected %s", spell(method, c), describe(o), want)
 	}
 	return nil
 }
@@ -38,7 +38,7 @@ func (r Rig) expect(ctx context.Context, method string, do change, c driver.Call
 func (r Rig) seen(ctx context.Context, state driver.State) error {
 	return r.again(ctx, func(ctx context.Context) error {
 		if o := r.Driver.Observe(ctx, r.Dataset); o.State != state || state == driver.StateRunning && o.Role != driver.RolePrimary {
-			return fmt.Errorf("then Observe answered %s; expected what the call had answered", describe(o))
+			return fmt.Errorf("after the call, Observe returned %s; expected the state that the call had returned", describe(o))
 		}
 		return nil
 	})
@@ -57,7 +57,7 @@ func rejected(method string, c driver.Call, err, want error) error {
 	if errors.Is(err, want) {
 		return nil
 	}
-	answer, forms := "was carried out", "FAILED_PRECONDITION, HTTP 412 or exit code 4"
+	answer, forms := "succeeded", "FAILED_PRECONDITION, HTTP 412 or exit code 4"
 	if err != nil {
 		answer = fmt.Sprintf("failed with %q", err)
 	}
@@ -70,7 +70,7 @@ func rejected(method string, c driver.Call, err, want error) error {
 func (r Rig) identifies(ctx context.Context) error {
 	o := r.Driver.Observe(ctx, r.Dataset)
 	if id := r.Driver.Identity(); id.Name != r.Name || id.Version == "" {
-		return fmt.Errorf("it calls itself %q, version %q; expected %q with a version. %s", id.Name, id.Version, r.Name, o.Message)
+		return fmt.Errorf("the driver reports the name %q, version %q; expected %q with a version. %s", id.Name, id.Version, r.Name, o.Message)
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func (r Rig) probes(ctx context.Context, epoch int64, writable bool) error {
 	case writable && !p.Writable:
 		return fmt.Errorf("%s found the primary not writable: %s", spell("Probe", c), p.Message)
 	case !writable && (p.Writable || p.Listening):
-		return fmt.Errorf("%s answered writable %t, listening %t; expected neither", spell("Probe", c), p.Writable, p.Listening)
+		return fmt.Errorf("%s returned writable %t, listening %t; expected neither", spell("Probe", c), p.Writable, p.Listening)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (r Rig) probes(ctx context.Context, epoch int64, writable bool) error {
 func (r Rig) fences(epoch, revision int64) check {
 	return func(ctx context.Context) error {
 		r.Grant(epoch, false)
-		err := r.expect(ctx, "Fence", r.Driver.Fence, r.call(epoch, revision), `state "Fenced", and no primary`, func(o driver.Observation) bool {
+		err := r.expect(ctx, "Fence", r.Driver.Fence, r.call(epoch, revision), `state "Fenced" and a role other than Primary`, func(o driver.Observation) bool {
 			return o.Role != driver.RolePrimary && o.State == driver.StateFenced
 		})
 		if err != nil {
@@ -150,9 +150,9 @@ func (r Rig) stoppedFromOutside(ctx context.Context) error {
 	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", r.Address)
 	switch {
 	case err == nil:
-		return errors.Join(fmt.Errorf("%s accepts connections after the stop; expected a refusal", r.Address), conn.Close())
+		return errors.Join(fmt.Errorf("%s still accepts connections after the replica was stopped; expected connection refused", r.Address), conn.Close())
 	case !errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("%s must refuse connections after the stop: %w", r.Address, err)
+		return fmt.Errorf("%s must refuse connections after the replica was stopped: %w", r.Address, err)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func (v volumes) keepAside(ctx context.Context, r *replication) error {
 	for _, claim := range v.claims.Names {
 		name := asideName(claim, r)
 		if _, err := api.Create(ctx, v.newSnapshot(name, claim), metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
-			return fmt.Errorf("dataset %s: nothing is discarded before it is kept aside: make VolumeSnapshot %s: %w", v.Key(), name, err)
+			return fmt.Errorf("dataset %s: cannot create VolumeSnapshot %s, which is required before diverged data is discarded: %w", v.Key(), name, err)
 		}
 		err := claims.Await(ctx, func() (string, error) {
 			snapshot, err := api.Get(ctx, name, metav1.GetOptions{})
@@ -37,7 +37,7 @@ func (v volumes) keepAside(ctx context.Context, r *replication) error {
 				return "", nil
 			}
 			if why, failed, _ := unstructured.NestedString(snapshot.Object, "status", "error", "message"); failed {
-				return "", fmt.Errorf("dataset %s: nothing is discarded before VolumeSnapshot %s is ready: %s", v.Key(), name, why)
+				return "", fmt.Errorf("dataset %s: diverged data is not discarded until VolumeSnapshot %s is ready: %s", v.Key(), name, why)
 			}
 			return "VolumeSnapshot " + name + " is not ready", nil
 		})

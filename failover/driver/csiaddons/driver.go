@@ -26,7 +26,7 @@ var (
 
 // Identity implements driver.Driver.
 func (*Driver) Identity() driver.Identity {
-	return driver.Identity{Name: Name, Version: "1", Unfenced: true, Proof: "the storage calls its volumes primary"}
+	return driver.Identity{Name: Name, Version: "1", Unfenced: true, Proof: "the storage system reports the volumes as primary"}
 }
 
 // change does a call in the dataset's turn, and observes what came of it.
@@ -60,7 +60,7 @@ func (d *Driver) Promote(ctx context.Context, c driver.Call) (driver.Observation
 		if err != nil {
 			return err
 		}
-		r, err := v.await(ctx, "its promotion", func(r *replication) bool { return r.is(statePrimary) })
+		r, err := v.await(ctx, "its volumes to be promoted", func(r *replication) bool { return r.is(statePrimary) })
 		switch {
 		case err != nil:
 			return err
@@ -91,7 +91,7 @@ func (v volumes) prepareTakeover(ctx context.Context, c driver.Call) error {
 	if err := v.claims.Evict(ctx); err != nil {
 		return err
 	}
-	_, err = v.await(ctx, "this side to be in step", (*replication).inStep)
+	_, err = v.await(ctx, "the volumes in this cluster to be in sync", (*replication).inStep)
 	return err
 }
 
@@ -137,7 +137,7 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 		if err := closed(stateSecondary, false); err != nil {
 			return err
 		}
-		r, err := v.await(ctx, "the other side to have its last write", (*replication).inStep)
+		r, err := v.await(ctx, "the peer cluster to receive the last write", (*replication).inStep)
 		if err != nil {
 			return err
 		}
@@ -161,7 +161,7 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 		if err := v.claims.Evict(ctx); err != nil {
 			return err
 		}
-		_, err = v.await(ctx, "its demotion", func(r *replication) bool { return r.is(stateSecondary) })
+		_, err = v.await(ctx, "its volumes to be demoted", func(r *replication) bool { return r.is(stateSecondary) })
 		return err
 	})
 }
@@ -184,7 +184,7 @@ func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error
 		return driver.Probed{Message: r.says()}, nil
 	}
 	if len(r.memory.WaitsFor) > 0 {
-		return driver.Probed{Listening: true, Message: "it is not opened yet"}, nil
+		return driver.Probed{Listening: true, Message: "the volumes are promoted, but not yet open for writes"}, nil
 	}
 	unserved, err := v.claims.Unserved(ctx)
 	return driver.Probed{Writable: err == nil && unserved == "", Listening: true, Message: unserved}, err

@@ -47,10 +47,10 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 	}
 	if d.Spec.Protection != v1alpha1.Asynchronous {
 		errs = append(errs,
-			field.Invalid(spec.Child("protection"), d.Spec.Protection, "csi-addons does not say that a write waits for the other side: use Asynchronous"))
+			field.Invalid(spec.Child("protection"), d.Spec.Protection, "csi-addons does not guarantee synchronous replication: use Asynchronous"))
 	}
 	if len(d.Spec.Members) != 2 {
-		errs = append(errs, field.Invalid(spec.Child("members"), len(d.Spec.Members), "csi-addons mirrors between two clusters: name two members"))
+		errs = append(errs, field.Invalid(spec.Child("members"), len(d.Spec.Members), "csi-addons mirrors between two clusters: list exactly two members"))
 	}
 	for i, m := range d.Spec.Members {
 		if err := checkComplete(m.Parameters); err != nil {
@@ -64,12 +64,12 @@ func checkParameter(name, value string) error {
 	known := []string{claims.Parameter, replicationClass, groupClass, snapshotClass, networkFence}
 	switch {
 	case !slices.Contains(known, name):
-		return fmt.Errorf("driver %s has the parameters %s", Name, strings.Join(known, ", "))
+		return fmt.Errorf("unknown parameter: driver %s supports only %s", Name, strings.Join(known, ", "))
 	case name == claims.Parameter:
 		_, err := claims.Parse(value)
 		return err
 	case len(validation.IsDNS1123Subdomain(value)) > 0:
-		return errors.New("this is not the name of an object")
+		return errors.New("the value is not a valid Kubernetes object name")
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func checkComplete(parameters map[string]string) error {
 	case parameters[replicationClass] == "":
 		return errors.New("name a VolumeReplicationClass in the parameter replicationClass")
 	case len(names) > 1 && parameters[groupClass] == "":
-		return errors.New("several claims are a consistency group: name a VolumeGroupReplicationClass in the parameter groupClass")
+		return errors.New("multiple claims are replicated as a consistency group: name a VolumeGroupReplicationClass in the parameter groupClass")
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (v volumes) fence(ctx context.Context) (*unstructured.Unstructured, error) 
 		return nil, fmt.Errorf("read NetworkFence %s: %w", name, err)
 	}
 	if !slices.Contains(strings.Fields(strings.ReplaceAll(fence.GetAnnotations()[annotationRaisedBy], ",", " ")), v.Key()) {
-		return nil, fmt.Errorf("NetworkFence %s does not name %s in its annotation %s, which is for the cluster's administrator to set: %w",
+		return nil, fmt.Errorf("NetworkFence %s does not list dataset %s in its annotation %s: ask the cluster's administrator to add it: %w",
 			name, v.Key(), annotationRaisedBy, driver.ErrRefused)
 	}
 	return fence, nil
@@ -63,7 +63,7 @@ func (v volumes) raiseFence(ctx context.Context) error {
 		if status["result"] == "Succeeded" && status["message"] == "fencing operation successful" {
 			return "", nil
 		}
-		return fmt.Sprintf("NetworkFence %s is not in force: %v", fence.GetName(), status["message"]), nil
+		return fmt.Sprintf("NetworkFence %s has not taken effect: %v", fence.GetName(), status["message"]), nil
 	})
 }
 
@@ -75,7 +75,8 @@ func fenceProblem(fence *unstructured.Unstructured, err error) string {
 		return err.Error()
 	case fence != nil && raised(fence):
 		return fmt.Sprintf(
-			`NetworkFence %s shuts the other cluster out; when its copies follow again: kubectl patch networkfence %[1]s --type merge -p '{"spec":{"fenceState":"Unfenced"}}'`, fence.GetName())
+			`NetworkFence %s blocks the peer cluster's storage access; when that cluster's volumes are secondaries again, `+
+				`run kubectl patch networkfence %[1]s --type merge -p '{"spec":{"fenceState":"Unfenced"}}'`, fence.GetName())
 	}
 	return ""
 }

@@ -41,9 +41,9 @@ func (v volumes) observe(ctx context.Context) (driver.Observation, error) {
 		return driver.Observation{}, err
 	}
 	if r.memory.Mode == "" {
-		why := cmp.Or(v.checkClaims(ctx), fmt.Sprintf("there is no %s %s of Tripod's yet", r.Kind, r.Name))
+		why := cmp.Or(v.checkClaims(ctx), fmt.Sprintf("Tripod has not created %s %s yet", r.Kind, r.Name))
 		return driver.Observation{Role: driver.RoleNone, State: driver.StateStopped, GuardKnown: true, Copy: driver.CopyEmpty,
-			Message: why, Waits: "waits: " + why}, nil
+			Message: why, Waits: "is waiting: " + why}, nil
 	}
 	o := r.observation(v.Peers, time.Now())
 	if r.is(statePrimary) || r.inStep() {
@@ -79,7 +79,7 @@ func (r *replication) observation(peers []string, now time.Time) driver.Observat
 	case m.Mode == modeReplica && r.is(stateSecondary):
 		r.observeReplica(&o)
 	default:
-		o.State, o.Message, o.Waits = driver.StateStopped, r.says(), "waits for its storage: "+r.says()
+		o.State, o.Message, o.Waits = driver.StateStopped, r.says(), "is waiting for its storage: "+r.says()
 	}
 	return o
 }
@@ -91,9 +91,9 @@ func (r *replication) observePrimary(o *driver.Observation, peers []string, now 
 	behind := now.Sub(last) + clockSkew
 	switch {
 	case last.IsZero() || len(peers) != 1:
-		o.Message = "the storage names no synchronisation since the promotion; " + r.says()
+		o.Message = "the storage has reported no synchronization since the promotion; " + r.says()
 	case behind < 0:
-		clock.Problem = "the storage's clock is ahead of the agent's, so a loss cannot be bounded: synchronise the two"
+		clock.Problem = "the storage's clock is ahead of the agent's, so the possible data loss cannot be estimated: synchronize the two clocks"
 	case r.sending():
 		o.Streaming = peers
 		fallthrough
@@ -123,6 +123,6 @@ func (r *replication) observeReplica(o *driver.Observation) {
 	case m.Settled:
 		o.State = driver.StateDetached
 	default:
-		o.Role, o.State, o.Waits = driver.RoleNone, driver.StateStopped, "waits for the storage to take it as a secondary"
+		o.Role, o.State, o.Waits = driver.RoleNone, driver.StateStopped, "is waiting for the storage to make its volumes secondary"
 	}
 }

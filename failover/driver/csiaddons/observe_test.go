@@ -60,14 +60,14 @@ func TestADatasetThatCannotWorkIsRefused(t *testing.T) {
 		return func(d *v1alpha1.Dataset) { d.Spec.Members[0].Parameters[name] = value }
 	}
 	for want, change := range map[string]func(*v1alpha1.Dataset){
-		"[]":                          func(*v1alpha1.Dataset) {},
-		"use Asynchronous":            func(d *v1alpha1.Dataset) { d.Spec.Protection = v1alpha1.ZeroLoss },
-		"name two members":            func(d *v1alpha1.Dataset) { d.Spec.Members = d.Spec.Members[:1] },
-		"the dataset's own namespace": set("claims", "other/data"),
-		"name the PersistentVolume":   set("claims", " , "),
-		"consistency group":           set("claims", "data, log"),
-		"has the parameters":          set("cidrs", "0.0.0.0/0"),
-		"not the name of an object":   set("networkFence", "../x"),
+		"[]":                                 func(*v1alpha1.Dataset) {},
+		"use Asynchronous":                   func(d *v1alpha1.Dataset) { d.Spec.Protection = v1alpha1.ZeroLoss },
+		"list exactly two members":           func(d *v1alpha1.Dataset) { d.Spec.Members = d.Spec.Members[:1] },
+		"the dataset's own namespace":        set("claims", "other/data"),
+		"name the PersistentVolume":          set("claims", " , "),
+		"consistency group":                  set("claims", "data, log"),
+		"supports only":                      set("cidrs", "0.0.0.0/0"),
+		"not a valid Kubernetes object name": set("networkFence", "../x"),
 	} {
 		d := &v1alpha1.Dataset{Spec: v1alpha1.DatasetSpec{Protection: v1alpha1.Asynchronous}}
 		for range 2 {

@@ -128,7 +128,7 @@ func (r *replication) divergedBytes() int64 {
 // says is the storage's own word, for people.
 func (r *replication) says() string {
 	if r.Status.ObservedGeneration != r.Generation {
-		return fmt.Sprintf("the storage's operator has not answered %s %s", r.Kind, r.Name)
+		return fmt.Sprintf("the storage operator has not reconciled %s %s yet", r.Kind, r.Name)
 	}
 	return fmt.Sprintf("%s %s is %s: %s", r.Kind, r.Name, cmp.Or(r.Status.State, "Unknown"), r.Status.Message)
 }

@@ -46,7 +46,7 @@ func (f follower) run(ctx context.Context, discard bool) (driver.Method, driver.
 	case r.copying() || r.Spec.State == stateResync:
 		method = driver.MethodCopy
 	case r.memory.Settled && r.divergedBytes() == 0:
-		return "", none, fmt.Errorf("dataset %s receives nothing from %s; %s", f.Key(), f.call.Primary, r.says())
+		return "", none, fmt.Errorf("dataset %s is not receiving data from %s; %s", f.Key(), f.call.Primary, r.says())
 	case discard:
 		method, divergence = driver.MethodCopy, r.divergence()
 		err = f.discard(ctx, r)
@@ -96,12 +96,14 @@ func (f follower) demote(ctx context.Context) (*replication, error) {
 			return nil, err
 		}
 	}
-	if r, err = f.await(ctx, "its demotion", func(r *replication) bool { return r.is(stateSecondary) }); err != nil || r.memory.Diverged {
+	if r, err = f.await(ctx, "its volumes to be demoted", func(r *replication) bool { return r.is(stateSecondary) }); err != nil || r.memory.Diverged {
 		return r, err
 	}
 	limited, cancel := context.WithTimeout(ctx, f.patience)
 	defer cancel()
-	_, _ = f.await(limited, "a judgement", func(r *replication) bool { return r.inStep() || r.copying() || r.divergedBytes() > 0 })
+	_, _ = f.await(limited, "the storage to report whether the volumes have diverged", func(r *replication) bool {
+		return r.inStep() || r.copying() || r.divergedBytes() > 0
+	})
 	_, r, err = f.get(ctx)
 	return r, err
 }
@@ -116,7 +118,7 @@ func (f follower) discard(ctx context.Context, r *replication) error {
 
 // finish waits for the copy, however long it takes, and ends the permission to overwrite it.
 func (f follower) finish(ctx context.Context) error {
-	r, err := f.await(ctx, "the copy from "+f.call.Primary, (*replication).inStep)
+	r, err := f.await(ctx, "the full resynchronization from "+f.call.Primary, (*replication).inStep)
 	if err != nil {
 		return err
 	}
@@ -131,14 +133,14 @@ func (f follower) finish(ctx context.Context) error {
 	if err := f.remember(ctx, stateSecondary, func(m *memory) { m.Whole, m.Settled, m.Diverged = true, true, false }); err != nil {
 		return err
 	}
-	_, err = f.await(ctx, "the storage to go on", (*replication).inStep)
+	_, err = f.await(ctx, "the storage to resume replication", (*replication).inStep)
 	return err
 }
 
 func (r *replication) divergence() driver.Divergence {
-	fork := "its beginning"
+	fork := "the start of replication"
 	if !r.memory.LastSync.IsZero() {
-		fork = "the synchronisation of " + r.memory.LastSync.UTC().Format(time.RFC3339)
+		fork = "the synchronization at " + r.memory.LastSync.UTC().Format(time.RFC3339)
 	}
 	return driver.Divergence{Measured: r.divergedBytes() > 0, Bytes: r.divergedBytes(), Fork: fork}
 }

@@ -58,7 +58,7 @@ func (v volumes) get(ctx context.Context) (*unstructured.Unstructured, *replicat
 		object, err = v.newObject(), nil
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the storage's object %s: %w", v.objectName(), err)
+		return nil, nil, fmt.Errorf("read the volume replication object %s: %w", v.objectName(), err)
 	}
 	r, err := decode(object)
 	return object, r, err
@@ -124,7 +124,7 @@ func (v volumes) store(ctx context.Context, object *unstructured.Unstructured) e
 	}
 	_, err := v.api().Create(ctx, object, metav1.CreateOptions{})
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("this cluster has no kind %s: install csi-addons and the storage's sidecar: %w", object.GetKind(), err)
+		return fmt.Errorf("the %s CRD is not installed in this cluster: install csi-addons and the storage driver's sidecar: %w", object.GetKind(), err)
 	}
 	return err
 }
@@ -149,13 +149,13 @@ func (v volumes) checkClaims(ctx context.Context) string {
 		claim, err := v.cluster.Core.PersistentVolumeClaims(v.Namespace).Get(ctx, name, metav1.GetOptions{})
 		switch {
 		case apierrors.IsNotFound(err):
-			return fmt.Sprintf("namespace %s has no claim %s: make it, bound to this side's volume of the pair", v.Namespace, name)
+			return fmt.Sprintf("namespace %s has no claim %s: create it, and bind it to this cluster's volume of the mirrored pair", v.Namespace, name)
 		case err != nil:
 			return err.Error()
 		case claim.Status.Phase != corev1.ClaimBound:
 			return fmt.Sprintf("claim %s is not bound: a secondary has no pod, so its claim must bind without one", name)
 		case claim.Labels[labelDataset] != "" && claim.Labels[labelDataset] != v.Name:
-			return fmt.Sprintf("claim %s belongs to dataset %s by its label %s", name, claim.Labels[labelDataset], labelDataset)
+			return fmt.Sprintf("claim %s already belongs to dataset %s, according to its label %s", name, claim.Labels[labelDataset], labelDataset)
 		}
 	}
 	return ""
@@ -164,7 +164,7 @@ func (v volumes) checkClaims(ctx context.Context) string {
 // mismatch says how the claims that the storage mirrors differ from the dataset's, or is empty.
 func (v volumes) mismatch(r *replication) string {
 	if mirrored := r.claims(); !slices.Equal(mirrored, v.claims.Names) {
-		return fmt.Sprintf("%s %s mirrors the claims %v, and the dataset names %v: a dataset's claims cannot be changed", r.Kind, r.Name, mirrored, v.claims.Names)
+		return fmt.Sprintf("%s %s mirrors the claims %v, but the dataset lists %v: a dataset's claims cannot be changed", r.Kind, r.Name, mirrored, v.claims.Names)
 	}
 	return ""
 }
@@ -179,7 +179,7 @@ func (v volumes) await(ctx context.Context, what string, wanted func(*replicatio
 		if r = read; wanted(r) {
 			return "", nil
 		}
-		return fmt.Sprintf("dataset %s waits for %s; %s", v.Key(), what, r.says()), nil
+		return fmt.Sprintf("dataset %s is waiting for %s; %s", v.Key(), what, r.says()), nil
 	})
 	return r, err
 }

@@ -58,7 +58,7 @@ func Begin(hosts Hosts, c driver.Call) (*Copy, error) {
 		return nil, fmt.Errorf("dataset %s: %s", c.Dataset.Key(), notConnected)
 	}
 	if c.Incarnation < status.GetIncarnation() || c.Epoch < status.GetEpoch() {
-		return nil, fmt.Errorf("dataset %s: incarnation %d epoch %d, seen %d and %d: %w", c.Dataset.Key(),
+		return nil, fmt.Errorf("dataset %s: the request has incarnation %d and epoch %d, but the guard has seen incarnation %d and epoch %d: %w", c.Dataset.Key(),
 			c.Incarnation, c.Epoch, status.GetIncarnation(), status.GetEpoch(), driver.ErrOlder)
 	}
 	return &Copy{Call: c, Status: status, Address: address, host: host}, nil
@@ -77,7 +77,7 @@ func BeginIdle(ctx context.Context, hosts Hosts, c driver.Call) (*Copy, error) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("dataset %s: the guard's %s goes on, see tripodctl apps: %w", c.Dataset.Key(), g.Status.GetBusy(), ctx.Err())
+			return nil, fmt.Errorf("dataset %s: the guard's %s operation is still running (see tripodctl apps): %w", c.Dataset.Key(), g.Status.GetBusy(), ctx.Err())
 		}
 	}
 }

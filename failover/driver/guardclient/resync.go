@@ -11,7 +11,7 @@ import (
 // MayFollow refuses a call that names no other cluster as the primary.
 func (g *Copy) MayFollow() error {
 	if c := g.Call; c.Primary == "" || c.Primary == c.Dataset.Cluster || c.PrimaryAddress == "" {
-		return fmt.Errorf("dataset %s: a replica needs another cluster to follow, got %q at %q: %w",
+		return fmt.Errorf("dataset %s: a replica must follow a primary in another cluster, but the request names %q at %q: %w",
 			c.Dataset.Key(), c.Primary, c.PrimaryAddress, driver.ErrRefused)
 	}
 	return nil

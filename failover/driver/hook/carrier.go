@@ -53,17 +53,17 @@ func (carry carrier) Invoke(ctx context.Context, method string, request, answer 
 		return err
 	}
 	if len(text) > answerLimit {
-		return fmt.Errorf("the answer to %s is longer than %d bytes", method, answerLimit)
+		return fmt.Errorf("the response to %s is longer than %d bytes", method, answerLimit)
 	}
 	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(textfile.Plain(text), out); err != nil {
-		return fmt.Errorf("the answer to %s is not the JSON of a %s: %w", method, proto.MessageName(out), err)
+		return fmt.Errorf("the response to %s is not a valid %s in JSON: %w", method, proto.MessageName(out), err)
 	}
 	return nil
 }
 
 // NewStream implements grpc.ClientConnInterface.
 func (carrier) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
-	return nil, status.Error(codes.Unimplemented, "the contract has no streams")
+	return nil, status.Error(codes.Unimplemented, "hooks do not support streaming calls")
 }
 
 // failure is an error that is final if code is not zero.
@@ -81,7 +81,7 @@ func (d Declared) poster() (carrier, error) {
 	if d.CAFile != "" {
 		authorities, err := textfile.Read(d.CAFile)
 		if secure.RootCAs = x509.NewCertPool(); err != nil || !secure.RootCAs.AppendCertsFromPEM(authorities) {
-			return nil, errors.Join(fmt.Errorf("caFile %s has no certificate in PEM", d.CAFile), err)
+			return nil, errors.Join(fmt.Errorf("caFile %s contains no PEM certificate", d.CAFile), err)
 		}
 	}
 	client := &http.Client{

@@ -43,7 +43,7 @@ func Load(path string) (map[string]Declared, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	if len(file.Hooks) == 0 {
-		return nil, fmt.Errorf("%s declares no hook: give each a name below hooks", path)
+		return nil, fmt.Errorf("%s declares no hook: list each hook by name under the key hooks", path)
 	}
 	for _, name := range slices.Sorted(maps.Keys(file.Hooks)) {
 		if err := file.Hooks[name].validate(); err != nil {
@@ -57,15 +57,15 @@ func (d Declared) validate() error {
 	ways := slices.DeleteFunc([]bool{d.URL != "", d.Socket != "", len(d.Command) > 0}, func(given bool) bool { return !given })
 	switch {
 	case len(ways) != 1:
-		return errors.New("give one of url, socket and command")
+		return errors.New("set exactly one of url, socket and command")
 	case len(d.Namespaces) == 0:
-		return errors.New(`give the namespaces whose Datasets may name it, or ["*"]`)
+		return errors.New(`set namespaces to the namespaces whose Datasets may use this hook, or ["*"]`)
 	case d.URL != "":
 		return validateURL(d.URL)
 	case d.CAFile+d.TokenFile != "":
-		return errors.New("caFile and tokenFile are for a url")
+		return errors.New("caFile and tokenFile can be set only together with url")
 	case d.Socket != "" && !filepath.IsAbs(d.Socket), len(d.Command) > 0 && !filepath.IsAbs(d.Command[0]):
-		return errors.New("give the absolute path of the socket or program")
+		return errors.New("the path of the socket or command must be absolute")
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func (d Declared) validate() error {
 func validateURL(text string) error {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.User != nil || u.RawQuery+u.Fragment != "" {
-		return errors.New("url is https://HOST[:PORT][/PATH], without a password or a query")
+		return errors.New("url must have the form https://HOST[:PORT][/PATH], without a password or a query")
 	}
 	ip, _ := netip.ParseAddr(u.Hostname())
 	if u.Scheme != "https" && (u.Scheme != "http" || !ip.IsLoopback()) {

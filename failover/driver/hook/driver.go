@@ -181,7 +181,7 @@ func (t target) confirmStop(ctx context.Context, c driver.Call, method string) e
 	c.Revision = 0
 	probed, err := t.hook.Probe(ctx, c)
 	if err == nil && probed.Writable {
-		err = fmt.Errorf("dataset %s: hook %s says that %s is done, and then accepts a write", c.Dataset.Key(), c.Dataset.Parameters[Name], method)
+		err = fmt.Errorf("dataset %s: hook %s reported that %s succeeded, but the replica still accepts writes", c.Dataset.Key(), c.Dataset.Parameters[Name], method)
 	}
 	return err
 }
@@ -190,7 +190,7 @@ func (t target) confirmStop(ctx context.Context, c driver.Call, method string) e
 func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (driver.Resynced, error) {
 	return change(ctx, d, c, func(t target) (driver.Resynced, error) {
 		if c.Primary == "" || c.Primary == c.Dataset.Cluster {
-			return driver.Resynced{}, fmt.Errorf("dataset %s: the call names no other cluster as the primary: %w", c.Dataset.Key(), driver.ErrRefused)
+			return driver.Resynced{}, fmt.Errorf("dataset %s: the request does not name another cluster as the primary: %w", c.Dataset.Key(), driver.ErrRefused)
 		}
 		if err := t.claims.Evict(ctx); err != nil {
 			return driver.Resynced{}, err
@@ -228,6 +228,6 @@ func leads(o driver.Observation) bool {
 }
 
 func unconfirmed(c driver.Call, method string, o driver.Observation) error {
-	return fmt.Errorf("dataset %s: hook %s says that %s at epoch %d is done, and is then observed as %s, %s at epoch %d %s",
+	return fmt.Errorf("dataset %s: hook %s reported that %s at epoch %d succeeded, but then reported role %s and state %s at epoch %d %s",
 		c.Dataset.Key(), c.Dataset.Parameters[Name], method, c.Epoch, o.Role, o.State, o.Epoch, o.Message)
 }

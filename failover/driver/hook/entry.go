@@ -34,7 +34,7 @@ func newDriver(agent catalog.Agent) (_ driver.Driver, err error) {
 	d := &Driver{namespace: agent.Namespace, hooks: map[string]*socket.Client{}}
 	for key, path := range agent.Settings {
 		if key != settingFile {
-			return nil, fmt.Errorf("driver %s has no setting %q, only %s", Name, key, settingFile)
+			return nil, fmt.Errorf("driver %s has no setting %q; its only setting is %s", Name, key, settingFile)
 		}
 		if d.declared, err = Load(path); err != nil {
 			return nil, err

@@ -124,7 +124,7 @@ func TestTheDriverAroundAHook(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := d.Fence(t.Context(), call("shop", "array", 4)); err == nil || errors.Is(err, driver.ErrRefused) ||
-			!strings.Contains(err.Error(), "is then observed as Primary") {
+			!strings.Contains(err.Error(), "but then reported role Primary") {
 			t.Errorf("it met %v", err)
 		}
 	})
@@ -134,11 +134,11 @@ func TestAFileOfHooksThatCannotWorkIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		`{namespaces: [a]}`:                                   "one of url, socket and command",
 		`{namespaces: [a], socket: /s, command: [/c]}`:        "one of url, socket and command",
-		`{command: [/c]}`:                                     "give the namespaces",
-		`{namespaces: [a], command: [sh]}`:                    "absolute path",
+		`{command: [/c]}`:                                     "set namespaces",
+		`{namespaces: [a], command: [sh]}`:                    "must be absolute",
 		`{namespaces: [a], url: "http://array.example"}`:      "must be https",
 		`{namespaces: [a], url: "https://u:p@array.example"}`: "without a password",
-		`{namespaces: [a], socket: /s, tokenFile: /t}`:        "for a url",
+		`{namespaces: [a], socket: /s, tokenFile: /t}`:        "only together with url",
 		`{namespaces: [a], comand: [/c]}`:                     "comand",
 	} {
 		if _, err := Load(file(t, "hooks:\n  array: "+text)); err == nil || !strings.Contains(err.Error(), want) {
@@ -152,8 +152,8 @@ func TestAFileOfHooksThatCannotWorkIsRefused(t *testing.T) {
 
 func TestAnAnswerThatIsNoneIsAskedAgain(t *testing.T) {
 	for script, want := range map[string]string{
-		`echo done`:                           "is not the JSON",
-		`true`:                                "is not the JSON",
+		`echo done`:                           "is not a valid",
+		`true`:                                "is not a valid",
 		`head -c 2000000 /dev/zero`:           "longer than",
 		`echo "no route" >&2; exit 1`:         "exit status 1: no route",
 		`echo "$HOME$KUBECONFIG" >&2; exit 1`: "exit status 1: \x00",

@@ -32,7 +32,7 @@ func (d *Driver) admit(ctx context.Context, c driver.Call) error {
 	}
 	next, err := mark.Admit(c)
 	if err != nil {
-		return fmt.Errorf("%w, by ConfigMap %s/%s", err, d.namespace, name)
+		return fmt.Errorf("%w, according to ConfigMap %s/%s", err, d.namespace, name)
 	}
 	text, err := json.Marshal(next)
 	if err != nil || next == mark {

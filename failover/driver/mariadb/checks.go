@@ -44,10 +44,11 @@ func (d *Driver) checks(set driver.Dataset, status *agentv1.GuardStatus) []drive
 	settings, guard := driver.Check{Name: "Settings"}, driver.Check{Name: traits.GuardCheck, Advisory: true}
 	switch facts := status.GetSettings(); {
 	case facts == nil: // only the guard of release 7db1377 sends none
-		guard.Problem = "this guard is from a release whose replicas can lack acknowledged transactions: give the StatefulSet a newer guard image, " +
+		guard.Problem = "this guard is from a release whose replicas can lack acknowledged transactions: update the guard image in the StatefulSet, " +
 			"delete the primary's pod when the replicas have restarted, and run tripodctl verify before any switchover"
 	case facts.GetRefusal() != "":
-		settings.Problem = fmt.Sprintf("MariaDB refuses a parameter, so it is not used (%s): kubectl -n %s edit dset %s", facts.GetRefusal(), set.Namespace, set.Name)
+		settings.Problem = fmt.Sprintf("MariaDB rejected a parameter, so it is not used (%s): correct it with kubectl -n %s edit dset %s",
+			facts.GetRefusal(), set.Namespace, set.Name)
 	}
 	room := guardclient.RoomCheck(status.GetVolumeBytes(), status.GetFreeBytes(), found.bytes)
 	return slices.Concat([]driver.Check{settings, guard, room}, found.server, found.schema)
@@ -112,13 +113,14 @@ func serverChecks(ctx context.Context, c *server.Client, set driver.Dataset) ([]
 	connections := driver.Check{Name: "Connections"}
 	switch {
 	case row.Int("connections")-connected.Int("Value") < forAStandby:
-		connections.Problem = "too few connections are free for a standby to return: close sessions, or raise the parameter max_connections"
+		connections.Problem = "too few connections are free for a standby to reconnect: close sessions, or raise the parameter max_connections"
 	case connected.Int("Value") >= row.Int("for_clients"):
-		connections.Problem, connections.Advisory = "clients hold nearly every connection: shrink their pools, or raise the parameter max_connections", true
+		connections.Problem, connections.Advisory = "nearly all connections are in use: reduce the clients' connection pools, "+
+			"or raise the parameter max_connections", true
 	}
 	zones := driver.Check{Name: "TimeZones", Advisory: true}
 	if row.Int("zones") == 0 {
-		zones.Problem = fmt.Sprintf("MariaDB knows no time zone by name: the image in %s needs /usr/share/zoneinfo and mariadb-tzinfo-to-sql", set.Cluster)
+		zones.Problem = fmt.Sprintf("MariaDB has no named time zones loaded: the image in %s needs /usr/share/zoneinfo and mariadb-tzinfo-to-sql", set.Cluster)
 	}
 	return []driver.Check{connections, versionCheck(row["version"]), zones}, nil
 }
@@ -145,10 +147,10 @@ func schemaChecks(ctx context.Context, c *server.Client, options map[string]stri
 		args                 []any
 	}{
 		{"Engines", "SELECT concat(table_schema, '.', table_name) AS name" + server.UserTables + " AND engine <> 'InnoDB'",
-			"only InnoDB tables are protected, and these are not: %s. Run ALTER TABLE ... ENGINE = InnoDB on the primary", nil},
+			"only InnoDB tables are protected, and these tables use another engine: %s. Run ALTER TABLE ... ENGINE = InnoDB on the primary", nil},
 		{"DefaultCollation", `SELECT schema_name AS name FROM information_schema.SCHEMATA WHERE ? AND default_collation_name <> @@GLOBAL.collation_server
 			AND schema_name NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'tripod')`,
-			"new tables in these databases do not get the parameter collation_server: %s. Run ALTER DATABASE ... COLLATE on the primary",
+			"new tables in these databases do not use the collation in the parameter collation_server: %s. Run ALTER DATABASE ... COLLATE on the primary",
 			[]any{options["collation_server"] != ""}},
 		{"Events", "SELECT concat(db, '.', name) AS name FROM mysql.event WHERE ? AND status = 'SLAVESIDE_DISABLED'",
 			"these events do not run, because their status on the former primary is not known: %s. Run ALTER EVENT ... ENABLE or DISABLE", []any{primary}},

@@ -56,11 +56,11 @@ func TestTheHubRefusesWhatMariaDBCannotKeep(t *testing.T) {
 		return []v1alpha1.DatasetMember{{Parameters: map[string]string{"statefulSet": "db", name: value}}, {}, {Link: v1alpha1.LinkAsynchronous}}
 	}
 	for want, spec := range map[string]v1alpha1.DatasetSpec{
-		"":                      {Members: with("innodb_buffer_pool_size", "4G")},
-		"no such option":        {Members: with("sync_binlog", "0")},
-		"a size such as":        {Members: with("innodb_buffer_pool_size", "4GB")},
-		"from 30":               {Members: with("max_connections", "10")},
-		"waits for one standby": {Members: make([]v1alpha1.DatasetMember, 3)},
+		"":                                {Members: with("innodb_buffer_pool_size", "4G")},
+		"does not support this parameter": {Members: with("sync_binlog", "0")},
+		"a size such as":                  {Members: with("innodb_buffer_pool_size", "4GB")},
+		"from 30":                         {Members: with("max_connections", "10")},
+		"only one synchronous standby":    {Members: make([]v1alpha1.DatasetMember, 3)},
 	} {
 		err := check(&v1alpha1.Dataset{Spec: spec}).ToAggregate()
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {

@@ -86,7 +86,7 @@ func (d *Driver) prove(ctx context.Context, g *guardclient.Copy) error {
 		return c.Exec(ctx, "REPLACE INTO tripod.probe (cluster, epoch, at) VALUES (?, ?, UTC_TIMESTAMP(6))", set.Cluster, g.Call.Epoch)
 	})
 	if err != nil {
-		return fmt.Errorf("dataset %s: write to the copy: %w", set.Key(), err)
+		return fmt.Errorf("dataset %s: write a test row to the database: %w", set.Key(), err)
 	}
 	return nil
 }
@@ -102,7 +102,8 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 	}
 	o := fromStatus(g.Status)
 	if o.State != driver.StateClosed || o.Position.Bytes <= 0 {
-		return o, fmt.Errorf("dataset %s: its guard closed it, and reports it as %s with its log's end at %q", c.Dataset.Key(), o.State, o.Position.Text)
+		return o, fmt.Errorf("dataset %s: the demotion is not confirmed: the guard reports state %s and final binlog position %q",
+			c.Dataset.Key(), o.State, o.Position.Text)
 	}
 	return o, nil
 }
@@ -117,7 +118,7 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 		return driver.Observation{}, err
 	}
 	if dial(ctx, g.Address) == nil {
-		return driver.Observation{}, fmt.Errorf("dataset %s: the guard says fenced, and %s still answers", c.Dataset.Key(), g.Address)
+		return driver.Observation{}, fmt.Errorf("dataset %s: the guard reports the database as fenced, but %s still responds", c.Dataset.Key(), g.Address)
 	}
 	return d.Observe(ctx, c.Dataset), nil
 }

@@ -46,7 +46,7 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 		d.keep(set.Key(), monitor{})
 		return o
 	case strings.HasPrefix(status.GetBusy(), "Start"):
-		o.State, o.Message = driver.StateStopped, "it is starting"
+		o.State, o.Message = driver.StateStopped, "the database is starting"
 		return o
 	}
 	ctx, cancel := context.WithTimeout(ctx, observationTimeout)
@@ -89,7 +89,7 @@ func observe(ctx context.Context, c *server.Client, o *driver.Observation, verif
 	}
 	paused := verifying && r.Error == "" // a verification stops the SQL thread briefly
 	if o.State = driver.StateStreaming; !r.Receives || !r.Applies && !paused {
-		o.State, o.Message = driver.StateDetached, cmp.Or(r.Error, "it receives no log")
+		o.State, o.Message = driver.StateDetached, cmp.Or(r.Error, "the replica is not receiving the binlog")
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func observeStandbys(ctx context.Context, c *server.Client, o *driver.Observatio
 func (d *Driver) note(ctx context.Context, set driver.Dataset, f finding, err error) {
 	if !errors.As(err, &f.diverged) && err != nil {
 		if f.diverged = d.found(set).diverged; ctx.Err() == nil {
-			f.failure = "cannot go on: " + strings.TrimPrefix(err.Error(), "dataset "+set.Key()+": ")
+			f.failure = "cannot continue: " + strings.TrimPrefix(err.Error(), "dataset "+set.Key()+": ")
 		}
 	}
 	d.findings.Store(set.Key(), f)

@@ -85,7 +85,7 @@ func (r *resync) readSource(ctx context.Context) error {
 	defer cancel()
 	source, err := r.connect(ctx, c.Dataset, server.Login{Address: c.PrimaryAddress, User: server.MonitorUser})
 	if err != nil {
-		return fmt.Errorf("dataset %s: ask the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
+		return fmt.Errorf("dataset %s: query the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
 	}
 	defer source.Close()
 	proof, err := source.Row(ctx, "SELECT epoch FROM tripod.probe WHERE cluster = ?", c.Primary)
@@ -95,9 +95,9 @@ func (r *resync) readSource(ctx context.Context) error {
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("dataset %s: ask the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
+		return fmt.Errorf("dataset %s: query the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
 	case !state.Writable || proof.Int("epoch") != c.Epoch:
-		return fmt.Errorf("dataset %s: the copy at %s is not %s's primary of epoch %d yet", c.Dataset.Key(), c.PrimaryAddress, c.Primary, c.Epoch)
+		return fmt.Errorf("dataset %s: the database at %s in %s is not yet the primary of epoch %d", c.Dataset.Key(), c.PrimaryAddress, c.Primary, c.Epoch)
 	}
 	r.source = &agentv1.SourceFacts{Address: c.PrimaryAddress, Position: state.History.End().String(), Facts: []byte(state.History.String())}
 	return nil
@@ -130,7 +130,7 @@ func (r *resync) mend(ctx context.Context) error {
 			return errors.Join(failure, err)
 		}
 		if chosen.refusal == "" {
-			chosen.refusal = fmt.Sprintf("they could not be taken back (%v)", failure)
+			chosen.refusal = fmt.Sprintf("those transactions could not be rolled back (%v)", failure)
 		}
 	}
 	return &driver.Diverged{Dataset: r.copy.Call.Dataset.Key(), Divergence: r.result.Divergence, Reason: chosen.refusal}
@@ -155,7 +155,7 @@ func (r *resync) logGone(ctx context.Context) (gone bool) {
 
 // account says what was taken back.
 func (r *resync) account() string {
-	found, why := r.result.Divergence, "none of them can have been acknowledged"
+	found, why := r.result.Divergence, "none of them can have been acknowledged to a client"
 	if r.applyFailure != "" {
 		return fmt.Sprintf(
 			"the replica was cloned again because it could not apply a transaction (%s); its former data is in tripod/aside/apply-failure on its volume", r.applyFailure)
@@ -166,6 +166,6 @@ func (r *resync) account() string {
 	if r.discard {
 		why = "their loss was approved"
 	}
-	return fmt.Sprintf("found %d transactions in %d bytes after %s that %s does not have, %s; kept aside in tripod/aside on its volume",
+	return fmt.Sprintf("found %d transactions in %d bytes after %s that %s does not have; %s; the diverged data is saved in tripod/aside on the replica's volume",
 		found.Commits, found.Bytes, found.Fork, r.copy.Call.Primary, why)
 }

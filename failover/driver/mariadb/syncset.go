@@ -43,7 +43,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 	if kept := choose(g.Standbys(), g.Status.GetWaitsFor(), nil); len(kept) > 0 || len(g.Standbys()) == 0 {
 		err = g.WaitFor(ctx, kept, true)
 	} else if err = d.grow(ctx, g); err != nil {
-		err = fmt.Errorf("dataset %s: wait for %v: %w", c.Dataset.Key(), g.Standbys(), err)
+		err = fmt.Errorf("dataset %s: set the synchronous standbys to %v: %w", c.Dataset.Key(), g.Standbys(), err)
 	}
 	if err != nil {
 		return driver.Observation{}, err
@@ -60,7 +60,8 @@ func (d *Driver) grow(ctx context.Context, g *guardclient.Copy) error {
 		standby = choose(g.Standbys(), nil, d.Observe(ctx, g.Call.Dataset).CaughtUp)
 		return standby != nil
 	}) {
-		return fmt.Errorf("no standby receives the binlog of this primary within %d transactions: one must follow and catch up first", caughtUpTransactions)
+		return fmt.Errorf("no standby is replicating from this primary with a lag of at most %d transactions: one must connect and catch up first",
+			caughtUpTransactions)
 	}
 	var before string
 	if err := d.ask(ctx, g.Call.Dataset, g.Address, func(c *server.Client) (err error) {
@@ -113,7 +114,7 @@ func (d *Driver) confirm(ctx context.Context, g *guardclient.Copy, standby strin
 	// A primary that has restarted meanwhile has answered without waiting.
 	waitsFor, err := awaited(ctx, c)
 	if err == nil && waitsFor != standby {
-		err = fmt.Errorf("the primary does not wait for %s", standby)
+		err = fmt.Errorf("the primary does not wait for %s to acknowledge commits", standby)
 	}
 	return err
 }

@@ -27,7 +27,8 @@ func Entry() catalog.Entry {
 type place struct{}
 
 func (place) Identity() driver.Identity {
-	return driver.Identity{Name: v1alpha1.DriverPlace, Version: "1", ZeroLoss: true, Empty: true, Proof: "it holds no data, and its cluster has the role"}
+	return driver.Identity{Name: v1alpha1.DriverPlace, Version: "1", ZeroLoss: true, Empty: true,
+		Proof: "the dataset holds no data, and this cluster has the primary role"}
 }
 
 func (place) Observe(_ context.Context, d driver.Dataset) driver.Observation {
@@ -78,7 +79,7 @@ func (place) Resync(_ context.Context, c driver.Call, _ bool) (driver.Resynced, 
 }
 
 func (place) StartDrill(context.Context, driver.Drill) (string, error) {
-	return "the dataset holds no data, so nothing was tried", nil
+	return "the dataset holds no data, so there was nothing to test", nil
 }
 
 func (place) StopDrill(context.Context, driver.Drill) error { return nil }

@@ -38,17 +38,17 @@ func answered(s *agentv1.GuardStatus) *driver.Answers {
 func early(a *driver.Answers, epoch int64) string {
 	switch {
 	case a == nil:
-		return fmt.Sprintf("it is not known what clients were told at epoch %d, by a guard that did not count it", epoch)
+		return fmt.Sprintf("the guard did not record whether commits at epoch %d were acknowledged before a standby had them", epoch)
 	case a.Enforced:
 		return ""
 	case a.Early > 0:
-		return fmt.Sprintf("at epoch %d clients were told of %d transactions, or could read them, before a standby had them, the last time at %s",
+		return fmt.Sprintf("at epoch %d, %d transactions were acknowledged or visible to clients before a standby had them, most recently at %s",
 			epoch, a.Early, a.Last.UTC().Format(time.RFC3339))
 	case len(a.Lowered) > 0:
-		return fmt.Sprintf("synchronous_commit was lowered at epoch %d for %s: clients were told of transactions before a standby had them",
+		return fmt.Sprintf("synchronous_commit was lowered at epoch %d for %s: commits were acknowledged to clients before a standby had them",
 			epoch, strings.Join(a.Lowered, ", "))
 	}
-	return fmt.Sprintf("at epoch %d the database ran without the guard's module, and a session that does not wait for standbys leaves no trace", epoch)
+	return fmt.Sprintf("at epoch %d the database ran without the guard's PostgreSQL module, so commits that did not wait for a standby cannot be detected", epoch)
 }
 
 // lowered asks whose commits do not wait until a standby has them on its disk, by the

@@ -32,10 +32,10 @@ func guardChecks(set driver.Dataset, status *agentv1.GuardStatus, databaseBytes 
 	settings := driver.Check{Name: "Settings"}
 	switch {
 	case facts.GetRefusal() != "":
-		settings.Problem = fmt.Sprintf("PostgreSQL does not run as it is asked to (%s): see the pod, and kubectl -n %s edit dset %s",
+		settings.Problem = fmt.Sprintf("PostgreSQL is not running with the requested settings (%s): check the pod, and correct them with kubectl -n %s edit dset %s",
 			facts.GetRefusal(), set.Namespace, set.Name)
 	case facts.GetBelowPrimary():
-		settings.Problem = "the replay has stopped, because the primary has higher limits, such as max_connections: the standby restarts with them"
+		settings.Problem = "WAL replay has stopped because the primary has higher limits, such as max_connections: the standby will restart with those limits"
 	}
 	return []driver.Check{settings, roomCheck(status.GetVolumeBytes(), status.GetFreeBytes(), databaseBytes, low)}
 }
@@ -71,15 +71,15 @@ func connectionsCheck(ctx context.Context, conn *pgx.Conn, set driver.Dataset) (
 	case senders < forABaseCopy:
 		c.Problem = noSenders
 	case clients < fewClients:
-		c.Problem, c.Advisory = "clients hold nearly every connection: shrink their pools, or raise the parameter max_connections", true
+		c.Problem, c.Advisory = "nearly all connections are in use: reduce the clients' connection pools, or raise the parameter max_connections", true
 	case raised > 0:
-		c.Problem, c.Advisory = fmt.Sprintf("max_connections is %d as on the former primary: to lower it, delete the pod in %s, which pauses writes",
+		c.Problem, c.Advisory = fmt.Sprintf("max_connections is %d, inherited from the former primary: to lower it, delete the pod in %s, which pauses writes",
 			raised, set.Cluster), true
 	}
 	return c, err
 }
 
-const noSenders = "too few walsenders are free for a standby to return: end backups or other readers in pg_stat_replication"
+const noSenders = "too few walsenders are free for a standby to reconnect: stop backups or other clients listed in pg_stat_replication"
 
 // credentialsCheck asks whether the primary accepts the passwords of this cluster's Secret.
 func (d *dialer) credentialsCheck(ctx context.Context, set driver.Dataset, primary string) driver.Check {

@@ -122,7 +122,7 @@ func (i inspection) collationCheck(accepted bool) driver.Check {
 	switch first := mismatches[0]; {
 	case !first.Indexed:
 		c.Problem, c.Advisory = first.String()+
-			". No index uses it yet, but text may sort differently here: run one image in every cluster, and REFRESH the collation version", true
+			". No index uses it yet, but text may sort differently here: run the same image in every cluster, and REFRESH the collation version", true
 	case !i.replica:
 		c.Problem = first.String() + ". Indexes may miss rows or admit duplicates: " + rebuild
 	case unsafe < 0:

@@ -60,7 +60,7 @@ func decide(e evidence) choice {
 		// The rewind that did not finish was allowed, and kept the log aside.
 		return choice{method: driver.MethodCopy}
 	case d.GetForeign() && !e.discard:
-		return choice{refusal: "it is not of the primary's lineage"}
+		return choice{refusal: "its data does not share a history with the primary's"}
 	case d.GetForeign():
 		return choice{method: driver.MethodCopy, keepAside: true}
 	case e.namesake() != "" && !e.discard:
@@ -72,7 +72,7 @@ func decide(e evidence) choice {
 	case e.discard:
 		return choice{method: driver.MethodCopy, keepAside: true}
 	case !d.GetMeasured():
-		return choice{refusal: "what it holds cannot be counted"}
+		return choice{refusal: "the extent of the divergence cannot be measured"}
 	case d.GetCommits() == 0:
 		return choice{method: driver.MethodRewind}
 	}
@@ -107,26 +107,26 @@ func (e evidence) acknowledged() string {
 	case e.neverOpened():
 		return early(e.answers, s.GetHeldEpoch())
 	case d.GetForkTimeline() != d.GetEndTimeline():
-		return "this copy had a timeline of its own"
+		return "it was on a timeline that the primary does not have"
 	case e.promoter == "" || e.promoted <= 0:
-		return "it is not recorded who began the primary's timeline"
+		return "there is no record of which cluster started the primary's timeline"
 	case s.GetHeldEpoch() > 0 && e.promoted <= s.GetHeldEpoch():
-		return fmt.Sprintf("%s was promoted at epoch %d, not after this copy's %d", e.promoter, e.promoted, s.GetHeldEpoch())
+		return fmt.Sprintf("%s was promoted at epoch %d, which is not later than this replica's epoch %d", e.promoter, e.promoted, s.GetHeldEpoch())
 	case s.GetHeldEpoch() > 0 && !s.GetStandby():
 		if !e.lossless && !slices.Contains(s.GetWaitsFor(), e.promoter) {
-			return fmt.Sprintf("this copy did not wait for %s", e.promoter)
+			return fmt.Sprintf("as primary it did not wait for %s to acknowledge commits", e.promoter)
 		}
 		return early(e.answers, s.GetHeldEpoch())
 	}
 	known := s.GetKnown()
 	switch {
 	case known.GetEpoch() <= 0 || known.GetEpoch() >= e.promoted:
-		return "it is not known whom the primary of this copy waited for"
+		return "the synchronous standbys of its former primary are not known"
 	case e.lossless:
 	case known.GetProtection() != agentv1.Protection_PROTECTION_ZERO_LOSS:
-		return "the sync set of its primary may have been made smaller"
+		return "standbys may have been removed from its former primary's sync set"
 	case !slices.Contains(known.GetSyncSet(), e.promoter):
-		return fmt.Sprintf("its primary %s did not wait for %s", known.GetPrimary(), e.promoter)
+		return fmt.Sprintf("its former primary %s did not wait for %s to acknowledge commits", known.GetPrimary(), e.promoter)
 	}
 	return early(e.answers, known.GetEpoch())
 }
@@ -164,9 +164,9 @@ func (e evidence) namesake() string {
 	case e.kin == kinOther:
 		return fmt.Sprintf("its timeline %d starts differently from the primary's timeline of that number", end)
 	case s.GetStandby() && len(e.own) > 0 && e.own[end] == "":
-		return fmt.Sprintf("it is not known who began timeline %d, which it is on", end)
+		return fmt.Sprintf("there is no record of which cluster started its current timeline %d", end)
 	case !s.GetStandby() && s.GetHeldEpoch() > 0 && e.begun != "" && e.begun != e.cluster:
-		return fmt.Sprintf("it began timeline %d itself, and the primary has another one of that number, which %s began", end, e.begun)
+		return fmt.Sprintf("it started timeline %d itself, while the primary has a different timeline with that number, started by %s", end, e.begun)
 	}
 	return ""
 }

@@ -84,7 +84,7 @@ func (d *Driver) Promote(ctx context.Context, c driver.Call) (_ driver.Observati
 	}
 	// The write is local: the sync set may have nobody yet to confirm it.
 	if err := d.withSession(ctx, c.Dataset, g.Address, func(s *session) error { return s.prove(ctx, c) }); err != nil {
-		return driver.Observation{}, fmt.Errorf("dataset %s: prove the promotion by a write: %w", c.Dataset.Key(), err)
+		return driver.Observation{}, fmt.Errorf("dataset %s: verify the promotion with a test write: %w", c.Dataset.Key(), err)
 	}
 	d.record(c.Dataset.Key(), func(r *record) { r.diverged, r.account = nil, "" })
 	return d.Observe(ctx, c.Dataset), nil
@@ -105,7 +105,8 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 	d.sessions.drop(c.Dataset.Key())
 	o := fromStatus(g.Status)
 	if o.State != driver.StateClosed || o.Position.Bytes <= 0 {
-		return o, fmt.Errorf("dataset %s: its guard closed it, and reports it as %s with its log's end at %q", c.Dataset.Key(), o.State, o.Position.Text)
+		return o, fmt.Errorf("dataset %s: the demotion is not confirmed: the guard reports state %s and final WAL position %q",
+			c.Dataset.Key(), o.State, o.Position.Text)
 	}
 	return o, nil
 }
@@ -138,7 +139,8 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 		return driver.Observation{}, err
 	}
 	if probed.Listening {
-		return driver.Observation{}, fmt.Errorf("dataset %s: the guard says fenced, and %s still answers: %s", c.Dataset.Key(), g.Address, probed.Message)
+		return driver.Observation{},
+			fmt.Errorf("dataset %s: the guard reports the database as fenced, but %s still responds: %s", c.Dataset.Key(), g.Address, probed.Message)
 	}
 	return d.Observe(ctx, c.Dataset), nil
 }

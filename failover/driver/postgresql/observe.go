@@ -47,7 +47,7 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 		return o
 	}
 	if strings.HasPrefix(status.GetBusy(), "Start") {
-		o.State, o.Message = driver.StateStopped, "it is starting"
+		o.State, o.Message = driver.StateStopped, "the database is starting"
 		return o
 	}
 	ctx, cancel := context.WithTimeout(ctx, observationTimeout)
@@ -221,7 +221,7 @@ func (s *session) standbys(ctx context.Context) ([]standby, error) {
 func setPosition(o *driver.Observation, position string, timeline int64) error {
 	lsn, err := wal.ParseLSN(position)
 	if err != nil {
-		return fmt.Errorf("observe position: %w", err)
+		return fmt.Errorf("read the WAL position: %w", err)
 	}
 	o.Position = driver.Position{Text: position, Bytes: int64(lsn), Timeline: timeline}
 	return nil

@@ -46,7 +46,7 @@ func (d *Driver) leaveQuorum(ctx context.Context, g *guarded, standbys []string)
 	back, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
 	if undo := g.WaitForAny(back, quorum[:1], quorum[1:]); undo != nil {
-		return fmt.Errorf("%w; and going back failed: %w", err, undo)
+		return fmt.Errorf("%w; restoring the previous synchronous standbys also failed: %w", err, undo)
 	}
 	return err
 }
@@ -88,7 +88,7 @@ func (d *Driver) Detach(ctx context.Context, c driver.Call) (driver.Observation,
 		var detached bool
 		err := d.withSession(ctx, c.Dataset, g.Address, func(s *session) error { return s.conn.QueryRow(ctx, detachedQuery).Scan(&detached) })
 		if err != nil {
-			return driver.Observation{}, fmt.Errorf("dataset %s: ask whether the replica has stopped following: %w", c.Dataset.Key(), err)
+			return driver.Observation{}, fmt.Errorf("dataset %s: check whether the replica has stopped replicating: %w", c.Dataset.Key(), err)
 		}
 		if detached {
 			break

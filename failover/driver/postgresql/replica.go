@@ -8,7 +8,7 @@ import (
 )
 
 // replaysOwnLog is the message of a replica that connects when it has replayed its own log.
-const replaysOwnLog = "it replays the log on its volume before it asks for more"
+const replaysOwnLog = "the replica is replaying the WAL on its volume before it streams from the primary"
 
 // A receiver asks its primary for a message after half of wal_receiver_timeout. One that has
 // had no message for twice that time-out stands still itself.
@@ -43,15 +43,15 @@ func (s *session) observeReplica(ctx context.Context, o *driver.Observation) err
 		o.State, o.Message, o.LagSeconds = driver.StateDetached, "the WAL receiver is stalled", nil
 		o.Waits = "is stalled and receives no WAL: check its disk and its node"
 	case receiver == "streaming" && o.LagBytes != nil && *o.LagBytes > catchingUpBytes:
-		o.State, o.Waits = driver.StateCatchingUp, "catches up with "+size(*o.LagBytes)+" of log"
+		o.State, o.Waits = driver.StateCatchingUp, "is catching up on "+size(*o.LagBytes)+" of WAL"
 	case receiver == "streaming":
 		o.State = driver.StateStreaming
 	case receiver != "":
 		o.State, o.Message = driver.StateCatchingUp, "the WAL receiver is "+receiver
 	case ownLog && !paused:
-		o.State, o.Message, o.Waits = driver.StateDetached, replaysOwnLog, "replays the WAL on its volume, now at "+replayed
+		o.State, o.Message, o.Waits = driver.StateDetached, replaysOwnLog, "is replaying the WAL on its volume, now at "+replayed
 	default:
-		o.State, o.Message = driver.StateDetached, "it receives no log"
+		o.State, o.Message = driver.StateDetached, "the replica is not receiving WAL"
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ func (s *session) observeReplay(o *driver.Observation, replayed int64, paused bo
 	left := s.replay.left(sample{time.Now(), replayed, o.Position.Bytes - caughtUpBytes}, assumedReplay)
 	switch {
 	case paused:
-		left, o.Waits = driver.Never, "has paused its replay: unless it restarts automatically, run SELECT pg_wal_replay_resume() there"
+		left, o.Waits = driver.Never, "has paused WAL replay: unless it restarts automatically, run SELECT pg_wal_replay_resume() there"
 	case left > paceSettles:
 		o.Waits = replays(o.Position.Bytes-replayed, left)
 	}

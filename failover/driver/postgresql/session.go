@@ -136,7 +136,7 @@ func (d *dialer) connect(ctx context.Context, set driver.Dataset, address string
 func (d *dialer) connectAside(ctx context.Context, set driver.Dataset, address string) (*pgx.Conn, error) {
 	conn, err := d.open(ctx, set, address, asSender)
 	if full(err) {
-		return nil, fmt.Errorf("connect to %s: all client connections and all walsenders are in use (max_wal_senders): end some of them: %w",
+		return nil, fmt.Errorf("connect to %s: all client connections and all walsenders are in use (max_wal_senders): close some of them: %w",
 			address, err)
 	}
 	if err != nil {
@@ -144,7 +144,7 @@ func (d *dialer) connectAside(ctx context.Context, set driver.Dataset, address s
 	}
 	if _, err := conn.Exec(ctx, "SET ROLE "+monitorUser); err != nil {
 		hangUp(conn)
-		return nil, fmt.Errorf("connect to %s: clients hold every connection, and %s may not act as %s before the database was started by a newer guard: %w",
+		return nil, fmt.Errorf("connect to %s: all client connections are in use, and %s cannot SET ROLE %s until a newer guard has started the database: %w",
 			address, replicationUser, monitorUser, err)
 	}
 	return conn, nil
@@ -198,7 +198,7 @@ func claim(ctx context.Context, tx pgx.Tx, timeline int64, c driver.Call) error 
 		ON CONFLICT (timeline) DO UPDATE SET epoch = greatest(tripod.lineage.epoch, excluded.epoch) RETURNING cluster`,
 		timeline, c.Epoch, c.Dataset.Cluster).Scan(&began)
 	if err == nil && began != c.Dataset.Cluster {
-		err = fmt.Errorf("it writes timeline %d, which %s began: two promotions share the number, compare both copies by hand: %w",
+		err = fmt.Errorf("this replica is on timeline %d, which %s also started: two promotions used the same number; compare both replicas manually: %w",
 			timeline, began, driver.ErrRefused)
 	}
 	return err
@@ -216,7 +216,7 @@ func writtenTimeline(ctx context.Context, q querier) (int64, error) {
 		return 0, err
 	}
 	if len(segment) < 8 {
-		return 0, fmt.Errorf("log file %q has no timeline", segment)
+		return 0, fmt.Errorf("WAL file name %q contains no timeline", segment)
 	}
 	return strconv.ParseInt(segment[:8], 16, 64)
 }

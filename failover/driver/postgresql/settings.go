@@ -56,14 +56,14 @@ func settingsChecks(ctx context.Context, conn *pgx.Conn, set driver.Dataset) ([]
 	maps.DeleteFunc(options, func(name, _ string) bool { return everySetting || slices.Contains(ofEveryGuard, name) })
 	switch {
 	case leftOut != nil:
-		given.Problem = fmt.Sprintf("a parameter is ignored (%s): kubectl -n %s edit dset %s", strings.ReplaceAll(leftOut.Error(), "\n", "; "),
+		given.Problem = fmt.Sprintf("a parameter is ignored (%s): correct it with kubectl -n %s edit dset %s", strings.ReplaceAll(leftOut.Error(), "\n", "; "),
 			set.Namespace, set.Name)
 	case len(options) > 0:
-		given.Problem = "the guard is too old for " + strings.Join(slices.Sorted(maps.Keys(options)), ", ") + ": give the StatefulSet a newer image of it"
+		given.Problem = "the guard is too old to apply " + strings.Join(slices.Sorted(maps.Keys(options)), ", ") + ": update the guard image in the StatefulSet"
 	}
 	if slots != "" {
-		logical.Problem = "a move loses the logical slots " + slots +
-			": to keep a slot, run PostgreSQL 17 with sync_replication_slots, and make the slot with failover"
+		logical.Problem = "a switchover or failover loses the logical replication slots " + slots +
+			": to keep a slot, run PostgreSQL 17 with sync_replication_slots, and create the slot with the failover option"
 	}
 	return []driver.Check{given, logical, certificateCheck(conn)}, nil
 }

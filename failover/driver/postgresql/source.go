@@ -67,7 +67,7 @@ func (d *Driver) checkpointSource(ctx context.Context, c driver.Call) error {
 		_, err = conn.Exec(ctx, "CHECKPOINT")
 	}
 	if err != nil {
-		return fmt.Errorf("dataset %s: have primary %s write a checkpoint: %w", c.Dataset.Key(), c.Primary, err)
+		return fmt.Errorf("dataset %s: request a checkpoint on primary %s: %w", c.Dataset.Key(), c.Primary, err)
 	}
 	return nil
 }
@@ -83,10 +83,10 @@ func (d *Driver) readSource(ctx context.Context, c driver.Call) (source, error) 
 	}
 	defer hangUp(conn)
 	if err := src.read(ctx, conn); err != nil {
-		return src, fmt.Errorf("ask primary %s at %s: %w", c.Primary, c.PrimaryAddress, err)
+		return src, fmt.Errorf("query primary %s at %s: %w", c.Primary, c.PrimaryAddress, err)
 	}
 	if src.recovery {
-		return src, fmt.Errorf("%s at %s is a replica still, it is promoted first", c.Primary, c.PrimaryAddress)
+		return src, fmt.Errorf("%s at %s is still in recovery and must be promoted first", c.Primary, c.PrimaryAddress)
 	}
 	err = d.replication(ctx, c.Dataset, c.PrimaryAddress, func(r *pgconn.PgConn) error {
 		if src.facts, src.history, err = identify(ctx, r, c.PrimaryAddress); err == nil {
@@ -143,7 +143,7 @@ func (s *source) readLineage(ctx context.Context, conn *pgx.Conn) error {
 // the upper 32 bits and the number of the segment below them.
 func segmentStart(name string, size int64) (wal.LSN, error) {
 	if len(name) != 16 {
-		return 0, fmt.Errorf("log segment %q has no position", name)
+		return 0, fmt.Errorf("WAL segment name %q contains no position", name)
 	}
 	upper, err := strconv.ParseUint(name[:8], 16, 32)
 	if err != nil {
@@ -185,7 +185,7 @@ func one(ctx context.Context, conn *pgconn.PgConn, command string, columns int) 
 		return nil, fmt.Errorf("%s: %w", command, err)
 	}
 	if len(results) == 0 || len(results[0].Rows) == 0 || len(results[0].Rows[0]) < columns {
-		return nil, fmt.Errorf("%s: the answer is empty", command)
+		return nil, fmt.Errorf("%s: the response is empty", command)
 	}
 	return results[0].Rows[0], nil
 }
@@ -194,9 +194,10 @@ func one(ctx context.Context, conn *pgconn.PgConn, command string, columns int) 
 func (s source) check(c driver.Call) error {
 	switch {
 	case s.epoch > c.Epoch:
-		return fmt.Errorf("dataset %s: %s is primary of epoch %d, this is about %d: %w", c.Dataset.Key(), c.Primary, s.epoch, c.Epoch, driver.ErrOlder)
+		return fmt.Errorf("dataset %s: %s is the primary of epoch %d, but the request is for epoch %d: %w", c.Dataset.Key(),
+			c.Primary, s.epoch, c.Epoch, driver.ErrOlder)
 	case s.epoch < c.Epoch:
-		return fmt.Errorf("dataset %s: %s is primary of epoch %d and not yet of %d", c.Dataset.Key(), c.Primary, s.epoch, c.Epoch)
+		return fmt.Errorf("dataset %s: %s is the primary of epoch %d and has not reached epoch %d yet", c.Dataset.Key(), c.Primary, s.epoch, c.Epoch)
 	}
 	return nil
 }

@@ -32,7 +32,8 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 		return driver.Observation{}, fmt.Errorf("dataset %s: this replica is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
 	}
 	if err := d.setSyncSet(ctx, &g); err != nil {
-		return driver.Observation{}, fmt.Errorf("dataset %s: wait for %v: %w", c.Dataset.Key(), slices.Concat(g.Standbys(), c.Alternates), err)
+		return driver.Observation{}, fmt.Errorf("dataset %s: set the synchronous standbys to %v: %w",
+			c.Dataset.Key(), slices.Concat(g.Standbys(), c.Alternates), err)
 	}
 	d.sessions.drop(c.Dataset.Key())
 	return d.Observe(ctx, c.Dataset), nil
@@ -82,7 +83,7 @@ func (d *Driver) grow(ctx context.Context, g *guarded, added, effective []string
 		back, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 		defer cancel()
 		if undo := g.WaitFor(back, effective, false); undo != nil {
-			return fmt.Errorf("%w; and going back failed: %w", err, undo)
+			return fmt.Errorf("%w; restoring the previous synchronous standbys also failed: %w", err, undo)
 		}
 		return err
 	}
@@ -109,7 +110,7 @@ func (d *Driver) ready(ctx context.Context, g *guarded, added []string) error {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("standbys %v do not receive WAL from this primary or are more than %d bytes behind: they must follow and catch up first",
+			return fmt.Errorf("standbys %v do not receive WAL from this primary or are more than %d bytes behind: they must connect and catch up first",
 				missing, catchingUpBytes)
 		}
 	}
@@ -152,7 +153,7 @@ func (d *Driver) awaitSetting(ctx context.Context, g *guarded, standbys []string
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("the primary did not take over %v: %w", standbys, ctx.Err())
+			return fmt.Errorf("the primary did not apply %v as its synchronous standbys: %w", standbys, ctx.Err())
 		}
 	}
 }
@@ -188,7 +189,7 @@ func (d *Driver) awaitMarker(ctx context.Context, g *guarded, union, added []str
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("standbys %v did not confirm %s: %w", missing, marker, ctx.Err())
+			return fmt.Errorf("standbys %v did not confirm WAL position %s: %w", missing, marker, ctx.Err())
 		}
 	}
 }

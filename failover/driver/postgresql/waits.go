@@ -22,9 +22,9 @@ func (d *Driver) work(set driver.Dataset, status *agentv1.GuardStatus) (sentence
 		now := sample{time.Now(), done, total}
 		switch busy := status.GetBusy(); {
 		case busy == "Copy":
-			sentence = fmt.Sprintf("is copied from the primary: %s of %s, %s", size(done), size(total), timeLeft(r.work.left(now, assumedLine)))
+			sentence = fmt.Sprintf("is being cloned from the primary: %s of %s, %s", size(done), size(total), timeLeft(r.work.left(now, assumedLine)))
 		case busy == "Rewind":
-			sentence = fmt.Sprintf("is rewound: %s of %s, %s", size(done), size(total), timeLeft(r.work.left(now, assumedLine)))
+			sentence = fmt.Sprintf("is being rewound: %s of %s, %s", size(done), size(total), timeLeft(r.work.left(now, assumedLine)))
 		case strings.HasPrefix(busy, "Start"), busy == "Promote":
 			sentence = replays(total-done, r.work.left(now, assumedReplay))
 		}
@@ -33,7 +33,7 @@ func (d *Driver) work(set driver.Dataset, status *agentv1.GuardStatus) (sentence
 }
 
 func replays(bytes int64, left time.Duration) string {
-	return fmt.Sprintf("replays %s of WAL, %s", size(bytes), timeLeft(left))
+	return fmt.Sprintf("is replaying %s of WAL, %s", size(bytes), timeLeft(left))
 }
 
 // noteOutcome keeps the failure of a promotion or a resynchronisation for the observations.
@@ -41,7 +41,7 @@ func replays(bytes int64, left time.Duration) string {
 func (d *Driver) noteOutcome(ctx context.Context, set driver.Dataset, err error) {
 	d.record(set.Key(), func(r *record) {
 		if r.failure = ""; err != nil && ctx.Err() == nil {
-			r.failure = "cannot go on: " + strings.Join(strings.Fields(strings.TrimPrefix(err.Error(), "dataset "+set.Key()+": ")), " ")
+			r.failure = "cannot continue: " + strings.Join(strings.Fields(strings.TrimPrefix(err.Error(), "dataset "+set.Key()+": ")), " ")
 		}
 	})
 }
@@ -68,7 +68,7 @@ func (d *Driver) explain(set driver.Dataset, status *agentv1.GuardStatus, o *dri
 		}
 		if o.Waits == "" && r.failure != "" && o.State != driver.StateDiverged {
 			if o.Waits = r.failure; o.Copy == driver.CopyEmpty {
-				o.Message = "the volume holds no copy of this dataset"
+				o.Message = "the volume holds no data of this dataset"
 			}
 		}
 		o.Checks = slices.Concat(guardChecks(set, status, r.size, r.inspection.LowVolumes), r.checks, r.inspection.collationChecks(set))

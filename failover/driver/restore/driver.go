@@ -42,11 +42,11 @@ func Entry() catalog.Entry {
 
 func check(d *v1alpha1.Dataset) field.ErrorList {
 	faults := catalog.EachParameter(d, func(string, string) error {
-		return errors.New("the driver velero has no parameters: the dataset is its whole namespace")
+		return errors.New("the driver velero has no parameters: the dataset covers its whole namespace")
 	})
 	if d.Spec.Protection != v1alpha1.Asynchronous {
 		faults = append(faults,
-			field.Invalid(field.NewPath("spec", "protection"), d.Spec.Protection, "a restore loses what was written after its backup: write Asynchronous"))
+			field.Invalid(field.NewPath("spec", "protection"), d.Spec.Protection, "a restore loses what was written after its backup: use Asynchronous"))
 	}
 	return faults
 }
@@ -117,14 +117,16 @@ func (d *Driver) become(ctx context.Context, c driver.Call, m *memory, p part) (
 
 // Demote implements driver.Driver.
 func (d *Driver) Demote(_ context.Context, c driver.Call) (driver.Observation, error) {
-	return driver.Observation{}, fmt.Errorf("dataset %s has no copy that could catch up, and moves by tripodctl restore: %w", c.Dataset.Key(), driver.ErrRefused)
+	return driver.Observation{},
+		fmt.Errorf("dataset %s has no replica that could catch up: move it with tripodctl restore: %w", c.Dataset.Key(), driver.ErrRefused)
 }
 
 // SetSyncSet implements driver.Driver.
 func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observation, error) {
 	for _, name := range c.SyncSet {
 		if name != c.Dataset.Cluster {
-			return driver.Observation{}, fmt.Errorf("dataset %s cannot wait for %s, which holds no copy: %w", c.Dataset.Key(), name, driver.ErrRefused)
+			return driver.Observation{},
+				fmt.Errorf("dataset %s cannot replicate synchronously to %s, which holds no replica: %w", c.Dataset.Key(), name, driver.ErrRefused)
 		}
 	}
 	return d.Observe(ctx, c.Dataset), nil
@@ -135,7 +137,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error) {
 	m, err := d.recall(ctx, c.Dataset)
 	if err != nil || m.Part != partPrimary || m.Epoch != c.Epoch {
-		return driver.Probed{Message: fmt.Sprintf("it is not the primary at epoch %d", c.Epoch)}, err
+		return driver.Probed{Message: fmt.Sprintf("this replica is not the primary at epoch %d", c.Epoch)}, err
 	}
 	waits, err := d.unavailable(ctx, c.Dataset.Namespace)
 	return driver.Probed{Writable: err == nil && waits == "", Listening: true, Message: waits}, err
@@ -151,11 +153,11 @@ func (d *Driver) await(ctx context.Context, set driver.Dataset, step func(contex
 	ticker := time.NewTicker(pace)
 	defer ticker.Stop()
 	defer d.tell(set, "")
-	for last := "the cluster's API has not answered"; ; {
+	for last := "the Kubernetes API server has not responded"; ; {
 		waits, err := step(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return fmt.Errorf("dataset %s is not there yet: %s", set.Key(), last)
+			return fmt.Errorf("dataset %s has not reached the requested state yet: %s", set.Key(), last)
 		case err != nil:
 			return fmt.Errorf("dataset %s: %w", set.Key(), err)
 		case waits == "":

@@ -154,7 +154,7 @@ func TestAPromotionThatIsNotSureChangesNothing(t *testing.T) {
 				t.Errorf("backup %q: something was changed", backup)
 			}
 		}
-		want(t, newRig(t, running()...).promote(2, "ours"), driver.ErrRefused, "was never the dataset's")
+		want(t, newRig(t, running()...).promote(2, "ours"), driver.ErrRefused, "does not belong to the dataset")
 	})
 }
 
@@ -187,7 +187,7 @@ func TestAFenceWaitsForThePodsAndOutlivesTheAgent(t *testing.T) {
 		want(t, r.Update(t.Context(), stuck), nil, "")
 		_, err = r.driver().Fence(t.Context(), call(2, ""))
 		want(t, err, nil, "")
-		want(t, r.promote(1, ""), driver.ErrOlder, "after 1, 2")
+		want(t, r.promote(1, ""), driver.ErrOlder, "after one with incarnation 1, epoch 2")
 	})
 }
 

@@ -212,7 +212,7 @@ func TestAClaimThatSomebodyMakesAtWhicheverStepOfARestoreKeepsItsData(t *testing
 		if err := w.ask(driver.Driver.Promote, 2, "ours"); err == nil {
 			w.serves(2)
 		} else {
-			want(t, err, driver.ErrRefused, "was never the dataset's")
+			want(t, err, driver.ErrRefused, "does not belong to the dataset")
 		}
 	}, "GET velero/backups")
 }

@@ -54,12 +54,12 @@ func (s *stopper) step(ctx context.Context) (waits string, _ error) {
 	}
 	fence, err := velero.Ensure(ctx, s.cluster, fenceOf(s.namespace))
 	if err != nil {
-		return "", fmt.Errorf("forbid pods in namespace %s: %w", s.namespace, err)
+		return "", fmt.Errorf("block new pods in namespace %s: %w", s.namespace, err)
 	}
 	// Admission goes by the quota's status, and learns of it a moment later.
 	most, counted := fence.Status.Hard[podCount]
 	if err := s.tryPod(ctx, s.namespace); !counted || !most.IsZero() || !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) {
-		return fmt.Sprintf("the ResourceQuota %s/%s does not refuse pods yet", s.namespace, fenceName), nil
+		return fmt.Sprintf("the ResourceQuota %s/%s does not block new pods yet", s.namespace, fenceName), nil
 	}
 	var pods corev1.PodList
 	if err := s.cluster.List(ctx, &pods, client.InNamespace(s.namespace)); err != nil {
@@ -76,9 +76,9 @@ func (s *stopper) step(ctx context.Context) (waits string, _ error) {
 	before := s.empty
 	switch s.empty = len(pods.Items) == 0; {
 	case !s.empty:
-		return fmt.Sprintf("pod %s on node %q has not ended", pods.Items[0].Name, pods.Items[0].Spec.NodeName), nil
+		return fmt.Sprintf("pod %s on node %q has not terminated", pods.Items[0].Name, pods.Items[0].Spec.NodeName), nil
 	case !before: // a pod that was admitted before the fence closed may be stored after the list
-		return "looks for pods once more", nil
+		return "is checking again that no pods remain", nil
 	}
 	return "", nil
 }
@@ -90,7 +90,7 @@ func (d *Driver) Unused(ctx context.Context, set driver.Dataset) (string, error)
 		return "", fmt.Errorf("list the pods: %w", err)
 	}
 	if len(pods.Items) > 0 {
-		return "", fmt.Errorf("pod %s/%s is there", set.Namespace, pods.Items[0].Name)
+		return "", fmt.Errorf("pod %s/%s still exists", set.Namespace, pods.Items[0].Name)
 	}
 	return fmt.Sprintf("namespace %s has no pod", set.Namespace), nil
 }
@@ -105,13 +105,13 @@ func (s *stopper) restoreAtWork(ctx context.Context) (string, error) {
 	case client.IgnoreNotFound(err) != nil:
 		return "", err
 	case err == nil && !velero.Ended(r):
-		return fmt.Sprintf("Velero's restore %s may still start pods: let it end, or delete it", s.restore), nil
+		return fmt.Sprintf("Velero's restore %s may still start pods: wait for it to finish, or delete it", s.restore), nil
 	}
 	// It may have ended since the namespace was looked for.
 	if namespace, err := s.namespaceNamed(ctx, s.namespace); namespace == nil {
 		return "", err
 	}
-	return fmt.Sprintf("Velero's restore %s has made the namespace", s.restore), nil
+	return fmt.Sprintf("Velero's restore %s has created the namespace", s.restore), nil
 }
 
 // foreignPods leaves a namespace alone that the cluster does not lend to the hub.

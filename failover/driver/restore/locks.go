@@ -56,7 +56,7 @@ func (d *Driver) noteLocks(ctx context.Context, asked map[types.UID]time.Time) m
 		if err == nil {
 			next[store.UID] = time.Now()
 		} else if ctx.Err() == nil {
-			d.log.Warn("the lock of a store is not known", "store", store.Name, "error", err)
+			d.log.Warn("cannot determine the object lock settings of a backup store", "store", store.Name, "error", err)
 		}
 	}
 	return next

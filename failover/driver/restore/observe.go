@@ -79,12 +79,12 @@ func (d *Driver) look(ctx context.Context, set driver.Dataset) driver.Observatio
 	case partPrimary:
 		o.Role, o.State, o.Copy, o.Position.Text = driver.RolePrimary, driver.StateRunning, driver.CopyWhole, m.Backup
 	case partReplica:
-		o.Role, o.State, o.Message = driver.RoleReplica, driver.StateStreaming, "holds no copy, and would restore a backup"
+		o.Role, o.State, o.Message = driver.RoleReplica, driver.StateStreaming, "this cluster holds no replica and would restore a backup in a failover"
 	case partFenced:
 		o.State = driver.StateFenced
 	case partClearing, partRestoring, partStarting:
 		// Not Copying: the hub would leave it alone if another cluster took the role meanwhile.
-		o.Message = "restores backup " + m.Backup
+		o.Message = "Velero is restoring backup " + m.Backup
 	case partNone:
 		o.State = driver.StateStopped
 	}
@@ -107,19 +107,20 @@ func (d *Driver) occupied(ctx context.Context, name string, used bool) (string, 
 	var pods corev1.PodList
 	if err := errors.Join(d.cluster.List(ctx, &claims, client.InNamespace(name)),
 		d.cluster.List(ctx, &pods, client.InNamespace(name), client.Limit(1))); err != nil {
-		return "", fmt.Errorf("look into namespace %s: %w", name, err)
+		return "", fmt.Errorf("list the claims and pods in namespace %s: %w", name, err)
 	}
 	for _, claim := range claims.Items {
 		if claim.Labels[v1alpha1.LabelManagedBy] != "" {
-			return fmt.Sprintf("the hub places claim %s/%s, so no restore can fill it: take it out of its Placement", name, claim.Name), nil
+			return fmt.Sprintf("claim %s/%s is managed by a Placement, so a backup cannot be restored into it: remove it from the Placement", name, claim.Name), nil
 		}
 	}
 	switch {
 	case used:
 	case len(claims.Items) > 0:
-		return fmt.Sprintf("claim %s/%s is there, and was never the dataset's: delete it, or restore into another cluster", name, claims.Items[0].Name), nil
+		return fmt.Sprintf("claim %s/%s already exists and does not belong to the dataset: delete it, or restore into another cluster",
+			name, claims.Items[0].Name), nil
 	case len(pods.Items) > 0:
-		return fmt.Sprintf("pods run in namespace %s that were never the dataset's: remove them, or restore into another cluster", name), nil
+		return fmt.Sprintf("namespace %s has pods that do not belong to the dataset: remove them, or restore into another cluster", name), nil
 	}
 	return "", nil
 }

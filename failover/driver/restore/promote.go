@@ -60,7 +60,7 @@ func (p *promotion) step(ctx context.Context) (waits string, err error) {
 	if now, err := p.recall(ctx, p.call.Dataset); err != nil {
 		return "", err
 	} else if now.version != p.version {
-		return "", fmt.Errorf("another call has come in between at epoch %d", now.Epoch)
+		return "", fmt.Errorf("the promotion was interrupted by another request at epoch %d", now.Epoch)
 	}
 	steps := map[part]func(context.Context) (string, error){partClearing: p.clear, partRestoring: p.restore, partStarting: p.start}
 	for p.Part != partPrimary && waits == "" && err == nil {
@@ -113,7 +113,7 @@ func (p *promotion) adopt(ctx context.Context) (string, error) {
 	case err != nil:
 		return "", err
 	case namespace == nil:
-		return "", fmt.Errorf("the first member has no namespace %s: deploy the application there: %w", name, driver.ErrRefused)
+		return "", fmt.Errorf("namespace %s does not exist in the cluster of the dataset's first member: deploy the application there: %w", name, driver.ErrRefused)
 	case !lent(namespace):
 		return "", fmt.Errorf("%s: %w", notLent(name), driver.ErrRefused)
 	}
@@ -148,7 +148,7 @@ func (p *promotion) clear(ctx context.Context) (string, error) {
 		}
 	}
 	if len(claims.Items) > 0 {
-		return fmt.Sprintf("claim %s makes way for the backup's", claims.Items[0].Name), p.deleteAll(ctx, &claims)
+		return fmt.Sprintf("is deleting claim %s so that it can be restored from the backup", claims.Items[0].Name), p.deleteAll(ctx, &claims)
 	}
 	return p.order(ctx)
 }
@@ -165,7 +165,7 @@ func (p *promotion) setAside(ctx context.Context, claim *corev1.PersistentVolume
 		return client.IgnoreNotFound(err) // a claim may name a volume that is another one's
 	}
 	if err := p.cluster.Patch(ctx, volume, client.RawPatch(types.MergePatchType, keep)); err != nil {
-		return fmt.Errorf("keep volume %s of claim %s: %w", volume.Name, claim.Name, err)
+		return fmt.Errorf("retain volume %s of claim %s: %w", volume.Name, claim.Name, err)
 	}
 	return nil
 }
@@ -210,7 +210,7 @@ func (p *promotion) restore(ctx context.Context) (string, error) {
 	report, _, err := p.cluster.Restore(ctx, order)
 	switch {
 	case err != nil || report.Outcome == backup.Pending:
-		return "restores backup " + p.Backup + ": " + report.Message, err
+		return "is restoring backup " + p.Backup + ": " + report.Message, err
 	case report.Outcome == backup.Succeeded:
 		return p.enter(ctx, partStarting)
 	}
@@ -245,7 +245,7 @@ func (p *promotion) open(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("allow pods again: %w", err)
 	}
 	if err := p.tryPod(ctx, namespace); err != nil && strings.Contains(err.Error(), "quota: "+fenceName) {
-		return "the API server still refuses pods", nil
+		return "the API server still rejects new pods", nil
 	}
 	return "", nil
 }

@@ -55,7 +55,7 @@ var (
 // to nothing yet.
 func New(name, path string) (*Client, error) {
 	if name == "" || !filepath.IsAbs(path) {
-		return nil, fmt.Errorf("driver %q at socket %q: give a name and an absolute path", name, path)
+		return nil, fmt.Errorf("driver %q at socket %q: a name and an absolute socket path are required", name, path)
 	}
 	c := &Client{name: name, identity: driver.Identity{Name: name, Unfenced: true}}
 	conn, err := grpc.NewClient("passthrough:///"+path, grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -132,7 +132,8 @@ func (c *Client) Check(ctx context.Context) error {
 	}
 	switch {
 	case said.GetProtocol() != Protocol:
-		return fmt.Errorf("driver %s speaks version %d of tripod.driver.v1, this agent %d: install a compatible version", c.name, said.GetProtocol(), Protocol)
+		return fmt.Errorf("driver %s uses version %d of tripod.driver.v1, but this agent uses version %d: install a compatible version",
+			c.name, said.GetProtocol(), Protocol)
 	case said.GetName() != c.name:
 		return fmt.Errorf("driver %s: the server on its socket reports the name %q: correct the name in the agent's --drivers or hooks", c.name, said.GetName())
 	}

@@ -175,7 +175,8 @@ func TestS72MariaDBRollsOutASettingAndNewPasswords(t *testing.T) {
 	f := mariadbFleet(t)
 	f.rollsUnder(t, mariadbBusiness(t, f, false), func(string) { f.changeSettingAndPasswords(t) })
 	f.remoteFollows(t)
-	if said := must(t)(f.Tripodctl(t.Context(), "preflight", "pay/ledger")); !strings.Contains(said, "TimeZones") || strings.Contains(said, "knows no time zone") {
+	if said := must(t)(f.Tripodctl(t.Context(), "preflight", "pay/ledger")); !strings.Contains(said, "TimeZones") ||
+		strings.Contains(said, "has no named time zones") {
 		t.Errorf("the preflight says:\n%s", said)
 	}
 }

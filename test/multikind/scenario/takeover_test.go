@@ -58,7 +58,7 @@ func TestS64ATakeoverIsKilledAtEveryStep(t *testing.T) {
 
 	_, err = s.atHub(t, "-n", "bitnami", "patch", "dset/postgres", "--type", "json", "-p",
 		`[{"op":"add","path":"/spec/members/0/parameters/work_men","value":"8MB"}]`)
-	saysError(t, err, "work_men is no setting of PostgreSQL")
+	saysError(t, err, "work_men is neither a PostgreSQL setting")
 
 	s.kubectl(t, "hub", "wait tapp/postgres --for condition=Ready --timeout 3m")
 	says(t, must(t)(s.Tripodctl(t.Context(), "switchover", "bitnami/postgres")), "Completed")

@@ -30,7 +30,7 @@ func Parse(text string) (History, error) {
 	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ' ' || r == '\n' }) {
 		var id ID
 		if _, err := fmt.Sscanf(word, "%d-%d-%d", &id.Domain, &id.Server, &id.Sequence); err != nil || id.String() != word {
-			return nil, fmt.Errorf("%q is no GTID, expected DOMAIN-SERVER-SEQUENCE", word)
+			return nil, fmt.Errorf("%q is not a GTID, expected DOMAIN-SERVER-SEQUENCE", word)
 		}
 		h = h.With(id)
 	}
@@ -40,7 +40,7 @@ func Parse(text string) (History, error) {
 // Validate refuses a history of several domains, whose transactions have no one order.
 func (h History) Validate() error {
 	if slices.ContainsFunc(h, func(id ID) bool { return id.Domain != h[0].Domain }) {
-		return fmt.Errorf("the log has several domains (%s): nobody but the guard may set gtid_domain_id", h)
+		return fmt.Errorf("the binlog has several GTID domains (%s): only the guard may set gtid_domain_id", h)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ var options = map[string]form{
 func CheckOption(name, value string) error {
 	switch f, known := options[name]; {
 	case !known:
-		return fmt.Errorf("driver %s has no such option; it has %s", Name, strings.Join(slices.Sorted(maps.Keys(options)), ", "))
+		return fmt.Errorf("driver %s does not support this parameter; it supports %s", Name, strings.Join(slices.Sorted(maps.Keys(options)), ", "))
 	case !f.pattern.MatchString(value):
 		return fmt.Errorf("expected %s", f.example)
 	}

@@ -108,7 +108,7 @@ func Connect(ctx context.Context, l Login, passwords []string) (c *Client, passw
 			break
 		}
 	}
-	return nil, "", cmp.Or(err, errors.New("no password is known for "+l.User))
+	return nil, "", cmp.Or(err, errors.New("no password is available for user "+l.User))
 }
 
 // WrongPassword is true if the server has refused a login's user or password.

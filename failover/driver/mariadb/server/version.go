@@ -23,7 +23,7 @@ var versionPattern = regexp.MustCompile(`(\d{1,4})\.(\d{1,4})\.(\d{1,4})(-\d+)?-
 func ParseVersion(text string) (v Version, err error) {
 	found := versionPattern.FindStringSubmatch(text)
 	if found == nil {
-		return v, fmt.Errorf("%.100q names no version of MariaDB", text)
+		return v, fmt.Errorf("%.100q is not a MariaDB version", text)
 	}
 	for i, number := range []*int{&v.Major, &v.Minor, &v.Patch} {
 		*number, _ = strconv.Atoi(found[i+1])

@@ -47,16 +47,16 @@ var (
 
 // owned are the settings of the guard, by the reason.
 var owned = map[string][]string{
-	"it keeps the files": {"config_file", "data_directory", "external_pid_file", "hba_file", "ident_file"},
-	"it says how the database is reached": {"listen_addresses", "port", "ssl", "ssl_cert_file", "ssl_key_file",
+	"it manages the database's files": {"config_file", "data_directory", "external_pid_file", "hba_file", "ident_file"},
+	"it controls how clients connect to the database": {"listen_addresses", "port", "ssl", "ssl_cert_file", "ssl_key_file",
 		"unix_socket_directories", "unix_socket_group", "unix_socket_permissions"},
-	"a commit must outlast a crash": {"data_sync_retry", "fsync", "full_page_writes", "ignore_invalid_pages",
+	"commits must survive a crash": {"data_sync_retry", "fsync", "full_page_writes", "ignore_invalid_pages",
 		"recovery_init_sync_method", "restart_after_crash", "wal_log_hints", "zero_damaged_pages"},
-	"it leads the replication": {"archive_cleanup_command", "cluster_name", "hot_standby", "primary_conninfo", "primary_slot_name",
+	"it manages replication": {"archive_cleanup_command", "cluster_name", "hot_standby", "primary_conninfo", "primary_slot_name",
 		"promote_trigger_file", "recovery_end_command", "recovery_min_apply_delay", "recovery_target", "recovery_target_action",
 		"recovery_target_inclusive", "recovery_target_lsn", "recovery_target_name", "recovery_target_time", "recovery_target_timeline",
 		"recovery_target_xid", "restore_command", "synchronized_standby_slots", Commits, "synchronous_standby_names"},
-	"it reads the log": {"lc_messages", "log_destination", "log_line_prefix", "logging_collector"},
+	"it parses the server log": {"lc_messages", "log_destination", "log_line_prefix", "logging_collector"},
 }
 
 // Owned lists the settings that only the guard sets.
@@ -78,17 +78,17 @@ func Harm(name, value string) error {
 	number, _ := strconv.Atoi(word)
 	switch {
 	case !wellNamed.MatchString(name) || slices.Contains([]string{"include", "include_dir", "include_if_exists"}, name):
-		return fmt.Errorf("%q is not the name of a setting", name)
+		return fmt.Errorf("%q is not a valid setting name", name)
 	case strings.HasPrefix(name, "tripod.") || strings.HasPrefix(name, "tripod_guard."):
 		return fmt.Errorf("the guard sets %s", name)
 	case strings.ContainsRune(value, 0):
-		return fmt.Errorf("%s has a zero byte: save it as UTF-8", name)
+		return fmt.Errorf("%s contains a NUL byte: save it as UTF-8", name)
 	case name == "wal_level" && word == "minimal":
 		return errors.New("standbys need wal_level replica or logical")
 	case name == "log_min_messages" && slices.Contains([]string{"error", "log", "fatal", "panic"}, word):
-		return errors.New("the guard reads warnings in the log: log_min_messages is warning or lower")
+		return errors.New("log_min_messages must be warning or lower, because the guard reads warnings from the server log")
 	case (name == "max_wal_senders" || name == "max_replication_slots") && number < fewest:
-		return fmt.Errorf("standbys, copies and the guard need %s of %d or more", name, fewest)
+		return fmt.Errorf("%s must be at least %d, because standbys, base backups and the guard depend on it", name, fewest)
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func CheckSetting(name, value string) error {
 		return err
 	}
 	if _, known := slices.BinarySearch(names, lower); !known && !strings.Contains(name, ".") {
-		return fmt.Errorf("%s is no setting of PostgreSQL, and none of %s", name, strings.Join(append(slices.Clip(ofTheDriver), Settings, Rules, UserMaps), ", "))
+		return fmt.Errorf("%s is neither a PostgreSQL setting nor one of %s", name, strings.Join(append(slices.Clip(ofTheDriver), Settings, Rules, UserMaps), ", "))
 	}
 	return nil
 }
@@ -110,9 +110,9 @@ func CheckSetting(name, value string) error {
 func Check(name, value string) error {
 	switch lower := strings.ToLower(name); {
 	case len(value) > maxLength:
-		return fmt.Errorf("%s has %d bytes, and may have %d", name, len(value), maxLength)
+		return fmt.Errorf("%s is %d bytes long, but the limit is %d", name, len(value), maxLength)
 	case name == CopyRate && value != "" && !rate.MatchString(value):
-		return fmt.Errorf("%s is bytes a second, as 512k or 20M", name)
+		return fmt.Errorf("%s must be a rate in bytes per second, such as 512k or 20M", name)
 	case name == AcceptCollationMismatch && !slices.Contains([]string{"", "true", "false"}, value):
 		return fmt.Errorf(`%s must be "true" or "false"`, name)
 	case slices.Contains(ofTheDriver, name), name == Commits, name == Rules, name == UserMaps:
@@ -124,7 +124,7 @@ func Check(name, value string) error {
 		}
 		return err
 	case strings.HasSuffix(lower, ".conf"):
-		return fmt.Errorf("%s is none of the files %s, %s and %s", name, Settings, Rules, UserMaps)
+		return fmt.Errorf("%s is not one of the supported files %s, %s and %s", name, Settings, Rules, UserMaps)
 	}
 	return CheckSetting(name, value)
 }

@@ -18,15 +18,15 @@ type LSN uint64
 func ParseLSN(s string) (LSN, error) {
 	hi, lo, ok := strings.Cut(s, "/")
 	if !ok {
-		return 0, fmt.Errorf("%q is not a log position, expected X/Y", s)
+		return 0, fmt.Errorf("%q is not a WAL position (LSN), expected X/Y", s)
 	}
 	h, err := strconv.ParseUint(hi, 16, 32)
 	if err != nil {
-		return 0, fmt.Errorf("log position %q: %w", s, err)
+		return 0, fmt.Errorf("WAL position %q: %w", s, err)
 	}
 	l, err := strconv.ParseUint(lo, 16, 32)
 	if err != nil {
-		return 0, fmt.Errorf("log position %q: %w", s, err)
+		return 0, fmt.Errorf("WAL position %q: %w", s, err)
 	}
 	return LSN(h<<32 | l), nil
 }
