@@ -21,7 +21,7 @@ func TestARefusedFormationIsSaid(t *testing.T) {
 	if available == nil || available.Reason != "FormationRefused" {
 		t.Fatalf("the condition Available is %+v, wants FormationRefused", available)
 	}
-	for _, want := range []string{"north-1", "seen 2: older", "give this one another name"} {
+	for _, want := range []string{"north-1", "seen 2: older", "give this dataset another name"} {
 		if !strings.Contains(available.Message, want) {
 			t.Errorf("the message %q does not say %q", available.Message, want)
 		}

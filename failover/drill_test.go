@@ -141,7 +141,7 @@ func TestADrillEndsWithTheClusterOfItsCopy(t *testing.T) {
 	}
 	w.lose("south-1")
 	if run := w.planned(); run.Status.Phase != v1alpha1.RunCleaning || run.Status.Reason != ReasonDrillFailed ||
-		!strings.Contains(run.Status.Message, "south-1, where the replica of dataset ledger-db is drilled, is Lost") {
+		!strings.Contains(run.Status.Message, "cluster south-1, where the drill of dataset ledger-db runs, is Lost") {
 		t.Fatalf("the drill is %s %s: %s", run.Status.Phase, run.Status.Reason, run.Status.Message)
 	}
 	gone = false

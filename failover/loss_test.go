@@ -223,7 +223,7 @@ func TestWhatACopySaysOfItselfIsNotTheWholeLoss(t *testing.T) {
 	}
 	told := 0
 	for _, n := range w.notes {
-		if strings.Contains(n.Text, "lacks at most what north-1 acknowledged in 6 s") {
+		if strings.Contains(n.Text, "lacks at most the writes that north-1 acknowledged in 6 s") {
 			told++
 		}
 	}

@@ -95,7 +95,7 @@ func TestAMaintenanceDrainsACenterAndItsEndRestoresIt(t *testing.T) {
 	w.beat(700, "north-1")
 	w.endMaintenance()
 	w.beat(20, "north-1")
-	w.wantBlocker("Cluster north-1", "switch it on")
+	w.wantBlocker("Cluster north-1", "power it on")
 	w.until("works", v1alpha1.RunCompleted)
 	if w.dbOf("ledger").Status.Primary != "north-1" || w.dbOf("other").Status.Primary != "north-2" || w.answers() != before {
 		t.Errorf("ledger is in %s, other in %s, and the names are %s", w.dbOf("ledger").Status.Primary, w.dbOf("other").Status.Primary, w.answers())
@@ -198,7 +198,7 @@ func TestAMaintenanceNamesWhatPreventsThePowerOff(t *testing.T) {
 			d := w.dbOf("ledger")
 			d.Spec.Members, d.Status.SyncSet, d.Status.SyncTarget = []v1alpha1.DatasetMember{{Cluster: "north-1"}, {Cluster: "north-2"}},
 				d.Status.SyncSet[:2], []string{"north-2"}
-		}, []string{"Dataset pay/ledger-db", "could stand in", "MaxAvailability"}},
+		}, []string{"Dataset pay/ledger-db", "could temporarily replace", "MaxAvailability"}},
 		"a dataset that refuses a stand-in": {func(w *world) {
 			d := w.dbOf("ledger")
 			d.Spec.StandIn, d.Spec.Members[0].Link, d.Spec.Members[2].Link = v1alpha1.StandInNever, v1alpha1.LinkSynchronous, v1alpha1.LinkAsynchronous
@@ -209,7 +209,7 @@ func TestAMaintenanceNamesWhatPreventsThePowerOff(t *testing.T) {
 			w.s.Fleet.Voters = []HubVoter{{Name: "hub-north-1", Center: "north-1", Leader: false},
 				{Name: "hub-north-2", Center: "north-2", Leader: true}, {Name: "hub-south-1", Center: "south-1", Leader: false}}
 			w.powerOff("south-1")
-		}, []string{"majority", "tripodctl hub status"}},
+		}, []string{"quorum", "tripodctl hub status"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := maintenanceWorld(t, "ledger")
@@ -250,7 +250,7 @@ func TestTheLeadershipLeavesAfterThePrimaries(t *testing.T) {
 
 	w.powerOff("south-1")
 	w.beat(2)
-	w.wantBlocker("majority")
+	w.wantBlocker("quorum")
 }
 
 func TestNamesMoveAfterTheAddedReplicasRunAndBeforeTheOldOnesStop(t *testing.T) {

@@ -41,7 +41,7 @@ func TestAPlanBringsItsApplicationsHome(t *testing.T) {
 		}
 	}
 	w.start("again", v1alpha1.RecoveryRunSpec{Plan: "city", Action: v1alpha1.ActionFailback})
-	if run := w.until("again", v1alpha1.RunAborted); run.Status.Reason != ReasonNothingToDo || !strings.Contains(run.Status.Message, "is at home") {
+	if run := w.until("again", v1alpha1.RunAborted); run.Status.Reason != ReasonNothingToDo || !strings.Contains(run.Status.Message, "in its home cluster") {
 		t.Errorf("%s %s", run.Status.Reason, run.Status.Message)
 	}
 }

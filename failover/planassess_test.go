@@ -147,7 +147,7 @@ func TestAPlanAsksForTheRoomOfAllTogether(t *testing.T) {
 			t.Fatalf("the first alone: %s", c.Message)
 		}
 		if ready := w.assessed(city()).Conditions[0]; ready.Reason != want || want == "Capacity" &&
-			!strings.Contains(ready.Message, "north-2: with everything that the plan moves there from center north-1, it would lack 1 of cpu") {
+			!strings.Contains(ready.Message, "north-2: after the plan moves all applications from center north-1 to this cluster, it would lack 1 of cpu") {
 			t.Errorf("%s: %s", ready.Reason, ready.Message)
 		}
 	}

@@ -13,9 +13,9 @@ import (
 
 func TestAMisspeltPlanMovesNothing(t *testing.T) {
 	for text, says := range map[string]string{
-		"applications: {names: [{namespace: pay, name: ledger}, {namespace: pay, name: shpo}]}":      "plan city names application pay/shpo",
-		"waves: [{name: a, applications: {names: [{namespace: pya, name: ledger}]}}]":                "wave a names application pya/ledger",
-		"hooks: [{name: a, at: BeforeRun, applications: {names: [{namespace: pay, name: legder}]}}]": "hook a names application pay/legder",
+		"applications: {names: [{namespace: pay, name: ledger}, {namespace: pay, name: shpo}]}":      "plan city refers to application pay/shpo",
+		"waves: [{name: a, applications: {names: [{namespace: pya, name: ledger}]}}]":                "wave a refers to application pya/ledger",
+		"hooks: [{name: a, at: BeforeRun, applications: {names: [{namespace: pay, name: legder}]}}]": "hook a refers to application pay/legder",
 		"hooks: [{name: a, at: BeforeWave, wave: dtaa}]":                                             "no wave dtaa",
 		"hooks: [{name: a, at: AfterRun, scale: {in: Named, cluster: nroth-1}}]":                     "no cluster nroth-1",
 		"hooks: [{name: a, at: AfterRun, weights: {service: legder}}]":                               "pay/legder does not exist",

@@ -54,7 +54,7 @@ func TestALastHookThatFailsIsToldAndHoldsUpNothing(t *testing.T) {
 		d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "fails", At: at})
 		d.evacuate("out", v1alpha1.ActionSwitchover, "city")
 		d.play(4 * time.Second)
-		d.wantRun(d.calls[0].Run.Name, v1alpha1.RunCompleted, ReasonHookFailed, "the move is done, but hook fails")
+		d.wantRun(d.calls[0].Run.Name, v1alpha1.RunCompleted, ReasonHookFailed, "the move has completed, but hook fails")
 	}
 }
 
@@ -307,5 +307,5 @@ func TestADatasetThatNeverFormedIsNeitherAskedAboutNorMoved(t *testing.T) {
 	d.refusing(VerbPromote, "podless")
 	d.evacuate("out", v1alpha1.ActionFailover, "")
 	d.play(4 * time.Second)
-	d.wantRun("out", v1alpha1.RunCompleted, "", "1 of 2 applications were moved; nothing was left to move of pay/podless")
+	d.wantRun("out", v1alpha1.RunCompleted, "", "1 of 2 applications were moved; nothing was left to move for pay/podless")
 }

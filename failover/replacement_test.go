@@ -168,7 +168,7 @@ func TestWhoseRunCannotBeReplaced(t *testing.T) {
 			w.answer = unanswered(VerbFence)
 			w.order("north-2")
 			w.beats(3)
-		}, v1alpha1.RunPreflight, ReasonInsteadOf, "is in Fencing"},
+		}, v1alpha1.RunPreflight, ReasonInsteadOf, "is in phase Fencing"},
 		"a switchover": {func(w *world) {
 			w.answer = unanswered(VerbCatchUp)
 			w.plan("north-2", 60)

@@ -52,7 +52,7 @@ func TestWhatATargetLacksIsNamedBeforehand(t *testing.T) {
 		}},
 		"a CRD":    {"CustomKinds", "kind Cache.example.test", func(_ *world, k *v1alpha1.KubernetesStatus) { k.CustomKinds = nil }},
 		"an image": {"Images", "image ledger:1", func(_ *world, k *v1alpha1.KubernetesStatus) { k.MissingImages = []string{"ledger:1"} }},
-		"an address": {"DNS", "no endpoint there", func(w *world, _ *v1alpha1.KubernetesStatus) {
+		"an address": {"DNS", "no endpoint in this cluster", func(w *world, _ *v1alpha1.KubernetesStatus) {
 			g := w.name().DeepCopy()
 			g.Spec.Endpoints = g.Spec.Endpoints[:1]
 			replace(w.s.Services, g)

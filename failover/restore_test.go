@@ -128,7 +128,7 @@ func TestALostCenterIsAnsweredWithTheNewestBackupThatHasNotBurnt(t *testing.T) {
 	w.wantRun(v1alpha1.RunAwaitingApproval, "")
 	w.approve("bob", w.run().Status.Loss.Seconds)
 	w.turns(6)
-	if w.wantRun(v1alpha1.RunPaused, "nothing proves that it has stopped"); len(w.restores()) > 0 {
+	if w.wantRun(v1alpha1.RunPaused, "cannot prove that the old primary has stopped"); len(w.restores()) > 0 {
 		t.Fatalf("restored without a proof: %q", w.restores())
 	}
 	for _, person := range []string{"bob", "carol"} {
@@ -159,15 +159,15 @@ func TestAnOrderedRestoreTakesThePlaceOfTheEnginesAnswerToALoss(t *testing.T) {
 func TestNothingIsStoppedForARestoreThatCannotBeDone(t *testing.T) {
 	for want, spoil := range map[string]func(*world){
 		"not a good backup of the application": func(w *world) { w.run().Spec.Backup = "unchecked" },
-		"cannot restore far":                func(w *world) { w.s.Policies[0].Spec.Application = "another" },
-		"cannot reach store far":          func(w *world) { w.s.Policies[0].Status.Stores[1].AvailableIn = []string{"north-1"} },
+		"cannot restore far":                   func(w *world) { w.s.Policies[0].Spec.Application = "another" },
+		"cannot reach backup store far":        func(w *world) { w.s.Policies[0].Status.Stores[1].AvailableIn = []string{"north-1"} },
 		"cannot accept a restore": func(w *world) {
 			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}].Checks[0].Problem = "a claim is there"
 		},
 		"older agents do not report this": func(w *world) {
 			w.s.Observed[Copy{Dataset: ledger, Cluster: "north-2"}] = Observed{State: v1alpha1.StateUnknown}
 		},
-		"while dataset beside is in it": func(w *world) {
+		"because dataset beside is in that namespace too": func(w *world) {
 			beside := w.db().DeepCopy()
 			beside.Name = "beside"
 			w.s.Datasets = append(w.s.Datasets, beside)
@@ -203,7 +203,7 @@ func TestARestoreOfADatabaseChangesNothing(t *testing.T) {
 	w := newWorld(t).steady()
 	w.orderRestore("far", "north-2")
 	w.turns(5)
-	w.wantRun(v1alpha1.RunAborted, "no initialized dataset that moves by restore")
+	w.wantRun(v1alpha1.RunAborted, "no initialized dataset that is recovered from backups")
 }
 
 func TestARestoreBesideADatabaseIsApprovedAndHoldsUpNoFailover(t *testing.T) {

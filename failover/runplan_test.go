@@ -61,7 +61,7 @@ func TestAResumedRunAdoptsOnlyTheFixOfAFailedHook(t *testing.T) {
 	d.play(3 * time.Second)
 	d.editPlan("ann", func(p *v1alpha1.RecoveryPlanSpec) { p.Hooks = nil })
 	d.play(3 * time.Second)
-	d.wantRun("one", v1alpha1.RunPaused, ReasonHookFailed, "fixed or removed")
+	d.wantRun("one", v1alpha1.RunPaused, ReasonHookFailed, "fix or remove")
 	d.word("one", snapshot.StepResume, v1alpha1.DecisionApprove)
 	d.play(3 * time.Second)
 	d.wantAt("ledger", "north-2")

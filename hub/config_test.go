@@ -33,7 +33,7 @@ func TestLoadConfig(t *testing.T) {
 		"dns is taken at its released place":   {change: adding("dns: {listen: ':53', zones: [example.test]}\n")},
 		"dns is taken under traffic":           {change: adding("traffic: {dns: {listen: ':53', zones: [example.test]}}\n")},
 		"dns is checked at its released place": {change: adding("dns: {listen: ':53'}\n"), want: "dns.zones is empty"},
-		"dns at both places is refused":        {change: adding("dns: {zones: [a.test]}\ntraffic: {dns: {}}\n"), want: "DNS has its settings twice"},
+		"dns at both places is refused":        {change: adding("dns: {zones: [a.test]}\ntraffic: {dns: {}}\n"), want: "DNS is configured twice"},
 		"a traffic driver names a misspelt setting": {
 			change: adding("traffic: {DNS: {zone: a.test}}\n"), want: `traffic driver DNS: unknown field "zone", expected one of listen, zones`,
 		},

@@ -109,7 +109,7 @@ func (a *archive) round(ctx context.Context, runs []*v1alpha1.RecoveryRun) {
 		case err == nil, ctx.Err() != nil, apierrors.IsConflict(err), apierrors.IsAlreadyExists(err), apierrors.IsNotFound(err):
 		default:
 			refused[run.Name] = a.clock() + archiveRetry
-			a.log.Warn("evidence is not archived yet: it stays in the run's journal", "run", run.Name, "error", err)
+			a.log.Warn("could not archive the evidence; it stays in the run's journal", "run", run.Name, "error", err)
 		}
 	}
 	a.mu.Lock()
@@ -216,7 +216,7 @@ func (a *archive) partFor(ctx context.Context, run *v1alpha1.RecoveryRun, number
 		return part{&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: evidence.Namespace, Name: name,
 			Labels: map[string]string{"tripod.dev/run": runLabel(run.Name)}, Annotations: map[string]string{evidence.RunUID: uid}}}, number}, nil
 	case err != nil:
-		return part{}, fmt.Errorf("read what is archived of run %s: %w", run.Name, err)
+		return part{}, fmt.Errorf("read the archived evidence of run %s: %w", run.Name, err)
 	case evidence.OfRun(found.Annotations, uid):
 		return part{&found, number}, nil
 	}

@@ -47,7 +47,7 @@ func (c *Controller) commit(ctx context.Context, e failover.Effects, updates []c
 	noted := byRun(e.Notes)
 	for _, r := range e.Runs {
 		if err := c.recorder.seal(r, noted[r.Name]); err != nil {
-			c.log.Warn("evidence not sealed", "run", r.Name, "error", err)
+			c.log.Warn("could not seal the evidence", "run", r.Name, "error", err)
 		}
 		write(r, func(ctx context.Context) error {
 			err := c.status(r)(ctx)

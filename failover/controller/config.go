@@ -191,13 +191,13 @@ func (c *Config) Validate() error {
 	case c.Statuses == nil:
 		return errors.New("failover controller: Statuses must be given: it writes what is decided")
 	case c.Applied == nil:
-		return errors.New("failover controller: Applied must be given: a lease book that lags proves nothing")
+		return errors.New("failover controller: Applied must be set: fencing cannot rely on lease records that may be out of date")
 	case c.Incarnation == nil || c.Term == nil:
 		return errors.New("failover controller: Incarnation and Term must be given: effectors refuse directives without them")
 	case c.HubPledges == nil:
 		return errors.New("failover controller: HubPledges must be given: pledges are offered only when every member knows them")
 	case !c.Engine.Pledges:
-		return errors.New("failover controller: Engine.Pledges is off: agents live on pledges, so elapsed time alone proves less: set it")
+		return errors.New("failover controller: Engine.Pledges must be set: agents can keep a primary running on pledges after its lease has expired")
 	}
 	return c.Engine.Validate()
 }

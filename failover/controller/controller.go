@@ -123,7 +123,7 @@ func newController(cfg Config, cl client.Client, cached client.Reader) *Controll
 // source returns the feed of a kind. If there is none, the informer reports an error at each attempt.
 func source(feeds Feeds, obj runtime.Object) toolscache.ListerWatcher {
 	var from toolscache.ListerWatcher
-	err := fmt.Errorf("%T is no object", obj)
+	err := fmt.Errorf("%T is not a Kubernetes object", obj)
 	if object, ok := obj.(client.Object); ok {
 		from, err = feeds.Of(object)
 	}
@@ -216,7 +216,7 @@ func (c *Controller) Run(ctx context.Context) error {
 		c.next, c.nextExpiry = c.uptime()+c.cfg.Tick, math.MaxInt64
 		again, err := c.turn(ctx)
 		if err != nil && ctx.Err() == nil {
-			c.log.Error("engine turn failed", "error", err)
+			c.log.Error("a reconciliation of the failover engine failed", "error", err)
 		}
 		if again {
 			if ctx.Err() != nil {
@@ -246,7 +246,7 @@ func (c *Controller) prepare(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		c.log.Warn("engine waits for the API server", "error", err)
+		c.log.Warn("the failover engine is waiting for the API server", "error", err)
 		select {
 		case <-ctx.Done():
 		case <-time.After(c.cfg.Tick):
@@ -333,7 +333,7 @@ func (c *Controller) report(e failover.Effects) {
 	}
 	if e.Detection.Breaker != c.detection.Breaker {
 		if e.Detection.Breaker == "" {
-			c.log.Info("breaker closed: automatic actions are taken again")
+			c.log.Info("the circuit breaker has closed: automatic actions are enabled again")
 		} else {
 			c.log.Warn("breaker open", "reason", e.Detection.Breaker)
 		}

@@ -72,7 +72,7 @@ func (r *recorder) seal(run *v1alpha1.RecoveryRun, notes []failover.Note) error 
 		return nil
 	}
 	if e.Signature, err = evidence.Sign(r.signer, run.Name, head); err != nil {
-		return fmt.Errorf("the head of the evidence is not signed: %w", err)
+		return fmt.Errorf("could not sign the latest evidence record: %w", err)
 	}
 	return nil
 }

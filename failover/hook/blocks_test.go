@@ -38,7 +38,7 @@ func TestScaleWaitsForTheReplicasThatItMaySet(t *testing.T) {
 	for says, tc := range map[string]struct {
 		lentTo, manager string
 		unselected      bool
-	}{"3 of 3 replicas are available": {"ours", "kubectl", false}, "would set them back": {"ours", "tripod", false},
+	}{"3 of 3 replicas are available": {"ours", "kubectl", false}, "would revert the change": {"ours", "tripod", false},
 		"no permissions in its namespace": {"", "kubectl", false}, "does not select": {"ours", "kubectl", true}} {
 		var wanted, available atomic.Int32
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -53,7 +53,7 @@ func (r *Runner) checkCall(ctx context.Context, secret, ca string) error {
 		return nil
 	}
 	if r.cfg.Headers == nil {
-		return fmt.Errorf("it names Secret %s, and this hub does not give hooks access to Secrets", secret)
+		return fmt.Errorf("it refers to Secret %s, but this hub does not give hooks access to Secrets", secret)
 	}
 	if _, err := r.cfg.Headers(ctx, secret); apierrors.IsNotFound(err) {
 		return fmt.Errorf("its headerSecret does not exist: %w", err)

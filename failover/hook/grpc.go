@@ -43,7 +43,7 @@ func (r *Runner) grpc(ctx context.Context, c failover.HookCall) (string, error) 
 		return "", fmt.Errorf("ask %s for the health of %q: %w", h.Address, h.Service, err)
 	}
 	if answer.GetStatus() != healthv1.HealthCheckResponse_SERVING {
-		return "", fmt.Errorf("%s says %s of %q, want SERVING", h.Address, answer.GetStatus(), h.Service)
+		return "", fmt.Errorf("%s reports the status %s for service %q, expected SERVING", h.Address, answer.GetStatus(), h.Service)
 	}
 	return "SERVING", nil
 }

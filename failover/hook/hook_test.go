@@ -60,7 +60,7 @@ func TestHTTPTellsTheRunAndTakes2xxAsSuccess(t *testing.T) {
 		t.Errorf("account %+v, headers %v", got, headers)
 	}
 	for _, status = range []int{http.StatusServiceUnavailable, http.StatusFound} {
-		if res := r.Do(t.Context(), call); res.Outcome != failover.Failed || !strings.Contains(res.Message, "want 2xx") {
+		if res := r.Do(t.Context(), call); res.Outcome != failover.Failed || !strings.Contains(res.Message, "expected 2xx") {
 			t.Errorf("%d: %+v", status, res)
 		}
 	}

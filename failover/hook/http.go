@@ -91,7 +91,7 @@ func (r *Runner) call(ctx context.Context, c failover.HookCall, q request) (stri
 	defer func() { _ = answer.Body.Close() }()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, answerBytes)) // what could be read is enough for a message
 	if answer.StatusCode < 200 || answer.StatusCode > 299 {
-		return "", fmt.Errorf("%s %s answered %s, want 2xx: %s", q.method, q.url, answer.Status, excerpt(blanked(string(text), secret)))
+		return "", fmt.Errorf("%s %s returned %s, expected 2xx: %s", q.method, q.url, answer.Status, excerpt(blanked(string(text), secret)))
 	}
 	return answer.Status, nil
 }
@@ -126,7 +126,7 @@ func (r *Runner) headers(ctx context.Context, to http.Header, q request) (map[st
 		return nil, nil
 	}
 	if r.cfg.Headers == nil {
-		return nil, errors.New("headerSecret is given, and this hub reads no secrets for hooks")
+		return nil, errors.New("headerSecret is set, but this hub does not give hooks access to Secrets")
 	}
 	secret, err := r.cfg.Headers(ctx, q.secret)
 	if err != nil {
@@ -146,7 +146,7 @@ func Trust(bundle string) (*tls.Config, error) {
 	}
 	config.RootCAs = x509.NewCertPool()
 	if !config.RootCAs.AppendCertsFromPEM([]byte(bundle)) {
-		return nil, errors.New("caBundle holds no certificate in PEM")
+		return nil, errors.New("caBundle contains no PEM certificate")
 	}
 	return config, nil
 }

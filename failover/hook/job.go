@@ -42,7 +42,7 @@ func (r *Runner) job(ctx context.Context, c failover.HookCall) (string, error) {
 	}
 	job := jobOf(c)
 	if v1alpha1.ReservedNamespace(job.Namespace) {
-		return "", fmt.Errorf("Jobs are not allowed in namespace %s of cluster %s, which belongs to Kubernetes or to Tripod: name another one",
+		return "", fmt.Errorf("Jobs are not allowed in namespace %s of cluster %s, which belongs to Kubernetes or to Tripod: use another namespace",
 			job.Namespace, cluster)
 	}
 	if c.Judged && c.Unselected {
@@ -63,7 +63,7 @@ func (r *Runner) job(ctx context.Context, c failover.HookCall) (string, error) {
 	log := logOf(parting, client, job)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return "", errors.Join(fmt.Errorf("%s has not ended: %w%s", where, err, log), remove(parting, client, job))
+		return "", errors.Join(fmt.Errorf("%s has not finished: %w%s", where, err, log), remove(parting, client, job))
 	case err != nil:
 		return "", fmt.Errorf("%s: %w", where, err)
 	case ended.Type == batchv1.JobFailed:
@@ -88,7 +88,7 @@ func (r *Runner) complete(ctx context.Context, client kubernetes.Interface, job 
 				}
 			}
 		case refused(err):
-			return batchv1.JobCondition{}, fmt.Errorf("make it: %w", err)
+			return batchv1.JobCondition{}, fmt.Errorf("create the Job: %w", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -102,7 +102,7 @@ func remove(ctx context.Context, client kubernetes.Interface, job *batchv1.Job) 
 	policy := metav1.DeletePropagationBackground
 	err := client.BatchV1().Jobs(job.Namespace).Delete(ctx, job.Name, metav1.DeleteOptions{PropagationPolicy: &policy})
 	if err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("remove it: %w; it stops automatically at its deadline", err)
+		return fmt.Errorf("delete the Job: %w; it stops automatically at its deadline", err)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func placeOf(c failover.HookCall, in v1alpha1.HookPlace) (string, error) {
 	cluster := map[v1alpha1.HookPlace]string{v1alpha1.HookActive: active, v1alpha1.HookTarget: c.Run.Destination().Cluster,
 		v1alpha1.HookNamed: c.Hook.Site().Cluster}[in]
 	if cluster == "" {
-		return "", fmt.Errorf("the cluster %s is not known at %s: name one, or have the hook run later", in, c.Hook.At)
+		return "", fmt.Errorf("the cluster %s is not known yet at %s: specify a cluster by name, or run the hook later", in, c.Hook.At)
 	}
 	return cluster, nil
 }

@@ -22,7 +22,8 @@ import (
 const fieldManager = "tripod-hook"
 
 var errPlacedReplicas = errors.New(
-	"its placement sets its replicas, and would set them back: leave replicas out of the template, or out of the hook to only wait")
+	"its Placement manages the replica count and would revert the change: remove replicas from the template, " +
+		"or remove it from the hook to only wait")
 
 // workload is what Deployments and StatefulSets have in common.
 type workload struct {

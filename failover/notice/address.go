@@ -47,7 +47,7 @@ func readAddress(secret *corev1.Secret, dialer *net.Dialer) *address {
 		faults = append(faults, errors.New("url is not https://HOST/PATH or http://HOST/PATH, in UTF-8"))
 	}
 	if a.signer, err = webhooks.NewWebhook(value("key")); err != nil || len(strings.TrimPrefix(value("key"), "whsec_")) < shortestKey {
-		faults = append(faults, errors.New("key is not 24 bytes or more in base64, in UTF-8: make one with `head -c 32 /dev/urandom | base64`"))
+		faults = append(faults, errors.New("key must be at least 24 bytes, encoded in base64 as UTF-8 text: generate one with `head -c 32 /dev/urandom | base64`"))
 	}
 	if err := errors.Join(faults...); err != nil {
 		a.fault = fmt.Errorf("fix Secret %s/%s: %w", secret.Namespace, secret.Name, err)
@@ -79,7 +79,7 @@ func (a *address) send(ctx context.Context, e event) error {
 	}
 	defer func() { _ = answer.Body.Close() }()
 	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("the answer is %d, want 2xx", answer.StatusCode)
+		return fmt.Errorf("the receiver returned HTTP status %d, expected 2xx", answer.StatusCode)
 	}
 	return nil
 }

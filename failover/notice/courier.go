@@ -35,7 +35,7 @@ func (c *courier) run(ctx context.Context) {
 	defer to.client.CloseIdleConnections()
 	for going := true; going; going = rest(ctx, lookEvery) {
 		if err := c.round(ctx, to); err != nil && ctx.Err() == nil {
-			c.cfg.Log.Warn("notices wait for the hub", "address", c.secret.Name, "error", err)
+			c.cfg.Log.Warn("notice delivery is waiting for the hub", "address", c.secret.Name, "error", err)
 		}
 	}
 }
@@ -67,7 +67,7 @@ func (c *courier) round(ctx context.Context, to *address) (err error) {
 		}
 	}
 	if problem != nil && c.receipts.stored.Data[keyProblem] == "" && ctx.Err() == nil {
-		c.cfg.Log.Warn("an address does not take its notices", "address", c.secret.Name, "error", problem)
+		c.cfg.Log.Warn("a receiver is not accepting its notices", "address", c.secret.Name, "error", problem)
 	}
 	c.failed = failed
 	c.pending.WithLabelValues(c.secret.Name).Set(float64(pending))

@@ -65,7 +65,7 @@ func TestANoticeIsSentUntilItIsTakenWhoeverLeads(t *testing.T) {
 		for _, term := range []struct {
 			refuses, taken, problem string
 			receipts                int
-		}{{"a", "b-1 b-2", "the answer is 502, want 2xx", 1}, {"a", "b-1 b-2", "the answer is 502, want 2xx", 1},
+		}{{"a", "b-1 b-2", "the receiver returned HTTP status 502, expected 2xx", 1}, {"a", "b-1 b-2", "the receiver returned HTTP status 502, expected 2xx", 1},
 			{"", "b-1 b-2 a-1 a-2", "", 0}, {"", "b-1 b-2 a-1 a-2", "", 0}} {
 			c := &courier{Sender: sender, secret: secret}
 			p.refuses, p.refused = term.refuses, 0
@@ -88,10 +88,10 @@ func TestAnAddressSaysWhatIsWrongAndKeepsItsURL(t *testing.T) {
 	defer server.Close()
 	closed := &net.Dialer{Deadline: time.Unix(1, 0)}
 	for says, to := range map[string]*address{
-		"url is not": readAddress(secretOf("pager/password", key), closed),
-		"key is not": readAddress(secretOf(server.URL, "c2hvcnQ="), closed),
-		"no answer":  readAddress(secretOf(server.URL+"/password", key), closed),
-		"307":        readAddress(secretOf(server.URL+"/password", key), &net.Dialer{}),
+		"url is not":  readAddress(secretOf("pager/password", key), closed),
+		"key must be": readAddress(secretOf(server.URL, "c2hvcnQ="), closed),
+		"no answer":   readAddress(secretOf(server.URL+"/password", key), closed),
+		"307":         readAddress(secretOf(server.URL+"/password", key), &net.Dialer{}),
 	} {
 		if err := to.send(t.Context(), event{}); err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "password") {
 			t.Errorf("%v, want %q", err, says)

@@ -109,9 +109,9 @@ func (ks Kinds) configure(settings map[string]json.RawMessage) ([]Opener, error)
 		i := slices.IndexFunc(ks, func(k Kind) bool { return strings.EqualFold(k.Name, name) })
 		switch _, twice := own[i]; {
 		case i < 0:
-			wrong = append(wrong, fmt.Errorf("traffic has settings for %.63q, which this hub lacks: name %s", name, ks.names()))
+			wrong = append(wrong, fmt.Errorf("traffic has settings for %.63q, which is not a traffic driver of this hub: use %s", name, ks.names()))
 		case twice:
-			wrong = append(wrong, fmt.Errorf("traffic driver %s has its settings twice: keep one of them", ks[i].Name))
+			wrong = append(wrong, fmt.Errorf("traffic driver %s is configured twice: remove one of the two configurations", ks[i].Name))
 		default:
 			own[i] = Settings(settings[name])
 		}

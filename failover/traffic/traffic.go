@@ -18,7 +18,7 @@ var (
 	// (invariant I5).
 	ErrOlderEpoch = errors.New("the route is older than the one in effect")
 	// ErrOff is returned by Switch of a driver that the member's configuration does not turn on.
-	ErrOff = errors.New("the driver is not turned on")
+	ErrOff = errors.New("the driver is not enabled")
 )
 
 // Driver makes routes effective. It is safe for concurrent use, and its calls end with their

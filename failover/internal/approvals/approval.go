@@ -92,12 +92,12 @@ func (q request) whyIgnored(s *snapshot.Snapshot, a *v1alpha1.Approval) string {
 	case s.Now.Sub(made) > expire:
 		return "it has expired"
 	case made.Before(q.since.Truncate(time.Second)):
-		return "it was made before approval was requested"
+		return "it was created before approval was requested"
 	case len(q.policy.Groups) > 0 && !intersects(q.policy.Groups, a.Spec.ApproverGroups) && !q.spec.OrderedBy(a.Spec.Approver):
 		return fmt.Sprintf("%s is in none of the groups %v", a.Spec.Approver, q.policy.Groups)
 	case a.Spec.Decision == v1alpha1.DecisionApprove && !q.loss.AcceptedBy(a.Spec.AcceptLoss):
 		if accepted := a.Spec.AcceptLoss; accepted != nil && accepted.Seconds >= q.loss.Seconds {
-			return "it does not say that the loss may be unknown: tripodctl approve --accept-loss unknown"
+			return "it does not accept an unknown amount of data loss: tripodctl approve --accept-loss unknown"
 		}
 		return "it does not accept the possible loss: " + snapshot.DescribeLoss(q.loss)
 	}

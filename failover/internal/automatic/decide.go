@@ -55,7 +55,7 @@ func FailoverTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1
 	case why != "":
 		return targets.Target{}, replicas.DescribeOutage(s, det, lost) + ": " + why
 	case IsManual(s, app, from, target.Cluster):
-		return targets.Target{}, fmt.Sprintf("%s and the policy is Manual: start it with tripodctl failover %s --to %s",
+		return targets.Target{}, fmt.Sprintf("%s and the policy is Manual: start the failover with tripodctl failover %s --to %s",
 			replicas.DescribeOutage(s, det, lost), snapshot.Key(app), target.Cluster)
 	}
 	return target, outages.RejectedIn(s, app, lost)
@@ -128,7 +128,7 @@ func BlockingDependency(s *snapshot.Snapshot, det detection.Detection, app *v1al
 	if len(deps) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("it waits for %s, which it depends on and which %s: to move it at once, tripodctl failover %s",
+	return fmt.Sprintf("the failover waits for %s, which this application depends on and which %s. To fail over now: tripodctl failover %s",
 		deps[0], WhyNotRecovered(s, det, deps[0]), snapshot.Key(app))
 }
 
@@ -138,7 +138,7 @@ func WhyNotRecovered(s *snapshot.Snapshot, det detection.Detection, name types.N
 	for _, d := range s.DatasetsOf(app) {
 		switch {
 		case d.Status.Phase == v1alpha1.DatasetSteady && replicas.PrimaryDown(s, det, d):
-			return "is lost with " + d.Status.Primary
+			return "is down after the loss of " + d.Status.Primary
 		case snapshot.RoleInTransit(d):
 			return "is being moved by run " + d.Status.Run
 		}

@@ -22,7 +22,8 @@ func WhyNoFailback(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	for _, d := range away[1:] {
 		if d.Home() != home {
 			return snapshot.ReasonNoHome,
-				fmt.Sprintf("the home of dataset %s is %s, that of %s is %s: move each application's datasets to one home, or use tripodctl switchover --to",
+				fmt.Sprintf("the home cluster of dataset %s is %s, but that of %s is %s: give the application's datasets the same "+
+					"home, or use tripodctl switchover --to",
 					away[0].Name, home, d.Name, d.Home())
 		}
 	}

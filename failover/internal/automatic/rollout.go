@@ -76,7 +76,7 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 		return manual(snapshot.MaintenanceHold(target.Cluster))
 	}
 	if why != "" || target.NeedsApproval != "" || !det.Automatic() {
-		return manual("no standby can take over without an approval now")
+		return manual("no standby can currently take over without an approval")
 	}
 	for _, d := range moving {
 		if replicas.WhyPauseTooLong(s, det, d, target.Cluster, rolloutPause) != "" {
@@ -89,5 +89,5 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 			return manual(fmt.Sprintf("the switchover waits for check %s of %s (%s)", c.Check, c.Target, c.Message))
 		}
 	}
-	return target.Cluster, "a switchover to " + target.Cluster + " comes first"
+	return target.Cluster, "a switchover to " + target.Cluster + " must happen first"
 }

@@ -51,7 +51,7 @@ func Choose(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string) (Sto
 		case slices.Contains(b.store.AvailableIn, target) && !centerLost(s, b.store.Center):
 			return b, ""
 		case name != "":
-			return Stored{}, fmt.Sprintf("cannot reach store %s, which holds backup %s (%s)", b.Store, name, see)
+			return Stored{}, fmt.Sprintf("cannot reach backup store %s, which holds backup %s (%s)", b.Store, name, see)
 		}
 	}
 	if name != "" {
@@ -83,7 +83,8 @@ func centerLost(s *snapshot.Snapshot, center string) bool {
 // WhyUnusable explains why target cannot start from a backup, or is empty.
 func WhyUnusable(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string) string {
 	if other := s.Index().OtherInNamespace(d); other != "" {
-		return fmt.Sprintf("cannot restore dataset %s, which is its whole namespace, while dataset %s is in it: give each a namespace", snapshot.Key(d), other)
+		return fmt.Sprintf("cannot restore dataset %s, which covers its whole namespace, because dataset %s is in that namespace "+
+			"too: give each its own namespace", snapshot.Key(d), other)
 	}
 	if _, why := Choose(s, d, target, name); why != "" {
 		return why
@@ -113,8 +114,8 @@ func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string
 	}
 	age := Age(s, b.StartedAt)
 	return v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(age + s.Config.Answer), Message: fmt.Sprintf(
-		"dataset %s: %s restores backup %s of %s, and lacks what is written after that until %s is proven stopped; "+
-			"this limit holds if that takes no longer than %v; otherwise the run asks for approval again",
+		"dataset %s: %s restores backup %s from %s, and loses the writes made between then and when %s is proven "+
+			"stopped; this estimate holds if fencing finishes within %v; otherwise the run asks for approval again",
 		snapshot.Key(d), target, b.Name, b.StartedAt.UTC().Format(time.RFC3339), d.Status.Primary, s.Config.Answer)}, snapshot.CeilSeconds(age)
 }
 
@@ -122,7 +123,7 @@ func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string
 func FinalLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset) v1alpha1.LossEstimate {
 	r := d.Status.Restoring()
 	if r == nil {
-		return snapshot.UnboundedLoss("no backup is committed for this epoch")
+		return snapshot.UnboundedLoss("no backup has been recorded for this epoch")
 	}
 	return v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(Age(s, r.StartedAt))}
 }
@@ -148,7 +149,7 @@ func Protects(s *snapshot.Snapshot, d *v1alpha1.Dataset, app *v1alpha1.Applicati
 		policies = s.Index().Policies[snapshot.Key(app)]
 	}
 	if len(policies) == 0 {
-		return false, "NoBackupPolicy", "it is protected only by backups, and no BackupPolicy names its application: create one"
+		return false, "NoBackupPolicy", "the dataset is protected only by backups, but no BackupPolicy covers its application: create one"
 	}
 	if slices.ContainsFunc(policies, func(p *v1alpha1.BackupPolicy) bool { return Within(s, p, p.Spec.MaxAge()) }) {
 		return true, "BackedUp", "a good backup outside the primary's center is as recent as its policy requires"

@@ -108,7 +108,7 @@ func classify(c Config, f Fleet, cl Cluster) (Class, string) {
 		return Silent, "its lease has expired, but the hub leader has not observed the fleet long enough to rule out a hub outage or further losses"
 	}
 	if len(missing) < c.VantageCenters {
-		return Silent, fmt.Sprintf("its lease has expired, but only %d of %d centers other than %s can confirm that it is gone",
+		return Silent, fmt.Sprintf("its lease has expired, but only %d of the required %d centers other than %s can confirm that it is unreachable",
 			len(missing), c.VantageCenters, cl.Center)
 	}
 	return Lost, fmt.Sprintf("its lease has expired and hub members in %s receive no heartbeat from it", strings.Join(SortedKeys(missing), ", "))

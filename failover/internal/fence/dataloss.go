@@ -46,7 +46,7 @@ func finalLoss(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision i
 	}
 	switch outlives := targets.WhyOutlivesLease(c.Snapshot, d, cluster); {
 	case !trailed && outlives != "" && since > c.Config.LeaseBound():
-		return snapshot.UnboundedLoss(outlives + fmt.Sprintf("; that was for %v after its last heartbeat as the primary", since.Round(time.Second)))
+		return snapshot.UnboundedLoss(outlives + fmt.Sprintf("; this was possible for %v after its last heartbeat as the primary", since.Round(time.Second)))
 	case !known:
 		return snapshot.UnboundedLoss(fmt.Sprintf("%s may have continued writing after the loss was accepted, and %s does not report how far it is behind",
 			cluster, target))
@@ -140,7 +140,7 @@ func recordDataLoss(j *runstate.Journal, d *v1alpha1.Dataset, t dataLoss) {
 			if rd := &st.Datasets[i]; rd.Name == d.Name {
 				rd.LossSeconds = &t.found.Seconds
 				j.Note(snapshot.NoteObservation, snapshot.Key(d).String(),
-					fmt.Sprintf("%s lacks at most what %s acknowledged in %d s", rd.Target, rd.PreviousPrimary, t.found.Seconds), 0)
+					fmt.Sprintf("%s lacks at most the writes that %s acknowledged in %d s", rd.Target, rd.PreviousPrimary, t.found.Seconds), 0)
 			}
 		}
 	}
@@ -158,7 +158,7 @@ func finalLossAfterUnresolved(c *runstate.Case, d *v1alpha1.Dataset, cluster str
 	lacks, known := targets.LagAfterUnresolved(c.Snapshot, d, target)
 	if !known {
 		return snapshot.UnboundedLoss(fmt.Sprintf(
-			"%s was named the primary and may have acknowledged writes, and the hub leader has not observed which writes %s has",
+			"%s was designated as the primary and may have acknowledged writes, and the hub leader has not observed which writes %s has",
 			cluster, target))
 	}
 	if snapshot.InSyncSet(d, target) && targets.WhyOutlivesLease(c.Snapshot, d, cluster) == "" {

@@ -39,10 +39,10 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 	switch {
 	case len(lost) > 0:
 		f.Reason, f.Text = snapshot.ReasonFenceUnproven,
-			fmt.Sprintf("%s is disconnected, and its primary may keep running on pledges from %s, which is also disconnected: "+
-				"reconnect one of them, and the run continues%s", cluster, strings.Join(lost, ", "), attestHint(c, cluster))
+			fmt.Sprintf("%s is disconnected, and its primary may keep running in failsafe mode on pledges from %s, which is also "+
+				"disconnected: reconnect one of them, and the run continues%s", cluster, strings.Join(lost, ", "), attestHint(c, cluster))
 	case len(missing) > 0:
-		f.Text = fmt.Sprintf("waiting until %s stops giving pledges to %s", strings.Join(missing, ", "), cluster)
+		f.Text = fmt.Sprintf("waiting until %s stops giving pledges to %s, which can keep its primary running in failsafe mode", strings.Join(missing, ", "), cluster)
 	}
 	return f
 }
@@ -55,7 +55,7 @@ func whyPledgesExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string) st
 	case len(names) > 0:
 		return fmt.Sprintf("; %s has acknowledged the epoch, and its last pledge has expired", strings.Join(names, ", "))
 	}
-	return fmt.Sprintf("; no pledge outlasts the one that %s itself waits for", d.Status.Primary)
+	return fmt.Sprintf("; its pledges expire no later than those that the fencing of %s waits for", d.Status.Primary)
 }
 
 // canStopPledges is true if every member that must stop pledging is reachable.

@@ -60,8 +60,8 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		case kept.Text != "":
 		case !guarded:
 			kept.Reason, kept.Text = snapshot.ReasonFenceUnproven,
-				fmt.Sprintf("%s is disconnected and dataset %s was not fully guarded there, so nothing proves that it has stopped: "+
-					"reconnect %s so that it can be fenced and the run can continue%s", cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
+				fmt.Sprintf("%s is disconnected and dataset %s was not fully guarded there, so the hub cannot prove that the old "+
+					"primary has stopped: reconnect %s so that it can be fenced and the run can continue%s", cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
 		default:
 			kept.Text = fmt.Sprintf("waiting for the lease of %s to expire", cluster)
 		}
@@ -75,7 +75,7 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		found = withinAcceptedLoss(c, d, cluster, revision, Result{Proof: v1alpha1.FenceAcknowledged, Text: result.Message})
 	case done && result.Outcome == snapshot.Refused:
 		found.Reason, found.Text = snapshot.ReasonRefused,
-			fmt.Sprintf("%s refused the fence of %s at epoch %d: %s%s", cluster, snapshot.Key(d), d.Status.Epoch, result.Message, c.ResumeHint())
+			fmt.Sprintf("%s refused the request to fence %s at epoch %d: %s%s", cluster, snapshot.Key(d), d.Status.Epoch, result.Message, c.ResumeHint())
 	default:
 		found.Text = whyNotFenced(c, d, cluster, name)
 	}
@@ -117,7 +117,7 @@ func whyNotFenced(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) s
 	if replicas.IsGuarded(c.Snapshot, d, cluster) {
 		return fmt.Sprintf("%s did not acknowledge the fence (%s): waiting until its guard's lease has expired", cluster, why)
 	}
-	return fmt.Sprintf("%s is not proven stopped, and the request is being retried: %s%s", cluster, why, attestHint(c, cluster))
+	return fmt.Sprintf("%s is not proven stopped, and the fence request is being retried: %s%s", cluster, why, attestHint(c, cluster))
 }
 
 // Combine combines the proof that the last target has stopped with the state of the primary before it, which

@@ -38,7 +38,7 @@ func callResult(c *runstate.Case, h *v1alpha1.PlanHook, s *v1alpha1.RunStep) (sn
 		return failed("plan %s is called in a cycle, or nested more than %d levels deep", h.Plan.Name, planning.MaxCallDepth)
 	case run == nil:
 	case c.Index().ParentOf(run) != c.Committed.Run:
-		return failed("another run is named %s", run.Name)
+		return failed("a different run already has the name %s", run.Name)
 	case run.Status.Phase == v1alpha1.RunCompleted, run.Status.Phase == v1alpha1.RunAborted && run.Status.Reason == snapshot.ReasonNothingToDo:
 		return snapshot.Result{Outcome: snapshot.Done, Message: fmt.Sprintf("run %s: %s", run.Name, run.Status.Message)}, true
 	case run.Status.Phase == v1alpha1.RunAborted:

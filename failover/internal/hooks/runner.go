@@ -110,7 +110,7 @@ func Run(x *runstate.Step, h *v1alpha1.PlanHook, name string) {
 		x.Begin(name, "", "")
 		s := snapshot.FindStep(x.Status(), name, "")
 		s.Key = snapshot.WithUID(hookID(x.Committed.Run, s), x.Committed.Run)
-		x.Wait("", fmt.Sprintf("hook %s runs (%s)", h.Name, h.At))
+		x.Wait("", fmt.Sprintf("hook %s is running (%s)", h.Name, h.At))
 		x.RecordRequest()
 		return
 	}
@@ -189,7 +189,7 @@ func ReportFailed(x *runstate.Step) {
 		h := &plan.Spec.Hooks[i]
 		if s := snapshot.FindStep(x.Status(), snapshot.StepHook+h.Name, ""); s != nil && s.State == v1alpha1.StepFailed &&
 			planning.IsFinalHook(h) && h.OnFailure != v1alpha1.HookContinue {
-			reported := fmt.Sprintf("%s; the move is done, but hook %s (%s) failed and will not be retried: %s", x.Status().Message, h.Name, h.At, s.Message)
+			reported := fmt.Sprintf("%s; the move has completed, but hook %s (%s) failed and will not be retried: %s", x.Status().Message, h.Name, h.At, s.Message)
 			x.Wait(snapshot.ReasonHookFailed, strings.TrimPrefix(reported, "; "))
 		}
 	}
@@ -218,7 +218,7 @@ func applyFailurePolicy(x *runstate.Step, h *v1alpha1.PlanHook, why string) {
 func recoveryHint(c *runstate.Case, h *v1alpha1.PlanHook, unchanged bool) string {
 	spec, hint := c.Committed.Run.Spec, ""
 	if h.Ask == nil && h.Plan == nil {
-		hint = fmt.Sprintf("; if the hook is fixed or removed in plan %s before that, the run follows the change", spec.Plan)
+		hint = fmt.Sprintf("; if you first fix or remove the hook in plan %s, the run uses that change", spec.Plan)
 	}
 	switch plan := planning.PlanOf(c.Snapshot, c.Committed.Run); {
 	case !unchanged || spec.Action != v1alpha1.ActionFailover || plan != nil && plan.Spec.Enforcement == v1alpha1.PlanMandatory:

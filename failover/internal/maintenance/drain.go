@@ -21,16 +21,17 @@ import (
 // switchovers, because an election would lengthen a write pause.
 func (x *Run) drainSteps() []task {
 	return []task{
-		{name: snapshot.StepSwitchOver, check: x.primariesLeft, continuous: true, result: "no primary is left"},
+		{name: snapshot.StepSwitchOver, check: x.primariesLeft, continuous: true, result: "no primary remains at the site"},
 		{name: snapshot.StepReplaceStandbys, after: []string{snapshot.StepSwitchOver}, check: x.standbysLeft, continuous: true,
-			result: "no write waits for a standby there"},
-		{name: snapshot.StepScaleUp, check: x.scaledUp, result: "the other clusters run the replicas of divided workloads"},
+			result: "no write depends on a synchronous standby at the site"},
+		{name: snapshot.StepScaleUp, check: x.scaledUp, result: "the other clusters run the pods of workloads that are divided across clusters"},
 		{name: snapshot.StepMoveLeader, after: []string{snapshot.StepSwitchOver}, check: x.hubNeeds, continuous: true,
-			result: "the hub's leader and majority do not depend on it"},
+			result: "the hub's leader and quorum do not depend on the site"},
 		{name: snapshot.StepDrainNames, after: []string{snapshot.StepSwitchOver, snapshot.StepScaleUp}, check: x.namesLeft,
-			result: "the DNS names resolve to other clusters"},
+			result: "the DNS records point to other clusters"},
 		{name: snapshot.StepExpireNames, after: []string{snapshot.StepDrainNames}, check: x.namesCached, result: "the TTLs of the old DNS answers have expired"},
-		{name: snapshot.StepStopWorkloads, after: []string{snapshot.StepExpireNames}, check: x.workloadsLeft, result: "divided workloads are scaled to zero there"},
+		{name: snapshot.StepStopWorkloads, after: []string{snapshot.StepExpireNames}, check: x.workloadsLeft,
+			result: "workloads that are divided across clusters are scaled to zero at the site"},
 	}
 }
 
@@ -59,7 +60,7 @@ func (x *Run) whyPrimaryStays(d *v1alpha1.Dataset, switching bool) (why, command
 	case app == nil:
 		return ", and no Application lists it, so nothing can switch it over", "kubectl -n " + d.Namespace + " get applications"
 	case x.TraitsOf(d).FromBackup:
-		return ", and moves only by the restore of a backup, which loses later writes", "tripodctl failover " + snapshot.Key(app).String()
+		return ", and can only be moved by restoring a backup, which loses the writes made after that backup", "tripodctl failover " + snapshot.Key(app).String()
 	}
 	if run := outages.ActiveRun(x.Snapshot, app); run != nil {
 		return ", and run " + run.Name + " is moving it", "tripodctl run " + run.Name
@@ -91,10 +92,10 @@ func (x *Run) standbysLeft() (found findings) {
 		case !needed && (isProtected(d) || !strict && spare == ""):
 		case spare == "" && strict:
 			found = append(found, findingOf("Dataset", d, snapshot.LowerProtection(d),
-				"has no replica that could stand in as the synchronous standby, so writes would wait. Add a replica, "+
-					"allow spec.standIn, or let writes continue on one replica"))
+				"has no replica that could temporarily replace the synchronous standby, so writes would block. Add a "+
+					"replica, allow spec.standIn, or let writes continue on one replica"))
 		case spare == "":
-			found = append(found, findingOf("Dataset", d, describeDataset(d), "still waits for its standby in %s", detection.SiteName(x.site)))
+			found = append(found, findingOf("Dataset", d, describeDataset(d), "still depends on its synchronous standby in %s", detection.SiteName(x.site)))
 		default:
 			found = append(found, findingOf("Dataset", d, describeDataset(d), "waits for %s to become its synchronous standby", spare))
 		}
@@ -149,7 +150,7 @@ func (x *Run) hubNeeds() findings {
 	}
 	switch majority := len(x.Fleet.Voters)/2 + 1; {
 	case inside && len(outside) < majority:
-		return blocker("would lose its majority: it needs %d voters, and %d outside %s are connected. Bring members back, or add some",
+		return blocker("would lose its quorum: it needs %d voting members, and only %d outside %s are connected. Restore or add hub members",
 			majority, len(outside), detection.SiteName(x.site))
 	case !leads:
 		return nil
@@ -170,7 +171,7 @@ func (x *Run) namesLeft() (found findings) {
 		if i := slices.IndexFunc(g.Status.Active, x.inside); i >= 0 {
 			found = append(found, findingOf("GlobalService", g, command, "still routes to %s", g.Status.Active[i]))
 		} else if meta.IsStatusConditionFalse(g.Status.Conditions, v1alpha1.ConditionSwitched) {
-			found = append(found, findingOf("GlobalService", g, command, "has a traffic driver that has not applied the new route"))
+			found = append(found, findingOf("GlobalService", g, command, "has a traffic driver that has not applied the new route yet"))
 		}
 	}
 	return found

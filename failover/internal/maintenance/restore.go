@@ -30,7 +30,7 @@ func (x *Run) disconnected() findings {
 	for _, cluster := range x.clusters {
 		if x.Detection.Classes[cluster] != detection.Healthy || !outages.Connected(x.Snapshot, cluster) {
 			found = append(found, v1alpha1.MaintenanceFinding{Object: "Cluster " + cluster, Command: "tripodctl run abort " + x.Committed.Run.Name,
-				Message: "is not connected and healthy: switch it on. If it will not return, abort the run"})
+				Message: "is not connected and healthy: power it on. If it will not return, abort the run"})
 		}
 	}
 	return found
@@ -88,7 +88,7 @@ func (x *Run) replicasBehind() (found findings) {
 			case m.Cluster != d.Status.Primary && !replicas.InSync(x.Snapshot, d, m):
 				found = append(found, findingOf("Dataset", d, describeDataset(d), "waits for its replica in %s to catch up", m.Cluster))
 			case m.Cluster == d.Status.Primary && len(d.Spec.Members) > 1 && !isProtected(d):
-				found = append(found, findingOf("Dataset", d, describeDataset(d), "waits for a standby to follow its primary in %s", m.Cluster))
+				found = append(found, findingOf("Dataset", d, describeDataset(d), "waits for a standby to replicate from its primary in %s", m.Cluster))
 			}
 		}
 	}

@@ -46,7 +46,7 @@ func (x awaiting) advance() {
 	}
 	if asked := runstate.ShownTarget(x.Case); why == "" && target.Cluster != asked {
 		x.Wait(snapshot.ReasonNoTarget,
-			fmt.Sprintf("approved for %s, which is no longer the target: tripodctl run abort %s, and start another run", asked, x.Committed.Run.Name))
+			fmt.Sprintf("the approval was for %s, which is no longer the target: run tripodctl run abort %s, and start another run", asked, x.Committed.Run.Name))
 		x.startWithoutApproval(moving, target, why)
 		return
 	}

@@ -91,13 +91,14 @@ func catchUp(x *runstate.Step, d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	x.Send(snapshot.StepCatchUp, snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbCatchUp,
 		Epoch: d.Status.Epoch, Primary: d.Status.Primary, PositionBytes: was.FinalBytes, Bound: runstate.PauseRemaining(x.Case)})
 	if !runstate.CaughtUp(x.Case, d, rd) {
-		x.Wait("", fmt.Sprintf("waiting for %s to hold %s of %s", rd.Target, was.FinalPosition, snapshot.Key(d)))
+		x.Wait("", fmt.Sprintf("waiting for %s to replicate up to position %s of %s", rd.Target, was.FinalPosition, snapshot.Key(d)))
 		return
 	}
 	result, _ := x.Result(snapshot.StepCatchUp, d.Name)
 	c := x.Next.Dataset(d.Name).Status.CatchUp
 	c.TargetPosition, c.TargetBytes = result.Position, result.PositionBytes
-	text := fmt.Sprintf("holds %s of %s, the source ended at %s: nothing is missing", result.Position, snapshot.Key(d), was.FinalPosition)
+	text := fmt.Sprintf("the target has reached position %s of %s, and the old primary stopped at %s: nothing is missing",
+		result.Position, snapshot.Key(d), was.FinalPosition)
 	x.Finish(snapshot.StepCatchUp, rd.Target, d.Name, text)
 	x.Note(snapshot.NoteResult, rd.Target, text, 0)
 }

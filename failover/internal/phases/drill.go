@@ -99,7 +99,7 @@ func (x drill) awaitResults() {
 		all = false
 		if class := x.Detection.Classes[rd.Target]; class == detection.Lost || class == "" {
 			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
-				fmt.Sprintf("%s, where the replica of dataset %s is drilled, is %s", rd.Target, rd.Name, snapshot.OrUnknown(class)))
+				fmt.Sprintf("cluster %s, where the drill of dataset %s runs, is %s", rd.Target, rd.Name, snapshot.OrUnknown(class)))
 			return
 		}
 		x.Send(snapshot.StepDrill, snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbDrillStart,
@@ -114,7 +114,7 @@ func (x drill) awaitResults() {
 			x.Note(snapshot.NoteResult, rd.Target, text, 0)
 		default:
 			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
-				fmt.Sprintf("the replica of dataset %s at %s could not be drilled: %s %s", rd.Name, rd.Target, result.Outcome, result.Message))
+				fmt.Sprintf("the drill of dataset %s at %s failed: %s %s", rd.Name, rd.Target, result.Outcome, result.Message))
 			return
 		}
 	}

@@ -56,7 +56,7 @@ func (x promoting) recordEarlierSteps(d *v1alpha1.Dataset, rd *v1alpha1.RunDatas
 	if !x.IsPlanned() {
 		return
 	}
-	closed, caught := "closed in order", "nothing is missing"
+	closed, caught := "shut down cleanly", "nothing is missing"
 	if c := d.Status.CatchUp; c != nil {
 		closed, caught = closed+"; its WAL or binlog ends at "+c.FinalPosition, "holds "+c.TargetPosition+": "+caught
 	}
@@ -71,7 +71,7 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	switch {
 	case catchUp != nil && !catchUp.Proven():
 		x.StartRollback(snapshot.ReasonNotClosed,
-			fmt.Sprintf("%s is not proven to hold all of dataset %s: it has replicated up to %q, and the source has ended at %q",
+			fmt.Sprintf("%s is not proven to have all writes of dataset %s: it has replicated up to %q, and the old primary stopped at %q",
 				rd.Target, snapshot.Key(d), catchUp.TargetPosition, catchUp.FinalPosition))
 		return
 	case x.Detection.Classes[rd.Target] == detection.Lost && catchUp == nil:
@@ -101,7 +101,7 @@ func (x promoting) promote(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 		x.recordPromotion(d, rd, result)
 	case catchUp == nil:
 		if why := x.StepError(snapshot.StepPromote, d.Name); why != "" { // the message remains during the next attempt
-			x.Wait("", fmt.Sprintf("%s is not the primary of %s yet, and the request is being retried: %s%s", rd.Target,
+			x.Wait("", fmt.Sprintf("%s is not the primary of %s yet, and the promotion is being retried: %s%s", rd.Target,
 				snapshot.Key(d), why, runstate.ReplacementHint(x.Case)))
 		}
 	}
@@ -181,7 +181,7 @@ func finishRoleChanges(x *runstate.Step) {
 // proofOfService describes how a promotion was proven.
 func proofOfService(result snapshot.Result) string {
 	if result.Proof != "" {
-		return fmt.Sprintf("proven without a write, in %v: %s", result.Elapsed, result.Proof)
+		return fmt.Sprintf("verified without a write, in %v: %s", result.Elapsed, result.Proof)
 	}
-	return fmt.Sprintf("proven by a write at %s, timeline %d, in %v", result.Position, result.Timeline, result.Elapsed)
+	return fmt.Sprintf("verified by a test write at %s, timeline %d, in %v", result.Position, result.Timeline, result.Elapsed)
 }

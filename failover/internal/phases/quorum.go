@@ -58,7 +58,7 @@ func (x fencing) detach(d *v1alpha1.Dataset) (ends map[string]snapshot.Result, w
 		if result, done := x.Result(step, d.Name); done && result.Outcome == snapshot.Done {
 			ends[name] = result
 		} else {
-			waits = fmt.Sprintf("waiting for %s to stop following %s%s", name, d.Status.PreviousPrimary, x.LastError(step, d.Name))
+			waits = fmt.Sprintf("waiting for %s to stop replicating from %s%s", name, d.Status.PreviousPrimary, x.LastError(step, d.Name))
 		}
 	}
 	return ends, waits

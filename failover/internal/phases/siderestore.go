@@ -27,7 +27,7 @@ func (x sideRestore) advance() {
 	b, why := sideRestoreBackup(x.Case)
 	switch by := x.AbortedBy(); {
 	case by != "" && run.Changed():
-		x.Abort(snapshot.ReasonAborted, "aborted by "+by+": what was restored so far stays, in the namespace with the label tripod.dev/restored="+run.Spec.Backup)
+		x.Abort(snapshot.ReasonAborted, "aborted by "+by+": the data restored so far is kept in the namespace with the label tripod.dev/restored="+run.Spec.Backup)
 	case by != "":
 		x.Apply(runstate.AbortedBeforeStart(x.Case))
 	case run.Changed():
@@ -38,7 +38,7 @@ func (x sideRestore) advance() {
 		x.RecordRequest()
 		x.Enter(v1alpha1.RunAwaitingApproval)
 		x.Status().Timeline.AwaitingSince = x.Timestamp()
-		x.Wait(snapshot.ReasonApproval, fmt.Sprintf("backup %s of %s is to be restored in %s, alongside the application, which keeps running",
+		x.Wait(snapshot.ReasonApproval, fmt.Sprintf("backup %s from %s will be restored in %s, alongside the application, which keeps running",
 			b.Name, b.StartedAt.UTC().Format(time.RFC3339), run.Spec.To.Cluster))
 		x.Begin(snapshot.StepApprove, "", "")
 	default:
@@ -70,7 +70,7 @@ func (x sideRestore) await(b backups.Stored) {
 		x.Enter(v1alpha1.RunDrilling)
 		x.Begin(snapshot.StepRestore, x.Committed.Run.Spec.To.Cluster, "")
 		x.Note(snapshot.NoteDecision, x.Committed.Run.Spec.To.Cluster,
-			fmt.Sprintf("restores backup %s of store %s, which has passed its check in %s", b.Name, b.Store, b.CheckedIn), 0)
+			fmt.Sprintf("the run restores backup %s from store %s, which was verified in %s", b.Name, b.Store, b.CheckedIn), 0)
 	}
 }
 
@@ -80,7 +80,7 @@ func (x sideRestore) restore(b backups.Stored) {
 	attempt := snapshot.FindStep(&run.Status, snapshot.StepRestore, "")
 	switch result, done := x.Result(snapshot.StepRestore, ""); {
 	case attempt == nil: // an older leader has started the run as an ordinary drill
-		x.Abort(snapshot.ReasonOvertaken, "nothing was restored: request it again when every hub member is upgraded")
+		x.Abort(snapshot.ReasonOvertaken, "nothing was restored: request the restore again after every hub member has been upgraded")
 	case attempt.State == v1alpha1.StepFailed:
 		x.Retry(attempt, x.Config.Retry)
 	case !done && b.Backup != nil:

@@ -40,7 +40,8 @@ func ViolatedRule(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, center stri
 	case len(active) < int(rules.MinActiveCenters):
 		return fmt.Sprintf("safety rule minActiveCenters %d of plan %s: %d centers have a healthy cluster", rules.MinActiveCenters, plan.Name, len(active))
 	case vantages < int(rules.MinVantageCenters):
-		return fmt.Sprintf("safety rule minVantageCenters %d of plan %s: hub members of %d other centers report", rules.MinVantageCenters, plan.Name, vantages)
+		return fmt.Sprintf("safety rule minVantageCenters %d of plan %s: hub members in only %d other centers are reporting",
+			rules.MinVantageCenters, plan.Name, vantages)
 	}
 	return ""
 }

@@ -46,9 +46,9 @@ func UnknownApplications(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runb
 		for _, ref := range selector.Names {
 			switch app := s.FindApplication(snapshot.ApplicationKey(ref)); {
 			case app == nil:
-				faults = append(faults, fmt.Sprintf("%s names application %s, which does not exist", where, snapshot.ApplicationKey(ref)))
+				faults = append(faults, fmt.Sprintf("%s refers to application %s, which does not exist", where, snapshot.ApplicationKey(ref)))
 			case !runbook.Applications.Selects(app):
-				faults = append(faults, fmt.Sprintf("%s names application %s, which the plan does not select", where, snapshot.Key(app)))
+				faults = append(faults, fmt.Sprintf("%s refers to application %s, which the plan does not select", where, snapshot.Key(app)))
 			}
 		}
 	})

@@ -163,7 +163,7 @@ func (x approvalRound) releaseApplications() {
 		today := *a
 		if x.assess(&today, true); today.Target != "" && today.NeedsApproval == "" {
 			*a = today
-			x.Note(snapshot.NoteDecision, a.Key(), "needs no approval any more: its target is "+a.Target, 0)
+			x.Note(snapshot.NoteDecision, a.Key(), "the application no longer needs an approval: its target is "+a.Target, 0)
 		}
 	}
 	if snapshot.FindStep(st, snapshot.StepApprove, "") != nil && !slices.ContainsFunc(st.Applications, func(a v1alpha1.RunApplication) bool {

@@ -63,13 +63,13 @@ func (x progressTracker) summary() string {
 	}
 	text := fmt.Sprintf("%d of %d applications were %s", int(p.Completed)-len(stay)-len(idle), p.Applications, done)
 	if len(idle) == int(p.Applications) {
-		return "nothing was left to move of " + snapshot.JoinFirst(idle)
+		return "nothing was left to move for " + snapshot.JoinFirst(idle)
 	}
 	if len(stay) > 0 {
-		text += "; the lost site is connected again, and keeps " + snapshot.JoinFirst(stay)
+		text += "; the lost site is connected again, so these applications stay there: " + snapshot.JoinFirst(stay)
 	}
 	if len(idle) > 0 {
-		text += "; nothing was left to move of " + snapshot.JoinFirst(idle)
+		text += "; nothing was left to move for " + snapshot.JoinFirst(idle)
 	}
 	if len(cycle) > 0 {
 		text += "; moved last because of a dependency cycle: " + snapshot.JoinFirst(cycle)

@@ -115,7 +115,8 @@ func (x *Run) preflight() {
 func (x *Run) whyNothingToDo() string {
 	spec := x.Committed.Run.Spec
 	if spec.Action == v1alpha1.ActionFailback {
-		return fmt.Sprintf("every application%s that has its primary in %s is at home: nothing was changed", ofPlan(spec.Plan), detection.SiteName(spec.From))
+		return fmt.Sprintf("every application%s that has its primary in %s is already in its home cluster: nothing was changed",
+			ofPlan(spec.Plan), detection.SiteName(spec.From))
 	}
 	return fmt.Sprintf("no application%s has a primary in %s: nothing was changed", ofPlan(spec.Plan), detection.SiteName(spec.From))
 }
@@ -216,9 +217,9 @@ func (x *Run) awaitApproval() {
 // committed.
 func (x *Run) Cover(covered map[types.NamespacedName]string) {
 	was, next := x.Committed.Run, x.Status()
-	why := "run " + was.Name + " moves it"
+	why := "run " + was.Name + " is moving it"
 	if next.Reason != "" { // the whole run waits
-		why = fmt.Sprintf("run %s, which moves it, waits (%s): tripodctl run %[1]s shows the reason", was.Name, next.Reason)
+		why = fmt.Sprintf("run %s, which is moving it, is waiting (%s): tripodctl run %[1]s shows the reason", was.Name, next.Reason)
 	}
 	if len(was.Status.Applications) == 0 {
 		runbook, _ := planning.RunbookOf(x.Snapshot, was)

@@ -62,7 +62,7 @@ func (x progressTracker) stateOf(a *v1alpha1.RunApplication) state {
 	switch phase := r.Status.Phase; {
 	case x.Index().ParentOf(r) != x.Committed.Run || r.Spec.Application.Name != a.Name || r.Spec.Application.Namespace != a.Namespace:
 		s.RunApplicationState, s.reason = v1alpha1.ApplicationFailed, snapshot.ReasonNameTaken
-		s.message = fmt.Sprintf("another run is named %s: tripodctl run retry %s uses a new name", s.run, x.Committed.Run.Name)
+		s.message = fmt.Sprintf("a different run already has the name %s: tripodctl run retry %s uses a new name", s.run, x.Committed.Run.Name)
 	case phase == v1alpha1.RunCompleted,
 		phase == v1alpha1.RunAborted && (s.reason == snapshot.ReasonNothingToDo || s.reason == snapshot.ReasonSourceBack):
 		s.RunApplicationState = v1alpha1.ApplicationCompleted
@@ -120,7 +120,7 @@ func (x progressTracker) waiting(a *v1alpha1.RunApplication, at map[string]int) 
 		return state{RunApplicationState: v1alpha1.ApplicationStuck, reason: snapshot.ReasonApproval, message: a.NeedsApproval}
 	}
 	if r := x.otherRun(a); r != nil && !x.displaces(a, r) {
-		s = state{reason: snapshot.ReasonOtherRun, message: "run " + r.Name + " is under way"}
+		s = state{reason: snapshot.ReasonOtherRun, message: "run " + r.Name + " is in progress"}
 		if x.stuck(r) {
 			s.RunApplicationState = v1alpha1.ApplicationStuck
 		}

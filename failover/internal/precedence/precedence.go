@@ -174,7 +174,8 @@ func rollbackImpossible(c *runstate.Case) *runstate.Blocker {
 		return nil
 	}
 	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost,
-		Message: "the source was lost while the run returned to it: see tripodctl run " + snapshot.FitName(run.Name+snapshot.ContinuationSuffix)}
+		Message: "the old primary's cluster was lost while the run was rolling back to it: see tripodctl run " +
+			snapshot.FitName(run.Name+snapshot.ContinuationSuffix)}
 }
 
 // PlanBlocker applies the rules to a plan run that has not created a child run yet.
@@ -248,7 +249,7 @@ func DrillBlocker(c *runstate.Case, first *v1alpha1.RecoveryRun) *runstate.Block
 // WhyDrillYields names what takes precedence over a drill, or is empty.
 func WhyDrillYields(c *runstate.Case) string {
 	if run := outages.ActiveRun(c.Snapshot, c.Committed.App); run != nil {
-		return "run " + run.Name + " moves the application"
+		return "run " + run.Name + " is moving the application"
 	}
 	for _, d := range c.Committed.Datasets {
 		if class := c.Detection.Classes[d.Status.Primary]; class == detection.Lost || class == detection.Silent {

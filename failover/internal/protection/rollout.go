@@ -33,7 +33,7 @@ func (p rollout) advance() {
 			st.Rollout = &v1alpha1.Rollout{Epoch: st.Epoch, Since: metav1.NewTime(p.Now.Truncate(time.Second))}
 		}
 		next := append(replicas.Without(outdated, st.Primary), st.Primary)[0]
-		p.rolling = fmt.Sprintf("%s must restart for %s: %s", next, replicas.PendingChange(p.Snapshot, p.committed, next), p.begin(next))
+		p.rolling = fmt.Sprintf("%s must restart to apply %s: %s", next, replicas.PendingChange(p.Snapshot, p.committed, next), p.begin(next))
 	}
 }
 
@@ -61,10 +61,12 @@ func (p rollout) begin(next string) string {
 	})
 	if p.strict() && p.awaited(next) && !substitute {
 		if replicas.Recloning(p.committed, next) {
-			return "no third replica can stand in, so writes would wait for the whole clone. To let writes continue with one replica meanwhile: " +
+			return "no third replica can temporarily replace it, so writes would block for the whole re-clone. To let writes " +
+				"continue with one replica meanwhile: " +
 				snapshot.LowerProtection(p.committed)
 		}
-		return "no third replica can stand in. Delete its pod, and writes wait until it is back; or let writes continue with one replica meanwhile: " +
+		return "no third replica can temporarily replace it. Either delete its pod, which blocks writes until it is " +
+			"back, or let writes continue with one replica meanwhile: " +
 			snapshot.LowerProtection(p.committed)
 	}
 	r.Restarting = next
@@ -86,7 +88,7 @@ func (p rollout) restart(r *v1alpha1.Rollout) {
 	_, seen := snapshot.FreshObservation(p.Snapshot, p.committed, name)
 	change := replicas.PendingChange(p.Snapshot, p.committed, name)
 	primary, serves := p.primary()
-	p.rolling = fmt.Sprintf("%s restarts for a planned change (%s)", name, waitReporter(p).describe(name))
+	p.rolling = fmt.Sprintf("%s is restarting for a planned change (%s)", name, waitReporter(p).describe(name))
 	switch {
 	case m == nil || change == "" && replicas.InSync(p.Snapshot, p.committed, *m):
 		p.next.Status.Rollout.Restarting = ""
@@ -98,7 +100,7 @@ func (p rollout) restart(r *v1alpha1.Rollout) {
 	default:
 		p.send(snapshot.Command{Cluster: name, Verb: snapshot.VerbRestart}, "restart", replicas.RestartInterval)
 		if result, ok := p.Results[p.commands[len(p.commands)-1].ID]; ok && result.Outcome != snapshot.Done {
-			p.rolling = fmt.Sprintf("%s is asked again to restart: %s", name, result.Message)
+			p.rolling = fmt.Sprintf("the restart request to %s is being retried: %s", name, result.Message)
 		}
 	}
 }

@@ -144,20 +144,21 @@ func (p *reconciler) available() (bool, string, string) {
 			phase = "Forming"
 		}
 		if st.Phase == v1alpha1.DatasetClosing {
-			return false, phase, fmt.Sprintf("a switchover has closed %s for writing: see run %s", st.Primary, st.Run)
+			return false, phase, fmt.Sprintf("a switchover has stopped writes on %s: see run %s", st.Primary, st.Run)
 		}
 		if p.refusal != "" {
 			return false, "FormationRefused",
-				fmt.Sprintf("%s cannot start as the first primary: %s; if an earlier dataset of this name was there, give this one another name",
+				fmt.Sprintf("%s cannot start as the first primary: %s; if an earlier dataset with this name existed in that cluster, "+
+					"give this dataset another name",
 					st.Primary, p.refusal)
 		}
 		if ms := snapshot.MemberStatus(p.next, st.Primary); ms != nil && ms.Waits != "" {
 			return false, phase, "writes wait for the next primary: " + waitReporter{p}.describe(st.Primary)
 		}
-		return false, phase, fmt.Sprintf("no primary serves while the dataset is %s; the next one is %q", phase, st.Primary)
+		return false, phase, fmt.Sprintf("no primary is serving while the dataset is %s; the next primary is %q", phase, st.Primary)
 	}
 	if class := p.detection.Classes[st.Primary]; class == "" {
-		return false, "PrimaryLost", fmt.Sprintf("the primary's cluster %s is not in the fleet: let it join again, or run tripodctl failover", st.Primary)
+		return false, "PrimaryLost", fmt.Sprintf("the primary's cluster %s is not in the fleet: join it to the fleet again, or run tripodctl failover", st.Primary)
 	} else if class == detection.Lost || class == detection.Silent {
 		return false, "Primary" + string(class), fmt.Sprintf("the primary's cluster %s is %s", st.Primary, class)
 	}
@@ -212,7 +213,7 @@ func (p *reconciler) protected() (bool, string, string) {
 		return true, "Asynchronous", "no sync set is declared"
 	}
 	if st := p.next.Status; st.Phase == v1alpha1.DatasetFencing || st.Phase == v1alpha1.DatasetPromoting {
-		return false, "SyncSetIncomplete", fmt.Sprintf("the role moves to %s, and no standby has joined its sync set yet", st.Primary)
+		return false, "SyncSetIncomplete", fmt.Sprintf("the primary role is moving to %s, and no standby has joined its sync set yet", st.Primary)
 	}
 	missing := waitReporter{p}.absentStandbys()
 	for _, m := range p.committed.Spec.Members {
@@ -235,16 +236,17 @@ func (p *reconciler) protected() (bool, string, string) {
 		return false, snapshot.ReasonLowered, open
 	}
 	if len(missing) > 0 {
-		return true, v1alpha1.ReasonStandIn, fmt.Sprintf("%s stands in for %s (%s), so commits wait for that round trip",
-			strings.Join(standIns, ", "), strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
+		return true, v1alpha1.ReasonStandIn,
+			fmt.Sprintf("%s temporarily replaces the synchronous standby %s (%s), so commit latency includes the round trip to the replacement",
+				strings.Join(standIns, ", "), strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
 	}
 	if q := p.next.Status.Quorum; q != nil && open == "" {
 		return true, "SyncSetComplete", "every acknowledged write is also on " + strings.Join(q.Standbys, " or ")
 	}
 	if open != "" {
-		return true, "SyncSetComplete", "every synchronous member has every write that waited for it; but " + open
+		return true, "SyncSetComplete", "every synchronous standby has every write that waited for replication; but " + open
 	}
-	return true, "SyncSetComplete", "every synchronous member has every acknowledged write"
+	return true, "SyncSetComplete", "every synchronous standby has every acknowledged write"
 }
 
 func (p *reconciler) diverged() []string {

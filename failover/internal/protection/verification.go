@@ -87,7 +87,7 @@ func (p verification) report() {
 		p.conditionAs(v1alpha1.ConditionReplicasEqual, metav1.ConditionUnknown, "NotVerified", unknown)
 		return
 	}
-	p.condition(v1alpha1.ConditionReplicasEqual, true, "Verified", "every replica had the primary's table contents in its last verification")
+	p.condition(v1alpha1.ConditionReplicasEqual, true, "Verified", "every replica matched the primary's table contents in its last verification")
 }
 
 func (p verification) remedy(r *v1alpha1.ReplicaVerification) string {

@@ -31,7 +31,7 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	assessReachable(s, app)
 	health := &healthCheck{Snapshot: s, detection: det, app: app}
 	health.checkServing(services)
-	available, reason, message := combineConditions(s, app, v1alpha1.ConditionAvailable, datasets, "every dataset has a primary that serves")
+	available, reason, message := combineConditions(s, app, v1alpha1.ConditionAvailable, datasets, "every dataset has a primary that is serving")
 	if p := health.outage(); p != nil && (available || reason == snapshot.ReasonPrimaryUnobservable) {
 		available, reason, message = false, p.Reason, p.Message
 	}
@@ -183,7 +183,8 @@ func fenceCoverageCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset) v1alpha1.Pref
 		c.Result, c.Message = v1alpha1.PreflightWarning, "no guard can stop the application: if its cluster is lost, two users must attest that it is without power"
 	} else if !replicas.IsGuarded(s, d, d.Status.Primary) {
 		c.Result = v1alpha1.PreflightFailed
-		c.Message = fmt.Sprintf("not every process that can write to %s at %s is guarded: elapsed time could not prove that it stopped", d.Name, d.Status.Primary)
+		c.Message = fmt.Sprintf("not every process that can write to %s at %s is guarded: if that cluster is lost, lease expiry cannot "+
+			"prove that writes have stopped", d.Name, d.Status.Primary)
 	}
 	return c
 }
@@ -201,11 +202,11 @@ func syncMemberCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset, m v1alpha1.Datas
 	switch {
 	case snapshot.Synchronous(d, m.Cluster):
 	case s.TraitsOf(d).FromBackup:
-		c.Result, c.Message = v1alpha1.PreflightWarning, "it would restore a backup: a recovery to it needs an approval that accepts the loss"
+		c.Result, c.Message = v1alpha1.PreflightWarning, "this cluster would restore a backup: a recovery to it needs an approval that accepts the loss"
 	case m.Link == v1alpha1.LinkAsynchronous || d.Spec.Protection == v1alpha1.Asynchronous:
-		c.Result, c.Message = v1alpha1.PreflightWarning, "an asynchronous replica: a recovery to it needs an approval that accepts the loss"
+		c.Result, c.Message = v1alpha1.PreflightWarning, "this is an asynchronous replica: a recovery to it needs an approval that accepts the loss"
 	default:
-		c.Result, c.Message = v1alpha1.PreflightFailed, "not in the sync set yet: a recovery to it could lose acknowledged writes"
+		c.Result, c.Message = v1alpha1.PreflightFailed, "this replica is not in the sync set yet: a recovery to it could lose acknowledged writes"
 	}
 	return c
 }
@@ -219,7 +220,7 @@ func lagCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) v1alpha
 	case replicas.WhyIncomplete(s, d, cluster) != "":
 		c.Result, c.Message = v1alpha1.PreflightFailed, replicas.WhyIncomplete(s, d, cluster)
 	case ms.State != v1alpha1.StateStreaming:
-		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("is %s, not Streaming", ms.State)
+		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("the replica is %s, not Streaming", ms.State)
 	}
 	return c
 }
@@ -299,7 +300,7 @@ func heldCheck(s *snapshot.Snapshot, app *v1alpha1.Application, d *v1alpha1.Data
 	} else if ms := snapshot.MemberStatus(d, cluster); ms != nil && ms.HeldSince != nil {
 		// The message omits the remaining time, which would change the status every second.
 		c.Result = v1alpha1.PreflightWarning
-		c.Message = fmt.Sprintf("%s is held after a change until it has been stable for %v", cluster, replicas.HoldTime(app))
+		c.Message = fmt.Sprintf("%s is held after a change, and is not an automatic target until it has been stable for %v", cluster, replicas.HoldTime(app))
 	}
 	return c
 }

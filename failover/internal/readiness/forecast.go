@@ -129,19 +129,21 @@ func (o forecast) classThen(c detection.Cluster) detection.Class {
 func (o forecast) confirmation() *snapshot.Refusal {
 	if n := planning.ReportingCenters(o.Snapshot, o.center); n < o.Config.VantageCenters && o.Fleet.Watching > o.Config.VantageAge {
 		return &snapshot.Refusal{Reason: snapshot.ReasonTooFewVantages, Message: fmt.Sprintf(
-			"hub members of %d other centers must confirm the loss of %s, and those of %d report: bring members back or add some, see tripodctl hub status",
+			"hub members in %d other centers must confirm the loss of %s, but members in only %d are reporting: "+
+				"restore or add hub members; see tripodctl hub status",
 			o.Config.VantageCenters, o.center, n)}
 	}
 	breaker := func(why string) *snapshot.Refusal {
 		return &snapshot.Refusal{Reason: snapshot.ReasonBreaker,
-			Message: fmt.Sprintf("%s: the loss of %s now would wait for tripodctl failover %s. See tripodctl clusters", why, o.center, snapshot.Key(o.app))}
+			Message: fmt.Sprintf("%s: if %s were lost now, an operator would have to run tripodctl failover %s. See tripodctl clusters",
+				why, o.center, snapshot.Key(o.app))}
 	}
 	if o.detection.Breaker != "" {
-		return breaker("the breaker is open")
+		return breaker("the circuit breaker is open, so automatic failover is suspended")
 	}
 	for _, l := range o.detection.Losses {
 		if l.Center != o.center && (o.Uptime-l.At < o.Config.BreakerWindow || o.detection.Classes[l.Cluster] == detection.Silent) {
-			return breaker(fmt.Sprintf("%s was lost, and for %v after that the loss of another center opens the breaker", l.Cluster, o.Config.BreakerWindow))
+			return breaker(fmt.Sprintf("%s was lost, and for %v after that the loss of another center suspends automatic failover", l.Cluster, o.Config.BreakerWindow))
 		}
 	}
 	return nil
@@ -159,7 +161,8 @@ func (o forecast) dependencies() *snapshot.Refusal {
 	for _, dep := range o.Graph().Nearest(snapshot.Key(o.app), first) {
 		if meta.IsStatusConditionFalse(o.FindApplication(dep).Status.Conditions, v1alpha1.ConditionReady) {
 			return &snapshot.Refusal{Reason: snapshot.ReasonDependencyNotReady,
-				Message: fmt.Sprintf("after the loss of %s it would wait for %s, which is not Ready: see tripodctl preflight %[2]s", o.center, dep)}
+				Message: fmt.Sprintf("after the loss of %s, the application would wait for its dependency %s, which is not Ready: see tripodctl preflight %[2]s",
+					o.center, dep)}
 		}
 	}
 	return nil

@@ -210,7 +210,7 @@ func (h *healthCheck) conclude(datasets []*v1alpha1.Dataset, run *v1alpha1.Recov
 	h.addCondition(v1alpha1.ConditionObjectivesMet, v1alpha1.HealthNoncompliant, "")
 	h.addCondition(v1alpha1.ConditionDrillOnSchedule, v1alpha1.HealthNoncompliant, "")
 	if spec := h.app.Spec; len(h.app.DatasetNames())+len(spec.Placements)+len(spec.Services) == 0 {
-		h.add(v1alpha1.HealthUnknown, "Empty", "Application", h.app.Name, "the application names no placement, dataset or service")
+		h.add(v1alpha1.HealthUnknown, "Empty", "Application", h.app.Name, "the application lists no placement, dataset or service")
 	}
 	slices.SortStableFunc(h.problems, func(a, b v1alpha1.HealthProblem) int { return cmp.Compare(a.State.Rank(), b.State.Rank()) })
 	health := &v1alpha1.ApplicationHealth{State: v1alpha1.HealthHealthy, Since: metav1.NewTime(h.Now), Recovery: recovery}

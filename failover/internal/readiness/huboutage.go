@@ -23,7 +23,7 @@ type outageRisk struct {
 
 // assessHubOutage adds a check for each guarded primary, and sets the condition SurvivesHubOutage.
 func assessHubOutage(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) {
-	worst := outageRisk{metav1.ConditionTrue, "PledgersReachable", "every primary's agent reaches the agents whose pledges it needs"}
+	worst := outageRisk{metav1.ConditionTrue, "PledgersReachable", "every primary's agent can reach the agents whose pledges keep it running during a hub outage"}
 	guarded := false
 	for _, d := range datasets {
 		if !s.Config.Pledges || !replicas.IsGuarded(s, d, d.Status.Primary) {
@@ -52,7 +52,7 @@ func assessHubOutage(s *snapshot.Snapshot, det detection.Detection, app *v1alpha
 // or errors, so that a change of those does not rewrite the status of every application.
 func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Dataset) *outageRisk {
 	stops := func(reason, why string) *outageRisk {
-		return &outageRisk{metav1.ConditionFalse, reason, "dataset " + d.Name + " would stop without the hub: " + why}
+		return &outageRisk{metav1.ConditionFalse, reason, "dataset " + d.Name + " would stop during a hub outage: " + why}
 	}
 	primary, pledgers := d.Status.Primary, replicas.Pledgers(f, d)
 	if len(pledgers) == 0 {
@@ -68,7 +68,7 @@ func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Datas
 			return stops("NoAgentAddress", "the agent of "+name+" has no address. Upgrade that agent, or set one: "+
 				"tripodctl agent-manifest "+name+" --upgrade --agent-address HOST:PORT")
 		case !probed:
-			unverified = &outageRisk{metav1.ConditionUnknown, "NotVerified", "dataset " + d.Name + " might stop without the hub: the agent of " +
+			unverified = &outageRisk{metav1.ConditionUnknown, "NotVerified", "dataset " + d.Name + " might stop during a hub outage: the agent of " +
 				primary + " has not probed the agent of " + name + " yet. If this lasts, upgrade it: tripodctl agent-manifest " + primary + " --upgrade"}
 		case !reached:
 			return stops("AgentUnreachable", "the agent of "+primary+" cannot reach the agent of "+name+". For the addresses and the error, see tripodctl clusters")

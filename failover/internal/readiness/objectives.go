@@ -30,7 +30,7 @@ func evaluateObjectives(s *snapshot.Snapshot, app *v1alpha1.Application, dataset
 	for _, d := range datasets {
 		if rpo != nil && !hasCopyWithin(s, d, int64(*rpo)) {
 			return metav1.ConditionFalse, "RPOAtRisk",
-				fmt.Sprintf("no other replica of dataset %s is within the objective of %d s: tripodctl preflight %s", d.Name, *rpo, snapshot.Key(app))
+				fmt.Sprintf("no other replica of dataset %s is within the RPO of %d s: see tripodctl preflight %s", d.Name, *rpo, snapshot.Key(app))
 		}
 	}
 	run := outages.LastMeasuredMove(s, app)
@@ -38,16 +38,17 @@ func evaluateObjectives(s *snapshot.Snapshot, app *v1alpha1.Application, dataset
 	case run == nil && rto > 0:
 		return metav1.ConditionUnknown, "NotMeasured", fmt.Sprintf("no switchover or failover has been measured yet: run tripodctl switchover %s", snapshot.Key(app))
 	case run == nil:
-		return metav1.ConditionTrue, "Met", "every dataset has a replica within the objective"
+		return metav1.ConditionTrue, "Met", "every dataset has a replica within the RPO"
 	}
 	m := run.Status.Measured
 	took := m.RTO()
 	switch {
 	case rpo != nil && run.Status.LostMoreThan(int64(*rpo)):
 		return metav1.ConditionFalse, "RPOMissed",
-			fmt.Sprintf("the objective is %d s, and the loss of the last move was %s: tripodctl report %s", *rpo, m.RPO, run.Name)
+			fmt.Sprintf("the RPO is %d s, but the data loss of the last failover or switchover was %s: see tripodctl report %s", *rpo, m.RPO, run.Name)
 	case rto > 0 && snapshot.ParseSeconds(took) > time.Duration(rto)*time.Second:
-		return metav1.ConditionFalse, "RTOMissed", fmt.Sprintf("the objective is %d s, and the last move took %s s: tripodctl report %s", rto, took, run.Name)
+		return metav1.ConditionFalse, "RTOMissed",
+			fmt.Sprintf("the RTO is %d s, but the last failover or switchover took %s s: see tripodctl report %s", rto, took, run.Name)
 	}
 	return metav1.ConditionTrue, "Met", fmt.Sprintf("run %s took %s s, with RPO %s", run.Name, took, m.RPO)
 }

@@ -39,7 +39,7 @@ func AssessPlan(s *snapshot.Snapshot, det detection.Detection, plan *v1alpha1.Re
 func planReadiness(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) (bool, string, string) {
 	for _, run := range s.Index().PlanRuns {
 		if run.Spec.Plan == plan.Name && !snapshot.Finished(run.Status.Phase) {
-			return false, "RunInProgress", fmt.Sprintf("run %s of the plan is under way: tripodctl run %[1]s shows the next steps", run.Name)
+			return false, "RunInProgress", fmt.Sprintf("run %s of the plan is in progress: tripodctl run %[1]s shows the next steps", run.Name)
 		}
 	}
 	for _, c := range plan.Status.Preflight {
@@ -64,7 +64,7 @@ func planChecks(s *snapshot.Snapshot, det detection.Detection, plan *v1alpha1.Re
 		}
 	}
 	if len(apps) == 0 && !slices.ContainsFunc(plan.Spec.Hooks, func(h v1alpha1.PlanHook) bool { return h.Plan != nil }) {
-		targetchecks.Fail(&selected, "the plan selects no application: look at spec.applications")
+		targetchecks.Fail(&selected, "the plan selects no application: check spec.applications")
 	}
 	request := targetchecks.NewCheck("Order", "")
 	if remarks := planning.SortApplications(runbook, s.Graph(), apps).Remarks; len(remarks) > 0 {
@@ -196,7 +196,7 @@ func capacityChecks(s *snapshot.Snapshot, det detection.Detection, apps []*v1alp
 		}
 		if (sum.CPU.Sign() > 0 || sum.Memory.Sign() > 0) && (free.CPU.Sign() < 0 || free.Memory.Sign() < 0) {
 			targetchecks.Fail(&c,
-				fmt.Sprintf("with everything that the plan moves there from center %s, it would lack %s: add nodes or free up capacity",
+				fmt.Sprintf("after the plan moves all applications from center %s to this cluster, it would lack %s: add nodes or free up capacity",
 					w.center, targetchecks.Shortage(free)))
 		}
 		checks = append(checks, c)

@@ -41,7 +41,7 @@ func CurrentFault(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) (sn
 	case o.Fault.Reason != "" && o.Fault.Epoch == d.Status.Epoch:
 		return o.Fault, true
 	case cluster == d.Status.Primary && o.Epoch == d.Status.Epoch && o.Crashes >= cmp.Or(failurePolicy(s, d).CrashLimit, defaultCrashLimit):
-		return snapshot.Fault{Reason: v1alpha1.FaultCrashLoop, Message: "the database crashes repeatedly; see its log", Epoch: o.Epoch}, true
+		return snapshot.Fault{Reason: v1alpha1.FaultCrashLoop, Message: "the database crashes repeatedly; see its server log", Epoch: o.Epoch}, true
 	}
 	return snapshot.Fault{}, false
 }

@@ -39,7 +39,8 @@ func WhyHeld(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alph
 			continue
 		}
 		hold := HoldTime(app)
-		return fmt.Sprintf("%s is held after a change until it has been stable for %v, which it will be in %v at the earliest", cluster, hold,
+		return fmt.Sprintf("%s is held after a change, and is not an automatic target until it has been stable for %v; the hold "+
+			"ends in %v at the earliest", cluster, hold,
 			HoldRemaining(s, ms.HeldSince, cluster, hold).Round(time.Second))
 	}
 	return ""

@@ -50,11 +50,11 @@ func WhyIncomplete(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) st
 	}
 	switch {
 	case state == v1alpha1.CopyEmpty:
-		return "has an empty volume, and no copy of dataset " + snapshot.Key(d).String()
+		return "has an empty volume, and no replica of dataset " + snapshot.Key(d).String()
 	case state == v1alpha1.CopyPartial:
-		return "holds an incomplete copy of dataset " + snapshot.Key(d).String() + " that is being re-cloned"
+		return "has an incomplete replica of dataset " + snapshot.Key(d).String() + " that is being re-cloned"
 	case state == "" && !snapshot.InSyncSet(d, cluster):
-		return "has never reported a complete copy of dataset " + snapshot.Key(d).String()
+		return "has never reported a complete replica of dataset " + snapshot.Key(d).String()
 	}
 	return ""
 }
@@ -74,7 +74,8 @@ func WhyNotFollowing(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.
 	if o.Epoch >= d.Status.Epoch && !stopped {
 		return ""
 	}
-	return fmt.Sprintf("has not followed %s, the primary of dataset %s since epoch %d, yet", d.Status.Primary, snapshot.Key(d), d.Status.Epoch)
+	return fmt.Sprintf("has not yet replicated from %s, which has been the primary of dataset %s since epoch %d",
+		d.Status.Primary, snapshot.Key(d), d.Status.Epoch)
 }
 
 // ReportInterval is the interval at which changes of position alone are written to a dataset's
@@ -90,7 +91,7 @@ func WhyPauseTooLong(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.
 	o, ok := snapshot.FreshObservation(s, d, source)
 	switch {
 	case s.TraitsOf(d).FromBackup:
-		return fmt.Sprintf("has no replica of %s that could catch up, and takes over only by tripodctl restore or failover, with a loss", snapshot.Key(d))
+		return fmt.Sprintf("has no replica of %s that could catch up, and can take over only with data loss, by tripodctl restore or failover", snapshot.Key(d))
 	case det.Classes[source] != detection.Healthy:
 		return fmt.Sprintf("cannot take over from %s, which is %s", source, snapshot.OrUnknown(det.Classes[source]))
 	case !ok || o.Role != v1alpha1.RolePrimary || o.State != v1alpha1.StateRunning || o.Epoch != d.Status.Epoch:
@@ -103,7 +104,8 @@ func WhyPauseTooLong(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.
 	}
 	for _, name := range o.Streaming {
 		if r, ok := snapshot.FreshObservation(s, d, name); ok && r.LagBytes != nil && *r.LagBytes > s.Config.SyncLagBytes {
-			return fmt.Sprintf("has to wait: %s is %d bytes behind in %s, and the source shuts down only after it has caught up", name, *r.LagBytes, snapshot.Key(d))
+			return fmt.Sprintf("has to wait: %s is %d bytes behind in %s, and the primary shuts down only after that replica has caught up",
+				name, *r.LagBytes, snapshot.Key(d))
 		}
 	}
 	return ""
@@ -115,13 +117,14 @@ func whyReplayTooSlow(s *snapshot.Snapshot, d *v1alpha1.Dataset, source snapshot
 	left := limit.Milliseconds() / 2
 	if o, ok := snapshot.FreshObservation(s, d, target); ok && o.ReplayMillis != nil {
 		if left -= *o.ReplayMillis; left < 0 {
-			return fmt.Sprintf("has to replay the WAL or binlog of %s first, which takes %s, and writes may pause for %v", snapshot.Key(d),
+			return fmt.Sprintf("has to replay the WAL or binlog of %s first, which needs %s, but writes may pause for at most %v", snapshot.Key(d),
 				snapshot.FormatMillis(*o.ReplayMillis), limit)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(source.SendMillis)) {
 		if millis := source.SendMillis[name]; millis > left {
-			return fmt.Sprintf("has to wait: %s needs %s for the WAL or binlog of %s, the source shuts down only after it has caught up, and writes may pause for %v",
+			return fmt.Sprintf("has to wait: %s needs %s to catch up on the WAL or binlog of %s, the primary shuts down only after that, "+
+				"and writes may pause for at most %v",
 				name, snapshot.FormatMillis(millis), snapshot.Key(d), limit)
 		}
 	}

@@ -62,7 +62,7 @@ func Route(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.D
 func readyCondition(det detection.Detection, g *v1alpha1.GlobalService, decided bool, answers []string) metav1.Condition {
 	unknown := ""
 	if clusters := unknownClusters(det, g); len(clusters) > 0 {
-		unknown = fmt.Sprintf("spec.endpoints names %s, which has not joined the fleet: see kubectl get clusters", clusters[0])
+		unknown = fmt.Sprintf("spec.endpoints lists %s, which has not joined the fleet: see kubectl get clusters", clusters[0])
 	}
 	switched := meta.FindStatusCondition(g.Status.Conditions, v1alpha1.ConditionSwitched)
 	switch {
@@ -70,13 +70,13 @@ func readyCondition(det detection.Detection, g *v1alpha1.GlobalService, decided 
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: "UnknownCluster", Message: unknown}
 	case len(answers) == 0:
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: "NoEndpoint",
-			Message: "the name has no address: add the cluster of status.active to spec.endpoints"}
+			Message: "the host name has no address: add the cluster in status.active to spec.endpoints"}
 	case switched != nil && switched.Status == metav1.ConditionFalse:
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: switched.Reason, Message: switched.Message}
 	case unknown != "":
-		return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the name resolves to status.answers; " + unknown}
+		return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the host name resolves to the addresses in status.answers; " + unknown}
 	}
-	return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the name resolves to status.answers"}
+	return metav1.Condition{Status: metav1.ConditionTrue, Reason: "Routed", Message: "the host name resolves to the addresses in status.answers"}
 }
 
 // unknownClusters returns the cluster of each endpoint that is not in the fleet.

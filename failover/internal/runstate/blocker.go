@@ -90,13 +90,14 @@ func NothingToMove(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 	spec, message := c.Committed.Run.Spec, ""
 	switch {
 	case spec.Backup != "":
-		message = fmt.Sprintf("%s/%s has no initialized dataset that moves by restore, which a backup could replace: nothing was changed",
+		message = fmt.Sprintf("%s/%s has no initialized dataset that is recovered from backups, so there is nothing to restore: nothing was changed",
 			spec.Application.Namespace, spec.Application.Name)
 	case spec.InsteadOf != "":
 		message = fmt.Sprintf("no dataset of %s/%s waits for the target of run %s: nothing was changed", spec.Application.Namespace,
 			spec.Application.Name, spec.InsteadOf)
 	case spec.Action == v1alpha1.ActionFailback:
-		message = fmt.Sprintf("every dataset of %s/%s is at home: nothing was changed", spec.Application.Namespace, spec.Application.Name)
+		message = fmt.Sprintf("every dataset of %s/%s already has its primary in its home cluster: nothing was changed",
+			spec.Application.Namespace, spec.Application.Name)
 	default:
 		message = fmt.Sprintf("no dataset of %s/%s has its primary in %s%s: nothing was changed",
 			spec.Application.Namespace, spec.Application.Name, spec.From.Cluster, spec.From.Center)
@@ -149,7 +150,7 @@ func Overtaken(c *Case, d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) *Blocker {
 		slices.Contains([]string{"", c.Committed.Run.Name, c.Committed.Run.Spec.InsteadOf}, d.Status.Run) {
 		return nil
 	}
-	return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("dataset %s was taken over by another role change: nothing more is done", rd.Name)}
+	return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("another role change has taken over dataset %s: this run makes no further changes", rd.Name)}
 }
 
 // DecisionOutdated ends or delays an automatic run whose epoch was never committed and whose outage no

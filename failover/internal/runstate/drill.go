@@ -27,7 +27,7 @@ func DrillTarget(c *Case) (string, string) {
 	if why == "" {
 		why = requested + ": has no replica; "
 	}
-	return "", "no standby can be drilled: " + why + "start the drill again when one streams"
+	return "", "no standby can be drilled: " + why + "start the drill again when a standby is streaming"
 }
 
 // whyNotDrillable explains why the replicas in a cluster cannot be drilled, or is empty.

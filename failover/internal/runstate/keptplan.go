@@ -50,11 +50,11 @@ func (x *Step) keepPlan() {
 	}
 	if text, err := json.Marshal(kept); err != nil || len(text) > maxPlanCopyBytes {
 		x.Note(snapshot.NoteObservation, plan.Name,
-			fmt.Sprintf("plan %s is larger than %d KiB, so the run keeps no copy and follows every change of it", plan.Name, maxPlanCopyBytes>>10), 0)
+			fmt.Sprintf("plan %s is larger than %d KiB, so the run keeps no copy of it and uses every later edit", plan.Name, maxPlanCopyBytes>>10), 0)
 		return
 	}
 	x.Status().Plan = kept
-	x.Note(snapshot.NoteObservation, plan.Name, fmt.Sprintf("the run follows generation %d of plan %s", plan.Generation, plan.Name), 0)
+	x.Note(snapshot.NoteObservation, plan.Name, fmt.Sprintf("the run uses generation %d of plan %s", plan.Generation, plan.Name), 0)
 }
 
 // RecordPlanEdits adds each change of the run's plan to the evidence.
@@ -66,7 +66,7 @@ func (x *Step) RecordPlanEdits() {
 	plan := planning.CurrentPlan(x.Snapshot, x.Committed.Run)
 	if plan == nil || plan.UID != kept.ObservedUID {
 		if kept.ObservedUID != "" {
-			x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was deleted, and the audit log names the user; the run keeps its copy", name), 0)
+			x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was deleted (the audit log shows by whom); the run keeps its copy", name), 0)
 		}
 		kept.ObservedUID, kept.ObservedGeneration = "", 0
 	}
@@ -106,7 +106,7 @@ func (x *Step) AdoptFixedHooks(runs ...*v1alpha1.RecoveryRun) {
 			if snapshot.Differ(&now, &own) {
 				own, changed = now, true
 				x.Note(snapshot.NoteDecision, old.Name,
-					fmt.Sprintf("hook %s has failed, and was then edited or removed in plan %s: the run follows that change", old.Name, x.Committed.Run.Spec.Plan), 0)
+					fmt.Sprintf("hook %s has failed, and was then edited or removed in plan %s: the run uses that change", old.Name, x.Committed.Run.Spec.Plan), 0)
 			}
 		}
 		hooks = append(hooks, own...)

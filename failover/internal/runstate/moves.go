@@ -90,7 +90,7 @@ func ChooseTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, string) 
 	if to.Cluster != "" {
 		t, why := targets.Evaluate(c.Snapshot, c.Detection, c.Committed.App, moving, to.Cluster)
 		if why != "" {
-			return targets.Target{}, fmt.Sprintf("target %s %s: the run waits for it, or abort the run and name another one", to.Cluster, why)
+			return targets.Target{}, fmt.Sprintf("target %s %s: the run waits for it; to use another target, abort the run and start a new one", to.Cluster, why)
 		}
 		if c.Committed.Run.Spec.Parent == "" { // otherwise the plan run has requested the approval
 			t.NeedsApproval = cmp.Or(t.NeedsApproval, c.ViolatedSafetyRule())
@@ -185,10 +185,11 @@ func switchoverTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, stri
 		}
 	}
 	if why != "" {
-		return targets.Target{}, fmt.Sprintf("target %s %s: the run waits, nothing is changed; to give up: tripodctl run abort %s", name, why, c.Committed.Run.Name)
+		return targets.Target{},
+			fmt.Sprintf("target %s %s: the run waits, and nothing is changed; to cancel it: tripodctl run abort %s", name, why, c.Committed.Run.Name)
 	}
 	to, _ := c.Fleet.Cluster(name)
-	t.Sync, t.Loss = true, v1alpha1.LossEstimate{Message: "none: the target is proven to hold everything before it takes over"}
+	t.Sync, t.Loss = true, v1alpha1.LossEstimate{Message: "none: the target is proven to have every write before it takes over"}
 	t.NeedsApproval = targets.NeedsApproval(c.Committed.App, t, to)
 	return t.Target, ""
 }

@@ -94,7 +94,7 @@ func awaitReplacedRun(c *Case) *Blocker {
 		return nil
 	}
 	return &Blocker{WaitInPreflight, snapshot.ReasonInsteadOf,
-		fmt.Sprintf("run %s is in %s: it can be replaced while it waits for its target's promotion. %s", old.Name, old.Status.Phase, old.BareMessage())}
+		fmt.Sprintf("run %s is in phase %s: it can be replaced only while it waits for its target's promotion. %s", old.Name, old.Status.Phase, old.BareMessage())}
 }
 
 // Inherits is true for a dataset that waits for the replaced run's target.

@@ -58,7 +58,7 @@ func (j *Journal) RevokeRole(d *v1alpha1.Dataset, target string) {
 // CloseWrites closes a dataset for writes, so that a switchover's target can catch up.
 func (j *Journal) CloseWrites(d *v1alpha1.Dataset, target string) {
 	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
-		fmt.Sprintf("%s is closed for writing at epoch %d, so that %s can take over", d.Status.Primary, d.Status.Epoch, target), 0)
+		fmt.Sprintf("writes are stopped on %s at epoch %d, so that %s can take over", d.Status.Primary, d.Status.Epoch, target), 0)
 	if d.Status.ReturnedRun == j.input.Committed.Run.Name { // an earlier run had this name
 		d.Status.ReturnedRun, d.Status.ReturnedUID = "", ""
 	}
@@ -88,6 +88,6 @@ func (j *Journal) commitBackup(d *v1alpha1.Dataset, target string) {
 		b = all[i]
 	}
 	d.Status.Restored = &v1alpha1.RestoredBackup{Name: b.Name, Cluster: b.Cluster, StartedAt: b.StartedAt, Epoch: d.Status.Epoch + 1}
-	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("epoch %d begins with backup %s of %s in store %s, which has passed its check in %s",
+	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("epoch %d begins with backup %s from %s in store %s, which was verified in %s",
 		d.Status.Epoch+1, b.Name, b.StartedAt.UTC().Format(time.RFC3339), b.Store, b.CheckedIn), 0)
 }

@@ -13,7 +13,7 @@ import (
 func (x *Step) StartRollback(reason, message string) {
 	x.Enter(v1alpha1.RunReturning)
 	x.Wait(reason, message)
-	x.Note(snapshot.NoteDecision, x.Committed.Run.Name, "returns to its source: "+reason+": "+message, 0)
+	x.Note(snapshot.NoteDecision, x.Committed.Run.Name, "the run is rolling back to the old primary: "+reason+": "+message, 0)
 	// This turn's commands for other datasets are dropped.
 	x.Commands = nil
 	for i, d := range x.Committed.Datasets {

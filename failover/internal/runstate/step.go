@@ -44,7 +44,7 @@ func (x *Step) RecordRequest() {
 		text += ", of the groups " + strings.Join(policy.Groups, ", ")
 	}
 	if len(policy.ServiceAccounts) > 0 {
-		text += "; service accounts that count: " + strings.Join(policy.ServiceAccounts, ", ")
+		text += "; service accounts that may approve: " + strings.Join(policy.ServiceAccounts, ", ")
 	}
 	x.Note(snapshot.NoteObservation, run.Name, text, 0)
 	if run.Spec.ChangeNumber != "" {

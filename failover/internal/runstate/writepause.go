@@ -123,7 +123,7 @@ func WhyRollBack(c *Case) (reason, message string) {
 		return snapshot.ReasonAborted, "aborted by " + by
 	}
 	if limit := pauseLimit(c); reason == "" && writesClosedFor(c) >= limit {
-		return snapshot.ReasonPauseLimit, fmt.Sprintf("writes were closed for %v and had not resumed: %s", limit,
+		return snapshot.ReasonPauseLimit, fmt.Sprintf("writes were paused for %v and had not resumed: %s", limit,
 			cmp.Or(c.Committed.Run.BareMessage(), "the run was "+string(c.Committed.Run.Status.Phase)))
 	}
 	return reason, message
@@ -142,7 +142,7 @@ func RollbackStarted(c *Case) *Blocker {
 		}
 		own := d.Status.Run == c.Committed.Run.Name
 		if own && (d.Status.Phase == v1alpha1.DatasetSteady || d.Status.Epoch > rd.Epoch) || snapshot.ReturnedBy(d, c.Committed.Run) {
-			return &Blocker{rollBack, snapshot.ReasonReturns, "the return to " + rd.PreviousPrimary + " has begun"}
+			return &Blocker{rollBack, snapshot.ReasonReturns, "the rollback to " + rd.PreviousPrimary + " has begun"}
 		}
 	}
 	return nil

@@ -39,20 +39,23 @@ func (a *Answers) Condition(primary string) (status metav1.ConditionStatus, reas
 	switch {
 	case a == nil:
 		return metav1.ConditionUnknown, reasonNotKnown,
-			fmt.Sprintf("%s does not report whether a write was acknowledged before the sync set had it: "+
-				"its guard or driver does not count that, or did not from the beginning of the epoch; update it", primary)
+			fmt.Sprintf("%s does not report whether a write was acknowledged before it reached the sync set: its guard or driver "+
+				"does not track this, or has not tracked it for the whole epoch; update the guard or driver", primary)
 	case a.Enforced:
-		return metav1.ConditionTrue, reasonEnforced, "no write is acknowledged, or can be read, before the sync set has it"
+		return metav1.ConditionTrue, reasonEnforced, "no write is acknowledged or visible to readers before it has reached the sync set"
 	case len(a.Lowered) > 0:
 		return metav1.ConditionFalse, ReasonLowered,
-			fmt.Sprintf("writes at %s do not wait for the sync set, by a setting for %s: reset it and have its sessions reconnect%s",
+			fmt.Sprintf("writes at %s do not wait for the sync set because of a setting for %s: reset the setting and reconnect "+
+				"the affected sessions%s",
 				primary, strings.Join(a.Lowered, ", "), a.why())
 	case a.Early > 0:
 		return metav1.ConditionFalse, reasonEarly, fmt.Sprintf(
-			"%d writes at %s were acknowledged, or could be read, before the sync set had them, because their wait was cancelled%s", a.Early, primary, a.why())
+			"%d writes at %s were acknowledged or visible to readers before they reached the sync set, because their "+
+				"wait for replication was cancelled%s", a.Early, primary, a.why())
 	}
 	return metav1.ConditionFalse, reasonNotEnforced,
-		fmt.Sprintf("a client at %s that cancels a commit, or lowers its settings, receives an acknowledgment for a write that the sync set lacks%s",
+		fmt.Sprintf("a client at %s that cancels a commit, or lowers its synchronous commit setting, receives an acknowledgment for a "+
+			"write that the sync set lacks%s",
 			primary, a.why())
 }
 

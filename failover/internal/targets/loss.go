@@ -39,7 +39,7 @@ func estimate(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) (v1alpha
 		outlives = ""
 	}
 	if outlives == "" && replicas.PrimaryFaulty(s, d) {
-		outlives = "it has a fault, and may recover before it is fenced"
+		outlives = "the primary has a fault, and may recover before it is fenced"
 	}
 	o, seen := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: target}]
 	switch {
@@ -58,14 +58,14 @@ func lossByTrail(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string, held,
 	if outlives == "" {
 		soFar := max(0, held-silent) + s.Config.Transit()
 		loss.Seconds = snapshot.CeilSeconds(soFar + s.Config.LeaseBound())
-		loss.Message = fmt.Sprintf("dataset %s: %s may lack what was acknowledged in %d s, and %d bytes when both were last observed",
+		loss.Message = fmt.Sprintf("dataset %s: %s may lack the writes acknowledged in %d s, and was %d bytes behind when both replicas were last observed",
 			snapshot.Key(d), target, loss.Seconds, loss.Bytes)
 		return loss, snapshot.CeilSeconds(soFar)
 	}
 	soFar := snapshot.CeilSeconds(held + s.Config.Transit())
 	loss.Seconds = snapshot.CeilSeconds(held + s.Config.Transit() + s.Config.LeaseBound() + s.Config.Answer)
-	loss.Message = fmt.Sprintf("dataset %s: %s may lack what was acknowledged in %d s so far, and any writes until %s is proven stopped, "+
-		"because %s; this limit holds if that takes no longer than %v; otherwise the run asks for approval again",
+	loss.Message = fmt.Sprintf("dataset %s: %s may lack the writes acknowledged in %d s so far, and any writes until %s is proven "+
+		"stopped, because %s; this estimate holds if fencing finishes within %v; otherwise the run asks for approval again",
 		snapshot.Key(d), target, soFar, d.Status.Primary, outlives, s.Config.Answer)
 	return loss, soFar
 }
@@ -156,8 +156,8 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 	named := d.Status.Primary
 	lacks, known := LagAfterUnresolved(s, d, target)
 	if !known {
-		loss := snapshot.UnboundedLoss(fmt.Sprintf("%s was named the primary of %s and may have acknowledged writes, "+
-			"and the hub leader has not observed which earlier writes %s has", named, snapshot.Key(d), target))
+		loss := snapshot.UnboundedLoss(fmt.Sprintf("%s was designated as the primary of %s and may have acknowledged writes, and the hub leader has not "+
+			"observed which earlier writes %s has", named, snapshot.Key(d), target))
 		return loss, loss.Seconds
 	}
 	stopsBy, soFar := s.Config.LeaseBound()+s.Config.Answer, lacks
@@ -165,8 +165,8 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 		stopsBy, soFar = s.Config.LeaseBound(), max(0, lacks-silent)
 	}
 	loss := v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(soFar + stopsBy), Bytes: missingBytes(s, d, target)}
-	loss.Message = fmt.Sprintf("dataset %s: %s may lack what %s, which was named the primary, acknowledged until it is proven stopped: "+
-		"%d s at most if that takes no longer than %v; otherwise the run asks for approval again",
+	loss.Message = fmt.Sprintf("dataset %s: %s may lack the writes that %s, which was designated as the primary, acknowledges until it "+
+		"is proven stopped: %d s at most if fencing finishes within %v; otherwise the run asks for approval again",
 		snapshot.Key(d), target, named, loss.Seconds, s.Config.Answer)
 	return loss, snapshot.CeilSeconds(soFar)
 }

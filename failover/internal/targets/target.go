@@ -137,9 +137,9 @@ func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster)
 	case c.differs != "":
 		return c.Cluster + " " + c.differs + ": its promotion makes that difference permanent"
 	case c.restores:
-		return c.Cluster + " would begin with a backup: what was written after it is lost"
+		return c.Cluster + " would be restored from a backup: the writes made after that backup are lost"
 	case c.unresolved != "" && c.inSet:
-		return fmt.Sprintf("%s was named the primary before %s: what it may have acknowledged may be lost", c.unresolved, c.Cluster)
+		return fmt.Sprintf("%s was designated as the primary before %s: any writes that it acknowledged may be lost", c.unresolved, c.Cluster)
 	case !c.Sync && c.absent != "":
 		return fmt.Sprintf("%s is unavailable, and may have acknowledged writes that %s lacks: they may be lost", c.absent, c.Cluster)
 	case !c.Sync:
@@ -147,7 +147,7 @@ func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster)
 	case !c.SameRegion && policy.AcrossRegions != v1alpha1.FailoverAutomatic:
 		return fmt.Sprintf("%s is in another region, %s", c.Cluster, to.Region)
 	case c.SameRegion && (policy.WithinRegion == v1alpha1.FailoverApproval || policy.WithinRegion == v1alpha1.FailoverManual):
-		return "the application's policy withinRegion asks for approval"
+		return "the application's policy withinRegion requires an approval"
 	case c.Held != "":
 		return c.Held
 	}

@@ -95,7 +95,7 @@ func TestCheck(t *testing.T) {
 		{"https://a.example.test", "north-1", "192.0.2.1", "not a DNS name"},
 		{strings.Repeat("a", 64) + ".example.test", "north-1", "192.0.2.1", "not a DNS name"},
 		{long, "north-1", "192.0.2.1", "too long for the SRV target"},
-		{"a.example.test", "north 1", "192.0.2.1", "cannot be a cluster's name"},
+		{"a.example.test", "north 1", "192.0.2.1", "is not a valid cluster name"},
 		{"a.example.test", "north-1", "lb-1.cloud.example.test", "give an IPv4 or IPv6 address"},
 		{"a.example.test", "north-1", "192.0.2.1:80", "give an IPv4 or IPv6 address"},
 		{"a.example.test", "north-1", "0.0.0.0", "no client can connect"},

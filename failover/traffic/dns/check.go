@@ -25,11 +25,12 @@ func (s *Server) Check(route traffic.Route) []string {
 	case hostFault(route.Host) != "":
 	case zone == "":
 		faults = append(faults,
-			fmt.Sprintf("spec.host %q is in none of the hub's zones (%s): choose a host in one, or add its zone to dns.zones in every member's hub.yaml",
+			fmt.Sprintf("spec.host %q is in none of the hub's zones (%s): choose a host in one of them, or add its zone to "+
+				"dns.zones in every hub member's hub.yaml",
 				route.Host, strings.Join(s.config.Zones, ", ")))
 	default:
 		if _, taken := s.nameserver(zone, name); taken {
-			faults = append(faults, fmt.Sprintf("spec.host %q is the name of a hub member as the zone's name server: choose another host", route.Host))
+			faults = append(faults, fmt.Sprintf("spec.host %q is reserved for a hub member that is a name server of the zone: choose another host", route.Host))
 		}
 	}
 	return faults
@@ -56,7 +57,7 @@ func hostFault(host string) string {
 		switch {
 		case label.MatchString(part):
 		case strings.Contains(part, "*"):
-			return fmt.Sprintf("spec.host %q has a wildcard, which the hub does not answer: declare a GlobalService for each name", host)
+			return fmt.Sprintf("spec.host %q has a wildcard, which the hub's DNS server does not support: declare a GlobalService for each host name", host)
 		case strings.ContainsFunc(part, func(r rune) bool { return r > '~' }):
 			return fmt.Sprintf("spec.host %+q is not ASCII: write an international name in its xn-- form", host)
 		default:
@@ -82,7 +83,7 @@ func addressFault(address string) string {
 func targetFault(cluster, host string) string {
 	switch {
 	case !label.MatchString(cluster):
-		return fmt.Sprintf("spec.endpoints has the cluster %q, which cannot be a cluster's name: take one from `kubectl get clusters`", cluster)
+		return fmt.Sprintf("spec.endpoints has the cluster %q, which is not a valid cluster name: use one from `kubectl get clusters`", cluster)
 	case len(cluster)+1+len(traffic.CanonicalHost(host)) > longestName:
 		return fmt.Sprintf("spec.host %q is too long for the SRV target %s.HOST within %d characters: shorten the host", host, cluster, longestName)
 	}

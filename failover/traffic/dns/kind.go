@@ -39,7 +39,7 @@ func (s Settings) validate() error {
 		wrong = append(wrong, fmt.Errorf("dns.listen is %q: use HOST:PORT", s.Listen))
 	}
 	if len(s.Zones) == 0 {
-		wrong = append(wrong, errors.New("dns.listen is set and dns.zones is empty: name the zones to answer for, or leave dns out"))
+		wrong = append(wrong, errors.New("dns.listen is set and dns.zones is empty: list the zones to serve, or remove the dns section"))
 	}
 	return errors.Join(wrong...)
 }

@@ -51,7 +51,7 @@ func (c Config) Validate() error {
 		wrong = append(wrong, fmt.Errorf("dns: listen is %q: give HOST:PORT, for instance :53", c.Listen))
 	}
 	if len(c.Zones) == 0 {
-		wrong = append(wrong, errors.New("dns: no zones: name the zones whose names lead to global services, for instance example.test"))
+		wrong = append(wrong, errors.New("dns: no zones: list the DNS zones that contain the hosts of global services, for instance example.test"))
 	}
 	for _, z := range c.Zones {
 		if _, ok := dns.IsDomainName(z); !ok || z == "" || z == "." {
@@ -59,7 +59,7 @@ func (c Config) Validate() error {
 		}
 	}
 	if len(c.Nameservers) == 0 {
-		wrong = append(wrong, errors.New("dns: no nameservers: name the hub members and their addresses"))
+		wrong = append(wrong, errors.New("dns: no nameservers: list the hub members and their addresses"))
 	}
 	for _, n := range c.Nameservers {
 		if !n.valid() {

@@ -202,7 +202,7 @@ func (f Finding) Condition() (c metav1.Condition, present bool) {
 	switch {
 	case len(f.Silent) > 0:
 		c.Status, c.Reason = metav1.ConditionFalse, "Silent"
-		c.Message = "the hub's leader cannot connect to " + strings.Join(f.Silent, ", ") + ": the name resolves to it only while no other endpoint answers"
+		c.Message = "the hub's leader cannot connect to " + strings.Join(f.Silent, ", ") + ": DNS returns such an endpoint only while no other endpoint responds"
 	case len(f.Unprobed) > 0:
 		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "NotProbed", strings.Join(f.Unprobed, "; ")
 	case f.asked && !f.Pending:

@@ -95,8 +95,8 @@ func TestSettingsAreReadStrictlyByTheirDriver(t *testing.T) {
 		`{"toy": {"prefix": "a"}}`:       `traffic driver Toy: unknown field "prefix", expected one of poolPrefix`,
 		`{"toy": {"poolPrefix": ["a"]}}`: "traffic driver Toy: poolPrefix must be a string",
 		`{"toy": "a"}`:                   "traffic driver Toy: the settings must be a mapping (FIELD: VALUE) of poolPrefix",
-		`{"toy": {}, "Toy": {}}`:         "traffic driver Toy has its settings twice: keep one of them",
-		`{"tyo": {}}`:                    `traffic has settings for "tyo", which this hub lacks: name DNS or Toy`,
+		`{"toy": {}, "Toy": {}}`:         "traffic driver Toy is configured twice: remove one of the two configurations",
+		`{"tyo": {}}`:                    `traffic has settings for "tyo", which is not a traffic driver of this hub: use DNS or Toy`,
 	} {
 		var settings map[string]json.RawMessage
 		must(t, json.Unmarshal([]byte(text), &settings))

@@ -153,7 +153,7 @@ func TestEachDriverGetsTheRoutesOfTheServicesThatNameIt(t *testing.T) {
 		b.has(b.local, "[n/both:[a] n/none:[b] n/old:[d]]")
 		b.has(b.outside, "[n/both:[a] n/one:[c]]")
 		b.says("both", "True")
-		b.says("old", `False UnknownDriver: spec.drivers has "Route53", which this hub lacks: name Local or Outside`)
+		b.says("old", `False UnknownDriver: spec.drivers has "Route53", which is not a traffic driver of this hub: use Local or Outside`)
 
 		writes := b.writes
 		b.route("both", "e", "Local")

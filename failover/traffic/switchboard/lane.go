@@ -195,7 +195,7 @@ func (l *lane) retain(ctx context.Context) bool {
 	l.mu.Unlock()
 	err := l.call(ctx, func(ctx context.Context) error { return l.Driver.Retain(ctx, services) })
 	if err != nil && ctx.Err() == nil {
-		l.board.config.Log.Warn("a traffic driver failed to forget old routes, and will be retried", "driver", l.Name, "error", err)
+		l.board.config.Log.Warn("a traffic driver failed to remove old routes, and will be retried", "driver", l.Name, "error", err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -103,7 +103,7 @@ func (r *reporter) switched(g *v1alpha1.GlobalService) (c metav1.Condition, know
 	}
 	if owner := r.owner(g); owner != "" {
 		return notSwitched("HostTaken",
-			fmt.Sprintf("the older GlobalService %s has the host %s: delete one of the two, or change its spec.host", owner, g.Spec.Host)), true
+			fmt.Sprintf("the older GlobalService %s already uses the host %s: delete one of the two, or change its spec.host", owner, g.Spec.Host)), true
 	}
 	var failed, slow, off []string
 	route, waiting := traffic.RouteOf(g), false

@@ -175,7 +175,7 @@ func TestS44EveryStateHasAWayOn(t *testing.T) {
 		"{name: placed, at: BeforeRun, scale: {in: Active, name: ledger-api, replicas: 9}, onFailure: Continue}", broken.hook("BeforeRun", v1alpha1.HookPause))
 	said := f.shell(t, 3, "tripodctl switchover pay/ledger --plan "+plan)
 	run := strings.Fields(said)[1]
-	says(t, said, "2 of 2 replicas are available", "would set them back", "tripodctl run resume "+run)
+	says(t, said, "2 of 2 replicas are available", "would revert the change", "tripodctl run resume "+run)
 	says(t, f.shell(t, 1, "tripodctl approve "+run+bob), "has no open question", "tripodctl run resume "+run)
 	f.shell(t, 0, "tripodctl run resume "+run)
 	broken.awaitCalls(t, f, 2)

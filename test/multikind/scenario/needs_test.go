@@ -113,10 +113,10 @@ func TestS23TheTargetLacksSomething(t *testing.T) {
 	running := f.podsOf(t, standby, "pay")
 	f.wants(t, primary, standby)
 	err := f.awaitFailed(t, standby, map[string]string{
-		"StorageClass": "storage class s23-fast, which placement s23 names, does not exist",
-		"CustomKinds":  "kind Cache.s23.example.test, which placement s23 names, does not exist",
-		"Images":       "tripod.dev/s23:missing, which placement s23-web names",
-		"Capacity":     "it would lack",
+		"StorageClass": "storage class s23-fast, which placement s23 refers to, does not exist",
+		"CustomKinds":  "kind Cache.s23.example.test, which placement s23 refers to, does not exist",
+		"Images":       "tripod.dev/s23:missing, which placement s23-web uses",
+		"Capacity":     "this cluster would lack",
 	})
 	if err != nil {
 		t.Error(err)

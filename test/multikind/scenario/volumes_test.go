@@ -64,7 +64,7 @@ func TestS51AVolumesCenterLosesPowerAndReturns(t *testing.T) {
 	f.inject(t, fault.Fault{Kind: fault.Cont, Process: center.Storage, Center: scribeAway})
 
 	run, shown := s.acceptLoss()
-	f.comesTo(t, run, v1alpha1.RunPaused, "nothing proves that it has stopped")
+	f.comesTo(t, run, v1alpha1.RunPaused, "cannot prove that the old primary has stopped")
 	var sworn int64
 	for _, person := range s.people {
 		sworn = traffic.Monotonic()
@@ -149,7 +149,7 @@ func (s *scribe) keepsAside(lost []written) {
 		return !stateIs(d, scribeHome, v1alpha1.StateDiverged) || !meta.IsStatusConditionTrue(d.Status.Conditions, "Diverged")
 	})
 	s.t.Log(memberOf(d, scribeHome).Message)
-	says(s.t, memberOf(d, scribeHome).Message, " bytes after the synchronisation of ", "split-brain")
+	says(s.t, memberOf(d, scribeHome).Message, " bytes after the synchronization at ", "split-brain")
 	s.approveDiscard(d)
 	s.inStep(scribeAway)
 	kept := s.restored(scribeHome,
