@@ -171,6 +171,7 @@ verify: lint ## Check formatting, lint, and that generated code is current
 	cd test/multikind/coredns && $(GO) mod tidy -diff
 	cd test/multikind/storage/sidecars && $(GO) mod tidy -diff
 	$(MAKE) generate
+	$(GO) test ./test/manual -count 1 -run Wording
 	cd $(WEB) && npm run --silent check
 	@test -z "$$(git status --porcelain -- $(GENERATED))" || { git status --short -- $(GENERATED); echo 'generated code is stale: commit the result of `make generate`'; exit 1; }
 

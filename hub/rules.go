@@ -11,7 +11,7 @@ import (
 	"tripod.dev/tripod/hub/access"
 )
 
-// openRules makes the rules of docs/access.md. The API server asks them from its first request on.
+// openRules makes the rules of docs/permissions.md. The API server asks them from its first request on.
 func (m *Member) openRules(context.Context) error {
 	api, err := dynamic.NewForConfig(m.apiserver.Loopback())
 	if err != nil {

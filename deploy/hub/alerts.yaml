@@ -95,14 +95,14 @@ groups:
     annotations:
       summary: A database of {{ $labels.namespace }}/{{ $labels.application }} would stop accepting writes if the hub lost its majority.
       description: Run tripodctl apps to see the cause and the command that fixes it.
-      runbook: docs/operations.md#when-the-hub-is-gone
+      runbook: docs/networking.md#when-the-hub-is-gone
   - alert: TripodHubLinkRelayed
     expr: max by (instance) (tripod_store_relayed_peers) > 0
     for: 5m
     labels: {severity: warning}
     annotations:
       summary: Hub member {{ $labels.instance }} reaches another member only through a relay, so losing the relay would stop the hub.
-      runbook: docs/hub-at-night.md#two-members-cannot-reach-each-other
+      runbook: docs/hub-runbook.md#two-members-cannot-reach-each-other
   - alert: TripodPlanNotReady
     expr: max by (plan) (tripod_plan_ready) == 0
     for: 5m
@@ -179,13 +179,13 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: The hub's store uses {{ $value | humanizePercentage }} of its quota.
-      runbook: docs/hub-at-night.md
+      runbook: docs/hub-runbook.md
   - alert: TripodHubHasNoSpace
     expr: tripod_store_no_space == 1
     labels: {severity: critical}
     annotations:
       summary: Hub member {{ $labels.instance }} rejects writes that need more space, because its quota is exceeded or its disk is full.
-      runbook: docs/hub-at-night.md
+      runbook: docs/hub-runbook.md
   - alert: TripodAuditRecordsLost
     expr: increase(tripod_audit_failures_total[10m]) > 0
     labels: {severity: critical}

@@ -14,7 +14,7 @@ import (
 )
 
 const usage = `usage: release -version VERSION COMMAND
-  images OUT FOLDER...  OCI archives of the programs in the folders, one folder an architecture
+  images OUT DIR...     write OCI archives of the binaries, from one directory for each architecture
   sbom PROGRAM...       print a CycloneDX list of the modules in the programs
   base                  print the objects of the agent's kustomize base
   module SOURCE         print the Go module's zip`

@@ -1,4 +1,4 @@
-// Package access implements the rules of docs/access.md that RBAC cannot express. The hub acts in clusters
+// Package access implements the rules of docs/permissions.md that RBAC cannot express. The hub acts in clusters
 // with its agents' permissions, so it admits an object that makes it act only if the author has the
 // permissions for every consequence.
 //

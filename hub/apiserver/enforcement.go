@@ -30,7 +30,7 @@ import (
 )
 
 // A hub that an older version has made keeps its wider roles until a person enforces the rules
-// of docs/access.md. Upstream's reconciliation of roles only ever adds.
+// of docs/permissions.md. Upstream's reconciliation of roles only ever adds.
 
 const labelAggregateToEdit = "rbac.authorization.k8s.io/aggregate-to-edit"
 

@@ -43,7 +43,7 @@ const rightsOfPeople = `
   subjects: [{apiGroup: rbac.authorization.k8s.io, kind: User, name: pat}]}
 `
 
-// testRights tries to give clusters rights from the hub, each time with one thing
+// testRights tries to grant permissions in clusters from the hub, each time with one thing
 // missing.
 func testRights(t *testing.T, h *hub) {
 	ctx := context.Background()
@@ -125,13 +125,13 @@ func bound(role string) string {
 
 // rightsCases go one after the other. With a patch, object is KIND/NAME.
 var rightsCases = []struct{ name, who, object, patch, refused string }{
-	{"no verb place, not even without rules", "eve", "{" + roleHead + "name: sre-nodes}, rules: []}", "", "may not give clusters rights"},
+	{"no verb place, not even without rules", "eve", "{" + roleHead + "name: sre-nodes}, rules: []}", "", "may not grant permissions in clusters"},
 	{"rights that the person does not hold", "pat", "{" + roleHead + "name: sre-nodes}, rules: [{apiGroups: [''], resources: [secrets], verbs: [get]}]}",
 		"", "not currently held"},
-	{"a name that is not the person's to place", "pat", "{" + roleHead + "name: other}, " + getNodes + "}", "", "may not give clusters rights"},
+	{"a name that is not the person's to place", "pat", "{" + roleHead + "name: other}, " + getNodes + "}", "", "may not grant permissions in clusters"},
 	{"what the person holds and may place", "pat", "{" + roleHead + "name: sre-nodes}, " + getNodes + "}", "", ""},
 	{"more rules later", "pat", "ClusterRole/sre-nodes", `{"rules":[{"apiGroups":["*"],"resources":["*"],"verbs":["*"]}]}`, "not currently held"},
-	{"rules of another's placed role, even fewer", "eve", "ClusterRole/sre-nodes", `{"rules":[]}`, "may not give clusters rights"},
+	{"rules of another's placed role, even fewer", "eve", "ClusterRole/sre-nodes", `{"rules":[]}`, "may not grant permissions in clusters"},
 	{"a binding of a role that only the cluster knows", "pat", "{" + bindingHead + "name: sre-more}, " + bound("t-nodes") + "}",
 		"", "binds ClusterRole t-nodes, which is not"},
 	{"a binding of a role that nobody knows", "root", "{" + bindingHead + "name: sre-more}, " + bound("mystery") + "}",
@@ -148,14 +148,14 @@ var rightsCases = []struct{ name, who, object, patch, refused string }{
 		"name: more}, " + getNodes + "}", "", "to the cluster's agent"},
 
 	{"a placement without verb place", "eve", "{" + placeHead + "{name: access, namespace: tripod-system}, " + selectNodes + "}",
-		"", "may not give clusters rights"},
+		"", "may not grant permissions in clusters"},
 	{"a placement of whatever has a label", "root", "{" + placeHead + "{name: all, namespace: tripod-system}, spec: " +
 		"{resources: [{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, labelSelector: {matchLabels: {a: b}}}]}}", "", "selected by name"},
 	{"a placement of the hub's own role", "root", "{" + placeHead + "{name: all, namespace: tripod-system}, spec: " +
 		"{resources: [{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, name: cluster-admin}]}}", "", "belongs to Kubernetes or to Tripod"},
 	{"a placement of what the person may place", "pat", "{" + placeHead + "{name: access, namespace: tripod-system}, " + selectNodes + "}", "", ""},
 	{"a label on another's placement", "eve", "Placement/access", `{"metadata":{"labels":{"a":"b"}}}`, ""},
-	{"more clusters for another's placement", "eve", "Placement/access", `{"spec":{"clusters":{"names":["north-1"]}}}`, "may not give clusters rights"},
+	{"more clusters for another's placement", "eve", "Placement/access", `{"spec":{"clusters":{"names":["north-1"]}}}`, "may not grant permissions in clusters"},
 	{"the mark taken away", "eve", "ClusterRole/sre-nodes", `{"metadata":{"labels":{"tripod.dev/place":null}}}`, "not currently held"},
 	{"the mark put on again", "pat", "ClusterRole/sre-nodes", `{"metadata":{"labels":{"tripod.dev/place":"true"}}}`, ""},
 

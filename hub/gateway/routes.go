@@ -49,7 +49,7 @@ type Config struct {
 	// Reach limits the addresses of clusters in mode Direct.
 	Reach reach.Limits
 	// AccountsKeepNames says whether the hub's service accounts arrive as the clusters' own, as
-	// they do until an upgraded hub enforces the rules of docs/access.md. Optional.
+	// they do until an upgraded hub enforces the rules of docs/permissions.md. Optional.
 	AccountsKeepNames func() bool
 	// DialTimeout bounds how long a request waits for a connection; 5 s.
 	DialTimeout time.Duration

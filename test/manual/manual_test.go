@@ -43,6 +43,15 @@ func TestLinksLeadSomewhere(t *testing.T) {
 			}
 		}
 	}
+	alerts, err := os.ReadFile(root + "/deploy/hub/alerts.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, l := range regexp.MustCompile(`runbook: (docs/[^#\s]+)(#\S+)?`).FindAllStringSubmatch(string(alerts), -1) {
+		if page := filepath.Join(root, l[1]); pages[page] == "" || l[2] != "" && !anchors[page+l[2]] {
+			t.Errorf("the alerts' %s leads nowhere", l[0])
+		}
+	}
 }
 
 func TestMakeHasTheTargetsThatPagesName(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 func main() {
 	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: dashboards FOLDER")
+		fmt.Fprintln(os.Stderr, "usage: dashboards DIRECTORY")
 		os.Exit(1)
 	}
 	for _, b := range boards {

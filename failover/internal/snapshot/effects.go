@@ -36,7 +36,7 @@ type HookCall struct {
 	Application v1alpha1.ApplicationReference
 	Attempt     int32
 	Bound       time.Duration
-	// Judged is true if the plan was written under the rules of docs/access.md, which then apply to the
+	// Judged is true if the plan was written under the rules of docs/permissions.md, which then apply to the
 	// call. Unselected is true if the plan does not select Application.
 	Judged, Unselected bool
 }

@@ -1,4 +1,4 @@
-// Package accessreview has the answers of the hub's routes below /access (docs/access.md).
+// Package accessreview has the answers of the hub's routes below /access (docs/permissions.md).
 package accessreview
 
 import (

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Annotations, labels and RBAC verbs of the access rules in docs/access.md.
+// Annotations, labels and RBAC verbs of the access rules in docs/permissions.md.
 const (
 	// AnnotationAccess on the hub's kube-system namespace is set to AccessEnforced to reject requests that violate the
 	// access rules. Without that value, as on a hub created by an older version, a violation only causes a warning.

@@ -153,7 +153,7 @@ func (c *rightsCheck) mayPlace(ctx context.Context, a admission.Attributes, reso
 		return admission.NewForbidden(a,
 			fmt.Errorf("%s %q belongs to Kubernetes or to Tripod in every cluster and is not placed: choose another name", resource.Resource, name))
 	}
-	return c.allow(ctx, a, v1alpha1.VerbPlace, resource, name, "give clusters rights")
+	return c.allow(ctx, a, v1alpha1.VerbPlace, resource, name, "grant permissions in clusters")
 }
 
 // allow refuses who has not the verb; what says what they may then not do.

@@ -22,7 +22,7 @@ func newAccessEnforceCommand(conn *hubconn.Connection) *cobra.Command {
 
 First upgrade every hub member and agent, and check "tripodctl access review". After this
 command, the hub rejects changes that violate the rules, Tripod's roles have the permissions
-listed in docs/access.md, and the hub's service accounts appear in clusters under separate
+listed in docs/permissions.md, and the hub's service accounts appear in clusters under separate
 names. Running workloads are not affected. A new hub enforces the rules from its first start.`,
 		Example: `  tripodctl access enforce
   tripodctl access enforce --undo`,

@@ -3262,7 +3262,7 @@ type DesiredObject struct {
 	Revision  int64  `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
 	// namespace_uid is that of the object's namespace in the hub. Absent in older programs.
 	NamespaceUid string `protobuf:"bytes,5,opt,name=namespace_uid,json=namespaceUid,proto3" json:"namespace_uid,omitempty"`
-	// judged is true when the placement was written under the rules of docs/access.md. Such
+	// judged is true when the placement was written under the rules of docs/permissions.md. Such
 	// an object goes only into a namespace that is lent to namespace_uid, and binds no role
 	// that is the cluster's own.
 	Judged bool `protobuf:"varint,6,opt,name=judged,proto3" json:"judged,omitempty"`

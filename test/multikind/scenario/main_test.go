@@ -32,7 +32,7 @@ var shared struct {
 // Without -run a slice of the scenarios is played, with -all every one.
 var (
 	all     = flag.Bool("all", false, "play every scenario, not only those of `make test`")
-	results = flag.String("results", "", "`folder` for result.json; the table in docs/scenarios.md is written, too")
+	results = flag.String("results", "", "`directory` for result.json; docs/data/scenarios.csv is updated, too")
 )
 
 // labName is the lab's name: `scenario`, or what TRIPOD_LAB_NAME says, so that

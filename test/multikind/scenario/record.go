@@ -90,19 +90,18 @@ func (r *Recorder) Add(o Outcome) error {
 	return nil
 }
 
-// Document writes the table of all scenarios into the page at path, between its
-// marks. Tests that were not played this time keep the figures that the page had.
+// Document updates the results file at path. Tests that did not run keep their earlier figures.
 func (r *Recorder) Document(path string) error {
 	page, err := os.ReadFile(path)
 	if err != nil {
-		return fmt.Errorf("read the page of the scenarios: %w", err)
+		return fmt.Errorf("read the scenarios' results: %w", err)
 	}
 	after, err := document(string(page), r.outcomes)
 	if err != nil {
 		return fmt.Errorf("write the table of %s: %w", path, err)
 	}
 	if err := os.WriteFile(path, []byte(after), 0o644); err != nil {
-		return fmt.Errorf("write the page of the scenarios: %w", err)
+		return fmt.Errorf("write the scenarios' results: %w", err)
 	}
 	return nil
 }
