@@ -51,9 +51,10 @@ type Sender struct {
 // New makes a Sender.
 func New(cfg Config) (*Sender, error) {
 	s := &Sender{cfg: cfg,
-		pending: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_notices_pending", Help: "Notices that an address has not taken yet."},
+		pending: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_notices_pending", Help: "Notifications that a webhook has not accepted yet."},
 			[]string{"address"}),
-		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_notice_attempts_total", Help: "Notices that were sent, by whether they were taken."},
+		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_notice_attempts_total",
+			Help: "Delivery attempts, by whether the webhook accepted the notification."},
 			[]string{"address", "taken"})}
 	return s, errors.Join(cfg.Registerer.Register(s.pending), cfg.Registerer.Register(s.attempts))
 }

@@ -17,7 +17,7 @@ func newMetrics(registerer prometheus.Registerer) *metrics {
 			Name: "tripod_dns_queries_total", Help: "DNS queries answered, by type and response code.",
 		}, []string{"type", "rcode"}),
 		switches: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "tripod_dns_switches_total", Help: "Routes taken from global services, by result: applied or refused.",
+			Name: "tripod_dns_switches_total", Help: "Route changes from GlobalServices, by result: applied or refused.",
 		}, []string{"result"}),
 		hosts: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "tripod_dns_hosts", Help: "Host names answered.",
