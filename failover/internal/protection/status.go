@@ -16,6 +16,7 @@ import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
+// reasonWritesAwaitStandby means that commits wait for a synchronous standby that does not acknowledge.
 const reasonWritesAwaitStandby = "WritesAwaitStandby"
 
 // members reports the latest observation of each replica. Values that change constantly (position, lag,
