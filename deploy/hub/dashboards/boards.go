@@ -63,7 +63,8 @@ var clusters = board{"Clusters", []number{
 	{title: "Connected hub members", query: "count by (cluster) (tripod_session_live > 0)", unit: count, legend: "{{cluster}}"},
 	{title: "Lease grants", query: rate("tripod_session_grants_total", "cluster"), unit: perSec, legend: "{{cluster}}"},
 	{title: "Ready nodes", query: `max by (cluster) (tripod_cluster_nodes{ready="true"})`, unit: count, legend: "{{cluster}}"},
-	{title: "Requested share of allocatable resources", query: "max by (cluster, resource) (tripod_cluster_requested_ratio)", unit: share, legend: "{{cluster}} {{resource}}"},
+	{title: "Requested share of allocatable resources", query: "max by (cluster, resource) (tripod_cluster_requested_ratio)",
+		unit: share, legend: "{{cluster}} {{resource}}"},
 	{title: "Gateway requests in flight", query: "sum by (cluster) (tripod_gateway_requests_in_flight)", unit: count, legend: "{{cluster}}"},
 	{title: "Recent cluster losses (circuit breaker input)", query: "max by (center) (tripod_failover_recent_losses)", unit: count, legend: "{{center}}"},
 }}

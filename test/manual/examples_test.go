@@ -1,4 +1,4 @@
-package crds
+package manual
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ import (
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"tripod.dev/tripod/test/manual"
+	"tripod.dev/tripod/hub/api/crds"
 )
 
 // yamlExample matches a YAML block, or a manifest in a shell's here-document.
@@ -27,7 +27,7 @@ var yamlExample = regexp.MustCompile("(?s)```yaml\n(.*?)```|<< ?'?[A-Z]+'?[^\n]*
 
 func TestEveryYAMLExampleOfTheManualIsValid(t *testing.T) {
 	schemas, objects := schemasByKind(t), 0
-	for path, page := range manual.Pages(t, "../../..") {
+	for path, page := range Pages(t, root) {
 		for _, example := range yamlExample.FindAllStringSubmatch(page, -1) {
 			for document := range strings.SplitSeq(example[1]+example[2], "\n---\n") {
 				objects++
@@ -58,7 +58,7 @@ func TestInvalidExamplesAreRejected(t *testing.T) {
 }
 
 func schemasByKind(t *testing.T) map[string]*apiextensions.JSONSchemaProps {
-	all, err := All()
+	all, err := crds.All()
 	if err != nil {
 		t.Fatal(err)
 	}
