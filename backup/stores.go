@@ -96,8 +96,9 @@ func (t turn) judgeFresh() {
 	case last == nil:
 		t.condition(v1alpha1.ConditionFresh, "NoGoodBackup", "no backup outside the application's center has passed its check and can be read: "+see)
 	case t.Now.Sub(last.Time) > t.spec.MaxAge():
-		t.condition(v1alpha1.ConditionFresh, "TooOld", fmt.Sprintf("the newest good backup outside the application's center was taken at %s, more than %v ago: %s",
-			last.UTC().Format(time.RFC3339), t.spec.MaxAge(), see))
+		t.condition(v1alpha1.ConditionFresh, "TooOld",
+			fmt.Sprintf("the newest verified backup that is stored outside the application's data center was taken at %s, more than %v ago: %s",
+				last.UTC().Format(time.RFC3339), t.spec.MaxAge(), see))
 	default:
 		t.condition(v1alpha1.ConditionFresh, "", "the newest good backup outside the application's center was taken at "+last.UTC().Format(time.RFC3339))
 	}

@@ -136,7 +136,7 @@ func (r request) judgeGuard(peer Peer) (grant, error) {
 			SignerGuard, r.csr.Subject.CommonName, Guard("CLUSTER", "NAMESPACE", "DATASET"))
 	}
 	if r.user != Agent(peer.Cluster) || !slices.Contains(r.groups, OrganisationAgents) {
-		return grant{}, fmt.Errorf("%q may not ask for a certificate of a guard in cluster %q: only that cluster's agent may", r.user, peer.Cluster)
+		return grant{}, fmt.Errorf("%q may not request a certificate for a database guard in cluster %q: only that cluster's agent may", r.user, peer.Cluster)
 	}
 	if len(r.csr.DNSNames) > 0 {
 		return grant{}, fmt.Errorf("a guard's certificate has no DNS names, asked for %q", r.csr.DNSNames)

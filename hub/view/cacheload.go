@@ -79,7 +79,7 @@ func (l *loading) read(ctx context.Context, path string) error {
 	defer func() { _ = file.Close() }() // it was read only
 	start := make([]byte, len(cacheMagic)+2)
 	if _, err := io.ReadFull(file, start); err != nil || !strings.HasPrefix(string(start), cacheMagic) {
-		return errors.New("it is damaged, or of another release")
+		return errors.New("the cache file is damaged, or another version of Tripod wrote it")
 	}
 	wrapped := make([]byte, binary.BigEndian.Uint16(start[len(cacheMagic):]))
 	if _, err := io.ReadFull(file, wrapped); err != nil {

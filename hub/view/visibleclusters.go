@@ -118,5 +118,5 @@ func (h *Handler) leftOut(q *query) string {
 		return ""
 	}
 	return fmt.Sprintf(
-		"clusters omitted: %d. Without the verb get on a Cluster, you can see only the namespaces that it has opted in to the hub, one at a time", hidden)
+		"clusters omitted: %d. You lack the permission to get those Clusters, so specify one namespace that is opted in to the hub", hidden)
 }

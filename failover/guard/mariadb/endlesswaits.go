@@ -58,7 +58,8 @@ func (w *cloneWatch) restartIfBlocked(ctx context.Context, d *daemon) error {
 	case silent == nil || silent["query_id"] != w.query:
 		w.query, w.since = silent["query_id"], time.Now()
 	case time.Since(w.since) >= blockedFor:
-		slog.Warn("primary restarts because a commit that waits for the standby blocks that standby's clone", "standby", silent["cluster"], "blocked", silent["info"])
+		slog.Warn("restarting the primary to end a deadlock: a commit waits for the standby, and the standby's cloning waits for that commit",
+			"standby", silent["cluster"], "blocked", silent["info"])
 		d.child.Signal(syscall.SIGKILL)
 	}
 	return err

@@ -213,7 +213,7 @@ func (x *Run) conclude() {
 		return
 	}
 	if p.Applications == 0 && !hooks.CalledPlanCompleted(x.Case) {
-		x.Abort(snapshot.ReasonNothingToDo, x.tracker.summary()+", and none of their runs completed: see the run's steps for the reasons")
+		x.Abort(snapshot.ReasonNothingToDo, x.tracker.summary()+"; no application's run completed: see the run's steps for the reasons")
 		return
 	}
 	x.Complete()

@@ -63,7 +63,7 @@ func ReplacementBlocker(c *Case) *Blocker {
 		return &Blocker{Action: Suspend}
 	case next != nil:
 		return &Blocker{pause, snapshot.ReasonReplaced,
-			fmt.Sprintf("run %s was requested instead: to continue this one, use tripodctl run abort %s", next.Name, next.Name)}
+			fmt.Sprintf("run %s was requested instead of this run: to continue this run, abort the other with tripodctl run abort %s", next.Name, next.Name)}
 	case resting && st.Phase == v1alpha1.RunPaused:
 		return &Blocker{Action: resume, Message: "the run that was requested instead has ended and has changed nothing"}
 	}

@@ -151,7 +151,7 @@ func (c *rightsCheck) validatePlacement(ctx context.Context, a admission.Attribu
 func (c *rightsCheck) mayPlace(ctx context.Context, a admission.Attributes, resource schema.GroupVersionResource, name string) error {
 	if v1alpha1.ReservedRights(name) {
 		return admission.NewForbidden(a,
-			fmt.Errorf("%s %q belongs to Kubernetes or to Tripod in every cluster and is not placed: choose another name", resource.Resource, name))
+			fmt.Errorf("%s %q belongs to Kubernetes or to Tripod in every cluster, so the name is reserved: choose another name", resource.Resource, name))
 	}
 	return c.allow(ctx, a, v1alpha1.VerbPlace, resource, name, "grant permissions in clusters")
 }

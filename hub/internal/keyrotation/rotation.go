@@ -124,7 +124,7 @@ func (r *Rotation) everywhere(ctx context.Context, ring encryption.Ring, give fu
 		}
 		if err != nil {
 			return status.Errorf(codes.FailedPrecondition,
-				"member %s does not have the keys, and a key is not used until all members have it: %s; the command can be repeated",
+				"hub member %s did not receive the encryption keys: %s; a new key is used only when all members have it, so fix that member and repeat the command",
 				info.Name, status.Convert(err).Message())
 		}
 	}

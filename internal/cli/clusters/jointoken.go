@@ -30,7 +30,7 @@ type joinRequest struct {
 
 func (j *joinRequest) flags(f *pflag.FlagSet) {
 	f.StringVar(&j.region, "region", "", "region of the cluster (needed when the hub does not know the cluster yet)")
-	f.StringVar(&j.center, "center", "", "center of the cluster (needed when the hub does not know the cluster yet)")
+	f.StringVar(&j.center, "center", "", "data center in which the cluster runs (required for a new cluster)")
 	f.StringVar(&j.address, "agent-address", "",
 		"HOST:PORT where the agents of other clusters reach this cluster's agent; default: discovered from its Service and the nodes")
 	f.DurationVar(&j.ttl, "ttl", time.Hour, "how long the token is valid")

@@ -161,7 +161,7 @@ func locationFlags(c *cobra.Command, request *hubv1.AddMemberRequest) {
 func newPromoteCommand(conn *hubconn.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use:     "promote MEMBER",
-		Short:   "Make a hub member that has caught up a voter now",
+		Short:   "Promote a non-voting hub member to a voter, once it has caught up",
 		Example: "  tripodctl hub promote hub-d",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

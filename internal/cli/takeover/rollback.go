@@ -68,7 +68,7 @@ func (t *Takeover) rollbackSteps() *procedure.Steps {
 	s := &procedure.Steps{}
 	s.Add(t.deleteDataset, "delete Dataset %s, unless it has come into service", t.Set)
 	if t.guarded != nil {
-		s.Add(t.restoreStatefulSet, "restore the original StatefulSet %s in %s, and the data directory if the guard has moved it", t.Set.Name, t.Cluster)
+		s.Add(t.restoreStatefulSet, "restore the original StatefulSet %s in %s, and move the data directory back to its original path", t.Set.Name, t.Cluster)
 		s.Add(t.awaitOriginal, "wait until pod %s serves the database", t.pod().Name)
 	}
 	s.Add(t.deleteHubObjects, "delete the takeover's objects from the hub and the clusters")
