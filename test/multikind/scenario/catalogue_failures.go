@@ -6,8 +6,8 @@ func singleFailures() []Scenario {
 			Passes: "The remote replica acknowledges commits until the standby returns. Writes continue on two replicas, and no role moves.",
 			Proofs: []Proof{always("TestS88TheStandbysCenterIsLost"), sometimes("TestS88TheStandbysLinkOrDatabaseFails"), sometimes("TestS88MariaDBLosesItsStandby")}},
 		{ID: "S89", Disaster: "In a healthy cluster, the primary hangs, cannot start, crash-loops or cannot be scheduled",
-			Passes: "An automatic, fenced failover loses nothing, and the remote replica becomes synchronous. A fault that follows the role causes" +
-				" only one failover.",
+			Passes: "An automatic, fenced failover loses nothing, and the remote replica becomes synchronous. A fault that recurs on the " +
+				"new primary causes no second failover.",
 			Proofs: []Proof{always("TestS89ThePrimaryHangs"), sometimes("TestS89ThePrimaryCannotStart"), sometimes("TestS89ThePrimaryCrashesAgainAndAgain"),
 				sometimes("TestS89ThePrimarysPodCannotBeScheduled"), sometimes("TestS89AFaultFollowsTheRole"), sometimes("TestS89MariaDBHangs"),
 				sometimes("TestS89AManualFailoverNeedsNoPodAndNoAttestation")}},

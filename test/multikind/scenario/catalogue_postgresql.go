@@ -5,14 +5,17 @@ func takeovers() []Scenario {
 		{ID: "S63", Disaster: "A new user follows the manual to protect a plain PostgreSQL, loses its cluster and fails back",
 			Passes: "Every command succeeds, and no row is lost.",
 			Proofs: []Proof{sometimes("TestS63APlainDatabaseIsProtected")}},
-		{ID: "S63", Disaster: "The data is in the official image's VOLUME instead of the claim, and pgBackRest archives WAL",
-			Passes: "`tripodctl protect` refuses and prints a fix that works. The takeover then succeeds, and a restore has every row.",
+		{ID: "S63", Disaster: "A database to be taken over keeps its data in the image's VOLUME instead of its PersistentVolumeClaim, and archives " +
+			"WAL with pgBackRest",
+			Passes: "`tripodctl protect` refuses, because a restart would lose the data, and prints a fix. After the fix, the takeover " +
+				"succeeds and a pgBackRest restore has every row.",
 			Proofs: []Proof{sometimes("TestS63ADatabaseInTheImagesVolumeIsRescuedAndProtected")}},
-		{ID: "S63", Disaster: "The database does not start under the guard; the takeover times out, is interrupted, or is killed during rollback",
-			Passes: "The original StatefulSet serves every row again. A later takeover succeeds, with WAL on its own claim.",
+		{ID: "S63", Disaster: "During a takeover the database does not start; `tripodctl protect` times out, is interrupted, or is killed while it " +
+			"rolls back",
+			Passes: "The original StatefulSet is restored and serves every row. A later takeover succeeds, with WAL on a separate volume.",
 			Proofs: []Proof{sometimes("TestS63AFailedTakeoverIsRolledBack")}},
-		{ID: "S63", Disaster: "A database from Bitnami's chart is taken over while its cluster lacks the guard's image",
-			Passes: "The rollback works without the guard. A second takeover, a switchover and the release lose nothing.",
+		{ID: "S63", Disaster: "A database from Bitnami's chart is taken over while its cluster cannot pull the guard's image",
+			Passes: "The takeover rolls back. A second takeover, a switchover and `tripodctl remove protection` lose nothing.",
 			Proofs: []Proof{sometimes("TestS63BitnamisChartIsProtected")}},
 		{ID: "S64", Disaster: "The takeover of a database with Bitnami's layout is killed at every step",
 			Passes: "The command reports what is missing and restarts the database once. Nothing is lost, and settings survive a switchover.",
