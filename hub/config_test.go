@@ -99,7 +99,7 @@ func TestLoadConfig(t *testing.T) {
 		},
 		"a driver that stands twice is refused": {
 			change: func(s string) string { return s + "drivers: [shelf, shelf]\n" },
-			want:   "drivers[1] (shelf) stands twice",
+			want:   "drivers[1] (shelf) is listed twice",
 		},
 		"a driver whose name is none is refused": {
 			change: func(s string) string { return s + "drivers: [My Shelf]\n" },

@@ -129,7 +129,7 @@ func testOpenAPI(t *testing.T, h *hub) {
 		if err := json.Unmarshal(body, &doc); err != nil {
 			return err.Error()
 		}
-		if got := doc.Components.Schemas["dev.tripod.v1alpha1.Cluster"].Properties["spec"].Description; !strings.Contains(got, "where a cluster is") {
+		if got := doc.Components.Schemas["dev.tripod.v1alpha1.Cluster"].Properties["spec"].Description; !strings.Contains(got, "desired state of the Cluster") {
 			return fmt.Sprintf("spec described as %q", got)
 		}
 		return ""

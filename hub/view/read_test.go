@@ -167,7 +167,7 @@ func TestASilentClusterStaysVisibleWithItsAge(t *testing.T) {
 	}
 	want := []string{
 		`299 tripod "cluster never-1: this hub member has never been connected to it: its objects are not shown"`,
-		`299 tripod "cluster south-1: it is disconnected: what is shown of it is 42s old"`,
+		`299 tripod "cluster south-1: it is disconnected: its data is 42s old"`,
 	}
 	if diff := cmp.Diff(want, header.Values("Warning")); diff != "" {
 		t.Error(diff)

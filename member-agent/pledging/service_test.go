@@ -161,7 +161,7 @@ func TestNobodyPledgesForAnother(t *testing.T) {
 		"another cluster answers":            {agent(t, hub, "a"), agent(t, hub, "c"), "", `not the agent of cluster b`},
 		"a guard answers":                    {agent(t, hub, "a"), issue(t, hub, "tripod:guard:b:pay:db", "tripod:guards"), "", "not the agent of cluster b"},
 		"another hub's agent answers":        {agent(t, hub, "a"), agent(t, other, "b"), "", "not of this hub"},
-		"another cluster asks":               {agent(t, hub, "d"), agent(t, hub, "b"), "", "d holds no copy"},
+		"another cluster asks":               {agent(t, hub, "d"), agent(t, hub, "b"), "", "d has no replica"},
 		"a guard asks":                       {issue(t, hub, "tripod:guard:a:pay:db", "tripod:guards"), agent(t, hub, "b"), "", "not an agent certificate"},
 		"another cluster asks in its name":   {agent(t, hub, "d"), agent(t, hub, "b"), "a", "only for its own cluster"},
 		"an agent's name of another's group": {issue(t, hub, "tripod:agent:a", "tripod:members"), agent(t, hub, "b"), "", "not an agent certificate"},

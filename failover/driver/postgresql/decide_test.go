@@ -135,7 +135,7 @@ func TestDecide(t *testing.T) {
 			refusal: "timeline that the primary does not have"},
 		"one that has followed since needs approval": {e: returned(func(e *evidence) { e.status.Standby = true }),
 			refusal: "timeline that the primary does not have"},
-		"two timelines of one number are not taken for one": {e: namesake, refusal: "which south-1 began"},
+		"two timelines of one number are not taken for one": {e: namesake, refusal: "started by south-1"},
 		"a timeline that this copy began itself is its own": {e: began, want: driver.MethodAttach},
 		"what cannot be counted needs approval":             {e: promoted(former("north-2"), uncounted), refusal: "cannot be measured"},
 		"a copy of another system needs approval": {e: promoted(former("north-2"), &agentv1.Divergence{Measured: true, Foreign: true}),

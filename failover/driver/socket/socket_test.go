@@ -267,7 +267,7 @@ func TestAnotherDriverAtTheSocketIsRefused(t *testing.T) {
 	reached(t, c, "")
 	kill()
 	process(t, path, "drawer", "")
-	reached(t, c, `calls itself "drawer"`)
+	reached(t, c, `reports the name "drawer"`)
 	call := driver.Call{Incarnation: 1, Epoch: 2, Revision: 5, Dataset: dataset, Primary: "a"}
 	if _, err := c.Promote(context.Background(), call); err == nil {
 		t.Error("it was asked to promote")
