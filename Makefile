@@ -436,7 +436,7 @@ pins: ## Pin the mirror's current Debian packages; then set the snapshot's date 
 	$(GO) run ./test/toolbox pin test/toolbox/debian/pins
 
 .PHONY: console-pictures
-console-pictures: toolbox build ## Run S62, and save every page in _scenarios/console and those of docs/console.md in docs/pictures
+console-pictures: toolbox build velero ## Run S62, and save every page in _scenarios/console and those of docs/console.md in docs/pictures
 	@$(MAKE) --no-print-directory deps PACKAGES=pngquant
 	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 30m -v -run '^TestS62' -pictures $(CURDIR)/_scenarios/console
 	for p in docs/pictures/console-*.png; do pngquant --force --strip --nofs --output $$p _scenarios/console/$${p##*/console-}; done

@@ -106,6 +106,8 @@ func deployArchive(t *testing.T, f *Fleet) *Business {
 		"namespace: "+ledger.Namespace, "namespace: "+archive, "  name: "+ledger.Namespace+"\n", "  name: "+archive+"\n",
 		"ledger-db."+ledger.Namespace+".svc", "ledger-db."+archive+".svc",
 		ledger.Host, "ledger."+archive+".example.test", ledger.Port, archivePort, ledger.PoolerPort, archivePoolerPort,
+		// The API needs the database's Secret, which the region's other cluster does not get.
+		"regions: ["+clusters[0].Region+"]", "names: ["+archiveHome+", "+remoteCenter+"]",
 	).Replace(string(manifests))
 	must(t)(f.Kubectl(t.Context(), strings.NewReader(text), "--context", "hub", "apply", "--server-side", "-f", "-"))
 	t.Cleanup(func() { dropArchive(t, f) })

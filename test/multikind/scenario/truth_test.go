@@ -25,6 +25,9 @@ const (
 	// reconnectDelay is how much longer than the RTO clients may need: a DNS record must expire,
 	// and a connection attempt must time out.
 	reconnectDelay = 5 * time.Second
+	// noticeDelay is added if writes had stopped before the primary was lost. The hub counts that time
+	// from the agent's report, which follows 1.5 s of a stalled standby, and rounds it down to seconds.
+	noticeDelay = 4 * time.Second
 	// leaseMargin is how much shorter than the RTO their outage may be. The hub counts from the old
 	// primary's last lease renewal, and that primary may accept writes until the lease expires.
 	leaseMargin = 6 * time.Second
@@ -148,7 +151,11 @@ func (o *hubObserver) compareRTOs(t *testing.T, acknowledged []time.Duration) {
 		noError(t, err)
 		seen := gap.to - gap.from
 		t.Logf("run %s reports an RTO of %v, and the clients could not write for %v", run.Name, rto, seen.Round(time.Millisecond))
-		if rto < seen-reconnectDelay || rto > seen+leaseMargin {
+		allowed := reconnectDelay
+		if run.Status.Datasets[0].FailedMillis > 0 {
+			allowed += noticeDelay
+		}
+		if rto < seen-allowed || rto > seen+leaseMargin {
 			t.Errorf("the RTO of run %s contradicts the clients: %+v", run.Name, run.Status.Measured)
 		}
 	}
