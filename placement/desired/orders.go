@@ -194,8 +194,8 @@ func (o *orders) object(e catalog.Entry, revision int64) (_ delta.Order, sure bo
 	}
 	order := &agentv1.DesiredObject{
 		Key: keyOf(e.TemplateReference), Manifest: raw, Placement: target.Placement, Revision: revision, Version: version, Content: target.Content,
-		NamespaceUid: string(namespace.UID), Judged: p.Judged() || e.Namespace == "" &&
-			!p.PlacesLabelledRights(e.GroupVersionKind().GroupKind()), Replaces: e.Replaces,
+		NamespaceUid: string(namespace.UID), Replaces: e.Replaces,
+		Judged: p.Judged() || e.Namespace == "" && !p.PlacesLabelledRights(e.GroupVersionKind().GroupKind()),
 	}
 	if p.Judged() && e.Namespace != "" {
 		order.NamespaceLabels, order.NamespaceVersion = render.NamespaceLabels(namespace.Labels), catalog.Revision(namespace)

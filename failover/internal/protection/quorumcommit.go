@@ -105,8 +105,8 @@ func (p quorumCommit) lasts(q *v1alpha1.Quorum) bool {
 }
 
 func (p quorumCommit) trails(name, other string) bool {
-	lead := p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed),
-		Cluster: other}].PositionBytes - p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed), Cluster: name}].PositionBytes
+	lead := p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed), Cluster: other}].PositionBytes -
+		p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed), Cluster: name}].PositionBytes
 	return lead > quorumLeadBytes && slices.Contains(p.primary.CaughtUp, other) && !slices.Contains(p.primary.CaughtUp, name)
 }
 

@@ -100,11 +100,7 @@ func (p *reconciler) roleOf(cluster string) v1alpha1.Role {
 
 func (p *reconciler) conditions() {
 	available, reason, message := p.available()
-	if reason == snapshot.ReasonPrimaryUnobservable {
-		p.conditionAs(v1alpha1.ConditionAvailable, metav1.ConditionUnknown, reason, message)
-	} else {
-		p.condition(v1alpha1.ConditionAvailable, available, reason, message)
-	}
+	p.condition(v1alpha1.ConditionAvailable, available, reason, message)
 	p.reportWritesWait()
 	protected, reason, message := p.protected()
 	p.condition(v1alpha1.ConditionProtected, protected, reason, message)
@@ -120,11 +116,7 @@ func (p *reconciler) conditions() {
 }
 
 func (p *reconciler) condition(kind string, is bool, reason, message string) {
-	status := metav1.ConditionFalse
-	if is {
-		status = metav1.ConditionTrue
-	}
-	p.conditionAs(kind, status, reason, message)
+	p.conditionAs(kind, snapshot.ConditionStatus(is, reason), reason, message)
 }
 
 func (p *reconciler) conditionAs(kind string, status metav1.ConditionStatus, reason, message string) {

@@ -134,12 +134,7 @@ func missingDatasets(s *snapshot.Snapshot, app *v1alpha1.Application) string {
 }
 
 func setCondition(s *snapshot.Snapshot, app *v1alpha1.Application, kind string, is bool, reason, message string) {
-	status := metav1.ConditionFalse
-	if is {
-		status = metav1.ConditionTrue
-	} else if reason == snapshot.ReasonPrimaryUnobservable {
-		status = metav1.ConditionUnknown
-	}
+	status := snapshot.ConditionStatus(is, reason)
 	meta.SetStatusCondition(&app.Status.Conditions, metav1.Condition{Type: kind, Status: status, Reason: reason, Message: message,
 		ObservedGeneration: app.Generation, LastTransitionTime: transitionTime(app.Status.Conditions, kind, status, s)})
 }

@@ -1,6 +1,10 @@
 package snapshot
 
-import "tripod.dev/tripod/hub/api/v1alpha1"
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
 
 // Reasons of a run's status.
 const (
@@ -91,3 +95,14 @@ const (
 // ReasonPrimaryUnobservable means that the primary's cluster is connected, but its agent cannot report on the
 // database. The condition Available is then Unknown, and the time does not count towards an RTO.
 const ReasonPrimaryUnobservable = "PrimaryUnobservable"
+
+// ConditionStatus is the status of a dataset's or an application's condition with that value and reason.
+func ConditionStatus(is bool, reason string) metav1.ConditionStatus {
+	switch {
+	case is:
+		return metav1.ConditionTrue
+	case reason == ReasonPrimaryUnobservable:
+		return metav1.ConditionUnknown
+	}
+	return metav1.ConditionFalse
+}
