@@ -34,13 +34,13 @@ func TestTheLossIsBoundedByWhatTheTargetSurelyHolds(t *testing.T) {
 		want         int64 // a lease bound of 7.5 s, and 5 s for a heartbeat under way
 		message      string
 	}{
-		"a primary that is heard":                     {time.Second, 0, func(*world) {}, 15, "in 15 s"},
+		"a connected primary":                         {time.Second, 0, func(*world) {}, 15, "in 15 s"},
 		"one that fell silent with the copy's stream": {20 * time.Second, 20 * time.Second, func(*world) {}, 14, "in 14 s"},
 		"one that was cut off from the copy before":   {50 * time.Second, 20 * time.Second, func(*world) {}, 44, "in 44 s"},
 		"one that pledges may keep": {20 * time.Second, 20 * time.Second, (*world).livesOnPledges,
 			334, "in 26 s so far, and any writes until north-1 is proven stopped"},
-		"one that nothing guards":                      {20 * time.Second, 20 * time.Second, (*world).unguarded, 334, "not every process"},
-		"one that pledges may keep, and that is heard": {2 * time.Second, 0, (*world).livesOnPledges, 16, "in 16 s"},
+		"one that nothing guards":              {20 * time.Second, 20 * time.Second, (*world).unguarded, 334, "not every process"},
+		"a connected primary in failsafe mode": {2 * time.Second, 0, (*world).livesOnPledges, 16, "in 16 s"},
 		"one that nobody has seen level with the target": {-1, 20 * time.Second, (*world).livesOnPledges, snapshot.UnknownLoss,
 			"unknown, because north-1 is disconnected"},
 	} {

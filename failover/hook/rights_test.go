@@ -77,7 +77,7 @@ func TestAJobRunsOnlyWhereItsPlanMay(t *testing.T) {
 		"a namespace of the cluster's people":  {"", true, false, "tripod.dev/hub-namespace=ours"},
 		"a namespace of an earlier team":       {"earlier", true, false, "an earlier hub namespace"},
 		"an application that is not selected":  {"ours", true, true, "does not select application pay/ledger"},
-		"a lent namespace":                     {"ours", true, false, "has not finished"},
+		"an opted-in namespace":                {"ours", true, false, "has not finished"},
 		"a plan that a released hub has taken": {"", false, true, "has not finished"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
