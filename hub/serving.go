@@ -138,7 +138,7 @@ func (m *Member) openSessions(ctx context.Context) error {
 		Leaser:  m.senses.leaser,
 		View:    m.senses.view,
 		Desired: m.services.renderer,
-		Applied: m.services.reports, Directory: m.directory,
+		Applied: m.services.reports, Directory: m.directory, Routes: m.services.routes,
 		Join: func(conn net.Conn) {
 			if err := m.identity.ServeJoin(conn.(*tls.Conn)); err != nil {
 				m.logger.Warn("member did not join", "error", err)

@@ -1,13 +1,17 @@
 package hub
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/failover/traffic"
 	"tripod.dev/tripod/failover/traffic/builtin"
@@ -15,6 +19,7 @@ import (
 	"tripod.dev/tripod/failover/traffic/probe"
 	"tripod.dev/tripod/failover/traffic/switchboard"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/hub/internal/routefeed"
 	"tripod.dev/tripod/hub/reach"
 )
 
@@ -94,10 +99,25 @@ func (m *Member) openTraffic() error {
 		return err
 	}
 	m.directory = m.newDirectory(drivers)
+	m.services.routes = routefeed.New(routefeed.Config{
+		Services: services, Incarnation: m.store.Incarnation, NamespaceUID: m.namespaceUID,
+		Reported: func(service string) { m.services.traffic.Reported(service) },
+	})
 	m.services.traffic, err = switchboard.New(switchboard.Config{
 		Drivers: drivers, Services: services, WriteStatus: m.apiserver.Statuses().Update, Probes: probes, Registerer: m.metrics, Log: m.logger,
+		Report: m.services.routes.Report,
 	})
 	return err
+}
+
+// namespaceUID asks the API server about a namespace that is newer than the catalog.
+func (m *Member) namespaceUID(ctx context.Context, name string) (types.UID, error) {
+	if cached := m.services.catalog.Namespace(name); cached != nil {
+		return cached.UID, nil
+	}
+	var namespace corev1.Namespace
+	err := m.client.Get(ctx, client.ObjectKey{Name: name}, &namespace)
+	return namespace.UID, client.IgnoreNotFound(err)
 }
 
 // serviceRefusals asks the traffic drivers, which are opened after the API server.

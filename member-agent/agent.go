@@ -21,6 +21,7 @@ import (
 	"tripod.dev/tripod/member-agent/drill"
 	"tripod.dev/tripod/member-agent/effector"
 	"tripod.dev/tripod/member-agent/internal/directory"
+	"tripod.dev/tripod/member-agent/internal/routing"
 	"tripod.dev/tripod/member-agent/pledging"
 	"tripod.dev/tripod/member-agent/pods"
 	"tripod.dev/tripod/member-agent/reporter"
@@ -121,7 +122,7 @@ func (a *Agent) work(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, run := range []func(context.Context) error{
 		a.memory.run, a.lastGrant.run, a.directory.Run, parts.serveDNS, parts.hall.pledges.Run,
-		parts.hall.applier.Run, parts.hall.reporter.Run, parts.hall.effector.Run,
+		parts.hall.applier.Run, parts.hall.reporter.Run, parts.hall.effector.Run, parts.router.Run,
 		parts.election.run,
 		func(ctx context.Context) error { return a.enrolment.keep(ctx, parts.election.isActive) },
 		parts.tunnel.Run, parts.sessions.Run,
@@ -157,6 +158,7 @@ type assembled struct {
 	sessions *session.Sessions
 	tunnel   *tunnel.Tunnel
 	election *election
+	router   *routing.Router
 	// recall takes in the grant of an earlier life.
 	recall   func(*agentv1.Grant)
 	serveDNS func(context.Context) error
@@ -166,7 +168,12 @@ type assembled struct {
 func (a *Agent) assemble(incarnation uint64, revision int64) (*assembled, error) {
 	config, log := a.config, a.config.Logger
 	hall := &hall{unobservable: a.probe.unobservable, progress: a.credentials.progress, remember: a.lastGrant.granted}
-	election := &election{config: config, local: a.local, log: log, became: hall.became}
+	var sessions *session.Sessions
+	router := routing.New(routing.Config{
+		Cluster: config.Cluster, Namespace: config.Namespace, RESTConfig: config.RESTConfig, Log: log,
+		HubCurrent: func() bool { return time.Now().Before(sessions.Deadline()) },
+	})
+	election := &election{config: config, local: a.local, log: log, became: func(active bool) { hall.became(active); router.SetActive(active) }}
 	election.renewed.Store(never)
 	hall.active = election.isActive
 	tunnels, err := tunnel.New(tunnel.Config{
@@ -180,19 +187,19 @@ func (a *Agent) assemble(incarnation uint64, revision int64) (*assembled, error)
 		return nil, err
 	}
 	hall.applier, hall.margin = orders, a.leaseMargins.Observe
-	sessions, err := session.New(session.Config{
+	sessions, err = session.New(session.Config{
 		Dial: config.dialHub, Members: config.Hub, Told: a.memory.told(), Addresses: func(hubs []string) { tunnels.Follow(hubs); a.setHubs(hubs) },
 		RememberMembers: a.memory.rememberMembers,
 		Replica:         config.Replica, Version: config.Version, TLS: a.credentials.clientTLS(),
 		Incarnation: incarnation, Revision: revision, Remember: a.memory.remember,
-		Heartbeat: hall.heartbeat, Receiver: hall, Orders: orders, Directory: a.directory, Logger: log,
+		Heartbeat: hall.heartbeat, Receiver: hall, Orders: orders, Directory: a.directory, FollowRoutes: router.Follow, Logger: log,
 		Authorities: func(said *agentv1.HubAuthorities) { a.credentials.heed(said) },
 	})
 	if err != nil {
 		return nil, err
 	}
 	hall.announce = sessions.Announce
-	made := &assembled{hall: hall, sessions: sessions, tunnel: tunnels, election: election}
+	made := &assembled{hall: hall, sessions: sessions, tunnel: tunnels, election: election, router: router}
 	if err := a.parts(made); err != nil {
 		return nil, err
 	}

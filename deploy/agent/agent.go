@@ -29,9 +29,9 @@ const DefaultRegistry = "tripod.dev"
 // of roles in namespaces, to apply those of roles in the whole cluster, to have
 // Velero back up and restore, to keep the copies of standby applications, and to pass
 // the gateway's callers on. Without roles there are no clusterroles either,
-// without datasets no volumes, and without placement no standby. Who may order a restore has all
+// without datasets no volumes, and without placement neither standby nor traffic. Who may order a restore has all
 // rights, so there are no backups without placement, roles and clusterroles.
-var Features = []string{"datasets", "volumes", "placement", "roles", "clusterroles", "backups", "standby", "gateway"}
+var Features = []string{"datasets", "volumes", "placement", "roles", "clusterroles", "backups", "standby", "gateway", "traffic"}
 
 // Params fill the manifest.
 type Params struct {

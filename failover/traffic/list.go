@@ -17,6 +17,8 @@ const (
 	OnLeader Scope = iota
 	// OnEveryMember is for a driver that answers clients from the member itself.
 	OnEveryMember
+	// InClusters is for a driver that the agents execute. Its Entry has no Driver.
+	InClusters
 )
 
 // Entry is a driver under the name by which spec.drivers asks for it, in any letter case.
@@ -24,6 +26,8 @@ type Entry struct {
 	Name   string
 	Driver Driver
 	Scope  Scope
+	// Validate is like Driver.Check, but sees the whole object, also if it does not name the driver. Optional.
+	Validate func(*v1alpha1.GlobalService) []string
 	// Run is the driver's own work on every member, until ctx ends. Optional.
 	Run func(ctx context.Context) error
 }
@@ -34,7 +38,7 @@ type List []Entry
 
 // Carries is true if the driver of a name gets the service's route.
 func (l List) Carries(name string, g *v1alpha1.GlobalService) bool {
-	if slices.ContainsFunc(g.Spec.Drivers, func(named string) bool { return strings.EqualFold(named, name) }) {
+	if g.HasDriver(name) {
 		return true
 	}
 	return l[0].Name == name && (len(g.Spec.Drivers) == 0 || len(l.Unknown(g)) > 0)
@@ -64,7 +68,10 @@ func (l List) names() string {
 func (l List) Unservable(g *v1alpha1.GlobalService) []string {
 	var faults []string
 	for _, e := range l {
-		if l.Carries(e.Name, g) {
+		if e.Validate != nil {
+			faults = append(faults, e.Validate(g)...)
+		}
+		if e.Driver != nil && l.Carries(e.Name, g) {
 			faults = append(faults, e.Driver.Check(Widest(g))...)
 		}
 	}
@@ -72,7 +79,7 @@ func (l List) Unservable(g *v1alpha1.GlobalService) []string {
 }
 
 // Refusals are the faults that a write brings in; before is nil for a new service. A service
-// that is stored with faults can be edited, and mended one fault at a time.
+// that is stored with faults can be edited, and corrected one fault at a time.
 func (l List) Refusals(before, after *v1alpha1.GlobalService) []string {
 	faults := append(l.Unknown(after), l.Unservable(after)...)
 	if before == nil {

@@ -68,7 +68,7 @@ type Endpoint struct {
 // until the engine has decided; ActiveOnly leads nowhere until then.
 func RouteOf(g *v1alpha1.GlobalService) Route {
 	st := &g.Status
-	undecided := st.Epoch == 0 && g.Spec.Mode == v1alpha1.AllHealthy
+	undecided := st.Epoch == 0 && g.Spec.Mode.ServesEverywhere()
 	var answered []v1alpha1.ServiceEndpoint
 	for _, e := range g.Spec.Endpoints {
 		// Endpoints may share an address: that of a standby differs by its cluster, and a

@@ -19,14 +19,26 @@ func checkService(ctx context.Context, c *check, before, after *v1alpha1.GlobalS
 		for _, endpoint := range service.Spec.Endpoints {
 			c.requireClusters(ctx, service.Namespace, []string{endpoint.Cluster})
 		}
+		c.requireClusters(ctx, service.Namespace, service.Spec.ClientClusters)
+		if service.ClusterDriver() != "" {
+			c.strict = true
+			c.require(ctx, permission{Verb: "create", Resource: "services", Namespace: service.Namespace}, "creating Services in the clusters")
+		}
 	}
-	if after == nil || before != nil && before.Spec.Host == after.Spec.Host {
+	if after == nil || before != nil && before.Spec.Host == after.Spec.Host && (before.Spec.HTTP != nil || after.Spec.HTTP == nil) {
 		return nil
 	}
 	if err := c.hosts.read(ctx, c.rules); err != nil {
 		return err
 	}
-	if owner, taken := c.hosts.conflict(claimOf(after.Spec.Host, after.Namespace)); taken {
+	wanted := claimOf(after.Spec.Host, after.Namespace)
+	// A shared gateway also serves hosts that the hub does not know, so the first claim proves nothing there.
+	if after.Spec.HTTP != nil && !slices.ContainsFunc(c.hosts.reserved, func(r claim) bool { return r.covers(wanted) }) &&
+		!c.may(ctx, permission{Verb: "patch", Resource: namespaces.Resource}) {
+		c.refuse(fmt.Sprintf("gateways route only reserved hosts: have the hub's administrator add %s to the annotation %s of namespace %s",
+			after.Spec.Host, v1alpha1.AnnotationHosts, after.Namespace))
+	}
+	if owner, taken := c.hosts.conflict(wanted); taken {
 		c.refuse(fmt.Sprintf("host %s overlaps %s, which belongs to namespace %s with all names below it: choose another host, "+
 			"or have the hub's administrator reserve it in the annotation %s of namespace %s",
 			after.Spec.Host, owner.host, owner.namespace, v1alpha1.AnnotationHosts, after.Namespace))

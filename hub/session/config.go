@@ -146,6 +146,8 @@ type Config struct {
 	Applied AppliedSink
 	// Directory is optional: without it agents get none.
 	Directory DirectorySource
+	// Routes is optional: without it agents get no routes.
+	Routes RouteSource
 	// Join serves tripod-join/1 connections; it closes them. Nil refuses them.
 	Join func(net.Conn)
 	// Register adds further gRPC services to the port; they authorize their

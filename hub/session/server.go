@@ -129,6 +129,9 @@ func (s *Server) grpcServer() *grpc.Server {
 	if s.config.Directory != nil {
 		agentv1.RegisterDirectoriesServer(server, directoryService{server: s})
 	}
+	if s.config.Routes != nil {
+		agentv1.RegisterRoutesServer(server, routeService{server: s})
+	}
 	for _, register := range s.config.Register {
 		register(server)
 	}

@@ -73,6 +73,8 @@ type Config struct {
 	Orders Orders
 	// Directory is optional: without it the hub's directory is not fetched.
 	Directory DirectoryStore
+	// FollowRoutes is optional. It runs once for each session, and returns when ctx ends.
+	FollowRoutes func(ctx context.Context, member agentv1.RoutesClient)
 	// Tick is the time between heartbeats until a member has told the fleet's.
 	Tick time.Duration
 	// ConnectTimeout bounds one attempt, from dialling to Welcome.

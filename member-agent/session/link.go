@@ -147,6 +147,9 @@ func (l *link) once(ctx context.Context) (redial.Outcome, error) {
 	defer polling.Wait()
 	defer cancel(nil)
 	polling.Go(func() { l.pollDirectory(ctx, agentv1.NewDirectoriesClient(conn)) })
+	if follow := l.sessions.config.FollowRoutes; follow != nil {
+		polling.Go(func() { follow(ctx, agentv1.NewRoutesClient(conn)) })
+	}
 	return redial.Lost, l.carry(ctx, cancel, member, welcome, stream)
 }
 

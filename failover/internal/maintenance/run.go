@@ -97,7 +97,7 @@ func (x *Run) start() {
 		}
 	}
 	for _, g := range x.Services {
-		if g.Spec.Mode != v1alpha1.AllHealthy && len(g.Status.Active) == 1 && x.inside(g.Status.Active[0]) {
+		if !g.Spec.Mode.ServesEverywhere() && len(g.Status.Active) == 1 && x.inside(g.Status.Active[0]) {
 			m.Services = append(m.Services, v1alpha1.MaintenanceOrigin{Namespace: g.Namespace, Name: g.Name, Cluster: g.Status.Active[0]})
 		}
 	}

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/failover/internal/fence"
 	"tripod.dev/tripod/failover/internal/hooks"
 	"tripod.dev/tripod/failover/internal/routes"
@@ -50,7 +52,7 @@ func roleChangesFinished(c *runstate.Case) bool {
 // routesCommitted is true if every committed route points to the datasets' primaries.
 func routesCommitted(c *runstate.Case) bool {
 	return !slices.ContainsFunc(c.Committed.Services, func(g *v1alpha1.GlobalService) bool {
-		return routes.Route(c.Snapshot, c.Detection, c.Committed.Datasets, g) != nil
+		return routes.Outdated(c.Snapshot, c.Detection, c.Committed.Datasets, g)
 	})
 }
 
@@ -60,6 +62,8 @@ func writeRoutes(x *runstate.Step) {
 	for i, g := range x.Committed.Services {
 		if next := routes.Route(x.Snapshot, x.Detection, x.Next.Datasets, g); next != nil {
 			x.Next.Services[i] = next
+		}
+		if next := x.Next.Services[i]; routes.Outdated(x.Snapshot, x.Detection, x.Next.Datasets, g) {
 			x.Note(snapshot.NoteDecision, g.Name, fmt.Sprintf("%s now routes to %s", g.Spec.Host, strings.Join(next.Status.Answers, ", ")), 0)
 		}
 	}
@@ -104,4 +108,26 @@ func (x routing) openTargets() {
 	if runstate.AllOpened(x.Case) {
 		x.RecordPauseEnd()
 	}
+}
+
+// routeProofTimeout is how long a run waits for Services and gateways. A wait hook can wait longer.
+const routeProofTimeout = 30 * time.Second
+
+// routesUnproven delays a routed run until every healthy cluster has proven the new routes. It waits neither for a
+// cluster that is unhealthy nor for one that cannot apply its route. After the timeout the blocker is only reported.
+func routesUnproven(c *runstate.Case) (blocker *runstate.Blocker, over bool) {
+	routedAt := c.Committed.Run.Status.Timeline.RoutedAt
+	for _, g := range c.Committed.Services {
+		for _, cluster := range g.UnprovenClusters() {
+			if routedAt == nil || c.Detection.Classes[cluster] != detection.Healthy {
+				continue
+			}
+			blocker = &runstate.Blocker{Action: runstate.Wait, Reason: snapshot.ReasonRouteUnproven,
+				Message: fmt.Sprintf("cluster %s does not serve the new route of %s yet: see `tripodctl traffic %s`", cluster, g.Spec.Host, snapshot.Key(g))}
+			if g.RouteIn(cluster).State != v1alpha1.RouteFailed {
+				return blocker, c.Now.Sub(routedAt.Time) >= routeProofTimeout
+			}
+		}
+	}
+	return blocker, true
 }

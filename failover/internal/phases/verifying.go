@@ -50,6 +50,9 @@ func (x verifying) advance() {
 		return
 	}
 	starting, over := workloadsStarting(x.Case)
+	if starting == nil {
+		starting, over = routesUnproven(x.Case)
+	}
 	if !over {
 		x.Apply(starting)
 		return

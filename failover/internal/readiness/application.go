@@ -48,7 +48,7 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	st.Preflight = preflightChecks(s, det, app, datasets, services)
 	deciding, advisory := targetchecks.Replicas(s, app, datasets)
 	lacking, noted := targetchecks.Standby(app)
-	st.Preflight = slices.Concat(st.Preflight, deciding, lacking)
+	st.Preflight = slices.Concat(st.Preflight, deciding, lacking, targetchecks.Routes(services))
 	ready, reason, message := readyCondition(st.Preflight, run, blocked, len(datasets))
 	if reason == "FenceCoverage" && s.TraitsOf(datasets[0]).NeverGuarded {
 		reason, message = restoreReadiness(st.Preflight, datasets[0])
@@ -248,7 +248,8 @@ func readyCondition(checks []v1alpha1.PreflightCheck, run *v1alpha1.RecoveryRun,
 		}
 	}
 	for _, c := range checks {
-		if c.Check != "FenceCoverage" && passed[c.Target] && !failed[c.Target] {
+		// These two checks also cover clusters that are not targets.
+		if c.Check != "FenceCoverage" && c.Check != "Routes" && passed[c.Target] && !failed[c.Target] {
 			return true, "TargetReady", c.Target + " could take over now"
 		}
 	}

@@ -25,6 +25,17 @@ import (
 // A cluster under maintenance is left out while another one can serve. Drained and silent endpoints are
 // removed only after the clusters have been chosen, so that neither sends clients to a standby.
 func Route(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) *v1alpha1.GlobalService {
+	next := decide(s, det, datasets, g)
+	return cmp.Or(Refresh(s, det, datasets, cmp.Or(next, g)), next)
+}
+
+// Outdated is true if Route would change more than Refresh does.
+func Outdated(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) bool {
+	return decide(s, det, datasets, g) != nil
+}
+
+// decide updates the destination, the DNS answers and the condition Ready.
+func decide(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) *v1alpha1.GlobalService {
 	st := g.Status
 	active, epoch, decided := destination(s, det, datasets, g)
 	endpoints := g.EndpointsIn(active)
@@ -33,7 +44,7 @@ func Route(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.D
 			return nil
 		}
 		// The status shows what drivers do with a route that was never decided.
-		if g.Spec.Mode == v1alpha1.AllHealthy {
+		if g.Spec.Mode.ServesEverywhere() {
 			endpoints = g.Spec.Endpoints
 		}
 	}
@@ -91,7 +102,7 @@ func unknownClusters(det detection.Detection, g *v1alpha1.GlobalService) (cluste
 
 func destination(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.Dataset,
 	g *v1alpha1.GlobalService) (active []string, epoch int64, decided bool) {
-	if g.Spec.Mode == v1alpha1.AllHealthy {
+	if g.Spec.Mode.ServesEverywhere() {
 		for _, e := range g.Spec.Endpoints {
 			if det.Classes[e.Cluster] != detection.Lost && det.Classes[e.Cluster] != "" && !slices.Contains(active, e.Cluster) {
 				active = append(active, e.Cluster)

@@ -106,3 +106,6 @@ func ConditionStatus(is bool, reason string) metav1.ConditionStatus {
 	}
 	return metav1.ConditionFalse
 }
+
+// ReasonRouteUnproven means that the Services or gateways of a healthy cluster do not serve the new route yet.
+const ReasonRouteUnproven = "RouteUnproven"

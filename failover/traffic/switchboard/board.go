@@ -27,6 +27,8 @@ type Config struct {
 	Services cache.ListerWatcher
 	// WriteStatus replaces a service's status, and fails with a conflict if the service has changed.
 	WriteStatus func(ctx context.Context, service client.Object) error
+	// Report returns an agent's latest report on a service, if there is one. Optional; see Board.Reported.
+	Report func(g *v1alpha1.GlobalService, cluster string) (v1alpha1.ClusterRoute, bool)
 	// Probes says what the leader may probe; the zero value is nothing.
 	Probes probe.Config
 	// Registerer takes the metrics; nil registers none.
@@ -88,6 +90,9 @@ func (b *Board) Lead(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	r := b.newReporter()
 	for _, entry := range b.config.Drivers {
+		if entry.Scope == traffic.InClusters {
+			continue
+		}
 		l := b.lanes[entry.Name]
 		if l == nil {
 			l = b.newLane(entry)
@@ -101,8 +106,8 @@ func (b *Board) Lead(ctx context.Context) error {
 	return group.Wait()
 }
 
-// tell has the leader look at a service's status again.
-func (b *Board) tell(service string) {
+// Reported makes the leader update the status of a service, given as NAMESPACE/NAME. It does not block.
+func (b *Board) Reported(service string) {
 	if r := b.reporter.Load(); r != nil {
 		r.queue.Add(service)
 	}

@@ -145,7 +145,7 @@ func (l *lane) do(ctx context.Context, service string) bool {
 		l.board.config.Log.Warn("a traffic driver failed, and will be retried", "driver", l.Name, "service", service, "epoch", route.Epoch, "error", err)
 	}
 	l.returned(service, route, err)
-	l.board.tell(service)
+	l.board.Reported(service)
 	return !failed
 }
 

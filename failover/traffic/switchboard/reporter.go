@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,17 +20,19 @@ import (
 )
 
 const (
-	writesAtOnce = 2
+	writesAtOnce = 8
 	writeTimeout = 5 * time.Second
 )
 
-// reporter owns status.silent and the conditions Switched and Answering for one term. It writes
-// only when one of them changes, so that a route that is carried out promptly costs no write.
+// reporter owns status.silent, status.clusters and the conditions Switched and Answering for one term. It writes
+// only when one of them changes, so that a DNS route that is applied promptly costs no write.
 type reporter struct {
 	board  *Board
 	queue  queue
 	lanes  []*lane
 	prober *probe.Prober
+	// unproven maps a service to its value of the type unproven.
+	unproven sync.Map
 }
 
 func (b *Board) newReporter() *reporter {
@@ -58,6 +61,7 @@ func (r *reporter) run(ctx context.Context) error {
 func (r *reporter) report(ctx context.Context, service string) bool {
 	g := r.board.services.get(service)
 	if g == nil {
+		r.unproven.Delete(service)
 		return true
 	}
 	next := g.DeepCopy()
@@ -65,10 +69,12 @@ func (r *reporter) report(ctx context.Context, service string) bool {
 		c.ObservedGeneration = g.Generation
 		return meta.SetStatusCondition(&next.Status.Conditions, c)
 	}
-	changed := false
-	if switched, known := r.switched(g); known {
+	// The reports on a route that is on its way are written together, unless other clusters depend on them.
+	next.Status.Clusters = r.clusterReports(g)
+	changed := !sameBackends(g.Status.Clusters, next.Status.Clusters)
+	if switched, known := r.switched(next); known {
 		switched.Type = v1alpha1.ConditionSwitched
-		changed = set(switched)
+		changed = set(switched) || !equality.Semantic.DeepEqual(g.Status.Clusters, next.Status.Clusters)
 	}
 	finding := r.prober.Finding(g)
 	next.Status.Silent = finding.Silent
@@ -105,8 +111,9 @@ func (r *reporter) switched(g *v1alpha1.GlobalService) (c metav1.Condition, know
 		return notSwitched("HostTaken",
 			fmt.Sprintf("the older GlobalService %s already uses the host %s: delete one of the two, or change its spec.host", owner, g.Spec.Host)), true
 	}
-	var failed, slow, off []string
-	route, waiting := traffic.RouteOf(g), false
+	var off []string
+	failed, slow, waiting := r.clusterProgress(g)
+	route := traffic.RouteOf(g)
 	for _, l := range r.lanes {
 		p, _ := l.progressOf(route.Service)
 		switch behind := time.Since(p.behindSince); {

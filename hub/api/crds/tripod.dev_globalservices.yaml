@@ -32,8 +32,9 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: GlobalService is a DNS name that routes clients to the clusters
-          that serve an application.
+        description: |-
+          GlobalService routes the clients of a host name to the clusters that serve an application, through DNS, Kubernetes
+          Services, Gateway API or Istio.
         properties:
           apiVersion:
             description: |-
@@ -55,11 +56,67 @@ spec:
           spec:
             description: Spec is the desired state of the GlobalService.
             properties:
+              clientClusters:
+                description: ClientClusters have no endpoint, but also receive the
+                  Services or routes, for the clients that run there.
+                items:
+                  maxLength: 63
+                  minLength: 1
+                  type: string
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: set
+              clusterServices:
+                description: ClusterServices are the Kubernetes Services that the
+                  driver Service maintains in each cluster.
+                items:
+                  description: ClusterService is a Kubernetes Service whose endpoints
+                    follow the application across clusters.
+                  properties:
+                    hostname:
+                      description: Hostname makes the Service headless, and adds the
+                        DNS name HOSTNAME.NAME, as a StatefulSet's pod has.
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    name:
+                      description: |-
+                        Name is the Service's name in the GlobalService's namespace. The agent creates the Service if it is missing. An
+                        existing Service needs the label tripod.dev/global-service.
+                      maxLength: 63
+                      pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    port:
+                      description: |-
+                        Port is the Service's TCP port that follows the application. The other ports of an existing Service keep
+                        connecting to its local pods.
+                      format: int32
+                      maximum: 65535
+                      minimum: 1
+                      type: integer
+                    role:
+                      default: Primary
+                      description: |-
+                        Role is Primary to connect to the active cluster, or Read to connect to the nearest replica within maxLagSeconds.
+                        The primary counts as a replica without lag.
+                      enum:
+                      - Primary
+                      - Read
+                      type: string
+                  required:
+                  - name
+                  - port
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               drivers:
                 default:
                 - DNS
-                description: Drivers are the traffic drivers that apply the route.
-                  The DNS driver is built in.
+                description: 'Drivers are the traffic drivers that apply the route:
+                  DNS, and at most one of Service, Gateway and Istio.'
                 items:
                   type: string
                 maxItems: 8
@@ -99,7 +156,7 @@ spec:
                       default: 1
                       description: |-
                         Weight sets how often this address comes first in DNS answers, relative to the others. It is also the weight in
-                        SRV records.
+                        SRV records. Gateways divide requests by the sum of each cluster's weights.
                       format: int32
                       minimum: 0
                       type: integer
@@ -116,6 +173,109 @@ spec:
                 maxLength: 253
                 minLength: 1
                 type: string
+              http:
+                description: HTTP configures the drivers Gateway and Istio.
+                properties:
+                  backend:
+                    description: Backend is the Service that handles the requests,
+                      in the GlobalService's own namespace.
+                    properties:
+                      name:
+                        description: Name is the Service's name.
+                        maxLength: 63
+                        pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                        type: string
+                      port:
+                        description: Port is the Service's port number.
+                        format: int32
+                        maximum: 65535
+                        minimum: 1
+                        type: integer
+                    required:
+                    - name
+                    - port
+                    type: object
+                  gateway:
+                    description: Gateway accepts the requests. It has the same namespace
+                      and name in every cluster.
+                    properties:
+                      listener:
+                        description: Listener restricts the route to one listener.
+                          By default, it uses every listener for clients that accepts
+                          the host.
+                        maxLength: 253
+                        type: string
+                      name:
+                        description: Name is the Gateway's name.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
+                        type: string
+                      namespace:
+                        description: Namespace is the Gateway's namespace.
+                        maxLength: 63
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        type: string
+                    required:
+                    - name
+                    - namespace
+                    type: object
+                  protocol:
+                    default: HTTP
+                    description: Protocol is HTTP, which includes HTTP/2 and WebSocket,
+                      or GRPC.
+                    enum:
+                    - HTTP
+                    - GRPC
+                    type: string
+                  rules:
+                    description: |-
+                      Rules send matching requests to specific clusters. The first matching rule applies. If none of a rule's clusters
+                      may serve, its requests follow spec.mode.
+                    items:
+                      description: RoutingRule selects requests by one header or cookie.
+                      properties:
+                        clusters:
+                          description: |-
+                            Clusters lists destinations in order of preference. The first one that may serve receives the requests, even if
+                            its weight is 0.
+                          items:
+                            maxLength: 63
+                            type: string
+                          maxItems: 8
+                          minItems: 1
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        cookie:
+                          description: Cookie is the name of a cookie.
+                          maxLength: 128
+                          pattern: ^[-A-Za-z0-9_.]+$
+                          type: string
+                        header:
+                          description: Header is the name of a request header, in
+                            any letter case.
+                          maxLength: 128
+                          pattern: ^[-A-Za-z0-9_.]+$
+                          type: string
+                        value:
+                          description: Value is the exact value of the header or cookie.
+                            It may contain letters, digits and the characters -_.:/@+=.
+                          maxLength: 256
+                          pattern: ^[-A-Za-z0-9_.:/@+=]+$
+                          type: string
+                      required:
+                      - clusters
+                      - value
+                      type: object
+                      x-kubernetes-validations:
+                      - message: set either header or cookie
+                        rule: has(self.header) != has(self.cookie)
+                    maxItems: 12
+                    type: array
+                    x-kubernetes-list-type: atomic
+                required:
+                - backend
+                - gateway
+                type: object
               maxAddresses:
                 description: |-
                   MaxAddresses limits the number of addresses in a DNS answer. They are chosen by weight. By default an answer
@@ -124,13 +284,24 @@ spec:
                 maximum: 64
                 minimum: 1
                 type: integer
+              maxLagSeconds:
+                description: |-
+                  MaxLagSeconds is the highest replication lag at which a replica receives new connections from a Service with the
+                  role Read. The default is 10.
+                format: int32
+                maximum: 86400
+                minimum: 1
+                type: integer
               mode:
                 default: ActiveOnly
-                description: Mode is ActiveOnly to route to the active cluster, or
-                  AllHealthy to route to every cluster that is not lost.
+                description: |-
+                  Mode is ActiveOnly to route to the active cluster, AllHealthy to divide traffic by weight among the clusters that
+                  are not lost, or Nearest to prefer the client's own cluster, then its center, then its region. DNS treats Nearest
+                  like AllHealthy.
                 enum:
                 - ActiveOnly
                 - AllHealthy
+                - Nearest
                 type: string
               probe:
                 description: |-
@@ -166,6 +337,110 @@ spec:
                 items:
                   type: string
                 type: array
+              clusters:
+                description: Clusters holds the last report of each cluster that receives
+                  Services or routes.
+                items:
+                  description: ClusterRoute is an agent's report on a route.
+                  properties:
+                    addresses:
+                      description: Addresses are the IP:PORT pairs at which other
+                        clusters reach this cluster's backend.
+                      items:
+                        type: string
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    backendReady:
+                      description: BackendReady is true if the cluster's backend has
+                        a ready pod.
+                      type: boolean
+                    cluster:
+                      description: Cluster is the reporting cluster.
+                      type: string
+                    epoch:
+                      description: Epoch is the status.epoch that this report is about.
+                      format: int64
+                      type: integer
+                    gatewayPods:
+                      description: GatewayPods is the number of gateway pods that
+                        receive requests.
+                      format: int32
+                      type: integer
+                    message:
+                      description: Message says what is wrong and how to fix it.
+                      type: string
+                    observedGeneration:
+                      description: ObservedGeneration is the metadata.generation that
+                        this report is about.
+                      format: int64
+                      type: integer
+                    provenPods:
+                      description: ProvenPods is the number of those pods that were
+                        seen to serve the route.
+                      format: int32
+                      type: integer
+                    reason:
+                      description: Reason is a CamelCase identifier that explains
+                        a state other than Proven.
+                      type: string
+                    state:
+                      description: |-
+                        State is Proven when every gateway pod was seen to serve the route, or the Services have their endpoints. It is
+                        Failed if the cluster lacks something that the route needs, and Pending otherwise.
+                      type: string
+                    targets:
+                      description: Targets says where the traffic that enters this
+                        cluster goes now.
+                      items:
+                        description: RouteTarget says where one class of traffic goes,
+                          and why.
+                        properties:
+                          destinations:
+                            description: Destinations share the traffic. If there
+                              are none, clients are refused.
+                            items:
+                              description: RouteDestination is a cluster that receives
+                                traffic.
+                              properties:
+                                cluster:
+                                  description: Cluster is the cluster's name.
+                                  type: string
+                                weight:
+                                  description: Weight is the cluster's share, relative
+                                    to the other destinations.
+                                  format: int32
+                                  type: integer
+                              required:
+                              - cluster
+                              - weight
+                              type: object
+                            maxItems: 64
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          match:
+                            description: 'Match describes the traffic: "default",
+                              "read", or a rule such as "header x-beta=true".'
+                            type: string
+                          reason:
+                            description: Reason is Active, Weighted, Nearest, Rule,
+                              WithinLag, LagUnknown, Suspended or NoDestination.
+                            type: string
+                        required:
+                        - match
+                        - reason
+                        type: object
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                  - cluster
+                  type: object
+                maxItems: 128
+                type: array
+                x-kubernetes-list-map-keys:
+                - cluster
+                x-kubernetes-list-type: map
               conditions:
                 description: Conditions are Ready (the name has an address, and every
                   driver is up to date), Switched and Answering.
@@ -246,6 +521,43 @@ spec:
                 maxItems: 64
                 type: array
                 x-kubernetes-list-type: set
+              sites:
+                description: Sites holds the hub's assessment of each cluster that
+                  receives Services or routes.
+                items:
+                  description: RouteSite is the hub's assessment of one cluster of
+                    a route.
+                  properties:
+                    center:
+                      description: Center is the cluster's data center.
+                      type: string
+                    cluster:
+                      description: Cluster is the cluster's name.
+                      type: string
+                    lost:
+                      description: Lost is true if the hub considers the cluster lost.
+                        Nothing waits for a lost cluster to apply a route.
+                      type: boolean
+                    readable:
+                      description: Readable is true if the cluster has the primary,
+                        or a replica within maxLagSeconds.
+                      type: boolean
+                    region:
+                      description: Region is the cluster's region.
+                      type: string
+                  required:
+                  - cluster
+                  type: object
+                maxItems: 128
+                type: array
+                x-kubernetes-list-map-keys:
+                - cluster
+                x-kubernetes-list-type: map
+              suspended:
+                description: |-
+                  Suspended is true from the moment that the active cluster loses the primary role until the route points to the new
+                  primary. Services and gateways refuse new clients meanwhile, so that none stays connected to a standby.
+                type: boolean
             type: object
         required:
         - spec

@@ -578,6 +578,12 @@ spec:
                           description: Clusters maps cluster names to weights.
                           maxProperties: 64
                           type: object
+                        intervalSeconds:
+                          description: IntervalSeconds is the pause between two steps.
+                          format: int32
+                          maximum: 3600
+                          minimum: 0
+                          type: integer
                         namespace:
                           description: Namespace is the GlobalService's namespace.
                             The default is the application's namespace.
@@ -588,6 +594,14 @@ spec:
                           maxLength: 253
                           pattern: ^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$
                           type: string
+                        steps:
+                          description: Steps divides the change into this many equal
+                            steps. Each step waits until the gateways serve it. The
+                            default is 1.
+                          format: int32
+                          maximum: 100
+                          minimum: 1
+                          type: integer
                         target:
                           description: Target is the weight of the cluster to which
                             the run moves the primary.

@@ -287,6 +287,14 @@ type WeightsHook struct {
 	// Clusters maps cluster names to weights.
 	// +kubebuilder:validation:MaxProperties=64
 	Clusters map[string]EndpointWeight `json:"clusters,omitempty"`
+	// Steps divides the change into this many equal steps. Each step waits until the gateways serve it. The default is 1.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=100
+	Steps int32 `json:"steps,omitempty"`
+	// IntervalSeconds is the pause between two steps.
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=3600
+	IntervalSeconds int32 `json:"intervalSeconds,omitempty"`
 }
 
 // EndpointWeight is an endpoint's share of the clients.

@@ -258,7 +258,7 @@ func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
 			continue
 		}
 		for _, g := range services.Items {
-			if len(app.Spec.Datasets) == 1 && slices.Contains(app.Spec.Services, g.Name) && g.Spec.Mode != v1alpha1.AllHealthy {
+			if len(app.Spec.Datasets) == 1 && slices.Contains(app.Spec.Services, g.Name) && !g.Spec.Mode.ServesEverywhere() {
 				db.hub.dropEndpoints(s, &g, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster != db.primary })
 			}
 		}

@@ -28,6 +28,8 @@ metadata: {name: tripod-agent, namespace: tripod-system, labels: {app.kubernetes
 rules:
 # Its identity, its memory and its word to other agents; the election of the active replica.
 - {apiGroups: [""], resources: [configmaps, secrets], verbs: [create, update]}
+# The stored copy of a route is deleted with the route.
+- {apiGroups: [""], resources: [configmaps], verbs: [delete]}
 - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create, update]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -47,6 +49,7 @@ subjects:
   (list "backups"      "placement" "roles" "clusterroles")
   (list "standby"      "placement")
   (list "gateway")
+  (list "traffic"      "placement")
 }}
 {{- $feature := index $row 0}}
 {{- $given := true}}
@@ -138,6 +141,17 @@ rules:
 - {apiGroups: [autoscaling], resources: [horizontalpodautoscalers], verbs: *write}
 - {apiGroups: [networking.k8s.io], resources: [ingresses, networkpolicies], verbs: *write}
 - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: *write}
+{{- else if eq $feature "traffic"}}
+# The Services and routes of GlobalServices, in namespaces that are opted in to the hub.
+- {apiGroups: [""], resources: [services], verbs: &write [create, patch, delete]}
+- {apiGroups: [""], resources: [endpoints], verbs: [delete]}
+- {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: *write}
+- {apiGroups: [gateway.networking.k8s.io], resources: [backendtlspolicies, grpcroutes, httproutes], verbs: *write}
+- {apiGroups: [traefik.io], resources: [traefikservices], verbs: *write}
+- {apiGroups: [networking.istio.io], resources: [destinationrules, serviceentries, virtualservices], verbs: *write}
+# Multi-cluster Services.
+- {apiGroups: [multicluster.x-k8s.io], resources: [serviceimports], verbs: *write}
+- {apiGroups: [multicluster.x-k8s.io], resources: [serviceexports/status, serviceimports/status], verbs: [patch]}
 {{- else if eq $feature "gateway"}}
 # The gateway's callers: this API server judges them by their own rights. To be
 # anybody is as good as all rights, for who holds the agent's token.

@@ -1,0 +1,82 @@
+// Package incluster is the hub's side of the traffic drivers that agents execute. The hub only validates
+// their GlobalServices; hub/internal/routefeed delivers the routes.
+package incluster
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"tripod.dev/tripod/failover/traffic"
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// Kind returns the driver Service, Gateway or Istio. None of them has settings.
+func Kind(name string) traffic.Kind {
+	entry := traffic.Entry{Scope: traffic.InClusters, Validate: func(g *v1alpha1.GlobalService) []string { return validate(name, g) }}
+	return traffic.Kind{Name: name, Configure: func(settings traffic.Settings) (traffic.Opener, error) {
+		return func(traffic.Member) (traffic.Entry, error) { return entry, nil }, settings.Decode(&struct{}{})
+	}}
+}
+
+func validate(driver string, g *v1alpha1.GlobalService) (faults []string) {
+	switch {
+	case !g.HasDriver(driver):
+		return unusedFields(driver, g)
+	case g.ClusterDriver() != driver:
+		return []string{fmt.Sprintf("spec.drivers has both %s and %s: keep one, and create another GlobalService for the other", g.ClusterDriver(), driver)}
+	case len(g.Name) > validation.LabelValueMaxLength:
+		faults = append(faults, fmt.Sprintf("metadata.name must have at most 63 characters, because the driver %s uses it as a label", driver))
+	}
+	if driver == v1alpha1.TrafficService {
+		return append(faults, validateServices(g)...)
+	}
+	return append(faults, validateHTTP(driver, g)...)
+}
+
+// unusedFields catches a forgotten entry in spec.drivers, which would otherwise do nothing without a message.
+func unusedFields(driver string, g *v1alpha1.GlobalService) []string {
+	switch {
+	case driver == v1alpha1.TrafficService && len(g.Spec.ClusterServices) > 0:
+		return []string{"spec.clusterServices has no effect without its driver: add Service to spec.drivers"}
+	case driver == v1alpha1.TrafficGateway && g.Spec.HTTP != nil && !g.HasDriver(v1alpha1.TrafficIstio):
+		return []string{"spec.http has no effect without its driver: add Gateway or Istio to spec.drivers"}
+	}
+	return nil
+}
+
+func validateServices(g *v1alpha1.GlobalService) (faults []string) {
+	if len(g.Spec.ClusterServices) == 0 {
+		faults = append(faults, "the driver Service needs spec.clusterServices: list the Services that follow the application")
+	}
+	if g.Spec.Mode == v1alpha1.AllHealthy {
+		faults = append(faults, "a Kubernetes Service cannot divide connections by weight: set spec.mode to ActiveOnly or Nearest")
+	}
+	for _, e := range g.Spec.Endpoints {
+		if _, err := netip.ParseAddr(e.Address); err != nil || e.Port == 0 {
+			faults = append(faults, fmt.Sprintf("the driver Service needs an IP address and a port for the endpoint in cluster %s", e.Cluster))
+		}
+	}
+	return faults
+}
+
+func validateHTTP(driver string, g *v1alpha1.GlobalService) (faults []string) {
+	host := traffic.CanonicalHost(g.Spec.Host)
+	if _, err := netip.ParseAddr(host); err == nil || len(validation.IsDNS1123Subdomain(host)) > 0 || !strings.Contains(host, ".") {
+		faults = append(faults, fmt.Sprintf("spec.host is %q, but the driver %s needs a fully qualified DNS name without a wildcard", g.Spec.Host, driver))
+	}
+	if g.Spec.HTTP == nil {
+		return append(faults, fmt.Sprintf("the driver %s needs spec.http: name the gateway and the backend Service", driver))
+	}
+	for _, rule := range g.Spec.HTTP.Rules {
+		for _, cluster := range rule.Clusters {
+			if !slices.ContainsFunc(g.Spec.Endpoints, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster == cluster }) {
+				faults = append(faults, fmt.Sprintf("spec.http.rules sends requests to cluster %q, which has no endpoint: add it to spec.endpoints", cluster))
+			}
+		}
+	}
+	return faults
+}

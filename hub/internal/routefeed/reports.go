@@ -1,0 +1,70 @@
+package routefeed
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"k8s.io/apimachinery/pkg/types"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+const (
+	maxReportBytes = 128 << 10
+	// maxUnknownReports bounds the reports on routes that this member does not have. An agent can get a
+	// route from another member first.
+	maxUnknownReports = 4096
+)
+
+type report struct {
+	uid    types.UID
+	status v1alpha1.ClusterRoute
+}
+
+func (f *Feed) accept(s *stream, message *agentv1.RouteReport) error {
+	r := report{uid: types.UID(message.GetUid())}
+	if len(message.GetStatus()) > maxReportBytes || json.Unmarshal(message.GetStatus(), &r.status) != nil {
+		return status.Errorf(codes.InvalidArgument, "the agent's report on GlobalService %.320q is malformed or too large", message.GetService())
+	}
+	r.status.Cluster = s.cluster
+	sanitize(&r.status)
+	f.mu.Lock()
+	s.reports[message.GetService()] = r
+	excessive := len(s.reports) > len(f.routes)+maxUnknownReports
+	f.mu.Unlock()
+	if excessive {
+		return status.Error(codes.ResourceExhausted, "the agent reports on too many GlobalServices that this hub member does not know")
+	}
+	f.config.Reported(message.GetService())
+	return nil
+}
+
+// sanitize enforces the limits of the schema, and drops addresses that would be local to the other clusters' nodes.
+func sanitize(r *v1alpha1.ClusterRoute) {
+	r.Reason, r.Message = fmt.Sprintf("%.64s", r.Reason), fmt.Sprintf("%.1000s", r.Message)
+	r.Addresses = slices.DeleteFunc(r.Addresses[:min(len(r.Addresses), 64)], func(text string) bool {
+		address, err := netip.ParseAddrPort(text)
+		return err != nil || !address.Addr().IsGlobalUnicast()
+	})
+	r.Targets = r.Targets[:min(len(r.Targets), 16)]
+	for i, t := range r.Targets {
+		r.Targets[i].Destinations = t.Destinations[:min(len(t.Destinations), 64)]
+	}
+}
+
+// Report returns the latest report of a connected agent on a GlobalService. The caller must not modify it.
+func (f *Feed) Report(g *v1alpha1.GlobalService, cluster string) (v1alpha1.ClusterRoute, bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, s := range slices.Backward(f.streams[cluster]) {
+		if r, ok := s.reports[g.Namespace+"/"+g.Name]; ok && r.uid == g.UID {
+			return r.status, true
+		}
+	}
+	return v1alpha1.ClusterRoute{}, false
+}

@@ -1,0 +1,172 @@
+package routing
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/workloop"
+	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
+)
+
+const (
+	workers     = 16
+	passTimeout = 15 * time.Second
+	// recheckInterval is how often a route with a problem is tried again. Not every cause is a watched object.
+	recheckInterval = 5 * time.Second
+)
+
+// controller applies routes during one activation of the replica.
+type controller struct {
+	config  Config
+	cluster *reconcile.Cluster
+	drivers map[string]reconcile.Driver
+	table   *table
+	store   *store
+	reports *reports
+	queue   *workloop.Queue[string]
+	// done is closed when run has returned.
+	done chan struct{}
+}
+
+func newController(ctx context.Context, config Config) (c *controller, err error) {
+	c = &controller{config: config, drivers: newDrivers(), table: &table{}, reports: newReports(), done: make(chan struct{})}
+	c.cluster, err = reconcile.NewCluster(config.RESTConfig, config.Cluster, config.Namespace, func(key string, after time.Duration) {
+		c.queue.AddAfter(key, after)
+	})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, passTimeout)
+	defer cancel()
+	c.store = &store{client: c.cluster.Client, namespace: config.Namespace}
+	if c.table.routes, err = c.store.load(ctx, config.Log); err != nil {
+		return nil, err
+	}
+	c.queue = workloop.New[string]("routes", workloop.DefaultBackoff)
+	return c, nil
+}
+
+func (c *controller) run(ctx context.Context) error {
+	defer close(c.done)
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return c.cluster.Run(ctx) })
+	c.cluster.WaitStarted(ctx)
+	for _, driver := range c.drivers {
+		if runnable, ok := driver.(interface{ Run(context.Context) error }); ok {
+			group.Go(func() error { return runnable.Run(ctx) })
+		}
+	}
+	group.Go(func() error { return c.queue.Run(ctx, workers, c.reconcile) })
+	current := c.config.HubCurrent()
+	c.enqueue(c.table.keys())
+	wait.UntilWithContext(ctx, func(context.Context) {
+		if now := c.config.HubCurrent(); now != current {
+			current = now
+			c.enqueue(c.table.keys())
+		}
+	}, retryInterval)
+	return group.Wait()
+}
+
+func (c *controller) enqueue(keys []string) {
+	for _, key := range keys {
+		c.queue.Add(key)
+	}
+}
+
+func (c *controller) reconcile(ctx context.Context, key string) error {
+	ctx, cancel := context.WithTimeout(ctx, passTimeout)
+	defer cancel()
+	wanted, stored := c.table.get(key), c.store.get(key).route
+	var err error
+	if stored != nil && (wanted == nil || wanted.service.ClusterDriver() != stored.service.ClusterDriver()) {
+		err = c.remove(ctx, stored)
+	}
+	if wanted == nil {
+		c.reports.forget(key)
+	} else {
+		pass := c.cluster.NewPass(wanted.service)
+		if err == nil {
+			err = c.apply(ctx, wanted, pass)
+		}
+		if !apierrors.IsConflict(err) && !errors.Is(err, context.Canceled) {
+			c.reports.set(wanted, statusOf(pass.Status, err))
+		}
+	}
+	if _, ok := errors.AsType[*reconcile.Problem](err); ok {
+		c.queue.AddAfter(key, recheckInterval)
+		return nil
+	}
+	if err != nil && c.queue.NumRequeues(key) == 1 {
+		c.config.Log.Warn("a route could not be updated, and will be retried", "service", key, "error", err)
+	}
+	return err
+}
+
+func (c *controller) apply(ctx context.Context, r *route, pass *reconcile.Pass) error {
+	if err := c.store.save(ctx, r); err != nil {
+		return err
+	}
+	driver, err := c.driverFor(ctx, r, pass)
+	if err != nil {
+		return err
+	}
+	pass.HubCurrent = c.config.HubCurrent()
+	return driver.Apply(ctx, pass)
+}
+
+// remove leaves the objects alone if the namespace is not opted in any more.
+func (c *controller) remove(ctx context.Context, r *route) error {
+	pass := c.cluster.NewPass(r.service)
+	driver, err := c.driverFor(ctx, r, pass)
+	if _, refused := errors.AsType[*reconcile.Problem](err); err != nil && !refused {
+		return err
+	}
+	if driver != nil {
+		if err := driver.Remove(ctx, pass); err != nil {
+			return err
+		}
+	}
+	c.cluster.Forget(r.key())
+	return c.store.delete(ctx, r)
+}
+
+// driverFor returns the route's driver, if the hub may write to the route's namespace.
+func (c *controller) driverFor(ctx context.Context, r *route, pass *reconcile.Pass) (reconcile.Driver, error) {
+	inHub, namespace := v1alpha1.HubNamespace{Name: r.service.Namespace, UID: r.NamespaceUID}, &corev1.Namespace{}
+	switch err := pass.Get(ctx, "", inHub.Name, namespace); {
+	case apierrors.IsNotFound(err):
+		return nil, reconcile.Failed("NamespaceMissing", "namespace %s does not exist: deploy to it with a Placement, or create it with the label %s=%s",
+			inHub.Name, v1alpha1.LabelHubNamespace, inHub.UID)
+	case err != nil:
+		return nil, err
+	case !inHub.Has(namespace.Labels):
+		return nil, reconcile.Failed("NamespaceNotOptedIn", "%s", inHub.Refusal(namespace.Labels))
+	}
+	if driver := c.drivers[r.service.ClusterDriver()]; driver != nil {
+		return driver, nil
+	}
+	return nil, reconcile.Failed("UnknownDriver", "the agent does not support the traffic drivers %q: upgrade the agent", r.service.Spec.Drivers)
+}
+
+func statusOf(status v1alpha1.ClusterRoute, err error) v1alpha1.ClusterRoute {
+	switch problem, ok := errors.AsType[*reconcile.Problem](err); {
+	case err == nil:
+		status.State = v1alpha1.RouteProven
+	case ok:
+		status.State, status.Reason, status.Message = problem.State, problem.Reason, problem.Message
+	case apierrors.IsForbidden(err):
+		status.State, status.Reason = v1alpha1.RouteFailed, "Forbidden"
+		status.Message = err.Error() + ". If the agent lacks a permission, upgrade its manifest and keep the feature traffic enabled"
+	default:
+		status.State, status.Reason, status.Message = v1alpha1.RouteFailed, "ApplyFailed", err.Error()
+	}
+	return status
+}

@@ -1,0 +1,14 @@
+package routing
+
+import (
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
+	"tripod.dev/tripod/member-agent/internal/routing/services"
+)
+
+// newDrivers returns the drivers by name. Each activation of a replica gets new ones.
+func newDrivers() map[string]reconcile.Driver {
+	return map[string]reconcile.Driver{
+		v1alpha1.TrafficService: services.Driver{},
+	}
+}

@@ -1,0 +1,96 @@
+package reconcile
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+)
+
+// SliceManager is the value of the label endpointslice.kubernetes.io/managed-by on the EndpointSlices of routes.
+const SliceManager = "traffic.tripod.dev"
+
+// ReadyAddresses returns the sorted addresses of the ready endpoints behind one port of a Service.
+func (p *Pass) ReadyAddresses(ctx context.Context, service *corev1.Service, portName string) ([]netip.AddrPort, error) {
+	all, err := List(ctx, p, &discoveryv1.EndpointSlice{}, service.Namespace, OfService(service.Name))
+	var ready []netip.AddrPort
+	for _, slice := range all {
+		i := slices.IndexFunc(slice.Ports, func(port discoveryv1.EndpointPort) bool {
+			return ptr.Deref(port.Name, "") == portName && port.Port != nil
+		})
+		for _, endpoint := range slice.Endpoints {
+			if ip, err := netip.ParseAddr(endpoint.Addresses[0]); i >= 0 && err == nil && ptr.Deref(endpoint.Conditions.Ready, true) {
+				ready = append(ready, netip.AddrPortFrom(ip, uint16(*slice.Ports[i].Port)))
+			}
+		}
+	}
+	slices.SortFunc(ready, netip.AddrPort.Compare)
+	return slices.Compact(ready), err
+}
+
+// PeerAddresses returns the addresses that another cluster's agent has reported for its backend.
+func (p *Pass) PeerAddresses(cluster string) (addresses []netip.AddrPort) {
+	for _, text := range p.Service.RouteIn(cluster).Addresses {
+		if address, err := netip.ParseAddrPort(text); err == nil {
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses
+}
+
+// ApplyEndpoints points one port of a Service without a selector at addresses. A later Prune of EndpointSlices
+// completes the change. The names of the slices do not depend on the addresses, so that a move from one cluster to
+// another is a single write. hostname may be empty.
+func (p *Pass) ApplyEndpoints(ctx context.Context, service string, port corev1.ServicePort, hostname string, addresses []netip.AddrPort) error {
+	var wanted []*discoveryv1.EndpointSlice
+	for _, address := range addresses {
+		family, number := discoveryv1.AddressTypeIPv4, int32(address.Port())
+		if address.Addr().Is6() {
+			family = discoveryv1.AddressTypeIPv6
+		}
+		i := slices.IndexFunc(wanted, func(s *discoveryv1.EndpointSlice) bool {
+			return s.AddressType == family && *s.Ports[0].Port == number && len(s.Endpoints) < maxSliceEndpoints
+		})
+		if i < 0 {
+			i = len(wanted)
+			wanted = append(wanted, newSlice(service, port, family, number, i))
+		}
+		endpoint := discoveryv1.Endpoint{Addresses: []string{address.Addr().String()}, Conditions: discoveryv1.EndpointConditions{Ready: new(true)}}
+		if hostname != "" {
+			endpoint.Hostname = &hostname
+		}
+		wanted[i].Endpoints = append(wanted[i].Endpoints, endpoint)
+	}
+	if len(wanted) == 0 {
+		wanted = append(wanted, newSlice(service, port, discoveryv1.AddressTypeIPv4, port.Port, 0))
+	}
+	for _, slice := range wanted {
+		if err := p.Apply(ctx, slice); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// maxSliceEndpoints is the API server's limit.
+const maxSliceEndpoints = 1000
+
+func newSlice(service string, port corev1.ServicePort, family discoveryv1.AddressType, number int32, index int) *discoveryv1.EndpointSlice {
+	slice := &discoveryv1.EndpointSlice{
+		ObjectMeta: metav1.ObjectMeta{
+			Name:   ObjectName(service, port.Name, string(family), fmt.Sprint(index)),
+			Labels: map[string]string{discoveryv1.LabelServiceName: service, discoveryv1.LabelManagedBy: SliceManager},
+		},
+		AddressType: family, Endpoints: []discoveryv1.Endpoint{},
+		Ports: []discoveryv1.EndpointPort{{Name: &port.Name, Port: &number, AppProtocol: port.AppProtocol}},
+	}
+	if port.Protocol != "" {
+		slice.Ports[0].Protocol = &port.Protocol
+	}
+	return slice
+}

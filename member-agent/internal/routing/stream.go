@@ -1,0 +1,69 @@
+package routing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/types"
+
+	agentv1 "tripod.dev/tripod/proto/agent/v1"
+)
+
+var errInactive = errors.New("this replica of the agent is not the active one any more")
+
+// follow runs one stream until it fails or the controller stops.
+func (c *controller) follow(ctx context.Context, member agentv1.RoutesClient) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error {
+		stream, err := member.FollowRoutes(ctx)
+		if err != nil {
+			return err
+		}
+		group.Go(func() error { return c.reports.send(ctx, stream.Send) })
+		for {
+			b, err := receiveBatch(stream.Recv)
+			if err != nil {
+				return err
+			}
+			c.enqueue(c.table.merge(b))
+		}
+	})
+	group.Go(func() error {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-c.done:
+			return errInactive
+		}
+	})
+	return group.Wait()
+}
+
+func receiveBatch(receive func() (*agentv1.RouteChange, error)) (batch, error) {
+	routes := map[string]*route{}
+	for {
+		change, err := receive()
+		if err != nil {
+			return batch{}, err
+		}
+		switch kind := change.GetKind().(type) {
+		case *agentv1.RouteChange_Removed:
+			routes[kind.Removed] = nil
+		case *agentv1.RouteChange_Route:
+			r := &route{Version: version{Revision: kind.Route.GetRevision()}, NamespaceUID: types.UID(kind.Route.GetNamespaceUid()), Service: kind.Route.GetService()}
+			if err := r.decode(); err != nil {
+				return batch{}, fmt.Errorf("decode a route from the hub: %w", err)
+			}
+			routes[r.key()] = r
+		case *agentv1.RouteChange_Commit:
+			for _, r := range routes {
+				if r != nil {
+					r.Version.Incarnation = kind.Commit.GetIncarnation()
+				}
+			}
+			return batch{version{kind.Commit.GetIncarnation(), kind.Commit.GetRevision()}, kind.Commit.GetSnapshot(), routes}, nil
+		}
+	}
+}
