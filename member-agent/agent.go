@@ -305,7 +305,7 @@ func (a *Agent) ready() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.sessions == nil || a.sessions.Connected() == 0 {
-		return fmt.Errorf("no session with any of the hub members %q", a.config.Hub)
+		return fmt.Errorf("the agent has no session with any of the hub members %q: check that the hub is running and reachable from this cluster", a.config.Hub)
 	}
 	return nil
 }
@@ -322,7 +322,7 @@ func (a *Agent) lacking() string {
 	var parts []string
 	for what, missing := range map[string][]string{"session with": a.sessions.Missing(), "tunnel to": a.tunnel.Missing()} {
 		if len(missing) > 0 {
-			parts = append(parts, fmt.Sprintf("no %s %s", what, strings.Join(missing, ", ")))
+			parts = append(parts, fmt.Sprintf("the agent has no %s these hub members: %s", what, strings.Join(missing, ", ")))
 		}
 	}
 	slices.Sort(parts)

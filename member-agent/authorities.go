@@ -79,7 +79,7 @@ func (c *credentials) foreign(leaf *x509.Certificate) error {
 	for rest := present.authorityPEM; ; {
 		var block *pem.Block
 		if block, rest = pem.Decode(rest); block == nil {
-			return fmt.Errorf("the current issuing CA %s is not known here yet", told.GetIssuer())
+			return fmt.Errorf("the agent has not received the hub's current issuing CA %s yet", told.GetIssuer())
 		}
 		sum := sha256.Sum256(block.Bytes)
 		if "sha256:"+hex.EncodeToString(sum[:]) != told.GetIssuer() {
@@ -131,7 +131,7 @@ func (c *credentials) progress(guards []string) *agentv1.AuthorityProgress {
 	}
 	progress := &agentv1.AuthorityProgress{Generation: present.generation, Pending: guards}
 	if outdated, _ := c.Outdated(present.certificate.Leaf); outdated {
-		progress.Pending = append(progress.Pending, "its agent still has a certificate from the old CA")
+		progress.Pending = append(progress.Pending, "the cluster's agent still has a certificate from the old CA")
 	}
 	return progress
 }

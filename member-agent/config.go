@@ -105,13 +105,14 @@ func (c Config) Validate() error {
 		}
 	}
 	if c.Replica == "" {
-		bad("no replica name: set it to the pod's name")
+		bad("the agent has no replica name: set --replica to the pod's name")
 	}
 	if c.RESTConfig == nil {
 		bad("no configuration for this cluster's API server: run the agent in a pod, or specify a kubeconfig")
 	}
 	if c.RenewDeadline >= c.LeaseDuration || c.RetryPeriod >= c.RenewDeadline {
-		bad("election times are lease %v, renew %v, retry %v: each must be less than the one before", c.LeaseDuration, c.RenewDeadline, c.RetryPeriod)
+		bad("the leader election has lease duration %v, renew deadline %v and retry period %v: each must be less than the one before",
+			c.LeaseDuration, c.RenewDeadline, c.RetryPeriod)
 	}
 	return errors.Join(errs...)
 }

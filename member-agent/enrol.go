@@ -105,7 +105,8 @@ func (e *enrolment) secret(ctx context.Context) (*corev1.Secret, error) {
 	secrets := e.local.CoreV1().Secrets(e.namespace)
 	secret, err := secrets.Get(ctx, IdentitySecret, metav1.GetOptions{})
 	if err == nil && len(secret.Data[entryKey]) == 0 {
-		return nil, fmt.Errorf("secret %s/%s has no %s: delete it", e.namespace, IdentitySecret, entryKey)
+		return nil, fmt.Errorf("the agent's Secret %s/%s has no key %s: delete the Secret, and let the agent join the hub again with a new join token",
+			e.namespace, IdentitySecret, entryKey)
 	}
 	if !apierrors.IsNotFound(err) {
 		return secret, err
@@ -219,7 +220,7 @@ func (e *enrolment) refresh(ctx context.Context, active bool) error {
 			return err
 		}
 		if secret, err = e.local.CoreV1().Secrets(e.namespace).Update(ctx, secret, metav1.UpdateOptions{}); err != nil {
-			return fmt.Errorf("store the next key: %w", err)
+			return fmt.Errorf("store the agent's new private key: %w", err)
 		}
 	}
 	return e.renew(ctx, secret)
@@ -265,7 +266,7 @@ func (e *enrolment) GuardCertificate(ctx context.Context, namespace, dataset str
 	name := requestName(e.cluster, signerGuard, namespace+"/"+dataset, request)
 	certificate, err = sign(ctx, hub, name, signerGuard, request, certificatesv1.UsageClientAuth)
 	if err != nil {
-		return nil, nil, fmt.Errorf("certificate of the guard of %s/%s: %w", namespace, dataset, err)
+		return nil, nil, fmt.Errorf("request a certificate for the guard of dataset %s/%s: %w", namespace, dataset, err)
 	}
 	return certificate, present.authorityPEM, nil
 }

@@ -47,11 +47,11 @@ func parseIdentity(certPEM, keyPEM, caPEM []byte) (*identity, error) {
 		return nil, fmt.Errorf("read the agent's certificate: %w", err)
 	}
 	if certificate.Leaf == nil {
-		return nil, errors.New("read the agent's certificate: it has no leaf")
+		return nil, errors.New("the agent's certificate chain has no leaf certificate")
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(caPEM) {
-		return nil, errors.New("read the hub's CA: no certificate in it")
+		return nil, errors.New("the hub's CA bundle contains no PEM certificate")
 	}
 	return &identity{certificate: certificate, authority: pool, authorityPEM: caPEM}, nil
 }

@@ -49,7 +49,7 @@ func (l *lastGrant) load(ctx context.Context) (*agentv1.Grant, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the last grant: %w", err)
+		return nil, fmt.Errorf("read the last lease that the hub granted: %w", err)
 	}
 	return parseGrant(stored), nil
 }

@@ -89,12 +89,14 @@ func (m *memory) load(ctx context.Context) (incarnation uint64, revision int64, 
 func parseMemory(stored *corev1.ConfigMap) (incarnation uint64, revision int64, err error) {
 	if text := stored.Data[entryIncarnation]; text != "" {
 		if incarnation, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return 0, 0, fmt.Errorf("config map %s/%s: %s is %q, expected a number: restore the ConfigMap", stored.Namespace, stored.Name, entryIncarnation, text)
+			return 0, 0, fmt.Errorf("the agent's state in ConfigMap %s/%s is damaged: key %s is %q, expected a number: restore the ConfigMap",
+				stored.Namespace, stored.Name, entryIncarnation, text)
 		}
 	}
 	if text := stored.Data[entryRevision]; text != "" {
 		if revision, err = strconv.ParseInt(text, 10, 64); err != nil {
-			return 0, 0, fmt.Errorf("config map %s/%s: %s is %q, expected a number: restore the ConfigMap", stored.Namespace, stored.Name, entryRevision, text)
+			return 0, 0, fmt.Errorf("the agent's state in ConfigMap %s/%s is damaged: key %s is %q, expected a number: restore the ConfigMap",
+				stored.Namespace, stored.Name, entryRevision, text)
 		}
 	}
 	return incarnation, revision, nil

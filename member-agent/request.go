@@ -38,7 +38,7 @@ const (
 const pollInterval = 300 * time.Millisecond
 
 // errDenied: the hub has refused the request for good.
-var errDenied = errors.New("the hub refused")
+var errDenied = errors.New("the hub refused the certificate signing request")
 
 // serverNames are the names under which guards reach the agents of a cluster.
 func serverNames(cluster string) []string {
@@ -62,7 +62,7 @@ func newKey() ([]byte, error) {
 func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, errors.New("no PEM block in the key")
+		return nil, errors.New("the private key contains no PEM block")
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -70,7 +70,7 @@ func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 	}
 	ec, ok := key.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("the key is %T, expected ECDSA", key)
+		return nil, fmt.Errorf("the private key has type %T, but an ECDSA key is required", key)
 	}
 	return ec, nil
 }

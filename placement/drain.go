@@ -20,13 +20,13 @@ func (w *work) drain(d *division, t Template) {
 	rest.survive = max(0, rest.survive-1)
 	switch {
 	case t.Ref.Kind == "StatefulSet":
-		w.notDrained = fmt.Sprintf("the pods of %s stay with their volumes", t.Key())
+		w.notDrained = fmt.Sprintf("the pods of %s cannot move to another cluster, because they must stay with their volumes", t.Key())
 		return
 	case len(inService) == 0:
-		w.notDrained = "it has no cluster outside the maintenance"
+		w.notDrained = "the replicas cannot move, because all of the placement's clusters are under maintenance"
 		return
 	case !rest.run():
-		w.notDrained = fmt.Sprintf("the other clusters lack the capacity for %s", t.Key())
+		w.notDrained = fmt.Sprintf("the replicas cannot move, because the other clusters lack the capacity for %s", t.Key())
 		return
 	}
 	added := rest.shares

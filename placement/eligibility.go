@@ -21,13 +21,13 @@ func Selects(sel v1alpha1.ClusterSelector, c Cluster) (bool, error) {
 func selectorReasons(sel v1alpha1.ClusterSelector, c Cluster) ([]string, error) {
 	var reasons []string
 	if len(sel.Regions) > 0 && !slices.Contains(sel.Regions, c.Region) {
-		reasons = append(reasons, fmt.Sprintf("region %s is not selected", c.Region))
+		reasons = append(reasons, fmt.Sprintf("the cluster's region %s is not selected by spec.clusters.regions", c.Region))
 	}
 	if len(sel.Centers) > 0 && !slices.Contains(sel.Centers, c.Center) {
-		reasons = append(reasons, fmt.Sprintf("center %s is not selected", c.Center))
+		reasons = append(reasons, fmt.Sprintf("the cluster's data center %s is not selected by spec.clusters.centers", c.Center))
 	}
 	if len(sel.Names) > 0 && !slices.Contains(sel.Names, c.Name) {
-		reasons = append(reasons, fmt.Sprintf("cluster %s is not among the selected names", c.Name))
+		reasons = append(reasons, fmt.Sprintf("cluster %s is not listed in spec.clusters.names", c.Name))
 	}
 	if sel.LabelSelector != nil {
 		s, err := metav1.LabelSelectorAsSelector(sel.LabelSelector)
@@ -35,7 +35,7 @@ func selectorReasons(sel v1alpha1.ClusterSelector, c Cluster) ([]string, error) 
 			return nil, fmt.Errorf("read the cluster label selector: %w", err)
 		}
 		if !s.Matches(labels.Set(c.Labels)) {
-			reasons = append(reasons, fmt.Sprintf("its labels do not match %q", s.String()))
+			reasons = append(reasons, fmt.Sprintf("the cluster's labels do not match the selector %q", s.String()))
 		}
 	}
 	return reasons, nil
@@ -51,32 +51,33 @@ func rejections(p *v1alpha1.Placement, c Cluster, holds bool) ([]string, error) 
 	}
 	if !p.MayUse(c.Name) {
 		reasons = append(reasons,
-			fmt.Sprintf("the placement's author may not use it: with the verb %s on the Cluster, `kubectl -n %s annotate placement %s '%s=%s' --overwrite` asks again",
+			fmt.Sprintf("the placement's author may not use this cluster. A user with the RBAC verb %q on the Cluster can allow it with `kubectl -n %s annotate "+
+				"placement %s '%s=%s' --overwrite`",
 				v1alpha1.VerbUse, p.Namespace, p.Name, v1alpha1.AnnotationClusters, v1alpha1.AllClusters))
 	}
 	for _, t := range c.Taints {
 		if t.Effect == v1alpha1.TaintEvacuate || !holds {
-			reasons = append(reasons, fmt.Sprintf("taint %s has effect %s", t.Key, t.Effect))
+			reasons = append(reasons, fmt.Sprintf("the cluster's taint %s has effect %s", t.Key, t.Effect))
 		}
 	}
 	if !holds && !c.Accepted {
-		reasons = append(reasons, "it is not accepted: set spec.admission of the Cluster to Accepted")
+		reasons = append(reasons, "the cluster is not accepted: set spec.admission of the Cluster to Accepted")
 	}
 	switch {
 	case !holds && c.Lease != LeaseHeld:
-		reasons = append(reasons, "it holds no lease: its agent is disconnected")
+		reasons = append(reasons, "the cluster holds no lease: its agent is disconnected")
 	case holds && c.Lease == LeaseOver && p.Spec.WhenLost == v1alpha1.WhenLostMove:
-		reasons = append(reasons, "it is lost: its lease has expired and whenLost is Move")
+		reasons = append(reasons, "the cluster is lost: its lease has expired, and the placement's spec.whenLost is Move")
 	}
 	if !divides(p) {
 		return reasons, nil
 	}
 	if byFreeCapacity(p) {
 		if !holds && c.Free == nil {
-			reasons = append(reasons, "its free capacity is not known yet")
+			reasons = append(reasons, "the cluster's free capacity is not known yet")
 		}
 	} else if weight(p, c.Name) == 0 {
-		reasons = append(reasons, "its weight is 0")
+		reasons = append(reasons, "the cluster's weight is 0, so it receives no replicas")
 	}
 	return reasons, nil
 }

@@ -52,7 +52,7 @@ func Withheld(p *v1alpha1.Placement, s v1alpha1.ResourceSelector, obj *unstructu
 	case labelled && !meant:
 		return unlabelled
 	case wide && !labelled && !p.MayPlaceClusterWide(kind):
-		return "is cluster-scoped, and the placement's author did not have the verb place for it"
+		return "is cluster-scoped, and the placement's author did not have the RBAC verb \"place\" for it"
 	case kind.Group == v1alpha1.GroupRights && (wide || p.Judged()) && !meant && s.LabelSelector != nil &&
 		s.LabelSelector.MatchLabels[v1alpha1.LabelRelease] == "":
 		return unlabelled

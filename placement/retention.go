@@ -18,7 +18,7 @@ func FateOf(policy v1alpha1.WhenRemoved, template v1alpha1.TemplateReference, ma
 	kind := template.GroupVersionKind()
 	switch {
 	case policy == v1alpha1.WhenRemovedKeepAll:
-		return Fate{Stays: "stays, as spec.whenRemoved is KeepAll"}
+		return Fate{Stays: "is kept because spec.whenRemoved is KeepAll"}
 	case marked == v1alpha1.RetentionKeep:
 		return Fate{Stays: "is marked to be kept"}
 	case marked == v1alpha1.RetentionDelete, policy == v1alpha1.WhenRemovedDeleteAll:

@@ -41,7 +41,7 @@ func Schedule(s Snapshot) Decision {
 	}
 	return Decision{
 		Shares: shares, Rejected: w.rejected, Left: w.left(shares), Reason: ReasonScheduled, NotDrained: w.notDrained,
-		Message: fmt.Sprintf("%d templates in %d clusters", len(w.templates)+s.Others, len(shares)),
+		Message: fmt.Sprintf("the placement schedules %d objects in %d clusters", len(w.templates)+s.Others, len(shares)),
 	}
 }
 
@@ -82,8 +82,7 @@ func newWork(s Snapshot) *work {
 func (w *work) nothingSelected() Decision {
 	return Decision{
 		Reason: ReasonNothingSelected,
-		Message: fmt.Sprintf("placement %s/%s selects no template: no object in namespace %s matches %s; "+
-			"create one there, or correct spec.resources",
+		Message: fmt.Sprintf("placement %s/%s selects nothing: no object in namespace %s on the hub matches %s; create one there, or correct spec.resources",
 			w.placement.Namespace, w.placement.Name, w.placement.Namespace, describeSelectors(w.placement.Spec.Resources)),
 	}
 }
@@ -110,7 +109,7 @@ func (w *work) filter() error {
 			continue
 		}
 		if slices.Contains(w.previous.Left, c.Name) {
-			reasons = append(reasons, "it still has the workloads from before it was lost: taint it with effect Evacuate to delete them")
+			reasons = append(reasons, "the cluster still has the workloads from before it was lost: taint it with effect Evacuate to delete them")
 		}
 		w.rejected = append(w.rejected, v1alpha1.RejectedCluster{Cluster: c.Name, Reasons: reasons})
 	}
@@ -167,7 +166,7 @@ func (w *work) rejectUnchosen(bs []bound, chosen []Cluster) {
 			used[i][b.domain(c)] = true
 		}
 		if b.max > 0 && len(used[i]) >= b.max {
-			full[i] = fmt.Sprintf("%s allows at most %d, and %d are used", b.why, b.max, len(used[i]))
+			full[i] = fmt.Sprintf("the constraint %q allows at most %d failure domains, and %d are already used", b.why, b.max, len(used[i]))
 		}
 	}
 	w.rejected = slices.Grow(w.rejected, len(w.eligible)-len(chosen))
@@ -204,7 +203,7 @@ func (w *work) share(bs []bound, chosen []Cluster) ([]v1alpha1.PlacementDecision
 	for _, t := range scaled {
 		d := w.division(bs, chosen, t)
 		if d.declared > MaxReplicas {
-			return nil, fmt.Sprintf("%s declares %d replicas and at most %d can be divided", t.Key(), d.declared, MaxReplicas)
+			return nil, fmt.Sprintf("workload %s declares %d replicas, but at most %d can be divided among clusters", t.Key(), d.declared, MaxReplicas)
 		}
 		if !d.run() {
 			return nil, w.shortage(d, t)
@@ -259,8 +258,8 @@ func (w *work) shortage(d *division, t Template) string {
 	for i, c := range d.clusters {
 		parts = append(parts, fmt.Sprintf("%s %d", c.Name, d.limit[i]))
 	}
-	return fmt.Sprintf("placement %s/%s: there is not enough free capacity for %s with %d replicas (survive %d): "+
-		"at most %s; add capacity, lower replicas or requests, or select more clusters",
+	return fmt.Sprintf("placement %s/%s: there is not enough free capacity for %s with %d replicas (spec.replicas.survive is %d); "+
+		"the most replicas that fit in each cluster are: %s; add capacity, lower replicas or requests, or select more clusters",
 		w.placement.Namespace, w.placement.Name, t.Key(), d.declared, d.survive, strings.Join(parts, ", "))
 }
 

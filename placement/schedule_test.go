@@ -125,7 +125,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n1": 6, "n2": 2}, Reason: placement.ReasonScheduled,
-				Rejected: map[string][]string{"s1": {"its weight is 0"}},
+				Rejected: map[string][]string{"s1": {"the cluster's weight is 0, so it receives no replicas"}},
 			},
 		},
 		"survive 1 over two centers runs all of them in each": {
@@ -135,7 +135,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n1": 6, "n2": 6}, Reason: placement.ReasonScheduled,
-				Rejected: map[string][]string{"s1": {"region south is not selected"}},
+				Rejected: map[string][]string{"s1": {"the cluster's region south is not selected by spec.clusters.regions"}},
 			},
 		},
 		"survive 1 over three centers runs half as many again": {
@@ -156,7 +156,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n1": 3, "n2": 3}, Reason: placement.ReasonSpreadUnsatisfiable,
-				Rejected: map[string][]string{"n2": {"center north-2 is not selected"}, "s1": {"center south-1 is not selected"}},
+				Rejected: map[string][]string{"n2": {"the cluster's data center north-2 is not selected by spec.clusters.centers"}, "s1": {"the cluster's data center south-1 is not selected by spec.clusters.centers"}},
 			},
 		},
 		"spread max keeps the clusters that hold a share": {
@@ -166,7 +166,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n2": 2, "s1": 2}, Reason: placement.ReasonScheduled,
-				Rejected: map[string][]string{"n1": {"spread over Center allows at most 2, and 2 are used"}},
+				Rejected: map[string][]string{"n1": {`the constraint "spread over Center" allows at most 2 failure domains, and 2 are already used`}},
 			},
 		},
 		"spread min reaches another region before another center": {
@@ -176,7 +176,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n1": 2, "s1": 2}, Reason: placement.ReasonScheduled,
-				Rejected: map[string][]string{"n2": {"spread over Center allows at most 2, and 2 are used"}},
+				Rejected: map[string][]string{"n2": {`the constraint "spread over Center" allows at most 2 failure domains, and 2 are already used`}},
 			},
 		},
 		"spread min gives a light domain a replica": {
@@ -198,8 +198,8 @@ func TestSchedule(t *testing.T) {
 			result{
 				Shares: map[string]int32{"n1": 1, "n2": 1}, Reason: placement.ReasonScheduled,
 				Rejected: map[string][]string{"s1": {
-					"center south-1 is not selected", "taint repair has effect NoPlacement",
-					"it is not accepted: set spec.admission of the Cluster to Accepted", "it holds no lease: its agent is disconnected",
+					"the cluster's data center south-1 is not selected by spec.clusters.centers", "the cluster's taint repair has effect NoPlacement",
+					"the cluster is not accepted: set spec.admission of the Cluster to Accepted", "the cluster holds no lease: its agent is disconnected",
 				}},
 			},
 		},
@@ -224,7 +224,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n2": 3, "s1": 3}, Reason: placement.ReasonScheduled, Left: []string{"n1"},
-				Rejected: map[string][]string{"n1": {"it is lost: its lease has expired and whenLost is Move"}},
+				Rejected: map[string][]string{"n1": {"the cluster is lost: its lease has expired, and the placement's spec.whenLost is Move"}},
 			},
 		},
 		"a tainted cluster keeps what it holds unless it is evacuated": {
@@ -243,7 +243,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n1": 2, "s1": 2}, Reason: placement.ReasonScheduled,
-				Rejected: map[string][]string{"n2": {"taint fire has effect Evacuate"}},
+				Rejected: map[string][]string{"n2": {"the cluster's taint fire has effect Evacuate"}},
 			},
 		},
 		"nothing selected": {
@@ -259,7 +259,7 @@ func TestSchedule(t *testing.T) {
 			},
 			result{
 				Shares: map[string]int32{"n1": 2}, Reason: placement.ReasonNoCluster,
-				Rejected: map[string][]string{"n1": {`its labels do not match "center=typo"`}},
+				Rejected: map[string][]string{"n1": {`the cluster's labels do not match the selector "center=typo"`}},
 			},
 		},
 		"free capacity divides what is new and moves nothing that runs": {

@@ -142,7 +142,7 @@ func (b bound) explain(eligible []Cluster) string {
 	}
 	slices.Sort(names)
 	kind := strings.ToLower(string(b.over)) + "s"
-	return fmt.Sprintf("%s needs at least %d %s, and clusters can be used in %d (%s): "+
-		"see status.rejected for what keeps the others out, or lower the minimum",
+	return fmt.Sprintf("the constraint %q needs at least %d %s, but the eligible clusters cover only %d (%s): "+
+		"see status.rejected for why the other clusters are not eligible, or lower the minimum",
 		b.why, b.min, kind, len(names), strings.Join(names, ", "))
 }

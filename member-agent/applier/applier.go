@@ -67,7 +67,7 @@ func (c Config) withDefaults() Config {
 // Validate says what is missing.
 func (c Config) Validate() error {
 	if c.RESTConfig == nil && c.cluster == nil {
-		return errors.New("applier: RESTConfig is missing: set it to the cluster's own rest.Config")
+		return errors.New("internal error: applier: RESTConfig is missing: set it to the cluster's own rest.Config")
 	}
 	return nil
 }

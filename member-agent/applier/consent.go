@@ -23,7 +23,7 @@ import (
 // lentFor is how long a namespace that was found lent counts as lent, unless the watch says otherwise.
 const lentFor = 10 * time.Second
 
-var errNotLent = errors.New("its namespace is not opted in to the hub")
+var errNotLent = errors.New("the object's namespace is not opted in to the hub")
 
 // consent asks the cluster whether an order may touch what the cluster's own people have: their
 // namespaces and their roles. It is safe for concurrent use.
@@ -169,12 +169,14 @@ func (c *consent) toBind(ctx context.Context, wanted *unstructured.Unstructured,
 	role, err := c.cluster.get(ctx, key)
 	switch {
 	case apierrors.IsNotFound(err):
-		return fmt.Errorf("it binds %s, which does not exist in the cluster: create a template for that role on the hub, too", identityOf(key))
+		return fmt.Errorf("the role binding refers to %s, which does not exist in the cluster: create that role on the hub and select it in a Placement, too",
+			identityOf(key))
 	case err != nil:
-		return fmt.Errorf("read %s, which it binds: %w", identityOf(key), err)
+		return fmt.Errorf("read %s, which the role binding refers to: %w", identityOf(key), err)
 	case role.GetLabels()[v1alpha1.LabelPlace] != "true" && ownership.Read(role, fleet).Owner() == ownership.SomebodyElse:
 		return fmt.Errorf(
-			"it binds %s, which belongs to the cluster. To let placed bindings refer to it, a cluster administrator runs `kubectl%s label %s %s %s=true`",
+			"the role binding refers to %s, which Tripod does not manage. To let bindings from the hub refer to that role, "+
+				"a cluster administrator runs `kubectl%s label %s %s %s=true`",
 			identityOf(key), inNamespace(key.Namespace), strings.ToLower(key.Kind), key.Name, v1alpha1.LabelPlace)
 	}
 	return nil

@@ -84,7 +84,7 @@ func (p *placing) whyPodsWait(ctx context.Context, pods []corev1.Pod) string {
 	for _, pod := range pods {
 		for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 			if w := c.State.Waiting; w != nil && w.Reason != "ContainerCreating" && w.Reason != "PodInitializing" {
-				return fmt.Sprintf("container %s of pod %s: %s: %s", c.Name, pod.Name, w.Reason, w.Message)
+				return fmt.Sprintf("container %s of pod %s is waiting: %s: %s", c.Name, pod.Name, w.Reason, w.Message)
 			}
 		}
 		for _, c := range pod.Status.Conditions {
@@ -96,7 +96,8 @@ func (p *placing) whyPodsWait(ctx context.Context, pods []corev1.Pod) string {
 	if i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.Status.Phase == corev1.PodPending }); i >= 0 {
 		for _, key := range mountedBy(&pods[i]) {
 			if _, err := p.cluster.get(ctx, key); apierrors.IsNotFound(err) {
-				return fmt.Sprintf("pod %s mounts %s %s, which does not exist in the cluster: place it, too", pods[i].Name, key.Kind, key.Name)
+				return fmt.Sprintf("pod %s mounts %s %s, which does not exist in the cluster: create it on the hub and select it in the Placement, too",
+					pods[i].Name, key.Kind, key.Name)
 			}
 		}
 	}

@@ -115,7 +115,7 @@ func (k *kube) confirmMissing(gvk schema.GroupVersionKind) error {
 	}
 	for _, r := range resources.APIResources {
 		if r.Kind == gvk.Kind {
-			return fmt.Errorf("%s has just appeared in the cluster", gvk)
+			return fmt.Errorf("the cluster has only just started to serve the kind %s; the agent will retry", gvk)
 		}
 	}
 	return fmt.Errorf("%s: %w", gvk, errNoKind)

@@ -152,7 +152,8 @@ func (p *placing) update(ctx context.Context, live *unstructured.Unstructured, f
 	p.outdated = live
 	at := believedStamp(live, p.key)
 	if p.order.before(at) {
-		return nil, fmt.Errorf("a newer revision %d is already applied; the hub's revision %d is not applied until the hub catches up", at.newest(), p.order.newest())
+		return nil, fmt.Errorf("a newer revision %d is already applied to this object; the agent ignores the hub's older revision %d until the hub catches up",
+			at.newest(), p.order.newest())
 	}
 	if p.order.replaces && at.version != 0 && templateUID(live) != templateUID(p.wanted) {
 		if err := p.removeEarlier(ctx, live, facts); err != nil {
@@ -177,17 +178,18 @@ func (p *placing) removeEarlier(ctx context.Context, live *unstructured.Unstruct
 	}
 	if live.GetDeletionTimestamp() == nil {
 		if err := p.cluster.remove(ctx, live); err != nil {
-			return fmt.Errorf("delete %s of an earlier template: %w", p.id, err)
+			return fmt.Errorf("delete %s, whose manifest was deleted and re-created on the hub: %w", p.id, err)
 		}
 	}
-	return fmt.Errorf("%s of an earlier template is being deleted, and will be re-created afterwards", p.id)
+	return fmt.Errorf("%s is being deleted and will be re-created afterwards, because its manifest was deleted and re-created on the hub", p.id)
 }
 
 func (p *placing) write(ctx context.Context) (*unstructured.Unstructured, error) {
 	written, err := p.cluster.apply(ctx, p.wanted, false)
 	switch {
 	case apierrors.IsInvalid(err) && strings.Contains(err.Error(), "immutable"):
-		return nil, fmt.Errorf("%s cannot be changed in this way: delete its template, and create it again. The API server returned: %w", p.id, err)
+		return nil, fmt.Errorf("an immutable field of %s cannot be changed: delete the object on the hub, and create it again. The API server returned: %w",
+			p.id, err)
 	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), "cannot "):
 		return nil, fmt.Errorf("the agent may not write %s: in the cluster, grant create, patch and delete on this kind to a "+
 			"ClusterRole with the label %s=true, or upgrade the agent's manifest. The API server returned: %w", p.id, v1alpha1.LabelAggregateToAgent, err)
@@ -203,7 +205,8 @@ func (p *placing) refuse(ctx context.Context, live *unstructured.Unstructured, f
 	id, result := p.id, p.result
 	result.Holder = facts.Holder
 	if facts.Reserved {
-		return fmt.Errorf("%s already exists in the cluster and is not managed by Tripod: rename the hub's template, or delete the existing object", id)
+		return fmt.Errorf("%s already exists in the cluster and is not managed by Tripod: rename the object on the hub, "+
+			"or delete the existing object in the cluster", id)
 	}
 	result.Permit = "true"
 	if facts.Fleet == ownership.FleetOther {

@@ -69,10 +69,11 @@ func (o Order) Place() string {
 func (c *Center) Start(ctx context.Context, o Order) (string, error) {
 	host, port, err := net.SplitHostPort(o.Source)
 	if err != nil {
-		return "", fmt.Errorf("address of the standby of %s/%s: %w", o.Namespace, o.Dataset, err)
+		return "", fmt.Errorf("parse the address of the standby of dataset %s/%s: %w", o.Namespace, o.Dataset, err)
 	}
 	if net.ParseIP(host) == nil {
-		return "", fmt.Errorf("address %s of the standby of %s/%s: expected an IP, which the drill's network policy can name", host, o.Namespace, o.Dataset)
+		return "", fmt.Errorf("the address %s of the standby of dataset %s/%s is not an IP address, which the drill's NetworkPolicy requires: "+
+			"set tripod-guard's --address to the pod's IP", host, o.Namespace, o.Dataset)
 	}
 	set, err := c.client.AppsV1().StatefulSets(o.Namespace).Get(ctx, o.StatefulSet, metav1.GetOptions{})
 	if err != nil {

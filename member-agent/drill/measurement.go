@@ -26,5 +26,6 @@ func (m Measurement) Promotion() time.Duration {
 }
 
 func (m Measurement) String() string {
-	return fmt.Sprintf("copied in %.1f s, promoted and written to in %.1f s; read %d rows from %d tables", m.CopySeconds, m.PromoteSeconds, m.Rows, m.Tables)
+	return fmt.Sprintf("the drill's database was copied in %.1f s, promoted and written to in %.1f s; the drill read %d rows from %d tables",
+		m.CopySeconds, m.PromoteSeconds, m.Rows, m.Tables)
 }

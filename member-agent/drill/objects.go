@@ -39,7 +39,7 @@ func namespaceOf(o Order) *corev1.Namespace {
 func policyOf(o Order, host, port string) (*networkingv1.NetworkPolicy, error) {
 	n, err := strconv.ParseInt(port, 10, 32)
 	if err != nil {
-		return nil, fmt.Errorf("port %q of the standby: %w", port, err)
+		return nil, fmt.Errorf("parse the standby's port %q: %w", port, err)
 	}
 	bits := "/32"
 	if slices.Contains([]byte(host), ':') {
@@ -71,7 +71,8 @@ func secretOf(o Order, from *corev1.Secret) *corev1.Secret {
 func podOf(o Order, set *appsv1.StatefulSet) (*corev1.Pod, error) {
 	template := set.Spec.Template.Spec
 	if len(template.InitContainers) == 0 || len(template.Containers) == 0 {
-		return nil, fmt.Errorf("StatefulSet %s/%s: expected an init container that installs tripod-guard and the database's container, as in deploy/ledger",
+		return nil, fmt.Errorf("a drill requires StatefulSet %s/%s to have an init container that installs tripod-guard, and a database container: "+
+			"see deploy/ledger for an example",
 			set.Namespace, set.Name)
 	}
 	install, database := template.InitContainers[0], template.Containers[0]

@@ -56,7 +56,7 @@ func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err 
 	behind := ""
 	defer func() {
 		if err != nil {
-			behind = fmt.Sprintf("the certificate of the guard of %s: %v", s.key, err)
+			behind = fmt.Sprintf("the agent cannot update the certificate of the guard of dataset %s: %v", s.key, err)
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -90,7 +90,7 @@ func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err 
 		if err := e.put(ctx, identity, name, data); err != nil {
 			return err
 		}
-		behind = fmt.Sprintf("the guard of %s has not received the new CA yet", s.key)
+		behind = fmt.Sprintf("the guard of dataset %s has not received the new CA yet", s.key)
 	case len(hubs) > 0 && !bytes.Equal(hubs, data[guard.HubsFile]):
 		data = maps.Clone(data)
 		data[guard.HubsFile] = hubs
@@ -99,7 +99,7 @@ func (e certifier) refresh(ctx context.Context, s *replica, now time.Time) (err 
 		}
 	}
 	if outdated && !due && behind == "" {
-		behind = fmt.Sprintf("the guard of %s still has a certificate from the old CA", s.key)
+		behind = fmt.Sprintf("the guard of dataset %s still has a certificate from the old CA", s.key)
 	}
 	s.mu.Lock()
 	s.certified = now

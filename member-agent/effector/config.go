@@ -162,13 +162,13 @@ func (c Config) withDefaults() Config {
 func (c Config) Validate() error {
 	switch {
 	case c.Cluster == "":
-		return errors.New("effector: cluster is empty, expected this cluster's name in the hub")
+		return errors.New("internal error: effector: Config.Cluster is empty; it must be this cluster's name in the hub")
 	case c.Identity == nil:
-		return errors.New("effector: identity is missing; guards cannot connect without it")
+		return errors.New("internal error: effector: identity is missing; guards cannot connect without it")
 	case c.Secrets == nil || c.Certificates == nil:
-		return errors.New("effector: secrets or certificates are missing; guard certificates cannot be issued without them")
+		return errors.New("internal error: effector: secrets or certificates are missing; guard certificates cannot be issued without them")
 	case c.Active == nil:
-		return errors.New("effector: active is missing; without it two agent replicas would act at once")
+		return errors.New("internal error: effector: Config.Active is missing; without it two agent replicas would act at once")
 	}
 	return nil
 }

@@ -73,11 +73,11 @@ func (e *Effector) proofInsteadOfWrite(d *agentv1.Directive) string {
 
 func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.Observation, string, error) {
 	if !e.cfg.Active() {
-		return nil, "", fmt.Errorf("agent replica %s in cluster %s is not the active one", e.cfg.Replica, e.cfg.Cluster)
+		return nil, "", fmt.Errorf("agent replica %s in cluster %s is not the active one, so it cannot execute commands", e.cfg.Replica, e.cfg.Cluster)
 	}
 	role := proto.CloneOf(d.GetRole())
 	if role == nil {
-		return nil, "", fmt.Errorf("directive %s does not specify a role: %w", d.GetId(), driver.ErrRefused)
+		return nil, "", fmt.Errorf("internal error: the hub's command %s does not specify the dataset and its role: %w", d.GetId(), driver.ErrRefused)
 	}
 	role.Dataset, role.Epoch = d.GetDataset(), d.GetEpoch()
 	drv, err := e.driver(role)
@@ -115,7 +115,7 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 		}
 	case agentv1.Verb_VERB_WITHHOLD:
 		err := e.cfg.Pledges.Yield(ctx, d.GetIncarnation(), d.GetDataset(), d.GetEpoch())
-		return nil, "the agent gives no more pledges for an older epoch, and all earlier pledges have expired", err
+		return nil, "the agent's promises to the former primary not to promote this standby have expired, and it makes no new ones", err
 	case agentv1.Verb_VERB_CLOSE, agentv1.Verb_VERB_FETCH:
 		s.preempt()
 	case agentv1.Verb_VERB_DRILL_START:
@@ -207,7 +207,7 @@ func (e *Effector) perform(ctx context.Context, drv driver.Driver, d *agentv1.Di
 		}
 		return &o, cmp.Or(drv.Identity().Proof, "a write was accepted"), nil
 	}
-	return nil, "", fmt.Errorf("verb %v is newer than this agent: %w", d.GetVerb(), driver.ErrRefused)
+	return nil, "", fmt.Errorf("the hub's command %v is newer than this agent; upgrade the agent: %w", d.GetVerb(), driver.ErrRefused)
 }
 
 // promote waits until the guard can be given a proof: from the current grant if it has the same epoch, or
@@ -220,7 +220,8 @@ func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1
 		changed := e.grants.changes()
 		p := e.grants.proof(k, time.Now())
 		if p.GetRole().GetEpoch() > c.Epoch {
-			return nil, "", fmt.Errorf("dataset %s: the hub has granted the newer epoch %d in the meantime: %w", k, p.GetRole().GetEpoch(), driver.ErrOlder)
+			return nil, "", fmt.Errorf("dataset %s: the promotion is outdated, because the hub has assigned the primary role again in the meantime (epoch %d): %w",
+				k, p.GetRole().GetEpoch(), driver.ErrOlder)
 		}
 		if p.GetRole().GetEpoch() == c.Epoch && p.GetRole().GetRole() == agentv1.Role_ROLE_PRIMARY {
 			break
@@ -231,7 +232,8 @@ func (e *Effector) promote(ctx context.Context, drv driver.Driver, role *agentv1
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return nil, "", fmt.Errorf("dataset %s: the hub has not yet granted this cluster the primary role at epoch %d: %w", k, c.Epoch, ctx.Err())
+			return nil, "", fmt.Errorf("dataset %s: the promotion is waiting, because the hub has not yet granted this cluster the primary role (epoch %d): %w",
+				k, c.Epoch, ctx.Err())
 		}
 	}
 	e.guards.push()
@@ -247,7 +249,7 @@ func (e *Effector) compare(ctx context.Context, drv driver.Driver, d *agentv1.Di
 		return nil, "", fmt.Errorf("driver %s does not support quorum commit: %w", drv.Identity().Name, driver.ErrRefused)
 	case d.GetVerb() == agentv1.Verb_VERB_DETACH:
 		o, err := replica.Detach(ctx, c)
-		return seen(o, err), "the standby is detached from the primary, and the agent gives no pledges for an older epoch", err
+		return seen(o, err), "the standby is detached from the primary, and the agent no longer promises that primary that the standby will not be promoted", err
 	}
 	if err := replica.Fetch(ctx, c); err != nil {
 		return nil, "", err
@@ -266,12 +268,12 @@ func (e *Effector) catchUp(ctx context.Context, drv driver.Driver, c driver.Call
 			return &o, "", fmt.Errorf("dataset %s: catching up requires a standby and a positive target position, but the role is %s and the target position is %d: %w",
 				c.Dataset.Key(), o.Role, position, driver.ErrRefused)
 		case hasFreshPosition(o) && o.Position.Bytes >= position:
-			return &o, "holds " + o.Position.Text, nil
+			return &o, "the standby has caught up to position " + o.Position.Text, nil
 		}
 		select {
 		case <-probe.C:
 		case <-ctx.Done():
-			return &o, "", fmt.Errorf("dataset %s: this replica is at position %s (%d) and has not reached %d yet (%s %s): %w",
+			return &o, "", fmt.Errorf("dataset %s: this replica is at position %s (byte %d) and has not reached byte %d yet (state %s %s): %w",
 				c.Dataset.Key(), o.Position.Text, o.Position.Bytes, position, o.State, o.Message, ctx.Err())
 		}
 	}
@@ -298,9 +300,10 @@ func resynced(r driver.Resynced, err error) (*driver.Observation, string, error)
 	if err != nil {
 		return nil, "", err
 	}
-	message := "method " + string(r.Method)
+	message := "the replica was resynchronized with method " + string(r.Method)
 	if r.Divergence.Bytes > 0 {
-		message += fmt.Sprintf("; rolled back %d bytes with %d transactions after %s, and saved a copy of their WAL or binlog", r.Divergence.Bytes,
+		message += fmt.Sprintf("; the resynchronization rolled back %d bytes with %d transactions after position %s, and saved a copy of their WAL or binlog",
+			r.Divergence.Bytes,
 			r.Divergence.Commits, r.Divergence.Fork)
 	}
 	return &r.Observation, message, nil

@@ -39,7 +39,8 @@ func newDrivers(cfg Config, guards *guardSessions) (map[string]driver.Driver, er
 	}
 	for name := range cfg.Settings {
 		if drivers[name] == nil {
-			return nil, fmt.Errorf("effector: there are settings for driver %q, but the built-in drivers are %s", name, strings.Join(cfg.Catalog.Names(), ", "))
+			return nil, fmt.Errorf("--driver-settings has settings for driver %q, but the built-in drivers are %s: correct the driver's name",
+				name, strings.Join(cfg.Catalog.Names(), ", "))
 		}
 	}
 	return drivers, nil

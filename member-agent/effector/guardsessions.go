@@ -77,7 +77,7 @@ func (l *guardSessions) Attach(stream agentv1.Guards_AttachServer) error {
 	}
 	hello := first.GetHello()
 	if hello == nil {
-		return status.Error(codes.InvalidArgument, "the guard's first message must be Hello")
+		return status.Error(codes.InvalidArgument, "internal error: the guard's first message must be Hello")
 	}
 	n := &guardSession{outbox: make(chan *agentv1.GuardOrder, 64), done: make(chan struct{}), results: map[string]chan *agentv1.GuardResult{}}
 	n.address = hello.GetAddress()
@@ -101,11 +101,11 @@ func (l *guardSessions) Attach(stream agentv1.Guards_AttachServer) error {
 func (l *guardSessions) authenticate(ctx context.Context) (k key, host string, err error) {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
-		return k, "", errors.New("no peer")
+		return k, "", errors.New("internal error: the guard's connection has no peer information")
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
 	if !ok || len(info.State.PeerCertificates) == 0 {
-		return k, "", errors.New("no certificate")
+		return k, "", errors.New("the guard presented no client certificate")
 	}
 	id, err := guard.ParseIdentity(info.State.PeerCertificates[0])
 	if err != nil {

@@ -85,7 +85,7 @@ func (p prober) probe(ctx context.Context, address string) (dialResult, error) {
 		}
 	}
 	if len(ips) == 0 {
-		return dialInconclusive, fmt.Errorf("%s has no address", host)
+		return dialInconclusive, fmt.Errorf("host %s does not resolve to an IP address", host)
 	}
 	return found, other
 }
@@ -170,11 +170,11 @@ func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 		found, err := w.probe(ctx, w.address)
 		switch {
 		case found == dialAccepted:
-			return "", w.unproven("%s still accepts connections: stop the database there, and anything that restarts it", w.address)
+			return "", w.unproven("the address %s still accepts connections: stop the database there, and anything that restarts it", w.address)
 		case found == dialInconclusive:
 			return "", w.unproven(
-				"%s neither accepts nor refuses connections (%w), so the database may still serve other clients: "+
-					"stop it, or make the address reachable from the agent", w.address, err)
+				"the address %s neither accepts nor refuses connections (%w), so the database may still serve other clients: stop it, "+
+					"or make the address reachable from the agent", w.address, err)
 		case n == probeDials:
 			return w.proof(), nil
 		}
@@ -187,7 +187,7 @@ func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 }
 
 func (w *stopCheck) unproven(format string, a ...any) error {
-	return fmt.Errorf("dataset %s: driver %s reports that its replica in %s has stopped, but the agent cannot confirm it: "+format,
+	return fmt.Errorf("dataset %s: driver %s reports that its replica in cluster %s has stopped, but the agent cannot confirm it: "+format,
 		append([]any{w.dataset.Key(), w.drv.Identity().Name, w.dataset.Cluster}, a...)...)
 }
 

@@ -108,7 +108,8 @@ func (s *replica) admit(incarnation uint64, epoch, revision int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if incarnation < s.incarnation || epoch < s.epoch {
-		return fmt.Errorf("dataset %s: the request has incarnation %d and epoch %d, but the agent has already seen incarnation %d and epoch %d: %w",
+		return fmt.Errorf("dataset %s: the request predates a hub recovery or a change of primary (it has incarnation %d and epoch %d, "+
+			"but the agent has already seen incarnation %d and epoch %d): %w",
 			s.key, incarnation, epoch, s.incarnation, s.epoch, driver.ErrOlder)
 	}
 	if epoch > s.epoch || incarnation > s.incarnation {
@@ -117,7 +118,7 @@ func (s *replica) admit(incarnation uint64, epoch, revision int64) error {
 	}
 	s.incarnation, s.epoch = incarnation, epoch
 	if revision != 0 && revision < s.revision {
-		return fmt.Errorf("dataset %s: the request was issued at revision %d, but the agent has already accepted a request of revision %d: %w",
+		return fmt.Errorf("dataset %s: the request is outdated: the hub issued it at revision %d, but the agent has already accepted a request of revision %d: %w",
 			s.key, revision, s.revision, driver.ErrOlder)
 	}
 	s.revision = max(s.revision, revision)
@@ -236,7 +237,7 @@ func (e *Effector) driver(role *agentv1.RoleGrant) (driver.Driver, error) {
 		known = append(known, name)
 	}
 	slices.Sort(known)
-	return nil, fmt.Errorf("dataset %s: no driver %q in cluster %s (available: %s): correct spec.driver",
+	return nil, fmt.Errorf("dataset %s: there is no driver %q in cluster %s (available: %s): correct spec.driver",
 		keyOf(role.GetDataset()), role.GetDriver(), e.cfg.Cluster, strings.Join(known, ", "))
 }
 

@@ -17,7 +17,7 @@ const socketPingTicks = 5
 func (e *Effector) addSocketDrivers(sockets map[string]string) error {
 	for name, path := range sockets {
 		if e.drivers[name] != nil {
-			return fmt.Errorf("effector: driver %s is built in: give the one at %s another name", name, path)
+			return fmt.Errorf("driver %s is built in: give the external driver at socket %s another name in --drivers", name, path)
 		}
 		client, err := socket.New(name, path)
 		if err != nil {

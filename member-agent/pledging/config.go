@@ -56,11 +56,11 @@ func (c Config) withDefaults() Config {
 func (c Config) Validate() error {
 	switch {
 	case c.Cluster == "":
-		return errors.New("pledges: cluster is empty, expected this cluster's name in the hub")
+		return errors.New("internal error: pledging.Config.Cluster is empty; it must be this cluster's name in the hub")
 	case c.Identity == nil || c.Record == nil:
-		return errors.New("pledges: identity or record is missing")
+		return errors.New("internal error: pledging.Config.Identity or Record is missing")
 	case c.Tenure == nil:
-		return errors.New("pledges: tenure is missing; without it two agent replicas would pledge at once")
+		return errors.New("internal error: pledging.Config.Tenure is missing; without it two agent replicas would act at once")
 	}
 	return c.Lease.Validate()
 }

@@ -225,7 +225,7 @@ func (p *pledger) refusalLocked(cluster string, role *agentv1.PledgedRole) strin
 	case !slices.Contains(n.peers, cluster):
 		return cluster + " has no replica of the dataset"
 	case role.GetIncarnation() == n.incarnation && role.GetEpoch() == n.epoch && n.primary != "" && n.primary != cluster:
-		return fmt.Sprintf("%s is the primary of epoch %d", n.primary, n.epoch)
+		return fmt.Sprintf("cluster %s has the dataset's current primary (epoch %d)", n.primary, n.epoch)
 	}
 	return ""
 }
@@ -248,7 +248,7 @@ func (p *pledger) yield(ctx context.Context, incarnation uint64, dataset string,
 	if !durable {
 		all, err := p.config.Record.Keep(ctx, Promises{Epochs: map[string]int64{dataset: epoch}})
 		if err != nil {
-			return fmt.Errorf("dataset %s: persist epoch %d before acknowledging it: %w", dataset, epoch, err)
+			return fmt.Errorf("dataset %s: persist the change of primary (epoch %d) before acknowledging it: %w", dataset, epoch, err)
 		}
 		p.mu.Lock()
 		p.storedLocked(all)
@@ -264,7 +264,8 @@ func (p *pledger) yield(ctx context.Context, incarnation uint64, dataset string,
 		case <-timer.C:
 		case <-ctx.Done():
 			timer.Stop()
-			return fmt.Errorf("dataset %s: the last pledge to an older primary expires in %v: %w", dataset, free.Round(time.Millisecond), ctx.Err())
+			return fmt.Errorf("dataset %s: the agent promised the former primary not to promote this standby, and must wait until that promise expires in %v: %w",
+				dataset, free.Round(time.Millisecond), ctx.Err())
 		}
 	}
 }

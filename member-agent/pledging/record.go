@@ -37,7 +37,7 @@ func (r ClusterRecord) Promises(ctx context.Context) (Promises, error) {
 		return Promises{Epochs: map[string]int64{}}, nil
 	}
 	if err != nil {
-		return Promises{}, fmt.Errorf("read this cluster's pledge record: %w", err)
+		return Promises{}, fmt.Errorf("read the agent's stored promises not to promote a standby: %w", err)
 	}
 	return parsePromises(stored)
 }
@@ -48,13 +48,15 @@ func parsePromises(stored *corev1.ConfigMap) (Promises, error) {
 	if text := stored.Data[entryEpochs]; text != "" {
 		if err := json.Unmarshal([]byte(text), &p.Epochs); err != nil {
 			return Promises{},
-				fmt.Errorf("config map %s/%s: %s is not a JSON object of numbers: restore the ConfigMap: %w", stored.Namespace, stored.Name, entryEpochs, err)
+				fmt.Errorf("the agent's state in ConfigMap %s/%s is damaged: key %s is not a JSON object of numbers: restore the ConfigMap: %w",
+					stored.Namespace, stored.Name, entryEpochs, err)
 		}
 	}
 	if text := stored.Data[entryTTL]; text != "" {
 		millis, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
-			return Promises{}, fmt.Errorf("config map %s/%s: %s is %q, expected a number: restore the ConfigMap", stored.Namespace, stored.Name, entryTTL, text)
+			return Promises{}, fmt.Errorf("the agent's state in ConfigMap %s/%s is damaged: key %s is %q, expected a number: restore the ConfigMap",
+				stored.Namespace, stored.Name, entryTTL, text)
 		}
 		p.TTL = time.Duration(millis) * time.Millisecond
 	}
@@ -71,7 +73,7 @@ func (r ClusterRecord) Keep(ctx context.Context, p Promises) (Promises, error) {
 			stored, err = &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: PromisesConfigMap}}, nil
 		}
 		if err != nil {
-			return Promises{}, fmt.Errorf("read this cluster's pledge record: %w", err)
+			return Promises{}, fmt.Errorf("read the agent's stored promises not to promote a standby: %w", err)
 		}
 		was, err := parsePromises(stored)
 		if err != nil {
@@ -96,7 +98,7 @@ func (r ClusterRecord) Keep(ctx context.Context, p Promises) (Promises, error) {
 			return all, nil
 		case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err): // the other replica was first
 		default:
-			return Promises{}, fmt.Errorf("write this cluster's pledge record: %w", err)
+			return Promises{}, fmt.Errorf("store the agent's promises not to promote a standby: %w", err)
 		}
 	}
 }

@@ -47,11 +47,11 @@ func (s *service) Pledge(ctx context.Context, request *agentv1.PledgeRequest) (*
 func (s *service) asker(ctx context.Context, onBehalfOf string) (string, error) {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
-		return "", errors.New("no peer")
+		return "", errors.New("internal error: the calling agent's connection has no peer information")
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
 	if !ok || len(info.State.PeerCertificates) == 0 {
-		return "", errors.New("no certificate")
+		return "", errors.New("the calling agent presented no client certificate")
 	}
 	cluster, err := guard.AgentOf(info.State.PeerCertificates[0])
 	switch {
@@ -60,7 +60,8 @@ func (s *service) asker(ctx context.Context, onBehalfOf string) (string, error) 
 	case onBehalfOf == "":
 		return cluster, nil
 	case cluster != s.config.Cluster:
-		return "", fmt.Errorf("the agent of %s requested a pledge for %s, but an agent may request pledges only for its own cluster", cluster, onBehalfOf)
+		return "", fmt.Errorf("the agent of cluster %s sent a request on behalf of cluster %s, but an agent may send requests only for its own cluster",
+			cluster, onBehalfOf)
 	}
 	return onBehalfOf, nil
 }

@@ -76,10 +76,10 @@ func (c Config) withDefaults() Config {
 // Validate reports what cannot work.
 func (c Config) Validate() error {
 	if c.RESTConfig == nil {
-		return errors.New("reporter: RESTConfig is missing: set it to the configuration of the cluster's own API server")
+		return errors.New("internal error: reporter: RESTConfig is missing: set it to the configuration of the cluster's own API server")
 	}
 	if c.Batch.Objects < 0 || c.Batch.Bytes < 0 || c.KeepDeletes < 0 {
-		return errors.New("reporter: Batch and KeepDeletes must be positive, or 0 for the default")
+		return errors.New("internal error: reporter: Batch and KeepDeletes must be positive, or 0 for the default")
 	}
 	return nil
 }

@@ -143,13 +143,14 @@ func (c Config) Validate() error {
 		seen[address] = true
 	}
 	if c.Replica == "" {
-		errs = append(errs, errors.New("sessions: no replica name: set it to the pod's name"))
+		errs = append(errs, errors.New("sessions: the agent has no replica name: set --replica to the pod's name"))
 	}
 	if c.TLS == nil || c.Receiver == nil {
-		errs = append(errs, errors.New("sessions: TLS and Receiver must be set"))
+		errs = append(errs, errors.New("internal error: sessions: TLS and Receiver must be set"))
 	}
 	if c.Tick <= 0 || c.RedialMin <= 0 || c.RedialMax < c.RedialMin {
-		errs = append(errs, fmt.Errorf("sessions: tick %v and redial waits %v..%v: must be positive and ordered", c.Tick, c.RedialMin, c.RedialMax))
+		errs = append(errs, fmt.Errorf("internal error: sessions: the heartbeat interval %v and the reconnect backoff range %v..%v must be positive and ordered",
+			c.Tick, c.RedialMin, c.RedialMax))
 	}
 	return errors.Join(errs...)
 }

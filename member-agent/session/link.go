@@ -169,10 +169,12 @@ func (l *link) greet(stream agentv1.Sessions_SessionClient) (*agentv1.Welcome, e
 	}
 	welcome := message.GetWelcome()
 	if welcome == nil {
-		return nil, fmt.Errorf("hub member %q sent %T before Welcome: its version is incompatible with this agent", l.address, message.GetKind())
+		return nil, fmt.Errorf("hub member %q sent a message of type %T before completing the handshake: its version is incompatible with this agent",
+			l.address, message.GetKind())
 	}
 	if !l.sessions.saw(welcome.GetIncarnation()) {
-		return nil, fmt.Errorf("hub member %q has incarnation %d, but this cluster has seen %d: the agent refuses that hub member until it has rejoined the hub",
+		return nil, fmt.Errorf("hub member %q missed a recovery of the hub (it has incarnation %d, but this cluster has seen %d): "+
+			"the agent refuses that hub member until it has rejoined the hub",
 			l.address, welcome.GetIncarnation(), incarnation)
 	}
 	return welcome, nil
@@ -252,7 +254,8 @@ func (l *link) direct(directive *agentv1.Directive) {
 		seen, _ := l.sessions.Seen()
 		report(&agentv1.DirectiveResult{
 			Id: directive.GetId(), Outcome: agentv1.Outcome_OUTCOME_REFUSED,
-			Message: fmt.Sprintf("directive of incarnation %d refused: this cluster has already seen incarnation %d", directive.GetIncarnation(), seen),
+			Message: fmt.Sprintf("the agent refused the command because it predates the hub's latest recovery (it has incarnation %d, "+
+				"but this cluster has already seen incarnation %d)", directive.GetIncarnation(), seen),
 		})
 		return
 	}

@@ -76,10 +76,10 @@ func (c Config) Validate() error {
 		}
 	}
 	if len(c.Members) == 0 || c.Replica == "" || c.TLS == nil || c.RESTConfig == nil {
-		errs = append(errs, errors.New("tunnel: Members, Replica, TLS and RESTConfig must be set"))
+		errs = append(errs, errors.New("internal error: tunnel: Members, Replica, TLS and RESTConfig must be set"))
 	}
 	if c.RedialMin <= 0 || c.RedialMax < c.RedialMin {
-		errs = append(errs, fmt.Errorf("tunnel: redial waits %v..%v: must be positive and ordered", c.RedialMin, c.RedialMax))
+		errs = append(errs, fmt.Errorf("internal error: tunnel: the reconnect backoff range %v..%v must be positive and ordered", c.RedialMin, c.RedialMax))
 	}
 	return errors.Join(errs...)
 }

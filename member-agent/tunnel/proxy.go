@@ -32,17 +32,17 @@ type proxy struct {
 func newProxy(config *rest.Config, log *slog.Logger) (*proxy, error) {
 	target, _, err := rest.DefaultServerUrlFor(config)
 	if err != nil {
-		return nil, fmt.Errorf("tunnel: address of the cluster's API server: %w", err)
+		return nil, fmt.Errorf("tunnel: parse the address of the cluster's API server: %w", err)
 	}
 	plain, err := rest.TransportFor(config)
 	if err != nil {
-		return nil, fmt.Errorf("tunnel: transport to the cluster's API server: %w", err)
+		return nil, fmt.Errorf("tunnel: create the transport to the cluster's API server: %w", err)
 	}
 	one := rest.CopyConfig(config)
 	one.NextProtos = []string{"http/1.1"}
 	upgrade, err := rest.TransportFor(one)
 	if err != nil {
-		return nil, fmt.Errorf("tunnel: transport to the cluster's API server: %w", err)
+		return nil, fmt.Errorf("tunnel: create the transport to the cluster's API server: %w", err)
 	}
 	p := &proxy{plain: plain, upgrade: upgrade, target: target, log: log}
 	p.brief, p.lasting = p.through(briefBytes), p.through(lastingBytes)

@@ -207,7 +207,7 @@ func (t *Tunnel) introduce(conn net.Conn) error {
 		}
 	}
 	if text := string(answer); text != "OK" {
-		return fmt.Errorf("refused: %s", strings.TrimPrefix(text, "NO "))
+		return fmt.Errorf("the hub member refused: %s", strings.TrimPrefix(text, "NO "))
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ type Catalog struct {
 // New returns a Catalog that is filled by Run.
 func New(config Config) (*Catalog, error) {
 	if config.RESTConfig == nil {
-		return nil, errors.New("catalog: RESTConfig is missing: give the rest.Config of the member's own API server")
+		return nil, errors.New("internal error: catalog: RESTConfig is missing; it must point to this hub member's API server")
 	}
 	if config.Retry == 0 {
 		config.Retry = 2 * time.Second
@@ -142,7 +142,7 @@ func (c *Catalog) WaitSynced(ctx context.Context) error {
 		return !slices.ContainsFunc(c.own, func(i cache.SharedIndexInformer) bool { return !i.HasSynced() })
 	}
 	if !synced() && !cache.WaitForCacheSync(ctx.Done(), synced) {
-		return fmt.Errorf("wait for placements, clusters and tombstones: %w", ctx.Err())
+		return fmt.Errorf("wait for the caches of Placements, Clusters and Tombstones to sync: %w", ctx.Err())
 	}
 	return nil
 }

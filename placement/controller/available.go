@@ -36,14 +36,15 @@ func (n *namespace) describeAvailability(b *placementState, p *v1alpha1.Placemen
 	}
 	switch slices.Sort(down); {
 	case len(p.Status.Decisions) == 0:
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NothingPlaced", "nothing is placed")
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NothingPlaced", "nothing is placed in any cluster: see condition Scheduled")
 	case len(lost) == len(p.Status.Decisions):
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "ClustersLost", "all of its clusters are lost: "+strings.Join(lost, ", "))
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "ClustersLost", "the hub has lost contact with all of the "+
+			"placement's clusters: "+strings.Join(lost, ", "))
 	case len(down) > 0:
 		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionFalse, "NoReadyPod",
 			fmt.Sprintf("no reachable cluster has a ready pod of %s", strings.Join(down[:min(len(down), maxFailures)], ", ")))
 	default:
-		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionTrue, "Available", "no workload is known to be without a ready pod")
+		n.set(p, v1alpha1.ConditionAvailable, metav1.ConditionTrue, "Available", "every workload whose status is known has a ready pod")
 	}
 }
 

@@ -47,11 +47,11 @@ type Config struct {
 func (c Config) Validate() error {
 	switch {
 	case c.RESTConfig == nil:
-		return errors.New("placement controller: RESTConfig is missing: give the rest.Config of the member's own API server")
+		return errors.New("internal error: placement controller: RESTConfig is missing; it must point to this hub member's API server")
 	case c.Catalog == nil:
-		return errors.New("placement controller: Catalog is missing: give the member's catalog.Catalog")
+		return errors.New("internal error: placement controller: Catalog is missing")
 	case c.Reports == nil:
-		return errors.New("placement controller: Reports is missing: give the member's controller.Reports")
+		return errors.New("internal error: placement controller: Reports is missing")
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func TestFromTemplateToTombstone(t *testing.T) {
 	h.cluster("n2", "north")
 	h.cluster("s1", "south")
 	h.create(ledger())
-	if c := h.scheduled("ledger", "NothingSelected"); !strings.Contains(c.Message, "no object in namespace pay matches apps/v1 Deployment api") {
+	if c := h.scheduled("ledger", "NothingSelected"); !strings.Contains(c.Message, "no object in namespace pay on the hub matches apps/v1 Deployment api") {
 		t.Errorf("the message does not name the selector: %s", c.Message)
 	}
 
@@ -42,7 +42,7 @@ func TestFromTemplateToTombstone(t *testing.T) {
 	h.shares("ledger", "n1=2 n2=2")
 	first := h.state("n1", "settings api", "")
 	h.state("s1", "", "")
-	if r := h.placement("ledger").Status.Rejected; len(r) != 1 || r[0].Reasons[0] != "region south is not selected" {
+	if r := h.placement("ledger").Status.Rejected; len(r) != 1 || r[0].Reasons[0] != "the cluster's region south is not selected by spec.clusters.regions" {
 		t.Errorf("rejected: %+v", r)
 	}
 
@@ -312,7 +312,7 @@ func TestKindsThatCannotBePlacedAreRefusedWithTheReason(t *testing.T) {
 	}{
 		"own":    {v1alpha1.ResourceSelector{APIVersion: "tripod.dev/v1alpha1", Kind: "Placement", Name: "x"}, "belongs to the hub"},
 		"global": {v1alpha1.ResourceSelector{APIVersion: "scheduling.k8s.io/v1", Kind: "PriorityClass", Name: "high"}, "cluster-scoped"},
-		"rights": {v1alpha1.ResourceSelector{APIVersion: "rbac.authorization.k8s.io/v1", Kind: "ClusterRole", Name: "admin"}, "the verb place"},
+		"rights": {v1alpha1.ResourceSelector{APIVersion: "rbac.authorization.k8s.io/v1", Kind: "ClusterRole", Name: "admin"}, `the RBAC verb "place"`},
 	} {
 		p := ledger()
 		p.Name = name

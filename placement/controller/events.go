@@ -33,7 +33,7 @@ func (t *term) recordChangeEvents(b *placementState, p *v1alpha1.Placement) {
 		return
 	}
 	if names := p.Status.ClusterNames; names != before.ClusterNames && names != "" {
-		t.recordEvent(p, corev1.EventTypeNormal, v1alpha1.ConditionScheduled, "placed in "+names)
+		t.recordEvent(p, corev1.EventTypeNormal, v1alpha1.ConditionScheduled, "the selected objects are placed in "+names)
 	}
 	for _, c := range p.Status.Conditions {
 		bad := c.Type == v1alpha1.ConditionScheduled && c.Status == metav1.ConditionFalse ||
@@ -46,7 +46,7 @@ func (t *term) recordChangeEvents(b *placementState, p *v1alpha1.Placement) {
 		had, stuck := statusIn(before, now.Cluster), b.counters[now.Cluster].stuck()
 		for _, failure := range now.Failures {
 			if stuck.Has(failure) && !slices.Contains(had.Failures, failure) {
-				t.recordEvent(p, corev1.EventTypeWarning, "Stuck", "in cluster "+now.Cluster+": "+failure)
+				t.recordEvent(p, corev1.EventTypeWarning, "Stuck", "an object is stuck in cluster "+now.Cluster+": "+failure)
 			}
 		}
 	}

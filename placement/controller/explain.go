@@ -54,19 +54,19 @@ func (c *Controller) Explain(namespace, name string) *explanation.Placement {
 
 func placementReason(p *v1alpha1.Placement, share v1alpha1.PlacementDecision) string {
 	if !meta.IsStatusConditionTrue(p.Status.Conditions, v1alpha1.ConditionScheduled) {
-		return "an earlier scheduling decision still applies, see condition Scheduled"
+		return "the placement cannot be rescheduled, so an earlier scheduling decision still applies, see condition Scheduled"
 	}
 	selector, _ := json.Marshal(p.Spec.Clusters) // it was read from JSON
-	reasons := []string{fmt.Sprintf("spec.clusters %s selects it", selector)}
+	reasons := []string{fmt.Sprintf("spec.clusters %s selects this cluster", selector)}
 	for _, s := range p.Spec.Spread {
-		reasons = append(reasons, "it fits the spread over "+string(s.Over))
+		reasons = append(reasons, "the cluster satisfies the spread over "+string(s.Over))
 	}
 	by := string(cmp.Or(p.Spec.Replicas.By, v1alpha1.DivideByWeight))
 	if share.Replicas != nil {
-		reasons = append(reasons, fmt.Sprintf("%s gives it %d replicas", by, *share.Replicas))
+		reasons = append(reasons, fmt.Sprintf("division by %s gives the cluster %d replicas", by, *share.Replicas))
 	}
 	for _, key := range slices.Sorted(maps.Keys(share.Templates)) {
-		reasons = append(reasons, fmt.Sprintf("%s gives it %d replicas of %s", by, share.Templates[key], key))
+		reasons = append(reasons, fmt.Sprintf("division by %s gives the cluster %d replicas of %s", by, share.Templates[key], key))
 	}
 	return strings.Join(reasons, "; ")
 }
@@ -75,7 +75,7 @@ func (c *Controller) explainObject(p *v1alpha1.Placement, entry v1alpha1.PlacedT
 	e := explanation.Object{TemplateReference: entry.TemplateReference, Cluster: share.Cluster}
 	template, object := c.catalog.Template(entry.TemplateReference), c.catalog.Cluster(share.Cluster)
 	if !matches(p, template) || object == nil {
-		e.Missing = "it is no longer selected, and stays as it is until the next decision: see condition Scheduled"
+		e.Missing = "the object is no longer selected, and stays unchanged until the placement is scheduled again: see condition Scheduled"
 		return e
 	}
 	o, cluster := c.reports.of(share.Cluster, catalog.IDOf(entry.TemplateReference)).GetObject(), placement.ClusterFrom(object)
@@ -85,10 +85,10 @@ func (c *Controller) explainObject(p *v1alpha1.Placement, entry v1alpha1.PlacedT
 		e.Missing = err.Error()
 		return e
 	} else {
-		e.Missing = "the agent has not answered yet"
+		e.Missing = "the cluster's agent has not reported this object's status yet"
 	}
 	if cluster.Lease != placement.LeaseHeld {
-		e.Missing = "the cluster is disconnected, so this is its last report: `tripodctl clusters` shows since when"
+		e.Missing = "the cluster is disconnected, so this is its last reported status: `tripodctl clusters` shows when it was last connected"
 	}
 	return e
 }
@@ -127,7 +127,7 @@ func (c *Controller) unmatched(p *v1alpha1.Placement) (withheld, absent []string
 		switch template := c.catalog.Template(ref); {
 		case s.Name == "":
 		case template == nil:
-			absent = append(absent, fmt.Sprintf("the hub has no %s %s", s.Kind, s.Name))
+			absent = append(absent, fmt.Sprintf("the hub has no %s named %s", s.Kind, s.Name))
 		case placement.Withheld(p, s, template) != "":
 			withheld = append(withheld, fmt.Sprintf("%s %s %s", s.Kind, s.Name, placement.Withheld(p, s, template)))
 		}

@@ -98,9 +98,9 @@ func leftMessage(left []v1alpha1.LeftObject) string {
 			kubectl(o.Cluster, o.Object.Namespace), v1alpha1.KubectlName(kind.Group, kind.Kind, o.Object.Name)))
 	}
 	if more := len(left) - maximum; more > 0 {
-		parts = append(parts, fmt.Sprintf("%d more: `tripodctl left-behind` lists them", more))
+		parts = append(parts, fmt.Sprintf("%d more objects remain: `tripodctl left-behind` lists them", more))
 	}
-	return "no longer placed, but not deleted: " + strings.Join(parts, "; ")
+	return "these objects are no longer placed, but were not deleted: " + strings.Join(parts, "; ")
 }
 
 // kubectl returns the start of a kubectl command for one cluster.

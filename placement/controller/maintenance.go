@@ -20,11 +20,12 @@ func (n *namespace) describeMaintenance(b *placementState, p *v1alpha1.Placement
 	case i < 0 || p.Spec.Replicas.Strategy != v1alpha1.StrategyDivide:
 		n.unset(p, v1alpha1.ConditionMaintenance)
 	case !b.next.Scheduled():
-		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionFalse, string(n.fleet[i].Maintenance), "it cannot be rescheduled: see the condition Scheduled")
+		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionFalse, string(n.fleet[i].Maintenance), "the placement cannot be rescheduled: "+
+			"see the condition Scheduled")
 	case b.next.NotDrained != "":
 		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionFalse, string(n.fleet[i].Maintenance), b.next.NotDrained)
 	default:
 		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionTrue, string(n.fleet[i].Maintenance),
-			"other clusters run the replicas of "+n.fleet[i].Name+", which is under maintenance")
+			"other clusters run the replicas of cluster "+n.fleet[i].Name+", which is under maintenance")
 	}
 }

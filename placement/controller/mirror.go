@@ -132,11 +132,11 @@ func (n *namespace) unappliedCopies(b *placementState, id delta.ID) (copies []mi
 		o := n.reports.of(share.Cluster, id).GetObject()
 		copies = append(copies, mirror.Copy{State: o.GetState()})
 		if t := b.counters[share.Cluster]; why == "" && (o != nil && !o.GetApplied() || t != nil && t.refused[id] != "") {
-			why = "the template is not applied in cluster " + share.Cluster
+			why = "this object is not applied in cluster " + share.Cluster
 		}
 	}
 	if len(copies) == 0 && len(b.p.Status.Decisions) > 0 {
-		why = "every cluster of the template is lost"
+		why = "the hub has lost contact with every cluster that this object is placed in"
 	}
 	return copies, why
 }

@@ -88,7 +88,9 @@ func (n *namespace) step(ctx context.Context, events *pendingEvents) {
 // retryAfter requests that a part of a step is repeated after a delay.
 type retryAfter struct{ after time.Duration }
 
-func (a retryAfter) Error() string { return fmt.Sprintf("to be repeated in %s", a.after) }
+func (a retryAfter) Error() string {
+	return fmt.Sprintf("the reconciliation will be retried in %s", a.after)
+}
 
 // scheduleRetry schedules the retry of a failed part of a step.
 func (n *namespace) scheduleRetry(ctx context.Context, err error) {

@@ -64,7 +64,7 @@ func (n *namespace) prune(ctx context.Context, b *placementState) (left []v1alph
 		}
 	}
 	if len(postponed) > 0 && len(losers) > 0 { // the next decision would not know those clusters
-		return nil, nil, fmt.Errorf("templates of placement %s: %w", b.key(), errStaleCache)
+		return nil, nil, fmt.Errorf("read the objects that placement %s selects: %w", b.key(), errStaleCache)
 	}
 	return left, postponed, n.createTombstones(ctx, b, tombstones)
 }
@@ -171,7 +171,7 @@ func (n *namespace) createTombstones(ctx context.Context, b *placementState, tom
 			err = n.client.Get(ctx, client.ObjectKeyFromObject(t), t)
 		}
 		if err != nil {
-			return fmt.Errorf("commit the tombstone of %s in cluster %s: %w", placement.TemplateKey(t.Spec.Object), t.Spec.Clusters[0], err)
+			return fmt.Errorf("record that %s must be deleted in cluster %s: %w", placement.TemplateKey(t.Spec.Object), t.Spec.Clusters[0], err)
 		}
 		n.config.Log.Info("ordered a burial", "placement", b.key(), "cluster", t.Spec.Clusters[0],
 			"kind", t.Spec.Object.Kind, "name", t.Spec.Object.Name, "reason", t.Spec.Reason)

@@ -98,15 +98,17 @@ func (n *namespace) blockerOf(b *placementState) *blocker {
 		case b.deleting():
 		case v1alpha1.NeverPlaced(gvk.GroupKind()) || state == catalog.KindNotPlaceable:
 			return &blocker{reasonKindNotPlaceable, fmt.Sprintf(
-				"placement %s selects %s, which belongs to the hub: remove it from spec.resources", b.key(), gvk.Kind)}
+				"placement %s selects the kind %s, which belongs to the hub and cannot be sent to clusters: remove it from spec.resources", b.key(), gvk.Kind)}
 		case state == catalog.KindUnknown:
 			return &blocker{reasonKindUnknown, fmt.Sprintf(
-				"placement %s names %s %s, which the hub does not serve: install its CRD in the hub or correct spec.resources; what runs is left as it is",
+				"placement %s selects the kind %s %s, which the hub does not serve: install its CRD in the hub or correct spec.resources; "+
+					"existing workloads are not changed",
 				b.key(), gvk.GroupVersion(), gvk.Kind)}
 		case i < len(b.p.Spec.Resources) && n.catalog.ClusterWide(gvk) && !b.p.MayPlaceClusterWide(gvk.GroupKind()) && !b.p.PlacesLabelledRights(gvk.GroupKind()):
 			return &blocker{reasonKindNotPlaceable,
-				fmt.Sprintf("placement %s selects %s, which is cluster-scoped. A user with the verb place on that kind can "+
-					"allow this with `kubectl -n %s annotate placement %s %s=ask --overwrite`", b.key(), gvk.Kind, n.name, b.p.Name, v1alpha1.AnnotationClusterWide)}
+				fmt.Sprintf("placement %s selects the kind %s, which is cluster-scoped. "+
+					"A user with the RBAC verb \"place\" on that kind can allow this with `kubectl -n %s annotate placement %s %s=ask --overwrite`",
+					b.key(), gvk.Kind, n.name, b.p.Name, v1alpha1.AnnotationClusterWide)}
 		}
 	}
 	for _, s := range b.p.Spec.Resources {

@@ -70,7 +70,7 @@ func (n *namespace) load(ctx context.Context, b *placementState) error {
 		p := b.p.DeepCopy()
 		controllerutil.AddFinalizer(p, v1alpha1.FinalizerPlaced)
 		if err := n.patchFinalizers(ctx, b.p, p); err != nil {
-			return fmt.Errorf("hold placement %s until its objects are deleted: %w", b.key(), err)
+			return fmt.Errorf("add the finalizer to placement %s: %w", b.key(), err)
 		}
 		b.p = p
 	}

@@ -84,7 +84,7 @@ func (c *Controller) describeConflicts(b *placementState, p *v1alpha1.Placement)
 		return
 	}
 	c.set(p, v1alpha1.ConditionConflict, metav1.ConditionTrue, "TemplateConflict",
-		"an older placement already manages "+strings.Join(conflicts, ", ")+": select each template in one placement only")
+		"an older placement already manages "+strings.Join(conflicts, ", ")+": select each object in one placement only")
 }
 
 // clusterStatus converts the counts to their API form. Without a report it keeps the last committed
@@ -114,16 +114,17 @@ func statusIn(s *v1alpha1.PlacementStatus, cluster string) v1alpha1.PlacementClu
 
 func describeFailure(o *agentv1.AppliedObject) string {
 	if o.GetHolder() != "" {
-		return fmt.Sprintf("%s %s is not Tripod's, see condition %s", o.GetKey().GetKind(), o.GetKey().GetName(), v1alpha1.ConditionNamesTaken)
+		return fmt.Sprintf("%s %s already exists and is not managed by Tripod, see condition %s",
+			o.GetKey().GetKind(), o.GetKey().GetName(), v1alpha1.ConditionNamesTaken)
 	}
-	return fmt.Sprintf("%s %s: %s", o.GetKey().GetKind(), o.GetKey().GetName(), cmp.Or(o.GetMessage(), "not healthy"))
+	return fmt.Sprintf("%s %s: %s", o.GetKey().GetKind(), o.GetKey().GetName(), cmp.Or(o.GetMessage(), "the object is not healthy"))
 }
 
 // summarize sets conditions Applied and Healthy from the counts.
 func (c *Controller) summarize(p *v1alpha1.Placement, want int32) {
 	if want == 0 || len(p.Status.Decisions) == 0 {
-		c.set(p, v1alpha1.ConditionApplied, metav1.ConditionFalse, "NothingPlaced", "nothing is placed")
-		c.set(p, v1alpha1.ConditionHealthy, metav1.ConditionFalse, "NothingPlaced", "nothing is placed")
+		c.set(p, v1alpha1.ConditionApplied, metav1.ConditionFalse, "NothingPlaced", "nothing is placed in any cluster: see condition Scheduled")
+		c.set(p, v1alpha1.ConditionHealthy, metav1.ConditionFalse, "NothingPlaced", "nothing is placed in any cluster: see condition Scheduled")
 		return
 	}
 	var silent, unapplied, unhealthy []string
@@ -136,10 +137,10 @@ func (c *Controller) summarize(p *v1alpha1.Placement, want int32) {
 			silent = append(silent, s.Cluster)
 		}
 		if s.Applied < want {
-			unapplied = append(unapplied, fmt.Sprintf("%s: %d of %d applied%s", s.Cluster, s.Applied, want, first))
+			unapplied = append(unapplied, fmt.Sprintf("cluster %s: %d of %d objects are applied%s", s.Cluster, s.Applied, want, first))
 		}
 		if s.Healthy < want {
-			unhealthy = append(unhealthy, fmt.Sprintf("%s: %d of %d healthy%s", s.Cluster, s.Healthy, want, first))
+			unhealthy = append(unhealthy, fmt.Sprintf("cluster %s: %d of %d objects are healthy%s", s.Cluster, s.Healthy, want, first))
 		}
 	}
 	c.summary(p, v1alpha1.ConditionApplied, "Applied", silent, unapplied)
@@ -149,9 +150,9 @@ func (c *Controller) summarize(p *v1alpha1.Placement, want int32) {
 func (c *Controller) summary(p *v1alpha1.Placement, kind, reason string, silent, missing []string) {
 	switch {
 	case len(missing) == 0:
-		c.set(p, kind, metav1.ConditionTrue, reason, "in every scheduled cluster")
+		c.set(p, kind, metav1.ConditionTrue, reason, fmt.Sprintf("all objects are %s in every scheduled cluster", strings.ToLower(reason)))
 	case len(silent) == len(missing):
-		c.set(p, kind, metav1.ConditionUnknown, "NotReported", "no report yet from "+strings.Join(silent, ", "))
+		c.set(p, kind, metav1.ConditionUnknown, "NotReported", "the hub has no status report yet from these clusters: "+strings.Join(silent, ", "))
 	default:
 		c.set(p, kind, metav1.ConditionFalse, "Not"+reason, strings.Join(missing, "; "))
 	}

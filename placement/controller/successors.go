@@ -31,7 +31,7 @@ func (n *namespace) awaitSuccessors(b *placementState, deletions []placement.Bur
 	for _, deletion := range deletions {
 		successor := n.successorOf(b, deletion.Object)
 		if successor != nil && (successor.err != nil || successor.pending()) {
-			return fmt.Errorf("placement %s has yet to take %s over: %w", successor.key(), placement.TemplateKey(deletion.Object), errStaleCache)
+			return fmt.Errorf("placement %s has not taken over object %s yet: %w", successor.key(), placement.TemplateKey(deletion.Object), errStaleCache)
 		}
 		template := n.catalog.Template(deletion.Object)
 		orphaned = orphaned || successor == nil && alive(template) && !matches(b.p, template)

@@ -31,7 +31,7 @@ const (
 )
 
 // errStaleCache means that the cache and the store disagree for a moment.
-var errStaleCache = errors.New("the catalog is behind the store")
+var errStaleCache = errors.New("the hub's cache is out of date; the controller will retry")
 
 // term is the controller's state while its member leads.
 type term struct {

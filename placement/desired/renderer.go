@@ -25,7 +25,7 @@ type Config struct {
 // Validate says what is missing.
 func (c Config) Validate() error {
 	if c.Catalog == nil || c.Incarnation == nil {
-		return errors.New("renderer: Catalog and Incarnation are needed: give the member's")
+		return errors.New("internal error: renderer: Catalog and Incarnation must be set")
 	}
 	return nil
 }

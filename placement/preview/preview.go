@@ -108,9 +108,9 @@ func (c *Change) removals(step placement.Transition, next templates) []Effect {
 		mark, _ := v1alpha1.RetentionOf(template.GetAnnotations())
 		would, detail := "deleted", burial.Reason
 		if heir := c.ownerOf(template); heir != nil && heir != &c.After {
-			would, detail = "handed over", "to placement "+heir.Name+", where that has a share"
+			would, detail = "handed over", "to placement "+heir.Name+", in the clusters where that placement is scheduled"
 		} else if stays := placement.FateOf(c.After.Spec.WhenRemoved, burial.Object, mark).Stays; stays != "" {
-			would, detail = "left", "it "+stays
+			would, detail = "left", "the object "+stays
 		}
 		for _, cluster := range burial.Clusters {
 			effects = append(effects, Effect{burial.Object, cluster, would, detail})

@@ -133,7 +133,8 @@ func override(obj *unstructured.Unstructured, target Target) (*unstructured.Unst
 					target.Placement, i, j, describe(obj), target.Cluster.Name, err)
 			}
 			if !sameIdentity(obj, patched) {
-				return nil, fmt.Errorf("placement %s: overrides[%d].patches[%d] changes what %s is: an override must leave apiVersion, kind, name and namespace",
+				return nil, fmt.Errorf("placement %s: overrides[%d].patches[%d] changes the identity of %s: an override must not change apiVersion, kind, "+
+					"name or namespace",
 					target.Placement, i, j, describe(obj))
 			}
 			obj = patched

@@ -111,7 +111,7 @@ func TestRefusals(t *testing.T) {
 				r.Overrides[0].Patches[0].JSONPatch[0] = v1alpha1.JSONPatchOperation{
 					Op: "replace", Path: "/metadata/name", Value: &apiextensionsv1.JSON{Raw: []byte(`"other"`)},
 				}
-			}, "must leave apiVersion, kind, name and namespace",
+			}, "must not change apiVersion, kind, name or namespace",
 		},
 		"an override of rights": {
 			func(o *unstructured.Unstructured, r *render.Target) {
