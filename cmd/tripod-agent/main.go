@@ -159,13 +159,13 @@ func clusterConfig(path string) (*rest.Config, error) {
 	if path == "" {
 		config, err := rest.InClusterConfig()
 		if err != nil {
-			return nil, fmt.Errorf("reach this cluster: %w: run in a pod, or give --kubeconfig", err)
+			return nil, fmt.Errorf("load the Kubernetes client configuration: %w: run the agent in a pod, or specify --kubeconfig", err)
 		}
 		return config, nil
 	}
 	config, err := clientcmd.BuildConfigFromFlags("", path)
 	if err != nil {
-		return nil, fmt.Errorf("reach this cluster: %w", err)
+		return nil, fmt.Errorf("load the Kubernetes client configuration: %w", err)
 	}
 	return config, nil
 }

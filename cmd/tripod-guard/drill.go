@@ -38,7 +38,7 @@ func drillCommand() *cobra.Command {
 				return err
 			})
 			if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				err = fmt.Errorf("the drill needs more than %v: raise drillTimeout in hub.yaml: %w", timeout, err)
+				err = fmt.Errorf("the drill did not finish within %v: raise drillTimeout in hub.yaml: %w", timeout, err)
 			}
 			text, _ := json.Marshal(measured) // plain numbers
 			if err != nil {

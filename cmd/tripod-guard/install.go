@@ -55,7 +55,7 @@ func lowerUser(name string) (*syscall.Credential, error) {
 	if !strings.Contains(name, ":") {
 		u, err := user.Lookup(name)
 		if err != nil {
-			return nil, fmt.Errorf("the database's user, which --user names or gives as UID:GID: %w", err)
+			return nil, fmt.Errorf("look up the database's operating system user (set --user to a name or to UID:GID): %w", err)
 		}
 		ids = u.Uid + ":" + u.Gid
 	}

@@ -33,7 +33,7 @@ func releaseCommand() *cobra.Command {
 		},
 	}
 	f.addTo(c)
-	c.Flags().Int64Var(&epoch, "epoch", 0, "the dataset's epoch, in which this replica must be the primary")
+	c.Flags().Int64Var(&epoch, "epoch", 0, "the Dataset's status.epoch, which counts changes of primary; this replica must be the primary at that epoch")
 	c.Flags().BoolVar(&check, "check", false, "change nothing, and print how the released database is run")
 	return c
 }

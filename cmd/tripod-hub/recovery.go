@@ -48,14 +48,14 @@ type foundOptions struct {
 
 func newFoundFlags(action string, into *foundOptions) *flag.FlagSet {
 	flags := flag.NewFlagSet("tripod-hub "+action, flag.ContinueOnError)
-	flags.StringVar(&into.config, "config", "", "this member's configuration file (required)")
+	flags.StringVar(&into.config, "config", "", "this hub member's configuration file (required)")
 	flags.Uint64Var(&into.incarnation, "incarnation", 0,
-		"the new incarnation number, which must be higher than any that an agent has seen (default: the next one)")
-	flags.StringVar(&into.statement, "statement", "", "the statement, as printed and signed")
+		"the hub's new incarnation, a number that increases with each recovery; it must be higher than any that an agent has seen (default: the next one)")
+	flags.StringVar(&into.statement, "statement", "", "file with the recovery statement that this command printed and the operators signed")
 	flags.Var(&into.signatures, "signature", "a file with an operator's signature of the statement; pass this flag once for each of two operators")
 	example := "--lost MEMBER,MEMBER"
 	if action == statement.Recover {
-		flags.StringVar(&into.lost, "lost", "", "all other members, which must be stopped and will have their data deleted: MEMBER,MEMBER (required)")
+		flags.StringVar(&into.lost, "lost", "", "all other hub members, which must be stopped and will have their data deleted: MEMBER,MEMBER (required)")
 	} else {
 		example = "--backup BACKUP"
 		flags.StringVar(&into.backup, "backup", "", "the backup to restore (required)")
@@ -104,7 +104,7 @@ func carry(ctx context.Context, f hub.Founding, statementFile string, signatureF
 		}
 		var s statement.Signature
 		if err := json.Unmarshal(content, &s); err != nil {
-			return fmt.Errorf("read the signature %s: %w: it is what `tripodctl hub sign` prints", file, err)
+			return fmt.Errorf("read the signature %s: %w: the file must contain what `tripodctl hub sign` prints", file, err)
 		}
 		signatures = append(signatures, s)
 	}
@@ -115,9 +115,10 @@ func carry(ctx context.Context, f hub.Founding, statementFile string, signatureF
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(os.Stderr, "incarnation %d is ready: start tripod-hub here, and let other members join with `tripodctl hub add`", stated.Incarnation)
+	fmt.Fprintf(os.Stderr, "the recovered hub (incarnation %d) is ready: start tripod-hub here, and let other hub members join with `tripodctl hub add`",
+		stated.Incarnation)
 	if f.Backup != "" {
-		fmt.Fprint(os.Stderr, "; it is read-only until `tripodctl hub restore approve`")
+		fmt.Fprint(os.Stderr, "; the hub is read-only until you run `tripodctl hub restore approve`")
 	}
 	fmt.Fprintln(os.Stderr)
 	return nil
@@ -125,11 +126,11 @@ func carry(ctx context.Context, f hub.Founding, statementFile string, signatureF
 
 func newBackUpFlags(config, file *string) *flag.FlagSet {
 	flags := flag.NewFlagSet("tripod-hub backup", flag.ContinueOnError)
-	flags.StringVar(config, "config", "", "this member's configuration file (required)")
+	flags.StringVar(config, "config", "", "this hub member's configuration file (required)")
 	flags.StringVar(file, "backup", "", "the file to write (required)")
 	flags.Usage = func() {
 		fmt.Fprint(flags.Output(),
-			"tripod-hub backup writes a backup of this member, which must be stopped.\nFor a running member, use `tripodctl hub backup FILE`.\n\nFlags:\n")
+			"tripod-hub backup writes a backup of this hub member, which must be stopped.\nFor a running member, use `tripodctl hub backup FILE`.\n\nFlags:\n")
 		flags.PrintDefaults()
 	}
 	return flags
@@ -158,7 +159,7 @@ func backUp(ctx context.Context, args []string, out io.Writer) error {
 // allowFounding is `tripod-hub found`.
 func allowFounding(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("tripod-hub found", flag.ContinueOnError)
-	path := flags.String("config", "", "this member's configuration file (required)")
+	path := flags.String("config", "", "this hub member's configuration file (required)")
 	flags.Usage = func() {
 		fmt.Fprint(flags.Output(), `tripod-hub found lets the member with "bootstrap: true" form a new hub at its next
 start, even if it cannot reach all other members. Normally the member waits for them,

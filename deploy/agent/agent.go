@@ -52,7 +52,7 @@ type Params struct {
 // Render returns the manifest as YAML documents for `kubectl apply -f -`.
 func Render(p Params) ([]byte, error) {
 	if len(p.Hub) == 0 {
-		return nil, errors.New("agent manifest: no hub member: give the address of every one")
+		return nil, errors.New("agent manifest: no hub member is specified: give the address of every hub member")
 	}
 	var heading []byte
 	if p.Token != "" {
@@ -105,7 +105,7 @@ func Role(feature string) (*rbacv1.ClusterRole, *rbacv1.ClusterRoleBinding, erro
 		}
 	}
 	if role.Name == "" || binding.Name == "" {
-		return nil, nil, fmt.Errorf("the agent's manifest has no role for %q: there are %s", feature, strings.Join(Features, ", "))
+		return nil, nil, fmt.Errorf("the agent's manifest has no role for feature %q: the features are %s", feature, strings.Join(Features, ", "))
 	}
 	return role, binding, nil
 }

@@ -174,7 +174,7 @@ func TestModeDirectIsForTheGatewayAlone(t *testing.T) {
 	if role, binding, err := Role("gateway"); err != nil || role.Name != binding.RoleRef.Name || len(role.Rules) == 0 {
 		t.Errorf("the role alone: %+v %+v %v", role, binding, err)
 	}
-	if _, _, err := Role("gate"); err == nil || !strings.Contains(err.Error(), "there are datasets") {
+	if _, _, err := Role("gate"); err == nil || !strings.Contains(err.Error(), "the features are datasets") {
 		t.Errorf("an unknown feature: %v", err)
 	}
 }

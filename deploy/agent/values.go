@@ -53,7 +53,7 @@ var secondDocument = regexp.MustCompile(`(?ms)^\w.*^---.*^\w`)
 // ParseValues reads a file of values, and refuses unknown names and wrong types.
 func ParseValues(text []byte) (Values, error) {
 	if secondDocument.Match(text) {
-		return nil, errors.New("there are several YAML documents: remove the --- between them")
+		return nil, errors.New("the values contain several YAML documents: remove the --- between them")
 	}
 	var values Values
 	if err := yaml.UnmarshalStrict(text, &values); err != nil {
@@ -139,7 +139,7 @@ func (v Values) Validate() error {
 	}
 	for _, feature := range t.Without {
 		if !slices.Contains(Features, feature) {
-			bad("there is no feature %q to leave out: there are %s", feature, strings.Join(Features, ", "))
+			bad("there is no feature %q to leave out: the features are %s", feature, strings.Join(Features, ", "))
 		}
 	}
 	if !slices.Contains([]string{"", "privileged", "baseline", "restricted"}, t.PodSecurity) {

@@ -78,7 +78,7 @@ func staticArchitecture(program []byte) (string, error) {
 	case elf.EM_AARCH64:
 		return "arm64", nil
 	}
-	return "", fmt.Errorf("the binary is for %s: images are for amd64 and arm64", file.Machine)
+	return "", fmt.Errorf("the binary is built for architecture %s, but images can be built only for amd64 and arm64", file.Machine)
 }
 
 func pack(files []File) ([]byte, error) {

@@ -81,7 +81,7 @@ var manifests embed.FS
 // are Go templates over Params, in the order of their names.
 func Render(p Params) ([]byte, error) {
 	if len(p.Clusters) == 0 {
-		return nil, errors.New("render the ledger: give at least one cluster")
+		return nil, errors.New("the example application ledger requires at least one cluster")
 	}
 	if p.HostPathRoot == "" {
 		p.HostPathRoot = "/var/lib/ledger-db"

@@ -21,7 +21,7 @@ var manifests string
 // the first two are linked synchronously.
 func Render(clusters []ledger.Cluster) ([]byte, error) {
 	if len(clusters) == 0 {
-		return nil, errors.New("render the ledger: give at least one cluster")
+		return nil, errors.New("the example application ledger requires at least one cluster")
 	}
 	var out bytes.Buffer
 	err := template.Must(template.New("ledger.yaml").Parse(manifests)).Execute(&out, map[string]any{"Clusters": clusters, "Host": ledger.Host, "Port": Port})

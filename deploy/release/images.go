@@ -76,7 +76,7 @@ func (i images) image(folder, part string) (v1.Image, error) {
 func besideHub(folder string) ([]image.File, error) {
 	paths, _ := filepath.Glob("/usr/share/ca-certificates/mozilla/*.crt")
 	if len(paths) == 0 {
-		return nil, errors.New("no public CAs: install Debian's package ca-certificates")
+		return nil, errors.New("no public CA certificates were found: install Debian's package ca-certificates")
 	}
 	var authorities []byte
 	for _, path := range paths {

@@ -21,8 +21,8 @@ const usage = `usage: release -version VERSION COMMAND
 
 func main() {
 	version := flag.String("version", "dev", "version without a v")
-	registry := flag.String("registry", agent.DefaultRegistry, "beginning of the images' names")
-	compression := flag.Int("compression", 6, "level of gzip in images")
+	registry := flag.String("registry", agent.DefaultRegistry, "registry and path prefix of the image names")
+	compression := flag.Int("compression", 6, "gzip compression level of the images")
 	flag.Parse()
 	var err error
 	switch command, args := flag.Arg(0), flag.Args(); {

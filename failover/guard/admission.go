@@ -15,16 +15,18 @@ import (
 // the command has an effect, also when it was refused.
 func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 	if cmd.GetIncarnation() < c.memory.Incarnation || cmd.GetEpoch() < c.memory.Epoch {
-		return fmt.Errorf("the command has incarnation %d and epoch %d, but the guard has already seen incarnation %d and epoch %d: %w",
+		return fmt.Errorf("the command predates a hub recovery or a change of primary (it has incarnation %d and epoch %d, "+
+			"but the guard has already seen incarnation %d and epoch %d): %w",
 			cmd.GetIncarnation(), cmd.GetEpoch(), c.memory.Incarnation, c.memory.Epoch, ErrOlder)
 	}
 	c.advance(cmd.GetIncarnation(), cmd.GetEpoch())
 	if l := lineageOf(cmd); len(l) > 0 && !json.Valid(l) {
 		// The memory could never be saved again.
-		return fmt.Errorf("the driver's lineage in command %s is not JSON: %w", cmd.GetId(), ErrRefused)
+		return fmt.Errorf("internal error: the replication history in command %s is not valid JSON: %w", cmd.GetId(), ErrRefused)
 	}
 	if r := cmd.GetRevision(); r != 0 && r < c.memory.Revision {
-		return fmt.Errorf("the command was issued at revision %d, but the guard has already accepted a command of revision %d: %w", r, c.memory.Revision, ErrOlder)
+		return fmt.Errorf("the command is outdated: the hub issued it at revision %d, but the guard has already accepted a command of revision %d: %w",
+			r, c.memory.Revision, ErrOlder)
 	}
 	c.memory.Revision = max(c.memory.Revision, cmd.GetRevision())
 	switch work := cmd.GetWork().(type) {
@@ -53,7 +55,8 @@ func (c *Core) Admit(cmd *agentv1.GuardCommand, now Instant) error {
 	case *agentv1.GuardCommand_WaitFor:
 		return c.admitWaitFor(work.WaitFor)
 	}
-	return fmt.Errorf("the guard does not recognize command %s because the agent is newer than the guard: %w", cmd.GetId(), ErrRefused)
+	return fmt.Errorf("the guard does not recognize command %s because the agent is newer than the guard; update the guard image in the StatefulSet: %w",
+		cmd.GetId(), ErrRefused)
 }
 
 func lineageOf(cmd *agentv1.GuardCommand) []byte {
@@ -67,7 +70,7 @@ func lineageOf(cmd *agentv1.GuardCommand) []byte {
 // happens to the guard then, nothing starts it again by itself.
 func (c *Core) admitClose(epoch, revision int64) error {
 	if c.memory.Held != epoch || c.memory.Standby || c.mode == agentv1.DatabaseMode_DATABASE_MODE_REPLICA {
-		return fmt.Errorf("a switchover can shut down only the primary of epoch %d, and this replica is not that primary: %w", epoch, ErrRefused)
+		return fmt.Errorf("a switchover can shut down only the current primary (epoch %d), and this replica is not that primary: %w", epoch, ErrRefused)
 	}
 	c.memory.Closed = max(1, revision)
 	return nil
@@ -77,7 +80,7 @@ func (c *Core) admitClose(epoch, revision int64) error {
 // an agent does by itself has no revision.
 func (c *Core) admitOpen(revision int64) error {
 	if c.memory.Closed != 0 && revision <= c.memory.Closed {
-		return fmt.Errorf("a switchover shut this primary down at revision %d; only a later command from the hub can make it writable again: %w",
+		return fmt.Errorf("a switchover shut this primary down (hub revision %d); only a later command from the hub can make it writable again: %w",
 			c.memory.Closed, ErrRefused)
 	}
 	return nil
@@ -85,7 +88,7 @@ func (c *Core) admitOpen(revision int64) error {
 
 func (c *Core) proven(epoch int64, now Instant) error {
 	if !c.MayBePrimary(now) || c.claim.GetEpoch() != epoch {
-		return fmt.Errorf("cannot run as the primary at epoch %d: %w", epoch, ErrNoProof)
+		return fmt.Errorf("the database cannot run as the primary (epoch %d): %w", epoch, ErrNoProof)
 	}
 	return nil
 }
@@ -100,9 +103,10 @@ func (c *Core) admitPrimary(epoch int64, now Instant, form bool) error {
 	case form && c.memory.Formed:
 		return fmt.Errorf("the volume already contains a database, so it cannot be initialized again: %w", ErrRefused)
 	case form && epoch > 1:
-		return fmt.Errorf("an empty volume cannot be the primary at epoch %d: a database is initialized only at epoch 1: %w", epoch, ErrRefused)
+		return fmt.Errorf("an empty volume cannot be the primary, because the dataset has had a primary before (epoch %d) and a new database would lack "+
+			"its data: %w", epoch, ErrRefused)
 	case !form && !c.memory.Formed:
-		return fmt.Errorf("the volume is empty, there is nothing to start as primary: %w", ErrRefused)
+		return fmt.Errorf("the volume is empty, so there is no database to start as the primary: %w", ErrRefused)
 	case !form && c.memory.Standby:
 		return fmt.Errorf("the database is a standby, so it must be promoted instead of started as the primary: %w", ErrRefused)
 	}
@@ -144,7 +148,7 @@ func (c *Core) admitReplace(epoch int64) error {
 	}
 	primary := c.claim.GetRole() == agentv1.Role_ROLE_PRIMARY && c.claim.GetEpoch() == c.memory.Epoch
 	if primary || (c.memory.Held != 0 && c.memory.Held >= epoch) {
-		return fmt.Errorf("this replica is the primary of epoch %d, so it cannot be rewound or re-cloned: %w", epoch, ErrRefused)
+		return fmt.Errorf("this replica is the current primary (epoch %d), so it cannot be rewound or re-cloned: %w", epoch, ErrRefused)
 	}
 	return nil
 }
@@ -167,7 +171,7 @@ func (c *Core) admitWaitFor(w *agentv1.WaitFor) error {
 	}
 	for _, s := range c.memory.WaitsFor {
 		if !slices.Contains(w.GetStandbys(), s) {
-			return fmt.Errorf("standby %s is synchronous, and an unconfirmed change of the sync set cannot remove it: %w", s, ErrRefused)
+			return fmt.Errorf("standby %s is synchronous, and cannot be removed until the change of the synchronous standbys is confirmed: %w", s, ErrRefused)
 		}
 	}
 	return nil
@@ -179,15 +183,17 @@ func (c *Core) admitQuorum(w *agentv1.WaitFor) error {
 	standbys, alternates := slices.Clone(w.GetStandbys()), slices.Clone(w.GetAlternates())
 	switch {
 	case len(alternates) > 0 && (!w.GetConfirmed() || len(standbys) != 1 || !slices.Equal(standbys, c.memory.WaitsFor)):
-		return fmt.Errorf("quorum commit can be enabled only from a confirmed sync set of exactly one standby, and this primary's sync set is %v: %w",
+		return fmt.Errorf("quorum commit can be enabled only when the primary has exactly one confirmed synchronous standby, "+
+			"and its synchronous standbys are %v: %w",
 			c.memory.WaitsFor, ErrRefused)
 	case !w.GetConfirmed() && len(standbys) == 0:
-		return fmt.Errorf("an unconfirmed sync set must contain a standby while quorum commit is enabled: %w", ErrRefused)
+		return fmt.Errorf("while quorum commit is enabled, a proposed list of synchronous standbys must not be empty: %w", ErrRefused)
 	case !w.GetConfirmed():
 		c.narrowed = standbys
 		return nil
 	case len(alternates) == 0 && slices.ContainsFunc(standbys, func(s string) bool { return !slices.Contains(c.narrowed, s) }):
-		return fmt.Errorf("cannot confirm the sync set %v: commits have not been required to wait for these standbys since the database started", standbys)
+		return fmt.Errorf("the guard cannot confirm %v as the synchronous standbys: "+
+			"commits have not been required to wait for these standbys since the database started", standbys)
 	}
 	c.memory.WaitsFor, c.memory.Alternates, c.narrowed = standbys, alternates, nil
 	return nil

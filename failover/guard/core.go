@@ -19,7 +19,7 @@ func (i Instant) Add(d time.Duration) Instant { return i + Instant(d) }
 // Errors of Core. ErrOlder is final; ErrNoProof may be tried again after the
 // next proof.
 var (
-	ErrOlder   = errors.New("older than the state recorded on this volume")
+	ErrOlder   = errors.New("the request is older than the state recorded on this volume")
 	ErrNoProof = errors.New("the guard has no valid lease for the primary role")
 	ErrRefused = errors.New("not allowed")
 )
@@ -77,7 +77,7 @@ func (c *Core) Deadline() Instant {
 func (c *Core) Learn(asked Instant, proof *agentv1.Proof) (changed bool, err error) {
 	role := proof.GetRole()
 	if proof.GetIncarnation() < c.memory.Incarnation {
-		return false, fmt.Errorf("the lease has incarnation %d, but the guard has already seen incarnation %d: %w",
+		return false, fmt.Errorf("the lease predates the hub's latest recovery (it has incarnation %d, but the guard has already seen incarnation %d): %w",
 			proof.GetIncarnation(), c.memory.Incarnation, ErrOlder)
 	}
 	if role == nil {
@@ -85,7 +85,8 @@ func (c *Core) Learn(asked Instant, proof *agentv1.Proof) (changed bool, err err
 		return false, nil
 	}
 	if role.GetEpoch() < c.memory.Epoch {
-		return false, fmt.Errorf("the lease has epoch %d, but the guard has already seen epoch %d: %w", role.GetEpoch(), c.memory.Epoch, ErrOlder)
+		return false, fmt.Errorf("the lease predates the latest change of primary (it has epoch %d, but the guard has already seen epoch %d): %w",
+			role.GetEpoch(), c.memory.Epoch, ErrOlder)
 	}
 	changed = c.advance(proof.GetIncarnation(), role.GetEpoch())
 	c.take(asked.Add(time.Duration(proof.GetRemainingMillis())*time.Millisecond), proof)
@@ -157,7 +158,7 @@ func (c *Core) Check(now Instant) (kill bool, reason string) {
 	case c.claim == nil:
 		return true, "the guard has no lease for the primary role"
 	case c.claim.GetEpoch() < c.memory.Epoch:
-		return true, "a newer epoch was committed"
+		return true, "the hub has reassigned the primary role (a newer epoch was committed)"
 	case c.claim.GetRole() != agentv1.Role_ROLE_PRIMARY:
 		return true, "another cluster has the primary role"
 	}

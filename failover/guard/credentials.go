@@ -41,7 +41,8 @@ func ParseIdentity(cert *x509.Certificate) (Identity, error) {
 	parts := strings.Split(strings.TrimPrefix(cert.Subject.CommonName, guardPrefix), ":")
 	if !strings.HasPrefix(cert.Subject.CommonName, guardPrefix) || len(parts) != 3 ||
 		!contains(cert.Subject.Organization, GuardsOrganization) {
-		return Identity{}, fmt.Errorf("the certificate of %q is not a guard certificate; expected %sCLUSTER:NAMESPACE:DATASET of %s",
+		return Identity{}, fmt.Errorf("the certificate of %q is not a guard certificate; "+
+			"expected the common name %sCLUSTER:NAMESPACE:DATASET and the organization %s",
 			cert.Subject.CommonName, guardPrefix, GuardsOrganization)
 	}
 	return Identity{Cluster: parts[0], Namespace: parts[1], Dataset: parts[2]}, nil
@@ -93,7 +94,7 @@ func (c Credentials) Load() (tls.Certificate, *x509.CertPool, Identity, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
-		return pair, nil, Identity{}, fmt.Errorf("%s holds no certificate", c.Authority)
+		return pair, nil, Identity{}, fmt.Errorf("the CA file %s contains no PEM certificate", c.Authority)
 	}
 	leaf, err := x509.ParseCertificate(pair.Certificate[0])
 	if err != nil {
@@ -132,7 +133,8 @@ func VerifyAgent(state tls.ConnectionState, pool *x509.CertPool, cluster string)
 func AgentOf(cert *x509.Certificate) (string, error) {
 	cluster, ok := strings.CutPrefix(cert.Subject.CommonName, agentPrefix)
 	if !ok || cluster == "" || !contains(cert.Subject.Organization, agentsOrganization) {
-		return "", fmt.Errorf("the certificate of %q is not an agent certificate; expected %sCLUSTER of %s", cert.Subject.CommonName, agentPrefix, agentsOrganization)
+		return "", fmt.Errorf("the certificate of %q is not an agent certificate; expected the common name %sCLUSTER and the organization %s",
+			cert.Subject.CommonName, agentPrefix, agentsOrganization)
 	}
 	return cluster, nil
 }

@@ -150,7 +150,7 @@ func (g *Guard) enforce() {
 	if replica {
 		// A replica that someone promoted behind the guard's back is a writer.
 		if writable, err := g.parts.Engine.Writable(); err == nil && writable && g.mode() == agentv1.DatabaseMode_DATABASE_MODE_REPLICA {
-			kill, reason = true, "the standby became writable without the primary role"
+			kill, reason = true, "the standby became writable although the hub had not promoted it"
 		}
 	}
 	if kill {
@@ -307,7 +307,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 
 func (g worker) proveStopped(ctx context.Context) error {
 	if left := g.kill("fenced"); len(left) > 0 {
-		return fmt.Errorf("%d processes survived SIGKILL, power the machine off: %v", len(left), left)
+		return fmt.Errorf("%d database processes survived SIGKILL; power the machine off to fence the database (processes: %v)", len(left), left)
 	}
 	g.stopped(nil)
 	if g.parts.Probe(ctx) {

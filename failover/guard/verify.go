@@ -152,7 +152,7 @@ func (v *verification) step(ctx context.Context, r *agentv1.VerifyRequest, respo
 		}
 	}
 	if v.released == nil || r.GetSnapshot() != v.id {
-		return errors.New("the snapshot was released")
+		return errors.New("the verification's database snapshot was released before the comparison finished")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -176,7 +176,7 @@ func (v *verification) reserve(id string) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.busy != "" {
-		return fmt.Errorf("the guard is busy with %s", v.busy)
+		return fmt.Errorf("the verification cannot start while the guard is busy with its %s operation", v.busy)
 	}
 	lifetime, cancel := context.WithCancel(context.Background())
 	v.id, v.released, v.cancelVerify = id, lifetime.Done(), cancel

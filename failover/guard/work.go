@@ -107,7 +107,7 @@ func (g worker) startPrimary(ctx context.Context, epoch int64, w *agentv1.StartP
 
 // abandon kills what a failed start may have left running.
 func (g worker) abandon(err error) error {
-	if left := g.kill("the start failed"); len(left) > 0 {
+	if left := g.kill("the database failed to start"); len(left) > 0 {
 		return fmt.Errorf("%w; %d processes survived SIGKILL", err, len(left))
 	}
 	g.stopped(err)
@@ -180,9 +180,9 @@ func (g worker) stop(ctx context.Context) error {
 		if errors.Is(context.Cause(ctx), errStalled) && len(g.kill("the shutdown made no progress")) == 0 {
 			g.stopped(nil)
 		}
-		return fmt.Errorf("shut down cleanly: %w", err)
+		return fmt.Errorf("shut the database down cleanly: %w", err)
 	}
-	g.set(func() { g.lastStop = "shut down cleanly" })
+	g.set(func() { g.lastStop = "the database was shut down cleanly" })
 	g.stopped(nil)
 	return nil
 }
@@ -193,12 +193,12 @@ func (g worker) close(ctx context.Context) error {
 	g.set(func() { g.position, g.branch, g.serving = "", 0, nil })
 	if err := g.parts.Engine.Stop(ctx); err != nil {
 		if left := g.kill("the database did not shut down cleanly"); len(left) > 0 {
-			return fmt.Errorf("shut down cleanly: %w; %d processes survived SIGKILL", err, len(left))
+			return fmt.Errorf("shut the database down cleanly: %w; %d processes survived SIGKILL", err, len(left))
 		}
 		g.stopped(nil)
-		return fmt.Errorf("shut down cleanly: %w", err)
+		return fmt.Errorf("shut the database down cleanly: %w", err)
 	}
-	g.set(func() { g.lastStop = "shut down by a switchover" })
+	g.set(func() { g.lastStop = "the database was shut down by a switchover" })
 	g.stopped(nil)
 	position, branch, err := g.parts.Copier.Position(ctx)
 	if err != nil {
@@ -244,7 +244,7 @@ func (g worker) copy(ctx context.Context, epoch int64, w *agentv1.FreshCopy) err
 // database stops waiting; Admit has changed the memory and do has saved it.
 func (g worker) waitFor(ctx context.Context, w *agentv1.WaitFor) error {
 	if g.mode() != primary {
-		return errors.New("the primary stopped before the sync set could be changed")
+		return errors.New("the primary stopped before its synchronous standbys could be changed")
 	}
 	return g.parts.Engine.Configure(ctx, &agentv1.DatabaseSettings{WaitFor: w.GetStandbys(), Alternates: w.GetAlternates(), Cluster: g.cfg.Identity.Cluster})
 }

@@ -17,9 +17,9 @@ func Parse(text string) (Schedule, error) {
 	text = strings.ToLower(strings.TrimSpace(text))
 	switch {
 	case strings.Contains(text, "="):
-		return nil, errors.New("schedules are in UTC")
+		return nil, errors.New("schedules are in UTC and cannot set a time zone")
 	case strings.HasPrefix(text, "@every"):
-		return nil, errors.New("@every has no fixed times")
+		return nil, errors.New("@every is not supported, because it has no fixed times")
 	}
 	return cron.ParseStandard(text)
 }
@@ -33,10 +33,10 @@ func ParseHourly(text string) (Schedule, error) {
 	// Any start would do; this one has a leap day ahead.
 	first := schedule.Next(time.Date(2023, time.December, 31, 23, 59, 59, 0, time.UTC))
 	if first.IsZero() {
-		return nil, errors.New("it names a day that never comes")
+		return nil, errors.New("the schedule names a day that never comes")
 	}
 	if second := schedule.Next(first); !second.IsZero() && second.Sub(first) < time.Hour {
-		return nil, errors.New("it occurs more than once an hour")
+		return nil, errors.New("the schedule occurs more than once an hour")
 	}
 	return schedule, nil
 }

@@ -95,14 +95,14 @@ func madeByAnother(live *unstructured.Unstructured) bool {
 func (f *Facts) holder(live *unstructured.Unstructured) string {
 	switch {
 	case f.Written && f.Fleet == FleetOther:
-		return fmt.Sprintf("placement %s of another fleet, %s, has it",
+		return fmt.Sprintf("placement %s of another fleet (%s) manages it",
 			live.GetAnnotations()[v1alpha1.AnnotationPlacement], live.GetAnnotations()[v1alpha1.AnnotationFleet])
 	case f.Written && f.ManagedBy == v1alpha1.ManagedByAdopted:
-		return fmt.Sprintf("it was adopted, and released when its label %s was removed", v1alpha1.LabelAdopt)
+		return fmt.Sprintf("Tripod had adopted it, and released it when its label %s was removed", v1alpha1.LabelAdopt)
 	}
 	var parts []string
 	if tool := toolOf(live); tool != "" {
-		parts = append(parts, tool+" has it")
+		parts = append(parts, tool+" manages it")
 	}
 	if owner := metav1.GetControllerOfNoCopy(live); owner != nil {
 		parts = append(parts, fmt.Sprintf("it belongs to %s %s", owner.Kind, owner.Name))

@@ -144,23 +144,23 @@ func Decide(order Order, f *Facts) Decision {
 		case f.permitted():
 			return Decision{Adopt, "may be adopted"}
 		}
-		return Decision{Refuse, "is in the cluster already, and is not Tripod's: " + f.Holder}
+		return Decision{Refuse, "already exists in the cluster, and is not managed by Tripod: " + f.Holder}
 	}
 	switch {
 	case owner == Nobody:
 		return Decision{Done, "is gone"}
 	case owner == SomebodyElse:
-		return Decision{Leave, "is not Tripod's: " + f.Holder}
+		return Decision{Leave, "is not managed by Tripod: " + f.Holder}
 	case f.Retention == v1alpha1.RetentionKeep:
-		return Decision{Leave, "is to be kept: " + f.RetentionBy}
+		return Decision{Leave, "is marked to be kept: " + f.RetentionBy}
 	case order == BuryWithData || f.Retention == v1alpha1.RetentionDelete:
 		return Decision{Delete, "is to be deleted, whatever it holds"}
 	case f.HoldsData:
 		return Decision{Leave, "holds data"}
 	case len(f.Claims) > 0:
-		return Decision{Leave, fmt.Sprintf("would also delete these claims and their data: %s", some(f.Claims))}
+		return Decision{Leave, fmt.Sprintf("is kept, because deleting it would also delete these PersistentVolumeClaims and their data: %s", some(f.Claims))}
 	case owner == Adopted || f.Earlier:
-		return Decision{Leave, "was there before it was placed"}
+		return Decision{Leave, "existed in the cluster before Tripod managed it"}
 	}
 	return Decision{Delete, "is Tripod's"}
 }

@@ -54,13 +54,13 @@ func TestHolder(t *testing.T) {
 		"a person's": {person, "kubectl-create wrote it"},
 		"nobody's":   {thing{}, "its creator is unknown"},
 		"of Helm": {thing{writer: "helm", annotations: map[string]string{"meta.helm.sh/release-name": "db", "meta.helm.sh/release-namespace": "pay"}},
-			"Helm release pay/db has it, helm wrote it"},
+			"Helm release pay/db manages it, helm wrote it"},
 		"of Argo CD": {thing{writer: "argocd-controller", annotations: map[string]string{"argocd.argoproj.io/tracking-id": "ledger:apps/Deployment:pay/api"}},
-			"Argo CD application ledger has it, argocd-controller wrote it"},
+			"Argo CD application ledger manages it, argocd-controller wrote it"},
 		"a copy": {thing{managedBy: "tripod", writer: "kubectl-replace"}, "kubectl-replace wrote it"},
 		"another fleet's": {thing{managedBy: "tripod", writer: "tripod", annotations: map[string]string{v1alpha1.AnnotationFleet: "b",
-			v1alpha1.AnnotationPlacement: "pay/ledger"}}, "placement pay/ledger of another fleet, b, has it"},
-		"taken back": {thing{managedBy: "adopted", writer: "tripod"}, "it was adopted, and released when its label tripod.dev/adopt was removed"},
+			v1alpha1.AnnotationPlacement: "pay/ledger"}}, "placement pay/ledger of another fleet (b) manages it"},
+		"taken back": {thing{managedBy: "adopted", writer: "tripod"}, "Tripod had adopted it, and released it when its label tripod.dev/adopt was removed"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -59,7 +59,7 @@ func (c *comparison) listTables(ctx context.Context) (tables []table, err error)
 			tables = append(tables, found...)
 			slices.SortStableFunc(tables, compareNames)
 			if tables = slices.CompactFunc(tables, func(a, b table) bool { return compareNames(a, b) == 0 }); len(tables) > maxTables {
-				return nil, fmt.Errorf("the dataset has more than %d tables", maxTables)
+				return nil, fmt.Errorf("the dataset has more than %d tables, which is the limit for a verification", maxTables)
 			}
 		}
 	}

@@ -118,7 +118,7 @@ func (c *comparison) compareChunk(ctx context.Context, s *tableScan) (finished b
 func unusable(read chunks) error {
 	switch {
 	case read.either(agentv1.ChunkState_CHUNK_STATE_UNSPECIFIED):
-		return permanent{errors.New("a guard returned no chunk")}
+		return permanent{errors.New("internal error: a guard returned no checksum for the requested rows")}
 	case read.either(agentv1.ChunkState_CHUNK_STATE_SCHEMA_CHANGED):
 		return errSchemaChanged
 	case read.primary.GetState() == agentv1.ChunkState_CHUNK_STATE_CORRUPT:
@@ -140,13 +140,13 @@ func (c *comparison) describe(ctx context.Context, s *tableScan, read chunks) Fi
 	case read.replica.GetState() == agentv1.ChunkState_CHUNK_STATE_CORRUPT:
 		f.Message = "the replica cannot read the table: " + read.replica.GetReason()
 	case !read.comparable():
-		f.Message = "the table's definition differs"
+		f.Message = "the table's definition differs between the primary and the replica"
 	case s.sequential && read.primary.GetRows() < read.replica.GetRows():
 		f.KeyRange, f.Message = wholeTable, "the replica has more rows than the primary"
 	case s.sequential && read.primary.GetRows() > read.replica.GetRows():
 		f.KeyRange, f.Message = wholeTable, "the replica has fewer rows than the primary"
 	case s.sequential:
-		f.KeyRange, f.Message = wholeTable, "row contents differ"
+		f.KeyRange, f.Message = wholeTable, "row contents differ between the primary and the replica"
 	default:
 		f.KeyRange, f.Message = c.firstDifferentRow(ctx, s)
 	}
@@ -173,7 +173,7 @@ func (c *comparison) firstDifferentRow(ctx context.Context, s *tableScan) (keyRa
 			return describeRows(read.primary.GetLastKey(), read.replica.GetLastKey())
 		}
 	}
-	return "", "rows differ"
+	return "", "rows differ between the primary and the replica"
 }
 
 // describeRows takes the keys of the first rows at which the copies disagree. A key is empty if
@@ -181,12 +181,12 @@ func (c *comparison) firstDifferentRow(ctx context.Context, s *tableScan) (keyRa
 func describeRows(primary, replica string) (keyRange, message string) {
 	switch {
 	case primary == replica:
-		return primary, "the row's contents differ"
+		return primary, "the row's contents differ between the primary and the replica"
 	case replica == "":
 		return primary, "the row is missing on the replica"
 	case primary == "":
 		return replica, "the row exists only on the replica"
 	}
 	return fmt.Sprintf("between (%s) and (%s)", primary, replica),
-		"a row is missing or extra: the primary continues with the first key and the replica with the second"
+		"a row is missing or extra on the replica: the first key shown is the primary's next row, and the second is the replica's"
 }

@@ -217,7 +217,7 @@ func testWhoseItIs(t *testing.T, m *member) {
 			t.Errorf("adopted as %+v", now)
 		}
 		m.order("a", burial(wanted, false))
-		if reason := m.left("theirs"); reason != "was there before it was placed" {
+		if reason := m.left("theirs"); reason != "existed in the cluster before Tripod managed it" {
 			t.Errorf("left because %q", reason)
 		}
 		m.order("a", wanted)
@@ -260,7 +260,7 @@ func testWhoseItIs(t *testing.T, m *member) {
 		m.order("a", wanted)
 		m.applied("taken")
 		m.order("a", burial(wanted, false))
-		if reason := m.left("taken"); reason != "was there before it was placed" || m.configMap("taken").Name == "" {
+		if reason := m.left("taken"); reason != "existed in the cluster before Tripod managed it" || m.configMap("taken").Name == "" {
 			t.Errorf("left because %q", reason)
 		}
 	})
@@ -343,7 +343,7 @@ func testWhatHoldsDataStays(t *testing.T, m *member) {
 			t.Fatal(err)
 		}
 		m.order("a", burial(wanted, false))
-		if reason := m.left("main"); reason != "would also delete these claims and their data: main-0" {
+		if reason := m.left("main"); reason != "is kept, because deleting it would also delete these PersistentVolumeClaims and their data: main-0" {
 			t.Errorf("left because %q", reason)
 		}
 		if _, err := databases.Get(t.Context(), "main", metav1.GetOptions{}); err != nil {
@@ -362,7 +362,7 @@ func testWhatHoldsDataStays(t *testing.T, m *member) {
 			t.Fatal(err)
 		}
 		m.order("a", burial(m.settings("marked", "1"), true))
-		if reason := m.left("marked"); reason != "is to be kept: annotation tripod.dev/when-removed is Keep" || m.configMap("marked").Name == "" {
+		if reason := m.left("marked"); reason != "is marked to be kept: annotation tripod.dev/when-removed is Keep" || m.configMap("marked").Name == "" {
 			t.Errorf("left because %q", reason)
 		}
 	})

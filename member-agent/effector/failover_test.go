@@ -230,7 +230,7 @@ func TestPowerLossOfThePrimaryLosesNoAcknowledgedTransfer(t *testing.T) {
 		for _, name := range []string{"north-1", "south-1"} {
 			wait(t, 10*time.Second, name+" is on the new timeline", func() bool { return f.observed(name).GetTimeline() == r.GetTimeline() })
 		}
-		if m := f.observed("north-1").GetMessage(); !strings.Contains(m, "none of them can have been acknowledged") {
+		if m := f.observed("north-1").GetMessage(); !strings.Contains(m, "none of these transactions can have been acknowledged") {
 			t.Errorf("what was taken back is not told: %q", m)
 		}
 		f.query("north-1", func(conn *pgx.Conn) error {
@@ -318,7 +318,7 @@ func TestDivergenceThatMayHaveBeenAcknowledgedNeedsAnApproval(t *testing.T) {
 	f.waitState("north-1", "Diverged")
 	r := f.direct("north-1", agentv1.Verb_VERB_FOLLOW, 20*time.Second, nil)
 	if r.GetOutcome() != agentv1.Outcome_OUTCOME_FAILED || r.GetObservation().GetState() != "Diverged" ||
-		!strings.Contains(r.GetMessage(), "did not wait for south-1") {
+		!strings.Contains(r.GetMessage(), "did not wait for standby south-1") {
 		t.Errorf("following was %v in state %v: %s", r.GetOutcome(), r.GetObservation().GetState(), r.GetMessage())
 	}
 	t.Log(r.GetMessage())

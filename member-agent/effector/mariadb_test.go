@@ -287,7 +287,7 @@ func TestMariaDBCopiesAReplicaWhoseLogIsGoneAndKillsOneThatWrites(t *testing.T) 
 	must(t, f.root("north-2").Exec(t.Context(), "SET GLOBAL read_only = OFF"))
 	wait(t, 10*time.Second, "the guard kills the writer", func() bool {
 		log, _ := os.ReadFile(filepath.Join(f.centers["north-2"].dir, "log"))
-		return strings.Contains(string(log), "the standby became writable without the primary role")
+		return strings.Contains(string(log), "the standby became writable although the hub had not promoted it")
 	})
 }
 

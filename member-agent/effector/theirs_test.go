@@ -161,7 +161,7 @@ func TestSettingsRulesAndCertificatesOfOnesOwnHoldAfterAMove(t *testing.T) {
 	kept()
 
 	must(t, os.WriteFile(filepath.Join(f.dir, "tls.key"), []byte("rubbish"), 0o600))
-	f.checks("north-2", "Settings", "the certificate in")
+	f.checks("north-2", "Settings", "the TLS certificate in")
 	f.verifies("north-2", "db.example.test")
 	f.certify(company, "renewed.example.test")
 	f.verifies("north-2", "renewed.example.test")

@@ -196,7 +196,7 @@ func TestTwoPromotionsToOneTimelineNumberAreToldApart(t *testing.T) {
 	f.silence("north-1", false)
 	f.powerOn("north-1")
 	f.waitState("north-1", "Diverged")
-	if m := f.observed("north-1").GetMessage(); !strings.Contains(m, "was started by north-2") {
+	if m := f.observed("north-1").GetMessage(); !strings.Contains(m, "was started by cluster north-2") {
 		t.Errorf("what is the matter is not told: %q", m)
 	}
 	f.must("north-1", agentv1.Verb_VERB_DISCARD, nil)

@@ -123,10 +123,10 @@ func TestWhatHoldsDataIsLeftBehind(t *testing.T) {
 		update := h.state("n2", "", "api")
 		h.report("n2", func(s *agentv1.AppliedStatus) {
 			s.Left = append(s.Left,
-				&agentv1.LeftObject{Key: update.Burials[0].Key, Tombstone: update.Burials[0].Tombstone, There: true, Reason: "was there before it was placed"})
+				&agentv1.LeftObject{Key: update.Burials[0].Key, Tombstone: update.Burials[0].Tombstone, There: true, Reason: "existed in the cluster before Tripod managed it"})
 		})
 		h.tombstones()
-		if message := h.leftBehind("ledger", "api@n2 data@n2"); !strings.Contains(message, "was there before it was placed") {
+		if message := h.leftBehind("ledger", "api@n2 data@n2"); !strings.Contains(message, "existed in the cluster before Tripod managed it") {
 			t.Errorf("told as %s", message)
 		}
 	})

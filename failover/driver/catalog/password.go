@@ -21,7 +21,8 @@ func Password(ctx context.Context, secrets Secrets, set driver.Dataset, key stri
 		return "", fmt.Errorf("dataset %s: credentials: %w", set.Key(), err)
 	case data == nil:
 		return "", fmt.Errorf(
-			"dataset %s: Secret %s/%s is missing or empty in %s: create it there, or name another Secret in the member's parameter credentialsSecret",
+			"dataset %s: Secret %s/%s is missing or empty in cluster %s: create it there, "+
+				"or name another Secret in the parameter credentialsSecret of that cluster's entry in spec.members",
 			set.Key(), set.Namespace, name, set.Cluster)
 	case password == "":
 		return "", fmt.Errorf("dataset %s: Secret %s/%s has no key %q", set.Key(), set.Namespace, name, key)
@@ -59,6 +60,6 @@ func (r *RecentPasswords) Read(ctx context.Context, secrets Secrets, set driver.
 
 // RefusesPassword continues a sentence about a database that refuses the password under key.
 func RefusesPassword(set driver.Dataset, key string) string {
-	return fmt.Sprintf("rejects the %s in Secret %s/%s in %s: give that Secret the same values in every cluster",
+	return fmt.Sprintf("rejects the %s in Secret %s/%s in cluster %s: give that Secret the same values in every cluster",
 		key, set.Namespace, v1alpha1.CredentialsSecretOf(set.Name, set.Parameters), set.Cluster)
 }

@@ -35,11 +35,11 @@ const (
 func Parse(parameter string) ([]string, error) {
 	names := strings.Fields(strings.ReplaceAll(parameter, ",", " "))
 	if len(names) > most {
-		return nil, fmt.Errorf("%d claims are listed, but a dataset can have at most %d", len(names), most)
+		return nil, fmt.Errorf("%d PersistentVolumeClaims are listed, but a dataset can have at most %d", len(names), most)
 	}
 	for _, name := range names {
 		if len(validation.IsDNS1123Subdomain(name)) > 0 {
-			return nil, fmt.Errorf("%q is not the name of a claim in the dataset's own namespace", name)
+			return nil, fmt.Errorf("%q is not the name of a PersistentVolumeClaim in the dataset's own namespace", name)
 		}
 	}
 	slices.Sort(names)
@@ -80,7 +80,7 @@ type Set struct {
 // Of returns the claims that a dataset names. c may be nil, which is an error.
 func (c *Cluster) Of(d driver.Dataset) (Set, error) {
 	if c == nil {
-		return Set{}, errors.New("this agent has no Kubernetes API client")
+		return Set{}, errors.New("internal error: this agent has no Kubernetes API client")
 	}
 	names, err := Parse(d.Parameters[Parameter])
 	return Set{Names: names, cluster: c, namespace: d.Namespace, holder: "dataset." + d.Name}, err
@@ -95,7 +95,8 @@ func (s Set) Stop(ctx context.Context) error {
 	}
 	for _, pod := range pods {
 		if metav1.GetControllerOf(&pod) == nil && pod.DeletionTimestamp == nil {
-			return fmt.Errorf("pod %s uses the claims and belongs to no workload: delete it, and request the move again: %w", pod.Name, driver.ErrRefused)
+			return fmt.Errorf("pod %s uses the dataset's volumes and belongs to no workload that Tripod can stop: delete the pod, "+
+				"and request the switchover or failover again: %w", pod.Name, driver.ErrRefused)
 		}
 	}
 	return s.vacate(ctx, func(corev1.Pod) error { return nil })
@@ -133,7 +134,7 @@ func stillUsed(pods []corev1.Pod) string {
 	if len(pods) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("pod %s on node %q still uses the claims: check that it can terminate, and that nothing starts it again",
+	return fmt.Sprintf("pod %s on node %q still uses the dataset's volumes: check that it can terminate, and that nothing starts it again",
 		pods[0].Name, pods[0].Spec.NodeName)
 }
 
@@ -159,7 +160,7 @@ func (s Set) Unserved(ctx context.Context) (string, error) {
 	if wanting == "" {
 		return "", err
 	}
-	return "no pod of " + wanting + " has mounted the claims yet", err
+	return "no pod of " + wanting + " has mounted the dataset's volumes yet", err
 }
 
 // pods are those that use a claim and have not ended, as the API server knows them now.

@@ -50,7 +50,8 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 			field.Invalid(spec.Child("protection"), d.Spec.Protection, "csi-addons does not guarantee synchronous replication: use Asynchronous"))
 	}
 	if len(d.Spec.Members) != 2 {
-		errs = append(errs, field.Invalid(spec.Child("members"), len(d.Spec.Members), "csi-addons mirrors between two clusters: list exactly two members"))
+		errs = append(errs, field.Invalid(spec.Child("members"), len(d.Spec.Members), "csi-addons mirrors between two clusters: "+
+			"list exactly two clusters in spec.members"))
 	}
 	for i, m := range d.Spec.Members {
 		if err := checkComplete(m.Parameters); err != nil {
@@ -82,7 +83,7 @@ func checkComplete(parameters map[string]string) error {
 	case parameters[replicationClass] == "":
 		return errors.New("name a VolumeReplicationClass in the parameter replicationClass")
 	case len(names) > 1 && parameters[groupClass] == "":
-		return errors.New("multiple claims are replicated as a consistency group: name a VolumeGroupReplicationClass in the parameter groupClass")
+		return errors.New("multiple PersistentVolumeClaims are replicated as a consistency group: name a VolumeGroupReplicationClass in the parameter groupClass")
 	}
 	return nil
 }

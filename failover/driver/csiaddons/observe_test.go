@@ -62,7 +62,7 @@ func TestADatasetThatCannotWorkIsRefused(t *testing.T) {
 	for want, change := range map[string]func(*v1alpha1.Dataset){
 		"[]":                                 func(*v1alpha1.Dataset) {},
 		"use Asynchronous":                   func(d *v1alpha1.Dataset) { d.Spec.Protection = v1alpha1.ZeroLoss },
-		"list exactly two members":           func(d *v1alpha1.Dataset) { d.Spec.Members = d.Spec.Members[:1] },
+		"list exactly two clusters":          func(d *v1alpha1.Dataset) { d.Spec.Members = d.Spec.Members[:1] },
 		"the dataset's own namespace":        set("claims", "other/data"),
 		"name the PersistentVolume":          set("claims", " , "),
 		"consistency group":                  set("claims", "data, log"),

@@ -46,7 +46,7 @@ func (f follower) run(ctx context.Context, discard bool) (driver.Method, driver.
 	case r.copying() || r.Spec.State == stateResync:
 		method = driver.MethodCopy
 	case r.memory.Settled && r.divergedBytes() == 0:
-		return "", none, fmt.Errorf("dataset %s is not receiving data from %s; %s", f.Key(), f.call.Primary, r.says())
+		return "", none, fmt.Errorf("dataset %s is not receiving data from cluster %s; %s", f.Key(), f.call.Primary, r.says())
 	case discard:
 		method, divergence = driver.MethodCopy, r.divergence()
 		err = f.discard(ctx, r)
@@ -118,7 +118,7 @@ func (f follower) discard(ctx context.Context, r *replication) error {
 
 // finish waits for the copy, however long it takes, and ends the permission to overwrite it.
 func (f follower) finish(ctx context.Context) error {
-	r, err := f.await(ctx, "the full resynchronization from "+f.call.Primary, (*replication).inStep)
+	r, err := f.await(ctx, "the full resynchronization from cluster "+f.call.Primary, (*replication).inStep)
 	if err != nil {
 		return err
 	}

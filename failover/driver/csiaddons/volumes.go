@@ -149,13 +149,13 @@ func (v volumes) checkClaims(ctx context.Context) string {
 		claim, err := v.cluster.Core.PersistentVolumeClaims(v.Namespace).Get(ctx, name, metav1.GetOptions{})
 		switch {
 		case apierrors.IsNotFound(err):
-			return fmt.Sprintf("namespace %s has no claim %s: create it, and bind it to this cluster's volume of the mirrored pair", v.Namespace, name)
+			return fmt.Sprintf("namespace %s has no PersistentVolumeClaim %s: create it, and bind it to this cluster's volume of the mirrored pair", v.Namespace, name)
 		case err != nil:
 			return err.Error()
 		case claim.Status.Phase != corev1.ClaimBound:
-			return fmt.Sprintf("claim %s is not bound: a secondary has no pod, so its claim must bind without one", name)
+			return fmt.Sprintf("PersistentVolumeClaim %s is not bound: no pod uses it in a standby cluster, so it must bind without waiting for a consumer", name)
 		case claim.Labels[labelDataset] != "" && claim.Labels[labelDataset] != v.Name:
-			return fmt.Sprintf("claim %s already belongs to dataset %s, according to its label %s", name, claim.Labels[labelDataset], labelDataset)
+			return fmt.Sprintf("PersistentVolumeClaim %s already belongs to dataset %s, according to its label %s", name, claim.Labels[labelDataset], labelDataset)
 		}
 	}
 	return ""
@@ -164,7 +164,8 @@ func (v volumes) checkClaims(ctx context.Context) string {
 // mismatch says how the claims that the storage mirrors differ from the dataset's, or is empty.
 func (v volumes) mismatch(r *replication) string {
 	if mirrored := r.claims(); !slices.Equal(mirrored, v.claims.Names) {
-		return fmt.Sprintf("%s %s mirrors the claims %v, but the dataset lists %v: a dataset's claims cannot be changed", r.Kind, r.Name, mirrored, v.claims.Names)
+		return fmt.Sprintf("%s %s mirrors the PersistentVolumeClaims %v, but the dataset lists %v: a dataset's claims cannot be changed",
+			r.Kind, r.Name, mirrored, v.claims.Names)
 	}
 	return ""
 }

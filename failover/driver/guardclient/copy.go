@@ -20,7 +20,7 @@ const (
 	Primary = agentv1.DatabaseMode_DATABASE_MODE_PRIMARY
 )
 
-const notConnected = "its guard is not connected; check that the pod runs tripod-guard and can reach the agent"
+const notConnected = "the database's guard is not connected; check that the pod runs tripod-guard and can reach the agent"
 
 // Host is the guard beside one database.
 type Host interface {
@@ -58,7 +58,8 @@ func Begin(hosts Hosts, c driver.Call) (*Copy, error) {
 		return nil, fmt.Errorf("dataset %s: %s", c.Dataset.Key(), notConnected)
 	}
 	if c.Incarnation < status.GetIncarnation() || c.Epoch < status.GetEpoch() {
-		return nil, fmt.Errorf("dataset %s: the request has incarnation %d and epoch %d, but the guard has seen incarnation %d and epoch %d: %w", c.Dataset.Key(),
+		return nil, fmt.Errorf("dataset %s: the request predates a hub recovery or a change of primary (it has incarnation %d and epoch %d, "+
+			"but the guard has seen incarnation %d and epoch %d): %w", c.Dataset.Key(),
 			c.Incarnation, c.Epoch, status.GetIncarnation(), status.GetEpoch(), driver.ErrOlder)
 	}
 	return &Copy{Call: c, Status: status, Address: address, host: host}, nil

@@ -24,7 +24,7 @@ func Observation(s *agentv1.GuardStatus) driver.Observation {
 	case Primary:
 		o.Role, o.State, o.Epoch = driver.RolePrimary, driver.StateRunning, s.GetHeldEpoch()
 		if o.ClientsAwait = s.GetClientsAwait(); len(o.ClientsAwait) > 0 {
-			o.Message = "connections are refused until " + strings.Join(o.ClientsAwait, ", ") + " has received the WAL written before the restart"
+			o.Message = "connections are refused until standby " + strings.Join(o.ClientsAwait, ", ") + " has received the WAL written before the restart"
 		}
 	case Replica:
 		o.Role, o.State = driver.RoleReplica, driver.StateDetached

@@ -53,10 +53,10 @@ func (carry carrier) Invoke(ctx context.Context, method string, request, answer 
 		return err
 	}
 	if len(text) > answerLimit {
-		return fmt.Errorf("the response to %s is longer than %d bytes", method, answerLimit)
+		return fmt.Errorf("the hook's response to the %s call is longer than %d bytes", method, answerLimit)
 	}
 	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(textfile.Plain(text), out); err != nil {
-		return fmt.Errorf("the response to %s is not a valid %s in JSON: %w", method, proto.MessageName(out), err)
+		return fmt.Errorf("the hook's response to the %s call is not a valid %s message in JSON: %w", method, proto.MessageName(out), err)
 	}
 	return nil
 }
@@ -72,7 +72,7 @@ func failure(code codes.Code, method, how string, complaint []byte) error {
 		code = codes.Unknown
 	}
 	complaint = bytes.TrimSpace(complaint[:min(len(complaint), complaintLimit)])
-	return status.Errorf(code, "%s ended with %s: %s", method, how, bytes.ToValidUTF8(complaint, nil))
+	return status.Errorf(code, "the hook's call %s ended with %s: %s", method, how, bytes.ToValidUTF8(complaint, nil))
 }
 
 // poster follows no redirect and uses no proxy: a call goes where it was declared to go.

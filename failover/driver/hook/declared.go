@@ -43,7 +43,7 @@ func Load(path string) (map[string]Declared, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	if len(file.Hooks) == 0 {
-		return nil, fmt.Errorf("%s declares no hook: list each hook by name under the key hooks", path)
+		return nil, fmt.Errorf("the file %s declares no hook: list each hook by name under the key hooks", path)
 	}
 	for _, name := range slices.Sorted(maps.Keys(file.Hooks)) {
 		if err := file.Hooks[name].validate(); err != nil {

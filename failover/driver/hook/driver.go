@@ -55,7 +55,7 @@ type target struct {
 func (d *Driver) target(dataset driver.Dataset) (target, error) {
 	name := dataset.Parameters[Name]
 	if !d.declared[name].serves(dataset.Namespace) {
-		return target{}, fmt.Errorf("dataset %s: cluster %s declares no hook %q for namespace %s: ask its administrator: %w",
+		return target{}, fmt.Errorf("dataset %s: cluster %s declares no hook %q for namespace %s: ask its administrator to declare the hook: %w",
 			dataset.Key(), dataset.Cluster, name, dataset.Namespace, driver.ErrRefused)
 	}
 	set, err := d.cluster.Of(dataset)
@@ -181,7 +181,8 @@ func (t target) confirmStop(ctx context.Context, c driver.Call, method string) e
 	c.Revision = 0
 	probed, err := t.hook.Probe(ctx, c)
 	if err == nil && probed.Writable {
-		err = fmt.Errorf("dataset %s: hook %s reported that %s succeeded, but the replica still accepts writes", c.Dataset.Key(), c.Dataset.Parameters[Name], method)
+		err = fmt.Errorf("dataset %s: hook %s reported that the call %s succeeded, but the replica still accepts writes",
+			c.Dataset.Key(), c.Dataset.Parameters[Name], method)
 	}
 	return err
 }
@@ -228,6 +229,7 @@ func leads(o driver.Observation) bool {
 }
 
 func unconfirmed(c driver.Call, method string, o driver.Observation) error {
-	return fmt.Errorf("dataset %s: hook %s reported that %s at epoch %d succeeded, but then reported role %s and state %s at epoch %d %s",
+	return fmt.Errorf("dataset %s: hook %s reported that the call %s (epoch %d) succeeded, but its status contradicts that: "+
+		"it reported role %s and state %s at epoch %d %s",
 		c.Dataset.Key(), c.Dataset.Parameters[Name], method, c.Epoch, o.Role, o.State, o.Epoch, o.Message)
 }

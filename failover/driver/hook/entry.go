@@ -59,7 +59,8 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 	})
 	if d.Spec.Protection == v1alpha1.ZeroLoss {
 		errs = append(errs,
-			field.Invalid(spec.Child("protection"), d.Spec.Protection, "nothing stops a hook's replica when its lease expires: use MaxAvailability or Asynchronous"))
+			field.Invalid(spec.Child("protection"), d.Spec.Protection, "the hook driver cannot stop a primary whose lease expires, "+
+				"so it cannot guarantee zero data loss: use MaxAvailability or Asynchronous"))
 	}
 	for i, m := range d.Spec.Members {
 		member := spec.Child("members").Index(i)
@@ -68,7 +69,8 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 		}
 		if names, err := claims.Parse(m.Parameters[claims.Parameter]); err == nil && len(names) == 0 && m.Address == "" {
 			errs = append(errs,
-				field.Required(member.Child("address"), "a hook's report that a replica has stopped is not sufficient proof: set an address, or the parameter claims"))
+				field.Required(member.Child("address"), "a hook's report that a replica has stopped is not sufficient proof: set an address that the agent can probe, "+
+					"or list the replica's PersistentVolumeClaims in the parameter claims"))
 		}
 	}
 	return errs

@@ -120,7 +120,8 @@ func serverChecks(ctx context.Context, c *server.Client, set driver.Dataset) ([]
 	}
 	zones := driver.Check{Name: "TimeZones", Advisory: true}
 	if row.Int("zones") == 0 {
-		zones.Problem = fmt.Sprintf("MariaDB has no named time zones loaded: the image in %s needs /usr/share/zoneinfo and mariadb-tzinfo-to-sql", set.Cluster)
+		zones.Problem = fmt.Sprintf("MariaDB has no named time zones loaded: the image in cluster %s needs /usr/share/zoneinfo and mariadb-tzinfo-to-sql",
+			set.Cluster)
 	}
 	return []driver.Check{connections, versionCheck(row["version"]), zones}, nil
 }
@@ -153,7 +154,8 @@ func schemaChecks(ctx context.Context, c *server.Client, options map[string]stri
 			"new tables in these databases do not use the collation in the parameter collation_server: %s. Run ALTER DATABASE ... COLLATE on the primary",
 			[]any{options["collation_server"] != ""}},
 		{"Events", "SELECT concat(db, '.', name) AS name FROM mysql.event WHERE ? AND status = 'SLAVESIDE_DISABLED'",
-			"these events do not run, because their status on the former primary is not known: %s. Run ALTER EVENT ... ENABLE or DISABLE", []any{primary}},
+			"these scheduled MariaDB events do not run, because their status on the former primary is not known: %s. Run ALTER EVENT ... ENABLE or DISABLE",
+			[]any{primary}},
 	} {
 		// A statement that waits for the standby keeps its locks, and sessions must not pile up behind it.
 		rows, err := c.Rows(ctx, "SET STATEMENT lock_wait_timeout = 2 FOR "+s.query+" ORDER BY 1 LIMIT 4", s.args...)

@@ -30,13 +30,13 @@ func decide(status *agentv1.GuardStatus, found *agentv1.Divergence, discard bool
 	case discard:
 		return choice{method: driver.MethodCopy, keepAside: true}
 	case found.GetForeign():
-		return choice{refusal: "its data does not share a history with the primary's"}
+		return choice{refusal: "the replica's data does not share a history with the primary's"}
 	case !found.GetMeasured():
 		return choice{refusal: "the extent of the divergence cannot be measured"}
 	case status.GetStandby() || status.GetHeldEpoch() == 0:
-		return choice{refusal: "its former primary may have acknowledged those transactions to clients"}
+		return choice{refusal: "the replica's former primary may have acknowledged those transactions to clients"}
 	case string(found.GetFacts()) != server.Unclean:
-		return choice{refusal: "it had committed those transactions, so they may have been acknowledged to clients"}
+		return choice{refusal: "the replica had committed those transactions, so they may have been acknowledged to clients"}
 	}
 	return choice{method: driver.MethodRewind}
 }

@@ -118,7 +118,8 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 		return driver.Observation{}, err
 	}
 	if dial(ctx, g.Address) == nil {
-		return driver.Observation{}, fmt.Errorf("dataset %s: the guard reports the database as fenced, but %s still responds", c.Dataset.Key(), g.Address)
+		return driver.Observation{}, fmt.Errorf("dataset %s: the guard reports the database as fenced, but its address %s still responds",
+			c.Dataset.Key(), g.Address)
 	}
 	return d.Observe(ctx, c.Dataset), nil
 }

@@ -35,7 +35,7 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 		}
 		if synchronous++; synchronous > 2 {
 			errs = append(errs, field.Invalid(field.NewPath("spec", "members").Index(i).Child("link"), m.Link,
-				"MariaDB supports only one synchronous standby: set link to Asynchronous on all but two members"))
+				"MariaDB supports only one synchronous standby: set link to Asynchronous on all but two entries of spec.members"))
 		}
 	}
 	return errs

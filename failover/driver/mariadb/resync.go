@@ -97,7 +97,8 @@ func (r *resync) readSource(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("dataset %s: query the primary at %s: %w", c.Dataset.Key(), c.PrimaryAddress, err)
 	case !state.Writable || proof.Int("epoch") != c.Epoch:
-		return fmt.Errorf("dataset %s: the database at %s in %s is not yet the primary of epoch %d", c.Dataset.Key(), c.PrimaryAddress, c.Primary, c.Epoch)
+		return fmt.Errorf("dataset %s: the database at %s in cluster %s is not yet the primary (epoch %d), so this replica cannot follow it yet",
+			c.Dataset.Key(), c.PrimaryAddress, c.Primary, c.Epoch)
 	}
 	r.source = &agentv1.SourceFacts{Address: c.PrimaryAddress, Position: state.History.End().String(), Facts: []byte(state.History.String())}
 	return nil
@@ -155,7 +156,7 @@ func (r *resync) logGone(ctx context.Context) (gone bool) {
 
 // account says what was taken back.
 func (r *resync) account() string {
-	found, why := r.result.Divergence, "none of them can have been acknowledged to a client"
+	found, why := r.result.Divergence, "none of these transactions can have been acknowledged to a client"
 	if r.applyFailure != "" {
 		return fmt.Sprintf(
 			"the replica was cloned again because it could not apply a transaction (%s); its former data is in tripod/aside/apply-failure on its volume", r.applyFailure)
@@ -164,8 +165,9 @@ func (r *resync) account() string {
 		return ""
 	}
 	if r.discard {
-		why = "their loss was approved"
+		why = "the loss of these transactions was approved"
 	}
-	return fmt.Sprintf("found %d transactions in %d bytes after %s that %s does not have; %s; the diverged data is saved in tripod/aside on the replica's volume",
+	return fmt.Sprintf("found %d transactions in %d bytes after position %s that the primary in cluster %s does not have; %s; "+
+		"the diverged data is saved in tripod/aside on the replica's volume",
 		found.Commits, found.Bytes, found.Fork, r.copy.Call.Primary, why)
 }

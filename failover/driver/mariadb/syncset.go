@@ -38,7 +38,8 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 		return driver.Observation{}, err
 	}
 	if g.Status.GetMode() != guardclient.Primary || g.Status.GetHeldEpoch() != c.Epoch {
-		return driver.Observation{}, fmt.Errorf("dataset %s: this replica is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
+		return driver.Observation{}, fmt.Errorf("dataset %s: the synchronous standbys cannot be changed here, "+
+			"because this replica is not the running primary (epoch %d)", c.Dataset.Key(), c.Epoch)
 	}
 	if kept := choose(g.Standbys(), g.Status.GetWaitsFor(), nil); len(kept) > 0 || len(g.Standbys()) == 0 {
 		err = g.WaitFor(ctx, kept, true)
@@ -109,12 +110,12 @@ func (d *Driver) confirm(ctx context.Context, g *guardclient.Copy, standby strin
 	}
 	defer c.Close()
 	if err := c.Exec(ctx, server.Mark); err != nil {
-		return fmt.Errorf("%s did not confirm a write: %w", standby, err)
+		return fmt.Errorf("standby %s did not confirm a write: %w", standby, err)
 	}
 	// A primary that has restarted meanwhile has answered without waiting.
 	waitsFor, err := awaited(ctx, c)
 	if err == nil && waitsFor != standby {
-		err = fmt.Errorf("the primary does not wait for %s to acknowledge commits", standby)
+		err = fmt.Errorf("the primary does not wait for standby %s to acknowledge commits", standby)
 	}
 	return err
 }

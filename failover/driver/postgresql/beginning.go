@@ -80,7 +80,7 @@ func stream(ctx context.Context, conn *pgconn.PgConn, timeline int64, from wal.L
 		case *pgproto3.ErrorResponse:
 			return nil, pgconn.ErrorResponseToPgError(m)
 		case *pgproto3.CopyDone:
-			return nil, fmt.Errorf("timeline %d ends %d bytes after %s", timeline, len(log), from)
+			return nil, fmt.Errorf("the WAL of timeline %d ends unexpectedly %d bytes after position %s", timeline, len(log), from)
 		case *pgproto3.CopyData:
 			if len(m.Data) < xlogData || m.Data[0] != 'w' {
 				continue

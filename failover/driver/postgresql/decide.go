@@ -60,7 +60,7 @@ func decide(e evidence) choice {
 		// The rewind that did not finish was allowed, and kept the log aside.
 		return choice{method: driver.MethodCopy}
 	case d.GetForeign() && !e.discard:
-		return choice{refusal: "its data does not share a history with the primary's"}
+		return choice{refusal: "the replica's data does not share a history with the primary's"}
 	case d.GetForeign():
 		return choice{method: driver.MethodCopy, keepAside: true}
 	case e.namesake() != "" && !e.discard:
@@ -107,26 +107,27 @@ func (e evidence) acknowledged() string {
 	case e.neverOpened():
 		return early(e.answers, s.GetHeldEpoch())
 	case d.GetForkTimeline() != d.GetEndTimeline():
-		return "it was on a timeline that the primary does not have"
+		return "the replica was on a timeline that the primary does not have"
 	case e.promoter == "" || e.promoted <= 0:
 		return "there is no record of which cluster started the primary's timeline"
 	case s.GetHeldEpoch() > 0 && e.promoted <= s.GetHeldEpoch():
-		return fmt.Sprintf("%s was promoted at epoch %d, which is not later than this replica's epoch %d", e.promoter, e.promoted, s.GetHeldEpoch())
+		return fmt.Sprintf("the promotion in cluster %s (epoch %d) was not later than this replica's own promotion (epoch %d)",
+			e.promoter, e.promoted, s.GetHeldEpoch())
 	case s.GetHeldEpoch() > 0 && !s.GetStandby():
 		if !e.lossless && !slices.Contains(s.GetWaitsFor(), e.promoter) {
-			return fmt.Sprintf("as primary it did not wait for %s to acknowledge commits", e.promoter)
+			return fmt.Sprintf("while this replica was the primary, it did not wait for standby %s to acknowledge commits", e.promoter)
 		}
 		return early(e.answers, s.GetHeldEpoch())
 	}
 	known := s.GetKnown()
 	switch {
 	case known.GetEpoch() <= 0 || known.GetEpoch() >= e.promoted:
-		return "the synchronous standbys of its former primary are not known"
+		return "the synchronous standbys of the replica's former primary are not known"
 	case e.lossless:
 	case known.GetProtection() != agentv1.Protection_PROTECTION_ZERO_LOSS:
-		return "standbys may have been removed from its former primary's sync set"
+		return "the replica's former primary may have stopped waiting for its synchronous standbys"
 	case !slices.Contains(known.GetSyncSet(), e.promoter):
-		return fmt.Sprintf("its former primary %s did not wait for %s to acknowledge commits", known.GetPrimary(), e.promoter)
+		return fmt.Sprintf("the former primary in cluster %s did not wait for standby %s to acknowledge commits", known.GetPrimary(), e.promoter)
 	}
 	return early(e.answers, known.GetEpoch())
 }
@@ -155,18 +156,20 @@ func (e evidence) namesake() string {
 	for _, timeline := range slices.Sorted(maps.Keys(e.own)) {
 		mine, theirs := e.own[timeline], e.theirs[timeline]
 		if timeline <= d.GetForkTimeline() && theirs != "" && theirs != mine {
-			return fmt.Sprintf("its timeline %d was started by %s, and the primary's timeline of that number by %s", timeline, mine, theirs)
+			return fmt.Sprintf("the replica's timeline %d was started by cluster %s, but the primary's timeline of that number was started by cluster %s",
+				timeline, mine, theirs)
 		}
 	}
 	end := d.GetEndTimeline()
 	switch {
 	case d.GetForkTimeline() != end || e.kin == kinSame:
 	case e.kin == kinOther:
-		return fmt.Sprintf("its timeline %d starts differently from the primary's timeline of that number", end)
+		return fmt.Sprintf("the replica's timeline %d starts differently from the primary's timeline of that number", end)
 	case s.GetStandby() && len(e.own) > 0 && e.own[end] == "":
-		return fmt.Sprintf("there is no record of which cluster started its current timeline %d", end)
+		return fmt.Sprintf("there is no record of which cluster started the replica's current timeline %d", end)
 	case !s.GetStandby() && s.GetHeldEpoch() > 0 && e.begun != "" && e.begun != e.cluster:
-		return fmt.Sprintf("it started timeline %d itself, while the primary has a different timeline with that number, started by %s", end, e.begun)
+		return fmt.Sprintf("the replica started timeline %d itself, while the primary has a different timeline with that number, started by cluster %s",
+			end, e.begun)
 	}
 	return ""
 }

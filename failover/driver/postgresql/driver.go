@@ -140,7 +140,7 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 	}
 	if probed.Listening {
 		return driver.Observation{},
-			fmt.Errorf("dataset %s: the guard reports the database as fenced, but %s still responds: %s", c.Dataset.Key(), g.Address, probed.Message)
+			fmt.Errorf("dataset %s: the guard reports the database as fenced, but its address %s still responds: %s", c.Dataset.Key(), g.Address, probed.Message)
 	}
 	return d.Observe(ctx, c.Dataset), nil
 }

@@ -28,7 +28,7 @@ var (
 func (l login) open(ctx context.Context, address, password string) (*pgx.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return nil, fmt.Errorf("address %q, expected HOST:PORT: %w", address, err)
+		return nil, fmt.Errorf("the database address %q is not HOST:PORT: %w", address, err)
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil {

@@ -29,7 +29,7 @@ func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Obse
 	status, address, ok := d.hosts.Host(set.Namespace, set.Name).Status()
 	if !ok {
 		return driver.Observation{Role: driver.RoleNone, State: driver.StateUnknown,
-			Message: "its guard is not connected; check that the pod runs tripod-guard and can reach the agent"}
+			Message: "the database's guard is not connected; check that the pod runs tripod-guard and can reach the agent"}
 	}
 	o = fromStatus(status)
 	o.SupportsQuorum = supportsQuorum(set, status)
@@ -83,7 +83,8 @@ func fromStatus(s *agentv1.GuardStatus) driver.Observation {
 			conjunction = " or "
 		}
 		if o.ClientsAwait = s.GetClientsAwait(); len(o.ClientsAwait) > 0 {
-			o.Message = fmt.Sprintf("connections are refused until %s has received the WAL written before the restart", strings.Join(o.ClientsAwait, conjunction))
+			o.Message = fmt.Sprintf("connections are refused until standby %s has received the WAL written before the restart",
+				strings.Join(o.ClientsAwait, conjunction))
 		}
 	case agentv1.DatabaseMode_DATABASE_MODE_REPLICA:
 		o.Role, o.State, o.Message = driver.RoleReplica, driver.StateDetached, ""

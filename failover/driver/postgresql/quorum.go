@@ -101,7 +101,7 @@ func (d *Driver) Detach(ctx context.Context, c driver.Call) (driver.Observation,
 	}
 	o := d.Observe(ctx, c.Dataset)
 	if o.Role != driver.RoleReplica || o.State != driver.StateDetached {
-		return o, fmt.Errorf("dataset %s: the detached replica does not report the end of its WAL: it is %s: %s", c.Dataset.Key(), o.State, o.Message)
+		return o, fmt.Errorf("dataset %s: the detached replica does not report the end of its WAL: its state is %s: %s", c.Dataset.Key(), o.State, o.Message)
 	}
 	return o, nil
 }
@@ -120,7 +120,7 @@ func (d *Driver) repoint(ctx context.Context, c driver.Call) (guarded, error) {
 	case err != nil:
 		return g, err
 	case !g.Status.GetSupportsQuorum() || !g.Status.GetStandby():
-		return g, fmt.Errorf("dataset %s: this instance is not a replica under a guard that supports quorum commit: %w", c.Dataset.Key(), driver.ErrRefused)
+		return g, fmt.Errorf("dataset %s: this database is not a standby, or its guard does not support quorum commit: %w", c.Dataset.Key(), driver.ErrRefused)
 	}
 	return g, g.follow(ctx, nil)
 }

@@ -23,7 +23,7 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, discard bool) (_ dri
 		return driver.Resynced{}, err
 	}
 	if c.Primary == "" || c.Primary == c.Dataset.Cluster || c.PrimaryAddress == "" {
-		return driver.Resynced{}, fmt.Errorf("dataset %s: a replica must follow a primary in another cluster, but the request names %q at %q: %w",
+		return driver.Resynced{}, fmt.Errorf("dataset %s: a replica must follow a primary in another cluster, but the request names cluster %q at address %q: %w",
 			c.Dataset.Key(), c.Primary, c.PrimaryAddress, driver.ErrRefused)
 	}
 	if o, well, err := d.followsAlready(ctx, &g); err != nil || well {
@@ -145,14 +145,15 @@ func account(chosen choice, found driver.Divergence, primary string) string {
 	if found.Bytes == 0 {
 		return ""
 	}
-	why := "none of them can have been acknowledged to a client"
+	why := "none of these transactions can have been acknowledged to a client"
 	switch {
 	case chosen.keepAside:
-		why = "their loss was approved"
+		why = "the loss of these transactions was approved"
 	case found.Commits == 0:
 		why = "no transaction was committed in that WAL"
 	}
-	return fmt.Sprintf("found %d transactions in %d bytes after %s that %s does not have; %s; the diverged data is saved in tripod/aside on the replica's volume",
+	return fmt.Sprintf("found %d transactions in %d bytes after position %s that the primary in cluster %s does not have; %s; "+
+		"the diverged data is saved in tripod/aside on the replica's volume",
 		found.Commits, found.Bytes, found.Fork, primary, why)
 }
 

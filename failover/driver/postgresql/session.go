@@ -144,7 +144,7 @@ func (d *dialer) connectAside(ctx context.Context, set driver.Dataset, address s
 	}
 	if _, err := conn.Exec(ctx, "SET ROLE "+monitorUser); err != nil {
 		hangUp(conn)
-		return nil, fmt.Errorf("connect to %s: all client connections are in use, and %s cannot SET ROLE %s until a newer guard has started the database: %w",
+		return nil, fmt.Errorf("connect to %s: all client connections are in use, and user %s cannot SET ROLE %s until a newer guard has started the database: %w",
 			address, replicationUser, monitorUser, err)
 	}
 	return conn, nil
@@ -198,7 +198,7 @@ func claim(ctx context.Context, tx pgx.Tx, timeline int64, c driver.Call) error 
 		ON CONFLICT (timeline) DO UPDATE SET epoch = greatest(tripod.lineage.epoch, excluded.epoch) RETURNING cluster`,
 		timeline, c.Epoch, c.Dataset.Cluster).Scan(&began)
 	if err == nil && began != c.Dataset.Cluster {
-		err = fmt.Errorf("this replica is on timeline %d, which %s also started: two promotions used the same number; compare both replicas manually: %w",
+		err = fmt.Errorf("this replica is on timeline %d, which cluster %s also started: two promotions used the same number; compare both replicas manually: %w",
 			timeline, began, driver.ErrRefused)
 	}
 	return err

@@ -86,7 +86,7 @@ func (d *Driver) readSource(ctx context.Context, c driver.Call) (source, error) 
 		return src, fmt.Errorf("query primary %s at %s: %w", c.Primary, c.PrimaryAddress, err)
 	}
 	if src.recovery {
-		return src, fmt.Errorf("%s at %s is still in recovery and must be promoted first", c.Primary, c.PrimaryAddress)
+		return src, fmt.Errorf("the database in cluster %s at %s is still in recovery and must be promoted first", c.Primary, c.PrimaryAddress)
 	}
 	err = d.replication(ctx, c.Dataset, c.PrimaryAddress, func(r *pgconn.PgConn) error {
 		if src.facts, src.history, err = identify(ctx, r, c.PrimaryAddress); err == nil {
@@ -185,7 +185,7 @@ func one(ctx context.Context, conn *pgconn.PgConn, command string, columns int) 
 		return nil, fmt.Errorf("%s: %w", command, err)
 	}
 	if len(results) == 0 || len(results[0].Rows) == 0 || len(results[0].Rows[0]) < columns {
-		return nil, fmt.Errorf("%s: the response is empty", command)
+		return nil, fmt.Errorf("PostgreSQL returned an empty response to the command %s", command)
 	}
 	return results[0].Rows[0], nil
 }
@@ -194,10 +194,11 @@ func one(ctx context.Context, conn *pgconn.PgConn, command string, columns int) 
 func (s source) check(c driver.Call) error {
 	switch {
 	case s.epoch > c.Epoch:
-		return fmt.Errorf("dataset %s: %s is the primary of epoch %d, but the request is for epoch %d: %w", c.Dataset.Key(),
+		return fmt.Errorf("dataset %s: the primary in cluster %s was promoted (epoch %d) after this request was issued (epoch %d): %w", c.Dataset.Key(),
 			c.Primary, s.epoch, c.Epoch, driver.ErrOlder)
 	case s.epoch < c.Epoch:
-		return fmt.Errorf("dataset %s: %s is the primary of epoch %d and has not reached epoch %d yet", c.Dataset.Key(), c.Primary, s.epoch, c.Epoch)
+		return fmt.Errorf("dataset %s: the database in cluster %s has not completed its latest promotion yet (it is at epoch %d, expected %d)",
+			c.Dataset.Key(), c.Primary, s.epoch, c.Epoch)
 	}
 	return nil
 }

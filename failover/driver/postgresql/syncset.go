@@ -29,7 +29,8 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 		return driver.Observation{}, err
 	}
 	if g.Status.GetMode() != agentv1.DatabaseMode_DATABASE_MODE_PRIMARY || g.Status.GetHeldEpoch() != c.Epoch {
-		return driver.Observation{}, fmt.Errorf("dataset %s: this replica is not the running primary of epoch %d", c.Dataset.Key(), c.Epoch)
+		return driver.Observation{}, fmt.Errorf("dataset %s: the synchronous standbys cannot be changed here, "+
+			"because this replica is not the running primary (epoch %d)", c.Dataset.Key(), c.Epoch)
 	}
 	if err := d.setSyncSet(ctx, &g); err != nil {
 		return driver.Observation{}, fmt.Errorf("dataset %s: set the synchronous standbys to %v: %w",

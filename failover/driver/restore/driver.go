@@ -83,7 +83,7 @@ func (d *Driver) Resync(ctx context.Context, c driver.Call, _ bool) (driver.Resy
 		return driver.Resynced{}, err
 	}
 	if c.Primary == c.Dataset.Cluster {
-		return driver.Resynced{}, fmt.Errorf("dataset %s: cluster %s cannot follow itself: %w", c.Dataset.Key(), c.Primary, driver.ErrRefused)
+		return driver.Resynced{}, fmt.Errorf("dataset %s: cluster %s cannot be a standby of itself: %w", c.Dataset.Key(), c.Primary, driver.ErrRefused)
 	}
 	var o driver.Observation
 	if m.Used {
@@ -118,7 +118,8 @@ func (d *Driver) become(ctx context.Context, c driver.Call, m *memory, p part) (
 // Demote implements driver.Driver.
 func (d *Driver) Demote(_ context.Context, c driver.Call) (driver.Observation, error) {
 	return driver.Observation{},
-		fmt.Errorf("dataset %s has no replica that could catch up: move it with tripodctl restore: %w", c.Dataset.Key(), driver.ErrRefused)
+		fmt.Errorf("dataset %s is protected only by backups and has no replica to switch over to: move it with tripodctl restore: %w",
+			c.Dataset.Key(), driver.ErrRefused)
 }
 
 // SetSyncSet implements driver.Driver.
@@ -126,7 +127,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 	for _, name := range c.SyncSet {
 		if name != c.Dataset.Cluster {
 			return driver.Observation{},
-				fmt.Errorf("dataset %s cannot replicate synchronously to %s, which holds no replica: %w", c.Dataset.Key(), name, driver.ErrRefused)
+				fmt.Errorf("dataset %s cannot replicate synchronously to cluster %s, which holds no replica: %w", c.Dataset.Key(), name, driver.ErrRefused)
 		}
 	}
 	return d.Observe(ctx, c.Dataset), nil
@@ -137,7 +138,7 @@ func (d *Driver) SetSyncSet(ctx context.Context, c driver.Call) (driver.Observat
 func (d *Driver) Probe(ctx context.Context, c driver.Call) (driver.Probed, error) {
 	m, err := d.recall(ctx, c.Dataset)
 	if err != nil || m.Part != partPrimary || m.Epoch != c.Epoch {
-		return driver.Probed{Message: fmt.Sprintf("this replica is not the primary at epoch %d", c.Epoch)}, err
+		return driver.Probed{Message: fmt.Sprintf("this replica is not the current primary (epoch %d)", c.Epoch)}, err
 	}
 	waits, err := d.unavailable(ctx, c.Dataset.Namespace)
 	return driver.Probed{Writable: err == nil && waits == "", Listening: true, Message: waits}, err

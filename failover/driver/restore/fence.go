@@ -111,7 +111,7 @@ func (s *stopper) restoreAtWork(ctx context.Context) (string, error) {
 	if namespace, err := s.namespaceNamed(ctx, s.namespace); namespace == nil {
 		return "", err
 	}
-	return fmt.Sprintf("Velero's restore %s has created the namespace", s.restore), nil
+	return fmt.Sprintf("Velero's restore %s has created the namespace, so the agent must check it for pods again", s.restore), nil
 }
 
 // foreignPods leaves a namespace alone that the cluster does not lend to the hub.

@@ -57,7 +57,7 @@ func (d *Driver) memoryName(set driver.Dataset) metav1.ObjectMeta {
 
 func (d *Driver) recall(ctx context.Context, set driver.Dataset) (*memory, error) {
 	if d.cluster.Client == nil {
-		return nil, fmt.Errorf("dataset %s: this agent has no Kubernetes API client: %w", set.Key(), driver.ErrRefused)
+		return nil, fmt.Errorf("dataset %s: internal error: this agent has no Kubernetes API client: %w", set.Key(), driver.ErrRefused)
 	}
 	stored := &corev1.ConfigMap{ObjectMeta: d.memoryName(set)}
 	err := d.cluster.Get(ctx, client.ObjectKeyFromObject(stored), stored)

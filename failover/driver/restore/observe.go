@@ -111,13 +111,14 @@ func (d *Driver) occupied(ctx context.Context, name string, used bool) (string, 
 	}
 	for _, claim := range claims.Items {
 		if claim.Labels[v1alpha1.LabelManagedBy] != "" {
-			return fmt.Sprintf("claim %s/%s is managed by a Placement, so a backup cannot be restored into it: remove it from the Placement", name, claim.Name), nil
+			return fmt.Sprintf("PersistentVolumeClaim %s/%s is managed by a Placement, so a backup cannot be restored into it: remove it from the Placement",
+				name, claim.Name), nil
 		}
 	}
 	switch {
 	case used:
 	case len(claims.Items) > 0:
-		return fmt.Sprintf("claim %s/%s already exists and does not belong to the dataset: delete it, or restore into another cluster",
+		return fmt.Sprintf("PersistentVolumeClaim %s/%s already exists and does not belong to the dataset: delete it, or restore into another cluster",
 			name, claims.Items[0].Name), nil
 	case len(pods.Items) > 0:
 		return fmt.Sprintf("namespace %s has pods that do not belong to the dataset: remove them, or restore into another cluster", name), nil

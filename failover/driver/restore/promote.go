@@ -60,7 +60,7 @@ func (p *promotion) step(ctx context.Context) (waits string, err error) {
 	if now, err := p.recall(ctx, p.call.Dataset); err != nil {
 		return "", err
 	} else if now.version != p.version {
-		return "", fmt.Errorf("the promotion was interrupted by another request at epoch %d", now.Epoch)
+		return "", fmt.Errorf("the promotion was interrupted by another request from the hub (epoch %d)", now.Epoch)
 	}
 	steps := map[part]func(context.Context) (string, error){partClearing: p.clear, partRestoring: p.restore, partStarting: p.start}
 	for p.Part != partPrimary && waits == "" && err == nil {
@@ -113,7 +113,8 @@ func (p *promotion) adopt(ctx context.Context) (string, error) {
 	case err != nil:
 		return "", err
 	case namespace == nil:
-		return "", fmt.Errorf("namespace %s does not exist in the cluster of the dataset's first member: deploy the application there: %w", name, driver.ErrRefused)
+		return "", fmt.Errorf("namespace %s does not exist in the first cluster of the Dataset's spec.members: deploy the application there: %w",
+			name, driver.ErrRefused)
 	case !lent(namespace):
 		return "", fmt.Errorf("%s: %w", notLent(name), driver.ErrRefused)
 	}

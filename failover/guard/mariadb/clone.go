@@ -154,7 +154,7 @@ func (c clone) loadDump(ctx context.Context, schema unversioned) error {
 	}
 	host, port, err := net.SplitHostPort(c.login.Address)
 	if err != nil {
-		return fmt.Errorf("the source's address: %w", err)
+		return fmt.Errorf("parse the address of the database to clone: %w", err)
 	}
 	dump.Args = append(dump.Args, "--protocol=tcp", "--host="+host, "--port="+port, "--ssl", "--skip-ssl-verify-server-cert")
 	return c.load(ctx, dump)
@@ -220,7 +220,7 @@ func (c clone) inherit(ctx context.Context) error {
 	}
 	dumped, err := gtid.Parse(row["dumped"])
 	if err != nil || !state.History.Holds(dumped.End()) {
-		return fmt.Errorf("the dump ends at %q, which is not in the source's GTID history %s", row["dumped"], state.History)
+		return fmt.Errorf("the dump ends at GTID %q, which is not in the source database's GTID history %s", row["dumped"], state.History)
 	}
 	return c.fresh.Exec(ctx, "SET GLOBAL gtid_binlog_state = ?", state.History.Until(dumped.End()).String())
 }

@@ -159,8 +159,8 @@ func (c copies) vacant() error {
 		case path == c.Volume.Path(coming), path == c.data() && exists(c.data(unused)), path == c.Volume.Path("tripod"):
 			return fs.SkipDir
 		case entry.Name() == "ibdata1", entry.Name() == "aria_log_control", filepath.Dir(path) == c.data(), filepath.Dir(path) == c.Volume.Path(going):
-			return fmt.Errorf("%s contains files that this guard did not create, and nothing was changed: give the guard an empty "+
-				"volume and restore a dump into its database, or move those files off the volume", filepath.Dir(path))
+			return fmt.Errorf("the directory %s contains files that this guard did not create, and nothing was changed: "+
+				"give the guard an empty volume and restore a dump into its database, or move those files off the volume", filepath.Dir(path))
 		}
 		return nil
 	})

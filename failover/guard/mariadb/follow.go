@@ -137,7 +137,7 @@ func changeSource(ctx context.Context, replica *server.Client, source server.Log
 // rest away, although the replica has confirmed it.
 func detach(ctx context.Context, c *server.Client) error {
 	if err := c.Exec(context.WithoutCancel(ctx), "STOP SLAVE IO_THREAD"); err != nil {
-		return fmt.Errorf("stop receiving: %w", err)
+		return fmt.Errorf("stop receiving the binlog: %w", err)
 	}
 	r, err := c.Replication(ctx)
 	if err != nil {
@@ -175,7 +175,7 @@ func awaitApplied(ctx context.Context, c *server.Client, last gtid.ID) error {
 		case err != nil || last == gtid.ID{} || applied.Holds(last):
 			return true, err
 		case !r.Applies:
-			return false, fmt.Errorf("%w at %s, before %s: %s", errApplierStopped, applied.End(), last, r.Error)
+			return false, fmt.Errorf("%w at GTID %s, before it reached GTID %s: %s", errApplierStopped, applied.End(), last, r.Error)
 		}
 		return false, nil
 	})

@@ -107,7 +107,7 @@ func (c copies) Rewind(ctx context.Context, source *agentv1.SourceFacts, epoch i
 	}
 	left, err := c.Measure(ctx, source)
 	if err == nil && (left.GetCommits() > 0 || left.GetForeign()) {
-		err = fmt.Errorf("%d transactions after %s were committed", left.GetCommits(), left.GetForkPosition())
+		err = fmt.Errorf("%d transactions after GTID %s were committed, so crash recovery did not roll them back", left.GetCommits(), left.GetForkPosition())
 	}
 	return false, err
 }

@@ -28,7 +28,7 @@ func (r rehearsal) run(ctx context.Context, source string, options map[string]st
 	var m measured
 	e, began := r.engine, time.Now()
 	if !e.Apart {
-		return m, errors.New("a drill's database must be isolated from production")
+		return m, errors.New("internal error: a drill's database must be isolated from production")
 	}
 	if err := r.copies.vacant(); err != nil {
 		return m, err

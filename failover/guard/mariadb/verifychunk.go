@@ -16,7 +16,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var errSchemaChanged = errors.New("the table's definition changed")
+var errSchemaChanged = errors.New("the table's definition changed during the verification")
 
 // tableScan is a running SELECT. It holds the table's metadata lock until it ends. The scan of a
 // table without a primary key stays open between chunks, and the server waits for the guard to read on.
@@ -64,7 +64,7 @@ func stateOf(err error) (agentv1.ChunkState, string) {
 func (s *snapshot) readChunk(ctx context.Context, r *agentv1.VerifyRequest) (*agentv1.VerifyChunk, error) {
 	if s.scan != nil {
 		if s.scan.table.name != server.Quote(s.database, r.GetTable().GetName()) || string(r.GetCursor()) != strconv.FormatInt(s.scan.read, 10) {
-			return nil, errors.New("the scan of another chunk is still open")
+			return nil, errors.New("the verification cannot read these rows, because its scan of another range of rows is still open")
 		}
 		return s.scan.next(ctx, r.GetLimit())
 	}
@@ -76,7 +76,7 @@ func (s *snapshot) readChunk(ctx context.Context, r *agentv1.VerifyRequest) (*ag
 		return &agentv1.VerifyChunk{State: agentv1.ChunkState_CHUNK_STATE_ABSENT}, nil
 	case table.engine != "InnoDB":
 		return &agentv1.VerifyChunk{State: agentv1.ChunkState_CHUNK_STATE_UNSUPPORTED,
-			Reason: fmt.Sprintf("storage engine %s has no consistent snapshots", table.engine)}, nil
+			Reason: fmt.Sprintf("the table cannot be verified, because storage engine %s has no consistent snapshots", table.engine)}, nil
 	}
 	query := table.selectAll()
 	if len(table.key) > 0 {

@@ -200,7 +200,7 @@ func (s *snapshot) replayUntil(ctx context.Context, wanted binlogPosition) error
 		}
 		reached, err := s.isAt(ctx, wanted)
 		if err == nil && !reached && !r.Applies {
-			err = fmt.Errorf("the SQL thread stopped at another position: %q", r.Error)
+			err = fmt.Errorf("the replica's SQL thread stopped at a position other than that of the primary's snapshot: %q", r.Error)
 		}
 		return reached, err
 	})

@@ -119,7 +119,7 @@ func (c column) literal(value []byte) (string, error) {
 	switch {
 	case slices.Contains(numericKeyTypes, c.dataType):
 		if !decimalNumber.Match(value) {
-			return "", errors.New("not a number")
+			return "", errors.New("the primary key value is not a number")
 		}
 		return string(value), nil
 	case slices.Contains(binaryKeyTypes, c.dataType):

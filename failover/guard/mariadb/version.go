@@ -86,7 +86,7 @@ func (p *place) sourceVersion(ctx context.Context, source *server.Client) (serve
 	}
 	theirs, err := source.Version(ctx)
 	if err == nil && installed.CompareSeries(theirs) < 0 {
-		err = fmt.Errorf("the source runs MariaDB %s, which MariaDB %s cannot clone: give this pod the newer image", theirs, installed)
+		err = fmt.Errorf("the source database runs MariaDB %s, which MariaDB %s cannot clone: give this pod the newer image", theirs, installed)
 	}
 	return theirs, err
 }

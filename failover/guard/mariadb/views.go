@@ -43,7 +43,7 @@ func undumpableViews(ctx context.Context, source *server.Client) ([]view, error)
 		case server.ErrorNumber(err) == 0:
 			return nil, err
 		case v.definition == "":
-			return nil, fmt.Errorf("view %s can neither be opened nor read, drop it: %w", v.quoted(), err)
+			return nil, fmt.Errorf("view %s cannot be cloned, because it cannot be opened and its definition cannot be read; drop the view: %w", v.quoted(), err)
 		default:
 			found = append(found, v)
 		}

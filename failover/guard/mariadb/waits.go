@@ -29,7 +29,7 @@ func (e *engine) waitFor(ctx context.Context, l *life, standbys []string, grace 
 	case 1:
 		return e.waitForOne(ctx, l, standbys[0], grace)
 	}
-	return fmt.Errorf("MariaDB supports only one synchronous standby, but the sync set is %v", standbys)
+	return fmt.Errorf("MariaDB supports only one synchronous standby, but the standbys %v were requested", standbys)
 }
 
 func (e *engine) waitForOne(ctx context.Context, l *life, standby string, grace time.Duration) error {

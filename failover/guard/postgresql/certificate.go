@@ -33,7 +33,7 @@ func (p *place) serveCertificate() (changed bool, err error) {
 	pair, refusal := readPair(filepath.Join(p.cfg.TLS, "tls.crt"), filepath.Join(p.cfg.TLS, "tls.key"))
 	p.badCertificate.Store(nil)
 	if p.cfg.TLS != "" && refusal != nil && (exists(p.cfg.TLS, "tls.crt") || exists(p.cfg.TLS, "tls.key")) {
-		p.badCertificate.Store(new(fmt.Errorf("the certificate in %s: %w", p.cfg.TLS, refusal)))
+		p.badCertificate.Store(new(fmt.Errorf("the TLS certificate in directory %s cannot be used: %w", p.cfg.TLS, refusal)))
 		pair = inUse
 	}
 	if len(pair) == 0 {

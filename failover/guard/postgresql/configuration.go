@@ -127,7 +127,7 @@ func synchronous(s *agentv1.DatabaseSettings) string {
 func (p *place) conninfo(address string, more ...string) (string, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return "", fmt.Errorf("primary's address %q, expected HOST:PORT: %w", address, err)
+		return "", fmt.Errorf("the primary's address %q is not HOST:PORT: %w", address, err)
 	}
 	return strings.Join(append([]string{"host=" + host, "port=" + port, "user=" + ReplicationUser, "dbname=postgres",
 		"passfile=" + p.passfile(), "sslmode=require", "connect_timeout=2", "keepalives_idle=2", "keepalives_interval=1",
@@ -144,11 +144,11 @@ func sortedKeys(m map[string]string) []string { return slices.Sorted(maps.Keys(m
 func (p *place) secret(name string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(p.cfg.Secrets, name))
 	if err != nil {
-		return "", fmt.Errorf("the credentials Secret must hold %q: %w", name, err)
+		return "", fmt.Errorf("the credentials Secret must contain the key %q: %w", name, err)
 	}
 	s := strings.TrimRight(string(b), "\r\n")
 	if s == "" || strings.ContainsAny(s, "\r\n") {
-		return "", fmt.Errorf("%q in the credentials Secret must be one line that is not empty", name)
+		return "", fmt.Errorf("the value of key %q in the credentials Secret must be one line that is not empty", name)
 	}
 	return s, nil
 }

@@ -311,7 +311,7 @@ func (e *Engine) state() (uint32, error) {
 		return 0, err
 	}
 	if len(b) < 20 {
-		return 0, fmt.Errorf("pg_control has %d bytes", len(b))
+		return 0, fmt.Errorf("the file pg_control is truncated: it has only %d bytes", len(b))
 	}
 	return binary.LittleEndian.Uint32(b[16:20]), nil
 }

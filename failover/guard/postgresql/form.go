@@ -136,5 +136,5 @@ func (e *Copies) alreadyFormed() (bool, error) {
 	if marked == nil && started != nil {
 		return true, nil
 	}
-	return false, fmt.Errorf("%s contains a database that this guard did not initialize: move it away or restore tripod/state.json", e.data())
+	return false, fmt.Errorf("the directory %s contains a database that this guard did not initialize: move it away or restore tripod/state.json", e.data())
 }

@@ -87,7 +87,7 @@ func TestTheProgramsAreThoseOfTheDatabasesVersion(t *testing.T) {
 	if i, err := choose(found, data); i.folder != "/other" || err != nil {
 		t.Errorf("for one of 17: %v, %v", i, err)
 	}
-	if _, err := choose(found[:1], data); err == nil || !strings.Contains(err.Error(), "go back to an image of 17") {
+	if _, err := choose(found[:1], data); err == nil || !strings.Contains(err.Error(), "go back to an image of PostgreSQL 17") {
 		t.Errorf("with an image of another version: %v", err)
 	}
 }

@@ -69,8 +69,8 @@ func choose(found []installation, data string) (installation, error) {
 		}
 	}
 	return found[0], fmt.Errorf(
-		"the data directory is from PostgreSQL %s, but the image has %d: go back to an image of %[1]s, and "+
-			"see docs/databases.md for a major upgrade", major, found[0].major)
+		"the data directory is from PostgreSQL %s, but the image has PostgreSQL %d: go back to an image of PostgreSQL %[1]s, "+
+			"and see docs/databases.md for a major upgrade", major, found[0].major)
 }
 
 // program is the path of a program that fits the copy. A start says when none fits.

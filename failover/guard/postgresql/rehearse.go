@@ -39,7 +39,7 @@ type Rehearsal struct {
 func Rehearse(ctx context.Context, e *Engine, c *Copies, source string, options map[string]string) (Rehearsal, error) {
 	var r Rehearsal
 	if !e.cfg.Apart {
-		return r, errors.New("a drill's database must be isolated from production: set Apart")
+		return r, errors.New("internal error: a drill's database must be isolated from production, but Config.Apart is not set")
 	}
 	began := time.Now()
 	if err := c.Copy(ctx, &agentv1.SourceFacts{Address: source}, 0, false); err != nil {

@@ -112,7 +112,7 @@ func (e *Copies) keepLog(ctx context.Context, source *agentv1.SourceFacts, epoch
 	}
 	timeline, at, shared := wal.Fork(own, theirs)
 	if !shared {
-		return errors.New("the replica shares no timeline history with the source")
+		return errors.New("the replica shares no timeline history with the primary")
 	}
 	at = min(at, reached)
 	if err := os.MkdirAll(folder, 0o700); err != nil {

@@ -24,8 +24,8 @@ func (e *Copies) Vacant() error {
 		case entry.IsDir() && adopter(*e).holds(path), entry.IsDir() && e.unfinished(path):
 			return fs.SkipDir
 		case exists(path, "PG_VERSION") || exists(path, "global", "pg_control"):
-			return fmt.Errorf("%s contains a PostgreSQL database that this guard did not create, and nothing was changed: take it "+
-				"over with `tripodctl protect`, or move those files off the volume", path)
+			return fmt.Errorf("the directory %s contains a PostgreSQL database that this guard did not create, and nothing was changed: "+
+				"take it over with `tripodctl protect`, or move those files off the volume", path)
 		}
 		return nil
 	})
@@ -39,8 +39,8 @@ func (e *Copies) spareAdopted() error {
 		return err
 	}
 	if exists(adopter(*e).begun()) || exists(e.cfg.Adopt, "PG_VERSION") && !e.unfinished(filepath.Clean(e.cfg.Adopt)) {
-		return fmt.Errorf("%s contains a PostgreSQL database, and nothing was changed: only the first entry in the Dataset's "+
-			"spec.members can take over a database; a standby needs an empty volume",
+		return fmt.Errorf("the directory %s contains a PostgreSQL database, and nothing was changed: "+
+			"only the first entry in the Dataset's spec.members can take over a database; a standby needs an empty volume",
 			e.cfg.Adopt)
 	}
 	return nil

@@ -45,9 +45,9 @@ func (p *Process) Done() <-chan struct{} { return p.done }
 func (p *Process) Err() error {
 	switch {
 	case p.status.Signaled():
-		return fmt.Errorf("terminated by signal %v", p.status.Signal())
+		return fmt.Errorf("the process was terminated by signal %v", p.status.Signal())
 	case p.status.ExitStatus() != 0:
-		return fmt.Errorf("ended with status %d", p.status.ExitStatus())
+		return fmt.Errorf("the process ended with status %d", p.status.ExitStatus())
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func Open(dir string) (*Volume, error) {
 	}
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		lock.Close()
-		return nil, fmt.Errorf("volume %s is held by another guard, stop that one first: %w", dir, err)
+		return nil, fmt.Errorf("volume %s is held by another guard; stop that guard first: %w", dir, err)
 	}
 	return &Volume{dir: dir, lock: lock}, nil
 }
@@ -56,7 +56,7 @@ func (v *Volume) Load(m any) error {
 		return fmt.Errorf("read the guard's state from the volume: %w", err)
 	}
 	if err := json.Unmarshal(b, m); err != nil {
-		return fmt.Errorf("%s is damaged, restore it or re-clone the database into an empty volume: %w", v.state(), err)
+		return fmt.Errorf("the guard's state file %s is damaged; restore it, or re-clone the database into an empty volume: %w", v.state(), err)
 	}
 	return nil
 }

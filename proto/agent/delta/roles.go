@@ -29,13 +29,15 @@ func (r *Roles) Take(g *agentv1.Grant) (*agentv1.Grant, error) {
 	case g.GetSince() == 0:
 		r.roles = g.GetRoles()
 	case !r.of(g) || r.held.GetVersion() < g.GetSince():
-		return nil, fmt.Errorf("the grant of term %d is a delta from version %d, but the agent has version %d of term %d",
+		return nil, fmt.Errorf("the hub's lease update (Raft term %d) contains the changes since version %d, "+
+			"but the agent has version %d of term %d and needs a full update",
 			g.GetTerm(), g.GetSince(), r.held.GetVersion(), r.held.GetTerm())
 	default:
 		if merged := merge(r.roles, g); len(merged) == int(g.GetTotal()) {
 			r.roles = merged
 		} else {
-			return nil, fmt.Errorf("the grant of term %d declares %d roles, but applying its delta from version %d results in %d",
+			return nil, fmt.Errorf("internal error: the hub's lease update (Raft term %d) declares %d dataset roles, "+
+				"but applying its changes since version %d results in %d",
 				g.GetTerm(), g.GetTotal(), g.GetSince(), len(merged))
 		}
 	}

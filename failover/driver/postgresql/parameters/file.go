@@ -28,7 +28,7 @@ func Parse(text string) (map[string]string, error) {
 		}
 		found := assignment.FindStringSubmatch(line)
 		if found == nil {
-			return settings, fmt.Errorf("line %d is not NAME = 'VALUE'", i+1)
+			return settings, fmt.Errorf("line %d does not have the form NAME = 'VALUE'", i+1)
 		}
 		settings[strings.ToLower(found[1])] = escape.ReplaceAllStringFunc(found[2], unescape) + found[3]
 	}

@@ -70,7 +70,7 @@ func Owned() []string {
 func Harm(name, value string) error {
 	for reason, settings := range owned {
 		if slices.Contains(settings, name) {
-			return fmt.Errorf("the guard sets %s, because %s", name, reason)
+			return fmt.Errorf("the guard sets %s, because %s; remove this setting", name, reason)
 		}
 	}
 	const fewest = 10 // PostgreSQL's default
@@ -80,7 +80,7 @@ func Harm(name, value string) error {
 	case !wellNamed.MatchString(name) || slices.Contains([]string{"include", "include_dir", "include_if_exists"}, name):
 		return fmt.Errorf("%q is not a valid setting name", name)
 	case strings.HasPrefix(name, "tripod.") || strings.HasPrefix(name, "tripod_guard."):
-		return fmt.Errorf("the guard sets %s", name)
+		return fmt.Errorf("the guard sets %s; remove this setting", name)
 	case strings.ContainsRune(value, 0):
 		return fmt.Errorf("%s contains a NUL byte: save it as UTF-8", name)
 	case name == "wal_level" && word == "minimal":
@@ -101,7 +101,8 @@ func CheckSetting(name, value string) error {
 		return err
 	}
 	if _, known := slices.BinarySearch(names, lower); !known && !strings.Contains(name, ".") {
-		return fmt.Errorf("%s is neither a PostgreSQL setting nor one of %s", name, strings.Join(append(slices.Clip(ofTheDriver), Settings, Rules, UserMaps), ", "))
+		return fmt.Errorf("%s is neither a PostgreSQL setting nor one of the driver's parameters %s",
+			name, strings.Join(append(slices.Clip(ofTheDriver), Settings, Rules, UserMaps), ", "))
 	}
 	return nil
 }
