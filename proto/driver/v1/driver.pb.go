@@ -27,10 +27,14 @@ const (
 type Role int32
 
 const (
+	// The driver did not report a role.
 	Role_ROLE_UNSPECIFIED Role = 0
-	Role_ROLE_NONE        Role = 1
-	Role_ROLE_REPLICA     Role = 2
-	Role_ROLE_PRIMARY     Role = 3
+	// The replica is running as neither a primary nor a standby.
+	Role_ROLE_NONE Role = 1
+	// The replica is a standby.
+	Role_ROLE_REPLICA Role = 2
+	// The replica is a primary.
+	Role_ROLE_PRIMARY Role = 3
 )
 
 // Enum value maps for Role.
@@ -113,9 +117,11 @@ func (*IdentityRequest) Descriptor() ([]byte, []int) {
 }
 
 type IdentityResponse struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name that Datasets use in spec.driver.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The driver's own version.
+	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	// zero_loss is true if the driver can delay acknowledging a write until the sync set has it.
 	ZeroLoss bool `protobuf:"varint,3,opt,name=zero_loss,json=zeroLoss,proto3" json:"zero_loss,omitempty"`
 	// guarded is ignored in protocol version 1. See Observation.guarded.
@@ -193,11 +199,14 @@ func (x *IdentityResponse) GetProtocol() uint32 {
 }
 
 type Dataset struct {
-	state     protoimpl.MessageState `protogen:"open.v1"`
-	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Name      string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespace of the Dataset.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// The name of the Dataset.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// cluster is the cluster whose replica this driver manages.
-	Cluster       string            `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Cluster string `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// This replica's parameters, from the Dataset's spec.members.
 	Parameters    map[string]string `protobuf:"bytes,4,rep,name=parameters,proto3" json:"parameters,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -262,8 +271,9 @@ func (x *Dataset) GetParameters() map[string]string {
 }
 
 type ObserveRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Dataset       *Dataset               `protobuf:"bytes,1,opt,name=dataset,proto3" json:"dataset,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The replica to observe.
+	Dataset       *Dataset `protobuf:"bytes,1,opt,name=dataset,proto3" json:"dataset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -306,8 +316,9 @@ func (x *ObserveRequest) GetDataset() *Dataset {
 }
 
 type ObserveManyRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Datasets      []*Dataset             `protobuf:"bytes,1,rep,name=datasets,proto3" json:"datasets,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The replicas to observe.
+	Datasets      []*Dataset `protobuf:"bytes,1,rep,name=datasets,proto3" json:"datasets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -351,7 +362,8 @@ func (x *ObserveManyRequest) GetDatasets() []*Dataset {
 
 // ObserveManyResponse has an entry for each dataset, in the order of the request.
 type ObserveManyResponse struct {
-	state         protoimpl.MessageState          `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One entry for each requested dataset, in the order of the request.
 	Observed      []*ObserveManyResponse_Observed `protobuf:"bytes,1,rep,name=observed,proto3" json:"observed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -396,14 +408,19 @@ func (x *ObserveManyResponse) GetObserved() []*ObserveManyResponse_Observed {
 
 // Call is a committed decision of the hub, as the agent passes it to the driver.
 type Call struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Incarnation uint64                 `protobuf:"varint,1,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Epoch       int64                  `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Dataset     *Dataset               `protobuf:"bytes,3,opt,name=dataset,proto3" json:"dataset,omitempty"`
-	// The cluster that is the primary in this epoch, and its address.
-	Primary        string   `protobuf:"bytes,4,opt,name=primary,proto3" json:"primary,omitempty"`
-	PrimaryAddress string   `protobuf:"bytes,5,opt,name=primary_address,json=primaryAddress,proto3" json:"primary_address,omitempty"`
-	SyncSet        []string `protobuf:"bytes,6,rep,name=sync_set,json=syncSet,proto3" json:"sync_set,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The hub's generation number, which each recovery or restore of the hub increases.
+	Incarnation uint64 `protobuf:"varint,1,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	// The Dataset's counter that increases with each change of primary.
+	Epoch int64 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The replica to act on.
+	Dataset *Dataset `protobuf:"bytes,3,opt,name=dataset,proto3" json:"dataset,omitempty"`
+	// The cluster that is the primary in this epoch.
+	Primary string `protobuf:"bytes,4,opt,name=primary,proto3" json:"primary,omitempty"`
+	// The HOST:PORT at which standbys connect to the primary.
+	PrimaryAddress string `protobuf:"bytes,5,opt,name=primary_address,json=primaryAddress,proto3" json:"primary_address,omitempty"`
+	// The clusters, including the primary, that must have a write before it is acknowledged.
+	SyncSet []string `protobuf:"bytes,6,rep,name=sync_set,json=syncSet,proto3" json:"sync_set,omitempty"`
 	// True if the sync set never shrinks within an epoch.
 	ZeroLoss bool `protobuf:"varint,7,opt,name=zero_loss,json=zeroLoss,proto3" json:"zero_loss,omitempty"`
 	// The revision of the committed decision. It is 0 for an action that the agent takes on its own.
@@ -500,7 +517,8 @@ func (x *Call) GetRevision() int64 {
 
 type ResyncRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Call  *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	// Names the replica and the primary that it must follow.
+	Call *Call `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
 	// discard is true if the data loss was approved. The driver may then discard writes that this replica has
 	// and the primary does not, after setting them aside.
 	Discard       bool `protobuf:"varint,2,opt,name=discard,proto3" json:"discard,omitempty"`
@@ -553,10 +571,12 @@ func (x *ResyncRequest) GetDiscard() bool {
 }
 
 type ResyncResponse struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Observation *Observation           `protobuf:"bytes,1,opt,name=observation,proto3" json:"observation,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The state of the replica after the call.
+	Observation *Observation `protobuf:"bytes,1,opt,name=observation,proto3" json:"observation,omitempty"`
 	// The method that was used: None, Attach, Rewind or Copy.
-	Method     string      `protobuf:"bytes,2,opt,name=method,proto3" json:"method,omitempty"`
+	Method string `protobuf:"bytes,2,opt,name=method,proto3" json:"method,omitempty"`
+	// The writes that this replica had and the primary lacks.
 	Divergence *Divergence `protobuf:"bytes,3,opt,name=divergence,proto3" json:"divergence,omitempty"`
 	// diverged explains why nothing was done, if continuing would discard writes that may have been
 	// acknowledged. It is empty otherwise.
@@ -624,12 +644,17 @@ func (x *ResyncResponse) GetDiverged() string {
 }
 
 type Divergence struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Measured      bool                   `protobuf:"varint,1,opt,name=measured,proto3" json:"measured,omitempty"`
-	Bytes         int64                  `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	Commits       int64                  `protobuf:"varint,3,opt,name=commits,proto3" json:"commits,omitempty"`
-	Fork          string                 `protobuf:"bytes,4,opt,name=fork,proto3" json:"fork,omitempty"`
-	Message       string                 `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// True if the driver could measure the divergence.
+	Measured bool `protobuf:"varint,1,opt,name=measured,proto3" json:"measured,omitempty"`
+	// The size of the transaction log that only this replica has.
+	Bytes int64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// The number of commits that only this replica has.
+	Commits int64 `protobuf:"varint,3,opt,name=commits,proto3" json:"commits,omitempty"`
+	// The log position at which this replica and the primary diverged, in the driver's format.
+	Fork string `protobuf:"bytes,4,opt,name=fork,proto3" json:"fork,omitempty"`
+	// A human-readable description of the measurement.
+	Message       string `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -700,10 +725,12 @@ func (x *Divergence) GetMessage() string {
 }
 
 type ProbeResponse struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Writable bool                   `protobuf:"varint,1,opt,name=writable,proto3" json:"writable,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// True if the test write succeeded.
+	Writable bool `protobuf:"varint,1,opt,name=writable,proto3" json:"writable,omitempty"`
 	// listening is true when anything accepted the connection.
-	Listening     bool   `protobuf:"varint,2,opt,name=listening,proto3" json:"listening,omitempty"`
+	Listening bool `protobuf:"varint,2,opt,name=listening,proto3" json:"listening,omitempty"`
+	// A human-readable description of the result.
 	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -762,27 +789,39 @@ func (x *ProbeResponse) GetMessage() string {
 
 type Observation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Role  Role                   `protobuf:"varint,1,opt,name=role,proto3,enum=tripod.driver.v1.Role" json:"role,omitempty"`
-	State string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
-	Epoch int64                  `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// position is in the driver's format. position_bytes increases with it within one timeline.
-	Position      string   `protobuf:"bytes,4,opt,name=position,proto3" json:"position,omitempty"`
-	PositionBytes int64    `protobuf:"varint,5,opt,name=position_bytes,json=positionBytes,proto3" json:"position_bytes,omitempty"`
-	Timeline      int64    `protobuf:"varint,6,opt,name=timeline,proto3" json:"timeline,omitempty"`
-	LagBytes      *int64   `protobuf:"varint,7,opt,name=lag_bytes,json=lagBytes,proto3,oneof" json:"lag_bytes,omitempty"`
-	LagSeconds    *int64   `protobuf:"varint,8,opt,name=lag_seconds,json=lagSeconds,proto3,oneof" json:"lag_seconds,omitempty"`
-	Acknowledges  []string `protobuf:"bytes,9,rep,name=acknowledges,proto3" json:"acknowledges,omitempty"`
-	Streaming     []string `protobuf:"bytes,10,rep,name=streaming,proto3" json:"streaming,omitempty"`
-	CaughtUp      []string `protobuf:"bytes,11,rep,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
+	// The role that the replica actually has, which may differ from its assigned role.
+	Role Role `protobuf:"varint,1,opt,name=role,proto3,enum=tripod.driver.v1.Role" json:"role,omitempty"`
+	// Running, Streaming, CatchingUp, Detached, Stopped, Closed, Fenced, Diverged, Copying or Unknown.
+	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	// For a primary, the epoch of its role. For other replicas, the highest epoch that they have seen.
+	Epoch int64 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The end of the replica's transaction log, in the driver's format.
+	Position string `protobuf:"bytes,4,opt,name=position,proto3" json:"position,omitempty"`
+	// The position as a number. Two positions are comparable only within one timeline.
+	PositionBytes int64 `protobuf:"varint,5,opt,name=position_bytes,json=positionBytes,proto3" json:"position_bytes,omitempty"`
+	// The branch of the transaction log, like a PostgreSQL timeline ID.
+	Timeline int64 `protobuf:"varint,6,opt,name=timeline,proto3" json:"timeline,omitempty"`
+	// The replication lag in bytes. It is absent if it is unknown.
+	LagBytes *int64 `protobuf:"varint,7,opt,name=lag_bytes,json=lagBytes,proto3,oneof" json:"lag_bytes,omitempty"`
+	// The replication lag in seconds. It is absent if it is unknown.
+	LagSeconds *int64 `protobuf:"varint,8,opt,name=lag_seconds,json=lagSeconds,proto3,oneof" json:"lag_seconds,omitempty"`
+	// For a primary, the standbys that are guaranteed to have every acknowledged write.
+	Acknowledges []string `protobuf:"bytes,9,rep,name=acknowledges,proto3" json:"acknowledges,omitempty"`
+	// For a primary, the standbys that are currently replicating from it.
+	Streaming []string `protobuf:"bytes,10,rep,name=streaming,proto3" json:"streaming,omitempty"`
+	// The streaming standbys that have almost no lag.
+	CaughtUp []string `protobuf:"bytes,11,rep,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
 	// guarded is ignored in protocol version 1. An external driver receives no expiring lease, so it cannot
 	// fence itself after a timeout. A dataset with the protection ZeroLoss is therefore rejected for such a
 	// driver.
-	Guarded    bool   `protobuf:"varint,12,opt,name=guarded,proto3" json:"guarded,omitempty"`
-	GuardKnown bool   `protobuf:"varint,13,opt,name=guard_known,json=guardKnown,proto3" json:"guard_known,omitempty"`
-	Message    string `protobuf:"bytes,14,opt,name=message,proto3" json:"message,omitempty"`
-	// held_epoch is the last epoch in which this replica was the primary. held_sync_set lists the replicas that
-	// were guaranteed to have every acknowledged write in that epoch.
-	HeldEpoch   int64    `protobuf:"varint,15,opt,name=held_epoch,json=heldEpoch,proto3" json:"held_epoch,omitempty"`
+	Guarded bool `protobuf:"varint,12,opt,name=guarded,proto3" json:"guarded,omitempty"`
+	// True if the value of guarded is known.
+	GuardKnown bool `protobuf:"varint,13,opt,name=guard_known,json=guardKnown,proto3" json:"guard_known,omitempty"`
+	// A human-readable description of the state.
+	Message string `protobuf:"bytes,14,opt,name=message,proto3" json:"message,omitempty"`
+	// The last epoch in which this replica was the primary.
+	HeldEpoch int64 `protobuf:"varint,15,opt,name=held_epoch,json=heldEpoch,proto3" json:"held_epoch,omitempty"`
+	// The standbys that were guaranteed to have every acknowledged write in held_epoch.
 	HeldSyncSet []string `protobuf:"bytes,16,rep,name=held_sync_set,json=heldSyncSet,proto3" json:"held_sync_set,omitempty"`
 	// copy describes the data on the volume: Whole, Partial or Empty. It is unset if that is unknown.
 	Copy          string `protobuf:"bytes,17,opt,name=copy,proto3" json:"copy,omitempty"`

@@ -41,16 +41,28 @@ const (
 // carries an incarnation and an epoch, and must be idempotent. A driver must reject an older incarnation or
 // epoch with ABORTED. If it is unsure of the direction of a resync, it must return FAILED_PRECONDITION.
 type DriverClient interface {
+	// Identity returns the driver's name, version and capabilities.
 	Identity(ctx context.Context, in *IdentityRequest, opts ...grpc.CallOption) (*IdentityResponse, error)
+	// Observe returns the state of this cluster's replica. It must be quick, and may run concurrently with other
+	// calls. A replica that does not respond is reported as a state, not as an error.
 	Observe(ctx context.Context, in *ObserveRequest, opts ...grpc.CallOption) (*Observation, error)
 	// ObserveMany observes several datasets in one call. If a driver returns UNIMPLEMENTED, the agent calls
 	// Observe for each dataset.
 	ObserveMany(ctx context.Context, in *ObserveManyRequest, opts ...grpc.CallOption) (*ObserveManyResponse, error)
+	// Promote makes this replica the primary in the call's epoch, and tests it with a write.
 	Promote(ctx context.Context, in *Call, opts ...grpc.CallOption) (*Observation, error)
+	// Demote shuts the primary down cleanly. On return, the connected standbys have received all its writes. It
+	// fails if the shutdown was not clean.
 	Demote(ctx context.Context, in *Call, opts ...grpc.CallOption) (*Observation, error)
+	// Fence stops this replica immediately, and verifies that it accepts no writes.
 	Fence(ctx context.Context, in *Call, opts ...grpc.CallOption) (*Observation, error)
+	// Probe attempts a write, and reports whether it succeeded.
 	Probe(ctx context.Context, in *Call, opts ...grpc.CallOption) (*ProbeResponse, error)
+	// Resync makes this replica a standby of the call's primary. It discards no write that may have been
+	// acknowledged unless discard is true.
 	Resync(ctx context.Context, in *ResyncRequest, opts ...grpc.CallOption) (*ResyncResponse, error)
+	// SetSyncSet makes this primary wait for the standbys in the call's sync_set. On return, each standby in the
+	// observation's acknowledges has every acknowledged write.
 	SetSyncSet(ctx context.Context, in *Call, opts ...grpc.CallOption) (*Observation, error)
 }
 
@@ -160,16 +172,28 @@ func (c *driverClient) SetSyncSet(ctx context.Context, in *Call, opts ...grpc.Ca
 // carries an incarnation and an epoch, and must be idempotent. A driver must reject an older incarnation or
 // epoch with ABORTED. If it is unsure of the direction of a resync, it must return FAILED_PRECONDITION.
 type DriverServer interface {
+	// Identity returns the driver's name, version and capabilities.
 	Identity(context.Context, *IdentityRequest) (*IdentityResponse, error)
+	// Observe returns the state of this cluster's replica. It must be quick, and may run concurrently with other
+	// calls. A replica that does not respond is reported as a state, not as an error.
 	Observe(context.Context, *ObserveRequest) (*Observation, error)
 	// ObserveMany observes several datasets in one call. If a driver returns UNIMPLEMENTED, the agent calls
 	// Observe for each dataset.
 	ObserveMany(context.Context, *ObserveManyRequest) (*ObserveManyResponse, error)
+	// Promote makes this replica the primary in the call's epoch, and tests it with a write.
 	Promote(context.Context, *Call) (*Observation, error)
+	// Demote shuts the primary down cleanly. On return, the connected standbys have received all its writes. It
+	// fails if the shutdown was not clean.
 	Demote(context.Context, *Call) (*Observation, error)
+	// Fence stops this replica immediately, and verifies that it accepts no writes.
 	Fence(context.Context, *Call) (*Observation, error)
+	// Probe attempts a write, and reports whether it succeeded.
 	Probe(context.Context, *Call) (*ProbeResponse, error)
+	// Resync makes this replica a standby of the call's primary. It discards no write that may have been
+	// acknowledged unless discard is true.
 	Resync(context.Context, *ResyncRequest) (*ResyncResponse, error)
+	// SetSyncSet makes this primary wait for the standbys in the call's sync_set. On return, each standby in the
+	// observation's acknowledges has every acknowledged write.
 	SetSyncSet(context.Context, *Call) (*Observation, error)
 	mustEmbedUnimplementedDriverServer()
 }

@@ -22,10 +22,13 @@ const (
 )
 
 type AddMemberRequest struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Name   string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Region string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
-	Center string                 `protobuf:"bytes,3,opt,name=center,proto3" json:"center,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The new member's name, as in its hub.yaml.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The region of the new member.
+	Region string `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
+	// The data center of the new member.
+	Center string `protobuf:"bytes,3,opt,name=center,proto3" json:"center,omitempty"`
 	// Host name or IP without a port.
 	Address string `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
 	// The member that the new one replaces. Its region and center are then the defaults.
@@ -100,8 +103,9 @@ func (x *AddMemberRequest) GetReplaces() string {
 }
 
 type PromoteMemberRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The non-voting member to promote.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -145,7 +149,8 @@ func (x *PromoteMemberRequest) GetName() string {
 
 type RemoveMemberRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The member to remove.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// force allows the removal even if the hub could no longer survive the loss of a center. A removal that
 	// would lose the majority is always refused.
 	Force         bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
@@ -290,7 +295,8 @@ func (x *BackupRequest) GetLocal() bool {
 
 type BackupPart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Data  []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
+	// The next chunk of the snapshot.
+	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
 	// Set in the first part.
 	Origin *BackupOrigin `protobuf:"bytes,2,opt,name=origin,proto3" json:"origin,omitempty"`
 	// Set in the last part, which has no data: the SHA-256 of all data.
@@ -351,9 +357,11 @@ func (x *BackupPart) GetSha256() []byte {
 }
 
 type BackupOrigin struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Member  string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
-	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The hub member that took the snapshot.
+	Member string `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	// The Tripod version of that member.
+	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	// Bytes of data that follow.
 	Size          int64 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -731,9 +739,10 @@ type RotateAuthorityResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The stage of the rotation: settled, trust, issue or serve.
 	Stage string `protobuf:"bytes,1,opt,name=stage,proto3" json:"stage,omitempty"`
-	// The fingerprints (sha256:HEX) of the current CA and of the next one.
+	// The fingerprint (sha256:HEX) of the current CA.
 	Present string `protobuf:"bytes,2,opt,name=present,proto3" json:"present,omitempty"`
-	Next    string `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
+	// The fingerprint of the CA that replaces the current one during a rotation.
+	Next string `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
 	// Human-readable descriptions of what the next stage is waiting for.
 	Waits         []string `protobuf:"bytes,4,rep,name=waits,proto3" json:"waits,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -916,12 +925,14 @@ func (*AuthorityStandingRequest) Descriptor() ([]byte, []int) {
 }
 
 type AuthorityStandingResponse struct {
-	state      protoimpl.MessageState `protogen:"open.v1"`
-	Generation uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The version of the set of CAs that the member trusts. It increases when that set changes.
+	Generation uint64 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
 	// True if the member can issue certificates from the next CA.
 	HasNext bool `protobuf:"varint,2,opt,name=has_next,json=hasNext,proto3" json:"has_next,omitempty"`
 	// The fingerprints (sha256:HEX) of the CAs that issued the member's serving certificates.
-	Shows  []string         `protobuf:"bytes,3,rep,name=shows,proto3" json:"shows,omitempty"`
+	Shows []string `protobuf:"bytes,3,rep,name=shows,proto3" json:"shows,omitempty"`
+	// The progress that agents have reported to this member.
 	Agents []*AgentStanding `protobuf:"bytes,4,rep,name=agents,proto3" json:"agents,omitempty"`
 	// The certificates from the old CA that users and tools have presented.
 	Old           []*OldCertificate `protobuf:"bytes,5,rep,name=old,proto3" json:"old,omitempty"`
@@ -995,13 +1006,18 @@ func (x *AuthorityStandingResponse) GetOld() []*OldCertificate {
 }
 
 type AgentStanding struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Cluster string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Replica string                 `protobuf:"bytes,2,opt,name=replica,proto3" json:"replica,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The agent's cluster.
+	Cluster string `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// The replica of the agent that sent the report.
+	Replica string `protobuf:"bytes,2,opt,name=replica,proto3" json:"replica,omitempty"`
 	// False if the agent's version does not report its progress.
-	Known      bool     `protobuf:"varint,3,opt,name=known,proto3" json:"known,omitempty"`
-	Generation uint64   `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
-	Pending    []string `protobuf:"bytes,5,rep,name=pending,proto3" json:"pending,omitempty"`
+	Known bool `protobuf:"varint,3,opt,name=known,proto3" json:"known,omitempty"`
+	// The version of the set of CAs that the agent trusts.
+	Generation uint64 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`
+	// Describes each component in the cluster that does not trust these CAs yet, or still has a certificate from
+	// the old CA.
+	Pending []string `protobuf:"bytes,5,rep,name=pending,proto3" json:"pending,omitempty"`
 	// The time since the member last received a report from the agent.
 	AgeMillis     int64 `protobuf:"varint,6,opt,name=age_millis,json=ageMillis,proto3" json:"age_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1081,9 +1097,11 @@ func (x *AgentStanding) GetAgeMillis() int64 {
 }
 
 type OldCertificate struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Name   string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Serial string                 `protobuf:"bytes,2,opt,name=serial,proto3" json:"serial,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The certificate's common name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The certificate's serial number.
+	Serial string `protobuf:"bytes,2,opt,name=serial,proto3" json:"serial,omitempty"`
 	// Unix time in seconds of the last use.
 	Shown         int64 `protobuf:"varint,3,opt,name=shown,proto3" json:"shown,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1187,8 +1205,9 @@ func (x *RegisterOperatorKeyRequest) GetPublicKey() []byte {
 }
 
 type RegisterOperatorKeyResponse struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Operator string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The user name under which the key was registered.
+	Operator string `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
 	// All operators who can sign now.
 	Operators     []string `protobuf:"bytes,2,rep,name=operators,proto3" json:"operators,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1276,11 +1295,15 @@ func (*RestoreDifferenceRequest) Descriptor() ([]byte, []int) {
 }
 
 type RestoreDifferenceResponse struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Sealed      bool                   `protobuf:"varint,1,opt,name=sealed,proto3" json:"sealed,omitempty"`
-	Incarnation uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	SignedBy    []string               `protobuf:"bytes,3,rep,name=signed_by,json=signedBy,proto3" json:"signed_by,omitempty"`
-	Differences []*Difference          `protobuf:"bytes,4,rep,name=differences,proto3" json:"differences,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// True while the restored hub is read-only and waiting for approval.
+	Sealed bool `protobuf:"varint,1,opt,name=sealed,proto3" json:"sealed,omitempty"`
+	// The hub's generation number, which each recovery or restore increases. Pass it to ApproveRestore.
+	Incarnation uint64 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	// The operators who signed the restore statement.
+	SignedBy []string `protobuf:"bytes,3,rep,name=signed_by,json=signedBy,proto3" json:"signed_by,omitempty"`
+	// The differences between the restored state and the clusters.
+	Differences []*Difference `protobuf:"bytes,4,rep,name=differences,proto3" json:"differences,omitempty"`
 	// The clusters that have not reported since the restore.
 	Silent        []string `protobuf:"bytes,5,rep,name=silent,proto3" json:"silent,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1354,12 +1377,16 @@ func (x *RestoreDifferenceResponse) GetSilent() []string {
 
 // Difference is one way in which a cluster differs from the hub's desired state.
 type Difference struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Cluster string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cluster that differs.
+	Cluster string `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// Dataset or Object.
-	Subject   string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
-	Name      string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Hub       string `protobuf:"bytes,4,opt,name=hub,proto3" json:"hub,omitempty"`
+	Subject string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
+	// The name of the Dataset or object.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// The state that the restored hub has, such as "epoch 3, primary north-1".
+	Hub string `protobuf:"bytes,4,opt,name=hub,proto3" json:"hub,omitempty"`
+	// The state that the cluster reports.
 	InCluster string `protobuf:"bytes,5,opt,name=in_cluster,json=inCluster,proto3" json:"in_cluster,omitempty"`
 	// What approving the restore will do about this difference.
 	Consequence string `protobuf:"bytes,6,opt,name=consequence,proto3" json:"consequence,omitempty"`
@@ -1494,8 +1521,9 @@ func (x *ApproveRestoreRequest) GetIncarnation() uint64 {
 }
 
 type ApproveRestoreResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ApprovedBy    string                 `protobuf:"bytes,1,opt,name=approved_by,json=approvedBy,proto3" json:"approved_by,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The user who approved the restore.
+	ApprovedBy    string `protobuf:"bytes,1,opt,name=approved_by,json=approvedBy,proto3" json:"approved_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1583,21 +1611,25 @@ func (x *StatusRequest) GetLocal() bool {
 }
 
 type StatusResponse struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Member      string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"` // the responding member
-	Leader      string                 `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
-	Term        uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
-	Incarnation uint64                 `protobuf:"varint,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Members     []*MemberStatus        `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Member string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"` // the responding member
+	// The name of the Raft leader. It is empty if the responding member knows no leader.
+	Leader string `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
+	// The current Raft term.
+	Term uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
+	// The hub's generation number, which each recovery or restore increases.
+	Incarnation uint64 `protobuf:"varint,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	// The status of each hub member.
+	Members []*MemberStatus `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
 	// True while a restored hub is waiting for approval.
 	Sealed bool `protobuf:"varint,6,opt,name=sealed,proto3" json:"sealed,omitempty"`
 	// The operators whose keys are registered. Two of them must sign a recovery.
 	Operators []string `protobuf:"bytes,7,rep,name=operators,proto3" json:"operators,omitempty"`
 	// For each non-voter, what its promotion is waiting for. Only the leader sets it.
 	Waiting map[string]string `protobuf:"bytes,8,rep,name=waiting,proto3" json:"waiting,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The Raft command set level that the responding member has applied, and what the next level is waiting
-	// for. Only the leader sets level_waits.
-	Level         uint32 `protobuf:"varint,9,opt,name=level,proto3" json:"level,omitempty"`
+	// The version of the Raft command set that the responding member has applied.
+	Level uint32 `protobuf:"varint,9,opt,name=level,proto3" json:"level,omitempty"`
+	// Says what prevents the hub from activating the next level. Only the leader sets it.
 	LevelWaits    string `protobuf:"bytes,10,opt,name=level_waits,json=levelWaits,proto3" json:"level_waits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1704,27 +1736,39 @@ func (x *StatusResponse) GetLevelWaits() string {
 }
 
 type MemberStatus struct {
-	state        protoimpl.MessageState `protogen:"open.v1"`
-	Name         string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Region       string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
-	Center       string                 `protobuf:"bytes,3,opt,name=center,proto3" json:"center,omitempty"`
-	Address      string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
-	Reachable    bool                   `protobuf:"varint,5,opt,name=reachable,proto3" json:"reachable,omitempty"`
-	Leader       bool                   `protobuf:"varint,6,opt,name=leader,proto3" json:"leader,omitempty"`
-	Voter        bool                   `protobuf:"varint,7,opt,name=voter,proto3" json:"voter,omitempty"`
-	AppliedIndex uint64                 `protobuf:"varint,8,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	Revision     int64                  `protobuf:"varint,9,opt,name=revision,proto3" json:"revision,omitempty"`
-	DbSizeBytes  int64                  `protobuf:"varint,10,opt,name=db_size_bytes,json=dbSizeBytes,proto3" json:"db_size_bytes,omitempty"`
-	Version      string                 `protobuf:"bytes,11,opt,name=version,proto3" json:"version,omitempty"`
-	Error        string                 `protobuf:"bytes,12,opt,name=error,proto3" json:"error,omitempty"` // why the member does not respond
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The member's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The member's region.
+	Region string `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
+	// The member's data center.
+	Center string `protobuf:"bytes,3,opt,name=center,proto3" json:"center,omitempty"`
+	// The member's host name or IP address.
+	Address string `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
+	// True if the member responded to the status request.
+	Reachable bool `protobuf:"varint,5,opt,name=reachable,proto3" json:"reachable,omitempty"`
+	// True if the member is the Raft leader.
+	Leader bool `protobuf:"varint,6,opt,name=leader,proto3" json:"leader,omitempty"`
+	// True if the member votes in Raft elections.
+	Voter bool `protobuf:"varint,7,opt,name=voter,proto3" json:"voter,omitempty"`
+	// The index of the last Raft log entry that the member has applied.
+	AppliedIndex uint64 `protobuf:"varint,8,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	// The latest revision in the member's database.
+	Revision int64 `protobuf:"varint,9,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The size of the member's database file, including free pages.
+	DbSizeBytes int64 `protobuf:"varint,10,opt,name=db_size_bytes,json=dbSizeBytes,proto3" json:"db_size_bytes,omitempty"`
+	// The Tripod version that the member runs.
+	Version string `protobuf:"bytes,11,opt,name=version,proto3" json:"version,omitempty"`
+	Error   string `protobuf:"bytes,12,opt,name=error,proto3" json:"error,omitempty"` // why the member does not respond
 	// The problems of a member that responds, each with how to fix it.
 	Problems []string `protobuf:"bytes,13,rep,name=problems,proto3" json:"problems,omitempty"`
 	// For a non-voter, what its promotion is waiting for.
-	Waiting     string `protobuf:"bytes,14,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	DbUsedBytes int64  `protobuf:"varint,15,opt,name=db_used_bytes,json=dbUsedBytes,proto3" json:"db_used_bytes,omitempty"`
-	// The command set level that is active on the member, and the highest level that its binary supports. 0
-	// means unknown.
-	Level         uint32 `protobuf:"varint,16,opt,name=level,proto3" json:"level,omitempty"`
+	Waiting string `protobuf:"bytes,14,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	// The number of bytes of the database file that are in use.
+	DbUsedBytes int64 `protobuf:"varint,15,opt,name=db_used_bytes,json=dbUsedBytes,proto3" json:"db_used_bytes,omitempty"`
+	// The version of the Raft command set that is active on the member. 0 means unknown.
+	Level uint32 `protobuf:"varint,16,opt,name=level,proto3" json:"level,omitempty"`
+	// The highest level that the member's binary supports. 0 means unknown.
 	Understands   uint32 `protobuf:"varint,17,opt,name=understands,proto3" json:"understands,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1925,8 +1969,9 @@ func (x *CertificatesRequest) GetLocal() bool {
 }
 
 type CertificatesResponse struct {
-	state        protoimpl.MessageState `protogen:"open.v1"`
-	Certificates []*Certificate         `protobuf:"bytes,1,rep,name=certificates,proto3" json:"certificates,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The certificates that the responding members know.
+	Certificates []*Certificate `protobuf:"bytes,1,rep,name=certificates,proto3" json:"certificates,omitempty"`
 	// The members that did not respond. Certificates that only they know are missing.
 	Silent        []string `protobuf:"bytes,2,rep,name=silent,proto3" json:"silent,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1981,13 +2026,16 @@ type Certificate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The hub member that reported the certificate.
 	Member string `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
-	// The common name, and the purpose: ca, member, admin, agent or guard.
-	Name  string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Kind  string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The certificate's common name.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The certificate's purpose: ca, member, admin, agent or guard.
+	Kind string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Describes where the certificate is stored, or which process presented it.
 	Where string `protobuf:"bytes,4,opt,name=where,proto3" json:"where,omitempty"`
-	// Unix times in seconds.
+	// The start of the validity period, as Unix time in seconds.
 	NotBefore int64 `protobuf:"varint,5,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
-	NotAfter  int64 `protobuf:"varint,6,opt,name=not_after,json=notAfter,proto3" json:"not_after,omitempty"`
+	// The expiry time, as Unix time in seconds.
+	NotAfter int64 `protobuf:"varint,6,opt,name=not_after,json=notAfter,proto3" json:"not_after,omitempty"`
 	// When the certificate was last presented to the member. It is 0 for the member's own.
 	Shown int64 `protobuf:"varint,7,opt,name=shown,proto3" json:"shown,omitempty"`
 	// Who renews it.
@@ -2145,8 +2193,9 @@ func (x *TransferLeadershipRequest) GetTo() string {
 }
 
 type TransferLeadershipResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Leader        string                 `protobuf:"bytes,1,opt,name=leader,proto3" json:"leader,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the new leader.
+	Leader        string `protobuf:"bytes,1,opt,name=leader,proto3" json:"leader,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

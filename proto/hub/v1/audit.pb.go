@@ -26,15 +26,16 @@ const (
 type ListComplianceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The default is 100 and the maximum is 1000. A page may have fewer items.
-	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The next_page_token of the previous response. Leave it empty for the first page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// A label selector, as in kubectl --selector.
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
 	// Only the applications of this namespace.
 	Namespace string `protobuf:"bytes,4,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// A run counts if it ended at or after start_time and before end_time. By default the range has no start,
-	// and ends now.
-	StartTime     *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
+	// Only runs that ended at or after this time count. By default the range has no start.
+	StartTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
+	// Only runs that ended before this time count. The default is now.
 	EndTime       *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -113,8 +114,9 @@ func (x *ListComplianceRequest) GetEndTime() *timestamppb.Timestamp {
 }
 
 type ListComplianceResponse struct {
-	state        protoimpl.MessageState `protogen:"open.v1"`
-	Applications []*Compliance          `protobuf:"bytes,1,rep,name=applications,proto3" json:"applications,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One entry for each application on this page.
+	Applications []*Compliance `protobuf:"bytes,1,rep,name=applications,proto3" json:"applications,omitempty"`
 	// Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -170,22 +172,30 @@ type Compliance struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// namespaces/NAMESPACE/applications/NAME
 	Application string `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
-	// Absent if the application does not declare it.
+	// The recovery time objective. It is absent if the application declares none.
 	RtoObjective *durationpb.Duration `protobuf:"bytes,2,opt,name=rto_objective,json=rtoObjective,proto3" json:"rto_objective,omitempty"`
+	// The recovery point objective. It is absent if the application declares none.
 	RpoObjective *durationpb.Duration `protobuf:"bytes,3,opt,name=rpo_objective,json=rpoObjective,proto3" json:"rpo_objective,omitempty"`
 	// Met, Missed, NotMeasured or NoObjectives. One move that misses an objective makes it Missed.
-	Result      string               `protobuf:"bytes,4,opt,name=result,proto3" json:"result,omitempty"`
-	MoveCount   int32                `protobuf:"varint,5,opt,name=move_count,json=moveCount,proto3" json:"move_count,omitempty"`
-	MissedCount int32                `protobuf:"varint,6,opt,name=missed_count,json=missedCount,proto3" json:"missed_count,omitempty"`
-	LongestRto  *durationpb.Duration `protobuf:"bytes,7,opt,name=longest_rto,json=longestRto,proto3" json:"longest_rto,omitempty"`
-	LastMove    *Compliance_Move     `protobuf:"bytes,8,opt,name=last_move,json=lastMove,proto3" json:"last_move,omitempty"`
-	LastDrill   *Compliance_Drill    `protobuf:"bytes,9,opt,name=last_drill,json=lastDrill,proto3" json:"last_drill,omitempty"`
+	Result string `protobuf:"bytes,4,opt,name=result,proto3" json:"result,omitempty"`
+	// The number of measured failovers, switchovers and failbacks in the time range.
+	MoveCount int32 `protobuf:"varint,5,opt,name=move_count,json=moveCount,proto3" json:"move_count,omitempty"`
+	// The number of those moves that missed an objective.
+	MissedCount int32 `protobuf:"varint,6,opt,name=missed_count,json=missedCount,proto3" json:"missed_count,omitempty"`
+	// The longest write outage of those moves.
+	LongestRto *durationpb.Duration `protobuf:"bytes,7,opt,name=longest_rto,json=longestRto,proto3" json:"longest_rto,omitempty"`
+	// The most recent of those moves.
+	LastMove *Compliance_Move `protobuf:"bytes,8,opt,name=last_move,json=lastMove,proto3" json:"last_move,omitempty"`
+	// The most recent drill in the time range.
+	LastDrill *Compliance_Drill `protobuf:"bytes,9,opt,name=last_drill,json=lastDrill,proto3" json:"last_drill,omitempty"`
 	// The age, at the end of the range, of the newest verified backup that the hub still lists.
 	BackupAge *durationpb.Duration `protobuf:"bytes,10,opt,name=backup_age,json=backupAge,proto3" json:"backup_age,omitempty"`
-	// The health state and the drill schedule are the current ones, regardless of the range.
-	Health        string `protobuf:"bytes,11,opt,name=health,proto3" json:"health,omitempty"`
+	// The application's current health state, regardless of the time range.
+	Health string `protobuf:"bytes,11,opt,name=health,proto3" json:"health,omitempty"`
+	// The current cron schedule of the application's drills. It is empty if there is none.
 	DrillSchedule string `protobuf:"bytes,12,opt,name=drill_schedule,json=drillSchedule,proto3" json:"drill_schedule,omitempty"`
-	DrillOverdue  bool   `protobuf:"varint,13,opt,name=drill_overdue,json=drillOverdue,proto3" json:"drill_overdue,omitempty"`
+	// True if a scheduled drill is overdue now.
+	DrillOverdue  bool `protobuf:"varint,13,opt,name=drill_overdue,json=drillOverdue,proto3" json:"drill_overdue,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -314,10 +324,13 @@ func (x *Compliance) GetDrillOverdue() bool {
 type Compliance_Drill struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// runs/NAME
-	Run           string                 `protobuf:"bytes,1,opt,name=run,proto3" json:"run,omitempty"`
-	EndTime       *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
-	Succeeded     bool                   `protobuf:"varint,3,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
-	EstimatedRto  *durationpb.Duration   `protobuf:"bytes,4,opt,name=estimated_rto,json=estimatedRto,proto3" json:"estimated_rto,omitempty"`
+	Run string `protobuf:"bytes,1,opt,name=run,proto3" json:"run,omitempty"`
+	// When the drill ended.
+	EndTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	// True if the drill succeeded.
+	Succeeded bool `protobuf:"varint,3,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
+	// The write outage that the drill predicts for a real failover.
+	EstimatedRto  *durationpb.Duration `protobuf:"bytes,4,opt,name=estimated_rto,json=estimatedRto,proto3" json:"estimated_rto,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -383,13 +396,17 @@ func (x *Compliance_Drill) GetEstimatedRto() *durationpb.Duration {
 type Compliance_Move struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// runs/NAME
-	Run     string                 `protobuf:"bytes,1,opt,name=run,proto3" json:"run,omitempty"`
-	Action  Run_Action             `protobuf:"varint,2,opt,name=action,proto3,enum=tripod.hub.v1.Run_Action" json:"action,omitempty"`
+	Run string `protobuf:"bytes,1,opt,name=run,proto3" json:"run,omitempty"`
+	// The type of the move.
+	Action Run_Action `protobuf:"varint,2,opt,name=action,proto3,enum=tripod.hub.v1.Run_Action" json:"action,omitempty"`
+	// When the run ended.
 	EndTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
-	Rto     *durationpb.Duration   `protobuf:"bytes,4,opt,name=rto,proto3" json:"rto,omitempty"`
+	// The measured write outage.
+	Rto *durationpb.Duration `protobuf:"bytes,4,opt,name=rto,proto3" json:"rto,omitempty"`
 	// The maximum data loss. It is absent if the loss has no known upper bound.
-	Rpo           *durationpb.Duration `protobuf:"bytes,5,opt,name=rpo,proto3" json:"rpo,omitempty"`
-	ChangeNumber  string               `protobuf:"bytes,6,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
+	Rpo *durationpb.Duration `protobuf:"bytes,5,opt,name=rpo,proto3" json:"rpo,omitempty"`
+	// The change or incident ticket that the requester specified.
+	ChangeNumber  string `protobuf:"bytes,6,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

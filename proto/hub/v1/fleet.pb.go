@@ -81,12 +81,16 @@ func (View) EnumDescriptor() ([]byte, []int) {
 type Change int32
 
 const (
+	// The hub never sends this value.
 	Change_CHANGE_UNSPECIFIED Change = 0
 	// The client must discard all earlier events.
-	Change_RESET    Change = 1
-	Change_ADDED    Change = 2
+	Change_RESET Change = 1
+	// The object was created, or already existed when the watch started.
+	Change_ADDED Change = 2
+	// The object was updated.
 	Change_MODIFIED Change = 3
-	Change_DELETED  Change = 4
+	// The object was deleted, or no longer matches the request.
+	Change_DELETED Change = 4
 	// All existing objects have been sent.
 	Change_SYNCED Change = 5
 )
@@ -140,11 +144,15 @@ func (Change) EnumDescriptor() ([]byte, []int) {
 
 type Condition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Type  string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
+	// The condition's type, such as Ready.
+	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
 	// True, False or Unknown.
-	Status        string                 `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
-	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	Message       string                 `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
+	Status string `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
+	// A machine-readable cause of the status, in CamelCase.
+	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// A human-readable explanation of the status.
+	Message string `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
+	// When the status last changed.
 	ChangeTime    *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=change_time,json=changeTime,proto3" json:"change_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -218,9 +226,12 @@ func (x *Condition) GetChangeTime() *timestamppb.Timestamp {
 type Cluster struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// clusters/NAME
-	Name   string            `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Region string            `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
-	Center string            `protobuf:"bytes,3,opt,name=center,proto3" json:"center,omitempty"`
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The cluster's region.
+	Region string `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
+	// The cluster's data center.
+	Center string `protobuf:"bytes,3,opt,name=center,proto3" json:"center,omitempty"`
+	// The labels of the Kubernetes object.
 	Labels map[string]string `protobuf:"bytes,4,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// True if the cluster's API server and nodes work.
 	Ready bool `protobuf:"varint,5,opt,name=ready,proto3" json:"ready,omitempty"`
@@ -229,9 +240,11 @@ type Cluster struct {
 	// True if an operator has set a hold, which prevents the cluster from taking over primaries.
 	Held bool `protobuf:"varint,7,opt,name=held,proto3" json:"held,omitempty"`
 	// The hub members that receive heartbeats from the cluster.
-	HeardBy    []string         `protobuf:"bytes,8,rep,name=heard_by,json=heardBy,proto3" json:"heard_by,omitempty"`
-	Conditions []*Condition     `protobuf:"bytes,9,rep,name=conditions,proto3" json:"conditions,omitempty"`
-	Object     *structpb.Struct `protobuf:"bytes,10,opt,name=object,proto3" json:"object,omitempty"`
+	HeardBy []string `protobuf:"bytes,8,rep,name=heard_by,json=heardBy,proto3" json:"heard_by,omitempty"`
+	// The conditions in the object's status.
+	Conditions []*Condition `protobuf:"bytes,9,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// The complete Kubernetes object. It is set only with the view FULL.
+	Object *structpb.Struct `protobuf:"bytes,10,opt,name=object,proto3" json:"object,omitempty"`
 	// The cluster is under planned maintenance.
 	Maintenance   bool `protobuf:"varint,11,opt,name=maintenance,proto3" json:"maintenance,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -348,12 +361,16 @@ func (x *Cluster) GetMaintenance() bool {
 type ListClustersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The default is 100 and the maximum is 1000. A page may have fewer items.
-	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The next_page_token of the previous response. Leave it empty for the first page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// A label selector, as in kubectl --selector.
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
-	View          View   `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
-	Region        string `protobuf:"bytes,5,opt,name=region,proto3" json:"region,omitempty"`
+	// Selects how much of each resource is returned. The default is BASIC.
+	View View `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
+	// Lists only the clusters in this region.
+	Region string `protobuf:"bytes,5,opt,name=region,proto3" json:"region,omitempty"`
+	// Lists only the clusters in this data center.
 	Center        string `protobuf:"bytes,6,opt,name=center,proto3" json:"center,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -432,8 +449,9 @@ func (x *ListClustersRequest) GetCenter() string {
 }
 
 type ListClustersResponse struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Clusters []*Cluster             `protobuf:"bytes,1,rep,name=clusters,proto3" json:"clusters,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The clusters on this page.
+	Clusters []*Cluster `protobuf:"bytes,1,rep,name=clusters,proto3" json:"clusters,omitempty"`
 	// Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -485,9 +503,11 @@ func (x *ListClustersResponse) GetNextPageToken() string {
 }
 
 type GetClusterRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	View          View                   `protobuf:"varint,2,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cluster, as clusters/NAME.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Selects how much of each resource is returned. The default is BASIC.
+	View          View `protobuf:"varint,2,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -537,9 +557,11 @@ func (x *GetClusterRequest) GetView() View {
 }
 
 type WatchClustersRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	LabelSelector string                 `protobuf:"bytes,1,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
-	View          View                   `protobuf:"varint,2,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A label selector, as in kubectl --selector.
+	LabelSelector string `protobuf:"bytes,1,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
+	// Selects how much of each resource is returned. The default is BASIC.
+	View          View `protobuf:"varint,2,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -589,9 +611,11 @@ func (x *WatchClustersRequest) GetView() View {
 }
 
 type WatchClustersResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Change        Change                 `protobuf:"varint,1,opt,name=change,proto3,enum=tripod.hub.v1.Change" json:"change,omitempty"`
-	Cluster       *Cluster               `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The type of the event.
+	Change Change `protobuf:"varint,1,opt,name=change,proto3,enum=tripod.hub.v1.Change" json:"change,omitempty"`
+	// The cluster that changed. It is absent for RESET and SYNCED.
+	Cluster       *Cluster `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -644,13 +668,18 @@ func (x *WatchClustersResponse) GetCluster() *Cluster {
 type ObjectQuery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The kind or resource, such as Pod, pods or deployments.apps. Required.
-	Kind          string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Namespace     string `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Selects only objects in this namespace.
+	Namespace string `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// A label selector, as in kubectl --selector.
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
+	// A field selector, as in kubectl --field-selector.
 	FieldSelector string `protobuf:"bytes,4,opt,name=field_selector,json=fieldSelector,proto3" json:"field_selector,omitempty"`
-	// Selecting by region or center requires the permission to list clusters.
-	Region        string `protobuf:"bytes,5,opt,name=region,proto3" json:"region,omitempty"`
-	Center        string `protobuf:"bytes,6,opt,name=center,proto3" json:"center,omitempty"`
+	// Selects only objects in this region. It requires the permission to list clusters.
+	Region string `protobuf:"bytes,5,opt,name=region,proto3" json:"region,omitempty"`
+	// Selects only objects in this data center. It requires the permission to list clusters.
+	Center string `protobuf:"bytes,6,opt,name=center,proto3" json:"center,omitempty"`
+	// Selects only objects in this cluster.
 	Cluster       string `protobuf:"bytes,7,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -736,11 +765,15 @@ func (x *ObjectQuery) GetCluster() string {
 }
 
 type FleetObject struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Cluster       string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Namespace     string                 `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Object        *structpb.Struct       `protobuf:"bytes,4,opt,name=object,proto3" json:"object,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cluster that contains the object.
+	Cluster string `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// The object's namespace. It is empty for a cluster-scoped object.
+	Namespace string `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// The object's name.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// The Kubernetes object as the hub's fleet view stores it.
+	Object        *structpb.Struct `protobuf:"bytes,4,opt,name=object,proto3" json:"object,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -805,9 +838,11 @@ func (x *FleetObject) GetObject() *structpb.Struct {
 
 type ListObjectsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Query *ObjectQuery           `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
+	// Selects the objects.
+	Query *ObjectQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	// The default is 100 and the maximum is 1000. A page may have fewer items.
-	PageSize      int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The next_page_token of the previous response. Leave it empty for the first page.
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -865,8 +900,9 @@ func (x *ListObjectsRequest) GetPageToken() string {
 }
 
 type ListObjectsResponse struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Objects []*FleetObject         `protobuf:"bytes,1,rep,name=objects,proto3" json:"objects,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The objects on this page.
+	Objects []*FleetObject `protobuf:"bytes,1,rep,name=objects,proto3" json:"objects,omitempty"`
 	// Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// Says which clusters' objects are stale, missing or hidden from the caller.
@@ -927,8 +963,9 @@ func (x *ListObjectsResponse) GetWarnings() []string {
 }
 
 type WatchObjectsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Query         *ObjectQuery           `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Selects the objects.
+	Query         *ObjectQuery `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -971,9 +1008,11 @@ func (x *WatchObjectsRequest) GetQuery() *ObjectQuery {
 }
 
 type WatchObjectsResponse struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Change Change                 `protobuf:"varint,1,opt,name=change,proto3,enum=tripod.hub.v1.Change" json:"change,omitempty"`
-	Object *FleetObject           `protobuf:"bytes,2,opt,name=object,proto3" json:"object,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The type of the event.
+	Change Change `protobuf:"varint,1,opt,name=change,proto3,enum=tripod.hub.v1.Change" json:"change,omitempty"`
+	// The object that changed. It is absent for RESET and SYNCED.
+	Object *FleetObject `protobuf:"bytes,2,opt,name=object,proto3" json:"object,omitempty"`
 	// Set on SYNCED events, with the same meaning as in ListObjectsResponse.
 	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields

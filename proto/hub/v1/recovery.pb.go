@@ -27,11 +27,16 @@ const (
 type Run_Action int32
 
 const (
+	// No action is specified.
 	Run_ACTION_UNSPECIFIED Run_Action = 0
-	Run_SWITCHOVER         Run_Action = 1
-	Run_FAILOVER           Run_Action = 2
-	Run_FAILBACK           Run_Action = 3
-	Run_DRILL              Run_Action = 4
+	// A planned change of primary, which loses no data.
+	Run_SWITCHOVER Run_Action = 1
+	// An unplanned change of primary, which does not need the old primary's cooperation.
+	Run_FAILOVER Run_Action = 2
+	// A switchover to the home cluster, which is the first member of the Dataset.
+	Run_FAILBACK Run_Action = 3
+	// A rehearsal that promotes an isolated copy of a standby while production keeps running.
+	Run_DRILL Run_Action = 4
 	// A failover to a named backup, which is the run's source.
 	Run_RESTORE Run_Action = 5
 	// Drains a center or a cluster, and restores it after ApproveRun with the step "end".
@@ -90,8 +95,10 @@ func (Run_Action) EnumDescriptor() ([]byte, []int) {
 type Run_State int32
 
 const (
+	// The run has no state, because the request was only validated.
 	Run_STATE_UNSPECIFIED Run_State = 0
-	Run_RUNNING           Run_State = 1
+	// The run is in progress and needs no operator.
+	Run_RUNNING Run_State = 1
 	// The run is waiting for an approval or an operator's action. The field ways lists who can do what.
 	Run_WAITING_FOR_PERSON Run_State = 2
 	// The move or the drill succeeded.
@@ -148,23 +155,29 @@ func (Run_State) EnumDescriptor() ([]byte, []int) {
 type Application struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// namespaces/NAMESPACE/applications/NAME
-	Name           string            `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Labels         map[string]string `protobuf:"bytes,2,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	ActiveClusters []string          `protobuf:"bytes,3,rep,name=active_clusters,json=activeClusters,proto3" json:"active_clusters,omitempty"`
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The labels of the Kubernetes object.
+	Labels map[string]string `protobuf:"bytes,2,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The clusters that currently serve the application.
+	ActiveClusters []string `protobuf:"bytes,3,rep,name=active_clusters,json=activeClusters,proto3" json:"active_clusters,omitempty"`
 	// True if clients can use the application.
 	Available bool `protobuf:"varint,4,opt,name=available,proto3" json:"available,omitempty"`
 	// True if the replicas match the spec.
 	Protected bool `protobuf:"varint,5,opt,name=protected,proto3" json:"protected,omitempty"`
 	// True if the application would fail over automatically after the loss of its center.
 	Ready bool `protobuf:"varint,6,opt,name=ready,proto3" json:"ready,omitempty"`
-	// Automatic, Approval or Manual.
-	FailoverWithinRegion  string       `protobuf:"bytes,7,opt,name=failover_within_region,json=failoverWithinRegion,proto3" json:"failover_within_region,omitempty"`
-	FailoverAcrossRegions string       `protobuf:"bytes,8,opt,name=failover_across_regions,json=failoverAcrossRegions,proto3" json:"failover_across_regions,omitempty"`
-	Conditions            []*Condition `protobuf:"bytes,9,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// How a failover within the primary's region starts: Automatic, Approval or Manual.
+	FailoverWithinRegion string `protobuf:"bytes,7,opt,name=failover_within_region,json=failoverWithinRegion,proto3" json:"failover_within_region,omitempty"`
+	// How a failover to another region starts: Automatic, Approval or Manual.
+	FailoverAcrossRegions string `protobuf:"bytes,8,opt,name=failover_across_regions,json=failoverAcrossRegions,proto3" json:"failover_across_regions,omitempty"`
+	// The conditions in the object's status.
+	Conditions []*Condition `protobuf:"bytes,9,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// Only GetApplication returns the datasets.
-	Datasets      []*Dataset       `protobuf:"bytes,10,rep,name=datasets,proto3" json:"datasets,omitempty"`
-	Object        *structpb.Struct `protobuf:"bytes,11,opt,name=object,proto3" json:"object,omitempty"`
-	Health        *Health          `protobuf:"bytes,12,opt,name=health,proto3" json:"health,omitempty"`
+	Datasets []*Dataset `protobuf:"bytes,10,rep,name=datasets,proto3" json:"datasets,omitempty"`
+	// The complete Kubernetes object. It is set only with the view FULL.
+	Object *structpb.Struct `protobuf:"bytes,11,opt,name=object,proto3" json:"object,omitempty"`
+	// The application's health state and its problems.
+	Health        *Health `protobuf:"bytes,12,opt,name=health,proto3" json:"health,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -287,7 +300,8 @@ func (x *Application) GetHealth() *Health {
 type Health struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Healthy, Noncompliant, Progressing, Unknown, Degraded or Unavailable.
-	State      string                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	// When the state last changed.
 	ChangeTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=change_time,json=changeTime,proto3" json:"change_time,omitempty"`
 	// Automatic, Approval, Manual or Blocked.
 	Recovery string `protobuf:"bytes,3,opt,name=recovery,proto3" json:"recovery,omitempty"`
@@ -357,10 +371,12 @@ func (x *Health) GetProblems() []*Health_Problem {
 
 type Dataset struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The name of the Dataset.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The Dataset's spec.protection, such as ZeroLoss.
 	Protection string `protobuf:"bytes,2,opt,name=protection,proto3" json:"protection,omitempty"`
-	Primary    string `protobuf:"bytes,3,opt,name=primary,proto3" json:"primary,omitempty"`
+	// The cluster that has the primary role.
+	Primary string `protobuf:"bytes,3,opt,name=primary,proto3" json:"primary,omitempty"`
 	// The clusters that have a replica. The first is the home cluster.
 	Members []string `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
 	// The clusters whose replicas have every acknowledged write.
@@ -446,11 +462,13 @@ func (x *Dataset) GetQuorum() []string {
 type ListApplicationsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The default is 100 and the maximum is 1000. A page may have fewer items.
-	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The next_page_token of the previous response. Leave it empty for the first page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// A label selector, as in kubectl --selector.
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
-	View          View   `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
+	// Selects how much of each resource is returned. The default is BASIC.
+	View View `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	// namespaces/NAMESPACE. Use namespaces/- or leave it empty for all namespaces.
 	Parent        string `protobuf:"bytes,5,opt,name=parent,proto3" json:"parent,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -523,8 +541,9 @@ func (x *ListApplicationsRequest) GetParent() string {
 }
 
 type ListApplicationsResponse struct {
-	state        protoimpl.MessageState `protogen:"open.v1"`
-	Applications []*Application         `protobuf:"bytes,1,rep,name=applications,proto3" json:"applications,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The applications on this page.
+	Applications []*Application `protobuf:"bytes,1,rep,name=applications,proto3" json:"applications,omitempty"`
 	// Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -576,9 +595,11 @@ func (x *ListApplicationsResponse) GetNextPageToken() string {
 }
 
 type GetApplicationRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	View          View                   `protobuf:"varint,2,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The application, as namespaces/NAMESPACE/applications/NAME.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Selects how much of each resource is returned. The default is BASIC.
+	View          View `protobuf:"varint,2,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -634,11 +655,15 @@ type Plan struct {
 	// Ordered (the plan runs only on request) or Automatic.
 	Use string `protobuf:"bytes,2,opt,name=use,proto3" json:"use,omitempty"`
 	// True if a run of the plan would succeed now.
-	Ready      bool             `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
-	Waves      []string         `protobuf:"bytes,4,rep,name=waves,proto3" json:"waves,omitempty"`
-	Hooks      []string         `protobuf:"bytes,5,rep,name=hooks,proto3" json:"hooks,omitempty"`
-	Conditions []*Condition     `protobuf:"bytes,6,rep,name=conditions,proto3" json:"conditions,omitempty"`
-	Object     *structpb.Struct `protobuf:"bytes,7,opt,name=object,proto3" json:"object,omitempty"`
+	Ready bool `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
+	// The names of the plan's waves. A wave is a group of applications that move together.
+	Waves []string `protobuf:"bytes,4,rep,name=waves,proto3" json:"waves,omitempty"`
+	// The names of the plan's hooks (custom steps).
+	Hooks []string `protobuf:"bytes,5,rep,name=hooks,proto3" json:"hooks,omitempty"`
+	// The conditions in the object's status.
+	Conditions []*Condition `protobuf:"bytes,6,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// The complete Kubernetes object. It is set only with the view FULL.
+	Object *structpb.Struct `protobuf:"bytes,7,opt,name=object,proto3" json:"object,omitempty"`
 	// True if every requested move of the plan's applications must use the plan.
 	Mandatory     bool `protobuf:"varint,8,opt,name=mandatory,proto3" json:"mandatory,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -734,11 +759,13 @@ func (x *Plan) GetMandatory() bool {
 type ListPlansRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The default is 100 and the maximum is 1000. A page may have fewer items.
-	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The next_page_token of the previous response. Leave it empty for the first page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// A label selector, as in kubectl --selector.
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
-	View          View   `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
+	// Selects how much of each resource is returned. The default is BASIC.
+	View          View `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -803,7 +830,8 @@ func (x *ListPlansRequest) GetView() View {
 
 type ListPlansResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Plans []*Plan                `protobuf:"bytes,1,rep,name=plans,proto3" json:"plans,omitempty"`
+	// The plans on this page.
+	Plans []*Plan `protobuf:"bytes,1,rep,name=plans,proto3" json:"plans,omitempty"`
 	// Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -855,9 +883,11 @@ func (x *ListPlansResponse) GetNextPageToken() string {
 }
 
 type GetPlanRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	View          View                   `protobuf:"varint,2,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The plan, as plans/NAME.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Selects how much of each resource is returned. The default is BASIC.
+	View          View `protobuf:"varint,2,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -956,8 +986,10 @@ type PreflightResponse struct {
 	// True if a requested run would succeed now.
 	Passed bool `protobuf:"varint,1,opt,name=passed,proto3" json:"passed,omitempty"`
 	// The Ready condition. It is absent until the hub has assessed the latest change.
-	Ready         *Condition                    `protobuf:"bytes,2,opt,name=ready,proto3" json:"ready,omitempty"`
-	Checks        []*PreflightResponse_Check    `protobuf:"bytes,3,rep,name=checks,proto3" json:"checks,omitempty"`
+	Ready *Condition `protobuf:"bytes,2,opt,name=ready,proto3" json:"ready,omitempty"`
+	// The result of each check.
+	Checks []*PreflightResponse_Check `protobuf:"bytes,3,rep,name=checks,proto3" json:"checks,omitempty"`
+	// The durations of a plan's parts in earlier runs. It is empty for an application.
 	Estimates     []*PreflightResponse_Estimate `protobuf:"bytes,4,rep,name=estimates,proto3" json:"estimates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1024,34 +1056,54 @@ func (x *PreflightResponse) GetEstimates() []*PreflightResponse_Estimate {
 type Run struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// runs/NAME
-	Name        string     `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Uid         string     `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
-	Action      Run_Action `protobuf:"varint,3,opt,name=action,proto3,enum=tripod.hub.v1.Run_Action" json:"action,omitempty"`
-	Application string     `protobuf:"bytes,4,opt,name=application,proto3" json:"application,omitempty"`
-	Plan        string     `protobuf:"bytes,5,opt,name=plan,proto3" json:"plan,omitempty"`
-	Source      string     `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`
-	Target      string     `protobuf:"bytes,7,opt,name=target,proto3" json:"target,omitempty"`
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The UID of the RecoveryRun, which distinguishes runs that have the same name.
+	Uid string `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	// The operation that the run performs.
+	Action Run_Action `protobuf:"varint,3,opt,name=action,proto3,enum=tripod.hub.v1.Run_Action" json:"action,omitempty"`
+	// The application, as namespaces/NAMESPACE/applications/NAME. It is empty if the run is not for a single
+	// application.
+	Application string `protobuf:"bytes,4,opt,name=application,proto3" json:"application,omitempty"`
+	// The recovery plan that the run uses, as plans/NAME.
+	Plan string `protobuf:"bytes,5,opt,name=plan,proto3" json:"plan,omitempty"`
+	// The cluster, data center or region that the run moves away from. For a RESTORE, it is the backup.
+	Source string `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`
+	// The cluster, data center or region that the run moves to.
+	Target string `protobuf:"bytes,7,opt,name=target,proto3" json:"target,omitempty"`
 	// The user who requested the run. It is empty if the hub started the run automatically.
-	Requester string          `protobuf:"bytes,8,opt,name=requester,proto3" json:"requester,omitempty"`
-	State     Run_State       `protobuf:"varint,9,opt,name=state,proto3,enum=tripod.hub.v1.Run_State" json:"state,omitempty"`
-	Phase     string          `protobuf:"bytes,10,opt,name=phase,proto3" json:"phase,omitempty"`
-	Reason    string          `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
-	Message   string          `protobuf:"bytes,12,opt,name=message,proto3" json:"message,omitempty"`
-	Steps     []*Run_Step     `protobuf:"bytes,13,rep,name=steps,proto3" json:"steps,omitempty"`
+	Requester string `protobuf:"bytes,8,opt,name=requester,proto3" json:"requester,omitempty"`
+	// Says whether the run is working, is waiting for an operator, or has ended.
+	State Run_State `protobuf:"varint,9,opt,name=state,proto3,enum=tripod.hub.v1.Run_State" json:"state,omitempty"`
+	// The RecoveryRun's status.phase, such as Fencing.
+	Phase string `protobuf:"bytes,10,opt,name=phase,proto3" json:"phase,omitempty"`
+	// A machine-readable cause of the current phase, such as FenceUnproven.
+	Reason string `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
+	// A human-readable description of the run's status.
+	Message string `protobuf:"bytes,12,opt,name=message,proto3" json:"message,omitempty"`
+	// The steps that the run has started, with their results.
+	Steps []*Run_Step `protobuf:"bytes,13,rep,name=steps,proto3" json:"steps,omitempty"`
+	// The approvals that the run is waiting for.
 	Questions []*Run_Question `protobuf:"bytes,14,rep,name=questions,proto3" json:"questions,omitempty"`
-	Ways      []*Run_Way      `protobuf:"bytes,15,rep,name=ways,proto3" json:"ways,omitempty"`
-	Parts     []*Run_Part     `protobuf:"bytes,16,rep,name=parts,proto3" json:"parts,omitempty"`
+	// The actions that users can take on the run now.
+	Ways []*Run_Way `protobuf:"bytes,15,rep,name=ways,proto3" json:"ways,omitempty"`
+	// The progress of each application in a plan's run.
+	Parts []*Run_Part `protobuf:"bytes,16,rep,name=parts,proto3" json:"parts,omitempty"`
 	// Up to ten child runs that are waiting for an operator.
-	WaitingRuns []string               `protobuf:"bytes,17,rep,name=waiting_runs,json=waitingRuns,proto3" json:"waiting_runs,omitempty"`
-	CreateTime  *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
-	EndTime     *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
-	Object      *structpb.Struct       `protobuf:"bytes,20,opt,name=object,proto3" json:"object,omitempty"`
+	WaitingRuns []string `protobuf:"bytes,17,rep,name=waiting_runs,json=waitingRuns,proto3" json:"waiting_runs,omitempty"`
+	// When the run was created.
+	CreateTime *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
+	// When the run ended. It is absent while the run is in progress.
+	EndTime *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	// The complete Kubernetes object. It is set only with the view FULL.
+	Object *structpb.Struct `protobuf:"bytes,20,opt,name=object,proto3" json:"object,omitempty"`
 	// Present in a MAINTENANCE that has begun.
 	Maintenance *Run_Maintenance `protobuf:"bytes,21,opt,name=maintenance,proto3" json:"maintenance,omitempty"`
-	// Why the run was requested, and under which ticket.
+	// The reason that the requester gave for the run.
 	RequestReason string `protobuf:"bytes,22,opt,name=request_reason,json=requestReason,proto3" json:"request_reason,omitempty"`
-	ChangeNumber  string `protobuf:"bytes,23,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
-	BreakGlass    bool   `protobuf:"varint,24,opt,name=break_glass,json=breakGlass,proto3" json:"break_glass,omitempty"`
+	// The change or incident ticket that the requester specified.
+	ChangeNumber string `protobuf:"bytes,23,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
+	// True if the requester bypassed a mandatory plan.
+	BreakGlass bool `protobuf:"varint,24,opt,name=break_glass,json=breakGlass,proto3" json:"break_glass,omitempty"`
 	// The duration of the write outage. It is absent until writes are possible again.
 	Rto *durationpb.Duration `protobuf:"bytes,25,opt,name=rto,proto3" json:"rto,omitempty"`
 	// The RTO that a completed DRILL predicts.
@@ -1283,8 +1335,9 @@ func (x *Run) GetConflictingRun() string {
 
 // Loss is a possible data loss, in seconds of acknowledged writes.
 type Loss struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Seconds int64                  `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The maximum number of seconds of acknowledged writes that may be lost.
+	Seconds int64 `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"`
 	// True if the loss has no known upper bound.
 	Unknown       bool `protobuf:"varint,2,opt,name=unknown,proto3" json:"unknown,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1341,13 +1394,16 @@ type StartRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An idempotency key of up to 128 bytes. While the run exists, repeating the request returns the same run.
 	// A different request with this key for the same application, plan or site is rejected.
-	RequestId string     `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	Action    Run_Action `protobuf:"varint,2,opt,name=action,proto3,enum=tripod.hub.v1.Run_Action" json:"action,omitempty"`
+	RequestId string `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// The operation to perform.
+	Action Run_Action `protobuf:"varint,2,opt,name=action,proto3,enum=tripod.hub.v1.Run_Action" json:"action,omitempty"`
 	// namespaces/NAMESPACE/applications/NAME
 	Application string `protobuf:"bytes,3,opt,name=application,proto3" json:"application,omitempty"`
 	// plans/NAME
-	Plan       string `protobuf:"bytes,4,opt,name=plan,proto3" json:"plan,omitempty"`
+	Plan string `protobuf:"bytes,4,opt,name=plan,proto3" json:"plan,omitempty"`
+	// The data center whose applications are moved or drilled, or that enters maintenance.
 	FromCenter string `protobuf:"bytes,5,opt,name=from_center,json=fromCenter,proto3" json:"from_center,omitempty"`
+	// The region whose applications are moved or drilled.
 	FromRegion string `protobuf:"bytes,6,opt,name=from_region,json=fromRegion,proto3" json:"from_region,omitempty"`
 	// The cluster that takes over or is drilled. For a move of several applications, it may also be a center or
 	// a region. If it is empty, the hub chooses.
@@ -1520,11 +1576,13 @@ func (x *StartRunRequest) GetBreakGlass() bool {
 type ListRunsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The default is 100 and the maximum is 1000. A page may have fewer items.
-	PageSize  int32  `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// The next_page_token of the previous response. Leave it empty for the first page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// A label selector, as in kubectl --selector.
 	LabelSelector string `protobuf:"bytes,3,opt,name=label_selector,json=labelSelector,proto3" json:"label_selector,omitempty"`
-	View          View   `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
+	// Selects how much of each resource is returned. The default is BASIC.
+	View View `protobuf:"varint,4,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	// Only the runs of this namespace's applications.
 	Namespace     string `protobuf:"bytes,5,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1598,7 +1656,8 @@ func (x *ListRunsRequest) GetNamespace() string {
 
 type ListRunsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Runs  []*Run                 `protobuf:"bytes,1,rep,name=runs,proto3" json:"runs,omitempty"`
+	// The runs on this page.
+	Runs []*Run `protobuf:"bytes,1,rep,name=runs,proto3" json:"runs,omitempty"`
 	// Empty on the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1650,9 +1709,11 @@ func (x *ListRunsResponse) GetNextPageToken() string {
 }
 
 type GetRunRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	View          View                   `protobuf:"varint,2,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The run, as runs/NAME.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Selects how much of each resource is returned. The default is BASIC.
+	View          View `protobuf:"varint,2,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1703,10 +1764,12 @@ func (x *GetRunRequest) GetView() View {
 
 type WatchRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The run, as runs/NAME.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// If it is set, the call returns NOT_FOUND for a later run of the same name.
-	Uid           string `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
-	View          View   `protobuf:"varint,3,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
+	Uid string `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
+	// Selects how much of each resource is returned. The default is BASIC.
+	View          View `protobuf:"varint,3,opt,name=view,proto3,enum=tripod.hub.v1.View" json:"view,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1764,7 +1827,8 @@ func (x *WatchRunRequest) GetView() View {
 
 type WatchRunResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Run   *Run                   `protobuf:"bytes,1,opt,name=run,proto3" json:"run,omitempty"`
+	// The current state of the run.
+	Run *Run `protobuf:"bytes,1,opt,name=run,proto3" json:"run,omitempty"`
 	// The steps that changed since the previous message of the stream.
 	ChangedSteps  []*Run_Step `protobuf:"bytes,2,rep,name=changed_steps,json=changedSteps,proto3" json:"changed_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1817,7 +1881,8 @@ func (x *WatchRunResponse) GetChangedSteps() []*Run_Step {
 
 type WaitRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The run, as runs/NAME.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The default and the maximum are 20 s.
 	Timeout       *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1870,7 +1935,8 @@ func (x *WaitRunRequest) GetTimeout() *durationpb.Duration {
 
 type AnswerRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The run, as runs/NAME.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// If it is set, the call returns NOT_FOUND for a later run of the same name.
 	Uid string `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
 	// An idempotency key. A repeated request counts once.
@@ -1878,8 +1944,9 @@ type AnswerRunRequest struct {
 	// A comment that is recorded in the run's evidence.
 	Comment string `protobuf:"bytes,4,opt,name=comment,proto3" json:"comment,omitempty"`
 	// The step of the question being answered. The default is approve.
-	Step       string `protobuf:"bytes,5,opt,name=step,proto3" json:"step,omitempty"`
-	AcceptLoss *Loss  `protobuf:"bytes,6,opt,name=accept_loss,json=acceptLoss,proto3" json:"accept_loss,omitempty"`
+	Step string `protobuf:"bytes,5,opt,name=step,proto3" json:"step,omitempty"`
+	// The data loss that the approver accepts. It must cover the loss that the question states.
+	AcceptLoss *Loss `protobuf:"bytes,6,opt,name=accept_loss,json=acceptLoss,proto3" json:"accept_loss,omitempty"`
 	// For the step attest-stopped, the cluster that the caller attests is powered off.
 	PoweredOff    string `protobuf:"bytes,7,opt,name=powered_off,json=poweredOff,proto3" json:"powered_off,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1967,7 +2034,8 @@ func (x *AnswerRunRequest) GetPoweredOff() string {
 
 type SteerRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The run, as runs/NAME.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// If it is set, the call returns NOT_FOUND for a later run of the same name.
 	Uid string `protobuf:"bytes,2,opt,name=uid,proto3" json:"uid,omitempty"`
 	// An idempotency key. A repeated request counts once.
@@ -2158,20 +2226,26 @@ func (x *GetReportRequest) GetPageToken() string {
 
 type Report struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Run   *Run                   `protobuf:"bytes,2,opt,name=run,proto3" json:"run,omitempty"`
-	// True if the hub has verified the hash chain and its signature. Otherwise, problem says why the
-	// verification failed.
-	Verified bool   `protobuf:"varint,3,opt,name=verified,proto3" json:"verified,omitempty"`
-	Problem  string `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`
-	// Computed from the records.
-	Rto       *durationpb.Duration `protobuf:"bytes,5,opt,name=rto,proto3" json:"rto,omitempty"`
-	Rpo       string               `protobuf:"bytes,6,opt,name=rpo,proto3" json:"rpo,omitempty"`
-	Head      string               `protobuf:"bytes,7,opt,name=head,proto3" json:"head,omitempty"`
-	Signature string               `protobuf:"bytes,8,opt,name=signature,proto3" json:"signature,omitempty"`
+	// The report, as runs/NAME/report.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The run that the report describes.
+	Run *Run `protobuf:"bytes,2,opt,name=run,proto3" json:"run,omitempty"`
+	// True if the hub has verified the hash chain and its signature.
+	Verified bool `protobuf:"varint,3,opt,name=verified,proto3" json:"verified,omitempty"`
+	// Says why the verification failed. It is empty if verified is true.
+	Problem string `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`
+	// The write outage, computed from the records.
+	Rto *durationpb.Duration `protobuf:"bytes,5,opt,name=rto,proto3" json:"rto,omitempty"`
+	// A human-readable description of the data loss, computed from the records.
+	Rpo string `protobuf:"bytes,6,opt,name=rpo,proto3" json:"rpo,omitempty"`
+	// The hash of the last record in the chain.
+	Head string `protobuf:"bytes,7,opt,name=head,proto3" json:"head,omitempty"`
+	// The hub's signature for the head of the chain.
+	Signature string `protobuf:"bytes,8,opt,name=signature,proto3" json:"signature,omitempty"`
 	// The hash chain. Each record is the JSON text exactly as it was hashed.
-	Records       []string `protobuf:"bytes,9,rep,name=records,proto3" json:"records,omitempty"`
-	NextPageToken string   `protobuf:"bytes,10,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	Records []string `protobuf:"bytes,9,rep,name=records,proto3" json:"records,omitempty"`
+	// The token that fetches the next page. It is empty on the last page.
+	NextPageToken string `protobuf:"bytes,10,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// The rpo as a duration. It is absent if the loss has no known upper bound.
 	RpoBound      *durationpb.Duration `protobuf:"bytes,11,opt,name=rpo_bound,json=rpoBound,proto3" json:"rpo_bound,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2286,12 +2360,16 @@ func (x *Report) GetRpoBound() *durationpb.Duration {
 }
 
 type Health_Problem struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	State  string                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	Reason string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The kind and the name of the object that has the problem.
-	Kind          string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
-	Name          string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The health state that this problem causes.
+	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	// A machine-readable cause, such as NoReadyPod.
+	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The kind of the object that has the problem.
+	Kind string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the object that has the problem.
+	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	// A human-readable description of the problem.
 	Message       string `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2363,11 +2441,14 @@ func (x *Health_Problem) GetMessage() string {
 }
 
 type PreflightResponse_Check struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Check  string                 `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`
-	Target string                 `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the check, such as ReplicationLag.
+	Check string `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`
+	// The cluster or other object that was checked.
+	Target string `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
 	// Passed, Warning or Failed.
-	Result        string `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
+	Result string `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
+	// A human-readable explanation of the result.
 	Message       string `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2435,11 +2516,14 @@ func (x *PreflightResponse_Check) GetMessage() string {
 type PreflightResponse_Estimate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// "plan", "wave NAME", "application NAMESPACE/NAME" or "hook NAME".
-	Part   string     `protobuf:"bytes,1,opt,name=part,proto3" json:"part,omitempty"`
+	Part string `protobuf:"bytes,1,opt,name=part,proto3" json:"part,omitempty"`
+	// The action of the measured runs.
 	Action Run_Action `protobuf:"varint,2,opt,name=action,proto3,enum=tripod.hub.v1.Run_Action" json:"action,omitempty"`
 	// 0 for a part that has never run.
-	RunCount      int32                `protobuf:"varint,3,opt,name=run_count,json=runCount,proto3" json:"run_count,omitempty"`
-	Median        *durationpb.Duration `protobuf:"bytes,4,opt,name=median,proto3" json:"median,omitempty"`
+	RunCount int32 `protobuf:"varint,3,opt,name=run_count,json=runCount,proto3" json:"run_count,omitempty"`
+	// The median duration.
+	Median *durationpb.Duration `protobuf:"bytes,4,opt,name=median,proto3" json:"median,omitempty"`
+	// The longest duration.
 	Longest       *durationpb.Duration `protobuf:"bytes,5,opt,name=longest,proto3" json:"longest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2511,18 +2595,25 @@ func (x *PreflightResponse_Estimate) GetLongest() *durationpb.Duration {
 }
 
 type Run_Step struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Cluster string                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Dataset string                 `protobuf:"bytes,3,opt,name=dataset,proto3" json:"dataset,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The step's name. A hook's step is named hook.NAME.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The cluster in which the step acts, if any.
+	Cluster string `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// The Dataset on which the step acts, if any.
+	Dataset string `protobuf:"bytes,3,opt,name=dataset,proto3" json:"dataset,omitempty"`
 	// Running, Succeeded, Failed, Skipped or Abandoned.
-	State          string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
-	Attempt        int32  `protobuf:"varint,5,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	State string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
+	// The number of the latest attempt.
+	Attempt int32 `protobuf:"varint,5,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// The key that lets the receiver recognize a repeated request for this step.
 	IdempotencyKey string `protobuf:"bytes,6,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The step's result. For a Job, it includes the end of the Job's log.
-	Message   string                 `protobuf:"bytes,7,opt,name=message,proto3" json:"message,omitempty"`
+	Message string `protobuf:"bytes,7,opt,name=message,proto3" json:"message,omitempty"`
+	// When the step started.
 	StartTime *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
-	EndTime   *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	// When the step ended. It is absent while the step is running.
+	EndTime *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	// The run of the plan that the step calls.
 	Run           string `protobuf:"bytes,10,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2632,10 +2723,13 @@ func (x *Run_Step) GetRun() string {
 type Run_Question struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The value to pass as step to ApproveRun or RejectRun.
-	Step          string   `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
-	Text          string   `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
-	RequiredCount int32    `protobuf:"varint,3,opt,name=required_count,json=requiredCount,proto3" json:"required_count,omitempty"`
-	Agreed        []string `protobuf:"bytes,4,rep,name=agreed,proto3" json:"agreed,omitempty"`
+	Step string `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	// Describes what the approvers must decide.
+	Text string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	// The number of different users who must approve.
+	RequiredCount int32 `protobuf:"varint,3,opt,name=required_count,json=requiredCount,proto3" json:"required_count,omitempty"`
+	// The users who have approved so far.
+	Agreed []string `protobuf:"bytes,4,rep,name=agreed,proto3" json:"agreed,omitempty"`
 	// An approver must be in one of these groups. If it is empty, every approver is allowed.
 	Groups []string `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
 	// The data loss that an approval must accept.
@@ -2720,8 +2814,10 @@ func (x *Run_Question) GetLoss() *Loss {
 type Run_Way struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A question's step, or pause, resume, retry or abort. It is empty for a command about another run.
-	Step          string `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
-	Who           string `protobuf:"bytes,2,opt,name=who,proto3" json:"who,omitempty"`
+	Step string `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	// Describes who may take the action.
+	Who string `protobuf:"bytes,2,opt,name=who,proto3" json:"who,omitempty"`
+	// The tripodctl command that takes the action.
 	Command       string `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2780,12 +2876,16 @@ func (x *Run_Way) GetCommand() string {
 
 // Part is one application of a plan's run.
 type Run_Part struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Application string                 `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
-	Wave        string                 `protobuf:"bytes,2,opt,name=wave,proto3" json:"wave,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The application, as namespaces/NAMESPACE/applications/NAME.
+	Application string `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
+	// The name of the wave in which the application moves.
+	Wave string `protobuf:"bytes,2,opt,name=wave,proto3" json:"wave,omitempty"`
 	// Waiting, Running, Stuck, Held, Completed or Failed.
-	State         string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
-	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
+	// The cause of the state.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The application's own run, as runs/NAME.
 	Run           string `protobuf:"bytes,5,opt,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2922,7 +3022,8 @@ func (x *Run_Maintenance) GetWarnings() []*Run_Maintenance_Finding {
 type Run_Maintenance_Finding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The kind and the name, such as "Dataset pay/ledger-db".
-	Object  string `protobuf:"bytes,1,opt,name=object,proto3" json:"object,omitempty"`
+	Object string `protobuf:"bytes,1,opt,name=object,proto3" json:"object,omitempty"`
+	// A human-readable description of the finding.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// Resolves the finding, or shows more about it.
 	Command       string `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
