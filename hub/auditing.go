@@ -39,7 +39,7 @@ type AuditConfig struct {
 
 func (c AuditConfig) validate() error {
 	if c.MaxSizeMB < 0 || c.MaxBackups < 0 || c.MaxAgeDays < 0 {
-		return errors.New("audit has a negative maxSizeMB, maxBackups or maxAgeDays: leave it out for the default")
+		return errors.New("audit.maxSizeMB, audit.maxBackups and audit.maxAgeDays must not be negative: omit a setting to use its default")
 	}
 	return nil
 }
@@ -99,12 +99,12 @@ func (m *Member) publishAudit(ctx context.Context) error {
 func publishHead(ctx context.Context, api corev1client.CoreV1Interface, head audittrail.Head) error {
 	text, err := json.Marshal(head)
 	if err != nil {
-		return fmt.Errorf("encode the head: %w", err)
+		return fmt.Errorf("encode the audit log's checkpoint: %w", err)
 	}
 	data := map[string]string{head.Key(): string(text)}
 	patch, err := json.Marshal(map[string]any{"data": data})
 	if err != nil {
-		return fmt.Errorf("encode the head: %w", err)
+		return fmt.Errorf("encode the audit log's checkpoint: %w", err)
 	}
 	maps := api.ConfigMaps(audittrail.Namespace)
 	_, err = maps.Patch(ctx, audittrail.ConfigMap, types.MergePatchType, patch, metav1.PatchOptions{})

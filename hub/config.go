@@ -130,10 +130,10 @@ func (m MemberConfig) validate() error {
 		wrong = append(wrong, fmt.Errorf("name is %q: use lower-case letters, digits and '-'", m.Name))
 	}
 	if m.Region == "" || m.Center == "" {
-		wrong = append(wrong, fmt.Errorf("%s needs a region and a center", m.Name))
+		wrong = append(wrong, fmt.Errorf("hub member %s needs a region and a center", m.Name))
 	}
 	if m.Address == "" {
-		wrong = append(wrong, fmt.Errorf("%s needs an address", m.Name))
+		wrong = append(wrong, fmt.Errorf("hub member %s needs an address", m.Name))
 	} else if _, err := netip.ParseAddr(m.Address); err != nil && !hostName.MatchString(m.Address) {
 		wrong = append(wrong, fmt.Errorf("address is %q: write a host name or an IP address alone, such as 192.0.2.1, without port, scheme or brackets", m.Address))
 	}
@@ -192,7 +192,7 @@ func (c Config) Validate() error {
 		add("dataDir is empty: specify a directory on a durable disk")
 	}
 	if c.HubTokenFile == "" {
-		add("hubTokenFile is empty: name a file with the secret all members share, for instance made by `openssl rand -hex 32`")
+		add("hubTokenFile is empty: specify a file with the secret that all hub members share; generate one with `openssl rand -hex 32`")
 	}
 	if c.Profile != "LAN" && c.Profile != "WAN" && c.Profile != "FAST" {
 		add("profile is %q: use LAN, WAN or Fast", c.Profile)
@@ -204,7 +204,7 @@ func (c Config) Validate() error {
 	case len(c.Members) == 0:
 		add("members is empty: list every member of the hub with name, region, center and address")
 	case c.Bootstrap && len(c.Members)%2 == 0:
-		add("members has %d entries: an even number of members tolerates no more failures than the odd number below it", len(c.Members))
+		add("members has %d entries: an even number of members tolerates no more failures than the odd number below it, so list an odd number", len(c.Members))
 	}
 	names, addresses := map[string]bool{}, map[string]bool{}
 	for i, m := range c.Members {
@@ -217,16 +217,16 @@ func (c Config) Validate() error {
 		names[m.Name], addresses[m.Address] = true, true
 	}
 	if after := c.RemoveDeadMembersAfter.Duration; after != 0 && after < time.Hour {
-		add("removeDeadMembersAfter is %v: a member that restarts or is serviced is not dead; use an hour at least, or leave it out", after)
+		add("removeDeadMembersAfter is %v, which could remove a hub member during a restart or maintenance: use at least 1h, or omit the setting", after)
 	}
 	if limit := c.DrillTimeout.Duration; limit != 0 && limit < failover.DefaultDrill {
-		add("drillTimeout is %v: use 15m at least, or leave it out for 15m", limit)
+		add("drillTimeout is %v, which is too short: use at least 15m, or omit it for the default of 15m", limit)
 	}
 	if history := c.StoreHistory.Duration; history != 0 && history < shortestHistory {
-		add("storeHistory is %v: clients that watch must be able to catch up; use 10m at least, or leave it out for 1h", history)
+		add("storeHistory is %v, which is too short for watch clients to catch up: use at least 10m, or omit it for the default of 1h", history)
 	}
 	if c.StoreHistoryRevisions != 0 && c.StoreHistoryRevisions < fewestRevisions {
-		add("storeHistoryRevisions is %d: clients that watch must be able to catch up; use 1000 at least, or leave it out", c.StoreHistoryRevisions)
+		add("storeHistoryRevisions is %d, which is too few for watch clients to catch up: use at least 1000, or omit the setting", c.StoreHistoryRevisions)
 	}
 	if quota := c.StoreQuota; quota != nil && quota.Value() < smallestQuota {
 		add("storeQuota is %v: the quota cannot be disabled and must be at least 64Mi; omit it for the default of 8Gi", quota)

@@ -58,26 +58,26 @@ func TestLoadConfig(t *testing.T) {
 		},
 		"a member is not dead within minutes": {
 			change: func(s string) string { return s + "removeDeadMembersAfter: 10m\n" },
-			want:   "use an hour at least",
+			want:   "use at least 1h",
 		},
 		"a drill has a quarter of an hour at least": {
 			change: func(s string) string { return s + "drillTimeout: 3m\n" },
-			want:   "use 15m at least",
+			want:   "use at least 15m",
 		},
 		"a history of seconds is refused": {
 			change: func(s string) string { return s + "storeHistory: 30s\n" },
-			want:   "use 10m at least",
+			want:   "use at least 10m",
 		},
 		"an audit log of negative size is refused": {
 			change: func(s string) string { return s + "audit: {maxSizeMB: -1}\n" },
-			want:   "negative maxSizeMB",
+			want:   "audit.maxAgeDays must not be negative",
 		},
 		"a network for direct access may be named": {
 			change: func(s string) string { return s + "directAccess: {allow: [10.20.0.0/16]}\n" },
 		},
 		"an address for direct access that is no network is refused": {
 			change: func(s string) string { return s + "directAccess: {allow: [north-1.example.test]}\n" },
-			want:   "use networks",
+			want:   "not a network in CIDR notation",
 		},
 		"a quota may have a unit": {change: func(s string) string { return s + "storeQuota: 16Gi\n" }},
 		"a store without a quota is refused": {
@@ -113,12 +113,12 @@ func TestLoadConfig(t *testing.T) {
 		"a tab before a list item":         {replacing("- {name: hub-b", "\t- {name: hub-b"), "line 7 is indented with a tab"},
 		"a relative data folder":           {replacing("/var/lib/tripod", "data"), "write an absolute path"},
 		"a size as people say it":          {adding("storeQuota: 8 GB"), "line 9: storeQuota must be a size without a space or a B, such as 8Gi"},
-		"a time in days":                   {adding("removeDeadMembersAfter: 3d"), "line 9: removeDeadMembersAfter must be a time in h, m or s"},
+		"a time in days":                   {adding("removeDeadMembersAfter: 3d"), "line 9: removeDeadMembersAfter must be a duration in h, m or s"},
 		"a number with a unit":             {adding("audit: {maxSizeMB: 100MB}"), "audit.maxSizeMB must be a whole number"},
 		"one word for a list":              {adding("drivers: shelf"), "drivers must be a list"},
 		"a comment in Latin-1":             {adding("# Z\xfcrich"), "line 9 is not UTF-8"},
-		"a Markdown fence":                 {adding("```"), "line 9 is a Markdown fence"},
-		"a second document":                {adding("---\nprofile: WAN"), "line 9 begins a second document"},
+		"a Markdown fence":                 {adding("```"), "line 9 is a Markdown code fence"},
+		"a second document":                {adding("---\nprofile: WAN"), "line 9 begins a second YAML document"},
 		"a last separator is taken":        {adding("---\n"), ""},
 		"a profile in lower case is taken": {adding("profile: wan"), ""},
 		"an unknown profile is refused": {

@@ -29,7 +29,7 @@ func lockDataDirectory(path string) (*os.File, error) {
 	}
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		_ = lock.Close() // nothing was written
-		return nil, fmt.Errorf("%s is in use by another process: stop that tripod-hub, or choose another dataDir", path)
+		return nil, fmt.Errorf("data directory %s is in use by another process: stop that tripod-hub, or choose another dataDir", path)
 	}
 	return lock, nil
 }
@@ -38,9 +38,10 @@ func lockDataDirectory(path string) (*os.File, error) {
 func remedy(err error, self MemberConfig) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%w: another process has this port; is a tripod-hub running already? `ss -tulpn` tells", err)
+		return fmt.Errorf("%w: another process is using this port; run `ss -tulpn` to see whether tripod-hub is running already", err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("%w: the address of %s in members (%s) must be one of this machine, or else listen must be; `ip address` lists them",
+		return fmt.Errorf(
+			"%w: the address of hub member %s (%s) must belong to this machine: correct it under members, or set listen to a local address; `ip address` lists them",
 			err, self.Name, self.Address)
 	case errors.Is(err, syscall.EACCES):
 		return fmt.Errorf("%w: ports below 1024 need root or CAP_NET_BIND_SERVICE, and files must be accessible to this user", err)

@@ -47,7 +47,7 @@ func (c Config) validateDrivers() error {
 	for i, name := range c.Drivers {
 		switch {
 		case name == releasedDriver:
-			return fmt.Errorf("drivers[%d] is %q, which is built in: name only those that run beside the agents", i, name)
+			return fmt.Errorf("drivers[%d] is %q, which is built in: list only external drivers", i, name)
 		case !memberName.MatchString(name):
 			return fmt.Errorf("drivers[%d] is %q: use lower-case letters, digits and '-', as in the agents' --drivers", i, name)
 		case slices.Contains(c.Drivers[:i], name):

@@ -31,7 +31,8 @@ func Erase(_ context.Context, config Config, confirmed bool, out io.Writer) erro
 		}
 		if len(names) > 0 {
 			return fmt.Errorf(
-				"the hub still has %d %s (%s): start its members, and run `tripodctl remove hub` first. If the hub goes on without this member, empty %s by hand",
+				"the hub still has %d %s (%s): start its members, and run `tripodctl remove hub` first. To erase only this member while the hub keeps running, "+
+					"empty directory %s manually",
 				len(names), resource, strings.Join(names[:min(5, len(names))], ", "), config.DataDir)
 		}
 	}
@@ -50,7 +51,8 @@ func Erase(_ context.Context, config Config, confirmed bool, out io.Writer) erro
 	}
 	fmt.Fprintf(out, "Not erased (keep or delete them yourself): the audit log, backups, the configuration file and %s.\n", config.HubTokenFile)
 	if !confirmed {
-		fmt.Fprintln(out, "Nothing was changed: add --yes. No backup can be read without a copy of the pki directory.")
+		fmt.Fprintln(out,
+			"Nothing was changed: add --yes to erase this hub member's data. Keep a copy of the pki directory, because backups cannot be read without it.")
 		return nil
 	}
 	return os.Remove(lock.Name())

@@ -43,7 +43,7 @@ func networks(field string, texts []string) ([]netip.Prefix, error) {
 	for _, text := range texts {
 		prefix, err := netip.ParsePrefix(text)
 		if err != nil {
-			return nil, fmt.Errorf("%s has %q: use networks, for instance 10.20.0.0/16", field, text)
+			return nil, fmt.Errorf("%s has %q, which is not a network in CIDR notation: use a value such as 10.20.0.0/16", field, text)
 		}
 		all = append(all, prefix.Masked())
 	}

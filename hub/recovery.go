@@ -67,7 +67,7 @@ func (f Founding) alone(do func(hubstore.Founding) error) error {
 	}
 	ca := filepath.Join(f.Config.DataDir, "pki", "ca.key")
 	if _, err := os.Stat(ca); errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("%s is missing: first copy the pki directory of any member, saved with the backups, into %s; "+
+		return fmt.Errorf("the CA file %s is missing: first copy the pki directory that you saved with the backups into %s; "+
 			"without the hub's CA no agent trusts the new hub", ca, f.Config.DataDir)
 	}
 	if err := f.checkKeys(); err != nil {
@@ -113,8 +113,8 @@ func (f Founding) checkKeys() error {
 	}
 	for _, name := range facts.Keys {
 		if !slices.Contains(ring.Names(), name) {
-			return fmt.Errorf("backup %s is encrypted with key %s, which %s does not have: "+
-				"put the pki directory that was kept with this backup into %s; without that key nothing in the backup can be read", f.Backup, name, path, f.Config.DataDir)
+			return fmt.Errorf("backup %s is encrypted with key %s, which file %s does not have: put the pki directory that was kept with this backup into %s; "+
+				"without that key nothing in the backup can be read", f.Backup, name, path, f.Config.DataDir)
 		}
 	}
 	return nil

@@ -184,7 +184,7 @@ func identify(certificate *x509.Certificate) (session.Identity, error) {
 func (m *Member) newAdmin() (*rpc.Admin, error) {
 	reviews, err := authorizationclient.NewForConfig(m.apiserver.Loopback())
 	if err != nil {
-		return nil, fmt.Errorf("make the reviewer of access: %w", err)
+		return nil, fmt.Errorf("create the access reviewer: %w", err)
 	}
 	standing := m.standing()
 	return rpc.NewAdmin(rpc.Config{

@@ -30,7 +30,7 @@ func understood() (uint32, error) {
 	}
 	level, err := strconv.ParseUint(understands, 10, 32)
 	if err != nil {
-		return 0, fmt.Errorf("this binary was built to understand level %q of the command set: build it with a number", understands)
+		return 0, fmt.Errorf("internal error: this binary was built with the Raft command set level %q, which is not a number", understands)
 	}
 	return uint32(level), nil
 }
@@ -125,7 +125,8 @@ func openIdentity(ctx context.Context, c Config, logger *slog.Logger) (*identity
 func AllowFounding(ctx context.Context, config Config) error {
 	m := &Member{config: config.withDefaults()}
 	if !config.Bootstrap {
-		return fmt.Errorf("member %s does not form the hub: the one with `bootstrap: true` in its file does", config.Name)
+		return fmt.Errorf("member %s is not the bootstrap member: run this command on the hub member that has `bootstrap: true` in its configuration file",
+			config.Name)
 	}
 	if err := m.openDataFolder(ctx); err != nil {
 		return err

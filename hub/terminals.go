@@ -42,7 +42,7 @@ type TerminalConfig struct {
 
 func (c TerminalConfig) validate() error {
 	if c.MaxSizeMB < 0 || c.MaxAgeDays < 0 || c.MaxAgeDays > 36500 {
-		return errors.New("terminal has a negative maxSizeMB, or a maxAgeDays outside 1 to 36500: leave it out for the default")
+		return errors.New("terminal.maxSizeMB must not be negative, and terminal.maxAgeDays must be between 1 and 36500: omit a setting to use its default")
 	}
 	return nil
 }
@@ -101,5 +101,5 @@ func (m *Member) askPeer(member string, r *http.Request) (*http.Response, error)
 		transport.TLSClientConfig.NextProtos = nil
 		return transport.RoundTrip(r)
 	}
-	return nil, errors.New("it is no longer a member of the hub")
+	return nil, errors.New("that server is no longer a member of the hub")
 }

@@ -58,7 +58,7 @@ func (c Config) trafficSettings() (map[string]json.RawMessage, error) {
 		return c.Traffic, nil
 	}
 	if _, twice := c.Traffic[dns.Name]; twice {
-		return nil, errors.New("traffic driver DNS has its settings twice: keep one of them")
+		return nil, errors.New("the traffic driver DNS is configured twice in the hub's configuration: keep only one set of settings")
 	}
 	released, err := json.Marshal(c.DNS)
 	all := map[string]json.RawMessage{dns.Name: released}

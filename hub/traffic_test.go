@@ -15,11 +15,11 @@ import (
 
 func TestProbesInTheConfiguration(t *testing.T) {
 	for want, probe := range map[string]ProbeConfig{
-		"<nil>":                      {"north-1", []string{"192.0.2.0/24"}, "30000-32767"},
-		"use networks":               {"north-1", []string{"192.0.2.1"}, "443"},
-		"the name of a cluster":      {"", []string{"192.0.2.0/24"}, "443"},
-		`probes[0].ports is ""`:      {"north-1", []string{"192.0.2.0/24"}, ""},
-		`probes[0].ports is "70000"`: {"north-1", []string{"192.0.2.0/24"}, "70000"},
+		"<nil>":                          {"north-1", []string{"192.0.2.0/24"}, "30000-32767"},
+		"not a network in CIDR notation": {"north-1", []string{"192.0.2.1"}, "443"},
+		"the name of a cluster":          {"", []string{"192.0.2.0/24"}, "443"},
+		`probes[0].ports is ""`:          {"north-1", []string{"192.0.2.0/24"}, ""},
+		`probes[0].ports is "70000"`:     {"north-1", []string{"192.0.2.0/24"}, "70000"},
 	} {
 		if _, err := (Config{Probes: []ProbeConfig{probe}}).probeable(); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%+v: got %v, want %s", probe, err, want)

@@ -80,7 +80,7 @@ func (r *Rules) Validate(ctx context.Context, a admission.Attributes, o admissio
 	if enforced {
 		return admission.NewForbidden(a, errors.New(verdict))
 	}
-	warning.AddWarning(ctx, "", "this will be refused after `tripodctl access enforce`: "+verdict)
+	warning.AddWarning(ctx, "", "this request will be refused after `tripodctl access enforce`: "+verdict)
 	audit.AddAuditAnnotation(ctx, annotationRefused, verdict)
 	return nil
 }

@@ -16,16 +16,17 @@ func checkBackupPolicy(ctx context.Context, c *check, _, after *v1alpha1.BackupP
 	}
 	c.strict = true
 	if v1alpha1.ReservedNamespace(after.Namespace) {
-		c.refuse(fmt.Sprintf("namespace %s belongs to Kubernetes or to Tripod in every cluster, and no policy backs it up", after.Namespace))
+		c.refuse(fmt.Sprintf("namespace %s belongs to Kubernetes or to Tripod in every cluster, so a BackupPolicy cannot back it up: "+
+			"choose an application's namespace", after.Namespace))
 	}
 	if err := backup.Validate(&after.Spec); err != nil {
 		c.refuse(err.Error())
 	}
 	c.requireClusters(ctx, after.Namespace, after.Spec.Check.Clusters)
-	c.require(ctx, permission{Verb: "get", Resource: "secrets", Namespace: after.Namespace}, "giving a check the namespace's Secrets")
-	c.require(ctx, permission{Verb: "create", Group: "batch", Resource: "jobs", Namespace: after.Namespace}, "running a check on the namespace's volumes")
+	c.require(ctx, permission{Verb: "get", Resource: "secrets", Namespace: after.Namespace}, "giving a backup check access to the namespace's Secrets")
+	c.require(ctx, permission{Verb: "create", Group: "batch", Resource: "jobs", Namespace: after.Namespace}, "running a backup check on the namespace's volumes")
 	if len(after.Spec.Hooks) > 0 {
-		c.require(ctx, permission{Verb: "create", Resource: "pods/exec", Namespace: after.Namespace}, "running a hook's commands")
+		c.require(ctx, permission{Verb: "create", Resource: "pods/exec", Namespace: after.Namespace}, "running the commands of a backup hook")
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (c *check) require(ctx context.Context, r permission, purpose string) {
 // requireClusters rejects the write unless the user may use each cluster for a namespace.
 func (c *check) requireClusters(ctx context.Context, namespace string, clusters []string) {
 	for _, cluster := range clusters {
-		c.require(ctx, toUse(cluster, namespace), "reaching cluster "+cluster)
+		c.require(ctx, toUse(cluster, namespace), "using cluster "+cluster)
 	}
 }
 

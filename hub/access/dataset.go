@@ -19,8 +19,8 @@ func checkDataset(ctx context.Context, c *check, before, after *v1alpha1.Dataset
 	if after.MovesByRestore() {
 		checkRestored(ctx, c, after)
 	}
-	c.require(ctx, permission{Verb: "get", Resource: "secrets", Namespace: after.Namespace}, "having agents use a database's passwords")
-	c.require(ctx, permission{Verb: "update", Group: "apps", Resource: "statefulsets", Namespace: after.Namespace}, "having agents restart a database's pod")
+	c.require(ctx, permission{Verb: "get", Resource: "secrets", Namespace: after.Namespace}, "letting agents use a database's passwords")
+	c.require(ctx, permission{Verb: "update", Group: "apps", Resource: "statefulsets", Namespace: after.Namespace}, "letting agents restart a database's pod")
 	namespace, err := c.rules.namespace(ctx, after.Namespace)
 	for _, cluster := range membersOf(after) {
 		c.refuse(c.rules.notLent(cluster, namespace))

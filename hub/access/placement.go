@@ -39,7 +39,7 @@ func checkPlacement(ctx context.Context, c *check, before, after *v1alpha1.Place
 	next := after.DeepCopy() // as it will be once the rules are enforced
 	metav1.SetMetaDataAnnotation(&next.ObjectMeta, v1alpha1.AnnotationClusters, usableClusters(ctx, c, before, after))
 	if next.Annotations[v1alpha1.AnnotationClusters] == "" && len(after.Spec.Clusters.Names)+len(holders(after)) == 0 {
-		c.require(ctx, toUse("", after.Namespace), "placing, in all clusters or in some by name,")
+		c.require(ctx, toUse("", after.Namespace), "placing objects in clusters (a permission for individual clusters is also sufficient),")
 	}
 	warnAboutSecrets(c, after)
 	return checkSelection(ctx, c, next)
@@ -172,6 +172,6 @@ func selects(p *v1alpha1.Placement, template *unstructured.Unstructured) bool {
 
 func warnAboutSecrets(c *check, p *v1alpha1.Placement) {
 	if p.Overrides("Secret") {
-		c.warn("viewers and operators read placements, with their overrides of Secrets: keep secret values in a Secret for each cluster")
+		c.warn("this placement overrides a Secret, and viewers and operators can read placements: keep secret values in a separate Secret for each cluster")
 	}
 }

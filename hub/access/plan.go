@@ -35,7 +35,7 @@ func checkPlan(ctx context.Context, c *check, before, after *v1alpha1.RecoveryPl
 		}
 		if h.Wait != nil {
 			for _, resource := range []string{"clusters", "applications", "datasets", "globalservices"} {
-				c.require(ctx, onTripod("list", resource, "", ""), "the condition of step "+h.Name)
+				c.require(ctx, onTripod("list", resource, "", ""), "evaluating the condition of step "+h.Name)
 			}
 		}
 		if h.Plan != nil {

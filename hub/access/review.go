@@ -161,7 +161,7 @@ func (v *review) lostPermissions(ctx context.Context, namespace string, b boundS
 		}
 		for _, had := range permissions {
 			if r.Group == v1alpha1.GroupVersion.Group && v.today(b).may(ctx, had) {
-				c.require(ctx, had, "role "+b.role+" ceases to give it")
+				c.require(ctx, had, "role "+b.role+" no longer grants this permission once the access rules are enforced")
 			}
 		}
 	}
@@ -182,7 +182,8 @@ func (v *review) serviceAccount(ctx context.Context, namespace string, b boundSu
 		routes = append(routes, onTripod("get", "clusters/proxy", "", cluster.Name))
 	}
 	if slices.ContainsFunc(routes, func(route permission) bool { return v.today(b).may(ctx, route) }) {
-		note(fmt.Sprintf("it will arrive in clusters as %s: bind that name there, if it passes the gateway", v1alpha1.InClusters(name)))
+		note(fmt.Sprintf("once the access rules are enforced, this subject will arrive in clusters as %s: if it uses the gateway, bind that name in the clusters",
+			v1alpha1.InClusters(name)))
 	}
 	if namespace == "" && v.today(b).may(ctx, onTripod("approve", "recoveryruns", "", "")) {
 		note(serviceAccountRefusal("it"))

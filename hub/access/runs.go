@@ -25,7 +25,7 @@ func checkRun(ctx context.Context, c *check, before, run *v1alpha1.RecoveryRun) 
 		return nil
 	}
 	if byTeam {
-		c.require(ctx, onTripod(v1alpha1.VerbMove, "applications", ref.Namespace, ref.Name), "ordering a run")
+		c.require(ctx, onTripod(v1alpha1.VerbMove, "applications", ref.Namespace, ref.Name), "requesting a recovery run")
 	}
 	if len(c.refusals) > 0 || !byTeam && run.Spec.Plan == "" {
 		return nil
@@ -39,7 +39,7 @@ func checkRun(ctx context.Context, c *check, before, run *v1alpha1.RecoveryRun) 
 	case app == nil:
 		c.refuse(fmt.Sprintf("there is no application %s/%s: `tripodctl apps` lists them", ref.Namespace, ref.Name))
 	case plan != nil && !plan.Spec.Applications.Selects(app):
-		c.refuse(fmt.Sprintf("plan %s does not select application %s/%s: name a plan that does, or none", plan.Name, ref.Namespace, ref.Name))
+		c.refuse(fmt.Sprintf("plan %s does not select application %s/%s: specify a plan that selects it, or omit the plan", plan.Name, ref.Namespace, ref.Name))
 	case byTeam:
 		return checkTeamRun(ctx, c, run, app)
 	}
@@ -49,7 +49,8 @@ func checkRun(ctx context.Context, c *check, before, run *v1alpha1.RecoveryRun) 
 // checkTeamRun limits a team to its clusters, and to run names that no other team can use.
 func checkTeamRun(ctx context.Context, c *check, run *v1alpha1.RecoveryRun, app *v1alpha1.Application) error {
 	if !strings.HasPrefix(run.Name, app.Namespace+".") {
-		c.refuse(fmt.Sprintf("the name of a team's run begins with its namespace: call it %s.%s", app.Namespace, run.Name))
+		c.refuse(fmt.Sprintf("you may only request runs for your own namespace, so the run's name must begin with that namespace: call it %s.%s",
+			app.Namespace, run.Name))
 	}
 	for _, name := range app.DatasetNames() {
 		dataset, err := get[v1alpha1.Dataset](ctx, c.rules, tripod("datasets"), app.Namespace, name)
@@ -100,5 +101,6 @@ func accountOf(u user.Info) (string, bool) {
 
 func serviceAccountRefusal(account string) string {
 	return fmt.Sprintf(
-		"a service account approves only runs whose plan names it in spec.approvals.serviceAccounts: have a user approve, or add %s there for later runs", account)
+		"a service account can approve a run only if the run's plan lists it in spec.approvals.serviceAccounts: have a user approve, or add %s there for later runs",
+		account)
 }

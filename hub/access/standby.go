@@ -37,7 +37,8 @@ func checkApplication(ctx context.Context, c *check, before, after *v1alpha1.App
 		c.refuse("spec.standby.selector cannot be read: " + err.Error())
 	}
 	if v1alpha1.ReservedNamespace(after.Namespace) {
-		c.refuse(fmt.Sprintf("objects in namespace %s have cluster-wide permissions and are never copied", after.Namespace))
+		c.refuse(fmt.Sprintf("objects in namespace %s have cluster-wide permissions and are never copied to standby clusters: use another namespace, "+
+			"or remove spec.standby", after.Namespace))
 	}
 	namespace, err := c.rules.namespace(ctx, after.Namespace)
 	for _, cluster := range after.Spec.Standby.ClusterNames() {
@@ -60,7 +61,7 @@ func verbsToCopy(resource schema.GroupResource) []string {
 func validateDrillSchedule(ctx context.Context, c *check, app *v1alpha1.Application) {
 	c.strict = true
 	if _, err := crontab.ParseHourly(app.Spec.Drills.Schedule); err != nil {
-		c.refuse(fmt.Sprintf(`spec.drills.schedule %q: %v: write the five fields of a crontab line, such as "0 3 1 * *", or @daily, @weekly or @monthly`,
+		c.refuse(fmt.Sprintf(`spec.drills.schedule %q is invalid: %v: write the five fields of a crontab line, such as "0 3 1 * *", or @daily, @weekly or @monthly`,
 			app.Spec.Drills.Schedule, err))
 	}
 	if !c.may(ctx, onTripod("create", "recoveryruns", "", "")) {

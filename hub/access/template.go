@@ -58,7 +58,7 @@ func checkChange(ctx context.Context, c *check, p *v1alpha1.Placement, resource 
 	requireDestinations(ctx, c, p)
 	if was != is { // a label alone creates or deletes the object in the clusters
 		object.Verb = map[bool]string{true: "create", false: "delete"}[is]
-		c.require(ctx, object, "changing whether placement "+p.Name+" selects it")
+		c.require(ctx, object, "changing whether placement "+p.Name+" selects this object")
 	}
 	if !is || after.GetDeletionTimestamp() != nil {
 		return nil
@@ -87,7 +87,7 @@ func requireDestinations(ctx context.Context, c *check, p *v1alpha1.Placement) {
 		return
 	}
 	for _, cluster := range destinations(c, p) {
-		c.require(ctx, toUse(cluster.Name, p.Namespace), fmt.Sprintf("writing a template that placement %s brings to cluster %s", p.Name, cluster.Name))
+		c.require(ctx, toUse(cluster.Name, p.Namespace), fmt.Sprintf("writing an object that placement %s distributes to cluster %s", p.Name, cluster.Name))
 	}
 }
 
@@ -114,7 +114,7 @@ func checkManifests(ctx context.Context, c *check, p *v1alpha1.Placement, templa
 		}
 		seen = append(seen, manifest)
 		if err := cmp.Or(podsecurity.CheckPlaced(p, namespace.Labels, manifest), validateByPolicies(ctx, c, p, manifest)); err != nil {
-			c.refuse(fmt.Sprintf("as placement %s brings it to cluster %s: %v", p.Name, cluster.Name, err))
+			c.refuse(fmt.Sprintf("the object is not allowed in the form that placement %s would apply to cluster %s: %v", p.Name, cluster.Name, err))
 		}
 	}
 	return checkRoleIsUnambiguous(ctx, c, template)

@@ -21,7 +21,7 @@ func testWhatADatabaseNeeds(t *testing.T, h *hub) {
 		{"apiVersion: v1, kind: Namespace, metadata: {name: kept}", "annotate dset db"},
 		{"apiVersion: v1, kind: Secret, metadata: {namespace: kept, name: db-credentials}", "annotate dset db"},
 		{ours + "Cluster, metadata: {name: kept-1}, spec: {region: r, center: c}", "1. tripodctl switchover"},
-		{ours + "Cluster, metadata: {name: kept-2}, spec: {region: r, center: c}", "out of spec.members"},
+		{ours + "Cluster, metadata: {name: kept-2}, spec: {region: r, center: c}", "from spec.members"},
 		{ours + "Placement, metadata: {namespace: kept, name: db}, " + places, "KeepAll"},
 		{ours + "Dataset, metadata: {namespace: kept, name: db}, spec: {driver: postgresql, members: [{cluster: kept-1, " +
 			"parameters: {statefulSet: pg}}, {cluster: kept-2}]}", "annotate dset db"},

@@ -138,11 +138,11 @@ func (c Config) Validate() error {
 		{c.Identity.ServiceAccountKey, "service account key file"},
 	} {
 		if required.value == "" {
-			errs = append(errs, fmt.Errorf("apiserver: no %s: set one", required.what))
+			errs = append(errs, fmt.Errorf("apiserver: the configuration has no %s, which is required", required.what))
 		}
 	}
 	if len(c.Store.Endpoints) == 0 {
-		errs = append(errs, errors.New("apiserver: no store endpoint: set the address of the member's own store"))
+		errs = append(errs, errors.New("apiserver: the configuration has no store endpoint: set the address of the member's own store"))
 	}
 	return errors.Join(errs...)
 }

@@ -51,7 +51,7 @@ func testJoin(t *testing.T, h *hub) {
 		{"a cluster that the hub does not know", "tripodctl join-token", h.bearer(h.joinToken(t, "join-9", false)),
 			identity.SignerAgent, agentSubject("join-9"), nil},
 		{"an agent that wants to be another", "only that agent may", agent, identity.SignerAgent, agentSubject("join-2"), nil},
-		{"an agent that wants a member's name", "signs agents only", agent, identity.SignerAgent,
+		{"an agent that wants a member's name", "issues certificates to agents only", agent, identity.SignerAgent,
 			pkix.Name{CommonName: "tripod:member:a", Organization: []string{"tripod:agents"}}, nil},
 		{"a guard of a dataset that is elsewhere", "has no dataset", agent, identity.SignerGuard,
 			pkix.Name{CommonName: "tripod:guard:join-1:ledger:other", Organization: []string{"tripod:guards"}}, nil},

@@ -30,7 +30,7 @@ func testPlans(t *testing.T, h *hub) {
 		"use: Always": "supported values",
 		"safety: {maxLostFraction: 0.5, minActiveCenters: 1}":                  "",
 		"approvals: {required: 2, groups: [a, b]}":                             "",
-		"hooks: [{name: a, at: BeforeRun, plan: {name: b}}]":                   "a plan can only be called at BeforePlan",
+		"hooks: [{name: a, at: BeforeRun, plan: {name: b}}]":                   "a hook can call another plan only at BeforePlan",
 		"hooks: [{name: a, at: BeforeRun, weights: {service: b}}]":             "set a weight",
 		"hooks: [{name: a, at: BeforeRun, weights: {service: b, target: -1}}]": "greater than or equal to 0",
 		"hooks: [{name: a, at: BeforeRun, scale: {in: Named, name: b}}]":       "cluster is required for in: Named",

@@ -59,7 +59,7 @@ func rewriteKind(ctx context.Context, kind dynamic.NamespaceableResourceInterfac
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("apiserver: list to write again: %w", err)
+			return fmt.Errorf("apiserver: list objects to re-encrypt: %w", err)
 		}
 		for i := range page.Items {
 			object := &page.Items[i]
@@ -69,7 +69,7 @@ func rewriteKind(ctx context.Context, kind dynamic.NamespaceableResourceInterfac
 			}
 			_, err := to.Update(ctx, object, metav1.UpdateOptions{})
 			if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
-				return fmt.Errorf("apiserver: write %s %s/%s again: %w", object.GetKind(), object.GetNamespace(), object.GetName(), err)
+				return fmt.Errorf("apiserver: re-encrypt %s %s/%s: %w", object.GetKind(), object.GetNamespace(), object.GetName(), err)
 			}
 		}
 		if options.Continue = page.GetContinue(); options.Continue == "" {

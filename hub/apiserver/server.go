@@ -43,7 +43,7 @@ func New(ctx context.Context, config Config) (*Server, error) {
 		return nil, err
 	}
 	if err := setProcessWide(); err != nil {
-		return nil, fmt.Errorf("apiserver: turn feature gates: %w", err)
+		return nil, fmt.Errorf("apiserver: set feature gates: %w", err)
 	}
 	routeUpstreamLogs(config.Logger)
 	listener, err := listen(ctx, config.Listen)
@@ -82,7 +82,7 @@ func listen(ctx context.Context, address string) (net.Listener, error) {
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("apiserver: %s is in use by another process: stop it (`ss -ltnp` shows it) or set another API address: %w", address, err)
+		return nil, fmt.Errorf("apiserver: address %s is in use by another process: stop it (`ss -ltnp` shows it) or set another API address: %w", address, err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return nil, fmt.Errorf("apiserver: %s is not an address of this machine: correct the API address: %w", address, err)
 	case err != nil:
@@ -120,7 +120,7 @@ func (s *Server) Ready() <-chan struct{} { return s.startup.served }
 // called once.
 func (s *Server) Run(ctx context.Context) error {
 	if !s.started.CompareAndSwap(false, true) {
-		return errors.New("apiserver: Run was called twice")
+		return errors.New("internal error: the API server's Run was called twice")
 	}
 	defer s.chain.statuses.Close()
 	defer s.chain.feeds.Close()

@@ -159,7 +159,7 @@ func (s *startup) checkCRDs(*http.Request) error {
 	select {
 	case <-s.served:
 	default:
-		return errors.New("Tripod's kinds are not served yet: the store may have no leader")
+		return errors.New("Tripod's kinds are not served yet: the hub may have no leader; check `tripodctl hub status`")
 	}
 	for _, crd := range s.wanted {
 		got, err := s.crds.Get(crd.Name)

@@ -42,7 +42,7 @@ func (t *Tables) Print(_ context.Context, kind schema.GroupVersionKind, objects 
 			return nil, false, nil // kinds without a printer of their own are left to the caller
 		}
 		if len(printed.Rows) != 1 {
-			return nil, true, fmt.Errorf("print %s: %d rows for one object", kind.Kind, len(printed.Rows))
+			return nil, true, fmt.Errorf("internal error: printing one object of kind %s produced %d table rows", kind.Kind, len(printed.Rows))
 		}
 		printed.Rows[0].Object = runtime.RawExtension{}
 		table.ColumnDefinitions = printed.ColumnDefinitions

@@ -85,7 +85,7 @@ func (l *Log) positionOf(path string) (audittrail.Position, error) {
 	defer func() { _ = file.Close() }() // it was read only
 	position, err := audittrail.Resume(filepath.Base(path), file)
 	if err == nil && position.Member != l.config.Member {
-		return position, fmt.Errorf("%w: it is of member %q", audittrail.ErrNoTrail, position.Member)
+		return position, fmt.Errorf("%w: the file belongs to hub member %q", audittrail.ErrNoTrail, position.Member)
 	}
 	return position, err
 }

@@ -93,7 +93,7 @@ const openAgain = time.Second
 func Open(config Config) (*Log, error) {
 	config = config.withDefaults()
 	if config.Path == "" || config.Member == "" || len(config.Key) == 0 {
-		return nil, errors.New("audit: Path, Member and Key are needed")
+		return nil, errors.New("internal error: the audit log's configuration needs Path, Member and Key")
 	}
 	l := &Log{config: config, metrics: newMetrics(), buffers: sync.Pool{New: func() any { return new([]byte) }}}
 	l.mu.Lock()
@@ -161,12 +161,12 @@ func kept(buffer []byte) []byte {
 // this one would become too large.
 func (l *Log) readyLocked(more int64) error {
 	if l.closed {
-		return errors.New("the log is closed: the member stops")
+		return errors.New("the audit log is closed because this hub member is shutting down")
 	}
 	if l.file == nil {
 		now := l.config.Now()
 		if now.Before(l.again) {
-			return errors.New("the log cannot be written: the cause was logged before")
+			return errors.New("the audit log cannot be written: see the earlier error in this hub member's log")
 		}
 		l.again = now.Add(openAgain)
 		if err := l.openLocked(); err != nil {

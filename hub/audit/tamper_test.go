@@ -96,11 +96,12 @@ func TestTheProblemNamesTheRecord(t *testing.T) {
 		heads []audittrail.Head
 		want  string
 	}{
-		"edited":    {replace(2, "ann", "bob"), nil, "audit.log:3: record 3 does not have the hash that record 4 names: it was edited"},
-		"removed":   {without(lines, 2), nil, "audit.log:3: record 3 is missing before this one"},
-		"truncated": {lines[:5], []audittrail.Head{r.log.Head()}, "records 6 to 9 are missing after this one: the hub has published a head for them"},
+		"edited":  {replace(2, "ann", "bob"), nil, "audit.log:3: record 3 does not match the hash stored in record 4: it was edited"},
+		"removed": {without(lines, 2), nil, "audit.log:3: record 3 is missing before this one"},
+		"truncated": {lines[:5], []audittrail.Head{r.log.Head()},
+			"records 6 to 9 are missing after this one: the hub published a signed checkpoint that covers them"},
 		"forged mark": {replace(4, `trail.tripod.dev/mark":"sign`, `trail.tripod.dev/mark":"begin`), nil,
-			"audit.log:5: the line is no record: it is a mark, but not as the hub writes one"},
+			"audit.log:5: the line is not a valid audit record: the record is a signed checkpoint, but its format differs"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := complaints(verify(t, map[string]string{r.path: strings.Join(c.lines, "")}, c.heads...))
@@ -119,7 +120,7 @@ func TestAnotherHubsSignatureIsNone(t *testing.T) {
 	r.write(3)
 	r.log.Shutdown()
 	_, text := r.content()
-	if got := complaints(verify(t, text)); !strings.Contains(got, "its signature is not the hub's") {
+	if got := complaints(verify(t, text)); !strings.Contains(got, "the signature does not match the hub's public key") {
 		t.Errorf("got %q", got)
 	}
 	head := r.log.Head()
@@ -161,7 +162,7 @@ func TestALogWrittenAnewWithTheHubsKeyIsFound(t *testing.T) {
 	if result := verify(t, forged); !result.Good() {
 		t.Fatalf("the forgery does not fit itself: %s", complaints(result))
 	}
-	if got := complaints(verify(t, forged, head)); !strings.Contains(got, "is not the one whose head the hub has published") {
+	if got := complaints(verify(t, forged, head)); !strings.Contains(got, "does not match the checkpoint that the hub published") {
 		t.Errorf("got %q", got)
 	}
 }

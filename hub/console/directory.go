@@ -41,7 +41,7 @@ func readDirectories(path string, clients []Client) ([]directory, error) {
 		err = yaml.Unmarshal(text, &config)
 	}
 	if err != nil { // the cause may quote the file, and anybody may ask
-		return nil, errors.New("this member cannot read its authenticationConfigFile: see its log")
+		return nil, errors.New("this hub member cannot read its authenticationConfigFile: see its log")
 	}
 	var all []directory
 	for _, jwt := range config.JWT {
@@ -114,11 +114,12 @@ func (d directory) discover(ctx context.Context) (found discovery, err error) {
 	defer func() { _ = response.Body.Close() }() // it was read only
 	switch err := json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(&found); {
 	case response.StatusCode != http.StatusOK || err != nil:
-		return found, fmt.Errorf("%s answers %s without an OpenID configuration", address, response.Status)
+		return found, fmt.Errorf("the identity provider at %s returned %s instead of an OpenID configuration: check the issuer URL", address, response.Status)
 	case found.Issuer != d.issuer.URL:
-		return found, fmt.Errorf("%s names another issuer, %q", address, found.Issuer)
+		return found, fmt.Errorf("the OpenID configuration at %s names another issuer, %q: correct the issuer URL in the hub's AuthenticationConfiguration",
+			address, found.Issuer)
 	case !strings.HasPrefix(found.Authorize, "https://") || !strings.HasPrefix(found.Token, "https://"):
-		return found, errors.New("it has no authorization_endpoint and token_endpoint with https, so users cannot sign in with it")
+		return found, errors.New("the identity provider has no HTTPS authorization_endpoint and token_endpoint, so users cannot sign in with it")
 	}
 	return found, nil
 }

@@ -63,7 +63,7 @@ func readLevels(path string) (all levels, err error) {
 		return all, fmt.Errorf("read console.recoveryLevelsFile %s: %w", path, err)
 	}
 	if len(all.Standards) == 0 {
-		return all, fmt.Errorf("console.recoveryLevelsFile %s has no standards: write one, or leave the setting out", path)
+		return all, fmt.Errorf("console.recoveryLevelsFile %s has no standards: add an entry under standards, or omit the setting", path)
 	}
 	for _, s := range all.Standards {
 		if s.Name == "" || len(s.Levels) == 0 {

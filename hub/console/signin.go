@@ -111,7 +111,7 @@ func (s *signIn) serveToken(w http.ResponseWriter, r *http.Request) {
 		fail(w, fmt.Errorf("query the identity provider %s: %w", asked.Issuer, err))
 	case token.Extra("id_token") == nil:
 		fail(w, refusal{http.StatusForbidden,
-			fmt.Errorf("the identity provider %s returned no ID token: allow the client %s the scope openid", asked.Issuer, flow.ClientID)})
+			fmt.Errorf("the identity provider %s returned no ID token: allow client %s to request the scope openid", asked.Issuer, flow.ClientID)})
 	case asked.RefreshToken == "" && !asked.answeredBy(fmt.Sprint(token.Extra("id_token"))):
 		fail(w, refusal{http.StatusForbidden, errors.New("the identity provider's authorization code belongs to another sign-in: sign in again")})
 	default:
@@ -122,12 +122,13 @@ func (s *signIn) serveToken(w http.ResponseWriter, r *http.Request) {
 func (s *signIn) begin(w http.ResponseWriter, r *http.Request) (asked step, _ *flow, err error) {
 	// A browser sends this type to another origin only after a preflight, which only members' pages pass.
 	if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != "application/json" {
-		return asked, nil, refusal{http.StatusUnsupportedMediaType, errors.New("send Content-Type: application/json")}
+		return asked, nil, refusal{http.StatusUnsupportedMediaType, errors.New("the request must have Content-Type: application/json")}
 	}
 	connection := http.NewResponseController(w)
 	_ = connection.SetReadDeadline(time.Now().Add(signInWithin)) // every connection of the API server can
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, signInBytes)).Decode(&asked); err != nil {
-		return asked, nil, refusal{http.StatusBadRequest, fmt.Errorf("send JSON of at most %d bytes, within %v: %w", signInBytes, signInWithin, err)}
+		return asked, nil, refusal{http.StatusBadRequest, fmt.Errorf("the request body must be JSON of at most %d bytes and arrive within %v: %w",
+			signInBytes, signInWithin, err)}
 	}
 	_ = connection.SetReadDeadline(time.Time{})
 	if !s.limit.Allow() {

@@ -14,7 +14,7 @@ import (
 func (s *signIn) serveRevoke(w http.ResponseWriter, r *http.Request) {
 	asked, flow, err := s.begin(w, r)
 	if err == nil && asked.RefreshToken == "" {
-		err = refusal{http.StatusBadRequest, errors.New("send the refreshToken to revoke")}
+		err = refusal{http.StatusBadRequest, errors.New("the sign-out request must include the refreshToken to revoke")}
 	}
 	if err != nil {
 		fail(w, err)

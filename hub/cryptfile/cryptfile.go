@@ -99,7 +99,7 @@ func NewWriter(to io.Writer, key Key) *Writer { return &Writer{to: to, key: key}
 func (w *Writer) Append(plain []byte) (int, error) {
 	size := len(plain) + w.key.aead.Overhead()
 	if size > MostBytes {
-		return 0, fmt.Errorf("a frame has %d bytes, and may have %d", size, MostBytes)
+		return 0, fmt.Errorf("internal error: a frame of the encrypted file has %d bytes, but the limit is %d", size, MostBytes)
 	}
 	frame := w.key.aead.Seal(binary.BigEndian.AppendUint32(w.buffer[:0], uint32(size)), nonce(w.frames), plain, nil)
 	w.frames++

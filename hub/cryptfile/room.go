@@ -16,7 +16,8 @@ func Room(folder string, bytes int64) error {
 		return fmt.Errorf("measure the disk of %s: %w", folder, err)
 	}
 	if free := disk.Bavail * uint64(disk.Bsize); free < uint64(Reserve+bytes) {
-		return fmt.Errorf("the disk of %s has %d MiB free, and %d MiB are reserved for the store", folder, free>>20, Reserve>>20)
+		return fmt.Errorf("the disk of directory %s has only %d MiB free, and %d MiB are reserved for the hub's database: free some space",
+			folder, free>>20, Reserve>>20)
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func Open(ctx context.Context, path, id string) (*Box, error) {
 func checkBelowAPI(path string) error {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return fmt.Errorf("read the encryption configuration: %w: it is the same on every member", err)
+		return fmt.Errorf("read the encryption configuration: %w: the same file must be present on every hub member", err)
 	}
 	var c apiserverv1.EncryptionConfiguration
 	if err := yaml.Unmarshal(text, &c); err != nil {
@@ -61,8 +61,9 @@ func checkBelowAPI(path string) error {
 				continue
 			}
 			if slices.ContainsFunc(entry.Providers, func(p apiserverv1.ProviderConfiguration) bool { return p.KMS != nil }) {
-				return fmt.Errorf("the encryption configuration %s gives %s to a KMS: members read it to fence primaries, "+
-					"also when the KMS does not answer; list it first with a local key or identity", path, resource)
+				return fmt.Errorf("the encryption configuration %s encrypts resource %s with a KMS, "+
+					"but the hub must read that resource to fence primaries even when the KMS is down: list it first with a local key or the identity provider",
+					path, resource)
 			}
 			break // the first entry that matches counts
 		}
@@ -78,7 +79,7 @@ func (b *Box) Reload() error {
 	ctx, stop := context.WithCancel(b.lifetime)
 	loaded, err := encryptionconfig.LoadEncryptionConfig(ctx, b.path, true, b.id)
 	if err == nil && len(loaded.HealthChecks) != 1 {
-		err = errors.New("it has no health check")
+		err = errors.New("the KMS provider has no health check")
 	}
 	if err != nil {
 		stop()
@@ -104,8 +105,8 @@ func (b *Box) Healthy(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("the KMS %s does not answer as it should: see that the plugin runs on this machine; "+
-		"objects that were not read since this member started cannot be read, and after three minutes nothing can be written: %w",
+	return fmt.Errorf("the KMS %s is unhealthy: check that its plugin is running on this machine; until then, "+
+		"objects not read since this hub member started are unreadable, and writes fail after three minutes: %w",
 		strings.Join(b.plugins(), ", "), err)
 }
 

@@ -78,7 +78,7 @@ func (g *Routes) serveApplication(w http.ResponseWriter, r *http.Request, readin
 		refuse(w, moving(v, v.at.unsettled))
 		return
 	case v.writes && v.at.unwritable != "":
-		refuse(w, v.status(http.StatusConflict, metav1.StatusReasonConflict, "no write: "+v.at.unwritable))
+		refuse(w, v.status(http.StatusConflict, metav1.StatusReasonConflict, "the write was refused: "+v.at.unwritable))
 		return
 	}
 	r, status := v.unstamp(r, route.inner)
@@ -100,7 +100,7 @@ func (g *Routes) serveApplication(w http.ResponseWriter, r *http.Request, readin
 
 func (g *Routes) locate(ctx context.Context, namespace, name string, strict bool) (location, error) {
 	if g.config.Applications == nil {
-		return location{}, errors.New("this hub member does not know of applications")
+		return location{}, errors.New("this hub member is not configured to route requests to applications: use a cluster's context instead")
 	}
 	state, err := g.config.Applications.ApplicationState(ctx, namespace, name, strict)
 	if err != nil {
@@ -162,7 +162,7 @@ func (v *voyage) explain(w http.ResponseWriter, r *http.Request, err error) (ans
 	var unreached *dialError
 	var cut *cutError
 	arrived := !errors.As(err, &unreached)
-	why := fmt.Sprintf("it left cluster %s while the request was under way", v.at.cluster)
+	why := fmt.Sprintf("the application left cluster %s while the request was in progress", v.at.cluster)
 	switch {
 	case v.moved():
 	case !arrived:
@@ -191,7 +191,7 @@ func (v *voyage) explain(w http.ResponseWriter, r *http.Request, err error) (ans
 // expired is what makes clients list anew.
 func (v *voyage) expired() metav1.Status {
 	status := v.status(http.StatusGone, metav1.StatusReasonExpired,
-		fmt.Sprintf("the resourceVersion or continue token %s: list again without it", errForeign))
+		fmt.Sprintf("the resourceVersion or continue token is no longer valid, because %s: list again without it", errForeign))
 	status.TypeMeta, status.Status = metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}, metav1.StatusFailure
 	return status
 }

@@ -55,10 +55,10 @@ func (s *shares) take(who passenger) (why string, ok bool) {
 	switch {
 	case s.byCluster[who.cluster] >= max(left, ownOfCluster):
 		s.metrics.refused.WithLabelValues(who.cluster, "cluster").Inc()
-		return fmt.Sprintf("%d requests to it are still in flight", s.byCluster[who.cluster]), false
+		return fmt.Sprintf("%d requests to the cluster are still in flight", s.byCluster[who.cluster]), false
 	case 2*s.byPassenger[who] >= max(left, 2*ownOfPerson):
 		s.metrics.refused.WithLabelValues(who.cluster, "person").Inc()
-		return fmt.Sprintf("%d of your requests to it are still in flight", s.byPassenger[who]), false
+		return fmt.Sprintf("%d of your requests to the cluster are still in flight", s.byPassenger[who]), false
 	}
 	s.all++
 	s.byCluster[who.cluster]++

@@ -43,11 +43,12 @@ const (
 )
 
 var (
-	errAbsolute      = errors.New("the request names a scheme or host in its URL: send the path only")
-	errEncoded       = errors.New("the path holds an encoded slash, backslash, control character or part of a route: send the path without it")
-	errDots          = errors.New("the path holds an empty, '.' or '..' segment: remove that segment")
-	errNoApplication = errors.New("the path names no application: /applications/NAMESPACE/NAME/…; see `tripodctl apps`")
-	errNoName        = errors.New("the path names no cluster: /clusters/NAME/…; see `tripodctl clusters`")
+	errAbsolute = errors.New("the request names a scheme or host in its URL: send the path only")
+	errEncoded  = errors.New(
+		"the request path contains a percent-encoded slash, backslash, control character or route prefix, which the gateway does not accept")
+	errDots          = errors.New("the request path contains an empty, '.' or '..' segment: remove that segment")
+	errNoApplication = errors.New("the path names no application: use /applications/NAMESPACE/NAME/…; see `tripodctl apps`")
+	errNoName        = errors.New("the path names no cluster: use /clusters/NAME/…; see `tripodctl clusters`")
 )
 
 // parse takes a URL apart. It is the only place where paths are read: a path

@@ -44,7 +44,7 @@ func (g *Routes) serveCluster(w http.ResponseWriter, r *http.Request, reading *r
 	if !ok || person.GetName() == "" {
 		// Without a name, the agent's own identity would be what acts.
 		g.config.Logger.Error("request without an identity reached the gateway", "cluster", route.cluster)
-		deny(r.Context(), w, route.cluster, badGateway(route.cluster, "the hub did not pass on the caller's identity"))
+		deny(r.Context(), w, route.cluster, badGateway(route.cluster, "internal error: the hub did not pass on the caller's identity"))
 		return
 	}
 	if !expressible(person) {
@@ -61,7 +61,7 @@ func (g *Routes) serveCluster(w http.ResponseWriter, r *http.Request, reading *r
 		return
 	}
 	if cluster.Spec.Admission != v1alpha1.AdmissionAccepted {
-		deny(r.Context(), w, route.cluster, away(route.cluster, "it is not accepted yet: accept it with spec.admission: Accepted"))
+		deny(r.Context(), w, route.cluster, away(route.cluster, "the cluster is not accepted yet: set spec.admission: Accepted on its Cluster object"))
 		return
 	}
 	if who := (passenger{route.cluster, person.GetName()}); !g.lasts(r, reading) {
@@ -134,8 +134,8 @@ func rewrite(pr *httputil.ProxyRequest) {
 }
 
 var (
-	errRedirected  = errors.New("it answered with a redirect, which is not passed on")
-	errUnauthentic = errors.New("it refused the credentials of its own agent, or of this hub: see the agent's log")
+	errRedirected  = errors.New("the cluster's API server returned a redirect, which the gateway does not forward")
+	errUnauthentic = errors.New("the cluster's API server refused the credentials of its own agent, or of this hub: see the agent's log")
 )
 
 // setHere are headers that are the hub's to set, in their canonical form.

@@ -284,8 +284,8 @@ func TestRefusals(t *testing.T) {
 	}{
 		"a cluster that is not in the fleet": {path: "/clusters/west-9/api", code: 404, message: "tripodctl clusters"},
 		"no cluster":                         {path: "/clusters/", code: 404, message: "names no cluster"},
-		"a path that can be read twice":      {path: "/clusters/north-1/..%2fx", code: 400, message: "send the path without it"},
-		"a cluster that is not accepted":     {path: "/clusters/pending-1/api", code: 503, message: "accept it"},
+		"a path that can be read twice":      {path: "/clusters/north-1/..%2fx", code: 400, message: "contains a percent-encoded slash"},
+		"a cluster that is not accepted":     {path: "/clusters/pending-1/api", code: 503, message: "set spec.admission: Accepted"},
 		"a method that no API server knows":  {method: "PURGE", path: "/clusters/north-1/api", code: 405, message: "PURGE"},
 		"a cluster that is not connected": {path: "/clusters/north-1/api", code: 503, message: "no agent is connected",
 			arrange: func(m *member) { m.dialErr = errors.New("no agent is connected") }},
@@ -299,7 +299,7 @@ func TestRefusals(t *testing.T) {
 			}},
 		"an agent whose credentials are refused": {path: "/clusters/north-1/api", code: 502, message: "credentials",
 			answer: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }},
-		"a cluster that hangs up": {path: "/clusters/north-1/api", code: 502, message: "no usable answer",
+		"a cluster that hangs up": {path: "/clusters/north-1/api", code: 502, message: "an unusable response",
 			answer: func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }},
 	}
 	for name, test := range tests {

@@ -36,7 +36,7 @@ func revoked() metav1.Status {
 
 func badMethod(method string) metav1.Status {
 	return metav1.Status{Code: http.StatusMethodNotAllowed, Reason: metav1.StatusReasonMethodNotAllowed,
-		Message: fmt.Sprintf("the gateway does not pass %s on to clusters", method)}
+		Message: fmt.Sprintf("the gateway does not forward %s requests to clusters", method)}
 }
 
 func unknownCluster(name string) metav1.Status {
@@ -59,7 +59,7 @@ func away(name, why string) metav1.Status {
 func badGateway(name, why string) metav1.Status {
 	return metav1.Status{
 		Code: http.StatusBadGateway, Reason: metav1.StatusReasonInternalError,
-		Message: fmt.Sprintf("cluster %q gave no usable answer: %s", name, why),
+		Message: fmt.Sprintf("cluster %q returned an unusable response: %s", name, why),
 		Details: &metav1.StatusDetails{Name: name, Group: "tripod.dev", Kind: "clusters"},
 	}
 }

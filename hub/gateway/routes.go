@@ -61,7 +61,7 @@ type Config struct {
 // Validate reports what is missing.
 func (c Config) Validate() error {
 	if c.Dialer == nil || c.Clusters == nil || c.Fleet == nil {
-		return errors.New("gateway: Dialer, Clusters and Fleet are needed")
+		return errors.New("internal error: the gateway's configuration needs Dialer, Clusters and Fleet")
 	}
 	return nil
 }

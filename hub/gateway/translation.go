@@ -63,7 +63,7 @@ func (v *voyage) unstamp(r *http.Request, inner *url.URL) (*http.Request, *metav
 	switch {
 	case errors.Is(err, errForeign):
 		status := v.status(http.StatusConflict, metav1.StatusReasonConflict,
-			fmt.Sprintf("the object's resourceVersion %s: read it again and repeat the change", errForeign))
+			fmt.Sprintf("the object's resourceVersion is no longer valid, because %s: read the object again and repeat the change", errForeign))
 		return r, &status
 	case errors.Is(err, errEncoding):
 		status := v.status(http.StatusUnsupportedMediaType, metav1.StatusReasonUnsupportedMediaType, err.Error())
@@ -95,7 +95,7 @@ func unstampQuery(query url.Values, stamp string) (url.Values, error) {
 	return query, nil
 }
 
-var errEncoding = errors.New("send JSON, YAML or protobuf")
+var errEncoding = errors.New("the request body must be JSON, YAML or protobuf")
 
 func unstampBody(contentType string, body []byte, m mapping) ([]byte, error) {
 	if bytes.HasPrefix(body, protobufMagic) {
@@ -144,7 +144,7 @@ func unstampJSONPatch(body []byte, m mapping) ([]byte, error) {
 	return json.Marshal(operations)
 }
 
-var errTooLarge = fmt.Errorf("the answer has more than %d MiB: ask for less at a time, with limit= (kubectl --chunk-size)", maxAnswer>>20)
+var errTooLarge = fmt.Errorf("the response is larger than %d MiB: request smaller pages with limit= (kubectl --chunk-size)", maxAnswer>>20)
 
 // answer marks the versions in what the cluster says.
 func (v *voyage) answer(response *http.Response) error {
@@ -160,7 +160,7 @@ func (v *voyage) answer(response *http.Response) error {
 		if response.StatusCode >= http.StatusBadRequest {
 			return nil // a text
 		}
-		return fmt.Errorf("its answer is %q, in which no resourceVersion can be marked", response.Header.Get("Content-Type"))
+		return fmt.Errorf("the cluster's response has content type %q, in which the gateway cannot translate resourceVersions", response.Header.Get("Content-Type"))
 	}
 	if v.info.Verb == "watch" && response.StatusCode == http.StatusOK {
 		response.Body = v.watchBody(response.Body, protobuf, parameters)
@@ -169,7 +169,7 @@ func (v *voyage) answer(response *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
 	_ = response.Body.Close() // read to its end, or given up
 	if err != nil {
-		return &cutError{fmt.Errorf("read its answer: %w", err)}
+		return &cutError{fmt.Errorf("read the cluster's response: %w", err)}
 	}
 	if len(body) > maxAnswer {
 		return errTooLarge
@@ -182,7 +182,7 @@ func (v *voyage) answer(response *http.Response) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("mark the resourceVersions of its answer: %w", err)
+		return fmt.Errorf("translate the resourceVersions in the cluster's response: %w", err)
 	}
 	response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	response.TransferEncoding = nil
@@ -215,7 +215,7 @@ func hold(response *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(from, maxDocument))
 	if err != nil {
 		_ = from.Close() // it is broken
-		return &cutError{fmt.Errorf("read its answer: %w", err)}
+		return &cutError{fmt.Errorf("read the cluster's response: %w", err)}
 	}
 	response.Body = struct {
 		io.Reader

@@ -150,7 +150,7 @@ func (t *transports) directTo(cluster *v1alpha1.Cluster) (*directTransport, erro
 
 func (t *transports) newDirect(access v1alpha1.ClusterAccess) (*directTransport, error) {
 	if t.config.ClientCertificate == nil {
-		return nil, errors.New("this hub member has no client certificate for mode Direct: use mode Tunnel")
+		return nil, errors.New("this hub member has no client certificate for connecting directly to the cluster: set the Cluster's spec.access.mode to Tunnel")
 	}
 	base, err := url.Parse(access.Server)
 	if err != nil || base.Scheme != "https" || base.Host == "" || base.User != nil || base.RawQuery != "" {

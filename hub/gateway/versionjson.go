@@ -76,7 +76,7 @@ func (p place) inside(key string) place {
 	return elsewhere
 }
 
-var errNotJSON = errors.New("it holds something that is not JSON")
+var errNotJSON = errors.New("the body is not valid JSON")
 
 // mapJSON passes the versions and tokens of one JSON value through m and leaves
 // every other byte as it is.

@@ -14,7 +14,7 @@ import (
 // protobufMagic is before every object that Kubernetes encodes in protobuf.
 var protobufMagic = []byte("k8s\x00")
 
-var errNotProtobuf = errors.New("it holds something that is not Kubernetes' protobuf")
+var errNotProtobuf = errors.New("the body is not valid Kubernetes protobuf")
 
 // Field numbers of k8s.io/apimachinery/pkg/apis/meta/v1/generated.proto, and of
 // every kind: metadata is the first field, the items of a list are the second.

@@ -80,7 +80,7 @@ func nextFrame(from io.Reader, m mapping) ([]byte, error) {
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size > maxEvent {
-		return nil, fmt.Errorf("an event of the watch has %d bytes", size)
+		return nil, fmt.Errorf("a watch event has %d bytes, which exceeds the gateway's limit", size)
 	}
 	event := make([]byte, size)
 	if _, err := io.ReadFull(from, event); err != nil {

@@ -48,7 +48,7 @@ func newAuthorities(caSet CASet, known ...*Authority) (*authorities, error) {
 	if !slices.ContainsFunc(a.held, (*Authority).signs) {
 		i := slices.IndexFunc(known, func(k *Authority) bool { return k != nil && k.signs() })
 		if i < 0 {
-			return nil, errors.New("identity: the member holds the key of none of the hub's CAs")
+			return nil, errors.New("identity: this hub member has no private key for any of the hub's CAs, so it cannot issue certificates")
 		}
 		a.held = append(a.held, known[i])
 	}
@@ -151,11 +151,11 @@ func decodeAuthorities(text []byte) (*authorities, error) {
 	caSet := CASet{Generation: saved.Generation, Stage: saved.Stage}
 	var err error
 	if caSet.Present, err = ParseCA(saved.Present); err != nil {
-		return nil, fmt.Errorf("present: %w", err)
+		return nil, fmt.Errorf("read the current CA: %w", err)
 	}
 	if len(saved.Next) > 0 {
 		if caSet.Next, err = ParseCA(saved.Next); err != nil {
-			return nil, fmt.Errorf("next: %w", err)
+			return nil, fmt.Errorf("read the next CA: %w", err)
 		}
 	}
 	if err := caSet.Validate(); err != nil {

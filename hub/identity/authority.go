@@ -170,13 +170,13 @@ func encodeECKey(key *ecdsa.PrivateKey) ([]byte, error) {
 func decodeKey(data []byte) (crypto.Signer, error) {
 	block, _ := pem.Decode(data)
 	if block == nil {
-		return nil, errors.New("no PEM block")
+		return nil, errors.New("the private key contains no PEM block")
 	}
 	if block.Type == "EC PRIVATE KEY" {
 		return x509.ParseECPrivateKey(block.Bytes)
 	}
 	if block.Type != "PRIVATE KEY" {
-		return nil, fmt.Errorf("PEM block of type %q, wants PRIVATE KEY", block.Type)
+		return nil, fmt.Errorf("the private key has a PEM block of type %q instead of PRIVATE KEY", block.Type)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -184,7 +184,7 @@ func decodeKey(data []byte) (crypto.Signer, error) {
 	}
 	signer, ok := key.(crypto.Signer)
 	if !ok {
-		return nil, fmt.Errorf("key type %T cannot sign", key)
+		return nil, fmt.Errorf("a private key of type %T cannot be used for signing", key)
 	}
 	return signer, nil
 }
@@ -192,7 +192,7 @@ func decodeKey(data []byte) (crypto.Signer, error) {
 func decodeCertificate(data []byte) ([]byte, error) {
 	block, _ := pem.Decode(data)
 	if block == nil || block.Type != "CERTIFICATE" {
-		return nil, errors.New("no PEM block of type CERTIFICATE")
+		return nil, errors.New("the certificate data contains no PEM block of type CERTIFICATE")
 	}
 	return block.Bytes, nil
 }

@@ -45,11 +45,11 @@ type CASet struct {
 func (p CASet) Validate() error {
 	switch {
 	case p.Present == nil:
-		return errors.New("identity: the CA set has no present CA")
+		return errors.New("internal error: the hub's CA record has no current CA")
 	case p.Stage < StageSettled || p.Stage > StageServe:
-		return fmt.Errorf("identity: the CA set is in %s, which this binary does not support: install the version that the other members run", p.Stage)
+		return fmt.Errorf("identity: the hub's CA rotation is in %s, which this binary does not support: install the version that the other hub members run", p.Stage)
 	case (p.Stage == StageSettled) != (p.Next == nil):
-		return fmt.Errorf("identity: the CA set is in stage %s, and has a next CA: %t", p.Stage, p.Next != nil)
+		return fmt.Errorf("internal error: the hub's CA record is inconsistent (rotation stage: %s, has a next CA: %t)", p.Stage, p.Next != nil)
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func (p CASet) Validate() error {
 // been issued by the one that was next so far, and it may be replaced.
 func (p CASet) Begin(next *x509.Certificate) (CASet, error) {
 	if p.Stage > StageTrust {
-		return CASet{}, fmt.Errorf("identity: a rotation is in stage %s: finish it first", p.Stage)
+		return CASet{}, fmt.Errorf("identity: a CA rotation is already in stage %s: finish it first with `tripodctl hub certificates rotate-ca`", p.Stage)
 	}
 	return CASet{Generation: p.Generation + 1, Stage: StageTrust, Present: p.Present, Next: next}, nil
 }

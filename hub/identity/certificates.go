@@ -68,12 +68,12 @@ func (i *Identity) Problems() []string {
 	var out []string
 	for _, c := range i.Certificates() {
 		if problem := c.Problem(i.config.Now()); c.Shown.IsZero() && problem != "" {
-			out = append(out, fmt.Sprintf("certificate %s: %s: see the log of this member", c.Name, problem))
+			out = append(out, fmt.Sprintf("certificate %s: %s: see the log of this hub member", c.Name, problem))
 		}
 	}
 	for _, ca := range i.trust.Load().lacking() {
 		out = append(out,
-			fmt.Sprintf("this member does not have the key of the CA %s, and no other member provides it; after a restore, "+
+			fmt.Sprintf("this hub member does not have the key of the CA %s, and no other member provides it; after a restore, "+
 				"copy the pki directory that was saved with the backup into its data directory", Fingerprint(ca)))
 	}
 	return out

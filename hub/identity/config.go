@@ -88,28 +88,28 @@ func (c Config) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf("identity: "+format, args...)) }
 	if !isLabel(c.Name) {
-		bad("member name %q is not a DNS label (lower-case letters, digits and '-', 63 characters at most): choose another", c.Name)
+		bad("member name %q is not a DNS label (lower-case letters, digits and '-', 63 characters at most): choose another name", c.Name)
 	}
 	if c.DataDir == "" {
-		bad("no data directory: set one that only this member uses")
+		bad("no data directory is configured: set one that only this hub member uses")
 	}
 	if c.Advertise == "" {
-		bad("no advertise address: set the host name or IP by which agents and members reach member %q", c.Name)
+		bad("no advertise address is configured: set the host name or IP by which agents and members reach member %q", c.Name)
 	}
 	if len(c.Peers) > 0 && len(c.Token) < minTokenBytes {
-		bad("the hub token has %d bytes, wants %d at least: write one with `openssl rand -hex 32` and give the same file to every member",
+		bad("the hub token has %d bytes, but needs at least %d: generate one with `openssl rand -hex 32` and give the same file to every member",
 			len(c.Token), minTokenBytes)
 	}
 	for _, peer := range c.Peers {
 		if peer.Name == c.Name {
-			bad("member %q is its own peer: list only the other members", peer.Name)
+			bad("hub member %q is listed as its own peer: list only the other members", peer.Name)
 		}
 		if _, _, err := net.SplitHostPort(peer.Address); err != nil {
 			bad("peer %q: address %q is not host:port: %w", peer.Name, peer.Address, err)
 		}
 	}
 	if !c.Bootstrap && len(c.Peers) == 0 {
-		bad("member %q neither bootstraps the hub nor has peers to fetch the hub's CA from: set one of the two", c.Name)
+		bad("hub member %q cannot obtain the hub's CA: set bootstrap: true to create a new hub, or list the other members to fetch the CA from", c.Name)
 	}
 	return errors.Join(errs...)
 }

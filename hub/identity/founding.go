@@ -19,7 +19,7 @@ import (
 func AllowFounding(dataDir string) error {
 	directory := filepath.Join(dataDir, "pki")
 	if _, err := readBundle(directory); !errors.Is(err, errNoBundle) {
-		return errors.Join(err, fmt.Errorf("identity: %s has a hub's CA already: start the member", directory))
+		return errors.Join(err, fmt.Errorf("identity: directory %s already contains a hub's CA, so no new hub is needed: start the hub member normally", directory))
 	}
 	if err := os.MkdirAll(directory, 0o700); err != nil {
 		return fmt.Errorf("identity: %w", err)
@@ -66,7 +66,7 @@ func awaitPeers(ctx context.Context, config Config) (*Bundle, error) {
 			return nil, nil
 		case <-ctx.Done():
 			wait.Stop()
-			return nil, fmt.Errorf("identity: member %q bootstraps the hub but cannot confirm that %s have no hub yet: start them: %w",
+			return nil, fmt.Errorf("identity: bootstrap member %q cannot create a hub until the other members (%s) confirm that none exists yet: start them: %w",
 				config.Name, strings.Join(room.missing(), " and "), ctx.Err())
 		case <-wait.C:
 		}

@@ -31,7 +31,7 @@ func fetchBundle(ctx context.Context, config Config) (*Bundle, error) {
 		select {
 		case <-ctx.Done():
 			wait.Stop()
-			return nil, fmt.Errorf("identity: member %q reached no peer that has the hub's CA: start the bootstrap member: %w", config.Name, ctx.Err())
+			return nil, fmt.Errorf("identity: hub member %q reached no peer that has the hub's CA: start the bootstrap member: %w", config.Name, ctx.Err())
 		case <-wait.C:
 		}
 	}
@@ -44,11 +44,11 @@ func fetchOnce(ctx context.Context, config Config) (*Bundle, error) {
 		bundle, err := fetchFrom(ctx, config, peer)
 		var refused *refusal
 		if errors.As(err, &refused) {
-			return nil, fmt.Errorf("identity: peer %s (%s) refused: %w", peer.Name, peer.Address, err)
+			return nil, fmt.Errorf("identity: hub member %s (%s) refused the join request: %w", peer.Name, peer.Address, err)
 		}
 		var unreadable *badBundle
 		if errors.As(err, &unreadable) {
-			return nil, fmt.Errorf("identity: bundle of peer %s (%s): %w", peer.Name, peer.Address, err)
+			return nil, fmt.Errorf("identity: read the CA and keys from hub member %s (%s): %w", peer.Name, peer.Address, err)
 		}
 		if err != nil {
 			config.Logger.Debug("peer gave no bundle", "member", peer.Name, "error", err)
@@ -72,7 +72,7 @@ func fetchFrom(ctx context.Context, config Config, peer PeerAddress) (*Bundle, e
 		return nil, err
 	}
 	if result.Bundle == nil {
-		return nil, &badBundle{errors.New("it sent none: it runs another version")}
+		return nil, &badBundle{errors.New("the hub member sent no CA and keys: check that it runs the same version of tripod-hub")}
 	}
 	bundle, err := result.Bundle.decode()
 	if err != nil {
@@ -103,7 +103,8 @@ func askPeer(ctx context.Context, config Config, peer PeerAddress, purpose strin
 		return joinResult{}, err
 	}
 	if got := conn.ConnectionState().NegotiatedProtocol; got != ProtocolJoin {
-		return joinResult{}, fmt.Errorf("%s does not speak %s (got %q): check the peer's address, it is its port 6444", peer.Address, ProtocolJoin, got)
+		return joinResult{}, fmt.Errorf("the server at %s does not speak protocol %s (got %q): check that the address is port 6444 of a hub member",
+			peer.Address, ProtocolJoin, got)
 	}
 	nonce, err := newNonce()
 	if err != nil {
@@ -124,10 +125,11 @@ func converse(conn *tls.Conn, config Config, peer PeerAddress, hello joinHello) 
 		return joinResult{}, &refusal{challenge.Refusal}
 	}
 	if len(challenge.Nonce) != nonceBytes {
-		return joinResult{}, errors.New("the challenge has no nonce")
+		return joinResult{}, errors.New("protocol error: the other hub member's join challenge has no nonce")
 	}
 	if challenge.Member != peer.Name {
-		return joinResult{}, &refusal{fmt.Sprintf("it is member %q, not %q: correct the addresses of the members", challenge.Member, peer.Name)}
+		return joinResult{}, &refusal{fmt.Sprintf("the server at that address is hub member %q, not %q: correct the addresses of the members",
+			challenge.Member, peer.Name)}
 	}
 	exchange, err := newExchange(conn.ConnectionState(), hello, challenge)
 	if err != nil {
@@ -144,7 +146,8 @@ func converse(conn *tls.Conn, config Config, peer PeerAddress, hello joinHello) 
 		return joinResult{}, &refusal{result.Refusal}
 	}
 	if !exchange.verify(config.Token, sideServer, result.Proof) {
-		return joinResult{}, &refusal{"it does not know the hub token: give every member the same token file, and check that the address is a member's"}
+		return joinResult{}, &refusal{"the server does not know the hub token: give every member the same token file, " +
+			"and check that the address belongs to a hub member"}
 	}
 	return result, nil
 }

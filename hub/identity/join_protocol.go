@@ -129,14 +129,14 @@ func readMessage(r io.Reader, message any) error {
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size > maxJoinMessage {
-		return fmt.Errorf("a message of %d bytes, at most %d are allowed", size, maxJoinMessage)
+		return fmt.Errorf("the join message has %d bytes, but at most %d are allowed", size, maxJoinMessage)
 	}
 	body := make([]byte, size)
 	if _, err := io.ReadFull(r, body); err != nil {
 		return err
 	}
 	if err := json.Unmarshal(body, message); err != nil {
-		return errors.Join(errors.New("not a message of "+ProtocolJoin), err)
+		return errors.Join(errors.New("the received data is not a message of protocol "+ProtocolJoin), err)
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func (i *Identity) challenge(conn *tls.Conn) (e exchange, proof joinProof, err e
 		return e, proof, fmt.Errorf("send the challenge: %w", err)
 	}
 	if challenge.Refusal != "" {
-		return e, proof, fmt.Errorf("refused member %q: %s", hello.Member, challenge.Refusal)
+		return e, proof, fmt.Errorf("refused to let member %q join the hub: %s", hello.Member, challenge.Refusal)
 	}
 	if e, err = newExchange(conn.ConnectionState(), hello, challenge); err != nil {
 		return e, proof, err
@@ -64,7 +64,7 @@ func (i *Identity) serveJoin(conn *tls.Conn) error {
 		return fmt.Errorf("answer %q: %w", hello.Member, err)
 	}
 	if result.Refusal != "" {
-		return fmt.Errorf("refused member %q: %s", hello.Member, result.Refusal)
+		return fmt.Errorf("refused to let member %q join the hub: %s", hello.Member, result.Refusal)
 	}
 	if hello.Purpose == purposeFetch {
 		i.config.Logger.Info("gave the hub's bundle to a joining member", "member", hello.Member, "address", conn.RemoteAddr().String())
@@ -76,13 +76,14 @@ func (i *Identity) serveJoin(conn *tls.Conn) error {
 func (i *Identity) refuse(hello joinHello) string {
 	switch {
 	case len(i.config.Token) < minTokenBytes:
-		return fmt.Sprintf("member %s has no hub token: give every member the same token file", i.config.Name)
+		return fmt.Sprintf("hub member %s has no hub token: give every member the same token file", i.config.Name)
 	case len(hello.Nonce) != nonceBytes:
-		return fmt.Sprintf("the nonce has %d bytes, wants %d: the joining member speaks another version of %s", len(hello.Nonce), nonceBytes, ProtocolJoin)
+		return fmt.Sprintf("the join request's nonce has %d bytes instead of %d: the joining hub member uses another version of protocol %s",
+			len(hello.Nonce), nonceBytes, ProtocolJoin)
 	case hello.Purpose != purposeFetch && hello.Purpose != purposeCompare:
-		return fmt.Sprintf("purpose %q is unknown: the joining member speaks another version of %s", hello.Purpose, ProtocolJoin)
+		return fmt.Sprintf("the join request's purpose %q is unknown: the joining hub member uses another version of protocol %s", hello.Purpose, ProtocolJoin)
 	case hello.Member == i.config.Name:
-		return fmt.Sprintf("member name %q is taken by the member that was contacted: names are unique in a hub", hello.Member)
+		return fmt.Sprintf("member name %q is taken by the member that was contacted: give each hub member a unique name", hello.Member)
 	case !i.knows(hello.Member):
 		return fmt.Sprintf("the hub does not expect a member %q: add it first with tripodctl hub add %s or tripodctl hub replace", hello.Member, hello.Member)
 	}
@@ -103,8 +104,8 @@ func (i *Identity) tooOld(hello joinHello) string {
 		return ""
 	}
 	if understands, inForce := max(hello.Understands, 1), (*level)(); understands < inForce {
-		return fmt.Sprintf("the tripod-hub of member %q understands the command set up to level %d, and level %d is in force: "+
-			"install the version that the members run (tripodctl hub members shows their versions)", hello.Member, understands, inForce)
+		return fmt.Sprintf("the tripod-hub of member %q is too old: it supports the Raft command set up to level %d, and the hub uses level %d; "+
+			"install the version that the other members run (see tripodctl hub members)", hello.Member, understands, inForce)
 	}
 	return ""
 }

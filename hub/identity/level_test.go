@@ -22,7 +22,8 @@ func TestAProgramThatIsTooOldGetsNoBundle(t *testing.T) {
 			t.Errorf("understands %d: %v", understands, err)
 		}
 		if !taken && (err == nil ||
-			!strings.Contains(err.Error(), `the tripod-hub of member "b" understands the command set up to level 1, and level 2 is in force: install`)) {
+			!strings.Contains(err.Error(),
+				`the tripod-hub of member "b" is too old: it supports the Raft command set up to level 1, and the hub uses level 2; install`)) {
 			t.Errorf("understands %d: %v, want a refusal with the remedy", understands, err)
 		}
 	}

@@ -35,10 +35,10 @@ func (r request) judgePerson() (leaf, error) {
 		}
 	}
 	if len(subject.Names) != 1+len(subject.Organization) || len(subject.ExtraNames) > 0 {
-		return leaf{}, fmt.Errorf("the subject of %q may hold CN and O only, asked for %q", name, subject.String())
+		return leaf{}, fmt.Errorf("the certificate subject of %q may contain CN and O only, but the request has %q", name, subject.String())
 	}
 	if len(r.csr.DNSNames)+len(r.csr.IPAddresses)+len(r.csr.EmailAddresses)+len(r.csr.URIs) > 0 {
-		return leaf{}, fmt.Errorf("the certificate of %q identifies a client: ask without alternative names", name)
+		return leaf{}, fmt.Errorf("the certificate of %q is a client certificate: request it without subject alternative names", name)
 	}
 	l := leaf{commonName: name, organisations: subject.Organization, usages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	return l, r.checkUsages(l)

@@ -54,7 +54,7 @@ type request struct {
 func parseRequest(object *certificatesv1.CertificateSigningRequest) (request, error) {
 	block, _ := pem.Decode(object.Spec.Request)
 	if block == nil || block.Type != "CERTIFICATE REQUEST" {
-		return request{}, errors.New("spec.request is no PEM block of type CERTIFICATE REQUEST")
+		return request{}, errors.New("spec.request is not a PEM block of type CERTIFICATE REQUEST")
 	}
 	csr, err := x509.ParseCertificateRequest(block.Bytes)
 	if err != nil {
@@ -92,7 +92,7 @@ func (r request) judge() (grant, error) {
 	case SignerGuard:
 		g, err = r.judgeGuard(peer)
 	default:
-		err = fmt.Errorf("signer %q is not the hub's", r.signer)
+		err = fmt.Errorf("signer %q is not one of the hub's certificate signers", r.signer)
 	}
 	if err != nil {
 		return grant{}, err
@@ -105,7 +105,8 @@ func (r request) judge() (grant, error) {
 
 func (r request) judgeAgent(peer Peer) (grant, error) {
 	if peer.Kind != KindAgent || !isLabel(peer.Cluster) {
-		return grant{}, fmt.Errorf("signer %s signs agents only, not %q: ask for CN %q", SignerAgent, r.csr.Subject.CommonName, Agent("CLUSTER"))
+		return grant{}, fmt.Errorf("signer %s issues certificates to agents only, not to %q: request the common name %q",
+			SignerAgent, r.csr.Subject.CommonName, Agent("CLUSTER"))
 	}
 	g := grant{peer: peer, leaf: leaf{
 		commonName:    peer.CommonName(),
@@ -115,7 +116,8 @@ func (r request) judgeAgent(peer Peer) (grant, error) {
 	}}
 	for _, name := range r.csr.DNSNames {
 		if !slices.Contains(AgentNames(peer.Cluster), name) {
-			return grant{}, fmt.Errorf("DNS name %q is not the agent of %q's: it may have only %q", name, peer.Cluster, AgentNames(peer.Cluster))
+			return grant{}, fmt.Errorf("DNS name %q is not allowed in the agent certificate of cluster %q: the allowed names are %q",
+				name, peer.Cluster, AgentNames(peer.Cluster))
 		}
 	}
 	switch {
@@ -125,21 +127,21 @@ func (r request) judgeAgent(peer Peer) (grant, error) {
 		g.tokenID = strings.TrimPrefix(r.user, jointoken.UserPrefix)
 		return g, nil
 	default:
-		return grant{}, fmt.Errorf("%q may not ask for the certificate of agent %q: only that agent may, or the holder of a join token for %q",
+		return grant{}, fmt.Errorf("user %q may not request the agent certificate of cluster %q: only that agent may, or the holder of a join token for cluster %q",
 			r.user, peer.Cluster, peer.Cluster)
 	}
 }
 
 func (r request) judgeGuard(peer Peer) (grant, error) {
 	if peer.Kind != KindGuard {
-		return grant{}, fmt.Errorf("signer %s signs guards only, not %q: ask for CN %q",
+		return grant{}, fmt.Errorf("signer %s issues certificates to guards only, not to %q: request the common name %q",
 			SignerGuard, r.csr.Subject.CommonName, Guard("CLUSTER", "NAMESPACE", "DATASET"))
 	}
 	if r.user != Agent(peer.Cluster) || !slices.Contains(r.groups, OrganisationAgents) {
 		return grant{}, fmt.Errorf("%q may not request a certificate for a database guard in cluster %q: only that cluster's agent may", r.user, peer.Cluster)
 	}
 	if len(r.csr.DNSNames) > 0 {
-		return grant{}, fmt.Errorf("a guard's certificate has no DNS names, asked for %q", r.csr.DNSNames)
+		return grant{}, fmt.Errorf("a guard's certificate must have no DNS names, but the request has %q", r.csr.DNSNames)
 	}
 	return grant{peer: peer, leaf: leaf{
 		commonName:    peer.CommonName(),
@@ -153,13 +155,14 @@ func (r request) judgeGuard(peer Peer) (grant, error) {
 func (r request) checkShape(peer Peer, l leaf) error {
 	subject := r.csr.Subject
 	if !slices.Equal(subject.Organization, l.organisations) {
-		return fmt.Errorf("%s %q must have organisation %q and no other, asked for %q", peer.Kind, subject.CommonName, l.organisations, subject.Organization)
+		return fmt.Errorf("the certificate of %s %q must have organisation %q and no other, but the request has %q",
+			peer.Kind, subject.CommonName, l.organisations, subject.Organization)
 	}
 	if len(subject.Names) != 1+len(l.organisations) || len(subject.ExtraNames) > 0 {
-		return fmt.Errorf("the subject of %q may hold CN and O only, asked for %q", subject.CommonName, subject.String())
+		return fmt.Errorf("the certificate subject of %q may contain CN and O only, but the request has %q", subject.CommonName, subject.String())
 	}
 	if len(r.csr.IPAddresses)+len(r.csr.EmailAddresses)+len(r.csr.URIs) > 0 {
-		return fmt.Errorf("%q may have DNS names only: ask without IP addresses, e-mail addresses and URIs", subject.CommonName)
+		return fmt.Errorf("the certificate of %q may have DNS names only: remove IP addresses, e-mail addresses and URIs from the request", subject.CommonName)
 	}
 	return nil
 }
@@ -177,11 +180,11 @@ func (r request) checkUsages(l leaf) error {
 	}
 	for _, usage := range r.usages {
 		if !slices.Contains(allowed, usage) {
-			return fmt.Errorf("usage %q is not given to %q: ask for some of %q", usage, l.commonName, allowed)
+			return fmt.Errorf("key usage %q is not allowed in the certificate of %q: the allowed usages are %q", usage, l.commonName, allowed)
 		}
 	}
 	if !slices.Contains(r.usages, certificatesv1.UsageClientAuth) {
-		return fmt.Errorf("%q needs usage %q: ask for it", l.commonName, certificatesv1.UsageClientAuth)
+		return fmt.Errorf("the certificate of %q needs usage %q: add it to spec.usages", l.commonName, certificatesv1.UsageClientAuth)
 	}
 	return nil
 }

@@ -179,7 +179,8 @@ func (s *Signer) cluster(ctx context.Context, name string) (*v1alpha1.Cluster, e
 	cluster := &v1alpha1.Cluster{}
 	err := s.client.Get(ctx, client.ObjectKey{Name: name}, cluster)
 	if apierrors.IsNotFound(err) {
-		return nil, refuse("the hub has no cluster %q: make it together with a token by `tripodctl join-token %s --region REGION --center CENTER`", name, name)
+		return nil, refuse("the hub has no cluster %q: create the cluster and its join token with `tripodctl join-token %s --region REGION --center CENTER`",
+			name, name)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read cluster %q: %w", name, err)
@@ -195,7 +196,8 @@ func (s *Signer) guarded(ctx context.Context, peer Peer) error {
 	dataset := &v1alpha1.Dataset{}
 	err := s.client.Get(ctx, client.ObjectKey{Namespace: peer.Namespace, Name: peer.Dataset}, dataset)
 	if apierrors.IsNotFound(err) {
-		return refuse("the hub has no dataset %s/%s for a guard in cluster %q", peer.Namespace, peer.Dataset, peer.Cluster)
+		return refuse("the hub has no dataset %s/%s, so it does not issue a certificate to that dataset's guard in cluster %q",
+			peer.Namespace, peer.Dataset, peer.Cluster)
 	}
 	if err != nil {
 		return fmt.Errorf("read dataset %s/%s: %w", peer.Namespace, peer.Dataset, err)
@@ -205,14 +207,14 @@ func (s *Signer) guarded(ctx context.Context, peer Peer) error {
 			return nil
 		}
 	}
-	return refuse("dataset %s/%s has no member in cluster %q: add it to spec.members", peer.Namespace, peer.Dataset, peer.Cluster)
+	return refuse("dataset %s/%s has no replica in cluster %q: add the cluster to spec.members", peer.Namespace, peer.Dataset, peer.Cluster)
 }
 
 // sign approves the request and issues the certificate.
 func (s *Signer) sign(ctx context.Context, object *certificatesv1.CertificateSigningRequest, parsed request, granted grant) error {
 	requests := s.kube.CertificatesV1().CertificateSigningRequests()
 	approved, err := requests.UpdateApproval(ctx, object.Name, withCondition(object, certificatesv1.CertificateApproved,
-		reasonSigned, "names exactly "+granted.leaf.commonName, s.now()), metav1.UpdateOptions{})
+		reasonSigned, "the hub approved the request for the identity "+granted.leaf.commonName, s.now()), metav1.UpdateOptions{})
 	if err != nil {
 		return fmt.Errorf("approve: %w", err)
 	}

@@ -64,7 +64,7 @@ func (i *Identity) PeerTLS(kinds ...Kind) *tls.Config {
 // verifyPeer is the check of PeerTLS.
 func (i *Identity) verifyPeer(state tls.ConnectionState, kinds []Kind) error {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("identity: the peer shows no certificate: it must have one of the hub's CA")
+		return errors.New("identity: the peer presented no certificate: it needs one issued by the hub's CA")
 	}
 	cert := state.PeerCertificates[0]
 	if _, err := cert.Verify(x509.VerifyOptions{
@@ -79,7 +79,7 @@ func (i *Identity) verifyPeer(state tls.ConnectionState, kinds []Kind) error {
 		return err
 	}
 	if !slices.Contains(kinds, peer.Kind) {
-		return fmt.Errorf("identity: the peer is %q, wants one of %q", cert.Subject.CommonName, kinds)
+		return fmt.Errorf("identity: the peer's certificate is for %q, but only the certificate types %q are accepted", cert.Subject.CommonName, kinds)
 	}
 	return nil
 }

@@ -26,9 +26,9 @@ func (l Limits) Probe(allowed []Probeable, cluster string, target netip.AddrPort
 	switch {
 	// An address in another's clothes is dialled as it is written, and may lead elsewhere.
 	case !named || address != target.Addr().Unmap():
-		return errors.New("this address and port are not listed for its cluster under probes in the hub's configuration")
+		return errors.New("the hub may not probe this address and port: they are not listed for the cluster under probes in the hub's configuration")
 	case slices.Contains(l.OwnPorts, port) && l.own(address):
-		return errors.New("it is the hub itself")
+		return errors.New("the probe's target is the hub itself, which is not allowed")
 	}
 	return nil
 }

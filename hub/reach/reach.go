@@ -40,7 +40,7 @@ var embedding = []struct {
 func (l Limits) Cluster(target netip.AddrPort) error {
 	switch address := plain(target.Addr()); {
 	case slices.Contains(l.OwnPorts, target.Port()) && l.own(address):
-		return fmt.Errorf("spec.access.server leads to %s, which is the hub itself", target)
+		return fmt.Errorf("spec.access.server resolves to %s, which is the hub itself: set the address of the cluster's API server", target)
 	case within(l.Clusters, address):
 	case len(l.Clusters) > 0:
 		return fmt.Errorf("spec.access.server resolves to %s, which is not listed in directAccess.allow in the hub's configuration", target)
@@ -57,10 +57,10 @@ func (l Limits) Step(target netip.AddrPort) error {
 	address := plain(target.Addr())
 	switch own := l.own(address); {
 	case own && slices.Contains(l.OwnPorts, target.Port()):
-		return fmt.Errorf("%s is the hub itself: call another server", target)
+		return fmt.Errorf("address %s is the hub itself, which a hook may not call: use another server", target)
 	case within(l.Steps, address):
 	case own || local(address):
-		return fmt.Errorf("%s belongs to a hub member's own machine: call another server, or name %s in stepAccess.allow in every member's configuration",
+		return fmt.Errorf("address %s belongs to a hub member's own machine: call another server, or list %s in stepAccess.allow in every member's configuration",
 			address, netip.PrefixFrom(address, address.BitLen()))
 	}
 	return nil
@@ -100,7 +100,7 @@ func Control(refusal func(netip.AddrPort) error) func(network, address string, _
 	return func(_, address string, _ syscall.RawConn) error {
 		target, err := netip.ParseAddrPort(address)
 		if err != nil {
-			return fmt.Errorf("%q is no address: %w", address, err)
+			return fmt.Errorf("%q is not a valid IP address and port: %w", address, err)
 		}
 		return refusal(target)
 	}

@@ -108,7 +108,8 @@ func (a *Admin) Status(ctx context.Context, request *hubv1.StatusRequest) (*hubv
 	}
 	members := a.config.Store.Members()
 	if !slices.ContainsFunc(members, func(m *hubv1.MemberStatus) bool { return m.GetName() == a.config.Self }) {
-		return nil, status.Errorf(codes.FailedPrecondition, "member %s is not in the hub any more: stop it and empty its data directory, and ask another (--hub)",
+		return nil, status.Errorf(codes.FailedPrecondition,
+			"member %s is not in the hub any more: stop it and empty its data directory, and select another hub member with --hub",
 			a.config.Self)
 	}
 	if leadership.Leader == a.config.Self {
@@ -159,7 +160,7 @@ func (a *Admin) askMember(ctx context.Context, entry *hubv1.MemberStatus) *hubv1
 		return c.Status(ctx, &hubv1.StatusRequest{Local: true})
 	})
 	if err == nil && len(answer.GetMembers()) != 1 {
-		err = errors.New("the member does not know itself")
+		err = errors.New("the hub member did not report its own status: see its log")
 	}
 	if err != nil {
 		entry.Error = status.Convert(err).Message()
@@ -202,7 +203,7 @@ func (a *Admin) TransferLeadership(ctx context.Context, request *hubv1.TransferL
 		})
 	}
 	if err := a.config.Store.Transfer(ctx, to); err != nil {
-		return nil, status.Errorf(codes.Unavailable, "hand the leadership to %q: %v", to, err)
+		return nil, status.Errorf(codes.Unavailable, "transfer the leadership to hub member %q: %v", to, err)
 	}
 	return a.awaitOtherLeader(ctx, before)
 }
@@ -216,7 +217,7 @@ func (a *Admin) awaitOtherLeader(ctx context.Context, before Leadership) (*hubv1
 		}
 		select {
 		case <-ctx.Done():
-			return nil, status.Error(codes.DeadlineExceeded, "no new leader is known yet: look with `tripodctl hub status`")
+			return nil, status.Error(codes.DeadlineExceeded, "the hub has not elected a new leader yet: check `tripodctl hub status`")
 		case <-ticker.C:
 		}
 	}

@@ -35,7 +35,8 @@ func (a *Admin) Backup(request *hubv1.BackupRequest, stream grpc.ServerStreaming
 	}
 	if !request.GetLocal() {
 		if err := a.config.Archive.Linearize(ctx); err != nil {
-			return status.Errorf(codes.Unavailable, "the hub has no leader to confirm the latest state: %v; --local backs up what member %s has", err, a.config.Self)
+			return status.Errorf(codes.Unavailable,
+				"the hub has no leader to confirm the latest state: %v; use --local to back up the possibly stale data of hub member %s", err, a.config.Self)
 		}
 	}
 	user, _, _ := caller(ctx) // authorized already

@@ -48,10 +48,10 @@ func (r RBAC) Authorize(ctx context.Context, verb string) error {
 	}, metav1.CreateOptions{})
 	if err != nil {
 		return status.Errorf(codes.Unavailable,
-			"the API server of this member cannot check whether %s is authorized: %v; check its log, or ask another member (--hub)", name, err)
+			"the API server of this hub member cannot check whether user %s is authorized: %v; check its log, or ask another member (--hub)", name, err)
 	}
 	if !review.Status.Allowed {
-		return status.Errorf(codes.PermissionDenied, "user %q cannot %s members of the group tripod.dev: %s", name, verb, roleFor(verb))
+		return status.Errorf(codes.PermissionDenied, "user %q cannot %s the resource members in API group tripod.dev: %s", name, verb, roleFor(verb))
 	}
 	return nil
 }

@@ -104,7 +104,7 @@ func identify(ctx context.Context, authenticate authenticator.Request) (user.Inf
 	if token := given.Get("authorization"); len(token) > 0 {
 		kind, _, _ := strings.Cut(token[0], " ")
 		if authenticate == nil || len(token) > 1 || !strings.EqualFold(kind, "bearer") {
-			return nil, status.Error(codes.Unauthenticated, "send one bearer token, or a client certificate")
+			return nil, status.Error(codes.Unauthenticated, "the request must carry exactly one bearer token, or a client certificate")
 		}
 		request.Header.Set("Authorization", token[0])
 		return ask(ctx, authenticate, request)
@@ -143,11 +143,12 @@ func ask(ctx context.Context, authenticate authenticator.Request, request *http.
 func verified(ctx context.Context) (*tls.ConnectionState, error) {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
-		return nil, status.Error(codes.Unauthenticated, "the caller is unknown")
+		return nil, status.Error(codes.Unauthenticated, "the hub cannot identify the caller: use a client certificate or a bearer token")
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
 	if !ok || len(info.State.PeerCertificates) == 0 || len(info.State.VerifiedChains) == 0 {
-		return nil, status.Error(codes.Unauthenticated, "use a client certificate issued by the hub's CA, such as the one in admin.kubeconfig, or a bearer token")
+		return nil, status.Error(codes.Unauthenticated,
+			"the request is not authenticated: use a client certificate issued by the hub's CA, such as the one in admin.kubeconfig, or a bearer token")
 	}
 	return &info.State, nil
 }

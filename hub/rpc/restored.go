@@ -36,7 +36,8 @@ func (a *Admin) RegisterOperatorKey(ctx context.Context, request *hubv1.Register
 		return nil, err
 	}
 	if len(request.GetPublicKey()) != ed25519.PublicKeySize {
-		return nil, status.Errorf(codes.InvalidArgument, "the key has %d bytes, want an Ed25519 public key of %d", len(request.GetPublicKey()), ed25519.PublicKeySize)
+		return nil, status.Errorf(codes.InvalidArgument, "the operator key has %d bytes, but an Ed25519 public key must have %d",
+			len(request.GetPublicKey()), ed25519.PublicKeySize)
 	}
 	if err := a.config.Restored.Register(ctx, user, request.GetPublicKey()); err != nil {
 		return nil, status.Error(codes.Unavailable, err.Error())
@@ -73,7 +74,8 @@ func (a *Admin) ApproveRestore(ctx context.Context, request *hubv1.ApproveRestor
 		}
 	}
 	if len(blocking) > 0 {
-		return nil, status.Errorf(codes.FailedPrecondition, "the restored state is older than the live state in %s: `tripodctl hub restore diff` says what to do",
+		return nil, status.Errorf(codes.FailedPrecondition,
+			"the restore cannot be approved, because the backup is older than the live state of these objects: %s; `tripodctl hub restore diff` says what to do",
 			strings.Join(blocking, ", "))
 	}
 	if err := a.config.Restored.Approve(ctx, request.GetIncarnation(), user); err != nil {

@@ -51,6 +51,6 @@ func (a *Admin) Defragment(ctx context.Context, request *hubv1.DefragmentRequest
 	return a.atLeader(ctx, notLeading, func(c hubv1.AdminClient) (*hubv1.ChangeMemberResponse, error) { return c.Defragment(ctx, request) },
 		func() (string, error) {
 			a.told(ctx, "member is defragmented", name)
-			return fmt.Sprintf("the database of %s does not need defragmentation", name), a.config.Upkeep.Defragment(ctx, name)
+			return fmt.Sprintf("the database of hub member %s does not need defragmentation", name), a.config.Upkeep.Defragment(ctx, name)
 		})
 }

@@ -9,7 +9,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var errTellAnew = status.Error(codes.Aborted, "another replica has reported for the cluster meanwhile: dial again")
+var errTellAnew = status.Error(codes.Aborted, "another replica of the agent has reported for this cluster in the meantime, so this replica must reconnect")
 
 // Bulk implements agentv1.SessionsServer. The stream and its session end together.
 func (s *Server) Bulk(stream agentv1.Sessions_BulkServer) error {
@@ -23,11 +23,12 @@ func (s *Server) Bulk(stream agentv1.Sessions_BulkServer) error {
 	}
 	session := s.registry.session(id.Cluster, first.GetHello().GetReplica())
 	if session == nil || !session.bulk {
-		return status.Errorf(codes.PermissionDenied, "replica %q has no session that has asked for Bulk: open that first", first.GetHello().GetReplica())
+		return status.Errorf(codes.PermissionDenied,
+			"agent replica %q opened a Bulk stream without a session that requested one: the agent must open the session first", first.GetHello().GetReplica())
 	}
 	s.talkers.Go(func() { session.cancel(s.receiveBulk(session, stream)) }) // see converse
 	<-session.done
-	return status.Error(codes.Unavailable, "the session has ended")
+	return status.Error(codes.Unavailable, "the agent's session with this hub member has ended")
 }
 
 func (s *Server) receiveBulk(session *agentSession, stream agentv1.Sessions_BulkServer) error {

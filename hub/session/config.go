@@ -202,7 +202,7 @@ func (c Config) Validate() error {
 	errs := []error{c.Lease.Validate()}
 	missing := func(absent bool, what string) {
 		if absent {
-			errs = append(errs, fmt.Errorf("sessions of member %q: %s is not set", c.Name, what))
+			errs = append(errs, fmt.Errorf("internal error: the session server of hub member %q is misconfigured: %s is not set", c.Name, what))
 		}
 	}
 	missing(c.Name == "", "Name")

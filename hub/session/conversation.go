@@ -48,7 +48,7 @@ func (s *Server) converse(ctx context.Context, session *agentSession, stream age
 	}
 	err := c.run(ctx, received)
 	if errors.Is(err, context.Canceled) {
-		return status.Error(codes.Unavailable, "the session ends: the hub member stops or the agent left")
+		return status.Error(codes.Unavailable, "the session has ended because the hub member is shutting down or the agent disconnected")
 	}
 	return err
 }
@@ -105,7 +105,8 @@ func (c *conversation) undesired(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return status.Error(codes.Unavailable, fmt.Sprintf("desired state of cluster %q is not available now: dial again", c.session.cluster))
+	return status.Error(codes.Unavailable, fmt.Sprintf("this hub member cannot provide the desired state of cluster %q right now, so the agent must reconnect",
+		c.session.cluster))
 }
 
 // look ends a session that has been silent for a TTL, so that the cluster does not
@@ -117,13 +118,13 @@ func (c *conversation) look(now time.Time) error {
 		return err
 	}
 	if c.session.sealed && !s.config.Sealed() {
-		return status.Error(codes.Unavailable, "the restored hub was approved: dial again")
+		return status.Error(codes.Unavailable, "the hub's restore from a backup was approved, so the agent must reconnect")
 	}
 	s.registry.mu.Lock()
 	silent := now.Sub(c.session.heard)
 	s.registry.mu.Unlock()
 	if silent > s.config.Lease.TTL {
-		return status.Errorf(codes.DeadlineExceeded, "no heartbeat for %v", silent.Round(time.Millisecond))
+		return status.Errorf(codes.DeadlineExceeded, "the hub closed the session because the agent sent no heartbeat for %v", silent.Round(time.Millisecond))
 	}
 	return nil
 }

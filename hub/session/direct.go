@@ -68,14 +68,14 @@ func (p *pending) resolve(cluster string, result *agentv1.DirectiveResult) {
 // ended or that the directive has no id.
 func (s *Server) Direct(ctx context.Context, cluster string, directive *agentv1.Directive) (*agentv1.DirectiveResult, error) {
 	if directive.GetId() == "" {
-		return nil, fmt.Errorf("directive to cluster %q has no id: set RUN/STEP/ATTEMPT", cluster)
+		return nil, fmt.Errorf("internal error: the command for cluster %q has no id of the form RUN/STEP/ATTEMPT", cluster)
 	}
 	result := s.directHere(ctx, cluster, directive)
 	if result.GetOutcome() != agentv1.Outcome_OUTCOME_UNREACHABLE {
 		return result, nil
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, fmt.Errorf("wait for directive %s of cluster %q: %w", directive.GetId(), cluster, err)
+		return nil, fmt.Errorf("wait for the result of command %s in cluster %q: %w", directive.GetId(), cluster, err)
 	}
 	return s.directElsewhere(ctx, cluster, directive, result)
 }
@@ -84,26 +84,28 @@ func (s *Server) Direct(ctx context.Context, cluster string, directive *agentv1.
 func (s *Server) directHere(ctx context.Context, cluster string, directive *agentv1.Directive) *agentv1.DirectiveResult {
 	session, retired := s.registry.active(cluster)
 	if session == nil {
-		return unreachable(directive, fmt.Sprintf("member %s is not connected to an active agent of cluster %s", s.config.Name, cluster))
+		return unreachable(directive, fmt.Sprintf("hub member %s is not connected to an active agent of cluster %s", s.config.Name, cluster))
 	}
 	key := callKey{cluster, directive.GetId()}
 	c, fresh := s.pending.join(key)
 	defer s.pending.leave(key, c)
 	if fresh && !session.out.putDirective(directive) {
 		return unreachable(directive,
-			fmt.Sprintf("the agent of cluster %s is not accepting directives from member %s: %d are queued", cluster, s.config.Name, directiveBacklog))
+			fmt.Sprintf("the agent of cluster %s is not accepting commands from hub member %s: %d commands are queued; check the agent's log",
+				cluster, s.config.Name, directiveBacklog))
 	}
 	s.metrics.directives.WithLabelValues(cluster, directive.GetVerb().String()).Inc()
 	select {
 	case <-c.done:
 		return c.result
 	case <-session.done:
-		return unreachable(directive, fmt.Sprintf("the session of cluster %s with member %s ended before the result came", cluster, s.config.Name))
+		return unreachable(directive, fmt.Sprintf("the agent of cluster %s disconnected from hub member %s before it returned the command's result",
+			cluster, s.config.Name))
 	case <-retired: // it may be unable to end what it began: the one that is active now is asked
 		return unreachable(directive,
-			fmt.Sprintf("replica %s of the agent of cluster %s stopped being the active one before the result came", session.replica, cluster))
+			fmt.Sprintf("agent replica %s of cluster %s stopped being the active replica before it returned the command's result", session.replica, cluster))
 	case <-ctx.Done():
-		return unreachable(directive, fmt.Sprintf("no result from cluster %s in time", cluster))
+		return unreachable(directive, fmt.Sprintf("the agent of cluster %s did not return the command's result before the timeout", cluster))
 	}
 }
 
@@ -138,7 +140,7 @@ func (s *Server) directThrough(ctx context.Context, member, cluster string, dire
 	}
 	response, err := client.Direct(ctx, &hubv1.DirectRequest{Cluster: cluster, Directive: directive})
 	if err != nil {
-		return unreachable(directive, fmt.Sprintf("through member %s: %v", member, err))
+		return unreachable(directive, fmt.Sprintf("the command could not be relayed through hub member %s: %v", member, err))
 	}
 	return response.GetResult()
 }

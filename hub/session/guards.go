@@ -25,7 +25,8 @@ func (g guardService) Attach(stream agentv1.Guards_AttachServer) error {
 		return err
 	}
 	if id.Guard == (GuardIdentity{}) {
-		return status.Error(codes.PermissionDenied, "this call is for guards: the certificate must be one that the hub issued for a dataset's guard")
+		return status.Error(codes.PermissionDenied,
+			"only database guards may make this call: the client certificate must be one that the hub issued for a dataset's guard")
 	}
 	if err := s.admitted(id, id.Guard.Cluster); err != nil {
 		return err
@@ -33,7 +34,7 @@ func (g guardService) Attach(stream agentv1.Guards_AttachServer) error {
 	if first, err := stream.Recv(); err != nil {
 		return err
 	} else if first.GetHello() == nil {
-		return status.Error(codes.InvalidArgument, "the first message of a guard must be its hello")
+		return status.Error(codes.InvalidArgument, "protocol error: a guard's first message must be Hello")
 	}
 	s.config.Logger.Warn("a guard connected directly to the hub because no agent in its cluster responds",
 		"cluster", id.Guard.Cluster, "dataset", id.Guard.Namespace+"/"+id.Guard.Dataset)
@@ -66,7 +67,7 @@ func (s *Server) proveTo(id Identity, stream agentv1.Guards_AttachServer) error 
 			case <-ctx.Done():
 				return ctx.Err()
 			case <-silence.C:
-				return status.Error(codes.DeadlineExceeded, "the guard asks for nothing")
+				return status.Error(codes.DeadlineExceeded, "the hub closed the connection because the guard sent no request for a whole lease period")
 			case ask := <-asks:
 				silence.Reset(s.config.Lease.TTL)
 				if err := s.prove(ctx, id, ask, stream.Send); err != nil {

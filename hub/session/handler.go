@@ -10,7 +10,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var errReplaced = status.Error(codes.Aborted, "a newer session of the same replica has taken over")
+var errReplaced = status.Error(codes.Aborted, "the hub closed this session because the same agent replica opened a newer session")
 
 // Session implements agentv1.SessionsServer.
 func (s *Server) Session(stream agentv1.Sessions_SessionServer) error {
@@ -54,12 +54,13 @@ func (s *Server) hello(stream agentv1.Sessions_SessionServer) (*agentv1.Hello, e
 	}
 	hello := first.GetHello()
 	if hello.GetReplica() == "" {
-		return nil, status.Error(codes.InvalidArgument, "the first message of a session must be Hello with the replica's name")
+		return nil, status.Error(codes.InvalidArgument, "protocol error: the first message of a session must be Hello with the agent replica's name")
 	}
 	incarnation := s.config.Incarnation()
 	if hello.GetIncarnation() > incarnation {
 		return nil, status.Errorf(codes.FailedPrecondition,
-			"hub member %q is at incarnation %d, but the cluster has seen %d: the hub was recovered without this member, which must rejoin as a new member",
+			"the hub was recovered without hub member %q (its recovery counter is at incarnation %d, but the cluster has seen %d): "+
+				"that member must rejoin as a new member",
 			s.config.Name, incarnation, hello.GetIncarnation())
 	}
 	return hello, nil
@@ -107,7 +108,7 @@ func (s *Server) handle(session *agentSession, message *agentv1.AgentMessage) er
 	case *agentv1.AgentMessage_Result:
 		s.pending.resolve(session.cluster, kind.Result)
 	case *agentv1.AgentMessage_Hello:
-		return status.Error(codes.InvalidArgument, "Hello may only be the first message of a session")
+		return status.Error(codes.InvalidArgument, "protocol error: Hello may only be the first message of a session")
 	}
 	return nil // a kind of a newer agent is ignored
 }

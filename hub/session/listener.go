@@ -195,7 +195,7 @@ func newFinishedTLS() credentials.TransportCredentials {
 func (finishedTLS) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	finished, ok := conn.(*tls.Conn)
 	if !ok {
-		return nil, nil, errors.New("session: the connection was not handed over by the TLS splitter")
+		return nil, nil, errors.New("internal error: the connection was not handed over by the TLS splitter")
 	}
 	return conn, credentials.TLSInfo{
 		State:          finished.ConnectionState(),

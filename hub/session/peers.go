@@ -65,7 +65,7 @@ func (p *peers) client(member string) (hubv1.PeerClient, error) {
 	all := p.members()
 	i := slices.IndexFunc(all, func(m Member) bool { return m.Name == member })
 	if i < 0 {
-		return nil, status.Errorf(codes.Unavailable, "member %q is not in the hub: `tripodctl hub members` lists them", member)
+		return nil, status.Errorf(codes.Unavailable, "member %q is not in the hub: `tripodctl hub members` lists the hub's members", member)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -142,18 +142,18 @@ func (s *Server) grpcServer() *grpc.Server {
 func (s *Server) identify(ctx context.Context) (Identity, error) {
 	caller, ok := peer.FromContext(ctx)
 	if !ok {
-		return Identity{}, status.Error(codes.Unauthenticated, "the call has no peer")
+		return Identity{}, status.Error(codes.Unauthenticated, "internal error: the gRPC call has no information about its client")
 	}
 	info, ok := caller.AuthInfo.(credentials.TLSInfo)
 	if !ok {
-		return Identity{}, status.Error(codes.Unauthenticated, "the call did not come over TLS")
+		return Identity{}, status.Error(codes.Unauthenticated, "the hub refused the call because the connection does not use TLS")
 	}
 	return s.identifyState(info.State)
 }
 
 func (s *Server) identifyState(state tls.ConnectionState) (Identity, error) {
 	if len(state.VerifiedChains) == 0 {
-		return Identity{}, status.Error(codes.Unauthenticated, "no certificate of this hub's CA was shown")
+		return Identity{}, status.Error(codes.Unauthenticated, "the client presented no certificate issued by this hub's CA")
 	}
 	id, err := s.config.Identify(state.PeerCertificates[0])
 	if err != nil {
@@ -170,7 +170,8 @@ func (s *Server) agentOf(id Identity, err error) (Identity, error) {
 	}
 	if id.Cluster == "" {
 		return Identity{}, status.Error(codes.PermissionDenied,
-			"sessions are for agents: the certificate must be one that the hub issued to a cluster's agent (tripodctl join-token CLUSTER)")
+			"only agents may open a session: the client certificate must be one that the hub issued to a cluster's agent; to join a cluster, "+
+				"run `tripodctl join-token CLUSTER`")
 	}
 	return id, s.admitted(id, id.Cluster)
 }

@@ -20,7 +20,7 @@ import (
 
 // ErrNoTunnel is what Dial wraps when no agent of the cluster is connected to
 // this member: wait for it, or ask another member.
-var ErrNoTunnel = errors.New("no tunnel")
+var ErrNoTunnel = errors.New("no tunnel to the cluster is open")
 
 // StreamWindow is how much of one stream may be on its way unread: enough for 1 Gbit/s
 // and a round trip of 134 ms. A stalled stream holds this much memory and stops nobody else.
@@ -124,7 +124,7 @@ func (s *Server) keepTunnel(ctx context.Context, tunnel *agentTunnel) error {
 // long that may take.
 func answers(tunnel *yamux.Session) error {
 	if _, err := tunnel.Ping(); err != nil {
-		return fmt.Errorf("ask whether the agent is there: %w", err)
+		return fmt.Errorf("ping the agent: %w", err)
 	}
 	return nil
 }
@@ -174,7 +174,7 @@ func (s *Server) Dial(ctx context.Context, cluster string) (net.Conn, error) {
 	if len(errs) > 0 {
 		return nil, fmt.Errorf("open a stream to cluster %q: %w", cluster, errors.Join(errs...))
 	}
-	return nil, fmt.Errorf("%w: no agent of cluster %q is connected to member %q: see its conditions with `kubectl get clusters %s -o yaml`",
+	return nil, fmt.Errorf("%w: no agent of cluster %q is connected to hub member %q: see the cluster's conditions with `kubectl get clusters %s -o yaml`",
 		ErrNoTunnel, cluster, s.config.Name, cluster)
 }
 

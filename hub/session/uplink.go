@@ -18,7 +18,7 @@ import (
 // tried again, unless the leader changes before.
 const retryPause = 50 * time.Millisecond
 
-var errNoLeader = status.Error(codes.Unavailable, "the hub has no leader now")
+var errNoLeader = status.Error(codes.Unavailable, "the hub has no leader now: `tripodctl hub status` shows which hub members are unreachable")
 
 // uplink is the way of heartbeats to the leader, whoever that is.
 type uplink struct {
@@ -54,7 +54,8 @@ func (u *uplink) hear(ctx context.Context, cluster string, heartbeat *agentv1.He
 		return nil, err
 	}
 	if len(response.GetGrants()) != 1 {
-		return nil, status.Errorf(codes.Internal, "the leader answered one heartbeat with %d grants", len(response.GetGrants()))
+		return nil, status.Errorf(codes.Internal, "internal error: the hub leader answered one heartbeat with %d lease grants instead of one",
+			len(response.GetGrants()))
 	}
 	u.spare(leader, replica, slices.Equal(response.GetObserved(), []bool{true}))
 	return response.GetGrants()[0], nil
@@ -151,7 +152,7 @@ func (p peerService) Relay(ctx context.Context, request *hubv1.RelayRequest) (*h
 		return nil, err
 	}
 	if request.GetMember() != member {
-		return nil, status.Errorf(codes.PermissionDenied, "member %q relays in the name of %q", member, request.GetMember())
+		return nil, status.Errorf(codes.PermissionDenied, "hub member %q may not relay heartbeats in the name of hub member %q", member, request.GetMember())
 	}
 	// One that was removed may still run; what it hears counts for nothing.
 	if !slices.Contains(p.server.peers.names(), member) {

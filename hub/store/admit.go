@@ -32,7 +32,7 @@ func (s *Store) admit(ctx context.Context, r *raftlogv1.AdmitRequest) (answer *r
 		i := slices.IndexFunc(servers, func(m raft.Server) bool { return string(m.ID) == r.GetMember() })
 		switch {
 		case i < 0:
-			answer = &raftlogv1.AdmitResponse{Waits: fmt.Sprintf("the hub has no member %q: tripodctl hub add lets it join", r.GetMember())}
+			answer = &raftlogv1.AdmitResponse{Waits: fmt.Sprintf("the hub has no member %q: add it with tripodctl hub add", r.GetMember())}
 		case r.GetCaughtUp():
 			answer, err = s.settle(ctx, servers[i], r.GetAppliedIndex())
 		default:
@@ -68,7 +68,7 @@ func (s *Store) settle(ctx context.Context, member raft.Server, applied uint64) 
 	name := string(member.ID)
 	if member.Suffrage != raft.Voter && s.book.Admission(name).GetVoted() {
 		if last := s.AppliedIndex(); last > applied+nearEnough {
-			return &raftlogv1.AdmitResponse{Waits: fmt.Sprintf("%d entries to go", last-applied)}, nil
+			return &raftlogv1.AdmitResponse{Waits: fmt.Sprintf("the hub member is %d Raft entries behind the leader", last-applied)}, nil
 		}
 		if err := s.configure(ctx, func(timeout time.Duration) raft.Future {
 			return s.raft.AddVoter(member.ID, member.Address, 0, timeout)

@@ -68,7 +68,7 @@ func (s *Store) alignAlarm(ctx context.Context) error {
 func (s *Store) disarm(ctx context.Context, alarms []*pb.AlarmMember) error {
 	for _, a := range alarms {
 		if _, err := s.Propose(ctx, commandset.Alarmed(&pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE, MemberID: a.MemberID, Alarm: a.Alarm})); err != nil {
-			return fmt.Errorf("take back an alarm: %w", err)
+			return fmt.Errorf("clear an alarm: %w", err)
 		}
 	}
 	return nil

@@ -53,7 +53,7 @@ func TestAMemberWithAlteredDataNeverServesThem(t *testing.T) {
 	if get, err := c.Client(victim).Get(reading, "k7"); err == nil && string(get.Kvs[0].Value) != "balance-07" {
 		t.Fatalf("served %q", get.Kvs[0].Value)
 	}
-	if err := victim.Ended(); !errors.Is(err, store.ErrStartAgain) || !strings.Contains(err.Error(), "something has altered them") {
+	if err := victim.Ended(); !errors.Is(err, store.ErrStartAgain) || !strings.Contains(err.Error(), "is treated as corrupt") {
 		t.Fatalf("the member ended with %v", err)
 	}
 	mended(t, c, victim)
@@ -79,11 +79,11 @@ func TestAnAuditOfTheFirstVersionIsTakenUp(t *testing.T) {
 	}
 	victim := c.Follower()
 	victim.Stop()
-	if err := os.WriteFile(filepath.Join(victim.Dir, "altered"), []byte("store: the data of member m are not those of others\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(victim.Dir, "altered"), []byte("store: the data of member m differs from that of members others\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	victim.Start()
-	if why := victim.Store.Unadmitted(); !strings.Contains(why, "are not those of others") {
+	if why := victim.Store.Unadmitted(); !strings.Contains(why, "differs from that of members others") {
 		t.Fatalf("the member says %q", why)
 	}
 	mended(t, c, victim)
@@ -103,7 +103,7 @@ func TestDataThatAreAlteredWhileServedAreNoticed(t *testing.T) {
 		return err == nil && bytes.Contains(data, []byte("balance-07"))
 	})
 	flipInPlace(t, filepath.Join(victim.Dir, "db"), "balance-07")
-	if err := victim.Ended(); err == nil || !strings.Contains(err.Error(), "something has altered them") {
+	if err := victim.Ended(); err == nil || !strings.Contains(err.Error(), "is treated as corrupt") {
 		t.Fatalf("the member ended with %v", err)
 	}
 	if _, err := c.Client(c.Leader()).Put(ctx, "key", "more"); err != nil {

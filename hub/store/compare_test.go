@@ -43,7 +43,7 @@ func TestAMemberThatDiffersTakesNoMoreDecisions(t *testing.T) {
 			if _, err := c.Leader().Store.Propose(ctx, putOp("key", "1")); err != nil {
 				t.Fatal(err)
 			}
-			if err := victim.Ended(); err == nil || !strings.Contains(err.Error(), `the data of member "`+victim.Name+`" are not those of the hub`) {
+			if err := victim.Ended(); err == nil || !strings.Contains(err.Error(), `the data of hub member "`+victim.Name+`" differs from that of the majority`) {
 				t.Fatalf("the member ended with %v", err)
 			}
 			mended(t, c, victim)
@@ -73,7 +73,7 @@ func TestWithoutAMajorityAllAreNamedAndNobodyStops(t *testing.T) {
 		})
 	}
 	away.Start()
-	if err := victim.Ended(); err == nil || !strings.Contains(err.Error(), "are not those of the hub") {
+	if err := victim.Ended(); err == nil || !strings.Contains(err.Error(), "differs from that of the majority") {
 		t.Fatalf("the member ended with %v", err)
 	}
 	mended(t, c, victim)

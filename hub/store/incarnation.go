@@ -43,10 +43,11 @@ func (i *Incarnations) Approve(ctx context.Context, incarnation uint64, by strin
 		return err
 	}
 	if !i.Sealed() {
-		return errors.New("this hub is not sealed: there is nothing to approve")
+		return errors.New("this hub is not waiting for the approval of a restore: there is nothing to approve")
 	}
 	if current := i.store.Incarnation(); current != incarnation {
-		return fmt.Errorf("the hub is of incarnation %d, not %d: look at the difference again", current, incarnation)
+		return fmt.Errorf("the hub's recovery counter is at incarnation %d, not %d: run `tripodctl hub restore diff` again, "+
+			"and approve the incarnation that it shows", current, incarnation)
 	}
 	record := i.Begun()
 	if record == nil {
@@ -71,7 +72,7 @@ func (i *Incarnations) Approve(ctx context.Context, incarnation uint64, by strin
 		return fmt.Errorf("approve incarnation %d: %w", incarnation, err)
 	}
 	if response, ok := result.Response.(*pb.TxnResponse); !ok || !response.Succeeded {
-		return errors.New("this hub was approved by somebody else meanwhile")
+		return errors.New("another user has already approved the restored hub")
 	}
 	return nil
 }
@@ -80,7 +81,7 @@ func (i *Incarnations) Approve(ctx context.Context, incarnation uint64, by strin
 // one.
 func (i *Incarnations) Register(ctx context.Context, operator string, key ed25519.PublicKey) error {
 	if operator == "" || len(key) != ed25519.PublicKeySize {
-		return fmt.Errorf("register the key of operator %q: %d bytes, want an Ed25519 key of %d", operator, len(key), ed25519.PublicKeySize)
+		return fmt.Errorf("the key of operator %q has %d bytes, but an Ed25519 public key must have %d", operator, len(key), ed25519.PublicKeySize)
 	}
 	_, err := i.store.Propose(ctx, commandset.PutRecord(commandset.OperatorsPrefix+operator, &raftlogv1.OperatorKey{Operator: operator, PublicKey: key}))
 	if err != nil {

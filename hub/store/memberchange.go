@@ -50,7 +50,7 @@ func (m *Membership) Standing(ctx context.Context, name string) (Standing, error
 	if name != m.Self() {
 		var err error
 		if answer, err = m.store.peers.Standing(ctx, name); err != nil {
-			return Standing{}, fmt.Errorf("ask member %q how far it is: %w", name, err)
+			return Standing{}, fmt.Errorf("ask hub member %q for its replication progress: %w", name, err)
 		}
 	}
 	return Standing{
@@ -83,7 +83,7 @@ func (m *Membership) Add(ctx context.Context, member Member, replaces string) er
 func (m *Membership) Promote(ctx context.Context, name string) error {
 	member, ok := m.store.book.Lookup(name)
 	if !ok {
-		return fmt.Errorf("store: member %q is not in the address book: add it first", name)
+		return fmt.Errorf("store: the hub has no address for member %q: add it first with tripodctl hub add", name)
 	}
 	return m.change(func() error {
 		return m.store.configure(ctx, func(timeout time.Duration) raft.Future {
@@ -96,7 +96,7 @@ func (m *Membership) Promote(ctx context.Context, name string) error {
 // book. Leader only, and not the leader itself: hand the leadership over first.
 func (m *Membership) Remove(ctx context.Context, name string) error {
 	if name == m.Self() {
-		return fmt.Errorf("store: member %q leads and does not remove itself: transfer the leadership first", name)
+		return fmt.Errorf("store: hub member %q is the leader and cannot remove itself: transfer the leadership first", name)
 	}
 	return m.change(func() error {
 		if err := m.store.configure(ctx, func(timeout time.Duration) raft.Future {
@@ -139,7 +139,7 @@ func (m *Membership) Reconcile(ctx context.Context) error {
 			}
 		}
 		if err := errors.Join(errs...); err != nil {
-			return fmt.Errorf("reconcile the address book: %w", err)
+			return fmt.Errorf("reconcile the hub members' addresses: %w", err)
 		}
 		return nil
 	})

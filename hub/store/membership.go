@@ -125,7 +125,7 @@ func (m *Membership) Transfer(ctx context.Context, to string) error {
 	all := m.List()
 	i := slices.IndexFunc(all, func(info MemberInfo) bool { return info.Name == to })
 	if to != "" && i < 0 {
-		return fmt.Errorf("store: no member is called %q: see the list of members", to)
+		return fmt.Errorf("store: the hub has no member %q: `tripodctl hub members` lists them", to)
 	}
 	if !m.store.IsLeader() {
 		return ErrNotLeader
@@ -144,7 +144,7 @@ func (m *Membership) Transfer(ctx context.Context, to string) error {
 	select {
 	case err := <-done:
 		if err != nil {
-			return fmt.Errorf("transfer leadership to member %q: %w", cmp.Or(to, "that is furthest"), err)
+			return fmt.Errorf("transfer leadership to member %q: %w", cmp.Or(to, "with the newest data"), err)
 		}
 		return nil
 	case <-ctx.Done():

@@ -137,7 +137,7 @@ func (n *newcomer) step(ctx context.Context) (changed bool, err error) {
 		changed, err = true, n.admission.Enters(answer.GetTerm(), answer.GetIndex())
 		s.log.Info("the hub has admitted this member and is replicating data to it", "term", answer.GetTerm(), "index", answer.GetIndex())
 	case admission.CatchingUp:
-		n.note("it catches up")
+		n.note("the member is catching up with the leader")
 		if changed, err = n.admission.Reaches(s.raft.LastIndex()); !changed {
 			return s.raft.LastIndex() < now.Index, err
 		}
@@ -264,6 +264,6 @@ func (s *Store) Unadmitted() string {
 		waits = ": " + *w
 	}
 	return fmt.Sprintf(
-		"member %s takes no part in any majority (%s) until the hub readmits it, which happens automatically when a majority of the other members is available%s",
+		"hub member %s does not count toward quorum (%s) until the hub readmits it, which happens automatically when a majority of the other members is available%s",
 		s.cfg.Name, why, waits)
 }

@@ -138,7 +138,7 @@ func (p *proposer) append(ctx context.Context, data []byte, command *raftlogv1.C
 	}
 	result, ok := future.Response().(*Result)
 	if !ok {
-		return nil, true, fmt.Errorf("store: entry %d gave no result", future.Index())
+		return nil, true, fmt.Errorf("internal error: applying Raft entry %d returned no result", future.Index())
 	}
 	if errors.Is(result.Err, ErrHalted) {
 		return nil, true, ErrHalted
@@ -174,7 +174,7 @@ func (p *proposer) explain(err error) error {
 	case errors.Is(err, raft.ErrRaftShutdown), errors.Is(err, ErrStopped):
 		return ErrStopped
 	default:
-		return fmt.Errorf("store: outcome unknown: %w", err)
+		return fmt.Errorf("store: the write may or may not have been committed: %w", err)
 	}
 }
 

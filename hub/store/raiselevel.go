@@ -119,13 +119,14 @@ func waitsFor(next uint32, incarnation uint64, members []MemberInfo, announced m
 		case said == nil:
 			waits = append(waits, m.Name+" does not answer")
 		case said.GetIncarnation() != 0 && said.GetIncarnation() != incarnation:
-			waits = append(waits, fmt.Sprintf("%s is of incarnation %d", m.Name, said.GetIncarnation()))
+			waits = append(waits, fmt.Sprintf("hub member %s has data from another recovery of the hub (incarnation %d)", m.Name, said.GetIncarnation()))
 		case said.GetCommandVersion() < next:
-			waits = append(waits, fmt.Sprintf("%s runs %s, which understands level %d", m.Name, versionText(said.GetVersion()), said.GetCommandVersion()))
+			waits = append(waits, fmt.Sprintf("hub member %s runs %s, which supports only Raft command set level %d",
+				m.Name, versionText(said.GetVersion()), said.GetCommandVersion()))
 		}
 	}
 	if len(members) == 0 {
-		return "no members are known"
+		return "the list of hub members is not known yet"
 	}
 	slices.Sort(waits)
 	return strings.Join(waits, "; ")
@@ -145,7 +146,7 @@ func (r *raiser) raise(ctx context.Context, next uint32, asked []MemberInfo, ann
 	return s.Membership().change(func() error {
 		for _, m := range s.Membership().List() {
 			if !slices.ContainsFunc(asked, func(a MemberInfo) bool { return a.Name == m.Name }) {
-				return fmt.Errorf("%s has just become a member and has not been asked", m.Name)
+				return fmt.Errorf("hub member %s has just joined and has not reported its version yet", m.Name)
 			}
 		}
 		command := &raftlogv1.RaiseLevel{Level: next}

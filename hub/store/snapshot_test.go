@@ -195,7 +195,7 @@ func TestLostLogIsNoticed(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := m.TryStart()
-	if err == nil || !strings.Contains(err.Error(), "part of the log is lost") {
+	if err == nil || !strings.Contains(err.Error(), "part of the Raft log is lost") {
 		t.Fatalf("got %v", err)
 	}
 }

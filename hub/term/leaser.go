@@ -85,7 +85,7 @@ type round struct {
 
 func newRound() *round { return &round{clusters: map[string]bool{}, done: make(chan struct{})} }
 
-var errNotLeading = status.Error(codes.Unavailable, "this member does not lead the hub: ask the leader")
+var errNotLeading = status.Error(codes.Unavailable, "this hub member is not the leader: send the request to the leader")
 
 // NewLeaser leads nothing until Run.
 func NewLeaser(config LeaserConfig) *Leaser {
@@ -152,7 +152,7 @@ func (l *Leaser) join(request *hubv1.RelayRequest, admitted []bool) (*round, err
 		if !h.GetHeartbeat().GetObservable() {
 			reason = h.GetHeartbeat().GetUnobservableReason()
 			if reason == "" {
-				reason = "the agent gives no reason"
+				reason = "the agent cannot observe its cluster and reported no reason: see the agent's log"
 			}
 		}
 		l.config.Vantages.heard(request.GetMember(), h.GetCluster(), h.GetHeartbeat().GetGuard(), reason)
@@ -290,7 +290,7 @@ func (l *Leaser) renew(ctx context.Context, r *round, term uint64) (err error) {
 		return fmt.Errorf("read the roles after a renewal: %w", err)
 	}
 	if roles.Revision < applied.Revision {
-		return errors.New("the roles were read at an older revision than the renewal's: this is a defect of the store")
+		return errors.New("internal error: the store returned the datasets' roles at an older revision than that of the lease renewal")
 	}
 	r.term, r.roles = applied.Term, roles
 	if applied.Term == term {

@@ -179,8 +179,8 @@ func (c *ClusterStatus) fill(cluster *v1alpha1.Cluster, now time.Time) {
 	} {
 		if !heard && !cluster.HasJoined() && fleetstate.Admission(cluster) == nil {
 			condition.Status, condition.Reason = metav1.ConditionUnknown, "NotJoined"
-			condition.Message = fmt.Sprintf("the cluster has not joined yet: apply to it what `tripodctl agent-manifest %s` prints; "+
-				"if that is done, see whether its pods run: `kubectl -n tripod-system describe pods`", name)
+			condition.Message = fmt.Sprintf("the cluster has not joined yet: apply the output of `tripodctl agent-manifest %s` to it; if you already have, "+
+				"check the agent's pods: `kubectl -n tripod-system describe pods`", name)
 		}
 		condition.ObservedGeneration = cluster.Generation
 		meta.SetStatusCondition(&status.Conditions, condition)
@@ -266,22 +266,24 @@ func (c *ClusterStatus) reached(name string, vantages []v1alpha1.Vantage) metav1
 }
 
 func leased(cluster *v1alpha1.Cluster, over, renewed bool) metav1.Condition {
-	c := metav1.Condition{Type: v1alpha1.ConditionLeased, Status: metav1.ConditionTrue, Reason: "Renewed", Message: "the lease is being renewed"}
+	c := metav1.Condition{Type: v1alpha1.ConditionLeased, Status: metav1.ConditionTrue, Reason: "Renewed", Message: "the hub is renewing the cluster's lease, " +
+		"which allows the cluster to run primaries"}
 	switch {
 	case !over && !renewed:
 		c.Status, c.Reason = metav1.ConditionUnknown, "LeaderStarted"
-		c.Message = "this leader has not renewed the lease yet; a lease from an earlier leader may still be valid"
+		c.Message = "the current hub leader has not renewed the cluster's lease yet; a lease from an earlier leader may still be valid"
 	case over && fleetstate.Admission(cluster) != nil:
 		c.Status, c.Reason, c.Message = metav1.ConditionFalse, "NotAccepted", fleetstate.Admission(cluster).Error()
 	case over:
 		c.Status, c.Reason = metav1.ConditionFalse, "Expired"
-		c.Message = "no agent holds a lease: none is connected to the hub; check the Deployment tripod-agent in namespace tripod-system of the cluster"
+		c.Message = "the cluster has no lease, because no agent is connected to the hub; check the Deployment tripod-agent in namespace tripod-system of the cluster"
 	}
 	return c
 }
 
 func observable(name string, heard bool, reason string) metav1.Condition {
-	c := metav1.Condition{Type: v1alpha1.ConditionObservable, Status: metav1.ConditionTrue, Reason: "Observed", Message: "the agent can observe what it reports"}
+	c := metav1.Condition{Type: v1alpha1.ConditionObservable, Status: metav1.ConditionTrue, Reason: "Observed", Message: "the agent can read the current " +
+		"state of its cluster"}
 	switch {
 	case !heard:
 		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "Silent", fmt.Sprintf("no hub member is connected to an agent of cluster %s", name)

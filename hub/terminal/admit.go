@@ -94,7 +94,8 @@ func (t *Terminals) admit(r *http.Request, cluster string, way v1alpha1.Terminal
 	}
 	shows := way == v1alpha1.WayExec || way == v1alpha1.WayAttach
 	if shows && !httpstream.IsUpgradeRequest(r) {
-		return nil, apierrors.NewBadRequest("the terminal policy allows this: ask again with an upgrade to WebSocket or SPDY")
+		return nil, apierrors.NewBadRequest(
+			"the terminal policy allows this request, but exec and attach need a streaming connection: retry with an upgrade to WebSocket or SPDY")
 	}
 	s := &session{terminals: t, object: object, person: person, shows: shows, mayGoUnrecorded: rule.Unrecorded == v1alpha1.PermissionAllowed}
 	return s, s.begin(ctx)
@@ -133,7 +134,7 @@ func (t *Terminals) list(ctx context.Context, options ...client.ListOption) ([]v
 func (t *Terminals) approved(ctx context.Context, spec v1alpha1.TerminalSessionSpec) (*v1alpha1.TerminalSession, error) {
 	open, err := t.list(ctx, client.MatchingLabels{labelOpen: hashOf(spec.User)})
 	if err != nil {
-		return nil, unavailable("rule %s needs an approval, and the hub cannot be asked for one: %v", spec.Rule, err)
+		return nil, unavailable("terminal policy rule %s needs an approval, but the hub could not look up approvals: %v", spec.Rule, err)
 	}
 	var pending *v1alpha1.TerminalSession
 	var related []string // kubectl cp runs two commands, and hides the refusal of the first
@@ -155,20 +156,20 @@ func (t *Terminals) approved(ctx context.Context, spec v1alpha1.TerminalSessionS
 		}
 	}
 	if pending == nil && waiting >= mostWaiting {
-		return nil, forbidden("%d terminal sessions of %s are already waiting for approval: have some approved or ended, or let them expire", waiting, spec.User)
+		return nil, forbidden("%d terminal sessions of user %s are already waiting for approval: have some approved or ended, or let them expire", waiting, spec.User)
 	}
 	if pending == nil {
 		pending = newObject(spec)
 		pending.Status.Phase = v1alpha1.TerminalPending
 		if err := t.store(ctx, pending); err != nil {
-			return nil, unavailable("rule %s needs an approval, and the hub cannot keep the request: %v", spec.Rule, err)
+			return nil, unavailable("terminal policy rule %s needs an approval, but the hub could not store the approval request: %v", spec.Rule, err)
 		}
 	}
 	audit.AddAuditAnnotation(ctx, v1alpha1.AnnotationTerminalSession, pending.Name)
 	waits := forbidden("terminal session %[1]s requires approval by a second user: `tripodctl terminal approve %[1]s`; then run the same command again",
 		pending.Name)
 	if len(related) > 0 {
-		waits.ErrStatus.Message += ". Your other sessions for this pod wait too: " + strings.Join(related, ", ")
+		waits.ErrStatus.Message += ". Your other sessions for this pod are also waiting for approval: " + strings.Join(related, ", ")
 	}
 	waits.ErrStatus.Details = &metav1.StatusDetails{Causes: []metav1.StatusCause{{Type: v1alpha1.CauseTerminalApproval, Message: pending.Name}}}
 	return nil, waits

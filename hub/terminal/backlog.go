@@ -81,4 +81,4 @@ func (t *Terminals) report(ctx context.Context, object *v1alpha1.TerminalSession
 	return err
 }
 
-var errUnchanged = errors.New("the store has all that is known")
+var errUnchanged = errors.New("the stored terminal session is already up to date")

@@ -45,7 +45,7 @@ func decide(policies []v1alpha1.TerminalPolicy, groups []string, spec *v1alpha1.
 	if near == nil {
 		near = []string{"no rule matches this user, namespace and pod"}
 	}
-	return v1alpha1.TerminalRule{}, forbidden("terminal policy %s refuses %s of %s to %s in cluster %s: %s",
+	return v1alpha1.TerminalRule{}, forbidden("terminal policy %s refuses %s access by user %s to %s in cluster %s: %s",
 		strings.Join(names, ", "), spec.Way, spec.User, path.Join("/", spec.Namespace, spec.Pod)[1:], spec.Cluster, strings.Join(near, "; "))
 }
 
@@ -79,7 +79,7 @@ func objection(rule v1alpha1.TerminalRule, spec *v1alpha1.TerminalSessionSpec) s
 		case launchers(spec.Command[0]) && !slices.Equal(program.Command, spec.Command):
 			why = "allows " + spec.Command[0] + " only exactly as listed, because it starts other programs"
 		case optionLaunchers(spec.Command[0]) && len(spec.Command) > len(program.Command):
-			why = "allows " + spec.Command[0] + " no further arguments, because they can start other programs"
+			why = "allows " + spec.Command[0] + " only without further arguments, because they can start other programs"
 		case spec.Input && (program.Input != v1alpha1.PermissionAllowed || launchers(spec.Command[0])):
 			why = "allows this command only without input: leave out -i"
 		default:

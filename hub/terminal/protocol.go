@@ -37,7 +37,7 @@ func offerReadable(header http.Header) error {
 		return nil
 	}
 	if offered = slices.DeleteFunc(offered, func(name string) bool { return !slices.Contains(readable, name) }); len(offered) == 0 {
-		return forbidden("a recorded terminal speaks the WebSocket protocols %s and %s, and none in base64", readable[0], readable[1])
+		return forbidden("recorded terminal sessions support only the WebSocket protocols %s and %s, not the base64 variants", readable[0], readable[1])
 	}
 	header.Set(headerSubprotocol, strings.Join(offered, ", "))
 	return nil
@@ -54,7 +54,7 @@ func protocolOf(header http.Header) (protocol, error) {
 		s.framer, err = spdy.NewFramer(io.Discard, &s.headers)
 		return s, err
 	default:
-		return nil, fmt.Errorf("it speaks %q with %q", upgrade, version)
+		return nil, fmt.Errorf("the connection uses the unsupported upgrade %q with protocol %q", upgrade, version)
 	}
 }
 

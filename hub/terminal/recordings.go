@@ -55,9 +55,9 @@ func (s *recordings) path(name, suffix string) string { return filepath.Join(s.f
 func (s *recordings) grow(size, more int64) error {
 	switch {
 	case size+more > charge(s.budget/sessionShare):
-		return fmt.Errorf("it has reached %d KiB, the most that terminal.maxSizeMB leaves to one session", size>>10)
+		return fmt.Errorf("the recording has reached %d KiB, the limit for one session: raise terminal.maxSizeMB to allow longer recordings", size>>10)
 	case s.used.Load()+charge(size+more)-charge(size) > s.budget:
-		return fmt.Errorf("recordings fill the %d MiB of terminal.maxSizeMB in this member's configuration", s.budget>>20)
+		return fmt.Errorf("terminal recordings have filled the %d MiB that terminal.maxSizeMB allows: raise it in this hub member's configuration", s.budget>>20)
 	}
 	return cryptfile.Room(s.folder, more)
 }

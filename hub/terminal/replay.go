@@ -74,7 +74,7 @@ func (t *Terminals) play(w http.ResponseWriter, r *http.Request, name string) er
 				return nil // the client is gone
 			}
 		case !errors.Is(err, io.EOF):
-			_, _ = fmt.Fprintf(w, "[0,%q,%q]\n", codeMarker, "the rest cannot be read: "+err.Error())
+			_, _ = fmt.Fprintf(w, "[0,%q,%q]\n", codeMarker, "the rest of the recording cannot be read: "+err.Error())
 			return nil
 		case !growing || http.NewResponseController(w).Flush() != nil || !wait():
 			return nil

@@ -61,7 +61,8 @@ func wayOf(r *http.Request, info *request.RequestInfo) (v1alpha1.TerminalWay, bo
 // later, so that the cluster cannot read another request than the policy has judged.
 func readRequest(r *http.Request, info *request.RequestInfo, spec *v1alpha1.TerminalSessionSpec) error {
 	if size := len(r.URL.RequestURI()); size > mostRequestBytes {
-		return apierrors.NewBadRequest(fmt.Sprintf("the command line has %d bytes in its URL, and may have %d under a terminal policy", size, mostRequestBytes))
+		return apierrors.NewBadRequest(fmt.Sprintf("the command line takes %d bytes in the URL, but the limit under a terminal policy is %d: shorten the command",
+			size, mostRequestBytes))
 	}
 	spec.Namespace = info.Namespace
 	if info.APIGroup == "" && info.Resource == "pods" {
@@ -71,7 +72,8 @@ func readRequest(r *http.Request, info *request.RequestInfo, spec *v1alpha1.Term
 	}
 	switch spec.Way {
 	case wayKubelet:
-		return forbidden("a terminal policy governs cluster %s, so nodes/proxy only reads %s: use kubectl exec", spec.Cluster, strings.Join(kubeletReads, ", "))
+		return forbidden("a terminal policy governs cluster %s, so nodes/proxy may only read the paths %s: use kubectl exec",
+			spec.Cluster, strings.Join(kubeletReads, ", "))
 	case v1alpha1.WayDebug:
 		return readDebugger(r, spec)
 	case v1alpha1.WayTunnel:
@@ -103,7 +105,7 @@ func readOptions(u *url.URL, spec *v1alpha1.TerminalSessionSpec) error {
 	if spec.Way == v1alpha1.WayExec {
 		spec.Command, judged["command"] = given["command"], given["command"]
 		if len(spec.Command) == 0 || strings.ToValidUTF8(strings.Join(spec.Command, " "), "") != strings.Join(spec.Command, " ") {
-			return apierrors.NewBadRequest("under a terminal policy exec needs a command, in UTF-8")
+			return apierrors.NewBadRequest("a terminal policy applies to this cluster, so exec needs a command that is valid UTF-8")
 		}
 	}
 	u.RawQuery = judged.Encode()
@@ -124,8 +126,8 @@ func readDebugger(r *http.Request, spec *v1alpha1.TerminalSessionSpec) error {
 	body, err := io.ReadAll(io.LimitReader(r.Body, mostRequestBytes+1))
 	if err != nil || r.Method != http.MethodPatch || media != string(types.StrategicMergePatchType) || len(body) > mostRequestBytes ||
 		utiljson.Unmarshal(body, &patch) != nil || len(patch.Spec.Containers) != 1 || r.URL.Query().Has("dryRun") {
-		return forbidden("under a terminal policy an ephemeral container is added as kubectl debug does: alone, "+
-			"with no dry run, by a strategic merge patch of at most %d bytes", mostRequestBytes)
+		return forbidden("a terminal policy applies to this cluster, so add ephemeral containers as kubectl debug does: one container per request, "+
+			"without dry run, in a strategic merge patch of at most %d bytes", mostRequestBytes)
 	}
 	container := patch.Spec.Containers[0]
 	spec.Container, spec.Image, spec.Command = container.Name, container.Image, slices.Concat(container.Command, container.Args)

@@ -64,7 +64,7 @@ type session struct {
 func (s *session) begin(ctx context.Context) error {
 	t, status := s.terminals, &s.object.Status
 	if !t.enter(s.object.Name) {
-		return forbidden("the approval of terminal session %s is in use: run the command again to ask for another", s.object.Name)
+		return forbidden("the approval of terminal session %s is in use by another connection: run the command again to request a new approval", s.object.Name)
 	}
 	s.over, s.claimed = make(chan string, 1), s.object.ResourceVersion != ""
 	s.auditID, _ = audit.AuditIDFrom(ctx)
@@ -74,9 +74,9 @@ func (s *session) begin(ctx context.Context) error {
 		t.leave(s.object.Name)
 		return forbidden("the approval of terminal session %s cannot be used: %v; run the command again", s.object.Name, err)
 	}
-	if err = s.missed("the hub cannot keep the session", err); err == nil {
+	if err = s.missed("the hub cannot store the TerminalSession", err); err == nil {
 		s.recording, err = t.recordings.create(ctx, s.object)
-		err = s.missed("the recording cannot be begun", err)
+		err = s.missed("the recording cannot be started", err)
 	}
 	if err == nil {
 		err = s.missed("the audit log cannot be written", s.vouch(stageBegin, ""))
@@ -168,7 +168,7 @@ func (s *session) answered(ctx context.Context, response *http.Response) (err er
 	connection, upgraded := response.Body.(io.ReadWriteCloser)
 	speech, err := protocolOf(response.Header)
 	if err != nil || !upgraded {
-		return errors.Join(errors.New("its answer cannot be recorded"), err)
+		return errors.Join(errors.New("the cluster's response cannot be recorded"), err)
 	}
 	s.tap = &tap{cluster: connection, protocol: speech, session: s}
 	if s.object.Spec.TTY {
@@ -200,7 +200,7 @@ func (s *session) record(c channel, data []byte) error {
 func (s *session) supervise(ctx context.Context) string {
 	spec := s.object.Spec
 	// No call of the API outlasts the session's time.
-	ctx, cancel := context.WithTimeoutCause(ctx, spec.MaxDuration.Duration, fmt.Errorf("its time limit of %s was reached", spec.MaxDuration.Duration))
+	ctx, cancel := context.WithTimeoutCause(ctx, spec.MaxDuration.Duration, fmt.Errorf("the session's time limit of %s was reached", spec.MaxDuration.Duration))
 	defer cancel()
 	look, vouch := time.NewTicker(lookEvery), time.NewTicker(vouchEvery)
 	defer look.Stop()
@@ -213,13 +213,13 @@ func (s *session) supervise(ctx context.Context) string {
 				return reason
 			}
 		case <-s.terminals.stopping:
-			return "hub member " + s.terminals.config.Member + " stops"
+			return "hub member " + s.terminals.config.Member + " is shutting down"
 		case <-ctx.Done():
 			if err = context.Cause(ctx); errors.Is(err, context.Canceled) {
 				return reasonClosed
 			}
 		case <-vouch.C:
-			err = s.missed("the record cannot be made durable", s.vouch(stageOutput, ""))
+			err = s.missed("the recording or its audit record cannot be synced to disk", s.vouch(stageOutput, ""))
 		case <-look.C:
 			err = errors.Join(s.stillAllowed(ctx), s.stillWanted(ctx, &seen))
 		}
@@ -239,7 +239,7 @@ func (s *session) stillAllowed(ctx context.Context) error {
 		return nil
 	}
 	if _, err := decide(policies, s.person.GetGroups(), &spec); err != nil || spec.Approval != nil && s.object.Status.Approver == "" {
-		return errors.New("the terminal policy no longer allows it")
+		return errors.New("the terminal policy no longer allows this session")
 	}
 	return nil
 }
@@ -253,7 +253,7 @@ func (s *session) stillWanted(ctx context.Context, seen *time.Time) error {
 	case err != nil && !s.stored.Load():
 		return nil // it waits in the backlog
 	case apierrors.IsNotFound(err):
-		return errors.New("its TerminalSession was deleted")
+		return errors.New("the session's TerminalSession was deleted")
 	case err != nil && time.Since(*seen) > blindLimit:
 		return s.missed("the hub is unreachable, so the session could not have been terminated on request", err)
 	case err != nil:
@@ -261,7 +261,7 @@ func (s *session) stillWanted(ctx context.Context, seen *time.Time) error {
 	}
 	s.stored.Store(true)
 	if *seen = time.Now(); now.Status.EndedBy != "" || now.Status.Phase != v1alpha1.TerminalRunning {
-		return errors.New(cmp.Or(now.Status.Reason, "its TerminalSession does not run any more"))
+		return errors.New(cmp.Or(now.Status.Reason, "the TerminalSession object is no longer marked as running"))
 	}
 	return nil
 }
@@ -274,8 +274,8 @@ func (s *session) finish(ctx context.Context, reason string) {
 	// Only a refusal proves that nothing has run. A Tunnel's may be the pod's own answer.
 	refused := answer/100 == 4 && s.object.Spec.Way != v1alpha1.WayTunnel
 	if reason == reasonClosed && answer != http.StatusSwitchingProtocols {
-		if reason = "the cluster has not answered"; answer != 0 {
-			reason = fmt.Sprintf("the cluster has answered %d %s", answer, http.StatusText(answer))
+		if reason = "the cluster did not respond to the request"; answer != 0 {
+			reason = fmt.Sprintf("the cluster responded with HTTP status %d %s", answer, http.StatusText(answer))
 		}
 	}
 	if reason == reasonClosed && exit != "" {

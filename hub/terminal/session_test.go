@@ -52,7 +52,7 @@ func TestWhatIsShownIsRecordedAndWhatIsTypedIsNot(t *testing.T) {
 		}
 		stored[len(stored)-1]++
 		_ = os.WriteFile(path, stored, 0o600)
-		r.wants(r.ask("bob", http.MethodGet, about(session, "log"), ""), http.StatusOK, "the rest cannot be read")
+		r.wants(r.ask("bob", http.MethodGet, about(session, "log"), ""), http.StatusOK, "the rest of the recording cannot be read")
 	})
 }
 
@@ -112,7 +112,9 @@ func TestASecondPersonWatchesAndEndsThroughAnotherMember(t *testing.T) {
 }
 
 func TestASessionEndsWithItsTime(t *testing.T) {
-	inBoth(t, "maxDuration: 2s", func(r *rig, protocol string) { r.open(protocol, shell).ends("its time limit of 2s was reached") })
+	inBoth(t, "maxDuration: 2s", func(r *rig, protocol string) {
+		r.open(protocol, shell).ends("the session's time limit of 2s was reached")
+	})
 }
 
 func TestASessionEndsWithItsRule(t *testing.T) {
@@ -120,7 +122,7 @@ func TestASessionEndsWithItsRule(t *testing.T) {
 	ann := r.open("SPDY", shell)
 	ann.sees("ran")
 	r.rule("namespaces: [web]")
-	ann.ends("no longer allows it")
+	ann.ends("no longer allows this session")
 }
 
 func TestAShellThatIsOlderThanThePolicyIsCut(t *testing.T) {
@@ -150,10 +152,10 @@ func TestNothingIsShownThatTheRecordingHasNoRoomFor(t *testing.T) {
 func TestASessionThatCannotBeRecordedBeginsOnlyIfItsRuleSaysSo(t *testing.T) {
 	t.Parallel()
 	for says, hinder := range map[string]func(r *rig){
-		"the hub cannot keep":       func(r *rig) { r.noMajority.Store(true) },
-		"audit log has not taken":   func(r *rig) { r.auditFull.Store(true) },
-		"not a directory":           func(r *rig) { _ = os.WriteFile(r.members["a"].config.Folder, nil, 0o600) },
-		"recordings fill the 1 MiB": func(r *rig) { r.members["a"].recordings.used.Store(1 << 20) },
+		"the hub cannot store":                  func(r *rig) { r.noMajority.Store(true) },
+		"could not be written to the audit log": func(r *rig) { r.auditFull.Store(true) },
+		"not a directory":                       func(r *rig) { _ = os.WriteFile(r.members["a"].config.Folder, nil, 0o600) },
+		"recordings have filled the 1 MiB":      func(r *rig) { r.members["a"].recordings.used.Store(1 << 20) },
 	} {
 		t.Run(says, func(t *testing.T) {
 			r := newRig(t, "")
@@ -217,7 +219,7 @@ func TestDebugAttachesOnlyToThePersonsOwnContainer(t *testing.T) {
 			"Content-Type", "application/"+contentType+"+json")
 	}
 	r.wants(add("merge-patch", `{"name":"d","image":"tools:1"}`), http.StatusForbidden, "as kubectl debug does")
-	r.wants(add("strategic-merge-patch", `{"name":"d","image":"tools:1"},{"name":"e","image":"other"}`), http.StatusForbidden, "alone")
+	r.wants(add("strategic-merge-patch", `{"name":"d","image":"tools:1"},{"name":"e","image":"other"}`), http.StatusForbidden, "one container per request")
 	r.wants(add("strategic-merge-patch", `{"name":"d","image":"other","Image":"tools:1"}`), http.StatusForbidden, "only the images tools:*")
 	r.wants(add("strategic-merge-patch", `{"name":"first","image":"tools:1"}`), http.StatusForbidden, "requires approval by a second user")
 	r.wants(r.ask("bob", http.MethodPost, about(r.session(v1alpha1.TerminalPending), "approve"), ""), http.StatusOK, "")
@@ -250,7 +252,7 @@ func TestDebugCannotClaimAContainerThatIsThere(t *testing.T) {
 	add := func(query string) *http.Response {
 		return r.ask("ann", http.MethodPatch, thePod+"/ephemeralcontainers"+query, bobs, "Content-Type", "application/strategic-merge-patch+json")
 	}
-	r.wants(add("?dryRun=All"), http.StatusForbidden, "no dry run")
+	r.wants(add("?dryRun=All"), http.StatusForbidden, "without dry run")
 	r.wants(add(""), http.StatusOK, "")
 	patched, err := strategicpatch.StrategicMergePatch([]byte(bobs), []byte(strings.SplitN(r.arrivals()[0], " ", 3)[2]), corev1.Pod{})
 	if want := strings.Replace(bobs, "t-bob", r.session(v1alpha1.TerminalEnded).Name, 1); err != nil || string(patched) != want {
@@ -305,9 +307,9 @@ func TestTheSweepEndsWhatNobodyServes(t *testing.T) {
 		Approval: &v1alpha1.TerminalApproval{ValidFor: &metav1.Duration{Duration: time.Hour}}}
 	wants := map[string]string{}
 	for reason, status := range map[string]v1alpha1.TerminalSessionStatus{
-		"hub member a was interrupted":              {Phase: v1alpha1.TerminalRunning, Member: "a", StartedAt: new(metav1.Now())},
-		"hub member b has not reported its end":     {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: long},
-		"it expired before it was approved or used": {Phase: v1alpha1.TerminalApproved, ApprovedAt: long},
+		"hub member a was interrupted":                         {Phase: v1alpha1.TerminalRunning, Member: "a", StartedAt: new(metav1.Now())},
+		"hub member b has not reported the end of the session": {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: long},
+		"the session expired before it was approved or used":   {Phase: v1alpha1.TerminalApproved, ApprovedAt: long},
 		"": {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: new(metav1.Now())},
 	} {
 		object := newObject(spec)

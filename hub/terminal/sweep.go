@@ -72,12 +72,12 @@ func (t *Terminals) sweep(ctx context.Context) (open bool, err error) {
 	for _, o := range sessions {
 		switch running := o.Status.Phase == v1alpha1.TerminalRunning; {
 		case !running && lapsed(&o, time.Now()):
-			conclude(&o, "it expired before it was approved or used")
+			conclude(&o, "the session expired before it was approved or used")
 		case running && o.Status.Member == t.config.Member && !t.serves(o.Name):
 			conclude(&o, "hub member "+o.Status.Member+" was interrupted")
 			o.Status.Recording = t.recordings.measure(ctx, o.Name)
 		case running && o.Status.StartedAt != nil && timeLeft(&o) < -silenceLimit:
-			conclude(&o, "hub member "+o.Status.Member+" has not reported its end")
+			conclude(&o, "hub member "+o.Status.Member+" has not reported the end of the session")
 		default:
 			continue
 		}

@@ -73,7 +73,7 @@ type Terminals struct {
 func New(config Config) (*Terminals, error) {
 	if config.Member == "" || config.Policies == nil || config.API == nil || config.Audit == nil || config.Peer == nil ||
 		config.Folder == "" || config.Keys == nil {
-		return nil, errors.New("terminal: Member, Policies, API, Audit, Peer, Folder and Keys are needed")
+		return nil, errors.New("terminal: internal error: the configuration needs Member, Policies, API, Audit, Peer, Folder and Keys")
 	}
 	config.MaxBytes, config.MaxAge = cmp.Or(config.MaxBytes, 1<<30), cmp.Or(config.MaxAge, 30*24*time.Hour)
 	config.Logger = cmp.Or(config.Logger, slog.Default())

@@ -51,7 +51,7 @@ func (t *Terminals) serveWord(w http.ResponseWriter, r *http.Request, info *requ
 	err := json.NewDecoder(io.LimitReader(r.Body, 8*mostReasonBytes)).Decode(&word)
 	// The reason is shown on the terminal of the person whose session ends.
 	if err != nil && !errors.Is(err, io.EOF) || len(word.Reason) > mostReasonBytes || strings.ContainsFunc(word.Reason, unicode.IsControl) {
-		return apierrors.NewBadRequest(`send nothing, or {"reason":"…"} with one line of at most 1024 bytes`)
+		return apierrors.NewBadRequest(`the request body must be empty, or {"reason":"…"} with one line of at most 1024 bytes`)
 	}
 	ctx := r.Context()
 	if t.impersonator(ctx) != "" {
@@ -95,7 +95,7 @@ func approve(o *v1alpha1.TerminalSession, person user.Info, now time.Time) error
 	}
 	groups := o.Spec.Approval.Groups
 	if len(groups) > 0 && !slices.ContainsFunc(person.GetGroups(), func(group string) bool { return slices.Contains(groups, group) }) {
-		return forbidden("rule %s accepts approvals only from the groups %s", o.Spec.Rule, strings.Join(groups, ", "))
+		return forbidden("terminal policy rule %s accepts approvals only from the groups %s", o.Spec.Rule, strings.Join(groups, ", "))
 	}
 	o.Status.Phase, o.Status.Approver, o.Status.ApprovedAt = v1alpha1.TerminalApproved, name, &metav1.Time{Time: now}
 	return nil

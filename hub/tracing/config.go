@@ -50,7 +50,7 @@ func (c Config) url() (*url.URL, error) {
 		strings.Trim(u.RequestURI(), "/") != "" {
 		// The value is not shown: it may hold a password.
 		return nil, errors.New(
-			"tracing.endpoint must be https://HOST:PORT or http://HOST:PORT of a receiver of OTLP over gRPC, usually on port 4317, without a path or a user")
+			"tracing.endpoint must be https://HOST:PORT or http://HOST:PORT of an OTLP/gRPC receiver, usually on port 4317, without a path or a user")
 	}
 	return u, nil
 }

@@ -83,7 +83,7 @@ func (l *loading) read(ctx context.Context, path string) error {
 	}
 	wrapped := make([]byte, binary.BigEndian.Uint16(start[len(cacheMagic):]))
 	if _, err := io.ReadFull(file, wrapped); err != nil {
-		return fmt.Errorf("read its key: %w", err)
+		return fmt.Errorf("read the cache file's key: %w", err)
 	}
 	key, err := cryptfile.OpenKey(ctx, l.view.config.Keys, wrapped)
 	if err != nil {

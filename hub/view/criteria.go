@@ -39,7 +39,7 @@ type parameters struct {
 // parametersOf refuses unknown names, because a misspelt filter would find too much.
 func parametersOf(query string, known ...string) *parameters {
 	if len(query) > mostQueryBytes {
-		return &parameters{err: apierrors.NewBadRequest(fmt.Sprintf("the query has %d bytes, and may have %d", len(query), mostQueryBytes))}
+		return &parameters{err: apierrors.NewBadRequest(fmt.Sprintf("the query has %d bytes, but the limit is %d", len(query), mostQueryBytes))}
 	}
 	values, err := url.ParseQuery(query)
 	if err != nil {
@@ -48,7 +48,7 @@ func parametersOf(query string, known ...string) *parameters {
 	p := &parameters{values: values}
 	for name := range values {
 		if !slices.Contains(known, name) && name != "timeout" {
-			p.fail(name, "there is no such parameter here: use "+strings.Join(known, ", "))
+			p.fail(name, "this endpoint has no such parameter: use "+strings.Join(known, ", "))
 		}
 	}
 	return p
@@ -68,7 +68,7 @@ func (p *parameters) list(name string) []string {
 func (p *parameters) split(name, text string) []string {
 	values := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == '，' || r == ' ' })
 	if len(values) > mostValues {
-		p.fail(name, fmt.Sprintf("give at most %d values", mostValues))
+		p.fail(name, fmt.Sprintf("the parameter accepts at most %d values", mostValues))
 	}
 	return values
 }
@@ -79,7 +79,7 @@ func (p *parameters) number(name string, absent, most int) int {
 	}
 	n, err := strconv.Atoi(p.values.Get(name))
 	if err != nil || n < 0 || n > most {
-		p.fail(name, fmt.Sprintf("write a number from 0 to %d", most))
+		p.fail(name, fmt.Sprintf("the value must be a number from 0 to %d", most))
 	}
 	return n
 }
@@ -91,7 +91,7 @@ func (p *parameters) born(name string, moment time.Time, absent int64) int64 {
 	}
 	age, ok := parseDuration(p.values.Get(name))
 	if !ok {
-		p.fail(name, "write an age such as 10m, 2h or 7d")
+		p.fail(name, "the value must be an age such as 10m, 2h or 7d")
 	}
 	return moment.Add(-age).Unix()
 }
@@ -113,7 +113,7 @@ func (p *parameters) criteria(moment time.Time) *criteria {
 		bornFrom:   p.born("youngerThan", moment, math.MinInt64), bornUntil: p.born("olderThan", moment, math.MaxInt64),
 	}
 	if len(c.words) > mostValues {
-		p.fail("q", fmt.Sprintf("give at most %d words", mostValues))
+		p.fail("q", fmt.Sprintf("a search accepts at most %d words", mostValues))
 	}
 	var err error
 	if c.labels, err = labels.Parse(strings.Join(p.values["labelSelector"], ",")); err != nil {
@@ -125,7 +125,7 @@ func (p *parameters) criteria(moment time.Time) *criteria {
 		c.fields = selector.Requirements()
 	}
 	if len(c.fields) > mostValues {
-		p.fail("fieldSelector", fmt.Sprintf("give at most %d fields", mostValues))
+		p.fail("fieldSelector", fmt.Sprintf("a field selector accepts at most %d fields", mostValues))
 	}
 	return c
 }

@@ -78,7 +78,7 @@ func (v *View) oldestVersion() version.Info {
 
 func unknownPath() error {
 	err := apierrors.NewGenericServerResponse(http.StatusNotFound, "get", schema.GroupResource{}, "", "", 0, true)
-	err.ErrStatus.Message = "the fleet's view serves /fleet/api, /fleet/apis and /fleet/version"
+	err.ErrStatus.Message = "the path was not found: the fleet's view serves /fleet/api, /fleet/apis and /fleet/version"
 	return err
 }
 

@@ -102,21 +102,21 @@ func (c *cluster) freshness(name string, gvr schema.GroupVersionResource, now ti
 		return f
 	case p != nil && p.whole:
 		f.Age = max(now.Sub(p.asOf), time.Millisecond)
-		f.Reason = fmt.Sprintf("its data is %s old", short(f.Age))
+		f.Reason = fmt.Sprintf("the data shown is %s old", short(f.Age))
 		switch {
 		case p.unheard:
-			f.Reason = "its agent cannot reach its API server: " + f.Reason
+			f.Reason = "the cluster's agent cannot reach its API server: " + f.Reason
 		case c.replica == "":
-			f.Reason = "it is disconnected: " + f.Reason
+			f.Reason = "the cluster is disconnected: " + f.Reason
 		default:
-			f.Reason = "it is being read again: " + f.Reason
+			f.Reason = "the hub is resynchronizing the cluster's objects: " + f.Reason
 		}
 	case c.replica == "":
-		f.Reason = fmt.Sprintf("it has been disconnected for %s: its objects are not shown", short(now.Sub(c.lost)))
+		f.Reason = fmt.Sprintf("the cluster has been disconnected for %s: its objects are not shown", short(now.Sub(c.lost)))
 	case c.served != nil && !c.served[gvr]:
 		f.Whole = true // the cluster has no such resource
 	default:
-		f.Reason = "it is being read for the first time: some of its objects are not shown"
+		f.Reason = "the hub is reading the cluster for the first time: some of its objects are not shown"
 	}
 	return f
 }

@@ -73,7 +73,7 @@ type Handler struct {
 // NewHandler makes a Handler.
 func NewHandler(config HandlerConfig) (*Handler, error) {
 	if config.View == nil || config.Authorizer == nil {
-		return nil, errors.New("view handler: View and Authorizer are needed")
+		return nil, errors.New("internal error: the fleet view's handler needs View and Authorizer")
 	}
 	if config.RecheckEvery == 0 {
 		config.RecheckEvery = 5 * time.Second
@@ -91,7 +91,7 @@ func NewHandler(config HandlerConfig) (*Handler, error) {
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	info, ok := request.RequestInfoFrom(r.Context())
 	if !ok {
-		refuse(w, apierrors.NewInternalError(errors.New("the request was not resolved")))
+		refuse(w, apierrors.NewInternalError(errors.New("internal error: the API server did not parse the request's verb and resource")))
 		return
 	}
 	if search.IsRoute(r.URL.Path) {
@@ -151,9 +151,9 @@ func (h *Handler) serveResource(w http.ResponseWriter, r *http.Request, info *re
 
 func readOnly(info *request.RequestInfo) error {
 	name := schema.GroupResource{Group: info.APIGroup, Resource: info.Resource}
-	const remedy = "address the cluster itself under /clusters/NAME"
+	const remedy = "send the request to the cluster itself, using its context or /clusters/NAME"
 	if !slices.Contains(verbs, info.Verb) {
-		return notAllowed(name, fmt.Sprintf("the fleet's view is read-only, so %s is not served here: %s", info.Verb, remedy))
+		return notAllowed(name, fmt.Sprintf("the fleet's view is read-only, so it does not support the verb %s: %s", info.Verb, remedy))
 	}
 	if info.Subresource != "" {
 		return notAllowed(name, fmt.Sprintf("the fleet's view holds no subresources such as %s/%s: %s", info.Resource, info.Subresource, remedy))
@@ -172,7 +172,7 @@ func (h *Handler) parse(r *http.Request, info *request.RequestInfo) (*query, err
 	collection, ok := h.config.View.find(gvr)
 	if !ok {
 		err := apierrors.NewGenericServerResponse(http.StatusNotFound, info.Verb, gvr.GroupResource(), info.Name, "", 0, true)
-		err.ErrStatus.Message = fmt.Sprintf("no cluster shows %s in the fleet's view", gvr.GroupResource())
+		err.ErrStatus.Message = fmt.Sprintf("no cluster reports the resource %s to the fleet's view", gvr.GroupResource())
 		return nil, err
 	}
 	q := &query{info: info, collection: collection, resource: collection.snapshotResource(), cluster: r.URL.Query().Get("cluster")}
@@ -181,7 +181,7 @@ func (h *Handler) parse(r *http.Request, info *request.RequestInfo) (*query, err
 	}
 	if q.form, ok = negotiate(r.Header.Get("Accept")); !ok {
 		return nil, apierrors.NewGenericServerResponse(http.StatusNotAcceptable, info.Verb, gvr.GroupResource(), info.Name,
-			"the fleet's view answers application/json, also as=Table and as=PartialObjectMetadata", 0, true)
+			"the fleet's view can only return application/json, optionally with as=Table or as=PartialObjectMetadata: change the Accept header", 0, true)
 	}
 	if err := q.parseOptions(r); err != nil {
 		return nil, err
@@ -319,7 +319,7 @@ func (h *Handler) explain(header http.Header, q *query) {
 	const most = 8
 	for i, reason := range notes.reasons {
 		if i == most {
-			reason = fmt.Sprintf("%d more clusters are incomplete or stale: see the header %s", len(notes.reasons)-most, AgesHeader)
+			reason = fmt.Sprintf("the data of %d more clusters is incomplete or stale: see the response header %s", len(notes.reasons)-most, AgesHeader)
 		}
 		if warning, err := utilnet.NewWarningHeader(299, "tripod", reason); err == nil {
 			header.Add("Warning", warning)

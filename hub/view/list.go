@@ -125,7 +125,7 @@ func (h *Handler) checkExact(q *query) error {
 	if q.options.ResourceVersion == strconv.FormatUint(h.config.View.sequence.Load(), 10) {
 		return nil
 	}
-	return apierrors.NewResourceExpired("the fleet's view holds its newest version only: list without resourceVersionMatch=Exact")
+	return apierrors.NewResourceExpired("the fleet's view can only list the latest resourceVersion: list without resourceVersionMatch=Exact")
 }
 
 // streamList unpacks and sends one object at a time.

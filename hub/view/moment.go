@@ -26,13 +26,14 @@ func (v *View) moment(parameter, text string) (time.Time, error) {
 	if ago, ok := parseDuration(text); ok {
 		at = now.Add(-ago)
 	} else if err != nil {
-		return at, badParameter(parameter, text, "write a time with its zone, such as 2026-11-21T08:30:00+08:00, or how long ago, such as 5m")
+		return at, badParameter(parameter, text, "the value must be a time with its zone, such as 2026-11-21T08:30:00+08:00, or a duration before now, such as 5m")
 	}
 	switch from := v.historyFrom(now); {
 	case at.After(now.Add(clockSlack)):
-		return at, badParameter(parameter, text, "that is in the future: this hub member's clock says "+now.UTC().Format(time.RFC3339))
+		return at, badParameter(parameter, text, "the time is in the future: this hub member's clock says "+now.UTC().Format(time.RFC3339))
 	case at.Before(from):
-		return at, apierrors.NewResourceExpired(fmt.Sprintf("%s=%s is too early: the history of this hub member begins at %s; another member may know more",
+		return at, apierrors.NewResourceExpired(fmt.Sprintf(
+			"%s=%s is too early: the history of this hub member begins at %s; another member may have a longer history",
 			parameter, text, from.UTC().Format(time.RFC3339)))
 	case at.After(now):
 		at = now
@@ -117,15 +118,15 @@ func (c *cluster) freshnessAt(name string, gvr schema.GroupVersionResource, mome
 	case !stale:
 		return Freshness{Cluster: name, Whole: true}
 	case from.IsZero():
-		return Freshness{Cluster: name, Reason: "this hub member had not read all of it at that moment"}
+		return Freshness{Cluster: name, Reason: "this hub member had not read all of the cluster's objects at the requested time, so some may be missing"}
 	}
 	age := max(moment.Sub(from), time.Millisecond)
 	return Freshness{Cluster: name, Whole: true, Age: age,
-		Reason: fmt.Sprintf("this hub member was not connected to it at that moment: what is shown of it is %s older", short(age))}
+		Reason: fmt.Sprintf("this hub member was not connected to the cluster at the requested time: the data shown is %s older", short(age))}
 }
 
 func forgottenAt(name string) Freshness {
-	return Freshness{Cluster: name, Reason: "its history no longer reaches back to that time: some of its objects are not shown"}
+	return Freshness{Cluster: name, Reason: "the cluster's history no longer reaches back to that time: some of its objects are not shown"}
 }
 
 // worse is the freshness of an answer that is made of both.
@@ -142,7 +143,7 @@ func (v *View) standing(resources []schema.GroupVersionResource, moment time.Tim
 	expected, now := v.config.Expected(), v.config.Clock.Now()
 	found := map[string]Freshness{}
 	for _, name := range expected {
-		found[name] = Freshness{Cluster: name, Reason: "this hub member has never been connected to it: its objects are not shown"}
+		found[name] = Freshness{Cluster: name, Reason: "this hub member has never been connected to the cluster: its objects are not shown"}
 	}
 	v.mu.Lock()
 	for name, c := range v.clusters {

@@ -64,7 +64,7 @@ func parse(cluster string, resource syncer.Resource, packer *pack.Packer, raw []
 		source: metadata.Text("uid") + "/" + metadata.Text("resourceVersion") + "/" + strconv.Itoa(len(raw)),
 	}
 	if o.key.Name == "" {
-		return nil, fmt.Errorf("an object of %s has no name", resource.Resource)
+		return nil, fmt.Errorf("an object of resource %s that a cluster reported has no name", resource.Resource)
 	}
 	own, annotations := metadata.Child("labels"), metadata.Child("annotations")
 	if !wellTyped(metadata, own, annotations) {

@@ -120,7 +120,7 @@ func (p *parameters) tally(s *scope) *tally {
 		}
 	}
 	if len(g.by) > mostGroups {
-		p.fail("groupBy", "give at most 8 values")
+		p.fail("groupBy", "the parameter accepts at most 8 values")
 	}
 	return g
 }

@@ -42,7 +42,7 @@ func isReview(info *request.RequestInfo) bool {
 func (h *Handler) review(w http.ResponseWriter, r *http.Request, info *request.RequestInfo) error {
 	person, ok := request.UserFrom(r.Context())
 	if !ok {
-		return apierrors.NewUnauthorized("the request has no user")
+		return apierrors.NewUnauthorized("the request is not authenticated")
 	}
 	kind := reviewKind(info)
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, reviewLimit))
@@ -51,12 +51,12 @@ func (h *Handler) review(w http.ResponseWriter, r *http.Request, info *request.R
 	}
 	question, sent, err := scheme.Codecs.UniversalDeserializer().Decode(body, &kind, nil)
 	if err != nil || *sent != kind {
-		return apierrors.NewBadRequest(fmt.Sprintf("the body is no %s of %s", kind.Kind, kind.GroupVersion()))
+		return apierrors.NewBadRequest(fmt.Sprintf("the request body must be a %s of API version %s", kind.Kind, kind.GroupVersion()))
 	}
 	switch review := question.(type) {
 	case *authorizationv1.SelfSubjectAccessReview:
 		if (review.Spec.ResourceAttributes == nil) == (review.Spec.NonResourceAttributes == nil) {
-			return apierrors.NewBadRequest("give either spec.resourceAttributes or spec.nonResourceAttributes")
+			return apierrors.NewBadRequest("the access review must set either spec.resourceAttributes or spec.nonResourceAttributes")
 		}
 		review.Status = h.reviewAccess(r.Context(), person, review.Spec)
 	case *authorizationv1.SelfSubjectRulesReview:
@@ -106,7 +106,7 @@ func (h *Handler) serves(asked authorizer.AttributesRecord) error {
 	if !slices.ContainsFunc(h.config.View.Resources(), func(r syncer.Resource) bool {
 		return (asked.APIGroup == "*" || asked.APIGroup == r.Group) && (asked.Resource == "*" || asked.Resource == r.Resource)
 	}) {
-		return fmt.Errorf("no cluster shows %s in the fleet's view", schema.GroupResource{Group: asked.APIGroup, Resource: asked.Resource})
+		return fmt.Errorf("no cluster reports the resource %s to the fleet's view", schema.GroupResource{Group: asked.APIGroup, Resource: asked.Resource})
 	}
 	return nil
 }

@@ -157,7 +157,7 @@ func TestSearchRefusesWhatItCannotRead(t *testing.T) {
 	f, _, _ := bank(t, Config{})
 	for path, want := range map[string]string{
 		"/search?imgae=x":                                      "no such parameter",
-		"/search?kind=pdos":                                    "no cluster shows pdos",
+		"/search?kind=pdos":                                    "no cluster reports the kind pdos",
 		"/search?limit=1001":                                   "from 0 to 1000",
 		"/search?offset=-1":                                    "from 0 to 10000",
 		"/search?sort=size":                                    "use one of age",
@@ -169,7 +169,7 @@ func TestSearchRefusesWhatItCannotRead(t *testing.T) {
 		"/search?asOf=2026-11-22T00:00:00Z":                    "in the future",
 		"/search?asOf=1m":                                      "history of this hub member begins at 2026-11-21T00:00:00Z",
 		"/search?q=" + strings.Repeat("a+", 65):                "at most 64 words",
-		"/search?q=" + strings.Repeat("a", 9000):               "may have 8192",
+		"/search?q=" + strings.Repeat("a", 9000):               "the limit is 8192",
 		"/search?fieldSelector=" + strings.Repeat("a!=b,", 65): "at most 64 fields",
 		"/difference":                                          "such as from=10m",
 		"/digests?namespace=pay":                               "no such parameter",

@@ -75,13 +75,13 @@ func (c Config) withDefaults() Config {
 // Validate reports what cannot work, after defaults were filled in.
 func (c Config) Validate() error {
 	if c.Start < leastVersion || c.Start > mostVersion {
-		return errors.New("view: Start must have 19 digits: give one between 10^18 and 9*10^18, or 0 for the default")
+		return errors.New("internal error: the fleet view's Start must have 19 digits (10^18 to 9*10^18), or be 0 for the default")
 	}
 	if c.History < 0 {
-		return errors.New("view: History is a count: give a positive number, or 0 for the default")
+		return errors.New("internal error: the fleet view's History must be positive, or 0 for the default")
 	}
 	if c.Past < 0 || c.PastBytes < 0 || c.Folder != "" && c.Keys == nil {
-		return errors.New("view: Past and PastBytes must not be negative, and a Folder needs Keys")
+		return errors.New("view: internal error: Past and PastBytes must not be negative, and a Folder needs Keys")
 	}
 	return nil
 }

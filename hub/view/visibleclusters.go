@@ -118,5 +118,6 @@ func (h *Handler) leftOut(q *query) string {
 		return ""
 	}
 	return fmt.Sprintf(
-		"clusters omitted: %d. You lack the permission to get those Clusters, so specify one namespace that is opted in to the hub", hidden)
+		"clusters omitted: %d. You lack permission to get those Cluster objects. To see their objects, specify one namespace that those clusters let the hub manage",
+		hidden)
 }

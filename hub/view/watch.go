@@ -42,7 +42,8 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, q *query) error 
 	switch {
 	case initial && watching.begin(ctx) != nil: // the client is gone
 	case !initial && h.lentAfter(q, from):
-		watching.fail(apierrors.NewResourceExpired("a cluster may have opted this namespace in after that resourceVersion: list again"))
+		watching.fail(apierrors.NewResourceExpired(
+			"the watch has expired, because a cluster may have given the hub access to this namespace after that resourceVersion: list again"))
 	default:
 		watching.run(ctx)
 	}
@@ -89,7 +90,8 @@ func (q *query) checkStreaming() error {
 		return nil
 	}
 	reason := field.Forbidden(field.NewPath("sendInitialEvents"),
-		"names are unique per cluster only: list, or select one cluster with the label selector "+ClusterName+"=NAME")
+		"a streaming list cannot span clusters, because names are unique only within a cluster: use a normal list, "+
+			"or select one cluster with the label selector "+ClusterName+"=NAME")
 	return apierrors.NewInvalid(schema.GroupKind{Group: metav1.GroupName, Kind: "ListOptions"}, "", field.ErrorList{reason})
 }
 

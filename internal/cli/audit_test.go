@@ -75,7 +75,7 @@ func TestAuditVerifyWithoutAHub(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := verify()
-	if !errors.Is(err, exit.ErrNotReady) || !strings.Contains(out, "audit.log:2: record 2 does not have the hash that record 3 names") {
+	if !errors.Is(err, exit.ErrNotReady) || !strings.Contains(out, "audit.log:2: record 2 does not match the hash stored in record 3") {
 		t.Errorf("got %v\n%s", err, out)
 	}
 }

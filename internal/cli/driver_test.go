@@ -43,7 +43,7 @@ func TestDriverTestReportsToAVendor(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(blind, "observed"), []byte("{}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := try(blind); exit.Code(err) != exit.CodeFailed || !strings.Contains(err.Error(), "Observe names no state") {
+	if _, err := try(blind); exit.Code(err) != exit.CodeFailed || !strings.Contains(err.Error(), "Observe call returned no state") {
 		t.Errorf("a hook that observes nothing: %v", err)
 	}
 	stale := t.TempDir()

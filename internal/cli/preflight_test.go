@@ -50,7 +50,7 @@ func TestPreflightSaysNotReadyThoughEveryCheckPasses(t *testing.T) {
 	if err := h.Create(t.Context(), app); err != nil {
 		t.Fatal(err)
 	}
-	if _, notes, err := h.enter(t, "preflight", "pay/shop"); err != nil || notes != "pay/shop is not Ready: the policy is Manual\n" {
+	if _, notes, err := h.enter(t, "preflight", "pay/shop"); err != nil || notes != "application pay/shop is not Ready: the policy is Manual\n" {
 		t.Errorf("%q, %v", notes, err)
 	}
 }

@@ -44,7 +44,7 @@ func Hash(line []byte) string {
 }
 
 // errNoAnnotations is a mistake of who writes, not of the log.
-var errNoAnnotations = errors.New("the event does not end with annotations: give it one at least before it is encoded")
+var errNoAnnotations = errors.New("internal error: the audit event does not end with annotations, so it cannot be added to the hash chain")
 
 // tail is how an encoded event with annotations ends: they are its last field.
 var tail = []byte(`"}}`)
@@ -83,18 +83,18 @@ func parse(line []byte) (record, error) {
 		Annotations map[string]string `json:"annotations"`
 	}
 	if err := json.Unmarshal(line, &event); err != nil {
-		return record{}, fmt.Errorf("it is not JSON: %w", err)
+		return record{}, fmt.Errorf("the line is not JSON: %w", err)
 	}
 	if event.Kind != "Event" || !strings.HasPrefix(event.APIVersion, "audit.k8s.io/") {
-		return record{}, errors.New("it is not an event of audit.k8s.io")
+		return record{}, errors.New("the line is not an audit.k8s.io event")
 	}
 	text, ok := event.Annotations[AnnotationSequence]
 	if !ok {
-		return record{}, errors.New("it has no place in a chain: it was written by an older hub, or by something else")
+		return record{}, errors.New("the event is not part of a hash chain: an older hub version or another program wrote it")
 	}
 	sequence, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || sequence == 0 {
-		return record{}, fmt.Errorf("its number %q is none", text)
+		return record{}, fmt.Errorf("the record's sequence number %q is invalid", text)
 	}
 	r := record{sequence: sequence, previous: event.Annotations[AnnotationPrevious]}
 	if _, ok := event.Annotations[annotationMark]; !ok {
@@ -109,7 +109,7 @@ func parse(line []byte) (record, error) {
 		return record{}, err
 	}
 	if !bytes.Equal(bytes.TrimRight(again, "\n"), line) {
-		return record{}, errors.New("it is a mark, but not as the hub writes one")
+		return record{}, errors.New("the record is a signed checkpoint, but its format differs from the one that the hub writes")
 	}
 	r.head = &head
 	return r, nil

@@ -20,7 +20,7 @@ type Position struct {
 }
 
 // ErrNoTrail says that a file does not begin as a log does.
-var ErrNoTrail = errors.New("it is no file of a chained audit log")
+var ErrNoTrail = errors.New("the file is not a hash-chained audit log")
 
 // resumeWindow is how much of a file's end is read; one record is smaller.
 const resumeWindow = 8 << 20

@@ -100,7 +100,7 @@ func Verify(files []File, public ed25519.PublicKey, published map[string]Head) (
 		}
 		w.sequence, w.hash = first.Sequence-1, first.Previous
 		if first.Sequence == 1 && first.Previous != Genesis(first.Member, first.Trail) {
-			w.trail.add(openings[0].file.Name, 1, "the trail does not begin as one of %s does", first.Key())
+			w.trail.add(openings[0].file.Name, 1, "the first record does not have the initial hash of audit log %s: the start of the log was altered", first.Key())
 		}
 		for _, o := range openings {
 			if err := w.file(o.file); err != nil {
@@ -131,15 +131,15 @@ func openingOf(file File) (opening, *Problem, error) {
 	}
 	problem := &Problem{File: file.Name, Line: 1}
 	if len(line) == 0 {
-		problem.Reason = "the file is empty: every file begins with a mark"
+		problem.Reason = "the file is empty, but every audit log file must begin with a signed checkpoint"
 		return opening{}, problem, nil
 	}
 	r, err := parse(line)
 	switch {
 	case err != nil:
-		problem.Reason = fmt.Sprintf("the file does not begin with a mark: %v", err)
+		problem.Reason = fmt.Sprintf("the file does not begin with a signed checkpoint: %v", err)
 	case r.head == nil || r.head.Mark != Begin:
-		problem.Reason = fmt.Sprintf("the file does not begin with a mark but with record %d: what stood before it was removed", r.sequence)
+		problem.Reason = fmt.Sprintf("the file begins with record %d instead of a signed checkpoint: the preceding lines were removed", r.sequence)
 	default:
 		return opening{file, *r.head}, nil, nil
 	}

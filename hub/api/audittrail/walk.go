@@ -38,7 +38,7 @@ type place struct {
 // expect compares with a head that the hub has published.
 func (w *walk) expect(head Head) {
 	if err := head.Verify(w.public); err != nil {
-		w.trail.add("ConfigMap "+ConfigMap, 0, "the head of %s: %v", head.Key(), err)
+		w.trail.add("ConfigMap "+ConfigMap, 0, "the published checkpoint of audit log %s is invalid: %v", head.Key(), err)
 		return
 	}
 	w.published, w.trail.Published = &head, head.Sequence-1
@@ -63,7 +63,7 @@ func (w *walk) file(file File) error {
 		here := place{file: file.Name, line: number}
 		r, err := parse(line)
 		if err == nil && !whole {
-			err = errors.New("it has no end")
+			err = errors.New("the line is truncated")
 		}
 		if err != nil {
 			w.unreadable(here, Hash(line), err)
@@ -85,9 +85,9 @@ func (w *walk) settle(torn string) {
 	w.odd = nil
 	switch {
 	case odd != nil && w.hashed != torn:
-		w.trail.add(odd.file, odd.line, "the line is no record: %s", w.reason)
+		w.trail.add(odd.file, odd.line, "the line is not a valid audit record: %s", w.reason)
 	case odd == nil && torn != "":
-		w.trail.add(w.at.file, w.at.line, "the line that was cut off when the member died was removed after this record")
+		w.trail.add(w.at.file, w.at.line, "a line was removed after this record: the hub member had left that line incomplete when it crashed")
 	}
 }
 
@@ -99,10 +99,10 @@ func (w *walk) record(here place, r record, hash string) {
 	w.settle(torn)
 	w.link(here, r)
 	if here.line == 1 && (r.head == nil || r.head.Mark != Begin) {
-		w.trail.add(here.file, here.line, "the file does not begin with a mark")
+		w.trail.add(here.file, here.line, "the file does not begin with a signed checkpoint")
 	}
 	if w.trail.Ended && (r.head == nil || r.head.Mark != Begin) {
-		w.trail.add(here.file, here.line, "record %d stands after the mark that ended the file", r.sequence)
+		w.trail.add(here.file, here.line, "record %d was added after the signed checkpoint that closed the file", r.sequence)
 	}
 	w.trail.Ended = false
 	if r.head != nil {
@@ -111,7 +111,7 @@ func (w *walk) record(here place, r record, hash string) {
 	if w.published != nil && r.sequence == w.published.Sequence-1 {
 		w.met = true
 		if hash != w.published.Previous {
-			w.trail.add(here.file, here.line, "record %d is not the one whose head the hub has published: it, or one before it, was replaced", r.sequence)
+			w.trail.add(here.file, here.line, "record %d does not match the checkpoint that the hub published: this record or an earlier one was replaced", r.sequence)
 		}
 	}
 	w.sequence, w.hash, w.at = r.sequence, hash, here
@@ -121,24 +121,25 @@ func (w *walk) record(here place, r record, hash string) {
 func (w *walk) link(here place, r record) {
 	switch {
 	case r.sequence <= w.sequence:
-		w.trail.add(here.file, here.line, "record %d stands after record %d: it was moved or repeated", r.sequence, w.sequence)
+		w.trail.add(here.file, here.line, "record %d follows record %d, which is out of order: it was moved or repeated", r.sequence, w.sequence)
 	case r.sequence == w.sequence+2:
 		w.trail.add(here.file, here.line, "record %d is missing before this one", w.sequence+1)
 	case r.sequence > w.sequence+1:
 		w.trail.add(here.file, here.line, "records %d to %d are missing before this one", w.sequence+1, r.sequence-1)
 	case r.previous != w.hash:
-		w.trail.add(w.at.file, w.at.line, "record %d does not have the hash that record %d names: it was edited after it was written", w.sequence, r.sequence)
+		w.trail.add(w.at.file, w.at.line, "record %d does not match the hash stored in record %d: it was edited after it was written", w.sequence, r.sequence)
 	}
 }
 
 // vouch takes note of a mark.
 func (w *walk) vouch(here place, head Head) {
 	if head.Member != w.trail.Member || head.Trail != w.trail.Trail {
-		w.trail.add(here.file, here.line, "the mark %d is of the trail %s, not of %s.%s", head.Sequence, head.Key(), w.trail.Member, w.trail.Trail)
+		w.trail.add(here.file, here.line, "signed checkpoint %d belongs to audit log %s, not to audit log %s.%s",
+			head.Sequence, head.Key(), w.trail.Member, w.trail.Trail)
 		return
 	}
 	if err := head.Verify(w.public); err != nil {
-		w.trail.add(here.file, here.line, "the mark %d: %v", head.Sequence, err)
+		w.trail.add(here.file, here.line, "signed checkpoint %d is invalid: %v", head.Sequence, err)
 		return
 	}
 	// A mark has one form, so that its signature vouches for itself as well.
@@ -153,10 +154,10 @@ func (w *walk) end() {
 		return
 	}
 	if last := w.published.Sequence - 1; last > w.sequence {
-		w.trail.add(w.at.file, w.at.line, "records %d to %d are missing after this one: the hub has published a head for them (%s)",
+		w.trail.add(w.at.file, w.at.line, "records %d to %d are missing after this one: the hub published a signed checkpoint that covers them at %s",
 			w.sequence+1, last, w.published.At.Format("2006-01-02 15:04:05"))
 	} else if last >= w.trail.First {
-		w.trail.add(w.at.file, 0, "record %d, whose head the hub has published, is missing", last)
+		w.trail.add(w.at.file, 0, "record %d is missing, although the hub published a signed checkpoint for it", last)
 	}
 }
 

@@ -66,11 +66,11 @@ var (
 // origin into it, makes it durable and appends the SHA-256.
 func Seal(path string, origin Origin) error {
 	if err := writeOrigin(path, origin); err != nil {
-		return fmt.Errorf("write the origin into %s: %w", path, err)
+		return fmt.Errorf("write the backup's metadata to %s: %w", path, err)
 	}
 	f, err := os.OpenFile(path, os.O_RDWR, 0o600)
 	if err != nil {
-		return fmt.Errorf("seal the backup: %w", err)
+		return fmt.Errorf("append the checksum to the backup: %w", err)
 	}
 	hash := sha256.New()
 	_, err = io.Copy(hash, f)
@@ -81,7 +81,7 @@ func Seal(path string, origin Origin) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("seal the backup %s: %w", path, err)
+		return fmt.Errorf("append the checksum to backup %s: %w", path, err)
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func writeOrigin(path string, origin Origin) error {
 func Verify(path string) (Facts, error) {
 	facts, err := verify(path)
 	if err != nil {
-		return Facts{}, fmt.Errorf("backup %s is not good: %w", path, err)
+		return Facts{}, fmt.Errorf("backup %s failed verification: %w", path, err)
 	}
 	return facts, nil
 }
@@ -151,7 +151,8 @@ func checkSum(path string) (sum string, size int64, err error) {
 	}
 	// Pages are of 512 bytes at least.
 	if info.Size()%512 != sha256.Size {
-		return "", 0, fmt.Errorf("its size (%d bytes) is not that of a database and its SHA-256: it is cut off or no backup", info.Size())
+		return "", 0, fmt.Errorf("the file size (%d bytes) does not fit a database followed by its SHA-256 checksum: the file is truncated or is not a hub backup",
+			info.Size())
 	}
 	size = info.Size() - sha256.Size
 	hash := sha256.New()
@@ -163,7 +164,7 @@ func checkSum(path string) (sum string, size int64, err error) {
 		return "", 0, err
 	}
 	if got := [sha256.Size]byte(hash.Sum(nil)); got != want {
-		return "", 0, fmt.Errorf("its SHA-256 is %x, want %x: it was altered", got, want)
+		return "", 0, fmt.Errorf("the file's SHA-256 checksum is %x instead of %x: the file was altered or corrupted", got, want)
 	}
 	return hex.EncodeToString(want[:]), size, nil
 }
@@ -171,7 +172,7 @@ func checkSum(path string) (sum string, size int64, err error) {
 func (f *Facts) read(tx *bolt.Tx) error {
 	meta, keys := tx.Bucket(bucketMeta), tx.Bucket(bucketKeys)
 	if meta == nil || keys == nil {
-		return errors.New("it holds no state of a hub")
+		return errors.New("the file contains no hub data")
 	}
 	number := func(key []byte) uint64 {
 		if v := meta.Get(key); len(v) == 8 {
@@ -182,7 +183,7 @@ func (f *Facts) read(tx *bolt.Tx) error {
 	f.Index, f.Term, f.Incarnation = number(keyIndex), number(keyTerm), number(keyIncarnation)
 	f.Hub = fmt.Sprintf("%x", number(keyHub))
 	if f.Incarnation == 0 {
-		return errors.New("it holds no incarnation: it is no backup of a Tripod hub")
+		return errors.New("the database lacks Tripod's metadata, so it is not a backup of a Tripod hub")
 	}
 	// Keys of this bucket are revisions: main, '_', sub. A compaction may have
 	// dropped the newest, if that was a deletion.
@@ -197,7 +198,7 @@ func (f *Facts) read(tx *bolt.Tx) error {
 	}
 	if b := tx.Bucket(bucketBackup); b != nil {
 		if err := json.Unmarshal(b.Get(keyOrigin), &f.Origin); err != nil {
-			return fmt.Errorf("read its origin: %w", err)
+			return fmt.Errorf("read the backup's metadata: %w", err)
 		}
 	}
 	return nil
@@ -252,7 +253,7 @@ func Extract(backup string, facts Facts, path string) error {
 	hash := sha256.New()
 	_, err = io.CopyN(io.MultiWriter(out, hash), in, facts.Bytes)
 	if err == nil && hex.EncodeToString(hash.Sum(nil)) != facts.SHA256 {
-		err = errors.New("it changed after it was verified")
+		err = errors.New("the backup file changed after it was verified")
 	}
 	if err == nil {
 		err = out.Sync()

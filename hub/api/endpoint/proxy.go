@@ -26,7 +26,8 @@ func ParseProxy(text string) (Proxy, error) {
 	}
 	parsed, err := url.Parse(text)
 	if err != nil || parsed.Scheme != "http" || parsed.Hostname() == "" {
-		return Proxy{}, errors.New("the proxy is not http://HOST:PORT or http://USER:PASSWORD@HOST:PORT; write special characters of a password as %XX")
+		return Proxy{}, errors.New(
+			"the proxy URL must be http://HOST:PORT or http://USER:PASSWORD@HOST:PORT; percent-encode special characters in the password as %XX")
 	}
 	return Proxy{parsed}, nil
 }
@@ -51,7 +52,7 @@ func (p Proxy) Dial(ctx context.Context, member string, limit time.Duration) (ne
 	}
 	if err != nil {
 		_ = conn.Close()
-		return nil, fmt.Errorf("ask the proxy %s for %s: %w", p.url.Host, member, err)
+		return nil, fmt.Errorf("ask the proxy %s to connect to hub member %s: %w", p.url.Host, member, err)
 	}
 	return conn, nil
 }
@@ -70,7 +71,7 @@ func (p Proxy) connect(conn net.Conn, member string) error {
 		return err
 	}
 	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: the proxy must allow CONNECT to the ports %s and %s", answer.Status, APIPort, RPCPort)
+		return fmt.Errorf("the proxy returned %s: it must allow CONNECT to the ports %s and %s", answer.Status, APIPort, RPCPort)
 	}
 	return nil
 }

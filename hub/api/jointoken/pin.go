@@ -32,7 +32,7 @@ func (t Token) TLS(serverName string, found func(ca *x509.Certificate)) *tls.Con
 // the leaf is good for serverName. An empty serverName is not checked.
 func (t Token) VerifyChain(chain []*x509.Certificate, serverName string) (*x509.Certificate, error) {
 	if len(chain) == 0 {
-		return nil, errors.New("the hub shows no certificate")
+		return nil, errors.New("the hub presented no TLS certificate: check the hub's address")
 	}
 	for _, ca := range chain[1:] {
 		if HashCA(ca) != t.CAHash {
@@ -41,11 +41,11 @@ func (t Token) VerifyChain(chain []*x509.Certificate, serverName string) (*x509.
 		roots := x509.NewCertPool()
 		roots.AddCert(ca)
 		if _, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, DNSName: serverName}); err != nil {
-			return nil, fmt.Errorf("certificate of the hub: %w", err)
+			return nil, fmt.Errorf("verify the hub's certificate: %w", err)
 		}
 		return ca, nil
 	}
-	return nil, fmt.Errorf("the hub's CA is not the one that the join token of cluster %q pins (sha256:%s): "+
-		"the address is not this hub's, or the token is of another hub: make one there with `tripodctl join-token %s`",
+	return nil, fmt.Errorf("the hub's CA is not the one that the join token of cluster %q pins (sha256:%s): check the hub's address, "+
+		"or create a token on this hub with `tripodctl join-token %s`",
 		t.Cluster, hex.EncodeToString(t.CAHash[:]), t.Cluster)
 }

@@ -84,24 +84,24 @@ func (t Token) String() string {
 func Parse(text string) (Token, error) {
 	parts := strings.Split(strings.TrimSpace(text), ".")
 	bad := func(what string) (Token, error) {
-		return Token{}, fmt.Errorf("join token is malformed: %s: copy all of it (CLUSTER.ID.SECRET.CAHASH)", what)
+		return Token{}, fmt.Errorf("join token is malformed: %s: copy the whole token (CLUSTER.ID.SECRET.CAHASH)", what)
 	}
 	if strings.TrimSpace(text) == "" {
-		return bad("it is empty")
+		return bad("the token is empty")
 	}
 	if len(parts) != 4 {
-		return bad(fmt.Sprintf("it has %d parts, wants 4", len(parts)))
+		return bad(fmt.Sprintf("the token has %d parts instead of 4", len(parts)))
 	}
 	hash, err := hex.DecodeString(parts[3])
 	switch {
 	case !clusterPattern.MatchString(parts[0]):
-		return bad("its first part is no cluster name")
+		return bad("the token's first part is not a valid cluster name")
 	case !idPattern.MatchString(parts[1]):
-		return bad("its second part is no token ID")
+		return bad("the token's second part is not a valid token ID")
 	case !secretPattern.MatchString(parts[2]):
-		return bad("its third part is no token secret")
+		return bad("the token's third part is not a valid token secret")
 	case err != nil || len(hash) != sha256.Size:
-		return bad("its last part is no SHA-256")
+		return bad("the token's last part is not a SHA-256 hash")
 	}
 	token := Token{Cluster: parts[0], ID: parts[1], Secret: parts[2]}
 	copy(token.CAHash[:], hash)
@@ -111,7 +111,7 @@ func Parse(text string) (Token, error) {
 // ForCluster fails unless the token is for cluster.
 func (t Token) ForCluster(cluster string) error {
 	if t.Cluster != cluster {
-		return fmt.Errorf("join token is for cluster %q, this is %q: make one with `tripodctl join-token %s`", t.Cluster, cluster, cluster)
+		return fmt.Errorf("the join token is for cluster %q, but this cluster is %q: create a token with `tripodctl join-token %s`", t.Cluster, cluster, cluster)
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (t Token) Rejected() error {
 
 // Remedy says how a cluster gets a token in the place of one that is no good.
 func Remedy(cluster string) string {
-	return fmt.Sprintf("make another with `tripodctl join-token %s`, with --rejoin if the cluster has joined before", cluster)
+	return fmt.Sprintf("create a new token with `tripodctl join-token %s`, with --rejoin if the cluster has joined before", cluster)
 }
 
 // SecretName is the name of the Secret of the token with that ID.
@@ -169,7 +169,7 @@ func randomText(n int) (string, error) {
 	buffer := make([]byte, 64)
 	for len(text) < n {
 		if _, err := rand.Read(buffer); err != nil {
-			return "", fmt.Errorf("draw a join token: %w", err)
+			return "", fmt.Errorf("generate a join token: %w", err)
 		}
 		for _, b := range buffer {
 			if int(b) < 256/len(alphabet)*len(alphabet) && len(text) < n {

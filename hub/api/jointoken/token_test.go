@@ -76,7 +76,7 @@ func TestMalformedTokensNameTheRemedyAndNoSecret(t *testing.T) {
 		"one whose secret is wrong": strings.Replace(good.String(), good.Secret, good.Secret+"x", 1),
 	} {
 		_, err := Parse(text)
-		if err == nil || !strings.Contains(err.Error(), "copy all of it") || strings.Contains(err.Error(), "north") {
+		if err == nil || !strings.Contains(err.Error(), "copy the whole token") || strings.Contains(err.Error(), "north") {
 			t.Errorf("%s: %v, wants the remedy", name, err)
 			continue
 		}
@@ -109,7 +109,7 @@ func TestThePinKnowsItsHub(t *testing.T) {
 	}{
 		"its hub":                              {chain, "hub", true},
 		"its hub under another name":           {chain, "elsewhere", false},
-		"another hub":                          {other, "hub", false},
+		"create a token on this hub":           {other, "hub", false},
 		"another hub that shows the pinned CA": {[]*x509.Certificate{other[0], chain[1]}, "hub", false},
 		"a server that shows no CA":            {chain[:1], "hub", false},
 		"a server that shows nothing":          {nil, "hub", false},

@@ -68,7 +68,7 @@ func Decode(text []byte) (Statement, error) {
 		return Statement{}, err
 	}
 	if string(again) != string(text) {
-		return Statement{}, errors.New("the statement is not as tripod-hub printed it: print it again, and give every operator the same file")
+		return Statement{}, errors.New("the recovery statement was changed after tripod-hub printed it: print it again, and give every operator the same file")
 	}
 	return s, nil
 }
@@ -96,18 +96,19 @@ func Verify(text []byte, signatures []Signature, keys map[string]ed25519.PublicK
 		key, ok := keys[s.Operator]
 		switch {
 		case !ok:
-			return nil, fmt.Errorf("operator %q has no key that this hub knows: the hub knows those of %s", s.Operator, operators(keys))
+			return nil, fmt.Errorf("operator %q has no key registered in this hub; operators with a registered key: %s", s.Operator, operators(keys))
 		case !ed25519.Verify(key, append([]byte(domain+s.Operator+"\n"), text...), s.Value):
-			return nil, fmt.Errorf("the signature of operator %q is not of this statement: have the same file signed again", s.Operator)
+			return nil, fmt.Errorf("the signature of operator %q does not match this recovery statement: have the operator sign this exact file again", s.Operator)
 		case slices.Contains(good, s.Operator):
-			return nil, fmt.Errorf("operator %q signed twice: a second operator must sign", s.Operator)
+			return nil, fmt.Errorf("operator %q signed the recovery statement twice: a second operator must sign", s.Operator)
 		case used[string(key)] != "":
-			return nil, fmt.Errorf("operators %q and %q have one key: a second operator must sign with a key of their own", used[string(key)], s.Operator)
+			return nil, fmt.Errorf("operators %q and %q signed with the same key: a second operator must sign with a key of their own", used[string(key)], s.Operator)
 		}
 		good, used[string(key)] = append(good, s.Operator), s.Operator
 	}
 	if len(good) < Required {
-		return nil, fmt.Errorf("%d of %d signatures: have the statement signed by another of the operators %s", len(good), Required, operators(keys))
+		return nil, fmt.Errorf("the recovery statement has only %d of %d signatures: have another operator sign it (operators with a registered key: %s)",
+			len(good), Required, operators(keys))
 	}
 	return good, nil
 }

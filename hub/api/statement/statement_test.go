@@ -39,13 +39,13 @@ func TestVerify(t *testing.T) {
 		"two operators":           {[]statement.Signature{sign("alice", alice, text), sign("bob", bob, text)}, ""},
 		"one operator":            {[]statement.Signature{sign("alice", alice, text)}, "1 of 2 signatures"},
 		"nobody":                  {nil, "0 of 2 signatures"},
-		"one operator twice":      {[]statement.Signature{sign("alice", alice, text), sign("alice", alice, text)}, "signed twice"},
-		"one key under two names": {[]statement.Signature{sign("alice", alice, text), sign("twin", alice, text)}, "have one key"},
-		"a stranger":              {[]statement.Signature{sign("alice", alice, text), sign("eve", eve, text)}, "no key that this hub knows"},
-		"a wrong key":             {[]statement.Signature{sign("alice", alice, text), sign("bob", eve, text)}, "not of this statement"},
-		"another statement":       {[]statement.Signature{sign("alice", alice, text), sign("bob", bob, other)}, "not of this statement"},
+		"one operator twice":      {[]statement.Signature{sign("alice", alice, text), sign("alice", alice, text)}, "signed the recovery statement twice"},
+		"one key under two names": {[]statement.Signature{sign("alice", alice, text), sign("twin", alice, text)}, "signed with the same key"},
+		"a stranger":              {[]statement.Signature{sign("alice", alice, text), sign("eve", eve, text)}, "no key registered in this hub"},
+		"a wrong key":             {[]statement.Signature{sign("alice", alice, text), sign("bob", eve, text)}, "does not match this recovery statement"},
+		"another statement":       {[]statement.Signature{sign("alice", alice, text), sign("bob", bob, other)}, "does not match this recovery statement"},
 		"another's name over a right mark": {[]statement.Signature{sign("alice", alice, text), {Operator: "bob", Value: sign("alice", alice, text).Value}},
-			"not of this statement"},
+			"does not match this recovery statement"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -27,7 +27,7 @@ func DecodeYAML(text []byte, into any) error {
 		return cmp.Or(badCharacter(text), fmt.Errorf("%w: check the indentation, quotes and brackets there", err))
 	}
 	if documents.Decode(&second) == nil && second.Content[0].Tag != "!!null" {
-		return fmt.Errorf("line %d begins a second document, expected one: remove the ---", second.Line)
+		return fmt.Errorf("line %d begins a second YAML document, but only one is allowed: remove the ---", second.Line)
 	}
 	err := yaml.UnmarshalStrict(text, into)
 	if err == nil || len(document.Content) == 0 {
@@ -45,7 +45,7 @@ func badCharacter(text []byte) error {
 		case strings.HasPrefix(strings.TrimLeft(line, " "), "\t"):
 			return fmt.Errorf("line %d is indented with a tab: type spaces", i+1)
 		case strings.HasPrefix(line, "```"):
-			return fmt.Errorf("line %d is a Markdown fence: remove it", i+1)
+			return fmt.Errorf("line %d is a Markdown code fence: remove it", i+1)
 		case strings.Contains(line, "\u00a0"):
 			return fmt.Errorf("line %d has a no-break space: type a plain space", i+1)
 		}
@@ -98,7 +98,7 @@ func form(t reflect.Type) string {
 	case t == reflect.TypeFor[resource.Quantity]():
 		return "a size without a space or a B, such as 8Gi or 500Mi"
 	case t == reflect.TypeFor[metav1.Duration]():
-		return "a time in h, m or s, such as 72h or 30m"
+		return "a duration in h, m or s, such as 72h or 30m"
 	case t.Kind() == reflect.Struct:
 		return "a mapping (FIELD: VALUE) of " + strings.Join(fieldNames(t), ", ")
 	case t.Kind() == reflect.Slice:

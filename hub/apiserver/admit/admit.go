@@ -83,7 +83,7 @@ func Install(o *genericoptions.AdmissionOptions, c Config) {
 func typedObject[T any](object runtime.Object) (*T, error) {
 	fields, ok := object.(*unstructured.Unstructured)
 	if !ok {
-		return nil, fmt.Errorf("%T is no custom resource", object)
+		return nil, fmt.Errorf("internal error: type %T is not a custom resource", object)
 	}
 	typed := new(T)
 	return typed, runtime.DefaultUnstructuredConverter.FromUnstructured(fields.Object, typed)

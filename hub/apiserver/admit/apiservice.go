@@ -28,7 +28,7 @@ func (apiServiceMark) Admit(_ context.Context, a admission.Attributes, _ admissi
 		return nil
 	}
 	if old, ok := a.GetOldObject().(*apiregistration.APIService); ok && old.Spec.Service == nil {
-		return admission.NewForbidden(a, errors.New("the hub serves this API itself, so it cannot be a template"))
+		return admission.NewForbidden(a, errors.New("the hub serves this API itself, so this APIService cannot be stored in the hub for distribution to clusters"))
 	}
 	api.Labels = labels.Merge(api.Labels, labels.Set{v1alpha1.LabelTemplateOnly: "true"})
 	return nil

@@ -158,7 +158,7 @@ func (c *databaseCheck) warnOfEvacuation(ctx context.Context, a admission.Attrib
 		return d.WhyRequires(next.Name)
 	})
 	if why != "" {
-		warning.AddWarning(ctx, "", fmt.Sprintf("databases still depend on %s: %s. For planned work: tripodctl maintenance start %[1]s", next.Name, why))
+		warning.AddWarning(ctx, "", fmt.Sprintf("databases still depend on cluster %s: %s. For planned work, run: tripodctl maintenance start %[1]s", next.Name, why))
 	}
 	return err
 }
@@ -181,23 +181,25 @@ func inService(d *v1alpha1.Dataset) bool {
 
 func stepsToRetire(d *v1alpha1.Dataset) string {
 	if d.Status.Run != "" {
-		return fmt.Sprintf("run %s moves dataset %s/%s: abort the run or let it end, `tripodctl run %[1]s` says what it waits for", d.Status.Run, d.Namespace, d.Name)
+		return fmt.Sprintf("run %s is moving dataset %s/%s: abort the run or wait for it to end; `tripodctl run %[1]s` shows what it is waiting for",
+			d.Status.Run, d.Namespace, d.Name)
 	}
-	return fmt.Sprintf("this would stop the database of dataset %s/%s, whose primary is in %s. To stop it for good: 1. take a backup, and move its clients away; "+
-		"2. kubectl -n %[1]s annotate dset %[2]s %[4]s=true; 3. delete again. To keep it running without Tripod: tripodctl remove protection %[1]s/%[2]s",
+	return fmt.Sprintf("this deletion would stop the database of dataset %s/%s, whose primary is in cluster %s. To stop it permanently: 1. take a backup, "+
+		"and move its clients away; 2. kubectl -n %[1]s annotate dset %[2]s %[4]s=true; 3. delete again. To keep it running without Tripod: "+
+		"tripodctl remove protection %[1]s/%[2]s",
 		d.Namespace, d.Name, d.Status.Primary, v1alpha1.AnnotationRetire)
 }
 
 // stepsToLeave is empty for a cluster without a copy of the dataset.
 func stepsToLeave(d *v1alpha1.Dataset, cluster string) string {
-	edit := fmt.Sprintf("take %s out of spec.members: kubectl -n %s edit dset %s", cluster, d.Namespace, d.Name)
+	edit := fmt.Sprintf("remove cluster %s from spec.members: kubectl -n %s edit dset %s", cluster, d.Namespace, d.Name)
 	switch {
 	case d.Member(cluster) == nil:
 		return ""
 	case d.Status.Primary == cluster:
 		return fmt.Sprintf(
-			"%s has the primary of dataset %s/%s. First: 1. tripodctl switchover %[2]s/APPLICATION, or tripodctl failover if the cluster is lost; 2. %[4]s",
+			"cluster %s has the primary of dataset %s/%s. First: 1. tripodctl switchover %[2]s/APPLICATION, or tripodctl failover if the cluster is lost; 2. %[4]s",
 			cluster, d.Namespace, d.Name, edit)
 	}
-	return fmt.Sprintf("%s has a replica of dataset %s/%s. First %s", cluster, d.Namespace, d.Name, edit)
+	return fmt.Sprintf("cluster %s has a replica of dataset %s/%s. First %s", cluster, d.Namespace, d.Name, edit)
 }

@@ -27,12 +27,13 @@ func (c *rightsCheck) validatePlan(ctx context.Context, a admission.Attributes, 
 		jobs = true
 		if v1alpha1.ReservedNamespace(site.Namespace) {
 			return admission.NewForbidden(a, fmt.Errorf(
-				"hook %s has a %s in namespace %s, which belongs to Kubernetes or to Tripod in every cluster: choose another one", h.Name, site.Object, site.Namespace))
+				"hook %s has a %s in namespace %s, which belongs to Kubernetes or to Tripod in every cluster: choose another namespace",
+				h.Name, site.Object, site.Namespace))
 		}
 	}
 	if !jobs {
 		return nil
 	}
 	return c.allow(ctx, a, v1alpha1.VerbRunJobs, v1alpha1.GroupVersion.WithResource("recoveryplans"), a.GetName(),
-		"have a plan run Jobs in clusters, scale or set weights")
+		"write a plan whose hooks run Jobs in clusters, scale workloads or set traffic weights")
 }

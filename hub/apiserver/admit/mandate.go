@@ -54,7 +54,7 @@ func (c *mandateCheck) SetAuthorizer(a authorizer.Authorizer) { c.authorizer = a
 
 func (c *mandateCheck) ValidateInitialization() error {
 	if c.hub == nil || c.authorizer == nil {
-		return errors.New("TripodMandate: no client or no authorizer")
+		return errors.New("internal error: admission plugin TripodMandate has no client or no authorizer")
 	}
 	return nil
 }

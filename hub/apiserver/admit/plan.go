@@ -52,7 +52,7 @@ func (c *planCheck) Validate(_ context.Context, a admission.Attributes, _ admiss
 	for i, h := range plan.Spec.Hooks {
 		if h.Plan != nil && (!h.OfWholePlan() || plan.Spec.Use == v1alpha1.PlanAutomatic) {
 			faults = append(faults, field.Invalid(field.NewPath("spec", "hooks").Index(i).Child("plan"), h.Plan.Name,
-				"a plan can only be called at BeforePlan, BeforeWave, AfterWave or AfterPlan of a plan with use: Ordered"))
+				"a hook can call another plan only at BeforePlan, BeforeWave, AfterWave or AfterPlan, and only from a plan that sets spec.use to Ordered"))
 		}
 		if h.Wait == nil || present[h.Wait.Condition] {
 			continue

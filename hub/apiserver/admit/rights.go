@@ -53,7 +53,7 @@ func (c *rightsCheck) SetAuthorizer(a authorizer.Authorizer) { c.authorizer = a 
 
 func (c *rightsCheck) ValidateInitialization() error {
 	if c.roles == nil || c.authorizer == nil {
-		return fmt.Errorf("%s: no client or no authorizer", admissionRights)
+		return fmt.Errorf("internal error: admission plugin %s has no client or no authorizer", admissionRights)
 	}
 	return nil
 }
@@ -88,7 +88,8 @@ func (c *rightsCheck) validateRole(ctx context.Context, a admission.Attributes, 
 	}
 	if role.AggregationRule != nil {
 		return admission.NewForbidden(a,
-			fmt.Errorf("its aggregated rules differ between clusters: list the rules explicitly, or remove the label %s", v1alpha1.LabelPlace))
+			fmt.Errorf("an aggregated ClusterRole cannot be placed, because its rules differ between clusters: list the rules explicitly, or remove the label %s",
+				v1alpha1.LabelPlace))
 	}
 	if _, set := role.Labels[v1alpha1.LabelAggregateToAgent]; set {
 		return admission.NewForbidden(a,
@@ -116,7 +117,7 @@ func (c *rightsCheck) validateBinding(ctx context.Context, a admission.Attribute
 	}
 	if err != nil || role.GetLabels()[v1alpha1.LabelPlace] != "true" {
 		return admission.NewForbidden(a,
-			fmt.Errorf("it is labelled for placement but binds ClusterRole %s, which is not: bind one of %q, or one with the label %s=true",
+			fmt.Errorf("the binding is labelled for placement, but ClusterRole %s is not: bind one of the built-in roles %q, or a ClusterRole with the label %s=true",
 				name, v1alpha1.RolesOfEveryCluster, v1alpha1.LabelPlace))
 	}
 	return nil
@@ -134,7 +135,8 @@ func (c *rightsCheck) validatePlacement(ctx context.Context, a admission.Attribu
 		}
 		if selected.Name == "" {
 			return admission.NewForbidden(a,
-				fmt.Errorf("spec.resources[%d] selects every %s with a label: cluster-wide permissions must be selected by name", i, kind.Kind))
+				fmt.Errorf("spec.resources[%d] selects objects of kind %s by label, but objects that grant cluster-wide permissions must be selected by name",
+					i, kind.Kind))
 		}
 		resource := roleResource
 		if kind.Kind == "ClusterRoleBinding" {

@@ -52,7 +52,7 @@ func (s *stamp) SetAuthorizer(a authorizer.Authorizer) { s.authorizer = a }
 
 func (s *stamp) ValidateInitialization() error {
 	if s.runs == nil || s.datasets == nil || s.authorizer == nil {
-		return fmt.Errorf("%s: no client or no authorizer", admissionStamp)
+		return fmt.Errorf("internal error: admission plugin %s has no client or no authorizer", admissionStamp)
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (s *stamp) keptGroups(ctx context.Context, approval *unstructured.Unstructu
 			break
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read which groups %s asks for: %w", name, err)
+			return nil, fmt.Errorf("read the approver groups that %s requires: %w", name, err)
 		}
 		named, _, _ := unstructured.NestedStringSlice(object.Object, source.part, "approvals", "groups")
 		asked.Insert(named...)
@@ -236,7 +236,8 @@ func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, dis
 	primary, _, _ := unstructured.NestedString(dataset.Object, "status", "primary")
 	if epoch != discard.Epoch || primary == discard.Cluster {
 		return admission.NewForbidden(a,
-			fmt.Errorf("dataset %s/%s is at epoch %d with its primary in %q: its condition Diverged or ReplicasEqual says what may be approved now",
+			fmt.Errorf("the approval is outdated or targets the primary: dataset %s/%s is at epoch %d (the count of primary changes) with its primary in cluster "+
+				"%q; see its condition Diverged or ReplicasEqual for the current approval command",
 				discard.Namespace, discard.Dataset, epoch, primary))
 	}
 	return nil
@@ -245,7 +246,7 @@ func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, dis
 func setSpec(object *unstructured.Unstructured, values map[string]any) error {
 	for key, value := range values {
 		if err := unstructured.SetNestedField(object.Object, value, "spec", key); err != nil {
-			return apierrors.NewBadRequest(fmt.Sprintf("spec is no object: %v", err))
+			return apierrors.NewBadRequest(fmt.Sprintf("spec is not an object: %v", err))
 		}
 	}
 	return nil

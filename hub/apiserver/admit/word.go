@@ -26,7 +26,7 @@ func (c *wordCheck) SetDynamicClient(hub dynamic.Interface) { c.hub = hub }
 
 func (c *wordCheck) ValidateInitialization() error {
 	if c.hub == nil {
-		return fmt.Errorf("%s: no client", admissionWord)
+		return fmt.Errorf("internal error: admission plugin %s has no client", admissionWord)
 	}
 	return nil
 }

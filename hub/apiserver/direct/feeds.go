@@ -104,7 +104,7 @@ func (f *Feeds) feed(key feedKey, codec runtime.Codec, one, many func() runtime.
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
-		return feed{}, errors.New("apiserver: the hub member stops")
+		return feed{}, errors.New("apiserver: the hub member is shutting down")
 	}
 	if known, ok := f.open[key]; ok {
 		return known, nil
@@ -194,7 +194,7 @@ func (typedCodec) Identifier() runtime.Identifier { return "tripod-typed" }
 
 // Encode implements runtime.Encoder.
 func (typedCodec) Encode(obj runtime.Object, _ io.Writer) error {
-	return fmt.Errorf("%T is not written here", obj)
+	return fmt.Errorf("internal error: type %T cannot be written through this read-only storage", obj)
 }
 
 // Decode implements runtime.Decoder.

@@ -42,7 +42,7 @@ func (recordCodec) Identifier() runtime.Identifier { return "tripod-record" }
 func (recordCodec) Encode(obj runtime.Object, w io.Writer) error {
 	r, ok := obj.(*record)
 	if !ok {
-		return fmt.Errorf("%T is no record", obj)
+		return fmt.Errorf("internal error: type %T is not a raw stored object", obj)
 	}
 	encoder := json.NewEncoder(w)
 	encoder.SetEscapeHTML(false) // what is stored is escaped, or was not to be
@@ -56,14 +56,14 @@ func (recordCodec) Encode(obj runtime.Object, w io.Writer) error {
 func (recordCodec) Decode(data []byte, _ *schema.GroupVersionKind, into runtime.Object) (runtime.Object, *schema.GroupVersionKind, error) {
 	r, ok := into.(*record)
 	if !ok {
-		return nil, nil, fmt.Errorf("%T is no record", into)
+		return nil, nil, fmt.Errorf("internal error: type %T is not a raw stored object", into)
 	}
 	r.fields = nil
 	if err := json.Unmarshal(data, &r.fields); err != nil {
 		return nil, nil, fmt.Errorf("decode a stored object: %w", err)
 	}
 	if r.fields == nil {
-		return nil, nil, fmt.Errorf("a stored object is %.20q", data)
+		return nil, nil, fmt.Errorf("internal error: a stored object has an unexpected format; it begins with %.20q", data)
 	}
 	return r, &schema.GroupVersionKind{}, nil
 }

@@ -75,7 +75,7 @@ func (s *Statuses) Update(ctx context.Context, obj client.Object) error {
 	}
 	field := reflect.ValueOf(obj).Elem().FieldByName("Status")
 	if !field.IsValid() {
-		return fmt.Errorf("apiserver: %T has no status", obj)
+		return fmt.Errorf("internal error: type %T has no status", obj)
 	}
 	status, err := json.Marshal(field.Interface())
 	if err != nil {
@@ -106,7 +106,8 @@ func reread(status json.RawMessage, into reflect.Value) error {
 func (s statusStore) replace(ctx context.Context, resource schema.GroupResource, obj client.Object, status json.RawMessage) error {
 	wanted, err := s.Versioner().ParseResourceVersion(obj.GetResourceVersion())
 	if err != nil || wanted == 0 {
-		return apierrors.NewBadRequest(fmt.Sprintf("%s %q has resource version %q: read it first", resource, obj.GetName(), obj.GetResourceVersion()))
+		return apierrors.NewBadRequest(fmt.Sprintf("%s %q has the invalid resource version %q: read the object before updating its status",
+			resource, obj.GetName(), obj.GetResourceVersion()))
 	}
 	key := path.Join(s.prefix, obj.GetNamespace(), obj.GetName())
 	var cached runtime.Object // nil reads it
@@ -117,7 +118,8 @@ func (s statusStore) replace(ctx context.Context, resource schema.GroupResource,
 	err = s.GuaranteedUpdate(ctx, key, written, false, nil, func(stored runtime.Object, is storage.ResponseMeta) (runtime.Object, *uint64, error) {
 		if is.ResourceVersion != wanted {
 			return nil, nil,
-				apierrors.NewConflict(resource, obj.GetName(), fmt.Errorf("it is at resource version %d, not %d: read it again", is.ResourceVersion, wanted))
+				apierrors.NewConflict(resource, obj.GetName(), fmt.Errorf("the object is at resource version %d, not %d: read it again and retry",
+					is.ResourceVersion, wanted))
 		}
 		next := stored.(*record)
 		next.fields["status"] = status
@@ -137,7 +139,7 @@ func (s *Statuses) store(resource schema.GroupResource) (statusStore, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
-		return statusStore{}, apierrors.NewServiceUnavailable("the hub member stops")
+		return statusStore{}, apierrors.NewServiceUnavailable("this hub member is shutting down: retry on another hub member")
 	}
 	if store, ok := s.stores[resource]; ok {
 		return store, nil
@@ -174,7 +176,7 @@ func resourceOf(obj client.Object) (schema.GroupResource, error) {
 func kindOf(obj client.Object) (schema.GroupVersionKind, error) {
 	kind, err := apiutil.GVKForObject(obj, kinds.Scheme())
 	if err != nil || kind.GroupVersion() != v1alpha1.GroupVersion {
-		return schema.GroupVersionKind{}, fmt.Errorf("apiserver: %T is none of Tripod's kinds", obj)
+		return schema.GroupVersionKind{}, fmt.Errorf("internal error: type %T is not one of Tripod's kinds", obj)
 	}
 	return kind, nil
 }

@@ -65,7 +65,7 @@ func (p *Authenticator) AuthenticateRequest(r *http.Request) (*authenticator.Res
 		return nil, false, fmt.Errorf("user %q: %w", response.User.GetName(), errReserved)
 	}
 	if why := p.denied().Denies(response.User.GetName(), credentials(response.User)); why != "" {
-		return nil, false, fmt.Errorf("%s is denied: see Secret %s/%s", why, denial.Namespace, denial.Name)
+		return nil, false, fmt.Errorf("%s is denied access by the hub's deny list: see Secret %s/%s", why, denial.Namespace, denial.Name)
 	}
 	noteImpersonator(r.Context(), response.User)
 	return response, true, nil
@@ -90,7 +90,7 @@ func (p *Authenticator) denied() denial.List {
 func (p *Authenticator) Believe(certificate *x509.Certificate) error {
 	id := fmt.Sprintf("X509SHA256=%x", sha256.Sum256(certificate.Raw)) // as upstream's authenticator names it
 	if why := p.denied().Denies(certificate.Subject.CommonName, []string{id}); why != "" {
-		return fmt.Errorf("%s is denied: see Secret %s/%s", why, denial.Namespace, denial.Name)
+		return fmt.Errorf("%s is denied access by the hub's deny list: see Secret %s/%s", why, denial.Namespace, denial.Name)
 	}
 	return nil
 }

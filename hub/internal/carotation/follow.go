@@ -81,11 +81,11 @@ func caSetOf(record *raftlogv1.AuthoritiesRecord) (identity.CASet, error) {
 	caSet := identity.CASet{Generation: record.GetGeneration(), Stage: identity.Stage(record.GetStage())}
 	var err error
 	if caSet.Present, err = identity.ParseCA(record.GetPresent()); err != nil {
-		return caSet, fmt.Errorf("the record of the hub's CAs: present: %w", err)
+		return caSet, fmt.Errorf("read the current CA from the hub's CA record: %w", err)
 	}
 	if len(record.GetNext()) > 0 {
 		if caSet.Next, err = identity.ParseCA(record.GetNext()); err != nil {
-			return caSet, fmt.Errorf("the record of the hub's CAs: next: %w", err)
+			return caSet, fmt.Errorf("read the next CA from the hub's CA record: %w", err)
 		}
 	}
 	return caSet, caSet.Validate()

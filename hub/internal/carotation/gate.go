@@ -26,22 +26,22 @@ type gate struct {
 // them before the next.
 func (g gate) members() (waits []string) {
 	for _, name := range slices.Sorted(maps.Keys(g.silent)) {
-		waits = append(waits, fmt.Sprintf("member %s %s", name, g.silent[name]))
+		waits = append(waits, fmt.Sprintf("hub member %s %s", name, g.silent[name]))
 	}
 	for _, name := range slices.Sorted(maps.Keys(g.standings)) {
 		standing := g.standings[name]
 		switch {
 		case standing.GetGeneration() < g.caSet.Generation:
-			waits = append(waits, fmt.Sprintf("member %s has not reached this stage: see its log", name))
+			waits = append(waits, fmt.Sprintf("hub member %s has not reached this stage of the CA rotation: see its log", name))
 		case g.caSet.Next != nil && !standing.GetHasNext():
-			waits = append(waits, fmt.Sprintf("member %s does not have the key of the new CA: see its log", name))
+			waits = append(waits, fmt.Sprintf("hub member %s does not have the key of the new CA: see its log", name))
 		}
 		if g.caSet.Stage != identity.StageServe {
 			continue
 		}
 		for _, ca := range standing.GetShows() {
 			if ca != identity.Fingerprint(g.caSet.Next) {
-				waits = append(waits, fmt.Sprintf("member %s shows a certificate of another CA: %s", name, ca))
+				waits = append(waits, fmt.Sprintf("hub member %s still presents a certificate issued by another CA: %s", name, ca))
 			}
 		}
 	}
@@ -84,7 +84,8 @@ func (g gate) cluster(cluster string) (waits []string) {
 		}
 	}
 	if len(newest) == 0 {
-		return []string{fmt.Sprintf("cluster %s: its agent is disconnected: wait until it reconnects, or skip it (--without %s): it will need a join token",
+		return []string{fmt.Sprintf(
+			"cluster %s: its agent is disconnected: wait until it reconnects, or skip it (--without %s), in which case it will need a new join token",
 			cluster, cluster)}
 	}
 	for _, name := range slices.Sorted(maps.Keys(newest)) {
@@ -120,7 +121,7 @@ func (g gate) people() (waits []string) {
 	list := slices.SortedFunc(maps.Values(last), func(a, b use) int { return strings.Compare(a.name+a.serial, b.name+b.serial) })
 	for _, u := range list {
 		waits = append(waits,
-			fmt.Sprintf("%s connected with a certificate of the old CA (serial %s) at %s: issue a new kubeconfig for it, or skip it (--without %s)",
+			fmt.Sprintf("client %s connected with a certificate of the old CA (serial %s) at %s: issue a new kubeconfig for it, or skip it (--without %s)",
 				u.name, u.serial, time.Unix(u.at, 0).UTC().Format(time.RFC3339), u.name))
 	}
 	return waits

@@ -63,7 +63,7 @@ func TestWhatARotationOfTheCAWaitsFor(t *testing.T) {
 			[]string{"anna connected with a certificate of the old CA (serial 1) at 1970-01-01T00:00:10Z"}},
 		"and is left behind, as told": {gate{caSet: issue, standings: two(member(issue), old), clusters: []string{"north"}, without: []string{"anna"}}, nil},
 		"a port shows the old": {gate{caSet: serve, standings: two(member(serve), showing)},
-			[]string{"member b shows a certificate of another CA: sha256:old"}},
+			[]string{"member b still presents a certificate issued by another CA: sha256:old"}},
 		"all serve": {gate{caSet: serve, standings: two(member(serve), member(serve)), clusters: []string{"north"}}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -80,7 +80,7 @@ func (r *Rotation) shownBy(ctx context.Context, address string) string {
 // Rotate implements rpc.Authority.
 func (r *Rotation) Rotate(ctx context.Context, request *hubv1.RotateAuthorityRequest, ask rpc.AskStanding) (*hubv1.RotateAuthorityResponse, error) {
 	if !r.acting.TryLock() {
-		return nil, status.Error(codes.FailedPrecondition, "a rotation is under way: wait for it")
+		return nil, status.Error(codes.FailedPrecondition, "another CA rotation command is in progress: wait for it to finish")
 	}
 	defer r.acting.Unlock()
 	act := request.GetBegin() || request.GetFinish()

@@ -67,14 +67,15 @@ func (r *Rotation) ownKeys() error {
 	if r.ConfigFile == "" {
 		return nil
 	}
-	return status.Errorf(codes.FailedPrecondition, "member %s encrypts by %s: rotate the key there, as Kubernetes' documentation says, on all members",
+	return status.Errorf(codes.FailedPrecondition,
+		"hub member %s uses your own encryption configuration, %s: rotate the key in that file on all hub members, as the Kubernetes documentation describes",
 		r.Member, r.ConfigFile)
 }
 
 // Rotate implements rpc.Encryption.
 func (r *Rotation) Rotate(ctx context.Context, give func(context.Context, string, []byte) error) (string, error) {
 	if !r.acting.TryLock() {
-		return "", status.Error(codes.FailedPrecondition, "a rotation is under way: wait for it")
+		return "", status.Error(codes.FailedPrecondition, "a rotation of the encryption key is already in progress: wait for it to finish")
 	}
 	defer r.acting.Unlock()
 	if err := r.ownKeys(); err != nil {
@@ -105,8 +106,8 @@ func (r *Rotation) Rotate(ctx context.Context, give func(context.Context, string
 	if err := r.everywhere(ctx, alone, give); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("key %s encrypts %d objects, and the old keys are discarded; keep a new copy of the pki directory with the next backup, "+
-		"and the old copy as long as the older backups", alone[0].Name, count), nil
+	return fmt.Sprintf("the new key %s encrypts %d objects, and the old keys are discarded; save a new copy of the pki directory with the next backup, "+
+		"and keep the old copy as long as you keep the older backups", alone[0].Name, count), nil
 }
 
 // everywhere returns when all members have the ring in force.

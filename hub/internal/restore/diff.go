@@ -39,7 +39,7 @@ type differences struct {
 func (r *Review) difference(ctx context.Context) (differences, error) {
 	var d differences
 	if err := r.WaitSynced(ctx); err != nil {
-		return d, fmt.Errorf("this member has just started and reads its own state: ask again: %w", err)
+		return d, fmt.Errorf("this hub member has just started and is still loading its state; try again shortly: %w", err)
 	}
 	clusters, _, err := r.Fleet.Clusters(ctx)
 	if err != nil {
@@ -87,23 +87,23 @@ func objectDifferences(cluster string, wanted *agentv1.DesiredState, applied *ag
 		switch {
 		case has == nil:
 			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "placed here", InCluster: "not applied by this agent",
-				Consequence: "it is applied; an object of that name is updated if it is Tripod's"})
+				Consequence: "the object will be applied; an existing object of that name is updated only if Tripod manages it"})
 		case has.GetRevision() != o.GetRevision() || has.GetContent() != o.GetContent():
 			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id,
 				Hub: fmt.Sprintf("revision %d", max(o.GetRevision(), o.GetVersion())), InCluster: fmt.Sprintf("revision %d", max(has.GetRevision(), has.GetVersion())),
-				Consequence: "it is reverted to the version in the backup"})
+				Consequence: "the object will be reverted to the version in the backup"})
 		}
 	}
 	for _, b := range wanted.GetBurials() {
 		if id := name(b.GetKey()); kept[id] != nil {
 			delete(kept, id)
 			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "deleted by tombstone " + b.GetTombstone(), InCluster: "applied",
-				Consequence: "it is DELETED; if that is wrong, delete the tombstone first: kubectl delete tombstones.tripod.dev"})
+				Consequence: "the object will be DELETED; to keep it, first delete the hub's deletion record: kubectl delete tombstones.tripod.dev"})
 		}
 	}
 	for id := range kept {
 		out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "unknown", InCluster: "applied",
-			Consequence: "it stays, and is neither repaired nor deleted until it is placed again"})
+			Consequence: "the object stays in the cluster, and is neither repaired nor deleted until a placement selects it again"})
 	}
 	return out
 }
@@ -138,11 +138,11 @@ func datasetDifferences(datasets []*v1alpha1.Dataset, observed map[fleetstate.Co
 		found := difference{
 			Subject: "Dataset", Name: key.String(), Cluster: newest.Primary,
 			Hub: fmt.Sprintf("epoch %d, primary %s", d.Status.Epoch, d.Status.Primary), InCluster: fmt.Sprintf("epoch %d, primary %s", newest.Epoch, newest.Primary),
-			Consequence: "the hub takes over the clusters' epoch, primary and sync set",
+			Consequence: "the hub will adopt the primary, synchronous standbys and epoch that the clusters report",
 		}
 		if newest.Primary == "" {
 			found.Cluster, found.Blocks = "-", true
-			found.InCluster = fmt.Sprintf("epoch %d, but no cluster that held it is reporting", newest.Epoch)
+			found.InCluster = fmt.Sprintf("epoch %d, but the cluster of its primary is not reporting", newest.Epoch)
 			found.Consequence = "the restore cannot be approved until the primary's cluster reports: bring that cluster back"
 		} else {
 			adoptions = append(adoptions, newest)

@@ -79,10 +79,10 @@ func TestObjectDifferencesNeverDeleteWhatTheHubDoesNotKnow(t *testing.T) {
 		got[d.Name] = d.Consequence
 	}
 	want := map[string]string{
-		"ConfigMap/shop/older":   "it is reverted to the version in the backup",
-		"ConfigMap/shop/missing": "it is applied; an object of that name is updated if it is Tripod's",
-		"ConfigMap/shop/buried":  "it is DELETED; if that is wrong, delete the tombstone first: kubectl delete tombstones.tripod.dev",
-		"ConfigMap/shop/unknown": "it stays, and is neither repaired nor deleted until it is placed again",
+		"ConfigMap/shop/older":   "the object will be reverted to the version in the backup",
+		"ConfigMap/shop/missing": "the object will be applied; an existing object of that name is updated only if Tripod manages it",
+		"ConfigMap/shop/buried":  "the object will be DELETED; to keep it, first delete the hub's deletion record: kubectl delete tombstones.tripod.dev",
+		"ConfigMap/shop/unknown": "the object stays in the cluster, and is neither repaired nor deleted until a placement selects it again",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

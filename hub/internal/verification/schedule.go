@@ -32,7 +32,7 @@ func Validate(d *v1alpha1.Dataset) field.ErrorList {
 func parseSchedule(text string) (cron.Schedule, error) {
 	text = strings.ToLower(strings.TrimSpace(text))
 	if strings.Contains(text, "=") || strings.HasPrefix(text, "@every") {
-		return nil, errors.New("a schedule has fixed times in UTC")
+		return nil, errors.New("the schedule must use fixed times in UTC")
 	}
 	schedule, err := cron.ParseStandard(text)
 	if err == nil && schedule.Next(time.Date(2024, time.January, 1, 0, 0, 0, 0, time.UTC)).IsZero() {

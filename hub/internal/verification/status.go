@@ -27,7 +27,7 @@ func (j *job) update(ctx context.Context, change func(*v1alpha1.Dataset) error) 
 			return err
 		}
 		if d.UID != j.uid {
-			return errors.New("the dataset was replaced")
+			return errors.New("the dataset was replaced during the verification")
 		}
 		if err := change(d); err != nil {
 			return err
@@ -40,7 +40,7 @@ func (j *job) update(ctx context.Context, change func(*v1alpha1.Dataset) error) 
 func (j *job) updateStatus(ctx context.Context, change func(*v1alpha1.VerificationStatus)) (*v1alpha1.Dataset, error) {
 	return j.update(ctx, func(d *v1alpha1.Dataset) error {
 		if d.Status.Verification == nil {
-			return errors.New("status.verification was removed")
+			return errors.New("status.verification was removed from the dataset during the verification")
 		}
 		change(d.Status.Verification)
 		return nil
@@ -62,7 +62,7 @@ func (j *job) record(ctx context.Context, d *v1alpha1.Dataset, cluster string, r
 		ObjectMeta:     metav1.ObjectMeta{Namespace: d.Namespace, GenerateName: d.Name + "."},
 		InvolvedObject: corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "Dataset", Namespace: d.Namespace, Name: d.Name, UID: d.UID},
 		Reason:         "Verification" + string(result.Result), Type: kind, Count: 1, FirstTimestamp: result.CheckedAt, LastTimestamp: result.CheckedAt,
-		Message: truncate(fmt.Sprintf("replica in %s: %s", cluster, result.Summary()), 2*maxText),
+		Message: truncate(fmt.Sprintf("replica in cluster %s: %s", cluster, result.Summary()), 2*maxText),
 		Source:  corev1.EventSource{Component: "tripod-verification"},
 	}
 	if err := j.Hub.Create(ctx, event); err != nil {

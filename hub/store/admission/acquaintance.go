@@ -45,18 +45,19 @@ func (a Record) Contradiction(k Known) string {
 	oldest, newest := a.Starts[0].Number, a.Starts[len(a.Starts)-1].Number
 	switch {
 	case k.Disk > a.Index:
-		return "its disk was restored from a copy that predates a disk replacement"
+		return "the hub member's disk was restored from a copy that predates a disk replacement"
 	case k.Start < oldest:
 		return ""
 	case k.Start > newest, a.Starts[k.Start-oldest].Mark != k.Mark:
-		return "its disk was restored from a copy: it has no record of a start that other members have seen"
+		return "the hub member's disk was restored from a copy: it has no record of a start that other members have seen"
 	case k.Start == newest:
 		return "" // it is the present one
 	}
 	found := a.Starts[k.Start+1-oldest]
 	if found.Term < k.Term || found.Term == k.Term && found.Last < k.Index {
 		return fmt.Sprintf(
-			"its disk was restored from a copy or lost its latest writes: it started in term %d with entry %d, but had already reached term %d with entry %d",
+			"the hub member's disk was restored from a copy or lost its latest writes: it started in Raft term %d with entry %d, "+
+				"but had already reached term %d with entry %d",
 			found.Term, found.Last, k.Term, k.Index)
 	}
 	return ""
@@ -129,7 +130,7 @@ func (a *Acquaintances) save() error {
 		err = durable.WriteFile(a.path, text, 0o600)
 	}
 	if err != nil {
-		return fmt.Errorf("store: keep what is known of the other members: %w", err)
+		return fmt.Errorf("store: save the last known state of the other hub members: %w", err)
 	}
 	a.saved = true
 	return nil

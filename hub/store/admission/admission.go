@@ -58,7 +58,7 @@ type Record struct {
 }
 
 // ErrUnadmitted is what a member answers that takes no part in majorities.
-var ErrUnadmitted = errors.New("this member has lost its data, or is new, and does not vote until the hub has admitted it")
+var ErrUnadmitted = errors.New("this hub member has lost its data, or is new, and does not vote until the hub has admitted it")
 
 // Refusal is why a member does not do what another asks by Raft; nil if it may. It is a
 // pure function.
@@ -84,7 +84,7 @@ func (a Record) Refusal(command any) error {
 
 // errFirstAlone is what a leader hears that sends the first configuration alone, as it may
 // when it has just been elected. It sends more at once.
-var errFirstAlone = errors.New("the first configuration comes with what follows it")
+var errFirstAlone = errors.New("this hub member accepts the first Raft configuration entry only together with later entries; the leader retries automatically")
 
 // endsWithFirst keeps it a sign of the founding that a log ends with the first entry: only
 // who wrote that entry, and never led, has such a log.
@@ -170,7 +170,7 @@ func (a *File) Become(next Record) error {
 		err = durable.WriteFile(a.path, append(text, '\n'), 0o600)
 	}
 	if err != nil {
-		return fmt.Errorf("store: keep whether this member was admitted: %w", err)
+		return fmt.Errorf("store: record whether this member was admitted: %w", err)
 	}
 	a.Now.Store(&next)
 	return nil

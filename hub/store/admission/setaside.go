@@ -79,7 +79,7 @@ func DoubtAltered(dir string) error {
 		err = os.Remove(alteredFile(dir))
 	}
 	if err != nil {
-		return fmt.Errorf("store: take up the verdict of an earlier audit: %w", err)
+		return fmt.Errorf("store: apply the result of an earlier consistency check: %w", err)
 	}
 	return nil
 }

@@ -117,7 +117,7 @@ func lockDir(dir string) (*os.File, error) {
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		_ = f.Close()
-		return nil, fmt.Errorf("store: data directory %s is in use by another process: stop that or choose another directory: %w", dir, err)
+		return nil, fmt.Errorf("store: data directory %s is in use by another process: stop that process or choose another directory: %w", dir, err)
 	}
 	return f, nil
 }
@@ -178,7 +178,7 @@ func (d *Dir) Reconcile(m *fsm.Machine) error {
 }
 
 // ErrLostLog says that entries which this member acknowledged are missing.
-var ErrLostLog = errors.New("part of the log is lost")
+var ErrLostLog = errors.New("part of the Raft log is lost")
 
 // forgetBefore drops a log that ends at last, before the newest snapshot does: a
 // crash came between keeping a received snapshot and dropping what it replaces, and
@@ -211,7 +211,7 @@ func (d *Dir) continuous(snapshots []*raft.SnapshotMeta) error {
 		end = snapshots[0].Index
 	}
 	if first > end+1 {
-		return fmt.Errorf("store: the Raft log in %s begins at entry %d and the newest snapshot ends at %d: what is between is lost: %s",
+		return fmt.Errorf("store: the Raft log in %s begins at entry %d and the newest snapshot ends at %d, so the entries in between are lost: %s",
 			d.dir, first, end, storeerr.StartAfresh)
 	}
 	return nil

@@ -88,7 +88,8 @@ func (f Founding) Carry(text []byte, signatures []statement.Signature) error {
 		return err
 	}
 	if string(expected) != string(text) {
-		return fmt.Errorf("the statement does not match this data: it says\n%sand the data says\n%sprint it again and have it signed again", text, expected)
+		return fmt.Errorf("the signed recovery statement does not match this data. The statement says:\n%sThe data says:\n%sPrint the statement again and have "+
+			"it signed again", text, expected)
 	}
 	if err := f.authorize(b, text, signatures); err != nil {
 		return err
@@ -108,7 +109,8 @@ func (f Founding) authorize(b *base, text []byte, signatures []statement.Signatu
 			return nil // it comes up sealed, and a person approves
 		}
 		return fmt.Errorf(
-			"this hub knows the keys of %d operators, and %d must sign: restore a backup instead (tripod-hub backup, tripod-hub restore), which comes up sealed",
+			"only %d operators have registered a key in this hub, but %d must sign a recovery: restore a backup instead (tripod-hub backup, tripod-hub restore); "+
+				"the restored hub is read-only until you approve it",
 			len(keys), statement.Required)
 	}
 	_, err := statement.Verify(text, signatures, keys)
@@ -126,7 +128,8 @@ func (f Founding) statement(b *base) (statement.Statement, error) {
 		s.Incarnation = present + 1
 	}
 	if s.Incarnation <= present {
-		return s, fmt.Errorf("incarnation %d is not above %d, that of the data: choose a higher one", s.Incarnation, present)
+		return s, fmt.Errorf("incarnation %d (the hub's recovery counter) is not above %d, the value in the existing data: choose a higher one",
+			s.Incarnation, present)
 	}
 	if f.restores() {
 		s.Action, s.Backup = statement.Restore, b.backup.SHA256
@@ -136,7 +139,8 @@ func (f Founding) statement(b *base) (statement.Statement, error) {
 	slices.Sort(lost)
 	if f.Lost != nil && !slices.Equal(lost, b.others) {
 		return s, fmt.Errorf(
-			"the other members of this hub are %v, and %v are said to be lost: name all of them; those that still run must be stopped, and rejoin as new members",
+			"the other members of this hub are %v, but you listed %v as lost: list all of them; any that are still running must be stopped, "+
+				"and must rejoin as new members",
 			b.others, lost)
 	}
 	return s, nil
@@ -173,7 +177,7 @@ func (f Founding) open() (_ *base, err error) {
 // fromBackup takes the database out of a backup.
 func (b *base) fromBackup(file, dataDir string) (err error) {
 	if entries, err := os.ReadDir(dataDir); err == nil && len(entries) > 0 {
-		return fmt.Errorf("%s holds the data of a member: stop the member and move the directory away, a restore never overwrites", dataDir)
+		return fmt.Errorf("directory %s already contains a hub member's data, which a restore never overwrites: stop the member and move the directory away", dataDir)
 	}
 	if b.backup, err = backup.Verify(file); err != nil {
 		return err
@@ -198,15 +202,15 @@ func (b *base) fromBackup(file, dataDir string) (err error) {
 // member may be missing.
 func (b *base) fromSurvivor(config settings.Config) (err error) {
 	if _, err := os.Stat(filepath.Join(config.DataDir, "db")); err != nil {
-		return fmt.Errorf("%s holds no member's data: recover on a member that survived: %w", config.DataDir, err)
+		return fmt.Errorf("directory %s contains no hub data: run the recovery on a hub member that survived: %w", config.DataDir, err)
 	}
 	newer, err := RecallBehind(config.DataDir)
 	if err != nil {
 		return err
 	}
 	if newer != 0 {
-		return fmt.Errorf("%w: %s belongs to a hub that has begun incarnation %d since: recover on a member of that one, "+
-			"or empty the directory and let this member join as new: tripodctl hub add", storeerr.ErrLeftBehind, config.DataDir, newer)
+		return fmt.Errorf("%w: the data in %s predates a later recovery of the hub (incarnation %d): recover on a member of the recovered hub, "+
+			"or empty the directory and add this member again with tripodctl hub add", storeerr.ErrLeftBehind, config.DataDir, newer)
 	}
 	if now, err := admission.Read(config.DataDir); err != nil || now != nil && now.Stage == admission.Discarded {
 		return errors.Join(err,
@@ -305,9 +309,11 @@ func (d *Dir) others(config settings.Config) ([]string, error) {
 // nobody is a state machine to which nothing is applied.
 type nobody struct{}
 
-func (nobody) Apply(*raft.Log) any                 { return nil }
-func (nobody) Snapshot() (raft.FSMSnapshot, error) { return nil, errors.New("no state") }
-func (nobody) Restore(io.ReadCloser) error         { return nil }
+func (nobody) Apply(*raft.Log) any { return nil }
+func (nobody) Snapshot() (raft.FSMSnapshot, error) {
+	return nil, errors.New("internal error: this placeholder state machine cannot take snapshots")
+}
+func (nobody) Restore(io.ReadCloser) error { return nil }
 
 // begin appends to the state what makes it a new hub's, and makes a snapshot of
 // it whose configuration is this member alone.
@@ -336,7 +342,8 @@ func (b *base) begin(sealed bool, s statement.Statement, text []byte, signatures
 		b.last++
 		result, ok := b.machine.Apply(&raft.Log{Index: b.last, Term: b.term, Type: raft.LogCommand, Data: data}).(*fsm.Result)
 		if !ok || result == nil {
-			return fmt.Errorf("store: begin incarnation %d: the state takes no more entries", s.Incarnation)
+			return fmt.Errorf("store: the hub's recovery (incarnation %d) cannot be recorded, because the database has stopped applying Raft entries: see the log",
+				s.Incarnation)
 		}
 		if result.Err != nil {
 			return fmt.Errorf("store: begin incarnation %d: %w", s.Incarnation, result.Err)

@@ -121,4 +121,4 @@ func checkRevisions(tx *bolt.Tx) error {
 }
 
 // ErrAltered is wrapped by what is found to differ from what was written.
-var ErrAltered = errors.New("it is not what was written")
+var ErrAltered = errors.New("the data on disk is corrupt")

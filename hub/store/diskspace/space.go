@@ -129,7 +129,8 @@ func (s *Space) Run(ctx context.Context) {
 // OverText is what an operator is told about the quota.
 func (s *Space) OverText() string {
 	return fmt.Sprintf(
-		"no space left in the database: %d of %d MiB of its quota are in use, so writes that add data are rejected; reads, deletions and leases still work. "+
-			"Delete unneeded objects and run `tripodctl hub compact`, or raise storeQuota on every member; the alarm clears automatically below %d MiB",
+		"no space left in the hub's database: %d of %d MiB of its quota are in use, so writes that add data are rejected; reads, "+
+			"deletions and leases still work. Delete unneeded objects and run `tripodctl hub compact`, or raise storeQuota on every member; "+
+			"the alarm clears automatically below %d MiB",
 		s.Used.Load()>>20, s.quota>>20, relief(s.quota)>>20)
 }

@@ -139,7 +139,8 @@ func (a *Auditor) audit(ctx context.Context) bool {
 		return true
 	}
 	if len(members) > 1 {
-		text := fmt.Sprintf("members differ in revision %d and no majority agrees: %v: compare them with a backup", own.Revision, members)
+		text := fmt.Sprintf("the hub members' data differs at revision %d and no majority agrees (%v): compare each member's data with a backup",
+			own.Revision, members)
 		if a.alarm.Swap(&text) == nil {
 			a.log.Error("the members' data differ", "error", text)
 		}
@@ -225,9 +226,10 @@ func (a *Auditor) stop(own, theirs held, members []string) {
 	slices.Sort(members)
 	levels := ""
 	if theirs.levelsDiffer {
-		levels = fmt.Sprintf(", and the level of the command set (%d here) was not raised by the same entries", a.machine.Level())
+		levels = fmt.Sprintf(", and the members raised the Raft command set level (%d here) at different entries", a.machine.Level())
 	}
-	a.machine.Forget(fmt.Sprintf("the data of member %q under %s are not those of %s: hash %08x of revision %d, want %08x%s: something has altered them",
+	a.machine.Forget(fmt.Sprintf(
+		"the data of hub member %q in directory %s differs from that of members %s and is treated as corrupt: its hash is %08x at revision %d instead of %08x%s",
 		a.self, a.dir, strings.Join(members, " and "), own.Hash, own.Revision, theirs.Hash, levels))
 }
 

@@ -71,14 +71,14 @@ func (c *comparer) compare(ctx context.Context) {
 	right, agree := judge(holders, len(voters))
 	switch {
 	case agree && right != own:
-		c.machine.Forget(fmt.Sprintf("the data of member %q are not those of the hub: %s", c.self, describe(holders)))
+		c.machine.Forget(fmt.Sprintf("the data of hub member %q differs from that of the majority: %s", c.self, describe(holders)))
 	case agree:
 		c.agreed = own
 		if c.alarm.Swap(nil) != nil {
 			c.log.Info("a majority of the members has identical data again", "index", own.Index)
 		}
 	case len(holders) > 1:
-		text := fmt.Sprintf("the members' data differ, and no majority of them agrees: %s: %s", describe(holders), noMajorityAgrees)
+		text := fmt.Sprintf("the hub members' data differs, and no majority of them agrees: %s: %s", describe(holders), noMajorityAgrees)
 		if c.alarm.Swap(&text) == nil {
 			c.log.Error("the members' data differ", "error", text)
 		}
@@ -86,8 +86,8 @@ func (c *comparer) compare(ctx context.Context) {
 }
 
 // noMajorityAgrees is the remedy when nobody can say which data are right.
-const noMajorityAgrees = "start members that do not run; if that does not help, see which member's data are right " +
-	"(tripodctl hub backup --hub MEMBER) and recover the hub from that one (tripod-hub recover)"
+const noMajorityAgrees = "start any stopped hub members; if that does not help, find out which member's data is correct (tripodctl hub backup --hub " +
+	"MEMBER) and recover the hub from that one (tripod-hub recover)"
 
 // judge gives what a majority of the voters holds; false if there is no such thing.
 func judge[T comparable](holders map[T][]string, voters int) (right T, agree bool) {
@@ -104,14 +104,14 @@ func describe(holders map[fsm.Trace][]string) string {
 	var parts []string
 	for held, members := range holders {
 		slices.Sort(members)
-		parts = append(parts, fmt.Sprintf("%s revision %d (%016x)", strings.Join(members, " and "), held.Revision, held.Sum))
+		parts = append(parts, fmt.Sprintf("%s reached revision %d (%016x)", strings.Join(members, " and "), held.Revision, held.Sum))
 	}
 	slices.Sort(parts)
 	var index uint64
 	for held := range holders {
 		index = held.Index
 	}
-	return fmt.Sprintf("after entry %d %s", index, strings.Join(parts, ", "))
+	return fmt.Sprintf("after Raft entry %d, %s", index, strings.Join(parts, ", "))
 }
 
 type memberTrace struct {

@@ -106,7 +106,7 @@ type Server struct {
 func New(s *store.Store, cfg Config) (*Server, error) {
 	cfg = cfg.withDefaults()
 	if len(cfg.Listen) == 0 {
-		return nil, fmt.Errorf("etcdapi: nothing to listen on: give at least one address")
+		return nil, fmt.Errorf("etcdapi: no listen address is configured: set at least one address")
 	}
 	a := &Server{cfg: cfg, store: s, leaders: newLeaderStreams(s, cfg.LeaderLoss), http: newHandedOver()}
 	for _, address := range cfg.Listen {
@@ -128,7 +128,7 @@ func (a *Server) listen(address string) error {
 			return fmt.Errorf("etcdapi: remove old socket: %w", err)
 		}
 	} else if a.cfg.TLS == nil {
-		return fmt.Errorf("etcdapi: no TLS configuration for %s: only a unix socket may go without", address)
+		return fmt.Errorf("etcdapi: address %s has no TLS configuration: only a Unix socket may be served without TLS", address)
 	}
 	listener, err := net.Listen(network, address)
 	if err != nil {
@@ -271,12 +271,12 @@ func (a *Server) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerIn
 func authorize(ctx context.Context, method string) error {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
-		return status.Error(codes.Unauthenticated, "no peer")
+		return status.Error(codes.Unauthenticated, "internal error: the gRPC call has no information about its client")
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
 	if !ok {
 		if strings.HasPrefix(method, memberService) {
-			return status.Error(codes.PermissionDenied, "calls among members need a member's certificate")
+			return status.Error(codes.PermissionDenied, "only hub members may make this call: it requires a hub member's certificate")
 		}
 		return nil
 	}
@@ -285,7 +285,7 @@ func authorize(ctx context.Context, method string) error {
 
 func authorizeCertificate(chain []*x509.Certificate, method string) error {
 	if len(chain) == 0 {
-		return status.Error(codes.Unauthenticated, "no client certificate")
+		return status.Error(codes.Unauthenticated, "the hub's etcd API requires a client certificate, and none was presented")
 	}
 	subject := chain[0]
 	organizations := subject.Subject.Organization
@@ -295,7 +295,7 @@ func authorizeCertificate(chain []*x509.Certificate, method string) error {
 	case slices.Contains(organizations, AdminsOrganization) && !strings.HasPrefix(method, memberService):
 		return nil
 	}
-	return status.Errorf(codes.PermissionDenied, "certificate %q may not use the store: use one of organization %s or %s",
+	return status.Errorf(codes.PermissionDenied, "certificate %q may not use the hub's etcd API: use a certificate with organization %s or %s",
 		subject.Subject.CommonName, store.MembersOrganization, AdminsOrganization)
 }
 

@@ -117,7 +117,7 @@ func (s *Machine) applyEntry(entry *raft.Log) *Result {
 
 // stop ends applying at entry for good.
 func (s *Machine) stop(entry *raft.Log, err error) *Result {
-	s.Halt(fmt.Errorf("store: entry %d of term %d cannot be applied: %w", entry.Index, entry.Term, err))
+	s.Halt(fmt.Errorf("store: Raft entry %d of term %d cannot be applied: %w", entry.Index, entry.Term, err))
 	return &Result{Index: entry.Index, Term: entry.Term, Err: storeerr.ErrHalted}
 }
 
@@ -209,7 +209,8 @@ func (s *Machine) header() *pb.ResponseHeader { return &pb.ResponseHeader{Revisi
 
 func (s *Machine) renew(r *raftlogv1.LeaseRenewal, result *Result) {
 	if current := s.Incarnation.Load(); r.GetIncarnation() != current {
-		result.Err = fmt.Errorf("lease renewal of incarnation %d refused: the hub is in incarnation %d", r.GetIncarnation(), current)
+		result.Err = fmt.Errorf("the lease renewal was refused because it belongs to another recovery of the hub (incarnation %d; the hub is in incarnation %d)",
+			r.GetIncarnation(), current)
 		return
 	}
 	applied := settings.RenewalApplied{
@@ -225,7 +226,7 @@ func (s *Machine) renew(r *raftlogv1.LeaseRenewal, result *Result) {
 
 func (s *Machine) startIncarnation(r *raftlogv1.StartIncarnation) error {
 	if current := s.Incarnation.Load(); r.GetIncarnation() <= current {
-		return fmt.Errorf("incarnation %d refused: the hub is in incarnation %d already", r.GetIncarnation(), current)
+		return fmt.Errorf("the hub's recovery counter cannot be set to incarnation %d, because the hub is in incarnation %d already", r.GetIncarnation(), current)
 	}
 	clusterID := s.ClusterID.Load()
 	if clusterID == 0 {

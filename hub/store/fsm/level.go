@@ -77,7 +77,8 @@ func decodeLevels(data []byte) (levels, error) {
 	}
 	for i, raised := range record.GetLevels() {
 		if raised.GetLevel() != commandset.FirstLevel+1+uint32(i) {
-			return nil, fmt.Errorf("decode the level of the command set: level %d is in the place of %d", raised.GetLevel(), commandset.FirstLevel+1+i)
+			return nil, fmt.Errorf("internal error: the stored history of Raft command set levels has level %d where level %d is expected",
+				raised.GetLevel(), commandset.FirstLevel+1+i)
 		}
 	}
 	return record.GetLevels(), nil
@@ -106,7 +107,8 @@ func (s *Machine) understood(l levels, where string) error {
 func (s *Machine) raiseLevel(index uint64, r *raftlogv1.RaiseLevel) error {
 	now := s.Raised()
 	if r.GetLevel() != now.top()+1 {
-		return fmt.Errorf("level %d of the command set refused: level %d is in force and the next is %d", r.GetLevel(), now.top(), now.top()+1)
+		return fmt.Errorf("the Raft command set cannot be raised to level %d: the hub is at level %d, so the next level must be %d",
+			r.GetLevel(), now.top(), now.top()+1)
 	}
 	next := append(slices.Clone(now), &raftlogv1.RaisedLevel{Level: r.GetLevel(), Index: index, Members: r.GetMembers()})
 	data, err := proto.Marshal(&raftlogv1.RaisedLevels{Levels: next})
@@ -136,7 +138,8 @@ func (s *Machine) admitted(command *raftlogv1.Command) error {
 		return commandset.AboveLevel(command.GetVersion(), level)
 	}
 	if of := command.GetIncarnation(); of != 0 && of != s.Incarnation.Load() {
-		return fmt.Errorf("%w: the command was proposed in incarnation %d, and the hub is in %d", storeerr.ErrLeftBehind, of, s.Incarnation.Load())
+		return fmt.Errorf("%w: the write belongs to another recovery of the hub (incarnation %d; the hub is in incarnation %d)",
+			storeerr.ErrLeftBehind, of, s.Incarnation.Load())
 	}
 	return nil
 }

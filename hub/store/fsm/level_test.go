@@ -173,7 +173,7 @@ func stopsBefore(t *testing.T, entries []*raft.Log, level uint32) {
 	first := slices.IndexFunc(entries, func(e *raft.Log) bool { return commandset.VersionOf(e.Data) >= level })
 	m.ApplyBatch(entries)
 	stopped := <-m.HaltErr
-	for _, text := range []string{`member "m1"`, fmt.Sprintf("up to level %d", level-1), fmt.Sprintf("of level %d", level), fmt.Sprintf("entry %d", first+1),
+	for _, text := range []string{`member "m1"`, fmt.Sprintf("up to level %d", level-1), fmt.Sprintf("requires level %d", level), fmt.Sprintf("entry %d", first+1),
 		fmt.Sprintf("the members ran v0.%d then", level), "install the tripod-hub"} {
 		if !strings.Contains(stopped.Error(), text) {
 			t.Errorf("it stops with %q, want %q in it", stopped, text)
@@ -197,8 +197,8 @@ func TestADowngradeIsRefusedAtTheStart(t *testing.T) {
 	if !errors.Is(err, commandset.ErrTooOld) {
 		t.Fatalf("an older program opens the data: %v", err)
 	}
-	for _, text := range []string{"refusing to start", `member "m1" understands the command set up to level 1`,
-		"of level 2", "the members ran v0.2 then", dir, "install the tripod-hub"} {
+	for _, text := range []string{"refusing to start", `member "m1" is too old: it supports the Raft command set up to level 1`,
+		"requires level 2", "the members ran v0.2 then", dir, "install the tripod-hub"} {
 		if !strings.Contains(err.Error(), text) {
 			t.Errorf("refused with %q, want %q in it", err, text)
 		}
@@ -263,7 +263,7 @@ func TestTheLevelComesWithTheSnapshot(t *testing.T) {
 	if err := old.Restore(io.NopCloser(bytes.NewReader(snapshot))); !errors.Is(err, commandset.ErrTooOld) {
 		t.Errorf("an older program takes the snapshot: %v", err)
 	}
-	if err := <-old.HaltErr; !strings.Contains(err.Error(), "the snapshot that it was sent is of level 2") {
+	if err := <-old.HaltErr; !strings.Contains(err.Error(), "the snapshot that it was sent requires level 2") {
 		t.Errorf("it stops with %v", err)
 	}
 	if old.KV.Rev() != 2 || old.Level() != 1 {

@@ -36,7 +36,7 @@ func JumpAhead(path string) (err error) {
 	return db.Update(func(tx *bolt.Tx) error {
 		keys, meta := tx.Bucket(schema.Key.Name()), tx.Bucket(schema.Meta.Name())
 		if keys == nil || meta == nil {
-			return fmt.Errorf("%s has no bucket of keys or none of descriptions: it is no database of a hub", path)
+			return fmt.Errorf("file %s is not a hub database: its key bucket or metadata bucket is missing", path)
 		}
 		last, _ := keys.Cursor().Last()
 		if last == nil {
@@ -49,10 +49,10 @@ func JumpAhead(path string) (err error) {
 			Key: fmt.Appendf(nil, "%s%020d", aheadPrefix, main), CreateRevision: main, ModRevision: main, Version: 1,
 		}).Marshal()
 		if err != nil {
-			return fmt.Errorf("encode the record of the jump: %w", err)
+			return fmt.Errorf("encode the record of the revision increase: %w", err)
 		}
 		if err := keys.Put(ahead, record); err != nil {
-			return fmt.Errorf("write the record of the jump: %w", err)
+			return fmt.Errorf("write the record of the revision increase: %w", err)
 		}
 		return meta.Put(schema.ScheduledCompactKeyName, ahead)
 	})

@@ -29,7 +29,7 @@ import (
 var snapshotMagic = [8]byte{'T', 'R', 'P', 'S', 'N', 'A', 'P', '1'}
 
 // ErrBadSnapshot is returned for a snapshot that is cut off or altered.
-var ErrBadSnapshot = errors.New("snapshot is corrupt or cut off")
+var ErrBadSnapshot = errors.New("the Raft snapshot is corrupt or truncated")
 
 type machineSnapshot struct {
 	snap backend.Snapshot
@@ -94,7 +94,7 @@ func writeSnapshot(w io.Writer, snap backend.Snapshot) error {
 		return err
 	}
 	if n != snap.Size() {
-		return fmt.Errorf("wrote %d bytes of %d", n, snap.Size())
+		return fmt.Errorf("only %d of the snapshot's %d bytes were written", n, snap.Size())
 	}
 	_, err = w.Write(hash.Sum(nil))
 	return err
@@ -209,7 +209,7 @@ func copySnapshot(w io.Writer, source io.Reader) error {
 	buffered := bufio.NewWriterSize(w, 1<<20)
 	n, err := io.CopyN(io.MultiWriter(buffered, hash), source, size)
 	if err != nil {
-		return fmt.Errorf("%w: %d of %d bytes: %w", ErrBadSnapshot, n, size, err)
+		return fmt.Errorf("%w: only %d of %d bytes could be read: %w", ErrBadSnapshot, n, size, err)
 	}
 	if err := buffered.Flush(); err != nil {
 		return fmt.Errorf("write snapshot: %w", err)
@@ -219,7 +219,7 @@ func copySnapshot(w io.Writer, source io.Reader) error {
 		return fmt.Errorf("%w: no checksum: %w", ErrBadSnapshot, err)
 	}
 	if got := [sha256.Size]byte(hash.Sum(nil)); got != want {
-		return fmt.Errorf("%w: checksum %x, want %x", ErrBadSnapshot, got[:8], want[:8])
+		return fmt.Errorf("%w: its checksum is %x instead of %x", ErrBadSnapshot, got[:8], want[:8])
 	}
 	return nil
 }

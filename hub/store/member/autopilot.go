@@ -225,10 +225,11 @@ func unable(m store.MemberInfo, h *health, incarnation uint64, level uint32) str
 	case h.standing.Unadmitted != "":
 		return h.standing.Unadmitted
 	case h.standing.CommandVersion < level:
-		return fmt.Sprintf("its tripod-hub is too old for the hub (it understands the command set up to level %d, and level %d is in force): upgrade %s",
+		return fmt.Sprintf("the member's tripod-hub is too old for the hub (it supports the Raft command set up to level %d, and the hub uses level %d): upgrade %s",
 			h.standing.CommandVersion, level, m.Name)
 	case h.standing.Incarnation != 0 && h.standing.Incarnation != incarnation:
-		return fmt.Sprintf("its data is of incarnation %d, the hub's of %d: stop it, empty its data directory, start it again", h.standing.Incarnation, incarnation)
+		return fmt.Sprintf("the member's data belongs to another recovery of the hub (incarnation %d instead of %d): stop the member, empty its data directory, "+
+			"and start it again", h.standing.Incarnation, incarnation)
 	}
 	return ""
 }
@@ -278,7 +279,7 @@ func (a *Autopilot) Remove(ctx context.Context, name string, force bool) error {
 var (
 	// ErrIsLeader is returned when the member to be removed leads: another one must
 	// remove it.
-	ErrIsLeader = errors.New("the leader does not remove itself: hand the leadership over first (tripodctl hub transfer)")
+	ErrIsLeader = errors.New("the hub leader cannot remove itself: transfer the leadership first (tripodctl hub transfer)")
 	// ErrRefused is matched by the refusal of a change; the message says what to do
 	// instead.
 	ErrRefused = errors.New("refused")

@@ -39,10 +39,10 @@ func checkAdd(peers []Peer, name, center, replaces string) error {
 	}
 	for _, p := range peers {
 		if p.Replaces == name {
-			return fmt.Errorf("member %q is currently replacing %q: wait until tripodctl hub status shows that it is done", p.Name, name)
+			return fmt.Errorf("hub member %q is currently replacing %q: wait until tripodctl hub status shows that it is done", p.Name, name)
 		}
 		if !p.Voter && replaces != "" && p.Replaces == replaces {
-			return fmt.Errorf("member %q replaces %q already: wait for it, or remove it (tripodctl hub remove %s)", p.Name, replaces, p.Name)
+			return fmt.Errorf("hub member %q is already replacing %q: wait for it to finish, or remove it (tripodctl hub remove %s)", p.Name, replaces, p.Name)
 		}
 	}
 	if replaces == "" {
@@ -57,7 +57,7 @@ func checkAdd(peers []Peer, name, center, replaces string) error {
 	}
 	after := append(without(votersOf(peers), replaces), Peer{Name: name, Center: center, Voter: true, Alive: true})
 	if old.Voter && SurvivesCenter(votersOf(peers)) && !SurvivesCenter(after) {
-		return fmt.Errorf("if %q in center %s replaces %q, the loss of center %s would break quorum: put the new member into center %s",
+		return fmt.Errorf("if hub member %q in center %s replaces %q, the loss of center %s would break quorum: put the new member into center %s",
 			name, center, replaces, strings.Join(fatalCenters(after), " or "), old.Center)
 	}
 	return nil
@@ -69,23 +69,24 @@ func checkPromote(peers []Peer, name string, policy Policy) error {
 	case p == nil:
 		return fmt.Errorf("member %q is not in the hub: the members are %s", name, list(peers))
 	case p.Voter:
-		return fmt.Errorf("member %q votes already", name)
+		return fmt.Errorf("hub member %q is already a voter", name)
 	case p.Unable != "":
-		return fmt.Errorf("member %q cannot vote: %s", name, p.Unable)
+		return fmt.Errorf("hub member %q cannot vote: %s", name, p.Unable)
 	case !p.Alive:
-		return fmt.Errorf("member %q does not answer: start it, and look with tripodctl hub status", name)
+		return fmt.Errorf("hub member %q does not answer: start it, and check tripodctl hub status", name)
 	case p.Behind > policy.WithDefaults().MaxBehind:
-		return fmt.Errorf("member %q has %d entries to catch up: wait until tripodctl hub status shows it near the leader", name, p.Behind)
+		return fmt.Errorf("hub member %q is %d entries behind the leader: wait until tripodctl hub status shows that it has caught up", name, p.Behind)
 	}
 	voters := votersOf(peers)
 	promoted := *p
 	promoted.Voter = true
 	after := append(slices.Clone(voters), promoted)
 	if !Quorate(after) {
-		return fmt.Errorf("with %q as the %dth voter no majority would be reachable: bring the unreachable members back first", name, len(after))
+		return fmt.Errorf("promoting hub member %q would give the hub %d voters, of which no majority is reachable: bring the unreachable members back first",
+			name, len(after))
 	}
 	if SurvivesCenter(voters) && !SurvivesCenter(after) {
-		return fmt.Errorf("with %q as a voter, the loss of center %s would break quorum: "+
+		return fmt.Errorf("with hub member %q as a voter, the loss of center %s would break quorum: "+
 			"let it replace a member of its center (tripodctl hub replace), or add members in other centers and let the hub promote them together",
 			name, strings.Join(fatalCenters(after), " or "))
 	}
@@ -106,7 +107,8 @@ func checkRemove(peers []Peer, name string, force bool) error {
 	case len(after) == 0:
 		return fmt.Errorf("member %q is the last voter: a hub needs at least one; to shut the hub down, stop the process and keep a backup", name)
 	case !Quorate(after):
-		return fmt.Errorf("without %q the hub has %d voters, of whom %d answer, and needs %d: bring %s back, or add a member, and wait until it votes",
+		return fmt.Errorf("removing member %q would break quorum: the hub would have %d voters, of which %d are reachable and %d are required; bring %s back, "+
+			"or add a member and wait until it votes",
 			name, len(after), alive(after, ""), quorum(len(after)), silentOnes(after))
 	}
 	if force {
@@ -117,7 +119,8 @@ func checkRemove(peers []Peer, name string, force bool) error {
 	}
 	if SurvivesCenter(voters) && !SurvivesCenter(after) {
 		return fmt.Errorf(
-			"without %q, the loss of center %s would break quorum: replace it instead (tripodctl hub replace %s NEW --address ADDRESS), or repeat with --force",
+			"without hub member %q, the loss of center %s would break quorum: replace it instead (tripodctl hub replace %s NEW --address ADDRESS), "+
+				"or repeat with --force",
 			name, strings.Join(fatalCenters(after), " or "), name)
 	}
 	return nil
@@ -125,7 +128,8 @@ func checkRemove(peers []Peer, name string, force bool) error {
 
 func twoCenters(name, center string, other Peer) error {
 	return fmt.Errorf(
-		"member %q of center %s does not answer, and %q is of center %s: members of two centers are not changed at once; bring %q back or remove it first",
+		"hub member %q in center %s is unreachable, so member %q in center %s cannot be changed, because that would affect two centers at once: "+
+			"bring %q back or remove it first",
 		other.Name, other.Center, name, center, other.Name)
 }
 

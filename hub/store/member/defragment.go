@@ -72,9 +72,9 @@ func complete(files []File) error {
 	for _, f := range files {
 		switch {
 		case !f.Answers:
-			return refused(fmt.Errorf("member %s does not answer, and defragmentation does not run while a member is missing: bring it back, or remove it", f.Name))
+			return refused(fmt.Errorf("hub member %s does not answer, and defragmentation does not run while a member is missing: bring it back, or remove it", f.Name))
 		case f.Behind > lag:
-			return refused(fmt.Errorf("member %s is catching up (%d entries to go), and defragmentation does not run meanwhile: wait", f.Name, f.Behind))
+			return refused(fmt.Errorf("hub member %s is catching up (%d entries behind), so defragmentation cannot run yet: try again later", f.Name, f.Behind))
 		}
 	}
 	return nil
@@ -224,7 +224,7 @@ func (d *Defragmenter) alone(files []File) {
 	}
 	files[0].Quiet = before > 0 && now-before <= policy.Quiet
 	if f := files[0]; f.Answers && policy.worth(f) && f.Used > policy.Alone {
-		why := fmt.Sprintf("the database file has %d MiB of which %d are in use, and a single-member hub does not defragment that much automatically: "+
+		why := fmt.Sprintf("the database file has %d MiB, of which %d MiB are in use, and a single-member hub does not defragment that much automatically: "+
 			"run it at a quiet time, because all clients wait for about %d s (tripodctl hub defragment %s)",
 			f.Bytes>>20, f.Used>>20, max(f.Used>>30, 1), f.Name)
 		d.waiting.Store(&why)

@@ -45,6 +45,6 @@ func TestStatusFollowsTheHub(t *testing.T) {
 	}
 	c.Eventually("the loss of the quorum is a problem in words", func() bool {
 		s := member.New(follower.Store).Status(time.Now())
-		return len(s.Problems) == 1 && strings.Contains(s.Problems[0], "of 3 voters a majority must run")
+		return len(s.Problems) == 1 && strings.Contains(s.Problems[0], "a majority of the 3 voters must be running")
 	})
 }

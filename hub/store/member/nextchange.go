@@ -69,19 +69,19 @@ func Next(peers []Peer, policy Policy) (step Step, waiting map[string]string) {
 	voters, ready := split(peers, policy, waiting)
 	if !Quorate(voters) {
 		for _, p := range ready {
-			waiting[p.Name] = "a majority of the voters is unreachable: membership cannot change until quorum is restored"
+			waiting[p.Name] = "a majority of the hub's voters is unreachable: membership cannot change until quorum is restored"
 		}
 		return Step{}, waiting
 	}
 	leaving := dead(peers, policy)
 	for _, p := range ready {
 		if p.Replaces != "" {
-			leaving[p.Replaces] = fmt.Sprintf("%s has taken its place", p.Name)
+			leaving[p.Replaces] = fmt.Sprintf("hub member %s has replaced this member", p.Name)
 		}
 	}
 	for _, v := range voters {
 		if v.Replaces != "" && v.Alive {
-			leaving[v.Replaces] = fmt.Sprintf("%s has taken its place", v.Name)
+			leaving[v.Replaces] = fmt.Sprintf("hub member %s has replaced this member", v.Name)
 		}
 	}
 	best, found := bestGrowth(voters, ready, leaving)
@@ -91,7 +91,7 @@ func Next(peers []Peer, policy Policy) (step Step, waiting map[string]string) {
 		}
 	}
 	if len(best) > 0 {
-		return Step{Promote: best[0], Why: "it has caught up"}, waiting
+		return Step{Promote: best[0], Why: "the hub member has caught up"}, waiting
 	}
 	return nextRemoval(peers, voters, leaving, found), waiting
 }
@@ -105,11 +105,11 @@ func split(peers []Peer, policy Policy, waiting map[string]string) (voters, read
 		case p.Unable != "":
 			waiting[p.Name] = p.Unable
 		case !p.Alive:
-			waiting[p.Name] = "it does not answer: start it with the hub token and the addresses of the members"
+			waiting[p.Name] = "the hub member does not answer: start it with the hub token and the addresses of the members"
 		case p.Behind > policy.MaxBehind:
-			waiting[p.Name] = fmt.Sprintf("it is catching up: %d entries to go", p.Behind)
+			waiting[p.Name] = fmt.Sprintf("the hub member is catching up and is %d entries behind the leader", p.Behind)
 		case p.Steady < policy.SteadyFor:
-			waiting[p.Name] = fmt.Sprintf("it has caught up and must stay so for %v", policy.SteadyFor)
+			waiting[p.Name] = fmt.Sprintf("the hub member has caught up, and must keep up for %v before it can vote", policy.SteadyFor)
 		default:
 			ready = append(ready, p)
 		}
@@ -135,7 +135,7 @@ func dead(peers []Peer, policy Policy) map[string]string {
 	}
 	for _, p := range peers {
 		if !p.Alive && p.Silent >= policy.RemoveDeadAfter {
-			leaving[p.Name] = fmt.Sprintf("it has been unreachable for %v", p.Silent.Round(time.Second))
+			leaving[p.Name] = fmt.Sprintf("the hub member has been unreachable for %v", p.Silent.Round(time.Second))
 		}
 	}
 	return leaving
@@ -188,13 +188,14 @@ func refusal(voters []Peer, p Peer, leaving map[string]string) string {
 	after := append(remaining(voters, leaving), p)
 	switch {
 	case !Quorate(after):
-		return fmt.Sprintf("with it %d voters would need %d that answer: bring the unreachable members back first", len(after), quorum(len(after)))
+		return fmt.Sprintf("promoting this member would give the hub %d voters, and fewer than the required %d are reachable: "+
+			"bring the unreachable members back first", len(after), quorum(len(after)))
 	case len(after)%2 == 0:
-		return fmt.Sprintf("%d voters tolerate no more failures than %d: add one more member, or let it replace one (tripodctl hub replace)",
+		return fmt.Sprintf("%d voters tolerate no more failures than %d: add one more hub member, or let this member replace a voter (tripodctl hub replace)",
 			len(after), len(after)-1)
 	default:
 		return fmt.Sprintf(
-			"with it as a voter, the loss of center %s would break quorum: add members in other centers, or let it replace one (tripodctl hub replace)",
+			"with this hub member as a voter, the loss of center %s would break quorum: add members in other centers, or let it replace one (tripodctl hub replace)",
 			strings.Join(fatalCenters(after), " or "))
 	}
 }

@@ -69,7 +69,7 @@ func TestNext(t *testing.T) {
 		},
 		"a newcomer that has just caught up waits": {
 			peers: append(three(), newcomer("d", "1", replacing("a"), func(p *Peer) { p.Steady = time.Second })),
-			waits: map[string]string{"d": "must stay so"},
+			waits: map[string]string{"d": "must keep up"},
 		},
 		"a newcomer that is down waits": {
 			peers: append(three(), newcomer("d", "1", replacing("a"), func(p *Peer) { p.Alive = false })),
@@ -118,7 +118,7 @@ func TestNext(t *testing.T) {
 		"without a majority nothing is changed": {
 			peers:  append(silent(three(), "a", "b"), newcomer("d", "1", replacing("a"))),
 			policy: Policy{RemoveDeadAfter: time.Minute},
-			waits:  map[string]string{"d": "a majority of the voters is unreachable"},
+			waits:  map[string]string{"d": "a majority of the hub's voters is unreachable"},
 		},
 	}
 	for name, test := range tests {
@@ -155,7 +155,7 @@ func TestChecksRefuseWithARemedy(t *testing.T) {
 		"removing one of three":                       {CheckRemove(three(), "a", false), "replace it instead"},
 		"removing one of three by force":              {CheckRemove(three(), "a", true), ""},
 		"removing the one that is down":               {CheckRemove(silent(three(), "a"), "a", false), ""},
-		"removing one while another is down":          {CheckRemove(silent(three(), "a"), "b", true), "needs 2"},
+		"removing one while another is down":          {CheckRemove(silent(three(), "a"), "b", true), "2 are required"},
 		"removing one of five while another center is short": {
 			CheckRemove(silent(votes("a:1", "b:2", "c:3", "d:1", "e:2"), "d"), "e", false), "two centers",
 		},
@@ -167,7 +167,7 @@ func TestChecksRefuseWithARemedy(t *testing.T) {
 		},
 		"promoting one that makes a center fatal": {CheckPromote(append(three(), newcomer("d", "1")), "d", Policy{}), "loss of center 1"},
 		"promoting the second of a hub of one":    {CheckPromote(append(votes("a:1"), newcomer("b", "2")), "b", Policy{}), ""},
-		"promoting a voter":                       {CheckPromote(three(), "a", Policy{}), "votes already"},
+		"promoting a voter":                       {CheckPromote(three(), "a", Policy{}), "is already a voter"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -34,7 +34,7 @@ func (i *Introduction) compareLevels(conn net.Conn, peer string, extended bool) 
 		theirs.Level, theirs.Understands = binary.BigEndian.Uint32(answer[:]), binary.BigEndian.Uint32(answer[4:])
 	}
 	if mine.Understands < theirs.Level {
-		err := &commandset.TooOldError{Member: mine.Member, Understands: mine.Understands, Level: theirs.Level, Met: "the hub, as member " + peer + " has it,"}
+		err := &commandset.TooOldError{Member: mine.Member, Understands: mine.Understands, Level: theirs.Level, Met: "the hub, according to member " + peer + ","}
 		mine.Stop(fmt.Errorf("store: %w", err))
 		return err
 	}

@@ -66,7 +66,7 @@ func TestMembersTellEachOtherWhatTheyUnderstand(t *testing.T) {
 			if (errs[i] != nil) != (test.old != "") || stopped[i] != (test.old == name) {
 				t.Errorf("%+v: %s finds %v and stops: %t", test, name, errs[i], stopped[i])
 			}
-			if test.old != "" && (!errors.Is(errs[i], commandset.ErrTooOld) || !strings.Contains(errs[i].Error(), fmt.Sprintf("member %q understands", test.old))) {
+			if test.old != "" && (!errors.Is(errs[i], commandset.ErrTooOld) || !strings.Contains(errs[i].Error(), fmt.Sprintf("member %q is too old", test.old))) {
 				t.Errorf("%+v: %s says %v", test, name, errs[i])
 			}
 		}

@@ -38,19 +38,20 @@ func (i *Introduction) compareLives(conn net.Conn, peer string, deadline time.Ti
 	verdict := []byte{1}
 	if why != "" {
 		verdict[0] = 0
-		i.Forget(fmt.Sprintf("%s, as member %s knows", why, peer))
+		i.Forget(fmt.Sprintf("%s, according to hub member %s", why, peer))
 	}
 	if _, err := conn.Write(verdict); err != nil {
-		return fmt.Errorf("tell member %q whether this member remembers: %w", peer, err)
+		return fmt.Errorf("send the result of the stale-disk check to hub member %q: %w", peer, err)
 	}
 	if why != "" {
 		return admission.ErrUnadmitted
 	}
 	if _, err := io.ReadFull(conn, verdict); err != nil {
-		return fmt.Errorf("read whether member %q remembers: %w", peer, err)
+		return fmt.Errorf("read the result of the stale-disk check from hub member %q: %w", peer, err)
 	}
 	if verdict[0] == 0 {
-		return fmt.Errorf("member %q has forgotten what this one knows of it, and starts again without its data", peer)
+		return fmt.Errorf("hub member %q has lost writes that it had acknowledged, so it starts again without its data and resynchronizes from the other members",
+			peer)
 	}
 	if n(2) != 0 {
 		if err := i.Acquaintances.Met(peer, admission.Known{Disk: n(0), Start: n(1), Mark: n(2)}); err != nil {

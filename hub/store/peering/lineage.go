@@ -27,15 +27,16 @@ type lineageError struct {
 func (e *lineageError) Error() string {
 	switch {
 	case e.mine.ClusterID != e.theirs.ClusterID:
-		return fmt.Sprintf("member %q belongs to another hub (cluster %x, this one is %x): stop the one that is wrong here and empty its data directory",
+		return fmt.Sprintf(
+			"member %q belongs to another hub (its cluster ID is %x, and this hub's is %x): stop whichever member is in the wrong hub and empty its data directory",
 			e.peer, e.theirs.ClusterID, e.mine.ClusterID)
 	case e.theirs.Incarnation > e.mine.Incarnation:
-		return fmt.Sprintf("this member is of incarnation %d and member %q of %d: the hub was recovered or restored without this member; "+
-			"stop it, empty its data directory, and let it join as new: tripodctl hub add",
+		return fmt.Sprintf("the hub was recovered or restored without this member (its recovery counter is at incarnation %d, and that of member %q at %d): "+
+			"stop this member, empty its data directory, and add it again with tripodctl hub add",
 			e.mine.Incarnation, e.peer, e.theirs.Incarnation)
 	default:
-		return fmt.Sprintf("member %q is of incarnation %d and the hub of %d: it was left behind by a recovery or a restore; "+
-			"stop it, empty its data directory, and let it join as new: tripodctl hub add",
+		return fmt.Sprintf("the hub was recovered or restored without member %q (its recovery counter is at incarnation %d, and the hub's at %d): "+
+			"stop that member, empty its data directory, and add it again with tripodctl hub add",
 			e.peer, e.theirs.Incarnation, e.mine.Incarnation)
 	}
 }
@@ -118,14 +119,14 @@ func (i *Introduction) greet(conn net.Conn, peer string, extended bool, deadline
 	hello = binary.BigEndian.AppendUint64(hello, mine.ClusterID)
 	hello = binary.BigEndian.AppendUint64(hello, mine.Incarnation)
 	if _, err := conn.Write(hello); err != nil {
-		return fmt.Errorf("tell member %q this member's lineage: %w", peer, err)
+		return fmt.Errorf("send this hub's ID to member %q: %w", peer, err)
 	}
 	var answer [24]byte
 	if _, err := io.ReadFull(conn, answer[:]); err != nil {
-		return fmt.Errorf("read the lineage of member %q: %w", peer, err)
+		return fmt.Errorf("read the hub ID of member %q: %w", peer, err)
 	}
 	if [8]byte(answer[:8]) != lineageMagic {
-		return fmt.Errorf("member %q does not tell its lineage: it runs another version of tripod-hub; upgrade it", peer)
+		return fmt.Errorf("hub member %q did not identify its hub, because it runs another version of tripod-hub: upgrade it", peer)
 	}
 	theirs := fsm.Lineage{ClusterID: binary.BigEndian.Uint64(answer[8:]), Incarnation: binary.BigEndian.Uint64(answer[16:])}
 	if err := compare(mine, theirs, peer); err != nil {
@@ -148,6 +149,7 @@ func (i *Introduction) LeftBehind() error {
 	if newer == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: this member is of incarnation %d, the hub of %d: stop this member, empty its data directory, and let it join as new: tripodctl hub add",
+	return fmt.Errorf("%w: this member's recovery counter is at incarnation %d, and the hub's at %d: stop this member, empty its data directory, "+
+		"and add it again with tripodctl hub add",
 		storeerr.ErrLeftBehind, i.self().Incarnation, newer)
 }

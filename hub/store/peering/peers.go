@@ -96,7 +96,7 @@ func (p *Peers) conn(name string) (*grpc.ClientConn, error) {
 		return conn, nil
 	}
 	if !known {
-		return nil, fmt.Errorf("store: member %q is not in the address book: add it with its addresses", name)
+		return nil, fmt.Errorf("store: the hub has no address for member %q: add it with tripodctl hub add", name)
 	}
 	if ok {
 		// A member of that name has joined at another address.
@@ -243,15 +243,16 @@ func (p *Peers) AdmitOlder(ctx context.Context, name string, r *raftlogv1.AdmitR
 		}
 		if !m.IsLearner {
 			return &raftlogv1.AdmitResponse{Waits: fmt.Sprintf(
-				"%s runs an older tripod-hub, which cannot readmit members: upgrade it, or let an upgraded one lead (tripodctl hub transfer)", name)}, nil
+				"the hub leader %s runs an older tripod-hub, which cannot readmit members: upgrade it, "+
+					"or transfer the leadership to an upgraded member (tripodctl hub transfer)", name)}, nil
 		}
 		now, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 		if err != nil {
-			return nil, fmt.Errorf("ask member %q how far the hub is: %w", name, err)
+			return nil, fmt.Errorf("ask member %q for the hub's replication progress: %w", name, err)
 		}
 		return &raftlogv1.AdmitResponse{Term: now.RaftTerm, Index: now.RaftIndex}, nil
 	}
-	return &raftlogv1.AdmitResponse{Waits: fmt.Sprintf("the hub has no member %q: tripodctl hub add lets it join", r.GetMember())}, nil
+	return &raftlogv1.AdmitResponse{Waits: fmt.Sprintf("the hub has no member %q: add it with tripodctl hub add", r.GetMember())}, nil
 }
 
 // Admit asks a member to be let into the hub.

@@ -27,7 +27,7 @@ const (
 const relayIdleTimeout = time.Minute
 
 // errNoRelayProtocol means that a member answered, but is too old for the relay protocol.
-var errNoRelayProtocol = errors.New("the member does not support relaying")
+var errNoRelayProtocol = errors.New("the hub member's version does not support relaying Raft traffic: upgrade it")
 
 // serveRelay answers the requests of another member until the connection ends. It connects
 // only to the ports of hub members, and never through a further relay.
@@ -117,7 +117,7 @@ func relayRequest(ctx context.Context, conn net.Conn, address string) error {
 		return err
 	}
 	if response[0] != relayOK {
-		return fmt.Errorf("the relay cannot connect to %s", address)
+		return fmt.Errorf("the hub member that relays Raft traffic cannot connect to address %s", address)
 	}
 	return nil
 }

@@ -241,7 +241,7 @@ func (l *StreamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 		if !isCertificateError(err) {
 			return nil, fmt.Errorf("greet member %q at %s: %w", name, address, err)
 		}
-		err = fmt.Errorf("member %q at %s does not prove to be one of this hub: %w: give it a certificate from this hub's CA, or fix the address",
+		err = fmt.Errorf("member %q at %s could not be authenticated as a member of this hub: %w: give it a certificate from this hub's CA, or fix the address",
 			name, address, err)
 		if l.refused.say(name) {
 			l.log.Error("Raft peer refused", "member", name, "error", err)
@@ -277,7 +277,7 @@ func clientTLS(base *tls.Config, roots func() *x509.CertPool, name string) *tls.
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(state tls.ConnectionState) error {
 		if len(state.PeerCertificates) == 0 {
-			return &memberNameError{reason: "no certificate"}
+			return &memberNameError{reason: "the peer presented no certificate"}
 		}
 		intermediates := x509.NewCertPool()
 		for _, cert := range state.PeerCertificates[1:] {
@@ -290,7 +290,7 @@ func clientTLS(base *tls.Config, roots func() *x509.CertPool, name string) *tls.
 			return err
 		}
 		if cn := state.PeerCertificates[0].Subject.CommonName; name != "" && cn != memberPrefix+name {
-			return &memberNameError{reason: fmt.Sprintf("the certificate is for %q, want %q", cn, memberPrefix+name)}
+			return &memberNameError{reason: fmt.Sprintf("the certificate is for %q instead of %q", cn, memberPrefix+name)}
 		}
 		return nil
 	}
@@ -299,17 +299,19 @@ func clientTLS(base *tls.Config, roots func() *x509.CertPool, name string) *tls.
 
 type memberNameError struct{ reason string }
 
-func (e *memberNameError) Error() string { return "not a member's certificate: " + e.reason }
+func (e *memberNameError) Error() string {
+	return "the peer has no valid hub member certificate: " + e.reason
+}
 
 // verifyMember admits certificates of the members' organization. The chain has
 // been verified.
 func verifyMember(state tls.ConnectionState) error {
 	if len(state.PeerCertificates) == 0 {
-		return &memberNameError{reason: "no certificate"}
+		return &memberNameError{reason: "the peer presented no certificate"}
 	}
 	subject := state.PeerCertificates[0].Subject
 	if !slices.Contains(subject.Organization, MembersOrganization) {
-		return &memberNameError{reason: fmt.Sprintf("subject %q is not of organization %q", subject, MembersOrganization)}
+		return &memberNameError{reason: fmt.Sprintf("the certificate subject %q does not have organization %q", subject, MembersOrganization)}
 	}
 	return nil
 }

@@ -131,7 +131,7 @@ func (g *GuardedLog) Verify() error {
 		return err
 	}
 	if first > last {
-		return fmt.Errorf("it begins at entry %d and ends at %d: %w", first, last, dbfile.ErrAltered)
+		return fmt.Errorf("the Raft log begins at entry %d and ends at %d: %w", first, last, dbfile.ErrAltered)
 	}
 	half := first + (last-first)/2
 	return dbfile.SideBySide(
@@ -167,7 +167,7 @@ func (g *GuardedLog) Get(key []byte) ([]byte, error) {
 	}
 	n := len(value) - sealBytes
 	if n < 0 || crc32.Checksum(value[:n], castagnoli) != binary.BigEndian.Uint32(value[n:]) {
-		return nil, fmt.Errorf("store: %s of Raft under %s: %w: %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
+		return nil, fmt.Errorf("store: read the Raft value %s in directory %s: %w: %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
 	}
 	return value[:n], nil
 }
@@ -184,7 +184,7 @@ func (g *GuardedLog) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, fmt.Errorf("store: %s of Raft under %s: %w: %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
+		return 0, fmt.Errorf("store: read the Raft value %s in directory %s: %w: %s", key, g.Space.Path, dbfile.ErrAltered, storeerr.StartAfresh)
 	}
 	return binary.BigEndian.Uint64(value), nil
 }

@@ -57,11 +57,11 @@ func (s sealingSink) Close() error {
 	}
 	f, err := os.Create(sumFile(s.dir, s.ID()))
 	if err != nil {
-		return fmt.Errorf("seal snapshot: %w", err)
+		return fmt.Errorf("write the snapshot's checksum: %w", err)
 	}
 	_, err = f.Write(sum)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("seal snapshot: %w", err)
+		return fmt.Errorf("write the snapshot's checksum: %w", err)
 	}
 	return nil
 }

@@ -30,10 +30,10 @@ var (
 	// ErrStopped: this member is shutting down.
 	ErrStopped = etcderrors.ErrStopped
 	// ErrHalted: this member has stopped applying; see the error of Run.
-	ErrHalted = errors.New("store: this member has stopped applying entries; see its log")
+	ErrHalted = errors.New("store: this hub member has stopped applying Raft entries; see its log for the cause")
 	// ErrLeftBehind is matched by the error of a member whose hub was recovered or
 	// restored without it (docs/safety.md#loss-of-quorum): it is read-only for good.
-	ErrLeftBehind = errors.New("store: the hub has gone on without this member")
+	ErrLeftBehind = errors.New("store: the hub has gone on without this member after a recovery or restore")
 	// ErrNoSpace: the database is over its quota, or an alarm says so. The error
 	// that names a full disk matches it too.
 	ErrNoSpace = etcderrors.ErrNoSpace
@@ -90,7 +90,8 @@ func Status(err error) error {
 }
 
 // ErrBusy says that the database file of this member is being copied or rewritten.
-var ErrBusy = errors.New("store: a backup or a snapshot of this member is being written, or its database is being defragmented: try again when that is done")
+var ErrBusy = errors.New(
+	"store: a backup or a snapshot of this hub member is being written, or its database is being defragmented: try again when that is done")
 
 type NoSpaceError struct {
 	Path          string
@@ -118,4 +119,4 @@ func OfContext(ctx context.Context) error {
 // ErrStartAgain is matched by the error of Run when a new Store is to be made at once on
 // the same Config: this member's data are not to be used any more, and the other members
 // fill it again.
-var ErrStartAgain = errors.New("store: this member starts again without its data")
+var ErrStartAgain = errors.New("store: this hub member starts again without its data and will resynchronize from the other members")

@@ -229,13 +229,13 @@ func writeWhoCan(out io.Writer, stages []stage) {
 		fmt.Fprintf(out, "in %s: %s\n", s.policy.source, s.action)
 		reasons := s.policy.grants(s.action)
 		if len(reasons) == 0 {
-			fmt.Fprintln(out, "  nobody but group system:masters")
+			fmt.Fprintln(out, "  nobody but group system:masters has this permission")
 		}
 		for _, r := range reasons {
 			fmt.Fprintf(out, "  %s: %s\n", subjectText(r.subject), r)
 		}
 	}
 	if len(stages) > 1 {
-		fmt.Fprintln(out, "A user needs an entry in each list, either directly or through a group.")
+		fmt.Fprintln(out, "To perform this action, a user must appear in each list above, either directly or through a group.")
 	}
 }

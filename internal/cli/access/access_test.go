@@ -168,7 +168,7 @@ func TestAccessSaysWhereARequestIsStopped(t *testing.T) {
 	}{
 		"both let a person through": {cat, action{verb: "list", resource: "pods"}, true, []string{
 			"yes  in the hub: get clusters/proxy.tripod.dev north-1",
-			"group sre: ClusterRoleBinding t-pass gives it ClusterRole t-pass, whose rule 1 is get on clusters/proxy of \"tripod.dev\" named north-1",
+			"group sre: ClusterRoleBinding t-pass grants ClusterRole t-pass, whose rule 1 allows get on clusters/proxy in API group \"tripod.dev\" named north-1",
 			"yes  in cluster north-1: list pods"}},
 		"the cluster does not": {cat, action{verb: "delete", resource: "pods"}, false,
 			[]string{"yes  in the hub", "no   in cluster north-1: delete pods", "of the groups sre"}},
@@ -188,7 +188,7 @@ func TestAccessSaysWhereARequestIsStopped(t *testing.T) {
 	var out bytes.Buffer
 	writeWhoCan(&out, []stage{{policy: hub, action: pass}, {policy: north, action: action{verb: "get", resource: "secrets", namespace: "pay"}}})
 	for _, text := range []string{"in the hub: get clusters/proxy.tripod.dev north-1\n  group sre: ",
-		"  group system:serviceaccounts:pay: RoleBinding pay/t-secrets gives it Role pay/t-secrets", "needs an entry in each list"} {
+		"  group system:serviceaccounts:pay: RoleBinding pay/t-secrets grants Role pay/t-secrets", "must appear in each list"} {
 		if !strings.Contains(out.String(), text) {
 			t.Errorf("%q is not in\n%s", text, out.String())
 		}

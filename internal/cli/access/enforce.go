@@ -35,7 +35,8 @@ names. Running workloads are not affected. A new hub enforces the rules from its
 					return err
 				}
 				value = v1alpha1.AccessEnforced
-				done = fmt.Sprintf("the access rules are enforced; review findings: %d; to undo: tripodctl access enforce --undo", len(review.Findings))
+				done = fmt.Sprintf("the access rules are enforced; existing violations: %d (see `tripodctl access review`); to undo: tripodctl access enforce --undo",
+					len(review.Findings))
 			}
 			api, err := conn.Client()
 			if err != nil {

@@ -52,7 +52,7 @@ type grant struct {
 }
 
 func (r grant) String() string {
-	return fmt.Sprintf("%s gives it %s, whose rule %d is %s", r.binding, r.role, r.rule+1, r.text)
+	return fmt.Sprintf("%s grants %s, whose rule %d allows %s", r.binding, r.role, r.rule+1, r.text)
 }
 
 // allows matches a rule as k8s.io/kubernetes/plugin/pkg/auth/authorizer/rbac does.
@@ -120,7 +120,7 @@ func describe(rule rbacv1.PolicyRule) string {
 	for _, g := range rule.APIGroups {
 		groups = append(groups, strings.ReplaceAll(`"`+g+`"`, `""`, "core"))
 	}
-	text := fmt.Sprintf("%s on %s of %s", strings.Join(rule.Verbs, ","), strings.Join(rule.Resources, ","), strings.Join(groups, ","))
+	text := fmt.Sprintf("%s on %s in API group %s", strings.Join(rule.Verbs, ","), strings.Join(rule.Resources, ","), strings.Join(groups, ","))
 	if len(rule.ResourceNames) > 0 {
 		text += " named " + strings.Join(rule.ResourceNames, ",")
 	}

@@ -108,7 +108,7 @@ func checkHealthy(apps []v1alpha1.Application) error {
 
 func noteNotReady(notes io.Writer, a *v1alpha1.Application) {
 	if ready := meta.FindStatusCondition(a.Status.Conditions, v1alpha1.ConditionReady); ready != nil && ready.Status != metav1.ConditionTrue {
-		fmt.Fprintf(notes, "%s/%s is not Ready: %s\n", a.Namespace, a.Name, ready.Message)
+		fmt.Fprintf(notes, "application %s/%s is not Ready: %s\n", a.Namespace, a.Name, ready.Message)
 	}
 }
 
@@ -116,7 +116,7 @@ func noteNotReady(notes io.Writer, a *v1alpha1.Application) {
 func noteProblems(notes *strings.Builder, a *v1alpha1.Application) {
 	for _, p := range a.CurrentHealth().Problems {
 		if !strings.Contains(notes.String(), p.Message) {
-			fmt.Fprintf(notes, "%s/%s is %s: %s\n", a.Namespace, a.Name, p.State, output.OneLine(p.Message))
+			fmt.Fprintf(notes, "application %s/%s is %s: %s\n", a.Namespace, a.Name, p.State, output.OneLine(p.Message))
 		}
 	}
 }
@@ -126,12 +126,12 @@ func noteProblems(notes *strings.Builder, a *v1alpha1.Application) {
 func noteWaits(notes io.Writer, a *v1alpha1.Application) {
 	for _, kind := range []string{v1alpha1.ConditionAvailable, v1alpha1.ConditionUpToDate, v1alpha1.ConditionProtected} {
 		if c := meta.FindStatusCondition(a.Status.Conditions, kind); c != nil && c.Status == metav1.ConditionFalse {
-			fmt.Fprintf(notes, "%s/%s is not %s: %s\n", a.Namespace, a.Name, kind, c.Message)
+			fmt.Fprintf(notes, "application %s/%s is not %s: %s\n", a.Namespace, a.Name, kind, c.Message)
 			break
 		}
 	}
 	if c := meta.FindStatusCondition(a.Status.Conditions, v1alpha1.ConditionObjectivesMet); c != nil && c.Status == metav1.ConditionFalse {
-		fmt.Fprintf(notes, "%s/%s misses its objectives: %s\n", a.Namespace, a.Name, c.Message)
+		fmt.Fprintf(notes, "application %s/%s misses its objectives: %s\n", a.Namespace, a.Name, c.Message)
 	}
 }
 

@@ -19,7 +19,7 @@ func TestAppsSaysWhyAnApplicationIsNotReady(t *testing.T) {
 	var table, notes strings.Builder
 	err := printApps(&table, &notes, []v1alpha1.Application{app("ledger", metav1.ConditionFalse), app("shop", metav1.ConditionTrue)}, false)
 	if exit.Code(err) != exit.CodeNotReady || strings.Count(table.String(), "\n") != 3 ||
-		notes.String() != "pay/ledger is not Ready: tripodctl hold north-2 --clear\n" {
+		notes.String() != "application pay/ledger is not Ready: tripodctl hold north-2 --clear\n" {
 		t.Errorf("%q, %q, %v", table.String(), notes.String(), err)
 	}
 }

@@ -83,7 +83,7 @@ func printBackups(w io.Writer, policies []v1alpha1.BackupPolicy, each bool, now 
 			strings.Join(p.Spec.Stores, ","))
 		for _, c := range p.Status.Conditions {
 			if c.Status != metav1.ConditionTrue {
-				faults = append(faults, fmt.Sprintf("%s/%s is not %s: %s", p.Namespace, p.Name, c.Type, output.OneLine(c.Message)))
+				faults = append(faults, fmt.Sprintf("backup policy %s/%s is not %s: %s", p.Namespace, p.Name, c.Type, output.OneLine(c.Message)))
 			}
 		}
 	}

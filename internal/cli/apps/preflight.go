@@ -52,7 +52,7 @@ Exit code 2 means that the preflight did not pass.`,
 			default:
 				err = printChecks(cmd.OutOrStdout(), cmd.ErrOrStderr(), answer)
 				if ready := answer.GetReady(); ready != nil && ready.GetStatus() != string(metav1.ConditionTrue) {
-					fmt.Fprintf(cmd.ErrOrStderr(), "%s is not Ready: %s\n", args[0], ready.GetMessage())
+					fmt.Fprintf(cmd.ErrOrStderr(), "application %s is not Ready: %s\n", args[0], ready.GetMessage())
 				}
 			}
 			if !answer.GetPassed() {

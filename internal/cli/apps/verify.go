@@ -165,7 +165,7 @@ func verifyProgress(status *v1alpha1.VerificationStatus) string {
 		return "waiting for other verifications to finish"
 	}
 	if p := status.Progress; p != nil {
-		return fmt.Sprintf("comparing %s, %d%%, table %s", p.Cluster, p.Percent, p.Table)
+		return fmt.Sprintf("comparing the replica in cluster %s: %d%% done, at table %s", p.Cluster, p.Percent, p.Table)
 	}
 	return "started"
 }
@@ -229,17 +229,17 @@ func printVerifications(out, notes io.Writer, datasets []*v1alpha1.Dataset, form
 func (r replicaReport) explain(notes io.Writer) {
 	replica := r.Dataset + " in " + r.Cluster
 	for _, f := range r.Differences {
-		fmt.Fprintf(notes, "%s differs: %s\n", replica, f)
+		fmt.Fprintf(notes, "the replica of %s differs: %s\n", replica, f)
 	}
 	for _, f := range r.Skipped {
-		fmt.Fprintf(notes, "%s was not compared: %s\n", replica, f)
+		fmt.Fprintf(notes, "the replica of %s was not compared: %s\n", replica, f)
 	}
 	if r.Message != "" {
 		fmt.Fprintf(notes, "%s: %s\n", replica, r.Message)
 	}
 	if r.RecloneApprovedAt != nil {
-		fmt.Fprintf(notes, "%s is being re-cloned; `tripodctl apps` shows the progress\n", replica)
+		fmt.Fprintf(notes, "the replica of %s is being re-cloned; `tripodctl apps` shows the progress\n", replica)
 	} else if r.Reclone != "" {
-		fmt.Fprintf(notes, "%s is not a failover target. To re-clone it and keep its old data: %s\n", replica, r.Reclone)
+		fmt.Fprintf(notes, "the replica of %s is not a failover target. To re-clone it and keep its old data: %s\n", replica, r.Reclone)
 	}
 }

@@ -37,7 +37,7 @@ type Heads struct {
 func (h Heads) Public() (ed25519.PublicKey, error) {
 	block, _ := pem.Decode([]byte(h.Key))
 	if block == nil {
-		return nil, errors.New("the hub's public key is not PEM")
+		return nil, errors.New("the hub's public key is not in PEM format")
 	}
 	key, err := x509.ParsePKIXPublicKey(block.Bytes)
 	if err != nil {
@@ -141,11 +141,11 @@ func ReadHeads(ctx context.Context, conn *hubconn.Connection, path string) (Head
 	}
 	text, err := textfile.Read(path)
 	if err != nil {
-		return Heads{}, fmt.Errorf("read the published heads: %w", err)
+		return Heads{}, fmt.Errorf("read the published audit log checkpoints: %w", err)
 	}
 	var heads Heads
 	if err := json.Unmarshal(text, &heads); err != nil {
-		return Heads{}, fmt.Errorf("read the published heads in %s: %w; make the file with `tripodctl audit heads`", path, err)
+		return Heads{}, fmt.Errorf("read the audit log checkpoints in %s: %w; make the file with `tripodctl audit heads`", path, err)
 	}
 	return heads, nil
 }
@@ -165,12 +165,12 @@ func fetchHeads(ctx context.Context, conn *hubconn.Connection) (Heads, error) {
 		return heads, nil // a new hub has not published any heads yet
 	}
 	if err != nil {
-		return Heads{}, fmt.Errorf("read the published heads: %w", err)
+		return Heads{}, fmt.Errorf("read the published audit log checkpoints: %w", err)
 	}
 	for name, text := range published.Data {
 		var head audittrail.Head
 		if err := json.Unmarshal([]byte(text), &head); err != nil {
-			return Heads{}, fmt.Errorf("read the published head %s: %w", name, err)
+			return Heads{}, fmt.Errorf("read the published audit log checkpoint %s: %w", name, err)
 		}
 		heads.Heads[name] = head
 	}

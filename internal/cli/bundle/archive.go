@@ -57,6 +57,6 @@ func (a *archive) failed(part string, err error) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.missing = append(a.missing, fmt.Sprintf("%s: %v", part, err))
-	fmt.Fprintf(a.progress, "missing %s: %v\n", part, err)
+	fmt.Fprintf(a.progress, "could not collect %s for the support bundle: %v\n", part, err)
 	return true
 }

@@ -36,7 +36,7 @@ func TestTheListOfClustersNamesMissingAddressesAndFailingProbes(t *testing.T) {
 		readyCluster("c", v1alpha1.AgentStatus{Addresses: []string{"192.0.2.3:31000"}}),
 	})
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-	if len(lines) != 2 || !strings.Contains(lines[0], "no address for the agent of a") ||
+	if len(lines) != 2 || !strings.Contains(lines[0], "no address for the agent of cluster a") ||
 		!strings.Contains(lines[1], `the agent of a cannot reach the agent of b at 192.0.2.2:31000: "the connection is refused"`) {
 		t.Errorf("got %q", lines)
 	}

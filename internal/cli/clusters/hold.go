@@ -84,9 +84,9 @@ func holdOf(until, reason string, clearIt bool, now time.Time) (*v1alpha1.Cluste
 func holdText(cluster string, hold *v1alpha1.ClusterHold) string {
 	switch {
 	case hold == nil:
-		return fmt.Sprintf("cluster %s is not held by anybody", cluster)
+		return fmt.Sprintf("cluster %s has no manual hold that excludes it as an automatic failover target", cluster)
 	case hold.Until == nil:
-		return fmt.Sprintf("cluster %s is held until `tripodctl hold %s --clear`", cluster, cluster)
+		return fmt.Sprintf("cluster %s is held until `tripodctl hold %s --clear`: no primary moves to it automatically", cluster, cluster)
 	}
-	return fmt.Sprintf("cluster %s is held until %s", cluster, hold.Until.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("cluster %s is held until %s: no primary moves to it automatically", cluster, hold.Until.UTC().Format(time.RFC3339))
 }

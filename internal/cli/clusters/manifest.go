@@ -132,7 +132,7 @@ func (r *manifestRequest) values(ctx context.Context, api client.Client, name st
 		return nil, fmt.Errorf("get the cluster %s: %w", name, err)
 	}
 	if r.upgrade && !cluster.HasJoined() {
-		return nil, fmt.Errorf("no cluster %s has joined: omit --upgrade to join it, or list the clusters with `tripodctl clusters`", name)
+		return nil, fmt.Errorf("no cluster named %s has joined: omit --upgrade to join it, or list the clusters with `tripodctl clusters`", name)
 	}
 	var kept agent.Values
 	if err == nil && !r.reset {
@@ -143,7 +143,7 @@ func (r *manifestRequest) values(ctx context.Context, api client.Client, name st
 		}
 		// The defaults would restore the permissions that --without removed.
 		if r.upgrade && kept == nil {
-			return nil, fmt.Errorf("the hub has no stored values for %s, which was installed with Helm, kustomize or an older tripodctl: "+
+			return nil, fmt.Errorf("the hub has no stored values for cluster %s, whose agent was installed with Helm, kustomize or an older tripodctl: "+
 				"upgrade it with Helm or kustomize, or pass --reset-values and the flags of the original installation", name)
 		}
 	}
@@ -183,7 +183,7 @@ const rolloutStatus = "kubectl -n " + agent.Namespace + " rollout status deploym
 
 func (r *manifestRequest) printNextSteps(notes io.Writer, name string, given, values agent.Values) {
 	if image, _ := values["image"].(string); image != "" && given["image"] == nil {
-		fmt.Fprintf(notes, "# the image stays %s: use --image to change it, or --registry to make it follow the tripodctl version\n", image)
+		fmt.Fprintf(notes, "# the agent's image stays %s: use --image to change it, or --registry to make it follow the tripodctl version\n", image)
 	}
 	if values["autoNodePort"] == false && values["peerPort"] == nil {
 		fmt.Fprintln(notes, "#", askForAgentAddress(name))
@@ -192,5 +192,5 @@ func (r *manifestRequest) printNextSteps(notes io.Writer, name string, given, va
 		fmt.Fprintln(notes,
 			"# applying this manifest removes no permissions: for each disabled feature, run `kubectl delete clusterrole,clusterrolebinding tripod-agent-FEATURE`")
 	}
-	fmt.Fprintf(notes, "# next: apply the manifest to %s (`| kubectl apply -f -`), run `%s` there, then `tripodctl clusters`\n", name, rolloutStatus)
+	fmt.Fprintf(notes, "# next: apply the manifest to cluster %s (`| kubectl apply -f -`), run `%s` there, then `tripodctl clusters`\n", name, rolloutStatus)
 }

@@ -51,7 +51,7 @@ func reportAgentAddress(ctx context.Context, api client.Client, name string, pro
 		return err == nil && (cluster.Status.Agent != nil || cluster.Spec.AgentAddress != ""), nil
 	})
 	if addresses := cluster.AgentAddresses(); len(addresses) > 0 {
-		fmt.Fprintf(progress, "allow TCP from the other clusters to the agent of %s at %s\n", name, strings.Join(addresses, ", "))
+		fmt.Fprintf(progress, "make sure that firewalls allow TCP from the other clusters to the agent of %s at %s\n", name, strings.Join(addresses, ", "))
 	} else {
 		fmt.Fprintln(progress, askForAgentAddress(name))
 	}
@@ -60,13 +60,13 @@ func reportAgentAddress(ctx context.Context, api client.Client, name string, pro
 func joinStep(ctx context.Context, api client.Client, name string) (step string, ready bool) {
 	var cluster v1alpha1.Cluster
 	if err := api.Get(ctx, client.ObjectKey{Name: name}, &cluster); err != nil {
-		return "asking the hub again: " + err.Error(), false
+		return "could not read the cluster's status from the hub, retrying: " + err.Error(), false
 	}
 	switch c := meta.FindStatusCondition(cluster.Status.Conditions, v1alpha1.ConditionReady); {
 	case c == nil || !cluster.HasJoined():
 		return "waiting for the agent to start and reach the hub", false
 	case c.Status != metav1.ConditionTrue:
-		return "joined, not Ready yet: " + c.Message, false
+		return "the cluster has joined, but is not Ready yet: " + c.Message, false
 	}
 	return "Ready", true
 }

@@ -94,7 +94,7 @@ func (s driverUnderTest) declaredHook() (_ driver.Driver, isCommand bool, _ erro
 	}
 	declared, ok := hooks[s.name]
 	if !ok {
-		return nil, false, fmt.Errorf("%s declares no hook %q", s.hooks, s.name)
+		return nil, false, fmt.Errorf("the hooks file %s declares no hook %q", s.hooks, s.name)
 	}
 	opened, err := declared.Open(s.name)
 	return opened, len(declared.Command) > 0, err

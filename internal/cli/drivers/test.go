@@ -125,9 +125,11 @@ func checkUnused(ctx context.Context, rig conformance.Rig) error {
 	case o.State == driver.StateUnknown:
 		return fmt.Errorf("no rule was tested, because the driver cannot report the replica's state: %s", o.Message)
 	case o.State == "":
-		return errors.New(`nothing was tried, because Observe names no state: a new copy answers {"role": "ROLE_NONE", "state": "Stopped"}`)
+		return errors.New(
+			`no rule was tested, because the driver's Observe call returned no state: for a new replica it must return {"role": "ROLE_NONE", "state": "Stopped"}`)
 	case o.Epoch != 0:
-		return fmt.Errorf("no rule was tested, because dataset %s already has epoch %d: the suite stops the replica, so use a new one", rig.Dataset.Key(), o.Epoch)
+		return fmt.Errorf("no rule was tested, because dataset %s is already in use (it has epoch %d): the suite stops the replica, so use a new one",
+			rig.Dataset.Key(), o.Epoch)
 	}
 	return nil
 }

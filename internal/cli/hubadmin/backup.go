@@ -72,7 +72,7 @@ func newBackupVerifyCommand() *cobra.Command {
 // takeBackup leaves no file behind when it fails.
 func takeBackup(ctx context.Context, conn *hubconn.Connection, path string, local bool) (facts backup.Facts, err error) {
 	if _, err := os.Stat(path); err == nil {
-		return facts, fmt.Errorf("%s already exists: choose a new file name", path)
+		return facts, fmt.Errorf("file %s already exists: choose a new file name", path)
 	}
 	admin, done, err := conn.Admin()
 	if err != nil {

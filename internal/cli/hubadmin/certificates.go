@@ -66,7 +66,8 @@ func printCertificates(cmd *cobra.Command, answer *hubv1.CertificatesResponse, n
 		return err
 	}
 	if silent := answer.GetSilent(); len(silent) > 0 {
-		fmt.Fprintf(cmd.OutOrStdout(), "\nno answer from %s: certificates that only those members have seen are not listed\n", strings.Join(silent, ", "))
+		fmt.Fprintf(cmd.OutOrStdout(), "\nsome hub members did not respond (%s): certificates that only those members have seen are not listed\n",
+			strings.Join(silent, ", "))
 	}
 	if !healthy {
 		return exit.ErrNotReady

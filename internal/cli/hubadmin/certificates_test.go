@@ -26,7 +26,7 @@ func TestCertificatesThatShouldHaveBeenRenewedAreAnExitCode(t *testing.T) {
 		"all is well":        {&hubv1.CertificatesResponse{Certificates: []*hubv1.Certificate{agent(20*24*time.Hour, "")}}, "2026-03-21 12:00   20d", true},
 		"one is overdue":     {&hubv1.CertificatesResponse{Certificates: []*hubv1.Certificate{agent(90*time.Minute, "was not renewed")}}, "1h30m", false},
 		"one has ended":      {&hubv1.CertificatesResponse{Certificates: []*hubv1.Certificate{agent(-time.Hour, "expired")}}, " 0 ", false},
-		"a member is silent": {&hubv1.CertificatesResponse{Silent: []string{"hub-b"}}, "no answer from hub-b", false},
+		"a member is silent": {&hubv1.CertificatesResponse{Silent: []string{"hub-b"}}, "did not respond (hub-b)", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out bytes.Buffer

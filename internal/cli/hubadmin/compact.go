@@ -37,7 +37,7 @@ Compaction frees space for reuse, but does not shrink the database file. For tha
 				if err != nil {
 					return fmt.Errorf("compact: %w", hubconn.PlainError(err))
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "superseded revisions up to %d are dropped\n", answer.GetRevision())
+				fmt.Fprintf(cmd.OutOrStdout(), "compacted the hub's store: old revisions up to %d were deleted\n", answer.GetRevision())
 				return nil
 			})
 		},
@@ -63,7 +63,7 @@ a file are unused.`,
   tripodctl hub defragment --all`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if all == (len(args) == 1) || len(args) > 1 {
-				return errors.New("name one member, or --all")
+				return errors.New("specify one hub member to defragment, or use --all")
 			}
 			return nil
 		},
@@ -124,7 +124,8 @@ func defragment(cmd *cobra.Command, admin hubv1.AdminClient, name string) error 
 	}
 	for _, m := range status.GetMembers() {
 		if m.GetName() == name {
-			fmt.Fprintf(cmd.OutOrStdout(), "%s: %s, %s of them in use, after %s\n", name, humanize.IBytes(uint64(max(0, m.GetDbSizeBytes()))),
+			fmt.Fprintf(cmd.OutOrStdout(), "the database of hub member %s now takes %s, of which %s is in use; defragmentation took %s\n",
+				name, humanize.IBytes(uint64(max(0, m.GetDbSizeBytes()))),
 				humanize.IBytes(uint64(max(0, m.GetDbUsedBytes()))), time.Since(started).Round(10*time.Millisecond))
 		}
 	}

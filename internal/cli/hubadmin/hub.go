@@ -64,7 +64,7 @@ func printHubStatus(cmd *cobra.Command, status *hubv1.StatusResponse) error {
 	fmt.Fprintf(cmd.OutOrStdout(), "leader %s, term %d, incarnation %d, %s, answered by %s\n\n",
 		leader, status.GetTerm(), status.GetIncarnation(), describeLevel(status), status.GetMember())
 	if status.GetSealed() {
-		fmt.Fprint(cmd.OutOrStdout(), "restored from a backup and read-only: see `tripodctl hub restore diff`\n\n")
+		fmt.Fprint(cmd.OutOrStdout(), "the hub was restored from a backup and is read-only: see `tripodctl hub restore diff`\n\n")
 	}
 	healthy := status.GetLeader() != "" && !status.GetSealed()
 	var rows [][]string
@@ -99,7 +99,7 @@ func printHubStatus(cmd *cobra.Command, status *hubv1.StatusResponse) error {
 func describeLevel(status *hubv1.StatusResponse) string {
 	text := "level " + formatNumber(status.GetLevel())
 	if waits := status.GetLevelWaits(); waits != "" {
-		text += fmt.Sprintf(" (%d waits: %s)", status.GetLevel()+1, waits)
+		text += fmt.Sprintf(" (cannot be raised to %d yet: %s)", status.GetLevel()+1, waits)
 	}
 	return text
 }
@@ -120,7 +120,7 @@ func describeProblem(m *hubv1.MemberStatus) string {
 	if problems := strings.Join(m.GetProblems(), "; "); problems != "" || m.GetWaiting() == "" {
 		return problems
 	}
-	return "no vote yet: " + m.GetWaiting()
+	return "not a voter yet: " + m.GetWaiting()
 }
 
 // shortDialError returns the informative part of a dial error.
@@ -151,7 +151,7 @@ member becomes the leader.`,
 				if err != nil {
 					return fmt.Errorf("transfer the leadership: %w", hubconn.PlainError(err))
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "%s leads now\n", answer.GetLeader())
+				fmt.Fprintf(cmd.OutOrStdout(), "hub member %s is now the leader\n", answer.GetLeader())
 				return nil
 			})
 		},

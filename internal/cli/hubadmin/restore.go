@@ -42,7 +42,7 @@ func newRestoreDiffCommand(conn *hubconn.Connection) *cobra.Command {
 			return withAdmin(cmd, conn, func(ctx context.Context, admin hubv1.AdminClient) error {
 				answer, err := admin.RestoreDifference(ctx, &hubv1.RestoreDifferenceRequest{})
 				if err != nil {
-					return fmt.Errorf("ask the hub for the difference: %w", hubconn.PlainError(err))
+					return fmt.Errorf("compare the restored hub with the clusters: %w", hubconn.PlainError(err))
 				}
 				if format == "json" {
 					return output.JSON(cmd.OutOrStdout(), answer)
@@ -57,9 +57,9 @@ func newRestoreDiffCommand(conn *hubconn.Connection) *cobra.Command {
 
 func printDifference(cmd *cobra.Command, answer *hubv1.RestoreDifferenceResponse) error {
 	out := cmd.OutOrStdout()
-	state := "approved: it works"
+	state := "approved: the hub accepts writes"
 	if answer.GetSealed() {
-		state = "sealed: read-only until `tripodctl hub restore approve`"
+		state = "sealed: the restored hub is read-only until you run `tripodctl hub restore approve`"
 	}
 	fmt.Fprintf(out, "incarnation %d, %s\n", answer.GetIncarnation(), state)
 	if len(answer.GetSignedBy()) > 0 {
@@ -79,7 +79,7 @@ func printDifference(cmd *cobra.Command, answer *hubv1.RestoreDifferenceResponse
 		rows = append(rows, []string{d.GetCluster(), d.GetSubject(), d.GetName(), d.GetHub(), d.GetInCluster(), d.GetConsequence(), blocks})
 	}
 	if len(rows) == 0 {
-		fmt.Fprintln(out, "no difference")
+		fmt.Fprintln(out, "there is no difference between the hub and the clusters that have reported")
 	} else if err := output.Table(out, []string{"CLUSTER", "KIND", "NAME", "HUB", "CLUSTER HAS", "APPROVING", "BLOCKS"}, rows); err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func newRestoreApproveCommand(conn *hubconn.Connection) *cobra.Command {
 				if err != nil {
 					return fmt.Errorf("approve the restored hub: %w", hubconn.PlainError(err))
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "incarnation %d is now writable, approved by %s\n", incarnation, answer.GetApprovedBy())
+				fmt.Fprintf(cmd.OutOrStdout(), "the restored hub (incarnation %d) is now writable, approved by %s\n", incarnation, answer.GetApprovedBy())
 				return nil
 			})
 		},
@@ -133,7 +133,7 @@ your key while the hub is healthy, because a hub without quorum cannot store a n
 				if err := makeKey(args[0]); err != nil {
 					return err
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "created %s; register it with `tripodctl hub operator-key register %s`\n", args[0], args[0])
+				fmt.Fprintf(cmd.OutOrStdout(), "created key file %s; register it with `tripodctl hub operator-key register %s`\n", args[0], args[0])
 				return nil
 			},
 		},
@@ -152,7 +152,8 @@ your key while the hub is healthy, because a hub without quorum cannot store a n
 					if err != nil {
 						return fmt.Errorf("register the key: %w", hubconn.PlainError(err))
 					}
-					fmt.Fprintf(cmd.OutOrStdout(), "registered as %s; operators who can sign: %s\n", answer.GetOperator(), strings.Join(answer.GetOperators(), ", "))
+					fmt.Fprintf(cmd.OutOrStdout(), "the key is registered as %s; operators who can sign a recovery of the hub: %s\n",
+						answer.GetOperator(), strings.Join(answer.GetOperators(), ", "))
 					return nil
 				})
 			},
@@ -223,7 +224,7 @@ func readKey(path string) (ed25519.PrivateKey, error) {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, fmt.Errorf("read the key %s: it is not PEM: `tripodctl hub operator-key new` makes one", path)
+		return nil, fmt.Errorf("key file %s is not in PEM format: create a key with `tripodctl hub operator-key new`", path)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -231,7 +232,7 @@ func readKey(path string) (ed25519.PrivateKey, error) {
 	}
 	signer, ok := key.(ed25519.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("read the key %s: it is %T, want Ed25519: `tripodctl hub operator-key new` makes one", path, key)
+		return nil, fmt.Errorf("key file %s contains a key of type %T instead of Ed25519: create a key with `tripodctl hub operator-key new`", path, key)
 	}
 	return signer, nil
 }

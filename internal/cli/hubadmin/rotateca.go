@@ -81,7 +81,7 @@ func printRotation(w io.Writer, answer *hubv1.RotateAuthorityResponse) error {
 	if len(answer.GetWaits()) == 0 {
 		return nil
 	}
-	fmt.Fprint(w, "\nwaits for\n")
+	fmt.Fprint(w, "\nthe CA rotation is waiting for:\n")
 	for _, what := range answer.GetWaits() {
 		fmt.Fprintf(w, "  %s\n", what)
 	}

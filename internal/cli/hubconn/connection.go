@@ -198,7 +198,8 @@ func (c *Connection) ClusterConfig() (*rest.Config, error) {
 		return nil, err
 	}
 	if used := raw.Contexts[name]; len(MembersOf(raw.Clusters[used.Cluster])) > 0 {
-		return nil, fmt.Errorf("context %s leads to the hub: give the cluster's own --kubeconfig and --context", name)
+		return nil, fmt.Errorf("context %s leads to the hub, but this command needs direct access to the cluster: give the cluster's own --kubeconfig and --context",
+			name)
 	}
 	return clientcmd.NewNonInteractiveClientConfig(*raw, name, &clientcmd.ConfigOverrides{}, nil).ClientConfig()
 }

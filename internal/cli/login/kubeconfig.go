@@ -105,7 +105,7 @@ func (k kubeconfig) write(ctx context.Context, out, notes io.Writer) error {
 	}
 	if lacking := withoutServerNames(ctx, members, authority); len(lacking) > 0 {
 		made.unnamed = true
-		fmt.Fprintf(notes, "%s: older than this tripodctl. Until all members are upgraded and the kubeconfig is refreshed, "+
+		fmt.Fprintf(notes, "warning: some hub members (%s) are older than this tripodctl. Until all members are upgraded and the kubeconfig is refreshed, "+
 			"kubectl before version 1.36 sends --raw requests to the hub instead of the cluster\n", strings.Join(lacking, ", "))
 	}
 	encoded, err := made.config()
@@ -130,7 +130,7 @@ func (k kubeconfig) routes(ctx context.Context, notes io.Writer) ([]fleetRoute, 
 	var clusters v1alpha1.ClusterList
 	switch err := api.List(ctx, &clusters); {
 	case apierrors.IsForbidden(err):
-		fmt.Fprintln(notes, "no contexts of clusters: you may not list clusters")
+		fmt.Fprintln(notes, "the kubeconfig has no cluster contexts, because you may not list clusters")
 	case err != nil:
 		return nil, fmt.Errorf("list clusters: %w", err)
 	}
@@ -140,7 +140,7 @@ func (k kubeconfig) routes(ctx context.Context, notes io.Writer) ([]fleetRoute, 
 	applications, err := k.conn.Applications(ctx, "")
 	switch {
 	case apierrors.IsForbidden(err):
-		fmt.Fprintln(notes, "no contexts of applications: you may not list applications in any namespace")
+		fmt.Fprintln(notes, "the kubeconfig has no application contexts, because you may not list applications in any namespace")
 	case err != nil:
 		return nil, err
 	}

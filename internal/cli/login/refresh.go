@@ -38,9 +38,9 @@ func (k kubeconfig) refreshFile(ctx context.Context, out io.Writer) error {
 	case err != nil:
 		return err
 	case all == 0:
-		return fmt.Errorf("%s does not list the hub members: re-create it with tripodctl kubeconfig", k.refresh)
+		return fmt.Errorf("kubeconfig %s does not list the hub members: re-create it with tripodctl kubeconfig", k.refresh)
 	case changed == 0:
-		fmt.Fprintf(out, "%s leads to a member that answers\n", k.refresh)
+		fmt.Fprintf(out, "kubeconfig %s already points to a reachable hub member\n", k.refresh)
 		return nil
 	}
 	text, err := clientcmd.Write(*config)
@@ -50,7 +50,7 @@ func (k kubeconfig) refreshFile(ctx context.Context, out io.Writer) error {
 	if err := durable.WriteConcurrently(k.refresh, text); err != nil {
 		return fmt.Errorf("replace the kubeconfig: %w", err)
 	}
-	fmt.Fprintf(out, "%s leads to a member that answers: %d contexts changed\n", k.refresh, changed)
+	fmt.Fprintf(out, "kubeconfig %s now points to a reachable hub member: %d contexts changed\n", k.refresh, changed)
 	return nil
 }
 

@@ -65,7 +65,7 @@ before it expires, remove the user's permissions.`,
 
 func (u userCertificate) run(cmd *cobra.Command, conn *hubconn.Connection) error {
 	if _, err := os.Stat(u.out); err == nil {
-		return fmt.Errorf("%s already exists: choose a new file name", u.out)
+		return fmt.Errorf("file %s already exists: choose a new file name", u.out)
 	}
 	config, err := conn.RESTConfig()
 	if err != nil {
@@ -93,7 +93,7 @@ func (u userCertificate) run(cmd *cobra.Command, conn *hubconn.Connection) error
 			return fmt.Errorf("approve the request %s: %w", made.Name, err)
 		}
 	} else {
-		fmt.Fprintf(cmd.ErrOrStderr(), "waiting until somebody approves it: kubectl certificate approve %s\n", made.Name)
+		fmt.Fprintf(cmd.ErrOrStderr(), "waiting for an administrator to approve the certificate request: kubectl certificate approve %s\n", made.Name)
 	}
 	certificate, err := awaitCertificate(cmd.Context(), client, made.Name)
 	if err != nil {
@@ -106,7 +106,7 @@ func (u userCertificate) run(cmd *cobra.Command, conn *hubconn.Connection) error
 	if err := u.write(config, ca, certificate, key); err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s is the kubeconfig of %s; bind roles to that name or to the groups %q\n", u.out, u.name, u.groups)
+	fmt.Fprintf(cmd.OutOrStdout(), "wrote kubeconfig %s for user %s; bind roles to that name or to the groups %q\n", u.out, u.name, u.groups)
 	return nil
 }
 

@@ -61,7 +61,7 @@ func Listen(ctx context.Context, config *rest.Config, addresses []string, port i
 		return nil, err
 	}
 	if s.listener, err = (&net.ListenConfig{}).Listen(ctx, "tcp", fmt.Sprintf("127.0.0.1:%d", port)); err != nil {
-		return nil, fmt.Errorf("%w: give another --port, or none", err)
+		return nil, fmt.Errorf("%w: choose another --port, or omit the flag to use a free port", err)
 	}
 	return s, nil
 }
@@ -87,13 +87,13 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	own, origin, path := s.listener.Addr().String(), r.Header.Get("Origin"), r.URL.Path
 	switch {
 	case r.Host != own || origin != "" && origin != "http://"+own:
-		http.Error(w, "the console answers only its own page at http://"+own, http.StatusForbidden)
+		http.Error(w, "the console accepts requests only from its own page at http://"+own, http.StatusForbidden)
 	case path == "/":
 		http.Redirect(w, r, consoledoor.Root, http.StatusFound)
 	case r.Method == http.MethodGet && strings.HasPrefix(path, consoledoor.Root) && path != consoledoor.Path:
 		s.serveFile(w, r)
 	case !s.takeKey(r.Header):
-		http.Error(w, "open the address that `tripodctl console` has printed, with its key", http.StatusUnauthorized)
+		http.Error(w, "the console's access key is missing or wrong: open the full address that `tripodctl console` printed", http.StatusUnauthorized)
 	case path == consoledoor.Path:
 		s.serveDoors(w, r)
 	default:
@@ -147,7 +147,7 @@ func (s *Server) serveVia(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	http.Error(w, "the address names no member of the hub", http.StatusNotFound)
+	http.Error(w, "the URL does not refer to a known hub member", http.StatusNotFound)
 }
 
 func forward(w http.ResponseWriter, r *http.Request, member string, transport http.RoundTripper) {

@@ -52,14 +52,14 @@ func readManifests(cmd *cobra.Command, api client.Client, file, namespace string
 func decodeManifests(input io.Reader) (objects []*unstructured.Unstructured, _ error) {
 	text, err := io.ReadAll(io.LimitReader(transform.NewReader(input, unicode.BOMOverride(transform.Nop)), maxManifestBytes+1))
 	if err != nil || len(text) > maxManifestBytes {
-		return nil, cmp.Or(err, fmt.Errorf("it has more than %d MiB", maxManifestBytes>>20))
+		return nil, cmp.Or(err, fmt.Errorf("the file has more than %d MiB, which is the limit for manifests", maxManifestBytes>>20))
 	}
 	documents := utilyaml.NewYAMLOrJSONDecoder(strings.NewReader(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text))), 4096)
 	for number := 1; ; number++ {
 		var o *unstructured.Unstructured
 		switch err := documents.Decode(&o); {
 		case errors.Is(err, io.EOF) && len(objects) == 0:
-			return nil, errors.New("it has no object")
+			return nil, errors.New("the file has no objects")
 		case errors.Is(err, io.EOF):
 			return objects, nil
 		case err != nil:

@@ -53,14 +53,14 @@ The list comes from the hub's cache of the clusters, and includes only objects t
 				return err
 			}
 			if len(hidden) > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "skipped, because you may not list them: %s\n", output.FirstNames(hidden))
+				fmt.Fprintf(cmd.ErrOrStderr(), "these resources were skipped, because you may not list them: %s\n", output.FirstNames(hidden))
 			}
 			left := known.leftBehind(objects)
 			if format == "json" {
 				return output.JSON(cmd.OutOrStdout(), left)
 			}
 			if len(left) == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "nothing was left behind")
+				fmt.Fprintln(cmd.ErrOrStderr(), "placements have left no objects behind in any cluster")
 				return nil
 			}
 			var rows [][]string
@@ -109,7 +109,8 @@ func readPlaced(ctx context.Context, api client.Client, namespace string) (place
 	for _, p := range placements.Items {
 		placed := p.PlacedWith(more.Items)
 		if unlisted != nil && len(placed) < int(p.Status.Templates) {
-			return known, fmt.Errorf("read what the large placement %s/%s places: %w; its status.leftBehind names what it has left", p.Namespace, p.Name, unlisted)
+			return known, fmt.Errorf("read the object list of the large placement %s/%s: %w; see its status.leftBehind for the objects that it has left in clusters",
+				p.Namespace, p.Name, unlisted)
 		}
 		for _, share := range p.Status.Decisions {
 			for _, t := range placed {

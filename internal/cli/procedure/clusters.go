@@ -46,10 +46,10 @@ func Exec(ctx context.Context, hub *rest.Config, cluster string, pod client.Obje
 	var out, complaint bytes.Buffer
 	switch err := stream.StreamWithContext(ctx, remotecommand.StreamOptions{Stdout: &out, Stderr: &complaint}); {
 	case apierrors.IsForbidden(err):
-		return nil, fmt.Errorf("this command runs %s in pod %s of %s, so you need pods/exec there, "+
+		return nil, fmt.Errorf("this command runs %s in pod %s of cluster %s, so you need pods/exec there, "+
 			"and a rule of any TerminalPolicy must allow it (docs/terminal.md): %w", command[0], pod, cluster, err)
 	case err != nil:
-		return nil, fmt.Errorf("in pod %s of %s: %w: %s", pod, cluster, err, bytes.TrimSpace(complaint.Bytes()))
+		return nil, fmt.Errorf("the command failed in pod %s of cluster %s: %w: %s", pod, cluster, err, bytes.TrimSpace(complaint.Bytes()))
 	}
 	return out.Bytes(), nil
 }

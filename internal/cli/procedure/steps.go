@@ -52,7 +52,7 @@ func (s *Steps) Print(out io.Writer) {
 	}
 	s.printNotes(out)
 	if len(s.steps) > 0 {
-		fmt.Fprintln(out, "Nothing was changed: add --yes.")
+		fmt.Fprintln(out, "Nothing was changed: add --yes to perform these steps.")
 	}
 }
 

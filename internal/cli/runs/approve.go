@@ -74,7 +74,7 @@ func acceptedLoss(text string) (*hubv1.Loss, error) {
 	}
 	seconds, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || seconds < 0 {
-		return nil, fmt.Errorf("--accept-loss %s: give a number of seconds, or %s", text, lossUnknown)
+		return nil, fmt.Errorf("--accept-loss %s is invalid: give a number of seconds, or the word %s", text, lossUnknown)
 	}
 	return &hubv1.Loss{Seconds: seconds}, nil
 }

@@ -50,7 +50,7 @@ func (f *follower) flags(c *cobra.Command) {
 	checkOutput := c.PreRunE
 	c.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if f.timeout < 0 {
-			return fmt.Errorf("--timeout %s: give a time above 0, or leave it out", f.timeout)
+			return fmt.Errorf("--timeout %s is invalid: give a duration above 0, or omit the flag", f.timeout)
 		}
 		return checkOutput(cmd, args)
 	}

@@ -163,7 +163,7 @@ func findMaintenance(ctx context.Context, api hubconn.API, notes io.Writer, site
 	if site == "" {
 		fmt.Fprintln(notes, "no center or cluster is under maintenance")
 	} else {
-		fmt.Fprintf(notes, "no maintenance was started for %s: `tripodctl maintenance status` shows the one that is under way\n", site)
+		fmt.Fprintf(notes, "no maintenance was started for %s: `tripodctl maintenance status` shows any maintenance that is in progress\n", site)
 	}
 	return nil, exit.ErrNotReady
 }

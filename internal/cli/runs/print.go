@@ -82,7 +82,7 @@ func printMeasured(w io.Writer, m *v1alpha1.Measured) {
 		fmt.Fprintf(w, "measured  %s\n", strings.Join(parts, ", "))
 	}
 	if m.PauseSeconds != "" {
-		fmt.Fprintf(w, "pause     writes were closed for at most %ss\n", m.PauseSeconds)
+		fmt.Fprintf(w, "pause     writes were blocked for at most %ss\n", m.PauseSeconds)
 	}
 }
 

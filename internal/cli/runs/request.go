@@ -105,7 +105,7 @@ func (o *request) run(cmd *cobra.Command, api hubconn.API, args []string) (err e
 	case err != nil:
 		return o.failed(cmd, err, err)
 	case o.spec.GetValidateOnly():
-		fmt.Fprintln(o.progress(cmd), "the hub would accept the request: nothing was started")
+		fmt.Fprintln(o.progress(cmd), "the hub would accept the request: nothing was started, because this is a dry run")
 		return o.print(cmd, run)
 	}
 	return o.await(cmd, api, run)
@@ -126,7 +126,7 @@ func (o *request) await(cmd *cobra.Command, api hubconn.API, run *hubv1.Run) (er
 	} else {
 		fmt.Fprintf(o.progress(cmd), "run %s\n", name)
 		if run.GetAction() == hubv1.Run_SWITCHOVER && run.GetEndTime() == nil {
-			fmt.Fprintf(o.progress(cmd), "to abort it while it is in progress: tripodctl run abort %s\n", name)
+			fmt.Fprintf(o.progress(cmd), "to abort the run while it is in progress: tripodctl run abort %s\n", name)
 		}
 		if run.GetAction() == hubv1.Run_MAINTENANCE {
 			run, err = o.awaitDrained(cmd, api, run)

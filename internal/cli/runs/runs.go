@@ -28,7 +28,7 @@ func NewRunsCommand(conn *hubconn.Connection) *cobra.Command {
 				return output.JSON(cmd.OutOrStdout(), runs)
 			}
 			if len(runs) == 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "no recovery run yet")
+				fmt.Fprintln(cmd.ErrOrStderr(), "no recovery runs found")
 				return nil
 			}
 			header := []string{"NAME", "ACTION", "APPLICATION", "FROM", "TO", "PHASE", "REASON", "RTO", "AGE"}

@@ -47,7 +47,7 @@ and the exit code is then 2.`,
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), file)
 			if missing > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "%d parts could not be read: missing.txt in the archive says why\n", missing)
+				fmt.Fprintf(cmd.ErrOrStderr(), "%d parts of the support bundle could not be read: missing.txt in the archive says why\n", missing)
 				return exit.ErrNotReady
 			}
 			return nil

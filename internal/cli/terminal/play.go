@@ -92,7 +92,7 @@ func showRecording(cmd *cobra.Command, conn *hubconn.Connection, name string, p 
 		fmt.Fprintln(p.notes, "Warning: the session is not wholly recorded:", why)
 	}
 	if noted := session.Status.Recording; noted != nil && noted.Digest != fmt.Sprintf("sha256:%x", hash.Sum(nil)) {
-		fmt.Fprintf(p.notes, "The recording on hub member %s was cut or damaged: it is not the one of %d bytes with %s.\n",
+		fmt.Fprintf(p.notes, "The recording on hub member %s was truncated or damaged: the original had %d bytes and digest %s.\n",
 			session.Status.Member, noted.Bytes, noted.Digest)
 		return exit.ErrNotReady
 	}

@@ -190,7 +190,8 @@ func newTerminalEndCommand(conn *hubconn.Connection) *cobra.Command {
 				session, _ = terminalSession(ctx, conn, args[0]) // the loop retries
 				return session.Status.Phase == v1alpha1.TerminalEnded, nil
 			}); err != nil {
-				return fmt.Errorf("%w whether %s has ended: the request is stored, but hub member %s has not confirmed it", exit.ErrUnknown, args[0], member)
+				return fmt.Errorf("%w whether terminal session %s has ended: the request is stored, but hub member %s has not confirmed it",
+					exit.ErrUnknown, args[0], member)
 			}
 			return printSessions(cmd, []v1alpha1.TerminalSession{session})
 		},

@@ -32,9 +32,9 @@ func TestARecordingIsVerifiedOnlyIfAllOfItIsSigned(t *testing.T) {
 	}{
 		{"abcd", whole, "verified"},
 		{"abXd", whole, "between bytes 2 and 4"},
-		{"abc", whole, "changed or cut"},
-		{"abcde", whole, "1 bytes follow its end"},
-		{"abcd", []checkpoint{whole[0], of("abcd", true, false)}, "the first 2 bytes are signed"},
+		{"abc", whole, "changed or truncated"},
+		{"abcde", whole, "1 bytes were appended after the end"},
+		{"abcd", []checkpoint{whole[0], of("abcd", true, false)}, "the first 2 bytes of the recording are signed"},
 		{"abcd", nil, "no signed record"},
 	} {
 		if verdict, err := verifyRecording(strings.NewReader(c.recording), c.vouchers); !strings.Contains(verdict, c.want) || (err == nil) != (c.want == "verified") {

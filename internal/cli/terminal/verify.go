@@ -146,7 +146,7 @@ func verifyRecording(recording io.Reader, checkpoints []checkpoint) (verdict str
 			return "", err
 		}
 		if fmt.Sprintf("sha256:%x", hash.Sum(nil)) != v.digest {
-			return fmt.Sprintf("NOT what was recorded: it was changed or cut between bytes %d and %d", last.bytes, v.bytes), exit.ErrNotReady
+			return fmt.Sprintf("NOT what was recorded: the recording was changed or truncated between bytes %d and %d", last.bytes, v.bytes), exit.ErrNotReady
 		}
 		last = v
 	}
@@ -155,13 +155,14 @@ func verifyRecording(recording io.Reader, checkpoints []checkpoint) (verdict str
 	case err != nil:
 		return "", err
 	case last.digest == "":
-		return "these files have no signed record of it: give the audit log of the member that served it", exit.ErrNotReady
+		return "these audit log files have no signed record of the session: pass the audit log of the hub member that served it", exit.ErrNotReady
 	case !last.last:
-		return fmt.Sprintf("the first %d bytes are signed; %d more and the end are not: the session is running or has just ended, or its hub member was killed",
+		return fmt.Sprintf(
+				"only the first %d bytes of the recording are signed, and %d more are not: the session is running or has just ended, or its hub member was killed",
 				last.bytes, more),
 			exit.ErrNotReady
 	case more > 0:
-		return fmt.Sprintf("NOT what was recorded: %d bytes follow its end", more), exit.ErrNotReady
+		return fmt.Sprintf("NOT what was recorded: %d bytes were appended after the end of the recording", more), exit.ErrNotReady
 	}
-	return fmt.Sprintf("verified: all %d bytes are signed, %s", last.bytes, last.digest), nil
+	return fmt.Sprintf("verified: all %d bytes of the recording are signed, with digest %s", last.bytes, last.digest), nil
 }

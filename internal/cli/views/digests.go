@@ -47,7 +47,7 @@ Exit code 2 means that a digest differs or could not be compared.`,
 			return err
 		}
 		if len(digests.Items) == 0 {
-			return fmt.Errorf("there is no digest that you may see: you need permission to get the Cluster, and to list the kind in all namespaces")
+			return fmt.Errorf("there is no cached data that you may check: you need permission to get the Cluster, and to list the kind in all namespaces")
 		}
 		var rows [][]string
 		for i := range digests.Items {
@@ -55,7 +55,7 @@ Exit code 2 means that a digest differs or could not be compared.`,
 			if verify && d.AgeSeconds == 0 {
 				if err := verifyDigest(cmd.Context(), conn, d); err != nil {
 					d.State = search.Unproven
-					fmt.Fprintf(cmd.ErrOrStderr(), "Warning: %s of cluster %s: %v\n", d.Resource, d.Cluster, err)
+					fmt.Fprintf(cmd.ErrOrStderr(), "Warning: could not check resource %s of cluster %s: %v\n", d.Resource, d.Cluster, err)
 				}
 			}
 			rows = append(rows, []string{d.Cluster, d.APIVersion, d.Resource, fmt.Sprint(d.Objects), fmt.Sprintf("%.16s", d.Digest), d.State})

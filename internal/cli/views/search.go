@@ -38,7 +38,7 @@ var objectFlags = []searchFlag{
 	{"sort", "", "sort", "name, namespace, cluster, kind, node, status or age; -age reverses"},
 	{"group-by", "", "groupBy", "count by cluster, region, center, namespace, kind, node, image, owner, status or label:KEY"},
 	{"limit", "", "limit", "objects to show, at most 1000 (default 100)"},
-	{"offset", "", "offset", "objects to pass over"},
+	{"offset", "", "offset", "number of objects to skip"},
 	{"as-of", "", "asOf", "a past moment: 2026-11-21T08:30:00+08:00, or how long ago, such as 5m"},
 	{"changed-since", "", "from", "show the difference between this moment and --as-of, or now"},
 }
