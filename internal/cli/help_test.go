@@ -49,7 +49,13 @@ func rootOutput(t *testing.T, h *ledgerHub, arguments ...string) string {
 
 func TestCompletionOffersObjectNames(t *testing.T) {
 	h := newLedgerHub(t, v1alpha1.RunCompleted)
+	if err := h.Create(t.Context(), &v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "north-1"}}); err != nil {
+		t.Fatal(err)
+	}
 	for line, want := range map[string]string{
+		"hold n": "north-1\n:4", "failover --to n": "north-1\n:4", "access who-can --cluster n": "north-1\n:4", "search --cluster n": "north-1\n:4",
+		"protect --to n": "north-1\n:4", "remove cluster n": "north-1\n:4", "attest first --powered-off n": "north-1\n:4",
+		"compliance --to n": ":0", "driver test --cluster n": ":0", "approve first f": ":0",
 		"failover p": "pay/ledger\n:4", "failover x": ":4", "run abort f": "first\n:4", "report f": "first\n:4",
 		"drill --plan c": "city\n:4", "remove protection pay/": "pay/ledger\n:4",
 	} {

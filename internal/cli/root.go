@@ -10,12 +10,12 @@ import (
 	"tripod.dev/tripod/internal/cli/apps"
 	"tripod.dev/tripod/internal/cli/audit"
 	"tripod.dev/tripod/internal/cli/clusters"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/drivers"
 	"tripod.dev/tripod/internal/cli/hubadmin"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/login"
 	"tripod.dev/tripod/internal/cli/placements"
-	"tripod.dev/tripod/internal/cli/protection"
 	"tripod.dev/tripod/internal/cli/runs"
 	"tripod.dev/tripod/internal/cli/support"
 	"tripod.dev/tripod/internal/cli/terminal"
@@ -52,7 +52,7 @@ Exit codes:
 	}
 	conn.AddFlags(root.PersistentFlags())
 	addCommands(root, conn, version)
-	addCompletions(root, conn)
+	completion.Register(root, conn)
 	addUsageToErrors(root)
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return fmt.Errorf("%w: `%s --help` lists the flags", err, c.CommandPath())
@@ -77,12 +77,12 @@ func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) 
 		runs.NewRunsCommand(conn), runs.NewRunCommand(conn), runs.NewApproveCommand(conn), runs.NewAttestCommand(conn),
 		clusters.NewHoldCommand(conn), runs.NewMaintenanceCommand(conn))
 	group("data", "Data Protection Commands:",
-		protection.NewProtectCommand(conn), apps.NewVerifyCommand(conn),
+		newProtectCommand(conn), apps.NewVerifyCommand(conn),
 		apps.NewBackupsCommand(conn), apps.NewBackupCommand(conn), runs.NewRestoreCommand(conn))
 	group("placement", "Placement Commands:",
 		placements.NewPlacementForCommand(conn), placements.NewExplainCommand(conn), placements.NewLeftBehindCommand(conn))
 	group("admin", "Hub and Cluster Administration Commands:",
-		hubadmin.NewCommand(conn), clusters.NewAgentManifestCommand(conn, version), clusters.NewJoinTokenCommand(conn), protection.NewRemoveCommand(conn))
+		hubadmin.NewCommand(conn), clusters.NewAgentManifestCommand(conn, version), clusters.NewJoinTokenCommand(conn), newRemoveCommand(conn))
 	group("access", "Access Commands:",
 		login.NewKubeconfigCommand(conn), login.NewUserCertificateCommand(conn), access.NewCommand(conn), terminal.NewCommand(conn))
 	group("audit", "Audit Commands:",

@@ -18,6 +18,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/accessreview"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 )
@@ -47,7 +48,9 @@ tripod:auditor grants that. Webhooks and other authorizers of a cluster are not 
 	}
 	flags := c.PersistentFlags()
 	flags.StringVar(&a.cluster, "cluster", "", "check this cluster, through the gateway (default: the hub)")
+	completion.Flag(flags, "cluster", completion.Cluster)
 	flags.StringVar(&a.application, "application", "", "check the active cluster of this application, NAMESPACE/NAME")
+	completion.Flag(flags, "application", completion.Application)
 	flags.StringVarP(&a.namespace, "namespace", "n", "", "check this namespace (default: all)")
 	flags.StringVar(&a.name, "name", "", "check the object with this name (default: any)")
 	flags.StringVar(&a.group, "api-group", "", "API group of the resource, for instance apps (default core)")

@@ -3,6 +3,7 @@ package apps
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/watch"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/exit"
@@ -50,7 +53,9 @@ Available, not Protected or not Ready.`,
 		},
 	}
 	hubconn.NamespaceFlag(c, &namespace)
-	output.ListFlags(c, &format, "table", "wide", "json")
+	output.WatchedListFlags(c, &format, func(ctx context.Context, _ []string) (watch.Interface, error) {
+		return conn.Watch(ctx, &v1alpha1.ApplicationList{}, client.InNamespace(namespace))
+	}, "table", "wide", "json")
 	return c
 }
 

@@ -13,9 +13,11 @@ import (
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
+	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -32,7 +34,8 @@ A backup counts as good after Tripod has restored it in another cluster and it h
 check. Exit code 2 means that a BackupPolicy is not Fresh or not Stored.`,
 		Example: `  tripodctl backups
   tripodctl backups files/archive`,
-		Args: cobra.MaximumNArgs(1),
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: completion.FirstArg(completion.Application),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := conn.Client()
 			if err != nil {
@@ -49,7 +52,10 @@ check. Exit code 2 means that a BackupPolicy is not Fresh or not Stored.`,
 			return printBackups(cmd.OutOrStdout(), policies, len(args) > 0, time.Now())
 		},
 	}
-	output.ListFlags(c, &format, "table", "json")
+	output.WatchedListFlags(c, &format, func(ctx context.Context, args []string) (watch.Interface, error) {
+		namespace, _, _ := strings.Cut(strings.Join(args, ""), "/")
+		return conn.Watch(ctx, &v1alpha1.BackupPolicyList{}, client.InNamespace(namespace))
+	}, "table", "json")
 	return c
 }
 
@@ -116,8 +122,9 @@ func NewBackupCommand(conn *hubconn.Connection) *cobra.Command {
 The application is backed up to each of its stores, in addition to its scheduled backups. These
 backups have the retention of the policy's first schedule. The command does not wait. Use
 "tripodctl backups" to see the progress.`,
-		Example: "  tripodctl backup files/archive",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  tripodctl backup files/archive",
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Application),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := conn.Client()
 			if err != nil {

@@ -2,6 +2,7 @@ package apps
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -11,8 +12,10 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/watch"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -36,6 +39,7 @@ Exit code 2 means that the preflight did not pass.`,
 			}
 			return nil
 		},
+		Annotations: completion.FirstArg(completion.Application),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			name, err := hubconn.ApplicationName(args)
 			if err != nil {
@@ -62,6 +66,7 @@ Exit code 2 means that the preflight did not pass.`,
 		}),
 	}
 	c.Flags().StringVar(&plan, "plan", "", "check this RecoveryPlan instead of an application, and show how long its steps took in earlier runs")
+	completion.Flag(c.Flags(), "plan", completion.Plan)
 	output.Flag(c, &format, "table", "json")
 	return c
 }
@@ -135,7 +140,9 @@ func NewPlansCommand(conn *hubconn.Connection) *cobra.Command {
 			return printPlans(cmd.OutOrStdout(), all)
 		}),
 	}
-	output.ListFlags(c, &format, "table", "json")
+	output.WatchedListFlags(c, &format, func(ctx context.Context, _ []string) (watch.Interface, error) {
+		return conn.Watch(ctx, &v1alpha1.RecoveryPlanList{})
+	}, "table", "json")
 	return c
 }
 

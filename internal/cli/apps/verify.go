@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -46,7 +47,8 @@ func NewVerifyCommand(conn *hubconn.Connection) *cobra.Command {
 		Long:  verifyHelp,
 		Example: `  tripodctl verify pay/ledger
   tripodctl verify pay/ledger --last`,
-		Args: cobra.ExactArgs(1),
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Application),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := hubconn.ApplicationName(args); err != nil {
 				return err

@@ -11,6 +11,7 @@ import (
 	"tripod.dev/tripod/automation/report"
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -38,6 +39,7 @@ with the hub's signature. It also recomputes RTO and RPO from the records. Exit 
 that verification failed, and the output names the first modified record.`,
 		Example: `  tripodctl evidence verify
   tripodctl evidence verify pay.ledger.7`,
+		Annotations: completion.FirstArg(completion.Run),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := conn.Client()
 			if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"tripod.dev/tripod/automation/report"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -32,8 +33,9 @@ func NewReportCommand(conn *hubconn.Connection) *cobra.Command {
 tripodctl checks the hash chain and the hub's signature locally, and recomputes the timings from
 the records. Exit code 2 means that verification failed, and the report names the first
 modified record.`,
-		Example: "  tripodctl report pay.ledger.7",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  tripodctl report pay.ledger.7",
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Run),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, run, err := conn.Run(cmd.Context(), args[0])
 			if err != nil {

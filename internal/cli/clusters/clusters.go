@@ -2,11 +2,13 @@
 package clusters
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/watch"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/exit"
@@ -50,7 +52,9 @@ func NewCommand(conn *hubconn.Connection) *cobra.Command {
 			return nil
 		}),
 	}
-	output.ListFlags(c, &format, "table", "wide", "json")
+	output.WatchedListFlags(c, &format, func(ctx context.Context, _ []string) (watch.Interface, error) {
+		return conn.Watch(ctx, &v1alpha1.ClusterList{})
+	}, "table", "wide", "json")
 	return c
 }
 

@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 )
 
@@ -28,8 +29,9 @@ Without --until, the hold lasts until you run --clear.
 
 A hold does not make it safe to shut a cluster down, because commits may still wait for its
 standbys. Use "tripodctl maintenance start" for that.`,
-		Example: "  tripodctl hold north-1 --until 4h --reason 'unstable storage'\n  tripodctl hold north-1 --clear",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  tripodctl hold north-1 --until 4h --reason 'unstable storage'\n  tripodctl hold north-1 --clear",
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Cluster),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			hold, err := holdOf(until, reason, clearIt, time.Now())
 			if err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/jointoken"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 )
 
@@ -49,7 +50,8 @@ Creating it accepts the cluster, and creates the Cluster object if there is none
 token secret. It is the only text on standard output.`,
 		Example: `  tripodctl join-token north-1 --region north --center north-1
   tripodctl join-token north-1 --rejoin`,
-		Args: cobra.ExactArgs(1),
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Cluster),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			token, err := j.token(cmd.Context(), conn, args[0])
 			if err != nil {

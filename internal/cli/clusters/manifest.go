@@ -12,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/deploy/agent"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 )
 
@@ -70,8 +71,9 @@ func NewAgentManifestCommand(conn *hubconn.Connection, version string) *cobra.Co
 		Long:  manifestHelp + string(agent.DefaultValues),
 		Example: `  tripodctl agent-manifest north-1 --region north --center north-1 | kubectl apply -f -
   tripodctl agent-manifest north-1 --upgrade | kubectl apply -f -`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return r.run(cmd, conn, args[0]) },
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Cluster),
+		RunE:        func(cmd *cobra.Command, args []string) error { return r.run(cmd, conn, args[0]) },
 	}
 	r.flags(c.Flags())
 	r.given = valueFlags(c.Flags(), version)

@@ -7,32 +7,46 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
+	"sync"
 
 	"github.com/spf13/cobra"
 
 	"tripod.dev/tripod/internal/cli/exit"
 )
 
-// watchInterval is how often --watch repeats a command.
-const watchInterval = 2 * time.Second
-
-// ListFlags declares -o, as Flag does, and --watch. The command must be read-only, and its RunE must already be set.
+// ListFlags declares -o, as Flag does, and a --watch that polls. It suits a list that has no watchable objects behind it.
+// The command must be read-only, and its RunE must already be set.
 func ListFlags(c *cobra.Command, output *string, formats ...string) {
+	WatchedListFlags(c, output, nil, formats...)
+}
+
+// WatchedListFlags is like ListFlags, but --watch reacts to the events of a watch, and polls only while no watch is open.
+func WatchedListFlags(c *cobra.Command, output *string, open WatchFunc, formats ...string) {
 	Flag(c, output, formats...)
-	watch := c.Flags().BoolP("watch", "w", false, "check every "+watchInterval.String()+" and print the list again when it changes, until interrupted")
+	usage := "print the list again when it changes, until interrupted"
+	if open == nil {
+		usage = "check every " + pollInterval.String() + " and " + usage
+	}
+	watch := c.Flags().BoolP("watch", "w", false, usage)
 	list := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if !*watch {
 			return list(cmd, args)
 		}
-		return repeat(cmd, *output == "json", func() error { return list(cmd, args) })
+		changes := &changeNotifier{changed: make(chan struct{}, 1)}
+		if open != nil {
+			var watcher sync.WaitGroup
+			defer watcher.Wait()
+			ctx, cancel := context.WithCancel(cmd.Context())
+			defer cancel()
+			watcher.Go(func() { changes.run(ctx, open, args) })
+		}
+		return repeat(cmd, *output == "json", changes, func() error { return list(cmd, args) })
 	}
 }
 
-// repeat polls instead of holding a watch open, because a list can combine several APIs and must survive the loss of a hub member.
-// Only an error of the first attempt ends the command.
-func repeat(cmd *cobra.Command, structured bool, list func() error) error {
+// repeat runs list after each possible change, and prints its output if that differs. Only an error of the first attempt ends the command.
+func repeat(cmd *cobra.Command, structured bool, changes *changeNotifier, list func() error) error {
 	out, notes := cmd.OutOrStdout(), cmd.ErrOrStderr()
 	separator := "\n"
 	if f, ok := out.(formatted); ok && f.path == nil {
@@ -64,10 +78,8 @@ func repeat(cmd *cobra.Command, structured bool, list func() error) error {
 			fmt.Fprint(notes, current.notes.String())
 			previous, lastError = current, ""
 		}
-		select {
-		case <-cmd.Context().Done():
+		if !changes.wait(cmd.Context(), err != nil) {
 			return nil
-		case <-time.After(watchInterval):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/explanation"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
 )
@@ -32,7 +33,8 @@ current version was sent, was applied and is healthy, or what is missing.
 FILE. FILE contains the placement, templates, or both. Nothing is changed.`,
 		Example: `  tripodctl explain placement shop -n shop
   tripodctl explain placement shop/shop --diff changed.yaml`,
-		Args: cobra.ExactArgs(1),
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Placement),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key := client.ObjectKey{Namespace: namespace, Name: args[0]}
 			if before, after, both := strings.Cut(args[0], "/"); both {

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 )
 
@@ -53,6 +54,7 @@ Nothing is changed.`,
 	c.Flags().StringVarP(&file, "filename", "f", "", "manifests as YAML or JSON; - is standard input")
 	c.Flags().StringVarP(&namespace, "namespace", "n", metav1.NamespaceDefault, "namespace for objects that do not specify one")
 	c.Flags().StringSliceVar(&clusters.Names, "cluster", nil, "only these clusters")
+	completion.Flag(c.Flags(), "cluster", completion.Cluster)
 	c.Flags().StringSliceVar(&clusters.Regions, "region", nil, "only the clusters of these regions")
 	_ = c.MarkFlagRequired("filename") // the flag exists
 	return c

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
@@ -45,7 +46,8 @@ func newActionCommand(conn *hubconn.Connection, s action) *cobra.Command {
 	var comment string
 	c := &cobra.Command{
 		Use: s.step + " RUN", Short: s.short, Long: s.long, Args: cobra.ExactArgs(1),
-		Example: "  tripodctl run " + s.step + " pay.ledger.7",
+		Annotations: completion.FirstArg(completion.Run),
+		Example:     "  tripodctl run " + s.step + " pay.ledger.7",
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			_, err := s.send(cmd.Context(), api, cmd.OutOrStdout(), &hubv1.SteerRunRequest{Name: hubconn.RunName(args[0]), Comment: comment})
 			return err
@@ -68,8 +70,9 @@ func newRetryCommand(conn *hubconn.Connection) *cobra.Command {
 For a plan's run, the command retries the failed applications, and then those that they blocked.
 A paused run of one application continues, as with "resume". An aborted run is requested again as
 a new run.`,
-		Example: "  tripodctl run retry pay.ledger.7",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  tripodctl run retry pay.ledger.7",
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Run),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			run, err := api.Run(cmd.Context(), args[0])
 			switch {
@@ -120,8 +123,9 @@ The requester of a run may abort it. Other users need permission to approve runs
 
 Exit code 2 means that the run completed despite the abort. Exit codes 3 and 4 mean that it had
 not ended when --timeout expired.`,
-		Example: "  tripodctl run abort pay.ledger.7 --comment 'wrong target'",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  tripodctl run abort pay.ledger.7 --comment 'wrong target'",
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Run),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			defer waits.begin(cmd)()
 			abort := action{step: v1alpha1.StepAbort, call: hubconn.API.AbortRun}

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
@@ -40,7 +41,8 @@ condition Diverged shows what to pass as RUN. For a replica whose table contents
 		Example: `  tripodctl approve pay.ledger.7
   tripodctl approve pay.ledger.7 --accept-loss 5
   tripodctl approve pay.ledger.7 --reject --comment 'false alarm'`,
-		Args: cobra.RangeArgs(1, 2),
+		Args:        cobra.RangeArgs(1, 2),
+		Annotations: completion.FirstArg(completion.Run),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			loss, err := acceptedLoss(acceptLoss)
 			if err != nil {

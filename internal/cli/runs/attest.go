@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
@@ -40,7 +41,8 @@ the old primary's cluster is powered off. Without --powered-off, the command onl
 statement that you would confirm.`,
 		Example: `  tripodctl attest pay.ledger.7
   tripodctl attest pay.ledger.7 --powered-off north-1 --comment 'confirmed on site'`,
-		Args: cobra.ExactArgs(1),
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Run),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			shown, err1 := api.Run(cmd.Context(), args[0])
 			run, err2 := hubconn.ObjectOf[v1alpha1.RecoveryRun](shown)
@@ -65,6 +67,7 @@ statement that you would confirm.`,
 		}),
 	}
 	c.Flags().StringVar(&poweredOff, "powered-off", "", "the name of the cluster that is powered off; setting this flag makes the attestation")
+	completion.Flag(c.Flags(), "powered-off", completion.Cluster)
 	c.Flags().StringVar(&comment, "comment", "", "how you verified it, recorded in the run's evidence")
 	c.Flags().BoolVar(&reject, "doubt", false, "dispute that the cluster is powered off; no attestation counts while your objection stands")
 	return c

@@ -3,6 +3,7 @@ package runs
 import (
 	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
@@ -28,8 +29,10 @@ A drill is refused while its application or plan is being moved. Exit code 2 mea
 was refused or failed. Its temporary objects are deleted in that case too.`,
 		Example: "  tripodctl drill pay/ledger --in north-2\n  tripodctl drill --plan city\n  tripodctl run abort RUN",
 		Args:    o.args, RunE: conn.WithAPI(o.run),
+		Annotations: completion.FirstArg(completion.Application),
 	}
 	o.flags(c, "drill")
 	c.Flags().StringVar(&o.spec.To, "in", "", "the cluster whose standby is tested (default: chosen by Tripod)")
+	completion.Flag(c.Flags(), "in", completion.Cluster)
 	return c
 }

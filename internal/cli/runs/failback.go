@@ -3,6 +3,7 @@ package runs
 import (
 	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
@@ -28,6 +29,7 @@ the checks blocks only the applications that depend on it.
 Exit code 2 also means that the run ended without moving the primary.`,
 		Example: "  tripodctl failback pay/ledger\n  tripodctl failback --from-center north-2 --plan city",
 		Args:    o.args, RunE: conn.WithAPI(o.run),
+		Annotations: completion.FirstArg(completion.Application),
 	}
 	o.flags(c, "bring home")
 	o.pauseLimitFlag(c)

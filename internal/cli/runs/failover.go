@@ -3,6 +3,7 @@ package runs
 import (
 	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
@@ -34,10 +35,13 @@ and is waiting for a later hook.`,
 		Example: "  tripodctl failover pay/ledger --to north-2\n  tripodctl failover --from-center north-1 --plan city\n" +
 			"  tripodctl failover pay/ledger --instead-of pay.ledger.7 --to south-1",
 		Args: o.args, RunE: conn.WithAPI(o.run),
+		Annotations: completion.FirstArg(completion.Application),
 	}
 	o.flags(c, "move")
 	c.Flags().StringVar(&o.spec.To, "to", "", "the target cluster; with --from-center or --from-region, also a center or region (default: the best target)")
+	completion.Flag(c.Flags(), "to", completion.Cluster)
 	c.Flags().StringVar(&o.insteadOf, "instead-of", "", "the run to replace: a failover whose target cannot be promoted, "+
 		"or a run that is waiting after its promotion; that run continues if the new one ends without changing anything")
+	completion.Flag(c.Flags(), "instead-of", completion.Run)
 	return c
 }

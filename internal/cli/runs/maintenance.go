@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -52,7 +53,8 @@ Exit codes:
   4  --timeout expired, and the run continues.`,
 		Example: `  tripodctl maintenance start north-1
   tripodctl maintenance start north-1 --dry-run`,
-		Args: cobra.ExactArgs(1),
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Cluster),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			inCenter, err := api.ListClusters(cmd.Context(), &hubv1.ListClustersRequest{Center: args[0], PageSize: 1000})
 			if err != nil && status.Code(err) != codes.InvalidArgument { // there is no such center
@@ -68,6 +70,7 @@ Exit codes:
 	}
 	c.Flags().BoolVar(&onlyCluster, "cluster", false, "drain only the cluster of this name, although a center has the same name")
 	c.Flags().StringVar(&o.plan, "plan", "", "the RecoveryPlan whose waves, hooks and approvals the switchovers use, in both directions")
+	completion.Flag(c.Flags(), "plan", completion.Plan)
 	c.Flags().BoolVar(&o.detach, "detach", false, "do not wait")
 	c.Flags().BoolVar(&o.spec.ValidateOnly, "dry-run", false, "check the name, your permissions and that no other maintenance is under way, and start nothing")
 	o.pauseLimitFlag(c)
@@ -85,8 +88,9 @@ func newMaintenanceStatusCommand(conn *hubconn.Connection) *cobra.Command {
 
 Exit code 0 means that it is safe to shut down now. Exit code 2 means that it is not, or that there
 is no maintenance.`,
-		Example: "  tripodctl maintenance status north-1",
-		Args:    cobra.MaximumNArgs(1),
+		Example:     "  tripodctl maintenance status north-1",
+		Args:        cobra.MaximumNArgs(1),
+		Annotations: completion.FirstArg(completion.Cluster),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			run, err := findMaintenance(cmd.Context(), api, cmd.ErrOrStderr(), cmp.Or(args...))
 			if err != nil {
@@ -117,8 +121,9 @@ primaries that ran there before. To end a maintenance immediately and leave the 
 they are, abort its run.
 
 ` + exitCodesHelp,
-		Example: "  tripodctl maintenance end north-1",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  tripodctl maintenance end north-1",
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Cluster),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			defer waits.begin(cmd)()
 			run, err := findMaintenance(cmd.Context(), api, cmd.ErrOrStderr(), args[0])

@@ -13,6 +13,7 @@ import (
 
 	"tripod.dev/tripod/automation/hubclient"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -45,6 +46,7 @@ func (o *request) flags(c *cobra.Command, what string) {
 	c.Flags().StringVar(&o.spec.FromCenter, "from-center", "", what+" every application that is active in this center, dependencies first")
 	c.Flags().StringVar(&o.spec.FromRegion, "from-region", "", what+" every application that is active in this region, dependencies first")
 	c.Flags().StringVar(&o.plan, "plan", "", "the RecoveryPlan that defines the waves, hooks and approvals; if you name no application, it also selects them")
+	completion.Flag(c.Flags(), "plan", completion.Plan)
 	c.Flags().BoolVar(&o.detach, "detach", false, "do not follow the run")
 	c.Flags().BoolVar(&o.spec.ValidateOnly, "dry-run", false, "validate the request's names and your permissions, and start nothing")
 	o.waitFlags(c)

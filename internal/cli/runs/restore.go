@@ -3,6 +3,7 @@ package runs
 import (
 	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
@@ -29,10 +30,13 @@ with the label tripod.dev/set-aside.
 ` + oneMoveHelp,
 		Example: "  tripodctl backups files/archive\n  tripodctl restore files/archive --from archive-south-20261121-180000-5f3c9a1e --to north-2",
 		Args:    cobra.ExactArgs(1), RunE: conn.WithAPI(o.run),
+		Annotations: completion.FirstArg(completion.Application),
 	}
 	c.Flags().StringVar(&o.spec.Backup, "from", "", "a verified backup, as listed by tripodctl backups")
 	c.Flags().StringVar(&o.spec.To, "to", "", "the cluster that restores it")
+	completion.Flag(c.Flags(), "to", completion.Cluster)
 	c.Flags().StringVar(&o.plan, "plan", "", "the RecoveryPlan with the hooks and approvals")
+	completion.Flag(c.Flags(), "plan", completion.Plan)
 	c.Flags().BoolVar(&o.detach, "detach", false, "do not follow the run")
 	c.Flags().BoolVar(&o.spec.ValidateOnly, "dry-run", false, "validate the request's names and your permissions, and start nothing")
 	o.waitFlags(c)

@@ -2,10 +2,15 @@
 package runs
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
+	kubewatch "k8s.io/apimachinery/pkg/watch"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
@@ -46,7 +51,12 @@ func NewRunsCommand(conn *hubconn.Connection) *cobra.Command {
 		},
 	}
 	hubconn.NamespaceFlag(c, &namespace)
-	output.ListFlags(c, &format, "table", "wide", "json")
+	output.WatchedListFlags(c, &format, func(ctx context.Context, _ []string) (kubewatch.Interface, error) {
+		if namespace == "" {
+			return conn.Watch(ctx, &v1alpha1.RecoveryRunList{})
+		}
+		return conn.Watch(ctx, &v1alpha1.RecoveryRunList{}, client.MatchingFields{v1alpha1.FieldRunNamespace: namespace})
+	}, "table", "wide", "json")
 	return c
 }
 
@@ -63,7 +73,8 @@ The output includes the possible next actions, and who may perform them.
 ` + exitCodesHelp,
 		Example: `  tripodctl run pay.ledger.7
   tripodctl run pay.ledger.7 --watch`,
-		Args: cobra.ExactArgs(1),
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Run),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
 			defer waits.begin(cmd)()
 			run, err := api.Run(cmd.Context(), args[0])

@@ -3,6 +3,7 @@ package runs
 import (
 	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
@@ -27,9 +28,11 @@ the switchover ends and does not block a failover.
 Exit code 2 also means that the run ended without moving the primary.`,
 		Example: "  tripodctl switchover pay/ledger --to north-2\n  tripodctl switchover --from-center north-1 --to north-2\n  tripodctl run abort RUN",
 		Args:    o.args, RunE: conn.WithAPI(o.run),
+		Annotations: completion.FirstArg(completion.Application),
 	}
 	o.flags(c, "move")
 	o.pauseLimitFlag(c)
 	c.Flags().StringVar(&o.spec.To, "to", "", "the target cluster; with --from-center or --from-region, also a center or region (default: the best target)")
+	completion.Flag(c.Flags(), "to", completion.Cluster)
 	return c
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -36,8 +37,9 @@ func newTerminalWatchCommand(conn *hubconn.Connection) *cobra.Command {
 		Long: `Show a session from its start, and then follow it live.
 
 ` + recordingFormats,
-		Example: "  tripodctl terminal watch t-x7k2m9qdab",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  tripodctl terminal watch t-x7k2m9qdab",
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Session),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return showRecording(cmd, conn, args[0], player{format: format, follow: true})
 		},
@@ -56,9 +58,10 @@ func newTerminalPlayCommand(conn *hubconn.Connection) *cobra.Command {
 ` + recordingFormats + `
 
 Exit code 2 means that the recording does not match the digest that the hub stored when the session ended.`,
-		Example: "  tripodctl terminal play t-x7k2m9qdab --speed 4\n  tripodctl terminal play t-x7k2m9qdab -o cast > session.cast",
-		Args:    cobra.ExactArgs(1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return showRecording(cmd, conn, args[0], p) },
+		Example:     "  tripodctl terminal play t-x7k2m9qdab --speed 4\n  tripodctl terminal play t-x7k2m9qdab -o cast > session.cast",
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Session),
+		RunE:        func(cmd *cobra.Command, args []string) error { return showRecording(cmd, conn, args[0], p) },
 	}
 	c.Flags().Float64Var(&p.speed, "speed", 1, "playback speed for -o screen; 0 skips all pauses")
 	output.Flag(c, &p.format, "screen", "text", "cast")

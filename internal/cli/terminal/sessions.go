@@ -14,9 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/apimachinery/pkg/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -74,7 +76,9 @@ func newTerminalListCommand(conn *hubconn.Connection) *cobra.Command {
 	}
 	c.Flags().BoolVar(&all, "all", false, "include ended sessions")
 	c.Flags().StringVar(&user, "user", "", "show only this user's sessions")
-	output.ListFlags(c, &format, "table", "json")
+	output.WatchedListFlags(c, &format, func(ctx context.Context, _ []string) (watch.Interface, error) {
+		return conn.Watch(ctx, &v1alpha1.TerminalSessionList{})
+	}, "table", "json")
 	return c
 }
 
@@ -159,8 +163,9 @@ func newTerminalApproveCommand(conn *hubconn.Connection) *cobra.Command {
 
 "tripodctl terminal list" shows the request. The approval is valid only for that command in that
 pod. After the approval, the user runs the command again.`,
-		Example: "  tripodctl terminal approve t-x7k2m9qdab --reason 'incident 4711'",
-		Args:    cobra.ExactArgs(1),
+		Example:     "  tripodctl terminal approve t-x7k2m9qdab --reason 'incident 4711'",
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Session),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			session, err := updateSession(cmd.Context(), conn, args[0], v1alpha1.SubresourceApprove, approval)
 			if err != nil {
@@ -176,10 +181,11 @@ pod. After the approval, the user runs the command again.`,
 func newTerminalEndCommand(conn *hubconn.Connection) *cobra.Command {
 	var approval v1alpha1.TerminalWord
 	c := &cobra.Command{
-		Use:     "end SESSION",
-		Short:   "Terminate a running session, or reject a pending one",
-		Example: "  tripodctl terminal end t-x7k2m9qdab --reason 'wrong cluster'",
-		Args:    cobra.ExactArgs(1),
+		Use:         "end SESSION",
+		Short:       "Terminate a running session, or reject a pending one",
+		Example:     "  tripodctl terminal end t-x7k2m9qdab --reason 'wrong cluster'",
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.Session),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			session, err := updateSession(cmd.Context(), conn, args[0], v1alpha1.SubresourceEnd, approval)
 			if err != nil {

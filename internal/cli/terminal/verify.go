@@ -18,6 +18,7 @@ import (
 	"tripod.dev/tripod/hub/api/audittrail"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/audit"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 )
@@ -41,8 +42,9 @@ Pass the audit log files of the hub member that served the session. They are ver
 With --recording and --heads, the command does not need the hub.
 
 Exit code 2 means that the signatures do not cover the whole session, or do not match it.`,
-		Example: "  tripodctl terminal verify t-x7k2m9qdab audit.log",
-		Args:    cobra.MinimumNArgs(2),
+		Example:     "  tripodctl terminal verify t-x7k2m9qdab audit.log",
+		Args:        cobra.MinimumNArgs(2),
+		Annotations: completion.FirstArg(completion.Session),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			checkpoints, err := signedCheckpoints(cmd, conn, heads, args[0], args[1:])
 			if err != nil {

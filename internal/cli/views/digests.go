@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/tools/pager"
 
 	"tripod.dev/tripod/hub/api/search"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
@@ -41,6 +42,7 @@ Exit code 2 means that a digest differs or could not be compared.`,
 		Args:    cobra.NoArgs,
 	}
 	parameters := parameterFlags(c, scopeFlags)
+	completion.Flag(c.Flags(), "cluster", completion.Cluster)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		var digests search.Digests
 		if err := conn.GetView(cmd.Context(), search.DigestsPath, parameters(), &digests); err != nil {

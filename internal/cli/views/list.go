@@ -1,6 +1,7 @@
 package views
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,7 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/kubernetes"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/hubconn"
@@ -28,13 +33,10 @@ func NewListCommand(conn *hubconn.Connection) *cobra.Command {
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: resources,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			i := slices.IndexFunc(kinds.Table, func(k kinds.Kind) bool {
-				return strings.EqualFold(k.Resource, args[0]) || strings.EqualFold(k.Name(), args[0])
-			})
-			if i < 0 {
-				return fmt.Errorf("there is no kind %q: use one of %s", args[0], strings.Join(resources, ", "))
+			kind, err := findKind(args[0])
+			if err != nil {
+				return err
 			}
-			kind := kinds.Table[i]
 			config, err := conn.RESTConfig()
 			if err != nil {
 				return err
@@ -55,15 +57,57 @@ func NewListCommand(conn *hubconn.Connection) *cobra.Command {
 				return result.Error()
 			}
 			if format == "json" {
-				return output.JSON(cmd.OutOrStdout(), json.RawMessage(body))
+				return printServerList(cmd, body)
 			}
 			return printServerTable(cmd.OutOrStdout(), body, kind.Namespaced && namespace == "", format == "wide")
 		},
 	}
 	c.Flags().StringVarP(&namespace, "namespace", "n", "", "only this namespace (default: all)")
 	c.Flags().StringVarP(&selector, "selector", "l", "", "only objects with these labels")
-	output.ListFlags(c, &format, "table", "wide", "json")
+	output.WatchedListFlags(c, &format, func(ctx context.Context, args []string) (watch.Interface, error) {
+		return watchKind(ctx, conn, args[0], namespace, selector)
+	}, "table", "wide", "json")
 	return c
+}
+
+func findKind(name string) (kinds.Kind, error) {
+	i := slices.IndexFunc(kinds.Table, func(k kinds.Kind) bool {
+		return strings.EqualFold(k.Resource, name) || strings.EqualFold(k.Name(), name)
+	})
+	if i < 0 {
+		resources := kinds.Resources(func(kinds.Kind) bool { return true })
+		return kinds.Kind{}, fmt.Errorf("there is no kind %q: use one of %s", name, strings.Join(resources, ", "))
+	}
+	return kinds.Table[i], nil
+}
+
+func watchKind(ctx context.Context, conn *hubconn.Connection, name, namespace, selector string) (watch.Interface, error) {
+	kind, err := findKind(name)
+	if err != nil {
+		return nil, err
+	}
+	selected, err := labels.Parse(selector)
+	if err != nil {
+		return nil, err
+	}
+	list, ok := kind.List.DeepCopyObject().(client.ObjectList)
+	if !ok {
+		return nil, fmt.Errorf("internal error: type %T is not a list", kind.List)
+	}
+	return conn.Watch(ctx, list, &client.ListOptions{Namespace: namespace, LabelSelector: selected})
+}
+
+// printServerList omits the list's resourceVersion under --watch, because every write to the hub changes it.
+func printServerList(cmd *cobra.Command, body []byte) error {
+	if cmd.Flag("watch").Value.String() != "true" {
+		return output.JSON(cmd.OutOrStdout(), json.RawMessage(body))
+	}
+	var list unstructured.UnstructuredList
+	if err := list.UnmarshalJSON(body); err != nil {
+		return fmt.Errorf("read the hub's list: %w", err)
+	}
+	list.SetResourceVersion("")
+	return output.JSON(cmd.OutOrStdout(), &list)
 }
 
 func printServerTable(w io.Writer, body []byte, withNamespace, wide bool) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"tripod.dev/tripod/hub/api/search"
+	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
 )
@@ -82,6 +83,7 @@ With --as-of, the column NOW shows where an object of the same name is now.`,
   tripodctl search -n pay --changed-since 30m`,
 	}
 	parameters := parameterFlags(c, scopeFlags, objectFlags)
+	completion.Flag(c.Flags(), "cluster", completion.Cluster)
 	c.RunE = func(cmd *cobra.Command, approvals []string) error {
 		query := parameters()
 		if len(approvals) > 0 {

@@ -1,0 +1,56 @@
+// Package completion completes the names of the hub's objects in a shell. Each command declares which kinds its argument and flags name.
+package completion
+
+import (
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"tripod.dev/tripod/internal/cli/hubconn"
+)
+
+// Kind is a kind of object whose names can be completed.
+type Kind string
+
+// The names of namespaced kinds are completed as NAMESPACE/NAME.
+const (
+	Application Kind = "Application"
+	Cluster     Kind = "Cluster"
+	Dataset     Kind = "Dataset"
+	Placement   Kind = "Placement"
+	Plan        Kind = "RecoveryPlan"
+	Run         Kind = "RecoveryRun"
+	Session     Kind = "TerminalSession"
+)
+
+// annotation holds the declared Kind of a command or a flag.
+const annotation = "tripod.dev/completion"
+
+// FirstArg returns the Annotations of a command whose first argument names an object.
+func FirstArg(kind Kind) map[string]string { return map[string]string{annotation: string(kind)} }
+
+// Flag declares that a flag's value names an object. It panics if the flag is not defined.
+func Flag(flags *pflag.FlagSet, name string, kind Kind) {
+	if err := flags.SetAnnotation(name, annotation, []string{string(kind)}); err != nil {
+		panic(err)
+	}
+}
+
+// Register activates the completions that c and its subcommands have declared.
+func Register(c *cobra.Command, conn *hubconn.Connection) {
+	for _, sub := range c.Commands() {
+		Register(sub, conn)
+	}
+	if kind, ok := c.Annotations[annotation]; ok {
+		c.ValidArgsFunction = func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+			if len(args) > 0 {
+				return nil, cobra.ShellCompDirectiveDefault
+			}
+			return complete(conn, Kind(kind))(cmd, args, prefix)
+		}
+	}
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		for _, kind := range f.Annotations[annotation] {
+			_ = c.RegisterFlagCompletionFunc(f.Name, complete(conn, Kind(kind))) // fails only for a flag that already has a completion
+		}
+	})
+}

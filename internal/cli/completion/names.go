@@ -1,0 +1,85 @@
+package completion
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/hubconn"
+)
+
+// completionTimeout keeps the shell responsive while the hub is unreachable.
+const completionTimeout = 3 * time.Second
+
+// nameLister returns the names that the shell may offer.
+type nameLister func(context.Context, *hubconn.Connection) ([]string, error)
+
+func listerOf(kind Kind) nameLister {
+	return map[Kind]nameLister{
+		Application: applicationNames,
+		Cluster:     objectNames(&v1alpha1.ClusterList{}),
+		Dataset:     objectNames(&v1alpha1.DatasetList{}),
+		Placement:   objectNames(&v1alpha1.PlacementList{}),
+		Plan:        objectNames(&v1alpha1.RecoveryPlanList{}),
+		Run:         runNames,
+		Session:     objectNames(&v1alpha1.TerminalSessionList{}),
+	}[kind]
+}
+
+func complete(conn *hubconn.Connection, kind Kind) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
+		defer cancel()
+		names, err := listerOf(kind)(ctx, conn)
+		if err != nil {
+			cobra.CompDebugln(err.Error(), false)
+		}
+		return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) }), cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// applicationNames and runNames also work for a user who may read only some namespaces.
+func applicationNames(ctx context.Context, conn *hubconn.Connection) ([]string, error) {
+	all, err := conn.Applications(ctx, "")
+	var names []string
+	for i := range all {
+		names = append(names, all[i].Namespace+"/"+all[i].Name)
+	}
+	return names, err
+}
+
+func runNames(ctx context.Context, conn *hubconn.Connection) ([]string, error) {
+	all, err := conn.Runs(ctx, "")
+	var names []string
+	for i := range all {
+		names = append(names, all[i].Name)
+	}
+	return names, err
+}
+
+func objectNames(list client.ObjectList) nameLister {
+	return func(ctx context.Context, conn *hubconn.Connection) ([]string, error) {
+		api, err := conn.Client()
+		if err != nil {
+			return nil, err
+		}
+		if err := api.List(ctx, list); err != nil {
+			return nil, err
+		}
+		var names []string
+		err = meta.EachListItem(list, func(item runtime.Object) error {
+			if o, ok := item.(client.Object); ok {
+				names = append(names, strings.TrimPrefix(o.GetNamespace()+"/"+o.GetName(), "/"))
+			}
+			return nil
+		})
+		return names, err
+	}
+}
