@@ -66,7 +66,8 @@ func (t turn) follow(b *v1alpha1.Backup) {
 		t.enter(b, v1alpha1.BackupGood, "")
 		store.Failures = 0
 	case t.Now.Sub(b.ChangedAt.Time) > t.spec.Timeout():
-		t.fail(b, fmt.Sprintf("was still %s after %v (spec.timeoutSeconds): %s", b.Phase, t.spec.Timeout(), cmp.Or(report.Message, b.Message)))
+		t.fail(b, fmt.Sprintf("the backup timed out: it was still %s after %v (spec.timeoutSeconds): %s",
+			b.Phase, t.spec.Timeout(), cmp.Or(report.Message, b.Message)))
 	case !taking && !slices.Contains(store.AvailableIn, b.CheckedIn) && t.checker(b) != "":
 		t.enter(b, v1alpha1.BackupTaken, "")
 		b.CheckedIn = ""
@@ -143,7 +144,8 @@ func (t turn) beginCheck(store *v1alpha1.BackupStore) {
 			t.enter(b, v1alpha1.BackupChecking, "")
 			return
 		}
-		b.Message = fmt.Sprintf("waits for a cluster of spec.check.clusters, other than %s, that reaches the store", b.Cluster)
+		b.Message = fmt.Sprintf(
+			"the backup's test restore waits for a cluster in spec.check.clusters, other than the source cluster %s, that can reach the backup store", b.Cluster)
 	}
 }
 

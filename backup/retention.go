@@ -68,14 +68,14 @@ func successors(policy *v1alpha1.BackupPolicy, store string, started, now time.T
 // retainedBecause says why a good backup stays after its expiry, or returns "" if it does not.
 func (t turn) retainedBecause(b v1alpha1.Backup) string {
 	if user := t.Restores.userOf(b.Name); user != "" {
-		return fmt.Sprintf("retained after its expiry, because %s needs it", user)
+		return fmt.Sprintf("the backup is retained after its expiry, because %s needs it", user)
 	}
 	newer := successors(t.Policy, b.Store, b.StartedAt.Time, t.Now)
 	if !t.Restores.rolledBack(b) {
 		newer = slices.DeleteFunc(newer, t.Restores.rolledBack)
 	}
 	if len(newer) == 0 {
-		return fmt.Sprintf("retained after its expiry, because store %s has no newer good backup to replace it", b.Store)
+		return fmt.Sprintf("the backup is retained after its expiry, because store %s has no newer verified backup to replace it", b.Store)
 	}
 	return ""
 }

@@ -184,7 +184,7 @@ func TestAnExpiredBackupSaysWhyItStaysAndGoesAfterANewerOneIsGood(t *testing.T) 
 	for range 6 {
 		w.skipHour()
 	}
-	if b := w.entry(last); !strings.Contains(b.Message, "store south-1 has no newer good backup") || w.files[last].Name == "" {
+	if b := w.entry(last); !strings.Contains(b.Message, "store south-1 has no newer verified backup") || w.files[last].Name == "" {
 		t.Fatalf("the policy lists %+v, and the store has %+v", b, w.files[last])
 	}
 	for name, s := range w.files {

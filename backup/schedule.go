@@ -31,14 +31,14 @@ func Validate(spec *v1alpha1.BackupPolicySpec) error {
 		// Any start would do; this one has a leap day ahead.
 		first := times.Next(time.Date(2024, time.January, 1, 0, 0, 0, 0, time.UTC))
 		if first.IsZero() {
-			return fmt.Errorf("spec.schedules[%d].cron %q names a day that never comes", i, s.Cron)
+			return fmt.Errorf("spec.schedules[%d].cron %q names a day that never comes, so no backup would ever run", i, s.Cron)
 		}
 		for at := first; !at.IsZero() && at.Sub(first) < s.Keep() && kept <= MostKept; at = times.Next(at) {
 			kept += len(spec.Stores)
 		}
 	}
 	if kept > MostKept {
-		return fmt.Errorf("spec.schedules keep more than %d backups in all stores together: keep the frequent ones for fewer hours, "+
+		return fmt.Errorf("spec.schedules would keep more than %d backups in all stores together: keep the frequent ones for fewer hours, "+
 			"and add a rarer schedule for the long term", MostKept)
 	}
 	return nil

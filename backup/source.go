@@ -39,7 +39,7 @@ func SourceOf(policy *v1alpha1.BackupPolicy, app *v1alpha1.Application, datasets
 	case len(active) == 0:
 		s.Obstacle = "the application is not active in any cluster: add a Dataset to it (use the driver velero if it has no database)"
 	case len(active) > 1:
-		s.Obstacle = fmt.Sprintf("the application is active in %s, but a backup can cover only one cluster", strings.Join(active, " and "))
+		s.Obstacle = fmt.Sprintf("the application is active in clusters %s, but a backup can cover only one cluster", strings.Join(active, " and "))
 	default:
 		s.Cluster = active[0]
 	}

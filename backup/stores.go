@@ -61,20 +61,21 @@ func (t turn) unwritable(store string) string {
 	locations, answers := t.Locations[cluster]
 	switch l, found := locations[store]; {
 	case !slices.Contains(t.spec.Stores, store):
-		return "it was removed from spec.stores"
+		return "the backup store was removed from spec.stores"
 	case t.Source.Obstacle != "":
 		return t.Source.Obstacle
 	case !answers:
 		return fmt.Sprintf("cluster %s does not answer", cluster)
 	case !found:
-		return fmt.Sprintf("cluster %s has no BackupStorageLocation velero/%s: install Velero there, and create it", cluster, store)
+		return fmt.Sprintf("cluster %s has no BackupStorageLocation velero/%s: install Velero there, and create that location", cluster, store)
 	case l.Center == "":
-		return fmt.Sprintf("it is not offered to policies in cluster %s: there, kubectl -n velero label backupstoragelocation %s %s=CENTER",
+		return fmt.Sprintf("the BackupStorageLocation in cluster %s has no data center label, so backup policies cannot use it. In that cluster, run: "+
+			"kubectl -n velero label backupstoragelocation %s %s=CENTER",
 			cluster, store, LabelCenter)
 	case l.Fault != "":
-		return fmt.Sprintf("Velero in cluster %s cannot reach it: %s", cluster, l.Fault)
+		return fmt.Sprintf("Velero in cluster %s cannot reach the backup store: %s", cluster, l.Fault)
 	case l.ReadOnly:
-		return fmt.Sprintf("its BackupStorageLocation in cluster %s is read-only", cluster)
+		return fmt.Sprintf("the store's BackupStorageLocation in cluster %s is read-only", cluster)
 	}
 	return ""
 }
@@ -94,13 +95,13 @@ func (t turn) judgeFresh() {
 	see := fmt.Sprintf("see tripodctl backups %s/%s", t.Policy.Namespace, t.spec.Application)
 	switch last := t.status.LastGood; {
 	case last == nil:
-		t.condition(v1alpha1.ConditionFresh, "NoGoodBackup", "no backup outside the application's center has passed its check and can be read: "+see)
+		t.condition(v1alpha1.ConditionFresh, "NoGoodBackup", "no readable backup outside the application's data center has passed its test restore: "+see)
 	case t.Now.Sub(last.Time) > t.spec.MaxAge():
 		t.condition(v1alpha1.ConditionFresh, "TooOld",
 			fmt.Sprintf("the newest verified backup that is stored outside the application's data center was taken at %s, more than %v ago: %s",
 				last.UTC().Format(time.RFC3339), t.spec.MaxAge(), see))
 	default:
-		t.condition(v1alpha1.ConditionFresh, "", "the newest good backup outside the application's center was taken at "+last.UTC().Format(time.RFC3339))
+		t.condition(v1alpha1.ConditionFresh, "", "the newest verified backup outside the application's center was taken at "+last.UTC().Format(time.RFC3339))
 	}
 }
 
@@ -109,7 +110,8 @@ func (t turn) judgeStored() {
 	if fault := t.retentionFault(); reason == "" && fault != "" {
 		reason, message = reasonRetentionNotEnforced, fault
 	}
-	t.condition(v1alpha1.ConditionStored, reason, cmp.Or(message, "the stores are in different centers, available and locked"))
+	t.condition(v1alpha1.ConditionStored, reason, cmp.Or(message,
+		"the backup stores are in different data centers, are available, and have object lock enabled"))
 }
 
 // misstored names the first promise that the stores do not keep.
@@ -123,14 +125,15 @@ func (t turn) misstored() (reason, message string) {
 		store := t.status.Store(name)
 		switch failed := t.newest(name, v1alpha1.BackupFailed); {
 		case store.Message != "":
-			return "StoreUnavailable", fmt.Sprintf("store %s is not receiving backups: %s", name, store.Message)
+			return "StoreUnavailable", fmt.Sprintf("backup store %s is not receiving backups: %s", name, store.Message)
 		case store.Center == "":
 			return "CenterUnknown", fmt.Sprintf("the label %s of store %s differs between clusters: set the same value in all of them", LabelCenter, name)
 		case store.Failures > 0 && failed != nil:
 			return "BackupsFail", fmt.Sprintf("backup %s has failed: %s", failed.Name, failed.Message)
 		case int64(store.LockedDays)*24 < int64(longest):
 			return "NotLocked",
-				fmt.Sprintf("backups are kept for %d hours, and store %s locks them for %d days (%s): give its bucket a default retention in COMPLIANCE mode of %d days",
+				fmt.Sprintf("backups are kept for %d hours, but the object lock of store %s protects them for %d days (%s): "+
+					"give its bucket a default retention in COMPLIANCE mode of %d days",
 					longest, name, store.LockedDays, cmp.Or(t.Locations[t.Source.Cluster][name].LockNote, "no agent has checked it yet"), (longest+23)/24)
 		}
 		centers[store.Center] = true
@@ -138,9 +141,9 @@ func (t turn) misstored() (reason, message string) {
 	names := strings.Join(slices.Sorted(maps.Keys(centers)), ", ")
 	switch {
 	case len(centers) < 2:
-		return "OneCenter", fmt.Sprintf("all stores are in center %s: add a store of another center to spec.stores", names)
+		return "OneCenter", fmt.Sprintf("all backup stores are in center %s: add a store in another center to spec.stores", names)
 	case !slices.ContainsFunc(t.spec.Stores, func(name string) bool { return t.away(t.status.Store(name)) }):
-		return "NoStoreAway", fmt.Sprintf("the application is in every center that has a store (%s): add a store of another center to spec.stores", names)
+		return "NoStoreAway", fmt.Sprintf("every backup store is in a center where the application runs (%s): add a store in another center to spec.stores", names)
 	}
 	return "", ""
 }

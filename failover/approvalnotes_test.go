@@ -12,7 +12,7 @@ import (
 func TestTheEvidenceHasEachPersonsCommentAndTheLossInWords(t *testing.T) {
 	for _, plan := range []bool{false, true} {
 		for decision, want := range map[v1alpha1.Decision]string{
-			v1alpha1.DecisionApprove: "; accepts the loss that was shown: ",
+			v1alpha1.DecisionApprove: "; the approver accepts the loss that was shown: ",
 			v1alpha1.DecisionReject:  "rejected; ",
 		} {
 			w := newWorld(t).steady()

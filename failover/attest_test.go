@@ -56,7 +56,7 @@ func TestTwoPeopleMayAttestThatAPrimaryHasNoPower(t *testing.T) {
 	for _, n := range w.notes {
 		said += n.Subject + ": " + n.Text + "\n"
 	}
-	for _, want := range []string{"cleo: attests in ", "ben: attests in ", "by Attested: ben and cleo attest that every machine of north-1"} {
+	for _, want := range []string{"cleo: the user attests in ", "ben: the user attests in ", "proof: Attested): users ben and cleo attest that every machine of cluster north-1"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("the evidence does not hold %q:\n%s", want, said)
 		}

@@ -152,7 +152,7 @@ func TestADrillEndsWithTheClusterOfItsCopy(t *testing.T) {
 }
 
 func TestADrillIsRefusedWhereNoStandbyStreams(t *testing.T) {
-	for to, want := range map[string]string{"north-1": "is the primary", "elsewhere": "has no replica", "north-2": "is not streaming"} {
+	for to, want := range map[string]string{"north-1": "runs the primary", "elsewhere": "has no replica", "north-2": "is not streaming"} {
 		w := newWorld(t).steady()
 		w.see("north-2", v1alpha1.RoleReplica, v1alpha1.StateDetached, 1)
 		w.rehearse(to)

@@ -142,7 +142,7 @@ func TestAFaultThatFollowsTheRoleMovesItOnce(t *testing.T) {
 		}
 		w.pass(tc.healthy + time.Hour)
 		w.fails(v1alpha1.FaultCannotStart, time.Hour)
-		if w.beats(12); len(w.s.Runs) != tc.runs || tc.runs == 1 && !strings.Contains(w.readyMessage(), "same fault occurred on the previous primary in north-1") {
+		if w.beats(12); len(w.s.Runs) != tc.runs || tc.runs == 1 && !strings.Contains(w.readyMessage(), "same fault occurred on the previous primary in cluster north-1") {
 			t.Errorf("%s: %d runs, and Ready says %q", name, len(w.s.Runs), w.readyMessage())
 		}
 	}

@@ -78,7 +78,7 @@ func TestAnApplicationInOneCenterIsUnprotectedAndLostWithIt(t *testing.T) {
 	d.name().Spec.Endpoints = d.name().Spec.Endpoints[:1]
 	d.play(time.Second)
 	d.wantHealth("Degraded NotProtected")
-	d.wantNotReady("NoTargetReady", "only in north-1")
+	d.wantNotReady("NoTargetReady", "only in cluster north-1")
 	d.blackout("north-1")
 	d.wantHealth("Unavailable NoEndpoint")
 }

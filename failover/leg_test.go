@@ -162,16 +162,16 @@ func TestACopyThatHasNotFollowedAHealthyPrimaryIsNoTarget(t *testing.T) {
 	old.Epoch = 1
 	w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = old
 	det := Detection{Classes: map[string]Class{"north-1": Healthy, "north-2": Healthy, "south-1": Healthy}}
-	if _, why := targets.Evaluate(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not yet replicated from north-2") {
+	if _, why := targets.Evaluate(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not yet replicated from cluster north-2") {
 		t.Errorf("it is a target: %q", why)
 	}
 	delete(w.s.Observed, Copy{Dataset: ledger, Cluster: "south-1"})
-	if _, why := targets.Evaluate(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not yet replicated from north-2") {
+	if _, why := targets.Evaluate(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not yet replicated from cluster north-2") {
 		t.Errorf("a new leader has not heard it, and it is a target: %q", why)
 	}
 	old.Epoch, old.State = 2, v1alpha1.StateStopped
 	w.s.Observed[Copy{Dataset: ledger, Cluster: "south-1"}] = old
-	if _, why := targets.Evaluate(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not yet replicated from north-2") {
+	if _, why := targets.Evaluate(&w.s, det, w.app(), w.s.Datasets, "south-1"); !strings.Contains(why, "has not yet replicated from cluster north-2") {
 		t.Errorf("it has stopped, and is a target: %q", why)
 	}
 	det.Classes["north-2"] = Lost

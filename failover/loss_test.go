@@ -34,15 +34,15 @@ func TestTheLossIsBoundedByWhatTheTargetSurelyHolds(t *testing.T) {
 		want         int64 // a lease bound of 7.5 s, and 5 s for a heartbeat under way
 		message      string
 	}{
-		"a connected primary":                         {time.Second, 0, func(*world) {}, 15, "in 15 s"},
-		"one that fell silent with the copy's stream": {20 * time.Second, 20 * time.Second, func(*world) {}, 14, "in 14 s"},
-		"one that was cut off from the copy before":   {50 * time.Second, 20 * time.Second, func(*world) {}, 44, "in 44 s"},
+		"a connected primary":                         {time.Second, 0, func(*world) {}, 15, "up to 15 s"},
+		"one that fell silent with the copy's stream": {20 * time.Second, 20 * time.Second, func(*world) {}, 14, "up to 14 s"},
+		"one that was cut off from the copy before":   {50 * time.Second, 20 * time.Second, func(*world) {}, 44, "up to 44 s"},
 		"one that pledges may keep": {20 * time.Second, 20 * time.Second, (*world).livesOnPledges,
-			334, "in 26 s so far, and any writes until north-1 is proven stopped"},
+			334, "up to 26 s of acknowledged writes so far, and any further writes until cluster north-1 is proven stopped"},
 		"one that nothing guards":              {20 * time.Second, 20 * time.Second, (*world).unguarded, 334, "not every process"},
-		"a connected primary in failsafe mode": {2 * time.Second, 0, (*world).livesOnPledges, 16, "in 16 s"},
+		"a connected primary in failsafe mode": {2 * time.Second, 0, (*world).livesOnPledges, 16, "up to 16 s"},
 		"one that nobody has seen level with the target": {-1, 20 * time.Second, (*world).livesOnPledges, snapshot.UnknownLoss,
-			"unknown, because north-1 is disconnected"},
+			"unknown, because cluster north-1 is disconnected"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()
@@ -148,9 +148,9 @@ func TestWhatWasWrittenAfterAnApprovalIsNotMoreThanWasAccepted(t *testing.T) {
 	}{
 		"the copy says that it lacks little":            {seconds(5), false, ""},
 		"the copy says that it lacks more":              {seconds(60), false, "is 6"},
-		"the copy says nothing":                         {nil, false, "is unknown, because north-1 may have continued"},
+		"the copy says nothing":                         {nil, false, "is unknown, because the old primary in cluster north-1 may have continued"},
 		"the copy says that it lacks more, two proofs":  {seconds(60), true, "is 6"},
-		"the copy says nothing, and there are two, too": {nil, true, "is unknown, because north-1 may have continued"},
+		"the copy says nothing, and there are two, too": {nil, true, "is unknown, because the old primary in cluster north-1 may have continued"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()
@@ -223,7 +223,7 @@ func TestWhatACopySaysOfItselfIsNotTheWholeLoss(t *testing.T) {
 	}
 	told := 0
 	for _, n := range w.notes {
-		if strings.Contains(n.Text, "lacks at most the writes that north-1 acknowledged in 6 s") {
+		if strings.Contains(n.Text, "lacks at most the writes that cluster north-1 acknowledged in its last 6 s") {
 			told++
 		}
 	}

@@ -83,7 +83,7 @@ func TestWhatWouldStopAPlanIsNamedBeforehand(t *testing.T) {
 			app := w.app().DeepCopy()
 			app.Spec.Failover.WithinRegion, app.Spec.Failover.AcrossRegions = v1alpha1.FailoverManual, v1alpha1.FailoverManual
 			replace(w.s.Applications, app)
-		}, "Application", "an automatic run skips it"},
+		}, "Application", "an automatic run of this plan skips it"},
 		"a hook that could not run":        {fault(3), "Hook", "check: condition is not valid"},
 		"one of an older form of the plan": {fault(2), "PlanReady", ""},
 		"one whose failure stops nothing": {both(fault(3), func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Hooks[0].OnFailure = v1alpha1.HookContinue }),
@@ -99,12 +99,12 @@ func TestWhatWouldStopAPlanIsNamedBeforehand(t *testing.T) {
 		"groups of machines": {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Approvals.Groups = []string{"tripod:agents"} },
 			"Approvals", "groups of users"},
 		"a right that nobody has":            {people(1), "Approvals", "bind the ClusterRole tripod:approver"},
-		"more than there are":                {people(2, "ann"), "Approvals", "2 users must approve, but the number with permission is 1: ann"},
+		"more than there are":                {people(2, "ann"), "Approvals", "2 users must approve a run, but the number with permission is 1 (ann)"},
 		"as many as there are":               {people(2, "ann", "ben"), "PlanReady", "one more"},
 		"enough":                             {people(2, "ann", "ben", "cat"), "PlanReady", ""},
 		"a group, whoever is in it":          {func(w *world, _ *v1alpha1.RecoveryPlan) { w.s.Approvers = &Approvers{Groups: []string{"dr"}} }, "PlanReady", ""},
-		"more centers than there are":        {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinActiveCenters = 3 }, "Safety", "minActiveCenters 3"},
-		"more vantages than there are":       {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinVantageCenters = 3 }, "Safety", "minVantageCenters 3"},
+		"more centers than there are":        {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinActiveCenters = 3 }, "Safety", "minActiveCenters is 3"},
+		"more vantages than there are":       {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MinVantageCenters = 3 }, "Safety", "minVantageCenters is 3"},
 		"a fraction that one center exceeds": {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Safety.MaxLostFraction = "0.1" }, "Safety", "maxLostFraction"},
 		"and of no concern to one that is ordered": {func(_ *world, p *v1alpha1.RecoveryPlan) {
 			p.Spec.Use, p.Spec.Safety.MinVantageCenters = v1alpha1.PlanOrdered, 3
@@ -147,7 +147,7 @@ func TestAPlanAsksForTheRoomOfAllTogether(t *testing.T) {
 			t.Fatalf("the first alone: %s", c.Message)
 		}
 		if ready := w.assessed(city()).Conditions[0]; ready.Reason != want || want == "Capacity" &&
-			!strings.Contains(ready.Message, "north-2: after the plan moves all applications from center north-1 to this cluster, it would lack 1 of cpu") {
+			!strings.Contains(ready.Message, "north-2: after the plan moves all applications from center north-1 to this cluster, the cluster would lack 1 of cpu") {
 			t.Errorf("%s: %s", ready.Reason, ready.Message)
 		}
 	}

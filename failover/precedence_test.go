@@ -54,7 +54,7 @@ func TestALastHookThatFailsIsToldAndHoldsUpNothing(t *testing.T) {
 		d.runbook(v1alpha1.PlanOrdered, v1alpha1.PlanHook{Name: "fails", At: at})
 		d.evacuate("out", v1alpha1.ActionSwitchover, "city")
 		d.play(4 * time.Second)
-		d.wantRun(d.calls[0].Run.Name, v1alpha1.RunCompleted, ReasonHookFailed, "the move has completed, but hook fails")
+		d.wantRun(d.calls[0].Run.Name, v1alpha1.RunCompleted, ReasonHookFailed, "the primary has moved, but hook fails")
 	}
 }
 
@@ -149,7 +149,7 @@ func TestAnOrderThatTakesARunsPlaceNeedsItsApproval(t *testing.T) {
 	d.wantRun("city.north-1.1.1.pay.ledger", v1alpha1.RunPaused, ReasonHookFailed, "")
 	d.move("order", v1alpha1.ActionFailover, "south-1", "")
 	d.play(3 * time.Second)
-	d.wantRun("order", v1alpha1.RunAwaitingApproval, ReasonApproval, "not in the committed sync set")
+	d.wantRun("order", v1alpha1.RunAwaitingApproval, ReasonApproval, "not a synchronous standby")
 }
 
 func TestAFailoverBesideARunThatHasChangedSomethingNamesIt(t *testing.T) {
@@ -307,5 +307,5 @@ func TestADatasetThatNeverFormedIsNeitherAskedAboutNorMoved(t *testing.T) {
 	d.refusing(VerbPromote, "podless")
 	d.evacuate("out", v1alpha1.ActionFailover, "")
 	d.play(4 * time.Second)
-	d.wantRun("out", v1alpha1.RunCompleted, "", "1 of 2 applications were moved; nothing was left to move for pay/podless")
+	d.wantRun("out", v1alpha1.RunCompleted, "", "1 of 2 applications were moved; no primary was left to move for these applications: pay/podless")
 }

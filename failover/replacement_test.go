@@ -177,7 +177,7 @@ func TestWhoseRunCannotBeReplaced(t *testing.T) {
 		"one that has ended": {func(w *world) {
 			w.order("north-2")
 			w.beats(20)
-		}, v1alpha1.RunAborted, ReasonNothingToDo, "no dataset of pay/ledger waits"},
+		}, v1alpha1.RunAborted, ReasonNothingToDo, "no dataset of application pay/ledger is waiting"},
 		"one of a hub that did not note what its proofs rest on": {func(w *world) {
 			w.answer = unanswered(VerbPromote)
 			w.order("north-2")
@@ -189,7 +189,7 @@ func TestWhoseRunCannotBeReplaced(t *testing.T) {
 		"one of another application": {func(w *world) {
 			w.order("north-2")
 			w.run().Spec.Application.Name = "other"
-		}, v1alpha1.RunAborted, ReasonNothingToDo, "does not belong to pay/ledger"},
+		}, v1alpha1.RunAborted, ReasonNothingToDo, "does not belong to application pay/ledger"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t).steady()

@@ -76,7 +76,7 @@ func TestPositionsAloneAreWrittenNowAndThen(t *testing.T) {
 func TestAPrimaryThatLetsNobodyInIsNotAvailable(t *testing.T) {
 	for protection, remedy := range map[v1alpha1.Protection]string{
 		v1alpha1.ZeroLoss:        "set spec.protection to MaxAvailability",
-		v1alpha1.MaxAvailability: "removes it from the sync set automatically",
+		v1alpha1.MaxAvailability: "automatically lets writes continue without it",
 	} {
 		w := newWorld(t).steady()
 		w.db().Spec.Protection = protection

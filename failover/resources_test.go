@@ -45,7 +45,7 @@ func TestWhatATargetLacksIsNamedBeforehand(t *testing.T) {
 		"cpu and memory": {"Capacity", "500m of cpu and 1Gi of memory", func(_ *world, k *v1alpha1.KubernetesStatus) {
 			k.Requested = amount("6500m", "15Gi")
 		}},
-		"room for what is there": {"Capacity", "already unschedulable there", func(_ *world, k *v1alpha1.KubernetesStatus) { k.Crowded = []string{"pay"} }},
+		"room for what is there": {"Capacity", "already unschedulable in this cluster", func(_ *world, k *v1alpha1.KubernetesStatus) { k.Crowded = []string{"pay"} }},
 		"a storage class":        {"StorageClass", "storage class fast", func(_ *world, k *v1alpha1.KubernetesStatus) { k.StorageClasses = []string{"slow"} }},
 		"the class that serves one of the fleet": {"StorageClass", "storage class ceph-ssd", func(w *world, _ *v1alpha1.KubernetesStatus) {
 			w.s.StorageClasses = map[string]v1alpha1.StorageClasses{"north-2": {{Name: "fast", Local: "ceph-ssd"}}}

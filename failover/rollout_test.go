@@ -87,7 +87,7 @@ func TestARollout(t *testing.T) {
 		"goes standbys, switchover, old primary": {func(*rolling) {}, "RESTART south-1, RESTART north-2, CLOSE north-1, RESTART north-1", ""},
 		"of one standby moves nothing":           {func(r *rolling) { r.outdated = map[string]bool{"north-2": true} }, "RESTART north-2", ""},
 		"ends at a copy that does not return":    {func(r *rolling) { r.restart = 9999 }, "RESTART south-1", "south-1 has no pod"},
-		"waits until replicas have heard":        {func(r *rolling) { r.deaf = true }, "RESTART south-1", "north-2 leaves the sync set"},
+		"waits until replicas have heard":        {func(r *rolling) { r.deaf = true }, "RESTART south-1", "north-2 restarts when the other standbys have caught up"},
 		"of two copies under ZeroLoss asks":      {pair, "", "patch dset ledger-db"},
 		"of two copies under MaxAvailability goes on": {func(r *rolling) { pair(r); r.db().Spec.Protection = v1alpha1.MaxAvailability },
 			"RESTART north-2, CLOSE north-1, RESTART north-1", ""},

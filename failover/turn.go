@@ -207,7 +207,7 @@ func (t *turn) orphans() {
 			continue
 		}
 		x := runstate.NewStep(t.caseOf(State{}, run))
-		x.Abort(ReasonNothingToDo, "application "+ref.Namespace+"/"+ref.Name+" does not exist: create it, then start another run")
+		x.Abort(ReasonNothingToDo, fmt.Sprintf("application %s/%s does not exist: create it, then start another run", ref.Namespace, ref.Name))
 		t.collect(x)
 	}
 }

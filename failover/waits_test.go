@@ -43,7 +43,7 @@ func TestWritesThatWaitForAStandbyAreTold(t *testing.T) {
 	w.lacks(v1alpha1.ConditionUpToDate, "south-1 has no pod")
 	w.away("north-2")
 	w.turns(2)
-	w.lacks(v1alpha1.ConditionAvailable, "writes are waiting for north-2 (north-2 has no pod)")
+	w.lacks(v1alpha1.ConditionAvailable, "writes are waiting for the synchronous standby in cluster north-2 (north-2 has no pod)")
 	w.lacks(v1alpha1.ConditionAvailable, "kubectl -n pay patch dset ledger-db")
 	w.lacks(v1alpha1.ConditionProtected, "north-2")
 }

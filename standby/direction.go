@@ -37,7 +37,8 @@ func Direct(w World) (v1alpha1.StandbyStatus, *Hold) {
 	if newest.epoch >= next.Epoch && newest.active != next.Active {
 		next.Clusters = nil // what was found before must not hold up the remedy
 		return next, &Hold{"Overtaken", fmt.Sprintf(
-			"%s says that the application ran in %s at epoch %d, so the objects in %s may be older. To go on with the newer ones: tripodctl switchover %s/%s --to %[2]s",
+			"object %s records that the application was last active in cluster %s (epoch %d), so the objects in cluster %s may be outdated. "+
+				"To continue with the newer ones: tripodctl switchover %s/%s --to %[2]s",
 			where, newest.active, newest.epoch, next.Active, w.App.Namespace, w.App.Name)}
 	}
 	next.Epoch = max(next.Epoch, newest.epoch)
@@ -48,7 +49,7 @@ func Direct(w World) (v1alpha1.StandbyStatus, *Hold) {
 // primaryOf is the cluster in which all datasets have their primary.
 func primaryOf(w World) (string, *Hold) {
 	if _, err := metav1.LabelSelectorAsSelector(&w.App.Spec.Standby.Selector); err != nil {
-		return "", &Hold{"Invalid", "correct spec.standby.selector: " + err.Error()}
+		return "", &Hold{"Invalid", "spec.standby.selector is invalid: " + err.Error()}
 	}
 	primary := ""
 	for _, name := range w.App.DatasetNames() {
@@ -58,17 +59,18 @@ func primaryOf(w World) (string, *Hold) {
 		}
 		switch status := w.Datasets[i].Status; {
 		case status.Run != "" && status.Phase != v1alpha1.DatasetSteady && status.Phase != v1alpha1.DatasetClosing:
-			return "", &Hold{"Moving", fmt.Sprintf("dataset %s moves to %s: see tripodctl run %s", name, status.Primary, status.Run)}
+			return "", &Hold{"Moving", fmt.Sprintf("the primary of dataset %s is moving to cluster %s: see tripodctl run %s", name, status.Primary, status.Run)}
 		case status.Phase != v1alpha1.DatasetSteady && status.Phase != v1alpha1.DatasetClosing:
 			return "", &Hold{"NoPrimary", fmt.Sprintf("dataset %s has no primary yet: see its conditions", name)}
 		case primary != "" && status.Primary != primary:
-			return "", &Hold{"Divided", fmt.Sprintf("the datasets have their primaries in %s and in %s: move them to one cluster", primary, status.Primary)}
+			return "", &Hold{"Divided", fmt.Sprintf("the datasets have their primaries in cluster %s and in cluster %s: move them to one cluster",
+				primary, status.Primary)}
 		default:
 			primary = status.Primary
 		}
 	}
 	if !slices.Contains(w.App.Spec.Standby.ClusterNames(), primary) {
-		return "", &Hold{"Invalid", fmt.Sprintf("the application is active in %s: add that cluster to spec.standby.clusters", primary)}
+		return "", &Hold{"Invalid", fmt.Sprintf("the application is active in cluster %s: add that cluster to spec.standby.clusters", primary)}
 	}
 	return primary, nil
 }
@@ -82,7 +84,7 @@ func newestMark(w World) (newest mark, where string) {
 		for _, key := range objects.keys() {
 			m := markOf(objects[key])
 			if m.app == w.App.Name && (m.epoch > newest.epoch || m.epoch == newest.epoch && newest.active == active) {
-				newest, where = m, fmt.Sprintf("%s in %s", key, cluster)
+				newest, where = m, fmt.Sprintf("%s in cluster %s", key, cluster)
 			}
 		}
 	}

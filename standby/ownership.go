@@ -104,7 +104,7 @@ func (t tenancy) facts(key Key) *ownership.Facts {
 			f.ManagedBy = v1alpha1.ManagedByAdopted
 		}
 	case placed(live):
-		f.Written, f.Reserved, f.Holder = false, true, "placement "+live.GetAnnotations()[v1alpha1.AnnotationPlacement]+" has it"
+		f.Written, f.Reserved, f.Holder = false, true, fmt.Sprintf("placement %s manages it", live.GetAnnotations()[v1alpha1.AnnotationPlacement])
 	case other != "":
 		f.Written, f.Reserved, f.Holder = false, t.isRival(other), fmt.Sprintf("application %s owns it", other)
 	default:

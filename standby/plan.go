@@ -146,14 +146,14 @@ func (p planner) start() {
 				p.write(Start, key, wanted, live)
 			}
 		}
-		if why := notRunning(live); why != "" {
-			p.findings.add(checkRunning, fmt.Sprintf("%s %s", key, why))
+		if why := notRunning(key, live); why != "" {
+			p.findings.add(checkRunning, why)
 		}
 	}
 }
 
 // notRunning says what a workload lacks, or is empty.
-func notRunning(o *unstructured.Unstructured) string {
+func notRunning(key Key, o *unstructured.Unstructured) string {
 	number := func(path ...string) int64 {
 		n, _, _ := unstructured.NestedInt64(o.Object, path...)
 		return n
@@ -161,11 +161,11 @@ func notRunning(o *unstructured.Unstructured) string {
 	counted := o.GroupVersionKind().Group == "apps"
 	switch holders := halt.Holders(o); {
 	case len(holders) > 0:
-		return "is kept stopped by " + holders[0]
+		return fmt.Sprintf("workload %s is kept stopped by %s", key, holders[0])
 	case counted && number("status", "observedGeneration") < o.GetGeneration(),
 		counted && number("status", "availableReplicas") < number("spec", "replicas"),
 		counted && number("status", "numberAvailable") < number("status", "desiredNumberScheduled"):
-		return "is not available yet"
+		return fmt.Sprintf("workload %s is not available yet", key)
 	}
 	return ""
 }
@@ -185,7 +185,7 @@ func (p planner) stop() {
 		if wanted := Content(live); halt.Stop(wanted, Holder) {
 			p.mark.put(wanted)
 			p.write(Stop, key, wanted, live)
-			p.findings.add(checkObjects, fmt.Sprintf("%s is not stopped yet", key))
+			p.findings.add(checkObjects, fmt.Sprintf("workload %s is not stopped yet in this standby cluster", key))
 		}
 	}
 }
@@ -207,7 +207,8 @@ func (p planner) follow() {
 	for _, key := range p.picked.keys() {
 		if p.source[key] == nil && p.yielded[key] == "" && !p.busy[key] && p.ours(key, p.all[key]) {
 			p.findings.add(checkLeftovers,
-				fmt.Sprintf("%s does not belong to the application in %s, but would after a move here: delete it here unless you want it", key, p.status.Active))
+				fmt.Sprintf("object %s is not part of the application in the active cluster %s, but would become part of it after a failover to this cluster: "+
+					"delete it here unless you want that", key, p.status.Active))
 		}
 	}
 }
@@ -232,7 +233,7 @@ func (p planner) copy(key Key, wanted *unstructured.Unstructured) {
 		}
 	}
 	if live == nil {
-		p.findings.add(checkObjects, fmt.Sprintf("%s is not copied yet", key))
+		p.findings.add(checkObjects, fmt.Sprintf("object %s is not copied to this standby cluster yet", key))
 	}
 	if live == nil || !reflect.DeepEqual(Content(live), wanted) || awaitsManagers(live, source) {
 		p.write(Copy, key, wanted, source)
@@ -249,12 +250,12 @@ func awaitsManagers(live, source *unstructured.Unstructured) bool {
 
 func (p planner) refuse(key Key, facts *ownership.Facts) {
 	label := fmt.Sprintf("`kubectl -n %s label %s", p.App.Namespace, key)
-	remedy := fmt.Sprintf("To leave it as it is: %s %s=true` there", label, v1alpha1.LabelLocal)
+	remedy := fmt.Sprintf("To keep the existing object, run %s %s=true` in that cluster", label, v1alpha1.LabelLocal)
 	if !facts.Reserved {
 		remedy += fmt.Sprintf("; to have it replaced: %s %s=true`", label, v1alpha1.LabelAdopt)
 	}
 	if other := markOf(p.all[key]).app; p.isRival(other) {
 		p.rivals[key] = other
 	}
-	p.findings.add(checkObjects, fmt.Sprintf("%s is there already: %s. %s", key, facts.Holder, remedy))
+	p.findings.add(checkObjects, fmt.Sprintf("object %s is not copied, because it already exists in the standby cluster: %s. %s", key, facts.Holder, remedy))
 }

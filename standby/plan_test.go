@@ -213,11 +213,11 @@ func TestWhoseAnObjectIs(t *testing.T) {
 			f.app, f.rivals = application("young"), []*v1alpha1.Application{first}
 			f.app.CreationTimestamp = metav1.NewTime(time.Unix(1, 0))
 			f.settle()
-			f.says(v1alpha1.ConditionConflict, "application shop has deployments.apps/web")
+			f.says(v1alpha1.ConditionConflict, "application shop already owns object deployments.apps/web")
 			f.move("b")
 			f.has("a", web, "spec.replicas", "3")
 			f.has("b", web, "spec.replicas", "0")
-			f.says(v1alpha1.ConditionConflict, "application shop has deployments.apps/web")
+			f.says(v1alpha1.ConditionConflict, "application shop already owns object deployments.apps/web")
 		},
 	})
 }
@@ -229,7 +229,7 @@ func TestWhatAClusterLacks(t *testing.T) {
 			f.clusters["b"].Unserved = []string{"caches.example.test"}
 			f.put("a", "Cache c", "spec: {}")
 			f.settle()
-			f.says(checkKinds, "caches.example.test of example.test/v1 are not served")
+			f.says(checkKinds, "does not serve the resource caches.example.test (API version example.test/v1)")
 			f.has("c", "Cache c", "spec", "{}")
 		},
 		"a storage class": func(f *fleet) {

@@ -57,7 +57,8 @@ func Report(w World, status *v1alpha1.StandbyStatus, works map[string]*Work, set
 	forget(status, func(key Key, cluster string) bool {
 		return settled(cluster) && slices.Contains(works[cluster].buried, key)
 	})
-	ready := condition(v1alpha1.ConditionStandbyReady, true, "Ready", "every other cluster holds the objects of "+status.Active+", and what they need")
+	ready := condition(v1alpha1.ConditionStandbyReady, true, "Ready", fmt.Sprintf(
+		"every standby cluster has the application's objects from the active cluster %s, and the objects that they depend on", status.Active))
 	status.Clusters = nil
 	for _, cluster := range w.App.Spec.Standby.ClusterNames() {
 		work := works[cluster]
@@ -67,7 +68,7 @@ func Report(w World, status *v1alpha1.StandbyStatus, works map[string]*Work, set
 		}
 		status.Clusters = append(status.Clusters, entry)
 		if i := slices.IndexFunc(entry.Checks, failed); i >= 0 && ready.Status == metav1.ConditionTrue {
-			ready = condition(ready.Type, false, entry.Checks[i].Check, "in "+cluster+": "+entry.Checks[i].Message)
+			ready = condition(ready.Type, false, entry.Checks[i].Check, "in cluster "+cluster+": "+entry.Checks[i].Message)
 		}
 	}
 	running := runningOf(w, status.Active, works[status.Active])
@@ -106,28 +107,28 @@ func runningOf(w World, active string, work *Work) metav1.Condition {
 	const kind = v1alpha1.ConditionRunning
 	switch problem := work.findings.say(checkObjects, checkRunning); {
 	case w.Sites[active].Objects == nil:
-		return metav1.Condition{Type: kind, Status: metav1.ConditionUnknown, Reason: "SourceUnseen", Message: "in " + active + ": " + problem}
+		return metav1.Condition{Type: kind, Status: metav1.ConditionUnknown, Reason: "SourceUnseen", Message: "in cluster " + active + ": " + problem}
 	case work.objects == 0:
 		return condition(kind, false, "NothingSelected",
-			fmt.Sprintf("namespace %s in %s has no object for the application: deploy there, or correct spec.standby.selector", w.App.Namespace, active))
+			fmt.Sprintf("namespace %s in cluster %s has no object for the application: deploy there, or correct spec.standby.selector", w.App.Namespace, active))
 	case problem != "":
-		return condition(kind, false, "Starting", "in "+active+": "+problem)
+		return condition(kind, false, "Starting", "in cluster "+active+": "+problem)
 	}
-	return condition(kind, true, "Available", "the workloads are available in "+active)
+	return condition(kind, true, "Available", "the workloads are available in cluster "+active)
 }
 
 func conflictOf(works map[string]*Work) metav1.Condition {
 	found := findings{}
 	for work := range maps.Values(works) {
 		for key, rival := range work.rivals {
-			found.add(checkObjects, fmt.Sprintf("application %s has %s", rival, key))
+			found.add(checkObjects, fmt.Sprintf("application %s already owns object %s", rival, key))
 		}
 	}
 	if len(found) == 0 {
-		return condition(v1alpha1.ConditionConflict, false, "Alone", "no other application selects any of its objects")
+		return condition(v1alpha1.ConditionConflict, false, "Alone", "no other application selects any of this application's objects")
 	}
 	return condition(v1alpha1.ConditionConflict, true, "SelectedTwice",
-		found.say(checkObjects)+": an object moves with one application, so narrow one of the selectors")
+		found.say(checkObjects)+": an object can belong to only one application, so narrow one of the selectors")
 }
 
 func condition(kind string, is bool, reason, message string) metav1.Condition {

@@ -61,7 +61,7 @@ type opening struct {
 }
 
 var errNoLeader = service.Failure(codes.Unavailable, hubv1.ReasonNoLeader,
-	"this member of the hub has no leader: `tripodctl hub status` shows which members are unreachable")
+	"this hub member cannot reach a hub leader: `tripodctl hub status` shows which members are unreachable")
 
 // New makes an Entrance.
 func New(ctx context.Context, cfg Config) (e *Entrance, err error) {
@@ -172,5 +172,5 @@ func (e *Entrance) authenticate(ctx context.Context, who *caller) (string, error
 	}
 	e.services.Routes.Get().AbsPath(prefix).Do(ctx) // the API server audits the refusal
 	return "", service.Failure(codes.Unauthenticated, "",
-		"the hub does not accept these credentials: use a bearer token, or a client certificate such as the one in a member's admin.kubeconfig")
+		"the hub does not accept these credentials: use a bearer token, or a client certificate such as the one in a hub member's admin.kubeconfig")
 }

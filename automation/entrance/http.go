@@ -74,14 +74,14 @@ func readBody(w http.ResponseWriter, r *http.Request) error {
 	_ = connection.SetReadDeadline(time.Now().Add(bodyWithin))
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, service.MaxRequestBytes))
 	if err != nil {
-		return fmt.Errorf("send at most %d bytes, within %v: %w", service.MaxRequestBytes, bodyWithin, err)
+		return fmt.Errorf("the request body could not be read: send at most %d bytes, within %v: %w", service.MaxRequestBytes, bodyWithin, err)
 	}
 	_ = connection.SetReadDeadline(time.Time{})
 	r.Body = io.NopCloser(bytes.NewReader(bytes.TrimPrefix(body, []byte("\uFEFF"))))
 	switch {
 	case r.Method != http.MethodPost:
 	case !strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "application/json"): // no page can have a browser send that with its certificate
-		return errors.New("send JSON, with the header Content-Type: application/json")
+		return errors.New("the request has an unsupported content type: send JSON, with the header Content-Type: application/json")
 	case r.URL.RawQuery != "":
 		return errors.New("a POST request must have its fields in the body: remove them from the URL")
 	case bytes.IndexByte(body, 0) >= 0:
@@ -102,7 +102,7 @@ func (strictQuery) Parse(request proto.Message, values url.Values, bound *utilit
 				found = fieldNamed(message, name)
 			}
 			if found == nil {
-				return fmt.Errorf("there is no parameter %q: %sopenapi.json lists them", parameter, prefix)
+				return fmt.Errorf("there is no parameter %q: %sopenapi.json lists the valid query parameters", parameter, prefix)
 			}
 			for i := 0; found.Enum() != nil && i < len(values[parameter]); i++ {
 				var err error

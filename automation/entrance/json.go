@@ -64,7 +64,7 @@ func normalize(field protoreflect.FieldDescriptor, name string, value json.RawMe
 	isText := json.Unmarshal(value, &text) == nil
 	switch {
 	case field == nil:
-		return nil, fmt.Errorf("there is no field %q: %sopenapi.json lists them", name, prefix)
+		return nil, fmt.Errorf("there is no field %q: %sopenapi.json lists the valid fields", name, prefix)
 	case field.Enum() != nil && isText && text != "":
 		canonical, err := enumValue(field, text)
 		return json.RawMessage(`"` + canonical + `"`), err
@@ -86,7 +86,7 @@ func enumValue(field protoreflect.FieldDescriptor, text string) (string, error) 
 			names = append(names, string(value.Name()))
 		}
 	}
-	return "", fmt.Errorf("%s is %.40q: use one of %s", field.JSONName(), text, strings.Join(names, ", "))
+	return "", fmt.Errorf("field %s has the invalid value %.40q: use one of %s", field.JSONName(), text, strings.Join(names, ", "))
 }
 
 // withErrorInfo adds the ErrorInfo that every error of the API has to those of the HTTP gateway itself.

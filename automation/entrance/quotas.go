@@ -41,11 +41,11 @@ func (q *quotas) take(person string, watch bool) (release func(), _ error) {
 	switch {
 	case !own.calls.Allow():
 		return nil, service.Failure(codes.ResourceExhausted, hubv1.ReasonRateLimited,
-			"%s makes more than %d calls a second: wait, or use a watch instead of polling", person, callsPerSecond)
+			"user %s makes more than %d calls a second: wait, or use a watch instead of polling", person, callsPerSecond)
 	case !watch:
 		return func() {}, nil
 	case own.watches >= mostWatches:
-		return nil, service.Failure(codes.ResourceExhausted, hubv1.ReasonTooManyWatches, "%s has %d watches open on this hub member: close some of them",
+		return nil, service.Failure(codes.ResourceExhausted, hubv1.ReasonTooManyWatches, "user %s has %d watches open on this hub member: close some of them",
 			person, mostWatches)
 	}
 	own.watches++

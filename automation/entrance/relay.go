@@ -20,7 +20,7 @@ type relay struct{ api *atomic.Pointer[http.Handler] }
 func (t relay) RoundTrip(out *http.Request) (*http.Response, error) {
 	who, api := callerOf(out.Context()), t.api.Load()
 	if who == nil || api == nil {
-		return nil, errors.New("the request has no caller, or the API server does not serve yet")
+		return nil, errors.New("internal error: the request has no authenticated caller, or the hub's API server has not started yet")
 	}
 	ctx, cancel := context.WithCancel(out.Context())
 	in := out.Clone(ctx)

@@ -44,7 +44,7 @@ func (bearer) RequireTransportSecurity() bool { return true }
 // caught is a transport that only looks.
 type caught func(*http.Request)
 
-var errCaught = errors.New("nothing is sent")
+var errCaught = errors.New("internal error: this request only collects credentials and is never sent")
 
 func (c caught) RoundTrip(r *http.Request) (*http.Response, error) {
 	c(r)

@@ -103,7 +103,7 @@ func Connect(config *rest.Config, members []string) (*grpc.ClientConn, error) {
 	for _, m := range members {
 		host, _, err := net.SplitHostPort(m)
 		if err != nil {
-			return nil, fmt.Errorf("read the member %q: %w", m, err)
+			return nil, fmt.Errorf("parse the hub member address %q: %w", m, err)
 		}
 		state.Addresses = append(state.Addresses, resolver.Address{Addr: net.JoinHostPort(host, endpoint.RPCPort)})
 	}

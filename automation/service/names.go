@@ -36,7 +36,8 @@ func ApplicationName(namespace, name string) string {
 func nameIn(collection, field, text string) (string, error) {
 	name, found := strings.CutPrefix(text, collection+"/")
 	if !found || len(validation.IsDNS1123Subdomain(name)) > 0 {
-		return "", invalid(field, "%q is not %s/NAME, with a name of lower-case letters, digits, '-' and '.'", text, collection)
+		return "", invalid(field, "the resource name %q is not of the form %s/NAME, where NAME consists of lower-case letters, digits, '-' and '.'",
+			text, collection)
 	}
 	return name, nil
 }
@@ -52,7 +53,8 @@ func checkNamespace(field, namespace string) error {
 func applicationKey(field, text string) (client.ObjectKey, error) {
 	namespace, name, _ := strings.Cut(strings.TrimPrefix(text, "namespaces/"), "/applications/")
 	if text != ApplicationName(namespace, name) || len(validation.IsDNS1123Label(namespace))+len(validation.IsDNS1123Subdomain(name)) > 0 {
-		return client.ObjectKey{}, invalid(field, "%q is not namespaces/NAMESPACE/applications/NAME, with names of lower-case letters, digits and '-'", text)
+		return client.ObjectKey{}, invalid(field,
+			"the resource name %q is not of the form namespaces/NAMESPACE/applications/NAME, with names of lower-case letters, digits and '-'", text)
 	}
 	return client.ObjectKey{Namespace: namespace, Name: name}, nil
 }
@@ -74,7 +76,7 @@ func (c Config) get(ctx context.Context, collection, field, text string, into cl
 func keyedName(prefix, key string, scope ...string) (string, error) {
 	const longestKey, longestPrefix = 128, 200
 	if len(key) > longestKey {
-		return "", invalid("request_id", "the key is %d bytes long, and the maximum is %d", len(key), longestKey)
+		return "", invalid("request_id", "the idempotency key is %d bytes long, and the maximum is %d", len(key), longestKey)
 	}
 	return prefix[:min(len(prefix), longestPrefix)] + digest(prefix, cmp.Or(key, rand.Text()), scope), nil
 }

@@ -150,7 +150,7 @@ func (f *fleet) resourceOf(ctx context.Context, kind string) (route, resource st
 			}
 		}
 	}
-	return "", "", invalid("query.kind", "no cluster shows the kind %q: `kubectl --context fleet api-resources` lists them", kind)
+	return "", "", invalid("query.kind", "no cluster reports objects of the kind %q: `kubectl --context fleet api-resources` lists the available kinds", kind)
 }
 
 func showObject(o *unstructured.Unstructured, view hubv1.View) *hubv1.FleetObject {

@@ -108,10 +108,11 @@ func (o *order) ofApplication(ctx context.Context) error {
 		return Failure(codes.FailedPrecondition, "", "dataset %s of application %s does not exist, or has no primary yet: see its conditions",
 			app.DatasetNames()[0], name)
 	}
-	from, to, already := datasets[0].Status.Primary, o.asked.GetTo(), "application %s is active in %s already"
+	from, to, already := datasets[0].Status.Primary, o.asked.GetTo(), "application %s is active in cluster %s already"
 	for _, d := range datasets {
 		if to != "" && d.Status.Primary == from && !slices.Contains(membersOf(d), to) {
-			return invalid("to", "the target %s has no replica of dataset %s of application %s: its members are %s", to, d.Name, name, strings.Join(membersOf(d), ", "))
+			return invalid("to", "the target cluster %s has no replica of dataset %s of application %s: the dataset's replicas are in clusters %s",
+				to, d.Name, name, strings.Join(membersOf(d), ", "))
 		}
 	}
 	if o.spec.Backup != "" {
@@ -120,7 +121,7 @@ func (o *order) ofApplication(ctx context.Context) error {
 	if o.spec.Action == v1alpha1.ActionFailback {
 		d := datasets[max(0, slices.IndexFunc(datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Primary != "" && d.Status.Primary != d.Home() }))]
 		from, to, already = d.Status.Primary, d.Home(),
-			"every dataset of application %s already has its primary in its home cluster (the first is in %s): there is nothing to fail back"
+			"every dataset of application %s already has its primary in its home cluster (the first dataset's is %s): there is nothing to fail back"
 	}
 	o.spec.From.Cluster, o.spec.To.Cluster = from, to
 	if from == to && o.spec.Action != v1alpha1.ActionDrill {

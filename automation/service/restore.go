@@ -27,7 +27,8 @@ func (o *order) ofRestore(ctx context.Context, app *v1alpha1.Application, datase
 		switch {
 		case i < 0 || p.Spec.Application != app.Name:
 		case p.Status.Backups[i].Phase != v1alpha1.BackupGood:
-			return Failure(codes.FailedPrecondition, "", "backup %s is %s, and only a good backup can be restored: see %s", name, p.Status.Backups[i].Phase, see)
+			return Failure(codes.FailedPrecondition, "", "backup %s is %s, and only a verified backup (phase Good) can be restored: see %s",
+				name, p.Status.Backups[i].Phase, see)
 		default:
 			o.spec.From = o.spec.To
 			return nil

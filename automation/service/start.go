@@ -125,20 +125,20 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 	limit, place := asked.GetPauseLimit().AsDuration(), spec.From.Name() != ""
 	switch {
 	case asked.GetBreakGlass() && strings.TrimSpace(asked.GetReason()) == "":
-		return invalid("reason", "a break-glass request needs a reason")
+		return invalid("reason", "a break-glass request, which bypasses mandatory plans, needs a reason")
 	case asked.GetRepeat() != "" && spec != (v1alpha1.RecoveryRunSpec{}):
-		return invalid("repeat", "repeat resubmits an earlier request: omit the other fields")
+		return invalid("repeat", "the field repeat resubmits an earlier request: omit the other fields")
 	case asked.GetRepeat() != "":
 	case spec.Action == "":
-		return invalid("action", "give an action: SWITCHOVER, FAILOVER, FAILBACK, DRILL, RESTORE or MAINTENANCE")
+		return invalid("action", "the request has no action: specify SWITCHOVER, FAILOVER, FAILBACK, DRILL, RESTORE or MAINTENANCE")
 	case spec.Action != v1alpha1.ActionMaintenance && spec.From.Cluster != "":
-		return invalid("from_cluster", "only a maintenance names a cluster: give an application, a center or a region")
+		return invalid("from_cluster", "from_cluster is valid only for the action MAINTENANCE: specify an application, a center or a region instead")
 	case spec.Action == v1alpha1.ActionMaintenance && ((spec.From.Center == "") == (spec.From.Cluster == "") || spec.From.Region+asked.GetTo() != ""):
-		return invalid("from_center", "a maintenance names either a center or a cluster, and no region or target")
+		return invalid("from_center", "a maintenance request must specify either a center or a cluster, and must not specify a region or a target")
 	case (asked.GetAction() == hubv1.Run_RESTORE) != (spec.Backup != ""), spec.Backup != "" && (spec.ForPlan() || asked.GetTo() == "" || spec.InsteadOf != ""):
 		return invalid("backup", "a restore requires an application, a backup (--from) and a target cluster (--to); other actions do not accept a backup")
 	case asked.GetPauseLimit() != nil && (limit < time.Second || limit > time.Hour || limit%time.Second != 0):
-		return invalid("pause_limit", "the pause limit is %s: give whole seconds from 1s to 1h", limit)
+		return invalid("pause_limit", "the pause limit %s is invalid: specify whole seconds from 1s to 1h", limit)
 	case spec.From.Center != "" && spec.From.Region != "":
 		return invalid("from_region", "both a center and a region were given: specify only the one to move applications out of")
 	case place && !spec.ForPlan():

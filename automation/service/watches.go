@@ -18,7 +18,7 @@ import (
 const rewatchAfter = 500 * time.Millisecond
 
 // errEnough ends a watch without a fault.
-var errEnough = errors.New("the watch has seen enough")
+var errEnough = errors.New("the watch ended normally")
 
 var changes = map[watch.EventType]hubv1.Change{watch.Added: hubv1.Change_ADDED, watch.Modified: hubv1.Change_MODIFIED, watch.Deleted: hubv1.Change_DELETED}
 

@@ -105,7 +105,7 @@ func (p *pass) drive(ctx context.Context, b v1alpha1.Backup) backup.Report {
 func unasked(cluster string, err error) backup.Report {
 	report := backup.Report{Message: fmt.Sprintf("cluster %s: %v", cluster, err)}
 	if apierrors.IsForbidden(err) {
-		report.Message += ". Its agent needs the feature backups: see `tripodctl agent-manifest --help`"
+		report.Message += ". The cluster's agent needs the feature backups: see `tripodctl agent-manifest --help`"
 	}
 	return report
 }
@@ -177,9 +177,9 @@ func (p *pass) commit(ctx context.Context, next v1alpha1.BackupPolicyStatus) err
 		}
 		switch b := next.Backups[i]; b.Phase {
 		case v1alpha1.BackupGood:
-			p.tell(ctx, corev1.EventTypeNormal, "BackupGood", fmt.Sprintf("backup %s was restored in %s, and has passed its check", b.Name, b.CheckedIn))
+			p.tell(ctx, corev1.EventTypeNormal, "BackupGood", fmt.Sprintf("backup %s was test-restored in cluster %s, and has passed its check", b.Name, b.CheckedIn))
 		case v1alpha1.BackupFailed:
-			p.tell(ctx, corev1.EventTypeWarning, "BackupFailed", fmt.Sprintf("backup %s: %s", b.Name, b.Message))
+			p.tell(ctx, corev1.EventTypeWarning, "BackupFailed", fmt.Sprintf("backup %s has failed: %s", b.Name, b.Message))
 		}
 		p.sweepSoon()
 	}

@@ -24,7 +24,7 @@ func (c Cluster) Take(ctx context.Context, policy *v1alpha1.BackupPolicy, b v1al
 		return backup.Report{}, fmt.Errorf("request the backup from Velero: %w", err)
 	}
 	if found.Labels[LabelNamespace] != policy.Namespace {
-		return failed("Velero has another backup of this name"), nil
+		return failed("Velero already has a backup with this name, which does not belong to this namespace's policies"), nil
 	}
 	switch st := found.Status; st.Phase {
 	case velerov1.BackupPhaseCompleted:
@@ -32,11 +32,11 @@ func (c Cluster) Take(ctx context.Context, policy *v1alpha1.BackupPolicy, b v1al
 	case velerov1.BackupPhaseFailed, velerov1.BackupPhasePartiallyFailed, velerov1.BackupPhaseFailedValidation, velerov1.BackupPhaseDeleting:
 		causes := slices.Concat([]string{st.FailureReason}, st.ValidationErrors, c.uploadFaults(ctx, b.Name))
 		if st.HookStatus != nil && st.HookStatus.HooksFailed > 0 {
-			causes = append(causes, "a command of a hook has failed")
+			causes = append(causes, "the command of a backup hook has failed")
 		}
 		return failed("Velero's backup is %s%s. In cluster %s: velero backup describe %s --details", st.Phase, because(causes), b.Cluster, b.Name), nil
 	case velerov1.BackupPhaseWaitingForPluginOperations:
-		return pending("the snapshots are made, and their data is uploaded"), nil
+		return pending("Velero has taken the volume snapshots and is uploading their data"), nil
 	default:
 		return pending("Velero's backup is %s", phaseText(st.Phase)), nil
 	}
@@ -84,8 +84,8 @@ func (c Cluster) whole(ctx context.Context, policy *v1alpha1.BackupPolicy, b *ve
 		expected := claim.Status.Phase == corev1.ClaimBound && claim.DeletionTimestamp == nil &&
 			claim.CreationTimestamp.Before(&b.CreationTimestamp) && claim.Labels[velerov1.ExcludeFromBackupLabel] != "true"
 		if expected && !slices.ContainsFunc(uploads, func(u velerov2.DataUpload) bool { return u.Spec.SourcePVC == claim.Name }) {
-			return failed("the backup lacks the data of claim %s: its volume needs a CSI driver with snapshots, "+
-				"and Velero the feature EnableCSI; to go without it, label the claim %s=true",
+			return failed("the backup lacks the data of PersistentVolumeClaim %s: its volume needs a CSI driver that supports snapshots, "+
+				"and Velero needs the feature EnableCSI; to exclude the volume, label the claim %s=true",
 				claim.Name, velerov1.ExcludeFromBackupLabel), nil
 		}
 	}
@@ -95,7 +95,7 @@ func (c Cluster) whole(ctx context.Context, policy *v1alpha1.BackupPolicy, b *ve
 			return backup.Report{}, fmt.Errorf("list the pods of hook %s: %w", h.Name, err)
 		}
 		if ran := b.Status.HookStatus; len(pods.Items) == 0 || ran == nil || ran.HooksAttempted == 0 {
-			return failed("hook %s has found no pod with the labels %v", h.Name, h.Pods), nil
+			return failed("backup hook %s has found no pod with the labels %v", h.Name, h.Pods), nil
 		}
 	}
 	return backup.Report{Outcome: backup.Succeeded}, nil

@@ -22,10 +22,10 @@ func TestCompletedIsBelievedOnlyWithEveryVolumeAndHook(t *testing.T) {
 		upload *velerov2.DataUpload
 	}
 	for want, change := range map[string]func(facts){
-		"":                            func(facts) {},
-		"lacks the data of claim":     func(f facts) { f.upload.Spec.SourcePVC = "another" },
-		"hook flush has found no pod": func(f facts) { f.policy.Spec.Hooks = []v1alpha1.BackupHook{{Name: "flush"}} },
-		"another backup of this name": func(f facts) { f.taken.Labels[LabelNamespace] = "pay" },
+		"": func(facts) {},
+		"lacks the data of PersistentVolumeClaim": func(f facts) { f.upload.Spec.SourcePVC = "another" },
+		"hook flush has found no pod":             func(f facts) { f.policy.Spec.Hooks = []v1alpha1.BackupHook{{Name: "flush"}} },
+		"already has a backup with this name":     func(f facts) { f.taken.Labels[LabelNamespace] = "pay" },
 		"claim data: no space left": func(f facts) {
 			f.taken.Status.Phase, f.upload.Status.Message = velerov1.BackupPhasePartiallyFailed, "RequestID: 17, HostID: a, no space left"
 		},

@@ -32,7 +32,7 @@ func (c Cluster) RestoreBeside(ctx context.Context, b Beside) (backup.Report, er
 	report, _, err := c.Restore(ctx, Order{Name: apart.Name, Backup: b.Backup, Namespace: b.Namespace, Apart: apart, Classes: b.Classes,
 		Further: []string{"roles.rbac.authorization.k8s.io", "rolebindings.rbac.authorization.k8s.io", "resourcequotas", "limitranges"}})
 	if report.Outcome == backup.Succeeded {
-		report.Message = "its claims, ConfigMaps and Secrets are there, and nothing runs; delete the namespace when you are done"
+		report.Message = "the PersistentVolumeClaims, ConfigMaps and Secrets are restored, and no workload was started; delete the namespace when you are done"
 	}
 	report.Message = fmt.Sprintf("backup %s in namespace %s: %s", b.Backup, apart.Name, report.Message)
 	return report, err

@@ -63,7 +63,7 @@ func (c Cluster) Check(ctx context.Context, check Check) (backup.Report, error) 
 	}
 	job, err := Ensure(ctx, c, jobOf(check, apart.Name, claims.Items))
 	if err != nil {
-		return backup.Report{}, fmt.Errorf("make the Job of the check: %w", err)
+		return backup.Report{}, fmt.Errorf("create the Job that checks the restored backup: %w", err)
 	}
 	if restore.Outcome == backup.Pending {
 		return restore, nil
@@ -81,9 +81,9 @@ func (c Cluster) isolate(ctx context.Context, name string, restricted bool, mark
 		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels.Merge(marks, labels.Set{psa.EnforceLevelLabel: string(level)})}})
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("make namespace %s: %w", name, err)
+		return nil, fmt.Errorf("create namespace %s: %w", name, err)
 	case !marks.AsSelector().Matches(labels.Set(apart.Labels)) || apart.Labels[v1alpha1.LabelHubNamespace] != "":
-		return nil, fmt.Errorf("namespace %s already exists and does not belong to this check", name)
+		return nil, fmt.Errorf("the backup cannot be restored into namespace %s, which already exists and was not created for this restore", name)
 	}
 	_, err = Ensure(ctx, c, &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: name, Name: "apart"},
 		Spec: networkingv1.NetworkPolicySpec{PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress, networkingv1.PolicyTypeEgress}}})
@@ -132,10 +132,10 @@ func (c Cluster) verdict(ctx context.Context, job *batchv1.Job) backup.Report {
 		case end.Type == batchv1.JobComplete:
 			return backup.Report{Outcome: backup.Succeeded}
 		case end.Type == batchv1.JobFailed:
-			return failed("it was restored, and its check has failed%s", because(c.lastWords(ctx, job)))
+			return failed("the backup was test-restored, but its check has failed%s", because(c.lastWords(ctx, job)))
 		}
 	}
-	return pending("it is restored, and its check has not ended%s", because(c.lastWords(ctx, job)))
+	return pending("the backup is restored, and its check Job has not finished yet%s", because(c.lastWords(ctx, job)))
 }
 
 // lastWords say why the program of a check has failed, or cannot start.

@@ -91,7 +91,7 @@ func (c Cluster) Locations(ctx context.Context) (map[string]backup.Location, err
 		l := backup.Location{Center: item.Labels[backup.LabelCenter], LockedDays: int32(days), LockNote: item.Annotations[AnnotationLockNote],
 			ReadOnly: item.Spec.AccessMode == velerov1.BackupStorageLocationAccessModeReadOnly}
 		if item.Status.Phase != velerov1.BackupStorageLocationPhaseAvailable {
-			l.Fault = cmp.Or(steady(item.Status.Message), "Velero has not tried it yet")
+			l.Fault = cmp.Or(steady(item.Status.Message), "Velero has not validated the BackupStorageLocation yet")
 		}
 		all[item.Name] = l
 	}

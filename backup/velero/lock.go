@@ -29,7 +29,7 @@ import (
 )
 
 // errNoKeys is about a store that Velero reaches in a way that the agent has not.
-var errNoKeys = errors.New("it is no S3 store with keys in a Secret")
+var errNoKeys = errors.New("the agent can read object lock settings only from an S3 store whose credentials are in a Secret")
 
 // Offered are the cluster's stores that policies may name.
 func (c Cluster) Offered(ctx context.Context) ([]velerov1.BackupStorageLocation, error) {
@@ -80,11 +80,11 @@ func (l bucketLock) days() int {
 func (l bucketLock) String() string {
 	switch {
 	case l.Enabled != "Enabled":
-		return "its bucket has no object lock"
+		return "the store's bucket has no object lock"
 	case l.Mode == "":
-		return "its bucket has no default retention"
+		return "the store's bucket has no default retention"
 	}
-	return "its bucket has a default retention in " + l.Mode + " mode"
+	return fmt.Sprintf("the store's bucket has a default retention in %s mode", l.Mode)
 }
 
 func (c Cluster) askLock(ctx context.Context, l *velerov1.BackupStorageLocation) (lock bucketLock, _ error) {
@@ -103,19 +103,21 @@ func (c Cluster) askLock(ctx context.Context, l *velerov1.BackupStorageLocation)
 	}
 	answer, err := transport.RoundTrip(request) // follows no redirect
 	if err != nil {
-		return lock, fmt.Errorf("ask store %s for its lock: %w", l.Name, err)
+		return lock, fmt.Errorf("request the object lock configuration of store %s: %w", l.Name, err)
 	}
 	defer answer.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(answer.Body, 1<<16))
 	switch {
 	case err != nil:
-		return lock, fmt.Errorf("read the lock of store %s: %w", l.Name, err)
+		return lock, fmt.Errorf("read the object lock configuration of store %s: %w", l.Name, err)
 	case answer.StatusCode == http.StatusOK:
 		return lock, xml.Unmarshal(body, &lock)
 	case strings.Contains(string(body), "ObjectLockConfigurationNotFound"):
 		return lock, nil
 	}
-	return lock, fmt.Errorf("store %s answers %s about its lock: its keys need s3:GetBucketObjectLockConfiguration", l.Name, answer.Status)
+	return lock, fmt.Errorf(
+		"backup store %s returned %s for its object lock configuration: its credentials need the permission s3:GetBucketObjectLockConfiguration",
+		l.Name, answer.Status)
 }
 
 func lockRequest(ctx context.Context, l *velerov1.BackupStorageLocation, keys aws.Credentials) (*http.Request, error) {

@@ -43,13 +43,13 @@ func (c Cluster) Readable(ctx context.Context, name, namespace string) (*velerov
 	b := &velerov1.Backup{}
 	switch err := c.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: name}, b); {
 	case apierrors.IsNotFound(err):
-		return nil, pending("Velero has not found backup %s in its store yet, and looks once a minute", name), nil
+		return nil, pending("Velero has not found backup %s in its store yet; it checks the store once a minute", name), nil
 	case err != nil:
 		return nil, backup.Report{}, fmt.Errorf("read backup %s: %w", name, err)
 	case b.Labels[LabelNamespace] != namespace:
-		return nil, failed("backup %s is not of namespace %s", name, namespace), nil
+		return nil, failed("backup %s cannot be restored, because it is not a backup of namespace %s", name, namespace), nil
 	case b.Status.Phase != velerov1.BackupPhaseCompleted:
-		return nil, failed("Velero has backup %s as %s", name, phaseText(b.Status.Phase)), nil
+		return nil, failed("backup %s cannot be restored, because it is not Completed in Velero: it is %s", name, phaseText(b.Status.Phase)), nil
 	}
 	locations, err := c.Locations(ctx)
 	if fault := locations[b.Spec.StorageLocation].Fault; err != nil || fault != "" {
@@ -70,14 +70,14 @@ func (c Cluster) Restore(ctx context.Context, o Order) (report backup.Report, cl
 	}
 	switch st := r.Status; {
 	case r.Spec.BackupName != o.Backup || r.DeletionTimestamp != nil:
-		return failed("Velero has another restore of the name %s", o.Name), false, nil
+		return failed("Velero already has a different restore with the name %s", o.Name), false, nil
 	case st.Phase == velerov1.RestorePhaseCompleted:
 		return restored(r), true, nil
 	case Ended(r):
 		causes := slices.Concat([]string{st.FailureReason}, st.ValidationErrors, c.downloadFaults(ctx, o.Name))
 		return failed("Velero's restore %s is %s%s", o.Name, st.Phase, because(causes)), false, nil
 	case st.Phase == velerov1.RestorePhaseWaitingForPluginOperations:
-		return pending("the volumes' data is downloaded"), true, nil
+		return pending("Velero is downloading the volumes' data"), true, nil
 	default:
 		return pending("Velero's restore is %s", phaseText(st.Phase)), false, nil
 	}
@@ -95,7 +95,8 @@ const annotationVolumes = "tripod.dev/volumes"
 // restored distrusts Completed: Velero passes over a claim that exists, with its old data.
 func restored(r *velerov1.Restore) backup.Report {
 	if want, got := r.Annotations[annotationVolumes], strconv.Itoa(r.Status.RestoreItemOperationsCompleted); want != got {
-		return failed("Velero's restore %s has filled %s of %s volumes: a claim in the backup already existed before the restore", r.Name, got, want)
+		return failed("Velero's restore %s has filled %s of %s volumes: a PersistentVolumeClaim in the backup already existed before the restore",
+			r.Name, got, want)
 	}
 	return backup.Report{Outcome: backup.Succeeded}
 }

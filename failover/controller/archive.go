@@ -126,7 +126,7 @@ func (a *archive) round(ctx context.Context, runs []*v1alpha1.RecoveryRun) {
 func (a *archive) move(ctx context.Context, run *v1alpha1.RecoveryRun) error {
 	recent, err := evidence.Decode([]byte(run.Status.Evidence.Recent))
 	if err != nil {
-		return fmt.Errorf("the evidence in the journal of run %s: %w", run.Name, err)
+		return fmt.Errorf("decode the evidence records in the status of run %s: %w", run.Name, err)
 	}
 	archived, last, err := a.archived(ctx, run)
 	if err != nil {

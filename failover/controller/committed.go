@@ -10,7 +10,7 @@ import (
 // Applications returns the committed applications, which the caller must not change.
 func (c *Controller) Applications(ctx context.Context) ([]*v1alpha1.Application, error) {
 	if !c.cache.WaitForCacheSync(ctx) {
-		return nil, errors.New("the applications have not been read yet")
+		return nil, errors.New("the hub has not loaded the applications yet: try again shortly")
 	}
 	var applications v1alpha1.ApplicationList
 	return cachedList(ctx, c.objects, &applications, pointers(&applications.Items))
@@ -20,7 +20,7 @@ func (c *Controller) Applications(ctx context.Context) ([]*v1alpha1.Application,
 // concurrently with Run.
 func (c *Controller) Placements(ctx context.Context) ([]*v1alpha1.Placement, error) {
 	if !c.cache.WaitForCacheSync(ctx) {
-		return nil, errors.New("the placements have not been read yet")
+		return nil, errors.New("the hub has not loaded the placements yet: try again shortly")
 	}
 	var placements v1alpha1.PlacementList
 	return cachedList(ctx, c.objects, &placements, pointers(&placements.Items))

@@ -185,19 +185,19 @@ func (c *Config) defaults() {
 func (c *Config) Validate() error {
 	switch {
 	case c.Member == "":
-		return errors.New("failover controller: Member is empty: name the hub member")
+		return errors.New("internal error: the failover controller requires Config.Member, the name of the hub member")
 	case c.Leases == nil || c.Vantages == nil || c.Observations == nil || c.Directives == nil:
-		return errors.New("failover controller: Leases, Vantages, Observations and Directives must all be given")
+		return errors.New("internal error: the failover controller requires Leases, Vantages, Observations and Directives in its Config")
 	case c.Statuses == nil:
-		return errors.New("failover controller: Statuses must be given: it writes what is decided")
+		return errors.New("internal error: the failover controller requires Config.Statuses to write its decisions")
 	case c.Applied == nil:
-		return errors.New("failover controller: Applied must be set: fencing cannot rely on lease records that may be out of date")
+		return errors.New("internal error: the failover controller requires Config.Applied to check that its lease records are current")
 	case c.Incarnation == nil || c.Term == nil:
-		return errors.New("failover controller: Incarnation and Term must be given: effectors refuse directives without them")
+		return errors.New("internal error: the failover controller requires Config.Incarnation and Config.Term")
 	case c.HubPledges == nil:
-		return errors.New("failover controller: HubPledges must be given: pledges are offered only when every member knows them")
+		return errors.New("internal error: the failover controller requires Config.HubPledges")
 	case !c.Engine.Pledges:
-		return errors.New("failover controller: Engine.Pledges must be set: agents can keep a primary running on pledges after its lease has expired")
+		return errors.New("internal error: the failover controller requires Config.Engine.Pledges to be true")
 	}
 	return c.Engine.Validate()
 }

@@ -78,7 +78,7 @@ func New(cfg Config) (*Controller, error) {
 		return nil, err
 	}
 	if cfg.Rest == nil || cfg.Feeds == nil {
-		return nil, errors.New("failover controller: Rest or Feeds is nil: give the member's own API server")
+		return nil, errors.New("internal error: the failover controller requires Config.Rest and Config.Feeds to reach the hub's API server")
 	}
 	rc := rest.CopyConfig(cfg.Rest)
 	rc.QPS = -1 // in-process; a recovery must not queue behind a rate limit
@@ -123,7 +123,7 @@ func newController(cfg Config, cl client.Client, cached client.Reader) *Controll
 // source returns the feed of a kind. If there is none, the informer reports an error at each attempt.
 func source(feeds Feeds, obj runtime.Object) toolscache.ListerWatcher {
 	var from toolscache.ListerWatcher
-	err := fmt.Errorf("%T is not a Kubernetes object", obj)
+	err := fmt.Errorf("internal error: type %T is not a Kubernetes object", obj)
 	if object, ok := obj.(client.Object); ok {
 		from, err = feeds.Of(object)
 	}

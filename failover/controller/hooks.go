@@ -52,7 +52,7 @@ func view(ctx context.Context, cached client.Reader) (map[string]any, error) {
 		}
 		whole, err := runtime.DefaultUnstructuredConverter.ToUnstructured(list)
 		if err != nil {
-			return nil, fmt.Errorf("show %s: %w", name, err)
+			return nil, fmt.Errorf("convert the list of %s for the hook's condition: %w", name, err)
 		}
 		if items, ok := whole["items"].([]any); ok {
 			out[name] = items

@@ -165,7 +165,7 @@ func resourceVersion(o client.Object) int64 {
 // Run.
 func (c *Controller) Runs(ctx context.Context) ([]*v1alpha1.RecoveryRun, error) {
 	if !c.cache.WaitForCacheSync(ctx) {
-		return nil, errors.New("the runs have not been read yet")
+		return nil, errors.New("the hub has not loaded the runs yet: try again shortly")
 	}
 	var runs v1alpha1.RecoveryRunList
 	return cachedList(ctx, c.objects, &runs, pointers(&runs.Items))

@@ -51,7 +51,7 @@ func (r *recorder) seal(run *v1alpha1.RecoveryRun, notes []failover.Note) error 
 	e := &run.Status.Evidence
 	if len(e.Recent) > maxEvidenceBytes {
 		return fmt.Errorf(
-			"the journal holds %d bytes of evidence that could not be archived: further evidence is not recorded; "+
+			"the run's status holds %d bytes of evidence (audit records) that could not be archived: further evidence is not recorded; "+
 				"see the hub log for the cause, and fix ConfigMap %s/%s",
 			len(e.Recent), evidence.Namespace, evidence.ConfigMap(run.Name, 1))
 	}

@@ -53,7 +53,7 @@ func (r Record) hash() string {
 	r.Hash = ""
 	b, err := json.Marshal(r)
 	if err != nil {
-		panic(fmt.Sprintf("evidence record %d has no canonical form: %v", r.Sequence, err)) // strings, ints and a time always have one
+		panic(fmt.Sprintf("internal error: evidence record %d has no canonical form: %v", r.Sequence, err)) // strings, ints and a time always have one
 	}
 	return digest(b)
 }
@@ -80,14 +80,15 @@ func Join(run string, archived, recent []Record) ([]Record, error) {
 	}
 	first := recent[0].Sequence - 1
 	if first < 0 || first > len(archived) {
-		return nil, &BadRecord{Run: run, Sequence: len(archived) + 1, Reason: fmt.Sprintf("is missing: what was not archived begins with record %d", first+1)}
+		return nil, &BadRecord{Run: run, Sequence: len(archived) + 1, Reason: fmt.Sprintf(
+			"is missing, because the records in the run's status begin with record %d", first+1)}
 	}
 	for i, r := range archived[first:] {
 		if i == len(recent) {
-			return nil, &BadRecord{Run: run, Sequence: first + i + 1, Reason: "is archived, but the run does not know it"}
+			return nil, &BadRecord{Run: run, Sequence: first + i + 1, Reason: "is archived, but is missing from the run's status"}
 		}
 		if r.Hash != recent[i].Hash || r.hash() != recent[i].hash() {
-			return nil, &BadRecord{Run: run, Sequence: first + i + 1, Reason: "is archived otherwise than the run's journal says"}
+			return nil, &BadRecord{Run: run, Sequence: first + i + 1, Reason: "differs between the archive and the run's status"}
 		}
 	}
 	return slices.Concat(archived[:first], recent), nil
@@ -109,7 +110,8 @@ type BadRecord struct {
 }
 
 func (e *BadRecord) Error() string {
-	return fmt.Sprintf("evidence of run %s: record %d %s: it or its neighbour was edited after it was written", e.Run, e.Sequence, e.Reason)
+	return fmt.Sprintf("the evidence of run %s failed verification: record %d %s: this record or an adjacent one was edited after it was written",
+		e.Run, e.Sequence, e.Reason)
 }
 
 // Verify checks a chain up to head and returns a *BadRecord for the first record

@@ -36,7 +36,7 @@ func Measure(chain []Record) (Measured, error) {
 	}
 	for _, mark := range []failover.Mark{failover.MarkDetected, failover.MarkFenced, failover.MarkPromoted, failover.MarkRouted} {
 		if _, ok := at[mark]; !ok {
-			return m, fmt.Errorf("evidence has no record of mark %s: the run was not completed, nothing can be measured", mark)
+			return m, fmt.Errorf("the RTO and RPO cannot be measured, because the run was not completed: its evidence has no record of the milestone %s", mark)
 		}
 	}
 	m.Detect = at[failover.MarkDetected]

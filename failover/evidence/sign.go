@@ -50,10 +50,11 @@ func VerifySignature(pub crypto.PublicKey, run, head, signature string) error {
 	case *rsa.PublicKey:
 		ok = rsa.VerifyPKCS1v15(k, crypto.SHA256, sum[:], sig) == nil
 	default:
-		return fmt.Errorf("key of type %T cannot verify evidence: use the hub's certificate", pub)
+		return fmt.Errorf("a key of type %T cannot verify the signature of a run's evidence: use the hub's certificate", pub)
 	}
 	if !ok {
-		return fmt.Errorf("signature of the evidence of run %s does not fit its head %s: the head was replaced, or another hub signed it", run, head)
+		return fmt.Errorf(
+			"the signature of the evidence of run %s does not match the hash %s of its last record: the record was replaced, or another hub signed it", run, head)
 	}
 	return nil
 }

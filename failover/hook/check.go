@@ -42,7 +42,7 @@ func (r *Runner) Check(ctx context.Context, plan *v1alpha1.RecoveryPlan, h v1alp
 	case h.Weights != nil, h.Ask != nil, h.Plan != nil: // the engine sees all that they need
 		return nil
 	}
-	return fmt.Errorf("hook %s has no type that this hub supports", h.Name)
+	return fmt.Errorf("hook %s has no type that this hub supports: check the hook's definition, or upgrade the hub", h.Name)
 }
 
 func (r *Runner) checkCall(ctx context.Context, secret, ca string) error {
@@ -53,17 +53,17 @@ func (r *Runner) checkCall(ctx context.Context, secret, ca string) error {
 		return nil
 	}
 	if r.cfg.Headers == nil {
-		return fmt.Errorf("it refers to Secret %s, but this hub does not give hooks access to Secrets", secret)
+		return fmt.Errorf("the hook refers to Secret %s, but this hub does not give hooks access to Secrets", secret)
 	}
 	if _, err := r.cfg.Headers(ctx, secret); apierrors.IsNotFound(err) {
-		return fmt.Errorf("its headerSecret does not exist: %w", err)
+		return fmt.Errorf("the hook's headerSecret does not exist: %w", err)
 	}
 	return nil
 }
 
 func (r *Runner) checkJob(ctx context.Context, plan *v1alpha1.RecoveryPlan, h v1alpha1.PlanHook, places []failover.JobPlace) error {
 	if r.cfg.Cluster == nil {
-		return errors.New("it is a Job, and this hub does not run Jobs")
+		return errors.New("the hook is a Job, and this hub does not run Jobs")
 	}
 	for _, p := range places {
 		if err := r.tryJob(ctx, plan, h, p); err != nil {
@@ -92,7 +92,7 @@ func (r *Runner) tryJob(ctx context.Context, plan *v1alpha1.RecoveryPlan, h v1al
 		_, err = client.BatchV1().Jobs(p.Namespace).Create(ctx, job, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 	}
 	if refused(err) || apierrors.IsNotFound(err) {
-		return fmt.Errorf("its Job could not be created in namespace %s of cluster %s: %w", p.Namespace, p.Cluster, err)
+		return fmt.Errorf("the hook's Job could not be created in namespace %s of cluster %s: %w", p.Namespace, p.Cluster, err)
 	}
 	return nil
 }

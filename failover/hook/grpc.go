@@ -40,10 +40,10 @@ func (r *Runner) grpc(ctx context.Context, c failover.HookCall) (string, error) 
 		"tripod-at", string(c.Hook.At), "tripod-application", c.Application.Namespace+"/"+c.Application.Name)
 	answer, err := healthv1.NewHealthClient(conn).Check(ctx, &healthv1.HealthCheckRequest{Service: h.Service})
 	if err != nil {
-		return "", fmt.Errorf("ask %s for the health of %q: %w", h.Address, h.Service, err)
+		return "", fmt.Errorf("the gRPC health check at address %s for service %q failed: %w", h.Address, h.Service, err)
 	}
 	if answer.GetStatus() != healthv1.HealthCheckResponse_SERVING {
-		return "", fmt.Errorf("%s reports the status %s for service %q, expected SERVING", h.Address, answer.GetStatus(), h.Service)
+		return "", fmt.Errorf("the gRPC server at %s reports the status %s for service %q, expected SERVING", h.Address, answer.GetStatus(), h.Service)
 	}
 	return "SERVING", nil
 }

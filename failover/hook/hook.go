@@ -84,7 +84,7 @@ func (r *Runner) Do(ctx context.Context, c failover.HookCall) failover.Result {
 	case h.Weights != nil:
 		message, err = r.weights(ctx, c)
 	default:
-		err = fmt.Errorf("hook %s has no type that this hub supports", h.Name)
+		err = fmt.Errorf("hook %s has no type that this hub supports: check the hook's definition, or upgrade the hub", h.Name)
 	}
 	if err == nil {
 		return failover.Result{Outcome: failover.Done, Message: message}

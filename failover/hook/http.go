@@ -91,7 +91,7 @@ func (r *Runner) call(ctx context.Context, c failover.HookCall, q request) (stri
 	defer func() { _ = answer.Body.Close() }()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, answerBytes)) // what could be read is enough for a message
 	if answer.StatusCode < 200 || answer.StatusCode > 299 {
-		return "", fmt.Errorf("%s %s returned %s, expected 2xx: %s", q.method, q.url, answer.Status, excerpt(blanked(string(text), secret)))
+		return "", fmt.Errorf("the hook's request %s %s returned %s, expected 2xx: %s", q.method, q.url, answer.Status, excerpt(blanked(string(text), secret)))
 	}
 	return answer.Status, nil
 }

@@ -42,11 +42,11 @@ func (r *Runner) job(ctx context.Context, c failover.HookCall) (string, error) {
 	}
 	job := jobOf(c)
 	if v1alpha1.ReservedNamespace(job.Namespace) {
-		return "", fmt.Errorf("Jobs are not allowed in namespace %s of cluster %s, which belongs to Kubernetes or to Tripod: use another namespace",
+		return "", fmt.Errorf("Jobs are not allowed in namespace %s of cluster %s, because the namespace belongs to Kubernetes or to Tripod: use another namespace",
 			job.Namespace, cluster)
 	}
 	if c.Judged && c.Unselected {
-		return "", fmt.Errorf("plan %s does not select application %s, so none of its Jobs runs for it", c.Run.Spec.Plan, subject(c))
+		return "", fmt.Errorf("plan %s does not select application %s, so the plan's Job hooks do not run for that application", c.Run.Spec.Plan, subject(c))
 	}
 	if r.cfg.Cluster == nil {
 		return "", errors.New("the hook is a Job, and this hub does not run Jobs")
@@ -111,16 +111,16 @@ func remove(ctx context.Context, client kubernetes.Interface, job *batchv1.Job) 
 func logOf(ctx context.Context, client kubernetes.Interface, job *batchv1.Job) string {
 	pods, err := client.CoreV1().Pods(job.Namespace).List(ctx, metav1.ListOptions{LabelSelector: hookLabel + "=" + job.Labels[hookLabel]})
 	if err != nil {
-		return fmt.Sprintf("; its log cannot be read: %v", err)
+		return fmt.Sprintf("; the Job's log cannot be read: %v", err)
 	}
 	pods.Items = slices.DeleteFunc(pods.Items, func(pod corev1.Pod) bool { return !metav1.IsControlledBy(&pod, job) })
 	if len(pods.Items) == 0 {
-		return "; it has no pod"
+		return "; the Job has no pod"
 	}
 	lines := int64(tailLines)
 	text, err := client.CoreV1().Pods(job.Namespace).GetLogs(pods.Items[0].Name, &corev1.PodLogOptions{TailLines: &lines}).DoRaw(ctx)
 	if err != nil {
-		return fmt.Sprintf("; its log cannot be read: %v", err)
+		return fmt.Sprintf("; the Job's log cannot be read: %v", err)
 	}
 	tail := strings.ToValidUTF8(string(text[max(0, len(text)-tailBytes):]), "")
 	return "; the end of its log: " + strings.TrimSpace(tail)
@@ -135,7 +135,7 @@ func placeOf(c failover.HookCall, in v1alpha1.HookPlace) (string, error) {
 	cluster := map[v1alpha1.HookPlace]string{v1alpha1.HookActive: active, v1alpha1.HookTarget: c.Run.Destination().Cluster,
 		v1alpha1.HookNamed: c.Hook.Site().Cluster}[in]
 	if cluster == "" {
-		return "", fmt.Errorf("the cluster %s is not known yet at %s: specify a cluster by name, or run the hook later", in, c.Hook.At)
+		return "", fmt.Errorf("the hook's %s cluster is not known yet at stage %s: specify a cluster by name, or run the hook later", in, c.Hook.At)
 	}
 	return cluster, nil
 }

@@ -24,9 +24,9 @@ import (
 const sealComment = "tripod.dev/seal"
 
 var (
-	errNameTaken = errors.New("another Job has the same name and was not changed")
-	errNotLent   = errors.New("the hub has no permissions in its namespace")
-	errUnsealed  = errors.New("a Job with the same name was not created by the hub, and is being re-created")
+	errNameTaken = errors.New("the hook cannot create its Job, because another Job has the same name; that Job was not changed")
+	errNotLent   = errors.New("the hub has no permissions in the hook's namespace")
+	errUnsealed  = errors.New("an existing Job with the name of the hook's Job was not created by the hub, and is being re-created")
 )
 
 // refused is true for an error that asking again does not mend.

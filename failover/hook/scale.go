@@ -22,8 +22,8 @@ import (
 const fieldManager = "tripod-hook"
 
 var errPlacedReplicas = errors.New(
-	"its Placement manages the replica count and would revert the change: remove replicas from the template, " +
-		"or remove it from the hook to only wait")
+	"the workload's Placement manages the replica count and would revert the change: remove replicas from the template, " +
+		"or remove replicas from the hook so that the hook only waits")
 
 // workload is what Deployments and StatefulSets have in common.
 type workload struct {

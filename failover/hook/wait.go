@@ -23,7 +23,7 @@ func (r *Runner) wait(ctx context.Context, c failover.HookCall) (string, error) 
 		return "", err
 	}
 	if r.cfg.View == nil {
-		return "", errors.New("this hub provides no view data to conditions")
+		return "", errors.New("this hub is not configured to provide the variable view to the conditions of wait hooks")
 	}
 	ticker := time.NewTicker(r.cfg.Pace)
 	defer ticker.Stop()
@@ -34,7 +34,7 @@ func (r *Runner) wait(ctx context.Context, c failover.HookCall) (string, error) 
 		}
 		select {
 		case <-ctx.Done():
-			return "", errors.Join(fmt.Errorf("condition %q is not true", c.Hook.Wait.Condition), err)
+			return "", errors.Join(fmt.Errorf("the wait hook's condition %q is not true", c.Hook.Wait.Condition), err)
 		case <-ticker.C:
 		}
 	}
@@ -62,11 +62,11 @@ func (r *Runner) evaluate(ctx context.Context, program cel.Program, begun *v1alp
 	}
 	value, _, err := program.ContextEval(ctx, input)
 	if err != nil {
-		return false, fmt.Errorf("evaluate: %w", err)
+		return false, fmt.Errorf("evaluate the wait hook's condition: %w", err)
 	}
 	met, ok := value.Value().(bool)
 	if !ok {
-		return false, fmt.Errorf("the condition is a %s, want a bool", value.Type().TypeName())
+		return false, fmt.Errorf("the wait hook cannot be evaluated: the condition is a %s, want a bool", value.Type().TypeName())
 	}
 	return met, nil
 }

@@ -46,7 +46,7 @@ func (r *Runner) weights(ctx context.Context, c failover.HookCall) (string, erro
 		client.FieldOwner(fieldManager)); err != nil {
 		return "", fmt.Errorf("set the weights of GlobalService %s: %w", name, err)
 	}
-	return fmt.Sprintf("weights of GlobalService %s: %s", name, strings.Join(changes, ", ")), nil
+	return fmt.Sprintf("the hook changed the weights of GlobalService %s: %s", name, strings.Join(changes, ", ")), nil
 }
 
 // wantedWeights are the hook's weights by cluster.

@@ -80,24 +80,26 @@ func (c Config) Shortest() Config {
 func (c Config) Validate() error {
 	switch {
 	case c.Tick <= 0:
-		return fmt.Errorf("lease tick is %v: must be positive, for instance 1s", c.Tick)
+		return fmt.Errorf("the lease tick (heartbeat interval) is %v: it must be positive, for instance 1s", c.Tick)
 	case c.TTL < 3*c.Tick:
-		return fmt.Errorf("lease TTL is %v with a tick of %v: must be at least three ticks, %v", c.TTL, c.Tick, 3*c.Tick)
+		return fmt.Errorf("the lease TTL is %v with a tick (heartbeat interval) of %v: the TTL must be at least three ticks, %v", c.TTL, c.Tick, 3*c.Tick)
 	case c.RaftElection <= 0 || c.RaftHeartbeat <= 0 || c.RaftLease <= 0:
 		return fmt.Errorf("raft timeouts are heartbeat %v, election %v, lease %v: all must be positive", c.RaftHeartbeat, c.RaftElection, c.RaftLease)
 	case c.TTL < 2*c.RaftElection:
-		return fmt.Errorf("lease TTL is %v with a raft election timeout of %v: must be at least twice that, %v", c.TTL, c.RaftElection, 2*c.RaftElection)
+		return fmt.Errorf("the lease TTL is %v with a raft election timeout of %v: the TTL must be at least twice that, %v",
+			c.TTL, c.RaftElection, 2*c.RaftElection)
 	case c.RaftLease > c.RaftHeartbeat:
-		return fmt.Errorf("raft leader lease is %v: must not exceed the raft heartbeat timeout, %v", c.RaftLease, c.RaftHeartbeat)
+		return fmt.Errorf("the raft leader lease is %v: it must not exceed the raft heartbeat timeout, %v", c.RaftLease, c.RaftHeartbeat)
 	case c.GuardMargin <= 0 || c.GuardMargin > c.TTL-2*c.Tick:
-		return fmt.Errorf("guard margin is %v: must be positive and leave two ticks of the lease, at most %v", c.GuardMargin, c.TTL-2*c.Tick)
+		return fmt.Errorf("the guard margin (how long before lease expiry a primary is stopped) is %v: "+
+			"it must be positive and leave two heartbeat intervals of the lease, so at most %v", c.GuardMargin, c.TTL-2*c.Tick)
 	case c.GuardMargin > c.Tick:
-		return fmt.Errorf("guard margin is %v with a tick of %v: must not exceed the tick: "+
-			"pledges are asked for two and a half ticks before a lease ends, and a guard asks for them each tick", c.GuardMargin, c.Tick)
+		return fmt.Errorf("the guard margin (how long before lease expiry a primary is stopped) is %v: it must not exceed the tick (heartbeat interval) of %v, "+
+			"or primaries could stop during a hub outage", c.GuardMargin, c.Tick)
 	case math.IsNaN(c.Drift) || c.Drift <= 0 || c.Drift > 0.2:
-		return fmt.Errorf("clock drift is %v: must be above 0 and at most 0.2, for instance 0.02", c.Drift)
+		return fmt.Errorf("the tolerated clock drift is %v: it must be above 0 and at most 0.2, for instance 0.02", c.Drift)
 	case c.Short.TTL > c.TTL:
-		return fmt.Errorf("the short lease is %v: must not exceed the TTL, %v", c.Short.TTL, c.TTL)
+		return fmt.Errorf("the short lease is %v: it must not exceed the TTL of the regular lease, %v", c.Short.TTL, c.TTL)
 	case c.Short != Short{}:
 		return c.Shortest().Validate()
 	}

@@ -44,10 +44,11 @@ func readAddress(secret *corev1.Secret, dialer *net.Dialer) *address {
 	a.client = &http.Client{Timeout: answerWithin, Transport: egress.New(trusted, dialer),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	if server, err := url.Parse(a.url); err != nil || server.Host == "" || server.Scheme != "https" && server.Scheme != "http" {
-		faults = append(faults, errors.New("url is not https://HOST/PATH or http://HOST/PATH, in UTF-8"))
+		faults = append(faults, errors.New("the webhook's url is not https://HOST/PATH or http://HOST/PATH, in UTF-8"))
 	}
 	if a.signer, err = webhooks.NewWebhook(value("key")); err != nil || len(strings.TrimPrefix(value("key"), "whsec_")) < shortestKey {
-		faults = append(faults, errors.New("key must be at least 24 bytes, encoded in base64 as UTF-8 text: generate one with `head -c 32 /dev/urandom | base64`"))
+		faults = append(faults, errors.New(
+			"the webhook's signing key must be at least 24 bytes, encoded in base64 as UTF-8 text: generate one with `head -c 32 /dev/urandom | base64`"))
 	}
 	if err := errors.Join(faults...); err != nil {
 		a.fault = fmt.Errorf("fix Secret %s/%s: %w", secret.Namespace, secret.Name, err)
@@ -75,11 +76,11 @@ func (a *address) send(ctx context.Context, e event) error {
 	}
 	answer, err := a.client.Do(request)
 	if err != nil {
-		return fmt.Errorf("no answer: %w", errors.Unwrap(err))
+		return fmt.Errorf("the webhook gave no answer: %w", errors.Unwrap(err))
 	}
 	defer func() { _ = answer.Body.Close() }()
 	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("the receiver returned HTTP status %d, expected 2xx", answer.StatusCode)
+		return fmt.Errorf("the webhook receiver returned HTTP status %d, expected 2xx", answer.StatusCode)
 	}
 	return nil
 }

@@ -65,7 +65,7 @@ func TestANoticeIsSentUntilItIsTakenWhoeverLeads(t *testing.T) {
 		for _, term := range []struct {
 			refuses, taken, problem string
 			receipts                int
-		}{{"a", "b-1 b-2", "the receiver returned HTTP status 502, expected 2xx", 1}, {"a", "b-1 b-2", "the receiver returned HTTP status 502, expected 2xx", 1},
+		}{{"a", "b-1 b-2", "the webhook receiver returned HTTP status 502, expected 2xx", 1}, {"a", "b-1 b-2", "the webhook receiver returned HTTP status 502, expected 2xx", 1},
 			{"", "b-1 b-2 a-1 a-2", "", 0}, {"", "b-1 b-2 a-1 a-2", "", 0}} {
 			c := &courier{Sender: sender, secret: secret}
 			p.refuses, p.refused = term.refuses, 0

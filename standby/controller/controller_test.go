@@ -105,7 +105,7 @@ func (r *rig) deletionBetweenLeaders(t *testing.T) {
 	r.lead(t)
 	m.has("b", "v1 ConfigMap deleted", gone)
 	m.has("b", "v1 ConfigMap again", "made: anew")
-	m.has("a", application, ready, "configmaps/unlabelled does not belong to the application", "!tombstones")
+	m.has("a", application, ready, "configmaps/unlabelled is not part of the application", "!tombstones")
 	m.has("b", "v1 ConfigMap unlabelled", "made: first")
 }
 
@@ -117,7 +117,7 @@ func (r *rig) namespaceDeleted(t *testing.T) {
 	m.has("b", web, "replicas: 1")
 	team{r, t, ""}.delete("b", "v1 Namespace doomed")
 	m.delete("b", web) // as the namespace's controller does
-	m.has("a", application, "is being deleted, and its copies are kept", "!tombstones")
+	m.has("a", application, "is being deleted in this cluster; the copies of its objects in other clusters are kept", "!tombstones")
 	m.has("a", web, "replicas: 0")
 }
 
@@ -135,7 +135,7 @@ func (r *rig) secretRefused(t *testing.T) {
 		return err != nil && strings.Contains(err.Error(), "too weak: "+value), err
 	})
 	m.apply("a", weak, "data: {password: "+value+"}")
-	m.has("a", application, "the hub cannot copy secrets/weak: the cluster answers 422", "!too weak")
+	m.has("a", application, "the hub cannot copy secrets/weak: the API server returned 422", "!too weak")
 	everywhere.delete("b", "admissionregistration.k8s.io/v1 ValidatingAdmissionPolicyBinding talks")
 	m.has("b", weak, value)
 }
@@ -163,7 +163,7 @@ func (r *rig) kindLacking(t *testing.T) {
 		err := m.clients["a"].Create(t.Context(), m.object("example.test/v1 Cache c", "metadata: {labels: {app: shop}}, spec: {replicas: 2}"))
 		return err == nil, err
 	})
-	m.has("a", application, "caches.example.test of example.test/v1 are not served")
+	m.has("a", application, "does not serve the resource caches.example.test (API version example.test/v1)")
 	install("b")
 	m.has("a", application, "the agent lacks permission")
 	everywhere := team{r, t, ""}

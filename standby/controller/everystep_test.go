@@ -100,9 +100,9 @@ func TestTwoApplicationsSelectOneObjectWithAFaultAtEveryStep(t *testing.T) {
 	everystep.Run(t, func(t *testing.T, p *everystep.Play) {
 		w := newRivals(t, p)
 		w.Until(func() string {
-			return cmp.Or(has(w.hub, youngerApp, "status.conditions", "every other cluster holds"),
-				has(w.hub, youngerApp, "status.conditions", "application older has deployments.apps/shared"),
-				has(w.hub, olderApp, "status.conditions", "configmaps/taken is there already"), has(w.b, own, "metadata.managedFields", "helm"))
+			return cmp.Or(has(w.hub, youngerApp, "status.conditions", "every standby cluster has"),
+				has(w.hub, youngerApp, "status.conditions", "application older already owns object deployments.apps/shared"),
+				has(w.hub, olderApp, "status.conditions", "configmaps/taken is not copied, because it already exists"), has(w.b, own, "metadata.managedFields", "helm"))
 		})
 		w.Do(func() { w.a.Delete(doomed) })
 		w.Until(func() string { return has(w.b, doomed, "kind", "!ConfigMap") })
@@ -111,7 +111,7 @@ func TestTwoApplicationsSelectOneObjectWithAFaultAtEveryStep(t *testing.T) {
 		w.Until(func() string {
 			return cmp.Or(has(w.b, own, "spec.replicas", "3"), has(w.a, own, "spec.replicas", "0"), has(w.b, shared, "spec.replicas", "0"),
 				has(w.b, own, "metadata.managedFields", "!"+standby.FieldManager), has(w.a, own, "metadata.managedFields", "!"+standby.FieldManager),
-				has(w.hub, youngerApp, "status.standby", "!tombstones"), has(w.hub, youngerApp, "status.conditions", "every other cluster holds the objects of b"))
+				has(w.hub, youngerApp, "status.standby", "!tombstones"), has(w.hub, youngerApp, "status.conditions", "every standby cluster has the application's objects from the active cluster b"))
 		})
 	}, "PATCH "+own+" in b")
 }

@@ -106,7 +106,7 @@ func (f *feed) next(from string) (event watch.Event, err error) {
 	case open:
 		err = apierrors.FromObject(event.Object)
 	case time.Since(f.opened) < reachEvery:
-		err = errors.New("the watch was cut off")
+		err = errors.New("the watch on the cluster's API server was closed unexpectedly")
 	default:
 		err = io.EOF
 	}
@@ -124,7 +124,7 @@ func (f *feed) close() {
 func (f *feed) batchOf(event watch.Event) (batch syncer.Batch, version string, _ error) {
 	o, ok := event.Object.(*unstructured.Unstructured)
 	if !ok {
-		return batch, "", fmt.Errorf("the watch has sent a %T", event.Object)
+		return batch, "", fmt.Errorf("internal error: the watch returned an object of the unexpected type %T", event.Object)
 	}
 	object, err := encode(o)
 	past := object.Version == f.listed || before(object.Version, f.listed)

@@ -28,7 +28,7 @@ const (
 	firstLook = 5 * time.Second
 )
 
-var errOutdated = errors.New("the hub's decision has changed in the meantime")
+var errOutdated = errors.New("the application's active cluster or status changed during the sync, which will be retried")
 
 // keeper keeps one application at one generation of its spec. The goroutine of run has its fields.
 type keeper struct {
@@ -228,7 +228,7 @@ func (k *keeper) turn(ctx context.Context, next v1alpha1.StandbyStatus) error {
 			return errOutdated
 		}
 	}
-	turning := standby.Hold{Reason: "Turning", Message: "the application has become active in " + next.Active}
+	turning := standby.Hold{Reason: "Turning", Message: "the application has become active in cluster " + next.Active}
 	if err := k.commit(ctx, next, turning.Conditions()); err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	notReadYet = "the hub has not read the cluster yet"
+	notReadYet = "the hub has not read the cluster's objects yet"
 	// reachEvery is the pause before a cluster that was not seen is tried again, and
 	// servedEvery that before a resource is asked for which a cluster does not have.
 	reachEvery  = time.Second
@@ -237,7 +237,7 @@ func (s *site) decode(encoded []syncer.Object) (all []*unstructured.Unstructured
 	for _, object := range encoded {
 		o := &unstructured.Unstructured{}
 		if o.UnmarshalJSON(object.Body) != nil { // the error would quote the object
-			return nil, fmt.Errorf("object %s cannot be read", object.Key.Name)
+			return nil, fmt.Errorf("the hub cannot decode object %s, which the cluster returned", object.Key.Name)
 		}
 		if !s.selection.Concerns(o) {
 			withoutValues(o)
@@ -263,9 +263,9 @@ func (s *site) enter(ctx context.Context, api dynamic.Interface) (string, error)
 	inHub := s.config.Catalog.Namespace(s.namespace)
 	switch {
 	case v1alpha1.ReservedNamespace(s.namespace):
-		return "", refusal("namespace " + s.namespace + " has cluster-wide permissions and is never copied")
+		return "", refusal(fmt.Sprintf("namespace %s has cluster-wide permissions and is never copied to standby clusters", s.namespace))
 	case inHub == nil || s.config.Catalog.Cluster(s.cluster) == nil:
-		return "", refusal("the hub has no such cluster: let it join, or correct spec.standby.clusters")
+		return "", refusal("the hub has no such cluster: join the cluster to the hub, or correct spec.standby.clusters")
 	}
 	there, err := api.Resource(namespaces).Get(ctx, s.namespace, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
@@ -284,7 +284,7 @@ func (s *site) stillOurs(ctx context.Context, api dynamic.Interface, uid string)
 	there, err := api.Resource(namespaces).Get(ctx, s.namespace, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err) || err == nil && string(there.GetUID()) != uid:
-		return refusal("namespace " + s.namespace + " was deleted")
+		return refusal(fmt.Sprintf("namespace %s was deleted", s.namespace))
 	case err != nil:
 		return err
 	}
@@ -298,7 +298,7 @@ func (s *site) lent(there *unstructured.Unstructured) error {
 	}
 	switch {
 	case there.GetDeletionTimestamp() != nil:
-		return refusal("namespace " + s.namespace + " is being deleted, and its copies are kept")
+		return refusal(fmt.Sprintf("namespace %s is being deleted in this cluster; the copies of its objects in other clusters are kept", s.namespace))
 	case !ours.Has(there.GetLabels()):
 		return refusal(ours.Refusal(there.GetLabels()))
 	}

@@ -192,11 +192,12 @@ func reasonOf(err error, secret bool) string {
 	case !errors.As(err, &answer):
 		return "the cluster's API server does not answer"
 	case apierrors.IsForbidden(err) && strings.Contains(answer.Status().Message, " cannot "):
-		return "the agent lacks permission: give it the feature standby, or a ClusterRole with the label tripod.dev/aggregate-to-agent for a resource of your own"
+		return "the agent lacks permission: enable the agent's feature standby or, for a custom resource, " +
+			"create a ClusterRole with the label tripod.dev/aggregate-to-agent"
 	case !secret:
 		return answer.Status().Message
 	}
-	reason := fmt.Sprintf("the cluster answers %d %s", answer.Status().Code, answer.Status().Reason)
+	reason := fmt.Sprintf("the API server returned %d %s", answer.Status().Code, answer.Status().Reason)
 	if details := answer.Status().Details; details != nil {
 		for _, cause := range details.Causes {
 			reason += ", at " + cause.Field

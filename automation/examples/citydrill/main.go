@@ -15,7 +15,7 @@ import (
 
 func main() {
 	if len(os.Args) != 4 {
-		fmt.Fprintln(os.Stderr, "use: citydrill PLAN REGION KEY")
+		fmt.Fprintln(os.Stderr, "usage: citydrill PLAN REGION KEY")
 		os.Exit(1)
 	}
 	code, err := drill(&hubv1.StartRunRequest{Action: hubv1.Run_DRILL, Plan: "plans/" + os.Args[1], FromRegion: os.Args[2], RequestId: os.Args[3]})

@@ -56,8 +56,8 @@ func (q request) Count(s *snapshot.Snapshot, subject string, answers func(*v1alp
 			continue
 		}
 		if why := q.whyIgnored(s, a); why != "" {
-			out.Missing += fmt.Sprintf("%s does not count: %s; ", a.Name, why)
-			out.Discounted = append(out.Discounted, fmt.Sprintf("the action of %s does not count: %s", a.Spec.Approver, why))
+			out.Missing += fmt.Sprintf("approval %s does not count: %s; ", a.Name, why)
+			out.Discounted = append(out.Discounted, fmt.Sprintf("the action of user %s does not count: %s", a.Spec.Approver, why))
 			continue
 		}
 		if a.Spec.Decision == v1alpha1.DecisionReject {
@@ -90,16 +90,16 @@ func (q request) whyIgnored(s *snapshot.Snapshot, a *v1alpha1.Approval) string {
 	case q.spec.OrderedBy(a.Spec.Approver) && a.Spec.Decision != v1alpha1.DecisionReject:
 		return "the requester cannot approve"
 	case s.Now.Sub(made) > expire:
-		return "it has expired"
+		return "the approval has expired"
 	case made.Before(q.since.Truncate(time.Second)):
-		return "it was created before approval was requested"
+		return "the approval was created before the run requested it"
 	case len(q.policy.Groups) > 0 && !intersects(q.policy.Groups, a.Spec.ApproverGroups) && !q.spec.OrderedBy(a.Spec.Approver):
-		return fmt.Sprintf("%s is in none of the groups %v", a.Spec.Approver, q.policy.Groups)
+		return fmt.Sprintf("user %s is in none of the groups that may approve: %v", a.Spec.Approver, q.policy.Groups)
 	case a.Spec.Decision == v1alpha1.DecisionApprove && !q.loss.AcceptedBy(a.Spec.AcceptLoss):
 		if accepted := a.Spec.AcceptLoss; accepted != nil && accepted.Seconds >= q.loss.Seconds {
-			return "it does not accept an unknown amount of data loss: tripodctl approve --accept-loss unknown"
+			return "the approval does not accept an unknown amount of data loss: use tripodctl approve --accept-loss unknown"
 		}
-		return "it does not accept the possible loss: " + snapshot.DescribeLoss(q.loss)
+		return "the approval does not accept the possible loss: " + snapshot.DescribeLoss(q.loss)
 	}
 	return ""
 }

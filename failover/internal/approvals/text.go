@@ -11,9 +11,9 @@ import (
 // DescribeAcceptance describes the data loss that an approval accepted.
 func DescribeAcceptance(loss *v1alpha1.LossEstimate) string {
 	if loss == nil || !loss.Possible {
-		return "no loss was shown"
+		return "no possible data loss was shown to the approver"
 	}
-	text := "accepts the loss that was shown: " + snapshot.DescribeLoss(loss)
+	text := "the approver accepts the loss that was shown: " + snapshot.DescribeLoss(loss)
 	if loss.Bytes > 0 {
 		text += fmt.Sprintf(", %d bytes of WAL or binlog", loss.Bytes)
 	}

@@ -47,7 +47,7 @@ func Decide(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 // dependencies have recovered, or why it would not.
 func FailoverTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, lost []*v1alpha1.Dataset) (targets.Target, string) {
 	if !det.Automatic() {
-		return targets.Target{}, fmt.Sprintf("%s. To move it now: tripodctl failover %s", cmp.Or(det.Breaker, det.Waiting), snapshot.Key(app))
+		return targets.Target{}, fmt.Sprintf("%s. To move the application now: tripodctl failover %s", cmp.Or(det.Breaker, det.Waiting), snapshot.Key(app))
 	}
 	from := lost[0].Status.Primary
 	target, why := targets.Choose(s, det, app, lost)
@@ -55,7 +55,7 @@ func FailoverTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1
 	case why != "":
 		return targets.Target{}, replicas.DescribeOutage(s, det, lost) + ": " + why
 	case IsManual(s, app, from, target.Cluster):
-		return targets.Target{}, fmt.Sprintf("%s and the policy is Manual: start the failover with tripodctl failover %s --to %s",
+		return targets.Target{}, fmt.Sprintf("%s and the failover policy is Manual: start the failover with tripodctl failover %s --to %s",
 			replicas.DescribeOutage(s, det, lost), snapshot.Key(app), target.Cluster)
 	}
 	return target, outages.RejectedIn(s, app, lost)
@@ -83,8 +83,8 @@ func whyUnconfirmed(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1
 			continue
 		}
 		return fmt.Sprintf(
-			"%s, the primary of dataset %s, is disconnected: %s; until then it fails over only on request. See: "+
-				"tripodctl hub status. To move it: tripodctl failover %s/%s",
+			"cluster %s, which runs the primary of dataset %s, is disconnected: %s. Until the outage is confirmed, the application fails over only on request. "+
+				"See: tripodctl hub status. To move it: tripodctl failover %s/%s",
 			primary, d.Name, det.Reasons[primary], app.Namespace, app.Name)
 	}
 	return ""
@@ -128,7 +128,7 @@ func BlockingDependency(s *snapshot.Snapshot, det detection.Detection, app *v1al
 	if len(deps) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the failover waits for %s, which this application depends on and which %s. To fail over now: tripodctl failover %s",
+	return fmt.Sprintf("the failover waits for application %s, which this application depends on: %s. To fail over now: tripodctl failover %s",
 		deps[0], WhyNotRecovered(s, det, deps[0]), snapshot.Key(app))
 }
 
@@ -138,14 +138,14 @@ func WhyNotRecovered(s *snapshot.Snapshot, det detection.Detection, name types.N
 	for _, d := range s.DatasetsOf(app) {
 		switch {
 		case d.Status.Phase == v1alpha1.DatasetSteady && replicas.PrimaryDown(s, det, d):
-			return "is down after the loss of " + d.Status.Primary
+			return fmt.Sprintf("the dependency is down after the loss of cluster %s", d.Status.Primary)
 		case snapshot.RoleInTransit(d):
-			return "is being moved by run " + d.Status.Run
+			return fmt.Sprintf("the dependency is being moved by run %s", d.Status.Run)
 		}
 	}
 	if r := outages.ActiveRun(s, app); r != nil && r.Spec.Action == v1alpha1.ActionFailover && !outages.WaitsForHookOrUser(r) &&
 		(r.Status.Phase == v1alpha1.RunRouting || r.Status.Phase == v1alpha1.RunVerifying) {
-		return "is being moved by run " + r.Name
+		return fmt.Sprintf("the dependency is being moved by run %s", r.Name)
 	}
 	return ""
 }

@@ -55,7 +55,7 @@ func planRunFor(s *snapshot.Snapshot, det detection.Detection, plan, center stri
 		run.Name = snapshot.FitName(fmt.Sprintf("%s.%s.%d", plan, center, n))
 	}
 	for _, app := range apps {
-		covered[snapshot.Key(app)] = "run " + run.Name + " is moving it"
+		covered[snapshot.Key(app)] = fmt.Sprintf("run %s is moving the application", run.Name)
 	}
 	return run
 }

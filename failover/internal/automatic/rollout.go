@@ -50,14 +50,15 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 		return "", fmt.Sprintf("%s. To move the primary by hand: tripodctl switchover %s", why, snapshot.Key(app))
 	}
 	if plan := planning.MandatoryPlan(s, app); plan != nil {
-		return "", fmt.Sprintf("plan %s is mandatory. To move the primary: tripodctl switchover %s --plan %[1]s", plan.Name, snapshot.Key(app))
+		return "", fmt.Sprintf("plan %s is mandatory for this application, so the hub does not start the switchover automatically. To move the primary: "+
+			"tripodctl switchover %s --plan %[1]s", plan.Name, snapshot.Key(app))
 	}
 	moving := planning.LeavingDatasets(s, s.DatasetsOf(app), v1alpha1.Place{Center: s.CenterOf(from), Cluster: from}, v1alpha1.Place{})
 	for _, d := range moving {
 		r := replicas.RolloutOf(d)
 		if d.Status.Phase != v1alpha1.DatasetSteady || r != nil && r.Restarting+r.StandIn != "" ||
 			replicas.NotInSync(s, d) != "" || len(replicas.Without(replicas.Outdated(s, d), d.Status.Primary)) > 0 {
-			return "", "the switchover waits for the standbys of dataset " + d.Name
+			return "", fmt.Sprintf("the switchover waits for the standbys of dataset %s to be updated and in sync", d.Name)
 		}
 	}
 	for _, d := range moving {
@@ -69,7 +70,7 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	}
 	if last := outages.LastRun(s, app); last != nil && last.Status.Phase == v1alpha1.RunAborted &&
 		last.Spec.Action == v1alpha1.ActionSwitchover && last.Spec.Requester == "" {
-		return manual("run " + last.Name + " was aborted, and is not repeated")
+		return manual(fmt.Sprintf("the automatic switchover in run %s was aborted, and is not repeated", last.Name))
 	}
 	target, why := targets.Choose(s, det, app, moving)
 	if why == "" && s.UnderMaintenance(target.Cluster) {
@@ -80,14 +81,14 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	}
 	for _, d := range moving {
 		if replicas.WhyPauseTooLong(s, det, d, target.Cluster, rolloutPause) != "" {
-			return manual(fmt.Sprintf("the switchover waits until it would pause writes for less than %v", rolloutPause))
+			return manual(fmt.Sprintf("the automatic switchover is postponed until its estimated write downtime is less than %v", rolloutPause))
 		}
 	}
 	checks, _ := targetchecks.Replicas(s, app, moving)
 	for _, c := range append(checks, targetchecks.Resources(s, app, s.ServicesOf(app), from, target.Cluster)...) {
 		if c.Target == target.Cluster && c.Result == v1alpha1.PreflightFailed {
-			return manual(fmt.Sprintf("the switchover waits for check %s of %s (%s)", c.Check, c.Target, c.Message))
+			return manual(fmt.Sprintf("the switchover waits until preflight check %s passes for cluster %s (%s)", c.Check, c.Target, c.Message))
 		}
 	}
-	return target.Cluster, "a switchover to " + target.Cluster + " must happen first"
+	return target.Cluster, fmt.Sprintf("a switchover to cluster %s must happen first", target.Cluster)
 }

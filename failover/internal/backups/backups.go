@@ -42,7 +42,7 @@ func Verified(s *snapshot.Snapshot, app *v1alpha1.Application) (all []Stored) {
 }
 
 // Choose returns the named backup, or else the latest, that target can read. Otherwise it returns
-// the reason, as the end of a sentence about target.
+// the reason.
 func Choose(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string) (Stored, string) {
 	const see = "see tripodctl backups"
 	for _, b := range Verified(s, s.ApplicationOf(d)) {
@@ -51,13 +51,13 @@ func Choose(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string) (Sto
 		case slices.Contains(b.store.AvailableIn, target) && !centerLost(s, b.store.Center):
 			return b, ""
 		case name != "":
-			return Stored{}, fmt.Sprintf("cannot reach backup store %s, which holds backup %s (%s)", b.Store, name, see)
+			return Stored{}, fmt.Sprintf("cluster %s cannot reach backup store %s, which holds backup %s (%s)", target, b.Store, name, see)
 		}
 	}
 	if name != "" {
-		return Stored{}, fmt.Sprintf("cannot restore %s, which is not a good backup of the application (%s)", name, see)
+		return Stored{}, fmt.Sprintf("cluster %s cannot restore backup %s, which is not a verified backup of the application (%s)", target, name, see)
 	}
-	return Stored{}, fmt.Sprintf("cannot reach a good backup of dataset %s (%s)", snapshot.Key(d), see)
+	return Stored{}, fmt.Sprintf("cluster %s cannot reach a verified backup of dataset %s (%s)", target, snapshot.Key(d), see)
 }
 
 // FromDiscardedHistory is true for a backup from the history that the last restore discarded. It may contain the
@@ -83,8 +83,9 @@ func centerLost(s *snapshot.Snapshot, center string) bool {
 // WhyUnusable explains why target cannot start from a backup, or is empty.
 func WhyUnusable(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string) string {
 	if other := s.Index().OtherInNamespace(d); other != "" {
-		return fmt.Sprintf("cannot restore dataset %s, which covers its whole namespace, because dataset %s is in that namespace "+
-			"too: give each its own namespace", snapshot.Key(d), other)
+		return fmt.Sprintf(
+			"cluster %s cannot restore dataset %s, because a restore covers the whole namespace and dataset %s is in that namespace too: give each its own namespace",
+			target, snapshot.Key(d), other)
 	}
 	if _, why := Choose(s, d, target, name); why != "" {
 		return why
@@ -93,9 +94,9 @@ func WhyUnusable(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string)
 	i := slices.IndexFunc(o.Checks, func(c snapshot.CopyCheck) bool { return c.Name == v1alpha1.CheckVacant })
 	switch {
 	case !seen || i < 0:
-		return "has not reported whether its namespace is free for a restore (older agents do not report this)"
+		return fmt.Sprintf("cluster %s has not reported whether the application's namespace is free for a restore (older agents do not report this)", target)
 	case o.Checks[i].Problem != "":
-		return "cannot accept a restore: " + o.Checks[i].Problem
+		return fmt.Sprintf("cluster %s cannot accept a restore: %s", target, o.Checks[i].Problem)
 	}
 	return ""
 }
@@ -114,8 +115,8 @@ func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string
 	}
 	age := Age(s, b.StartedAt)
 	return v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(age + s.Config.Answer), Message: fmt.Sprintf(
-		"dataset %s: %s restores backup %s from %s, and loses the writes made between then and when %s is proven "+
-			"stopped; this estimate holds if fencing finishes within %v; otherwise the run asks for approval again",
+		"dataset %s: cluster %s restores backup %s from %s, and loses all later writes until the old primary in cluster %s is fenced. "+
+			"If fencing takes longer than %v, the run asks for approval again",
 		snapshot.Key(d), target, b.Name, b.StartedAt.UTC().Format(time.RFC3339), d.Status.Primary, s.Config.Answer)}, snapshot.CeilSeconds(age)
 }
 
@@ -123,7 +124,7 @@ func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string
 func FinalLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset) v1alpha1.LossEstimate {
 	r := d.Status.Restoring()
 	if r == nil {
-		return snapshot.UnboundedLoss("no backup has been recorded for this epoch")
+		return snapshot.UnboundedLoss("the dataset's status does not record which backup is being restored")
 	}
 	return v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(Age(s, r.StartedAt))}
 }
@@ -152,9 +153,9 @@ func Protects(s *snapshot.Snapshot, d *v1alpha1.Dataset, app *v1alpha1.Applicati
 		return false, "NoBackupPolicy", "the dataset is protected only by backups, but no BackupPolicy covers its application: create one"
 	}
 	if slices.ContainsFunc(policies, func(p *v1alpha1.BackupPolicy) bool { return Within(s, p, p.Spec.MaxAge()) }) {
-		return true, "BackedUp", "a good backup outside the primary's center is as recent as its policy requires"
+		return true, "BackedUp", "a verified backup outside the primary's center is as recent as its policy requires"
 	}
-	return false, "NoFreshBackup", "no good backup outside the primary's center is as recent as its policy requires: see tripodctl backups " +
+	return false, "NoFreshBackup", "no verified backup outside the primary's center is as recent as its policy requires: see tripodctl backups " +
 		snapshot.Key(app).String()
 }
 

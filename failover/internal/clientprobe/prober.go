@@ -99,12 +99,12 @@ func (p *Prober) targets(app *v1alpha1.Application, g *v1alpha1.GlobalService) (
 			return nil, fmt.Sprintf("endpoint %s of GlobalService %s has no port: set spec.probe.port", e.Address, g.Name)
 		}
 		if err := p.Authorize(e.Cluster, address); err != nil {
-			return nil, fmt.Sprintf("%s is not probed: %v", address, err)
+			return nil, fmt.Sprintf("address %s is not probed: %v", address, err)
 		}
 		targets = append(targets, target{probe, g.Spec.Host, address})
 	}
 	if len(targets) == 0 {
-		return nil, "GlobalService " + g.Name + " resolves to no address"
+		return nil, fmt.Sprintf("GlobalService %s resolves to no address", g.Name)
 	}
 	return targets, ""
 }

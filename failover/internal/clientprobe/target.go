@@ -32,7 +32,7 @@ func (t target) try(ctx context.Context) string {
 	case err == nil:
 		return ""
 	case ctx.Err() != nil:
-		return fmt.Sprintf("no response within %v", timeout)
+		return fmt.Sprintf("the probe received no response within %v", timeout)
 	case errors.As(err, &network):
 		return network.Err.Error() // without the local port
 	}

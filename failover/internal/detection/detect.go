@@ -102,16 +102,18 @@ func classify(c Config, f Fleet, cl Cluster) (Class, string) {
 		return Healthy, ""
 	}
 	if !s.LeaseOver {
-		return Silent, fmt.Sprintf("no heartbeat for %v; its lease has not expired", s.Silent.Round(100*time.Millisecond))
+		return Silent, fmt.Sprintf("the cluster has sent no heartbeat for %v; its lease has not expired", s.Silent.Round(100*time.Millisecond))
 	}
 	if !f.observedLongEnough(c) {
-		return Silent, "its lease has expired, but the hub leader has not observed the fleet long enough to rule out a hub outage or further losses"
+		return Silent,
+			"the cluster's lease has expired, but the hub leader has not observed the fleet long enough to rule out a hub outage or outages of other clusters"
 	}
 	if len(missing) < c.VantageCenters {
-		return Silent, fmt.Sprintf("its lease has expired, but only %d of the required %d centers other than %s can confirm that it is unreachable",
+		return Silent, fmt.Sprintf("the cluster's lease has expired, but only %d of the required %d centers other than %s can confirm that it is unreachable",
 			len(missing), c.VantageCenters, cl.Center)
 	}
-	return Lost, fmt.Sprintf("its lease has expired and hub members in %s receive no heartbeat from it", strings.Join(SortedKeys(missing), ", "))
+	return Lost, fmt.Sprintf("the cluster's lease has expired and hub members in centers %s receive no heartbeat from it",
+		strings.Join(SortedKeys(missing), ", "))
 }
 
 // outageOf keeps the start time of a known outage, so that it does not drift with each turn.
@@ -153,7 +155,8 @@ func whyWaiting(losses []Loss, classes map[string]Class, silent map[string][]str
 		}
 		for _, center := range SortedKeys(silent) {
 			if center != l.Center {
-				return fmt.Sprintf("cluster %s is lost, but %s in center %s is also disconnected: waiting until it reconnects or is declared lost",
+				return fmt.Sprintf(
+					"cluster %s is lost, but cluster %s in center %s is also disconnected: automatic failover waits until that cluster reconnects or is declared lost",
 					l.Cluster, strings.Join(silent[center], ", "), center)
 			}
 		}

@@ -91,11 +91,11 @@ func (c Config) Validate() error {
 		"Fresh": c.Fresh, "Detach": c.Detach, "Retry": c.Retry, "Directive": c.Directive, "Answer": c.Answer,
 	} {
 		if d <= 0 {
-			return fmt.Errorf("failover %s is %v: must be positive", name, d)
+			return fmt.Errorf("the failover setting %s is %v, but it must be positive", name, d)
 		}
 	}
 	if c.VantageCenters < 1 {
-		return fmt.Errorf("failover VantageCenters is %d: at least one center must confirm the loss of a cluster", c.VantageCenters)
+		return fmt.Errorf("the failover setting VantageCenters is %d: at least one center must confirm the loss of a cluster", c.VantageCenters)
 	}
 	return nil
 }

@@ -48,7 +48,8 @@ func finalLoss(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision i
 	case !trailed && outlives != "" && since > c.Config.LeaseBound():
 		return snapshot.UnboundedLoss(outlives + fmt.Sprintf("; this was possible for %v after its last heartbeat as the primary", since.Round(time.Second)))
 	case !known:
-		return snapshot.UnboundedLoss(fmt.Sprintf("%s may have continued writing after the loss was accepted, and %s does not report how far it is behind",
+		return snapshot.UnboundedLoss(fmt.Sprintf(
+			"the old primary in cluster %s may have continued writing after the data loss was approved, and cluster %s does not report its replication lag",
 			cluster, target))
 	case outlives == "":
 		// This uses the latest renewal, whatever it named. For a cluster that has reconnected, the lease
@@ -116,7 +117,8 @@ func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision 
 		found = loss.Message
 	}
 	grown.Bytes = st.Loss.Bytes
-	grown.Message = fmt.Sprintf("the loss at %s is %s, which exceeds the accepted %s: %s will lack the writes that %s acknowledged until it stopped",
+	grown.Message = fmt.Sprintf(
+		"the data loss in cluster %s is %s, which exceeds the accepted %s: cluster %s will lack the writes that cluster %s acknowledged until it stopped",
 		target, found, snapshot.DescribeLoss(st.Loss), target, cluster)
 	return dataLoss{found: &loss, grown: &grown, question: describeExcess(c, d, &grown, grown.Message)}
 }
@@ -140,7 +142,8 @@ func recordDataLoss(j *runstate.Journal, d *v1alpha1.Dataset, t dataLoss) {
 			if rd := &st.Datasets[i]; rd.Name == d.Name {
 				rd.LossSeconds = &t.found.Seconds
 				j.Note(snapshot.NoteObservation, snapshot.Key(d).String(),
-					fmt.Sprintf("%s lacks at most the writes that %s acknowledged in %d s", rd.Target, rd.PreviousPrimary, t.found.Seconds), 0)
+					fmt.Sprintf("cluster %s lacks at most the writes that cluster %s acknowledged in its last %d s as the primary",
+						rd.Target, rd.PreviousPrimary, t.found.Seconds), 0)
 			}
 		}
 	}
@@ -158,7 +161,7 @@ func finalLossAfterUnresolved(c *runstate.Case, d *v1alpha1.Dataset, cluster str
 	lacks, known := targets.LagAfterUnresolved(c.Snapshot, d, target)
 	if !known {
 		return snapshot.UnboundedLoss(fmt.Sprintf(
-			"%s was designated as the primary and may have acknowledged writes, and the hub leader has not observed which writes %s has",
+			"cluster %s was designated as the primary and may have acknowledged writes, and the hub leader has not observed which writes cluster %s has",
 			cluster, target))
 	}
 	if snapshot.InSyncSet(d, target) && targets.WhyOutlivesLease(c.Snapshot, d, cluster) == "" {

@@ -30,7 +30,8 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 		case done && result.Outcome == snapshot.Done:
 		case done && result.Outcome == snapshot.Refused:
 			f.Reason, f.Text = snapshot.ReasonRefused,
-				fmt.Sprintf("%s refused to acknowledge epoch %d of %s: %s%s", p, d.Status.Epoch, snapshot.Key(d), result.Message, c.ResumeHint())
+				fmt.Sprintf("cluster %s refused to acknowledge the change of primary (epoch %d) of dataset %s: %s%s",
+					p, d.Status.Epoch, snapshot.Key(d), result.Message, c.ResumeHint())
 			return f
 		case c.Detection.Classes[p] == detection.Lost || c.Detection.Classes[p] == "":
 			lost = append(lost, p)
@@ -39,10 +40,11 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 	switch {
 	case len(lost) > 0:
 		f.Reason, f.Text = snapshot.ReasonFenceUnproven,
-			fmt.Sprintf("%s is disconnected, and its primary may keep running in failsafe mode on pledges from %s, which is also "+
-				"disconnected: reconnect one of them, and the run continues%s", cluster, strings.Join(lost, ", "), attestHint(c, cluster))
+			fmt.Sprintf("cluster %s is disconnected, and its primary may keep running without the hub (failsafe mode) while it reaches cluster %s, "+
+				"which is also disconnected: reconnect one of them, and the run continues%s", cluster, strings.Join(lost, ", "), attestHint(c, cluster))
 	case len(missing) > 0:
-		f.Text = fmt.Sprintf("waiting until %s stops giving pledges to %s, which can keep its primary running in failsafe mode", strings.Join(missing, ", "), cluster)
+		f.Text = fmt.Sprintf("the run is waiting until cluster %s stops allowing the old primary in cluster %s to run without the hub (failsafe mode)",
+			strings.Join(missing, ", "), cluster)
 	}
 	return f
 }
@@ -53,9 +55,10 @@ func whyPledgesExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string) st
 	case !replicas.InFailsafe(c.Snapshot, d) && d.Status.Lingers != cluster:
 		return ""
 	case len(names) > 0:
-		return fmt.Sprintf("; %s has acknowledged the epoch, and its last pledge has expired", strings.Join(names, ", "))
+		return fmt.Sprintf("; cluster %s has acknowledged the change of primary, and its last pledge (permission to run without the hub) has expired",
+			strings.Join(names, ", "))
 	}
-	return fmt.Sprintf("; its pledges expire no later than those that the fencing of %s waits for", d.Status.Primary)
+	return fmt.Sprintf("; its permission to run without the hub expires no later than that of cluster %s, which is also being fenced", d.Status.Primary)
 }
 
 // canStopPledges is true if every member that must stop pledging is reachable.

@@ -60,10 +60,11 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		case kept.Text != "":
 		case !guarded:
 			kept.Reason, kept.Text = snapshot.ReasonFenceUnproven,
-				fmt.Sprintf("%s is disconnected and dataset %s was not fully guarded there, so the hub cannot prove that the old "+
-					"primary has stopped: reconnect %s so that it can be fenced and the run can continue%s", cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
+				fmt.Sprintf("cluster %s is disconnected and dataset %s has writers there that no guard controls, "+
+					"so the hub cannot prove that the old primary has stopped: reconnect cluster %s so that it can be fenced and the run can continue%s",
+					cluster, snapshot.Key(d), cluster, attestHint(c, cluster))
 		default:
-			kept.Text = fmt.Sprintf("waiting for the lease of %s to expire", cluster)
+			kept.Text = fmt.Sprintf("the run is waiting for the lease of cluster %s to expire, which proves that the old primary has stopped", cluster)
 		}
 		return kept
 	}
@@ -75,7 +76,8 @@ func Prove(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision int64
 		found = withinAcceptedLoss(c, d, cluster, revision, Result{Proof: v1alpha1.FenceAcknowledged, Text: result.Message})
 	case done && result.Outcome == snapshot.Refused:
 		found.Reason, found.Text = snapshot.ReasonRefused,
-			fmt.Sprintf("%s refused the request to fence %s at epoch %d: %s%s", cluster, snapshot.Key(d), d.Status.Epoch, result.Message, c.ResumeHint())
+			fmt.Sprintf("cluster %s refused the request to fence dataset %s (epoch %d): %s%s",
+				cluster, snapshot.Key(d), d.Status.Epoch, result.Message, c.ResumeHint())
 	default:
 		found.Text = whyNotFenced(c, d, cluster, name)
 	}
@@ -91,7 +93,7 @@ func leaseExpired(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revisio
 	}
 	former := snapshot.Copy{Dataset: snapshot.Key(d), Cluster: cluster}
 	if o := c.Observed[former]; o.Fault.DefeatsFence() && o.Age <= c.Config.Fresh && c.ProofsOver != nil && c.ProofsOver(former, revision) {
-		return "every lease proof that its guard received has expired"
+		return "every lease renewal that the old primary's guard received has expired"
 	}
 	return ""
 }
@@ -115,20 +117,22 @@ func whyNotFenced(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) s
 		return ""
 	}
 	if replicas.IsGuarded(c.Snapshot, d, cluster) {
-		return fmt.Sprintf("%s did not acknowledge the fence (%s): waiting until its guard's lease has expired", cluster, why)
+		return fmt.Sprintf("cluster %s did not acknowledge the fence (%s): the run is waiting until its guard's lease has expired", cluster, why)
 	}
-	return fmt.Sprintf("%s is not proven stopped, and the fence request is being retried: %s%s", cluster, why, attestHint(c, cluster))
+	return fmt.Sprintf("the old primary in cluster %s is not proven stopped, and the fence request is being retried: %s%s", cluster, why, attestHint(c, cluster))
 }
 
 // Combine combines the proof that the last target has stopped with the state of the primary before it, which
 // may be running on that target's pledge.
 func (f Result) Combine(earlier Result, former, last string) Result {
 	if earlier.Proof != v1alpha1.FenceNone {
-		f.Text += fmt.Sprintf("; and %s by %s: %s", former, earlier.Proof, earlier.Text)
+		f.Text += fmt.Sprintf("; and cluster %s is fenced (proof: %s): %s", former, earlier.Proof, earlier.Text)
 		return f
 	}
 	if earlier.Text == "" {
-		earlier.Text = fmt.Sprintf("%s may keep running on a pledge from %s: waiting for proof that it has also stopped", former, last)
+		earlier.Text = fmt.Sprintf(
+			"the earlier primary in cluster %s may keep running without the hub while it reaches cluster %s: the run is waiting for proof that it has also stopped",
+			former, last)
 	}
 	return earlier
 }
@@ -143,14 +147,15 @@ func Record(x *runstate.Step, d *v1alpha1.Dataset, f Result) {
 	}
 	recordDataLoss(x.Journal, d, f.dataLoss)
 	for _, a := range f.attestations {
-		x.Note(snapshot.NoteApproval, a.Spec.Approver, fmt.Sprintf("attests in %s that %s is without power: %s", a.Name, a.Spec.PoweredOff, a.Spec.Comment), 0)
+		x.Note(snapshot.NoteApproval, a.Spec.Approver, fmt.Sprintf("the user attests in Approval %s that cluster %s is without power: %s",
+			a.Name, a.Spec.PoweredOff, a.Spec.Comment), 0)
 	}
 }
 
 // byAttestation is the proof by attestation.
 func byAttestation(c *runstate.Case, cluster string, attested approvals.Approved) Result {
 	f := Result{Proof: v1alpha1.FenceAttested,
-		Text: fmt.Sprintf("%s attest that every machine of %s is without power", strings.Join(attested.By, " and "), cluster)}
+		Text: fmt.Sprintf("users %s attest that every machine of cluster %s is without power", strings.Join(attested.By, " and "), cluster)}
 	for _, a := range c.Index().Approvals[c.Committed.Run.Name] {
 		if approvals.Attests(a, cluster) && slices.Contains(attested.By, a.Spec.Approver) {
 			f.attestations = append(f.attestations, a)
@@ -162,13 +167,13 @@ func byAttestation(c *runstate.Case, cluster string, attested approvals.Approved
 // whyProvable explains why a proof that a former primary has stopped has become possible, or is empty.
 func whyProvable(c *runstate.Case, d *v1alpha1.Dataset, cluster string) string {
 	if class := c.Detection.Classes[cluster]; class == detection.Healthy || class == detection.Unobservable {
-		return cluster + " is connected again"
+		return fmt.Sprintf("cluster %s is connected again", cluster)
 	}
 	if attested := Attestations(c, cluster); attested.Enough {
-		return fmt.Sprintf("%s attest that %s is without power", strings.Join(attested.By, " and "), cluster)
+		return fmt.Sprintf("users %s attest that cluster %s is without power", strings.Join(attested.By, " and "), cluster)
 	}
 	if canStopPledges(c, d, cluster) {
-		return "every cluster whose pledges may keep " + cluster + " running is connected again"
+		return fmt.Sprintf("every cluster that could keep the old primary in cluster %s running without the hub is connected again", cluster)
 	}
 	return ""
 }
@@ -195,7 +200,7 @@ func WhyProvableNow(c *runstate.Case) string {
 // primary's cluster is powered off. A connected cluster has power, whatever anybody attests.
 func Attestations(c *runstate.Case, cluster string) approvals.Approved {
 	if class := c.Detection.Classes[cluster]; class != detection.Lost && class != "" {
-		return approvals.Approved{Missing: cluster + " is connected"}
+		return approvals.Approved{Missing: fmt.Sprintf("cluster %s is connected, so it cannot be powered off", cluster)}
 	}
 	run := c.Committed.Run
 	since := run.CreationTimestamp.Time
@@ -209,6 +214,6 @@ func Attestations(c *runstate.Case, cluster string) approvals.Approved {
 
 // attestHint tells the user how to attest when no other proof is possible.
 func attestHint(c *runstate.Case, cluster string) string {
-	return fmt.Sprintf("; or, if every machine of %s is without power, two users other than the run's requester can attest to it: tripodctl attest %s",
+	return fmt.Sprintf("; or, if every machine of cluster %s is without power, two users other than the run's requester can attest to it: tripodctl attest %s",
 		cluster, c.Committed.Run.Name)
 }

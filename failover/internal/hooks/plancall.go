@@ -33,12 +33,12 @@ func callResult(c *runstate.Case, h *v1alpha1.PlanHook, s *v1alpha1.RunStep) (sn
 	run, callers := c.FindRun(calledName(c, s)), c.Ancestors()
 	switch {
 	case c.IsAutomatic() || !c.Committed.Run.Spec.ForPlan():
-		return failed("only a manually requested plan run can call another plan")
+		return failed("only a manually requested plan run can call another plan; an automatic run or a run of one application cannot")
 	case len(callers) >= planning.MaxCallDepth || slices.ContainsFunc(callers, func(r *v1alpha1.RecoveryRun) bool { return r.Spec.Plan == h.Plan.Name }):
 		return failed("plan %s is called in a cycle, or nested more than %d levels deep", h.Plan.Name, planning.MaxCallDepth)
 	case run == nil:
 	case c.Index().ParentOf(run) != c.Committed.Run:
-		return failed("a different run already has the name %s", run.Name)
+		return failed("the hook cannot start its plan, because a different run already has the name %s", run.Name)
 	case run.Status.Phase == v1alpha1.RunCompleted, run.Status.Phase == v1alpha1.RunAborted && run.Status.Reason == snapshot.ReasonNothingToDo:
 		return snapshot.Result{Outcome: snapshot.Done, Message: fmt.Sprintf("run %s: %s", run.Name, run.Status.Message)}, true
 	case run.Status.Phase == v1alpha1.RunAborted:

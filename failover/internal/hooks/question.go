@@ -31,7 +31,7 @@ func approvalResult(c *runstate.Case, h *v1alpha1.PlanHook, s *v1alpha1.RunStep)
 	case answers.Enough:
 		return snapshot.Result{Outcome: snapshot.Done, Message: "approved by " + strings.Join(answers.By, ", ")}, true
 	case limit > 0 && c.Now.Sub(s.StartedAt.Time) > limit:
-		return snapshot.Result{Outcome: snapshot.Failed, Message: fmt.Sprintf("not approved within %v: %s", limit, answers.Missing)}, true
+		return snapshot.Result{Outcome: snapshot.Failed, Message: fmt.Sprintf("the step was not approved within %v: %s", limit, answers.Missing)}, true
 	}
 	return snapshot.Result{}, false
 }
@@ -41,7 +41,7 @@ func requestApproval(x *runstate.Step, h *v1alpha1.PlanHook, committed *v1alpha1
 	s := snapshot.FindStep(x.Status(), committed.Name, "")
 	if s.Asks == "" {
 		s.Asks, s.StartedAt, s.Message = h.Ask.Text, *x.Timestamp(), ""
-		x.Note(snapshot.NoteDecision, h.Name, "asks: "+s.Asks, 0)
+		x.Note(snapshot.NoteDecision, h.Name, "the hook asks: "+s.Asks, 0)
 	}
 	if !x.Committed.Run.Spec.ForPlan() { // a plan run reports this in its progress
 		x.Wait("", DescribeWait(s))
@@ -62,5 +62,5 @@ func DescribeWait(s *v1alpha1.RunStep) string {
 	case s.Run != "":
 		return text + " waits for run " + s.Run
 	}
-	return text + " runs"
+	return text + " is running"
 }

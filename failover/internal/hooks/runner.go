@@ -189,7 +189,7 @@ func ReportFailed(x *runstate.Step) {
 		h := &plan.Spec.Hooks[i]
 		if s := snapshot.FindStep(x.Status(), snapshot.StepHook+h.Name, ""); s != nil && s.State == v1alpha1.StepFailed &&
 			planning.IsFinalHook(h) && h.OnFailure != v1alpha1.HookContinue {
-			reported := fmt.Sprintf("%s; the move has completed, but hook %s (%s) failed and will not be retried: %s", x.Status().Message, h.Name, h.At, s.Message)
+			reported := fmt.Sprintf("%s; the primary has moved, but hook %s (%s) failed and will not be retried: %s", x.Status().Message, h.Name, h.At, s.Message)
 			x.Wait(snapshot.ReasonHookFailed, strings.TrimPrefix(reported, "; "))
 		}
 	}
@@ -218,7 +218,7 @@ func applyFailurePolicy(x *runstate.Step, h *v1alpha1.PlanHook, why string) {
 func recoveryHint(c *runstate.Case, h *v1alpha1.PlanHook, unchanged bool) string {
 	spec, hint := c.Committed.Run.Spec, ""
 	if h.Ask == nil && h.Plan == nil {
-		hint = fmt.Sprintf("; if you first fix or remove the hook in plan %s, the run uses that change", spec.Plan)
+		hint = fmt.Sprintf("; if you first fix or remove the hook in plan %s, the run uses the corrected plan", spec.Plan)
 	}
 	switch plan := planning.PlanOf(c.Snapshot, c.Committed.Run); {
 	case !unchanged || spec.Action != v1alpha1.ActionFailover || plan != nil && plan.Spec.Enforcement == v1alpha1.PlanMandatory:
@@ -226,5 +226,5 @@ func recoveryHint(c *runstate.Case, h *v1alpha1.PlanHook, unchanged bool) string
 	case spec.ForPlan():
 		return hint + "; or move applications without the plan: tripodctl failover NAMESPACE/APPLICATION"
 	}
-	return fmt.Sprintf("%s; or move it without the plan: tripodctl failover %s", hint, snapshot.Key(c.Committed.App))
+	return fmt.Sprintf("%s; or move the application without the plan: tripodctl failover %s", hint, snapshot.Key(c.Committed.App))
 }

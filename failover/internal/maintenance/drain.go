@@ -21,17 +21,17 @@ import (
 // switchovers, because an election would lengthen a write pause.
 func (x *Run) drainSteps() []task {
 	return []task{
-		{name: snapshot.StepSwitchOver, check: x.primariesLeft, continuous: true, result: "no primary remains at the site"},
+		{name: snapshot.StepSwitchOver, check: x.primariesLeft, continuous: true, result: "no primary remains at the site under maintenance"},
 		{name: snapshot.StepReplaceStandbys, after: []string{snapshot.StepSwitchOver}, check: x.standbysLeft, continuous: true,
-			result: "no write depends on a synchronous standby at the site"},
-		{name: snapshot.StepScaleUp, check: x.scaledUp, result: "the other clusters run the pods of workloads that are divided across clusters"},
+			result: "no write depends on a synchronous standby at the site under maintenance"},
+		{name: snapshot.StepScaleUp, check: x.scaledUp, result: "the other clusters have scaled up to replace the pods at the site under maintenance"},
 		{name: snapshot.StepMoveLeader, after: []string{snapshot.StepSwitchOver}, check: x.hubNeeds, continuous: true,
-			result: "the hub's leader and quorum do not depend on the site"},
+			result: "the hub's leader and quorum do not depend on the site under maintenance"},
 		{name: snapshot.StepDrainNames, after: []string{snapshot.StepSwitchOver, snapshot.StepScaleUp}, check: x.namesLeft,
 			result: "the DNS records point to other clusters"},
 		{name: snapshot.StepExpireNames, after: []string{snapshot.StepDrainNames}, check: x.namesCached, result: "the TTLs of the old DNS answers have expired"},
 		{name: snapshot.StepStopWorkloads, after: []string{snapshot.StepExpireNames}, check: x.workloadsLeft,
-			result: "workloads that are divided across clusters are scaled to zero at the site"},
+			result: "workloads that are divided across clusters are scaled to zero at the site under maintenance"},
 	}
 }
 
@@ -47,7 +47,7 @@ func (x *Run) primariesLeft() (found findings) {
 			continue
 		}
 		why, command := x.whyPrimaryStays(d, switching)
-		found = append(found, findingOf("Dataset", d, command, "has its primary in %s%s", x.clusters[i], why))
+		found = append(found, findingOf("Dataset", d, command, "has its primary in cluster %s%s", x.clusters[i], why))
 	}
 	return found
 }
@@ -97,7 +97,7 @@ func (x *Run) standbysLeft() (found findings) {
 		case spare == "":
 			found = append(found, findingOf("Dataset", d, describeDataset(d), "still depends on its synchronous standby in %s", detection.SiteName(x.site)))
 		default:
-			found = append(found, findingOf("Dataset", d, describeDataset(d), "waits for %s to become its synchronous standby", spare))
+			found = append(found, findingOf("Dataset", d, describeDataset(d), "waits for cluster %s to become its synchronous standby", spare))
 		}
 	}
 	return found
@@ -169,7 +169,7 @@ func (x *Run) namesLeft() (found findings) {
 		}
 		command := fmt.Sprintf("kubectl -n %s describe globalservice %s", g.Namespace, g.Name)
 		if i := slices.IndexFunc(g.Status.Active, x.inside); i >= 0 {
-			found = append(found, findingOf("GlobalService", g, command, "still routes to %s", g.Status.Active[i]))
+			found = append(found, findingOf("GlobalService", g, command, "still routes to cluster %s", g.Status.Active[i]))
 		} else if meta.IsStatusConditionFalse(g.Status.Conditions, v1alpha1.ConditionSwitched) {
 			found = append(found, findingOf("GlobalService", g, command, "has a traffic driver that has not applied the new route yet"))
 		}
@@ -243,7 +243,7 @@ func lagsBehind(p *v1alpha1.Placement, stage v1alpha1.MaintenanceStage) string {
 func unhealthyIn(p *v1alpha1.Placement, selected func(cluster string) bool) string {
 	for _, c := range p.Status.Clusters {
 		if selected(c.Cluster) && c.Healthy < p.Status.Templates {
-			return "is not healthy in " + c.Cluster + " yet"
+			return fmt.Sprintf("is not healthy in cluster %s yet", c.Cluster)
 		}
 	}
 	return ""

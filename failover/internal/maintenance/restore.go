@@ -18,8 +18,10 @@ func (x *Run) restoreSteps() []task {
 	return []task{
 		{name: snapshot.StepReconnect, check: x.disconnected, result: "the clusters are connected"},
 		{name: snapshot.StepStartWorkloads, after: []string{snapshot.StepReconnect}, check: x.workloadsDown, result: "the clusters are back in service"},
-		{name: snapshot.StepCatchUpCopies, after: []string{snapshot.StepStartWorkloads}, check: x.catchingUp, result: "the switchovers may begin"},
-		{name: snapshot.StepSwitchBack, after: []string{snapshot.StepCatchUpCopies}, check: x.primariesAway, result: "no switchover remains"},
+		{name: snapshot.StepCatchUpCopies, after: []string{snapshot.StepStartWorkloads}, check: x.catchingUp,
+			result: "the switchovers back to the original clusters may begin"},
+		{name: snapshot.StepSwitchBack, after: []string{snapshot.StepCatchUpCopies}, check: x.primariesAway,
+			result: "no switchover back to the original clusters is pending"},
 		{name: snapshot.StepRejoinStandbys, after: []string{snapshot.StepSwitchBack}, check: x.replicasBehind, result: "the replicas have caught up"},
 	}
 }
@@ -86,9 +88,9 @@ func (x *Run) replicasBehind() (found findings) {
 			switch {
 			case !x.inside(m.Cluster):
 			case m.Cluster != d.Status.Primary && !replicas.InSync(x.Snapshot, d, m):
-				found = append(found, findingOf("Dataset", d, describeDataset(d), "waits for its replica in %s to catch up", m.Cluster))
+				found = append(found, findingOf("Dataset", d, describeDataset(d), "waits for its replica in cluster %s to catch up", m.Cluster))
 			case m.Cluster == d.Status.Primary && len(d.Spec.Members) > 1 && !isProtected(d):
-				found = append(found, findingOf("Dataset", d, describeDataset(d), "waits for a standby to replicate from its primary in %s", m.Cluster))
+				found = append(found, findingOf("Dataset", d, describeDataset(d), "waits for a standby to replicate from its primary in cluster %s", m.Cluster))
 			}
 		}
 	}

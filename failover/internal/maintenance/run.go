@@ -74,7 +74,7 @@ func (x *Run) advance() {
 		x.Status().Maintenance.EndedBy = ends[0].Spec.Approver
 		x.Enter(v1alpha1.RunRestoring)
 		x.abandonSteps()
-		x.report(nil, false, fmt.Sprintf("%s has ended the maintenance of %s", ends[0].Spec.Approver, detection.SiteName(x.site)))
+		x.report(nil, false, fmt.Sprintf("user %s has ended the maintenance of %s", ends[0].Spec.Approver, detection.SiteName(x.site)))
 	default:
 		x.drain()
 	}
@@ -87,7 +87,8 @@ func (x *Run) start() {
 		return
 	}
 	if len(x.clusters) == 0 {
-		x.Abort(snapshot.ReasonNothingToDo, fmt.Sprintf("no accepted cluster is in %s: nothing was changed", detection.SiteName(x.site)))
+		x.Abort(snapshot.ReasonNothingToDo, fmt.Sprintf("no registered cluster is in %s, so there is nothing to drain: nothing was changed",
+			detection.SiteName(x.site)))
 		return
 	}
 	m := &v1alpha1.MaintenanceStatus{}
@@ -104,9 +105,9 @@ func (x *Run) start() {
 	x.Status().Maintenance, x.Status().Timeline.DetectedAt = m, x.Timestamp()
 	x.RecordRequest()
 	x.Enter(v1alpha1.RunDraining)
-	x.Note(snapshot.NoteDecision, x.site.Name(), fmt.Sprintf("maintenance of %s; clusters: %s; applications with a primary there: %d",
+	x.Note(snapshot.NoteDecision, x.site.Name(), fmt.Sprintf("the maintenance of %s has started; clusters: %s; applications with a primary there: %d",
 		detection.SiteName(x.site), strings.Join(x.clusters, ", "), len(m.Applications)), 0)
-	x.report(nil, false, detection.SiteName(x.site)+" is being drained: do not switch it off yet")
+	x.report(nil, false, fmt.Sprintf("%s is being drained: do not switch it off yet", detection.SiteName(x.site)))
 }
 
 // conflict ends a maintenance that was requested after another one, or while another one was running.
@@ -137,12 +138,12 @@ func (x *Run) drain() {
 		}
 		fallthrough
 	case done:
-		x.report(nil, true, name+" may be switched off. When it is back: "+x.Committed.Run.EndCommand())
+		x.report(nil, true, fmt.Sprintf("%s may be switched off. When it is back: %s", name, x.Committed.Run.EndCommand()))
 	case m.DrainedAt != nil:
-		x.report(blockers, false, name+" was drained, but is not safe to switch off now")
+		x.report(blockers, false, fmt.Sprintf("%s was drained, but is not safe to switch off now", name))
 		x.Status().Reason = reasonBlocked
 	default:
-		x.report(blockers, false, name+" is being drained: do not switch it off yet")
+		x.report(blockers, false, fmt.Sprintf("%s is being drained: do not switch it off yet", name))
 	}
 }
 
@@ -163,11 +164,12 @@ func (x *Run) restore() {
 // stop aborts the maintenance once the runs that it has started, which follow the abort, have ended.
 func (x *Run) stop(by string) {
 	if blockers := slices.Concat(x.unfinishedRun(snapshot.StepSwitchOver), x.unfinishedRun(snapshot.StepSwitchBack)); len(blockers) > 0 {
-		x.report(blockers, false, "aborted by "+by)
+		x.report(blockers, false, "the maintenance was aborted by "+by)
 		x.Status().Reason = snapshot.ReasonAborting
 		return
 	}
-	message := fmt.Sprintf("aborted by %s: %s is no longer under maintenance, and the primaries stay where they are", by, detection.SiteName(x.site))
+	message := fmt.Sprintf("the maintenance was aborted by %s: %s is no longer under maintenance, and the primaries stay where they are",
+		by, detection.SiteName(x.site))
 	x.abandonSteps()
 	x.report(nil, false, message)
 	x.Abort(snapshot.ReasonAborted, message)

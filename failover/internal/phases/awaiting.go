@@ -37,7 +37,7 @@ func (x awaiting) advance() {
 	approved := runstate.CountApprovals(x.Case, loss)
 	if approved.Rejected != "" {
 		x.NoteRejection(approved)
-		x.Abort(snapshot.ReasonRejected, "rejected by "+approved.Rejected)
+		x.Abort(snapshot.ReasonRejected, "the run was rejected by "+approved.Rejected)
 		return
 	}
 	if !approved.Enough {
@@ -46,12 +46,13 @@ func (x awaiting) advance() {
 	}
 	if asked := runstate.ShownTarget(x.Case); why == "" && target.Cluster != asked {
 		x.Wait(snapshot.ReasonNoTarget,
-			fmt.Sprintf("the approval was for %s, which is no longer the target: run tripodctl run abort %s, and start another run", asked, x.Committed.Run.Name))
+			fmt.Sprintf("the approval was for cluster %s, which is no longer the target: run tripodctl run abort %s, and start another run",
+				asked, x.Committed.Run.Name))
 		x.startWithoutApproval(moving, target, why)
 		return
 	}
 	if why != "" {
-		x.Wait(snapshot.ReasonNoTarget, "approved, but "+why)
+		x.Wait(snapshot.ReasonNoTarget, fmt.Sprintf("the run is approved, but cannot start: %s", why))
 		return
 	}
 	x.NoteApprovals(approved, "approved", loss)
@@ -72,6 +73,6 @@ func (x awaiting) startWithoutApproval(moving []*v1alpha1.Dataset, target target
 	recordMoves(x.Step, moving, target)
 	st := x.Status()
 	st.Loss, st.Automatic = nil, x.Committed.Run.Spec.Requester == ""
-	x.Finish(snapshot.StepApprove, "", "", "no longer needed: "+x.Committed.Run.BareMessage())
+	x.Finish(snapshot.StepApprove, "", "", "an approval is no longer needed: "+x.Committed.Run.BareMessage())
 	makeFirstChange(x.Step, moving, target.Cluster)
 }

@@ -70,12 +70,12 @@ func (x closing) close(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	}
 	if result.Outcome != snapshot.Done || result.PositionBytes <= 0 {
 		x.StartRollback(snapshot.ReasonNotClosed,
-			fmt.Sprintf("%s did not shut down %s cleanly: %s %s", rd.PreviousPrimary, snapshot.Key(d), result.Outcome, result.Message))
+			fmt.Sprintf("cluster %s did not shut down dataset %s cleanly: %s %s", rd.PreviousPrimary, snapshot.Key(d), result.Outcome, result.Message))
 		return
 	}
 	c := x.Next.Dataset(d.Name).Status.CatchUp
 	c.FinalPosition, c.FinalBytes = result.Position, result.PositionBytes
-	text := fmt.Sprintf("shut down cleanly; its WAL or binlog ends at %s, timeline %d", result.Position, result.Timeline)
+	text := fmt.Sprintf("the old primary shut down cleanly; its WAL or binlog ends at %s, timeline %d", result.Position, result.Timeline)
 	x.Finish(snapshot.StepClose, rd.PreviousPrimary, d.Name, text)
 	x.Begin(snapshot.StepCatchUp, rd.Target, d.Name)
 	x.Note(snapshot.NoteResult, rd.PreviousPrimary, text, 0)
@@ -91,13 +91,14 @@ func catchUp(x *runstate.Step, d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	x.Send(snapshot.StepCatchUp, snapshot.Command{Cluster: rd.Target, Dataset: snapshot.Key(d), Verb: snapshot.VerbCatchUp,
 		Epoch: d.Status.Epoch, Primary: d.Status.Primary, PositionBytes: was.FinalBytes, Bound: runstate.PauseRemaining(x.Case)})
 	if !runstate.CaughtUp(x.Case, d, rd) {
-		x.Wait("", fmt.Sprintf("waiting for %s to replicate up to position %s of %s", rd.Target, was.FinalPosition, snapshot.Key(d)))
+		x.Wait("", fmt.Sprintf("the switchover is waiting for cluster %s to replicate up to position %s of dataset %s",
+			rd.Target, was.FinalPosition, snapshot.Key(d)))
 		return
 	}
 	result, _ := x.Result(snapshot.StepCatchUp, d.Name)
 	c := x.Next.Dataset(d.Name).Status.CatchUp
 	c.TargetPosition, c.TargetBytes = result.Position, result.PositionBytes
-	text := fmt.Sprintf("the target has reached position %s of %s, and the old primary stopped at %s: nothing is missing",
+	text := fmt.Sprintf("the target has reached position %s of dataset %s, and the old primary stopped at %s: nothing is missing",
 		result.Position, snapshot.Key(d), was.FinalPosition)
 	x.Finish(snapshot.StepCatchUp, rd.Target, d.Name, text)
 	x.Note(snapshot.NoteResult, rd.Target, text, 0)

@@ -65,7 +65,7 @@ func (x drill) drillPreflight() {
 			Target: target, PreviousEpoch: d.Status.Epoch, Epoch: d.Status.Epoch})
 		x.Begin(snapshot.StepDrill, target, d.Name)
 	}
-	x.Note(snapshot.NoteDecision, target, "a copy of its data is promoted and probed in isolation from production", 0)
+	x.Note(snapshot.NoteDecision, target, "the drill promotes and tests a copy of this cluster's replica, in isolation from production", 0)
 	hooks.SkipInDrill(x.Step)
 }
 
@@ -74,7 +74,7 @@ func (x drill) drillPreflight() {
 // as the agent's session or leadership ends.
 func (x drill) awaitResults() {
 	if by := x.AbortedBy(); by != "" {
-		x.StartDrillCleanup(snapshot.ReasonAborted, "aborted by "+by)
+		x.StartDrillCleanup(snapshot.ReasonAborted, "the drill was aborted by "+by)
 		return
 	}
 	if why := precedence.WhyDrillYields(x.Case); why != "" {
@@ -90,7 +90,7 @@ func (x drill) awaitResults() {
 		rd := &x.Status().Datasets[i]
 		d := x.Committed.Dataset(rd.Name)
 		if d == nil {
-			x.StartDrillCleanup(snapshot.ReasonOvertaken, "dataset "+rd.Name+" is gone")
+			x.StartDrillCleanup(snapshot.ReasonOvertaken, fmt.Sprintf("dataset %s was deleted during the drill", rd.Name))
 			return
 		}
 		if x.Succeeded(snapshot.StepDrill, rd.Name) {
@@ -114,7 +114,7 @@ func (x drill) awaitResults() {
 			x.Note(snapshot.NoteResult, rd.Target, text, 0)
 		default:
 			x.StartDrillCleanup(snapshot.ReasonDrillFailed,
-				fmt.Sprintf("the drill of dataset %s at %s failed: %s %s", rd.Name, rd.Target, result.Outcome, result.Message))
+				fmt.Sprintf("the drill of dataset %s in cluster %s failed: %s %s", rd.Name, rd.Target, result.Outcome, result.Message))
 			return
 		}
 	}
@@ -144,7 +144,7 @@ func (x drill) cleanUp() {
 		result, done := x.Result(snapshot.StepClean, rd.Name)
 		if done && (result.Outcome == snapshot.Done || result.Outcome == snapshot.Refused) {
 			x.Finish(snapshot.StepClean, rd.Target, rd.Name, string(result.Outcome)+": "+result.Message)
-			x.Note(snapshot.NoteResult, rd.Target, "cleaned: "+result.Message, 0)
+			x.Note(snapshot.NoteResult, rd.Target, "the drill was cleaned up: "+result.Message, 0)
 		}
 	}
 	if !all {

@@ -43,7 +43,7 @@ func whyPauseEnds(c *runstate.Case) string {
 				return ""
 			}
 		}
-		return "the target is connected again"
+		return "the target cluster is connected again"
 	case snapshot.ReasonLossGrown:
 		if slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Run == c.Committed.Run.Name && comparable(c, d) }) {
 			return "every standby of the quorum is available again"

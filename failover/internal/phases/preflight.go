@@ -66,14 +66,16 @@ func recordMoves(x *runstate.Step, moving []*v1alpha1.Dataset, target targets.Ta
 			x.Note(snapshot.NoteObservation, snapshot.Key(d).String(), open, 0)
 		}
 		since := x.SinceRenewal(d.Status.Primary, 0)
-		x.Note(snapshot.NoteObservation, d.Status.Primary, fmt.Sprintf("%s is %s: %s; sync set of %s is [%s] at epoch %d", d.Status.Primary,
+		x.Note(snapshot.NoteObservation, d.Status.Primary, fmt.Sprintf("cluster %s is %s: %s; the synchronous replicas of dataset %s are [%s] (epoch %d)",
+			d.Status.Primary,
 			x.Detection.Classes[d.Status.Primary], x.Detection.Reasons[d.Status.Primary], snapshot.Key(d),
 			strings.Join(d.Status.SyncSet, " ")+replicas.QuorumText(d), d.Status.Epoch), since)
 	}
 	x.RecordRequest()
 	x.NoteDecision()
 	x.Note(snapshot.NoteDecision, target.Cluster,
-		fmt.Sprintf("target %s; approval: %s; possible loss: %v", target.Cluster, snapshot.OrNone(target.NeedsApproval), target.Loss.Possible), 0)
+		fmt.Sprintf("the target is cluster %s; approval: %s; possible data loss: %v",
+			target.Cluster, snapshot.OrNone(target.NeedsApproval), target.Loss.Possible), 0)
 }
 
 // makeFirstChange makes the first change: the new epoch, or closing writes for a switchover.
@@ -106,6 +108,6 @@ func (x preflight) requestApproval(target targets.Target) {
 // approvedWith records the approval of the parent run as this run's approval.
 func (x preflight) approvedWith(parent string, accepted *v1alpha1.LossEstimate) {
 	x.Status().Loss, x.Status().Timeline.ApprovedAt = accepted, x.Timestamp()
-	x.Finish(snapshot.StepApprove, "", "", "approved with run "+parent)
-	x.Note(snapshot.NoteApproval, parent, fmt.Sprintf("approved with run %s; %s", parent, approvals.DescribeAcceptance(accepted)), 0)
+	x.Finish(snapshot.StepApprove, "", "", "this run was approved with run "+parent)
+	x.Note(snapshot.NoteApproval, parent, fmt.Sprintf("this run was approved with run %s; %s", parent, approvals.DescribeAcceptance(accepted)), 0)
 }

@@ -35,7 +35,8 @@ func reportTooLate(x *runstate.Step) {
 	}
 	run := x.Committed.Run
 	rd := x.Status().Datasets[0]
-	x.Wait(snapshot.ReasonTooLate, fmt.Sprintf("%s requested an abort after %s had become the primary: to switch back, run tripodctl switchover %s/%s --to %s",
+	x.Wait(snapshot.ReasonTooLate, fmt.Sprintf(
+		"user %s requested an abort after cluster %s had become the primary: to switch back, run tripodctl switchover %s/%s --to %s",
 		by, rd.Target, run.Spec.Application.Namespace, run.Spec.Application.Name, rd.PreviousPrimary))
 }
 
@@ -68,7 +69,7 @@ func (x returning) advance() {
 	}
 	reason, message := st.Reason, st.Message
 	if len(st.Datasets) > 0 {
-		message += fmt.Sprintf("; %s is the primary as before", st.Datasets[0].PreviousPrimary)
+		message += fmt.Sprintf("; cluster %s is the primary as before", st.Datasets[0].PreviousPrimary)
 	}
 	x.Abort(reason, message)
 }
@@ -116,7 +117,7 @@ func (x returning) fenceBack(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 	x.Finish(snapshot.StepFenceBack, rd.Target, d.Name, string(found.Proof)+": "+found.Text)
 	x.Begin(snapshot.StepPromoteBack, rd.PreviousPrimary, d.Name)
 	x.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
-		fmt.Sprintf("%s is proven stopped at epoch %d by %s: %s", rd.Target, d.Status.Epoch, found.Proof, found.Text), 0)
+		fmt.Sprintf("the target in cluster %s is proven stopped (epoch %d, proof: %s): %s", rd.Target, d.Status.Epoch, found.Proof, found.Text), 0)
 }
 
 // promoteBack makes the source the primary again, in a new epoch.

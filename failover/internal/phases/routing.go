@@ -64,7 +64,7 @@ func writeRoutes(x *runstate.Step) {
 			x.Next.Services[i] = next
 		}
 		if next := x.Next.Services[i]; routes.Outdated(x.Snapshot, x.Detection, x.Next.Datasets, g) {
-			x.Note(snapshot.NoteDecision, g.Name, fmt.Sprintf("%s now routes to %s", g.Spec.Host, strings.Join(next.Status.Answers, ", ")), 0)
+			x.Note(snapshot.NoteDecision, g.Name, fmt.Sprintf("host %s now routes to %s", g.Spec.Host, strings.Join(next.Status.Answers, ", ")), 0)
 		}
 	}
 }

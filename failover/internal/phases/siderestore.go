@@ -27,18 +27,19 @@ func (x sideRestore) advance() {
 	b, why := sideRestoreBackup(x.Case)
 	switch by := x.AbortedBy(); {
 	case by != "" && run.Changed():
-		x.Abort(snapshot.ReasonAborted, "aborted by "+by+": the data restored so far is kept in the namespace with the label tripod.dev/restored="+run.Spec.Backup)
+		x.Abort(snapshot.ReasonAborted, fmt.Sprintf(
+			"the restore was aborted by %s: the data restored so far is kept in the namespace with the label tripod.dev/restored=%s", by, run.Spec.Backup))
 	case by != "":
 		x.Apply(runstate.AbortedBeforeStart(x.Case))
 	case run.Changed():
 		x.restore(b)
 	case why != "":
-		x.Abort(snapshot.ReasonNoTarget, fmt.Sprintf("target %s %s: nothing was changed", run.Spec.To.Cluster, why))
+		x.Abort(snapshot.ReasonNoTarget, fmt.Sprintf("the restore cannot use its target: %s: nothing was changed", why))
 	case run.Status.Phase != v1alpha1.RunAwaitingApproval:
 		x.RecordRequest()
 		x.Enter(v1alpha1.RunAwaitingApproval)
 		x.Status().Timeline.AwaitingSince = x.Timestamp()
-		x.Wait(snapshot.ReasonApproval, fmt.Sprintf("backup %s from %s will be restored in %s, alongside the application, which keeps running",
+		x.Wait(snapshot.ReasonApproval, fmt.Sprintf("backup %s from %s will be restored in cluster %s, alongside the application, which keeps running",
 			b.Name, b.StartedAt.UTC().Format(time.RFC3339), run.Spec.To.Cluster))
 		x.Begin(snapshot.StepApprove, "", "")
 	default:
@@ -52,7 +53,7 @@ func sideRestoreBackup(c *runstate.Case) (backups.Stored, string) {
 	spec := c.Committed.Run.Spec
 	// Admission has authorized the requester only for the members of the datasets.
 	if len(c.Committed.Datasets) == 0 || snapshot.Member(c.Committed.Datasets[0], spec.To.Cluster) == nil {
-		return backups.Stored{}, "is not a member of the application's first dataset"
+		return backups.Stored{}, fmt.Sprintf("cluster %s is not listed in spec.members of the application's first dataset", spec.To.Cluster)
 	}
 	return backups.Choose(c.Snapshot, c.Committed.Datasets[0], spec.To.Cluster, spec.Backup)
 }
@@ -60,7 +61,7 @@ func sideRestoreBackup(c *runstate.Case) (backups.Stored, string) {
 func (x sideRestore) await(b backups.Stored) {
 	switch attested := runstate.CountApprovals(x.Case, nil); {
 	case attested.Rejected != "":
-		x.Abort(snapshot.ReasonRejected, "rejected by "+attested.Rejected)
+		x.Abort(snapshot.ReasonRejected, "the restore was rejected by "+attested.Rejected)
 	case attested.Enough:
 		for _, by := range attested.By {
 			x.Note(snapshot.NoteApproval, by, "approved", 0)
@@ -70,7 +71,7 @@ func (x sideRestore) await(b backups.Stored) {
 		x.Enter(v1alpha1.RunDrilling)
 		x.Begin(snapshot.StepRestore, x.Committed.Run.Spec.To.Cluster, "")
 		x.Note(snapshot.NoteDecision, x.Committed.Run.Spec.To.Cluster,
-			fmt.Sprintf("the run restores backup %s from store %s, which was verified in %s", b.Name, b.Store, b.CheckedIn), 0)
+			fmt.Sprintf("the run restores backup %s from store %s; the backup was verified in cluster %s", b.Name, b.Store, b.CheckedIn), 0)
 	}
 }
 
@@ -88,7 +89,7 @@ func (x sideRestore) restore(b backups.Stored) {
 			RunUID: run.UID, Cluster: run.Spec.To.Cluster, Namespace: x.Committed.App.Namespace,
 			Backup: b.Name, Classes: x.StorageClasses[run.Spec.To.Cluster].Changes(x.StorageClasses[b.Cluster]), Bound: x.Config.Directive})
 	case !done:
-		x.Wait(snapshot.ReasonNoTarget, fmt.Sprintf("%s cannot reach backup %s now", run.Spec.To.Cluster, run.Spec.Backup))
+		x.Wait(snapshot.ReasonNoTarget, fmt.Sprintf("cluster %s cannot reach backup %s now", run.Spec.To.Cluster, run.Spec.Backup))
 	case result.Outcome == snapshot.Done:
 		x.Finish(snapshot.StepRestore, attempt.Cluster, "", result.Message)
 		x.Note(snapshot.NoteResult, attempt.Cluster, result.Message, 0)

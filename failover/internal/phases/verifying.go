@@ -33,14 +33,15 @@ func (x verifying) advance() {
 		result, done := x.Result(snapshot.StepVerify, rd.Name)
 		switch {
 		case done && result.Outcome == snapshot.Done:
-			fact := "a probe write on " + snapshot.Key(d).String() + " succeeded"
+			fact := fmt.Sprintf("a probe write on dataset %s succeeded", snapshot.Key(d))
 			if result.Proof != "" {
-				fact = "a probe of " + snapshot.Key(d).String() + " succeeded without a write: " + result.Proof
+				fact = fmt.Sprintf("a probe of dataset %s succeeded without a write: %s", snapshot.Key(d), result.Proof)
 			}
 			x.Finish(snapshot.StepVerify, rd.Target, rd.Name, result.Message)
 			x.Note(snapshot.NoteResult, rd.Target, fact, 0)
 		case done && result.Outcome == snapshot.Refused:
-			x.Pause(snapshot.ReasonUnverified, fmt.Sprintf("%s refused the probe of %s: %s%s", rd.Target, snapshot.Key(d), result.Message, x.ResumeHint()))
+			x.Pause(snapshot.ReasonUnverified, fmt.Sprintf("cluster %s refused to verify the new primary of dataset %s: %s%s",
+				rd.Target, snapshot.Key(d), result.Message, x.ResumeHint()))
 			return
 		default:
 			all = false
@@ -85,6 +86,6 @@ func workloadsStarting(c *runstate.Case) (o *runstate.Blocker, over bool) {
 		(running.Status == metav1.ConditionTrue || running.Reason == "NothingSelected") {
 		return nil, true
 	}
-	message := fmt.Sprintf("the workloads are not available in %s yet: see the condition Running of application %s", target, snapshot.Key(app))
+	message := fmt.Sprintf("the workloads are not available in cluster %s yet: see the condition Running of application %s", target, snapshot.Key(app))
 	return &runstate.Blocker{Action: runstate.Wait, Reason: snapshot.ReasonStarting, Message: message}, c.Now.Sub(st.Timeline.RoutedAt.Time) >= StartTimeout
 }

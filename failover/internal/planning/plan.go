@@ -52,8 +52,8 @@ func SortApplications(b snapshot.Runbook, g *snapshot.Graph, apps []*v1alpha1.Ap
 		for _, dep := range g.Nearest(name, member) {
 			if waves[dep] > a.Wave {
 				seq.Remarks = append(seq.Remarks,
-					fmt.Sprintf("%s in wave %s depends on %s, which is in the later wave %s, so it moves in that wave: put the dependency "+
-						"in the same wave or an earlier one",
+					fmt.Sprintf("application %s in wave %s depends on application %s, which is in the later wave %s, so both move in that wave: "+
+						"put the dependency in the same wave or an earlier one",
 						name, b.Waves[a.Wave].Name, dep, b.Waves[waves[dep]].Name))
 				a.Wave = waves[dep]
 			}

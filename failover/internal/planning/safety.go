@@ -36,11 +36,12 @@ func ViolatedRule(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, center stri
 	most, bounded := rules.MaxLostFraction.Value()
 	switch {
 	case bounded && float64(lost) > most*float64(all):
-		return fmt.Sprintf("safety rule maxLostFraction %s of plan %s: %d of %d clusters are lost", rules.MaxLostFraction, plan.Name, lost, all)
+		return fmt.Sprintf("safety rule maxLostFraction %s of plan %s is violated: %d of %d clusters are lost", rules.MaxLostFraction, plan.Name, lost, all)
 	case len(active) < int(rules.MinActiveCenters):
-		return fmt.Sprintf("safety rule minActiveCenters %d of plan %s: %d centers have a healthy cluster", rules.MinActiveCenters, plan.Name, len(active))
+		return fmt.Sprintf("safety rule minActiveCenters %d of plan %s is violated: only %d centers have a healthy cluster",
+			rules.MinActiveCenters, plan.Name, len(active))
 	case vantages < int(rules.MinVantageCenters):
-		return fmt.Sprintf("safety rule minVantageCenters %d of plan %s: hub members in only %d other centers are reporting",
+		return fmt.Sprintf("safety rule minVantageCenters %d of plan %s is violated: hub members in only %d other centers are reporting",
 			rules.MinVantageCenters, plan.Name, vantages)
 	}
 	return ""

@@ -59,7 +59,7 @@ func UnknownApplications(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runb
 func UnknownName(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapshot.Runbook, h *v1alpha1.PlanHook) string {
 	switch _, known := s.Fleet.Cluster(h.Site().Cluster); {
 	case h.Wave != "" && !slices.ContainsFunc(runbook.Waves, func(w v1alpha1.RunWave) bool { return w.Name == h.Wave }):
-		return "it would never run: the plan has no wave " + h.Wave
+		return "the hook would never run: the plan has no wave " + h.Wave
 	case h.Site().Cluster != "" && !known:
 		return "the fleet has no cluster " + h.Site().Cluster
 	case h.Plan != nil:
@@ -96,7 +96,7 @@ func validateCalls(s *snapshot.Snapshot, name string, callers []string, sound ma
 	i := slices.IndexFunc(s.Plans, func(p *v1alpha1.RecoveryPlan) bool { return p.Name == name })
 	switch {
 	case i < 0:
-		return "plan " + name + " does not exist"
+		return fmt.Sprintf("plan %s does not exist", name)
 	case slices.Contains(callers, name):
 		return "plans call each other in a cycle: " + strings.Join(append(callers, name), " -> ")
 	case sound[name]:

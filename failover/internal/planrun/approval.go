@@ -116,7 +116,7 @@ func (x approvalRound) close(approved approvals.Approved) {
 	if !approved.Enough {
 		return
 	}
-	x.NoteApprovals(approved, "approved for all applications that need it", x.Status().Loss)
+	x.NoteApprovals(approved, "the run was approved for all applications that need it", x.Status().Loss)
 	x.Status().Timeline.ApprovedAt = x.Timestamp()
 	x.Finish(snapshot.StepApprove, "", "", "approved by "+strings.Join(approved.By, ", "))
 }
@@ -139,7 +139,7 @@ func (x approvalRound) approve() {
 		a := &st.Applications[i]
 		open := a.State != v1alpha1.ApplicationCompleted && a.State != v1alpha1.ApplicationFailed && x.FindRun(childName(x.Committed.Run.Name, a)) == nil
 		if approved.Rejected != "" && a.NeedsApproval != "" && open {
-			a.State, a.Reason, a.Message = v1alpha1.ApplicationFailed, snapshot.ReasonRejected, "rejected by "+approved.Rejected
+			a.State, a.Reason, a.Message = v1alpha1.ApplicationFailed, snapshot.ReasonRejected, "the run was rejected by "+approved.Rejected
 			refused = true
 		}
 	}
@@ -163,13 +163,13 @@ func (x approvalRound) releaseApplications() {
 		today := *a
 		if x.assess(&today, true); today.Target != "" && today.NeedsApproval == "" {
 			*a = today
-			x.Note(snapshot.NoteDecision, a.Key(), "the application no longer needs an approval: its target is "+a.Target, 0)
+			x.Note(snapshot.NoteDecision, a.Key(), "the application no longer needs an approval: its target is cluster "+a.Target, 0)
 		}
 	}
 	if snapshot.FindStep(st, snapshot.StepApprove, "") != nil && !slices.ContainsFunc(st.Applications, func(a v1alpha1.RunApplication) bool {
 		return a.NeedsApproval != ""
 	}) {
-		x.Finish(snapshot.StepApprove, "", "", "no longer needed")
+		x.Finish(snapshot.StepApprove, "", "", "an approval is no longer needed")
 	}
 }
 

@@ -38,7 +38,7 @@ func (x progressTracker) progress() v1alpha1.RunProgress {
 func (x progressTracker) summary() string {
 	p := x.progress()
 	if p.Applications == 0 {
-		return "the run has no application of its own, and calls other plans"
+		return "the run moves no application directly, and only calls other plans"
 	}
 	done := "moved"
 	if x.Committed.Run.Spec.Action == v1alpha1.ActionDrill {
@@ -58,21 +58,21 @@ func (x progressTracker) summary() string {
 		}
 		switch s.RunApplicationState {
 		case v1alpha1.ApplicationFailed, v1alpha1.ApplicationHeld, v1alpha1.ApplicationStuck:
-			not = append(not, fmt.Sprintf("%s is %s: %s %s", a.Key(), s.RunApplicationState, s.reason, s.message))
+			not = append(not, fmt.Sprintf("application %s is %s: %s %s", a.Key(), s.RunApplicationState, s.reason, s.message))
 		}
 	}
 	text := fmt.Sprintf("%d of %d applications were %s", int(p.Completed)-len(stay)-len(idle), p.Applications, done)
 	if len(idle) == int(p.Applications) {
-		return "nothing was left to move for " + snapshot.JoinFirst(idle)
+		return "no primary was left to move for these applications: " + snapshot.JoinFirst(idle)
 	}
 	if len(stay) > 0 {
 		text += "; the lost site is connected again, so these applications stay there: " + snapshot.JoinFirst(stay)
 	}
 	if len(idle) > 0 {
-		text += "; nothing was left to move for " + snapshot.JoinFirst(idle)
+		text += "; no primary was left to move for these applications: " + snapshot.JoinFirst(idle)
 	}
 	if len(cycle) > 0 {
-		text += "; moved last because of a dependency cycle: " + snapshot.JoinFirst(cycle)
+		text += "; these applications moved last because of a dependency cycle: " + snapshot.JoinFirst(cycle)
 	}
 	if len(not) > 0 {
 		text += "; " + snapshot.JoinFirst(not)

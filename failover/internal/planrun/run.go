@@ -172,7 +172,7 @@ func (x *Run) assess(a *v1alpha1.RunApplication, again bool) {
 	}
 	if run.Spec.Requester == "" && automatic.IsManual(x.Snapshot, app, moving[0].Status.Primary, target.Cluster) {
 		a.State, a.Reason = v1alpha1.ApplicationFailed, snapshot.ReasonManual
-		a.Message = fmt.Sprintf("its policy is Manual: tripodctl failover %s --to %s", a.Key(), target.Cluster)
+		a.Message = fmt.Sprintf("the application's failover policy is Manual: start the failover with tripodctl failover %s --to %s", a.Key(), target.Cluster)
 		return
 	}
 	a.Target, a.NeedsApproval = target.Cluster, target.NeedsApproval
@@ -206,7 +206,7 @@ func (x *Run) awaitApproval() {
 	switch {
 	case approved.Rejected != "":
 		x.NoteRejection(approved)
-		x.Abort(snapshot.ReasonRejected, "rejected by "+approved.Rejected)
+		x.Abort(snapshot.ReasonRejected, "the run was rejected by "+approved.Rejected)
 	case approved.Enough:
 		x.Enter(v1alpha1.RunWaves)
 	}
@@ -217,9 +217,9 @@ func (x *Run) awaitApproval() {
 // committed.
 func (x *Run) Cover(covered map[types.NamespacedName]string) {
 	was, next := x.Committed.Run, x.Status()
-	why := "run " + was.Name + " is moving it"
+	why := fmt.Sprintf("run %s is moving the application", was.Name)
 	if next.Reason != "" { // the whole run waits
-		why = fmt.Sprintf("run %s, which is moving it, is waiting (%s): tripodctl run %[1]s shows the reason", was.Name, next.Reason)
+		why = fmt.Sprintf("run %s, which is moving the application, is waiting (%s): tripodctl run %[1]s shows the reason", was.Name, next.Reason)
 	}
 	if len(was.Status.Applications) == 0 {
 		runbook, _ := planning.RunbookOf(x.Snapshot, was)

@@ -108,9 +108,9 @@ func (x progressTracker) waiting(a *v1alpha1.RunApplication, at map[string]int) 
 		case v1alpha1.ApplicationCompleted:
 		case v1alpha1.ApplicationStuck, v1alpha1.ApplicationHeld, v1alpha1.ApplicationFailed:
 			return state{RunApplicationState: v1alpha1.ApplicationHeld, reason: snapshot.ReasonDependency,
-				message: fmt.Sprintf("depends on %s, which is %s: %s", dep, d.RunApplicationState, d.reason)}
+				message: fmt.Sprintf("this application depends on %s, which is %s: %s", dep, d.RunApplicationState, d.reason)}
 		default:
-			s.ready, s.reason, s.message = false, snapshot.ReasonWaitsForOther, "waits for "+dep
+			s.ready, s.reason, s.message = false, snapshot.ReasonWaitsForOther, fmt.Sprintf("this application waits for its dependency %s", dep)
 		}
 	}
 	if !s.ready {
@@ -120,7 +120,7 @@ func (x progressTracker) waiting(a *v1alpha1.RunApplication, at map[string]int) 
 		return state{RunApplicationState: v1alpha1.ApplicationStuck, reason: snapshot.ReasonApproval, message: a.NeedsApproval}
 	}
 	if r := x.otherRun(a); r != nil && !x.displaces(a, r) {
-		s = state{reason: snapshot.ReasonOtherRun, message: "run " + r.Name + " is in progress"}
+		s = state{reason: snapshot.ReasonOtherRun, message: fmt.Sprintf("run %s is in progress", r.Name)}
 		if x.stuck(r) {
 			s.RunApplicationState = v1alpha1.ApplicationStuck
 		}
@@ -163,7 +163,7 @@ func (x progressTracker) nothingLeft(a *v1alpha1.RunApplication) (reason, messag
 	switch datasets := x.DatasetsOf(app); {
 	case slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return d.Status.Phase != v1alpha1.DatasetSteady }):
 	case len(planning.MovedBy(x.Snapshot, run, datasets)) == 0:
-		return snapshot.ReasonMoved, "it is not in " + detection.SiteName(run.Spec.From) + " any more"
+		return snapshot.ReasonMoved, fmt.Sprintf("the application's primary is not in %s any more", detection.SiteName(run.Spec.From))
 	case x.IsAutomatic() && !x.awaits(app):
 		return snapshot.ReasonSourceBack, "the lost site is connected again"
 	}

@@ -166,15 +166,15 @@ func (x *Run) stop(by string) {
 		}
 	}
 	if under > 0 {
-		x.Wait(snapshot.ReasonAborting, fmt.Sprintf("aborted by %s: no new runs are started; waiting for %d runs in progress to finish", by, under))
+		x.Wait(snapshot.ReasonAborting, fmt.Sprintf("the run was aborted by %s: no new runs are started; waiting for %d runs in progress to finish", by, under))
 		return
 	}
 	for i := range x.states {
 		if s := &x.states[i]; s.RunApplicationState != v1alpha1.ApplicationCompleted {
-			s.RunApplicationState, s.reason, s.message, s.ready = v1alpha1.ApplicationFailed, snapshot.ReasonAborted, "aborted by "+by, false
+			s.RunApplicationState, s.reason, s.message, s.ready = v1alpha1.ApplicationFailed, snapshot.ReasonAborted, "the run was aborted by "+by, false
 		}
 	}
-	x.Abort(snapshot.ReasonAborted, "aborted by "+by+": "+x.tracker.summary())
+	x.Abort(snapshot.ReasonAborted, fmt.Sprintf("the run was aborted by %s: %s", by, x.tracker.summary()))
 }
 
 // obsolete ends an automatic run, whatever it waits for, if its outage has ended or was handled otherwise.
@@ -188,7 +188,8 @@ func (x *Run) obsolete() *runstate.Blocker {
 	case back && (unchanged || x.InPhase(v1alpha1.RunPaused)):
 		return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceBack, Message: x.tracker.summary()}
 	case unchanged:
-		return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonNothingToDo, Message: "other runs have moved its applications: nothing was changed"}
+		return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonNothingToDo,
+			Message: "other runs have moved this run's applications: nothing was changed"}
 	}
 	return nil
 }
@@ -205,7 +206,8 @@ func (x *Run) conclude() {
 	}
 	if !done {
 		x.Pause(snapshot.ReasonSomeFailed,
-			fmt.Sprintf("%s. Retry them with: tripodctl run retry %s; or end it with: tripodctl run abort %[2]s", x.tracker.summary(), x.Committed.Run.Name))
+			fmt.Sprintf("%s. Retry the failed applications with: tripodctl run retry %s; or end the run with: tripodctl run abort %[2]s",
+				x.tracker.summary(), x.Committed.Run.Name))
 		return
 	}
 	if h := x.gates.lastGate(); h.PlanHook != nil {

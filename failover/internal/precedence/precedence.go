@@ -108,7 +108,8 @@ func betterTarget(c *runstate.Case, moving []*v1alpha1.Dataset) *runstate.Blocke
 		return nil
 	}
 	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonNoTarget,
-		Message: fmt.Sprintf("%s is a better target than %s now: nothing was changed, and the hub will evaluate a failover again", answer.Cluster, chosen)}
+		Message: fmt.Sprintf("cluster %s is a better target than cluster %s now: nothing was changed, and the hub will evaluate a failover again",
+			answer.Cluster, chosen)}
 }
 
 // yieldToOutage ends a requested run that would keep the engine from handling an outage.
@@ -119,7 +120,7 @@ func yieldToOutage(c *runstate.Case, moving []*v1alpha1.Dataset) *runstate.Block
 	}
 	from := lost[0].Status.Primary
 	end := &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost,
-		Message: from + " was lost before anything was changed: the hub will evaluate an automatic failover"}
+		Message: fmt.Sprintf("cluster %s was lost before anything was changed: the hub will evaluate an automatic failover", from)}
 	if c.IsPlanned() {
 		return end
 	}
@@ -150,16 +151,17 @@ func nextOutage(c *runstate.Case) *runstate.Blocker {
 	for _, d := range automatic.LostDatasets(c.Snapshot, c.Detection, c.Committed.App) {
 		if at := d.Status.Primary; at == run.Status.Datasets[0].Target {
 			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonTargetLost,
-				Message: at + " was lost after it took over: the remaining steps are skipped, and the hub will evaluate an automatic failover"}
+				Message: fmt.Sprintf("cluster %s was lost after it took over: the remaining steps are skipped, and the hub will evaluate an automatic failover", at)}
 		} else if outages.WaitsForHookOrUser(run) {
 			return &runstate.Blocker{Action: then, Reason: snapshot.ReasonGivesWay,
-				Message: fmt.Sprintf("%s, the primary of dataset %s, is lost: the remaining steps are skipped, and the hub will evaluate an automatic failover",
+				Message: fmt.Sprintf(
+					"cluster %s, which runs the primary of dataset %s, is lost: the remaining steps are skipped, and the hub will evaluate an automatic failover",
 					at, d.Name)}
 		}
 	}
 	if next := outages.ReplacementOf(c.Snapshot, run); next != nil && next.Status.Phase == v1alpha1.RunPending && outages.WaitsForHookOrUser(run) {
 		return &runstate.Blocker{Action: then, Reason: snapshot.ReasonReplaced,
-			Message: fmt.Sprintf("run %s was requested instead: the primary role has moved, and the remaining steps are skipped", next.Name)}
+			Message: fmt.Sprintf("run %s was requested instead of this run: the primary role has moved, and the remaining steps are skipped", next.Name)}
 	}
 	return nil
 }
@@ -214,7 +216,7 @@ func againstPlanRun(c *runstate.Case, other *v1alpha1.RecoveryRun) *runstate.Blo
 	case snapshot.IsAutomaticFailover(other) && !second:
 		if slices.ContainsFunc(outages.CoveredClusters(c.Snapshot, other), func(lost string) bool { return outages.Leaves(c.Snapshot, run, lost) }) {
 			return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonSourceLost,
-				Message: fmt.Sprintf("%s was lost before anything was changed: run %s handles the loss", detection.SiteName(other.Spec.From), other.Name)}
+				Message: fmt.Sprintf("%s was lost before anything was changed: run %s handles the outage", detection.SiteName(other.Spec.From), other.Name)}
 		}
 	case second || outages.HasChanged(c.Snapshot, other):
 		return RefusedFor(run, other)
@@ -243,23 +245,24 @@ func DrillBlocker(c *runstate.Case, first *v1alpha1.RecoveryRun) *runstate.Block
 		return RefusedFor(run, first)
 	}
 	return runstate.FirstBlocker(runstate.AbortedBeforeStart(c),
-		&runstate.Blocker{Action: runstate.Wait, Reason: snapshot.ReasonOtherRun, Message: fmt.Sprintf("waits for drill %s: see tripodctl run %[1]s", first.Name)})
+		&runstate.Blocker{Action: runstate.Wait, Reason: snapshot.ReasonOtherRun, Message: fmt.Sprintf(
+			"this drill waits for drill %s to finish: see tripodctl run %[1]s", first.Name)})
 }
 
 // WhyDrillYields names what takes precedence over a drill, or is empty.
 func WhyDrillYields(c *runstate.Case) string {
 	if run := outages.ActiveRun(c.Snapshot, c.Committed.App); run != nil {
-		return "run " + run.Name + " is moving the application"
+		return fmt.Sprintf("run %s is moving the application", run.Name)
 	}
 	for _, d := range c.Committed.Datasets {
 		if class := c.Detection.Classes[d.Status.Primary]; class == detection.Lost || class == detection.Silent {
-			return fmt.Sprintf("%s, the primary of dataset %s, is %s", d.Status.Primary, d.Name, class)
+			return fmt.Sprintf("cluster %s, which runs the primary of dataset %s, is %s", d.Status.Primary, d.Name, class)
 		}
 		if replicas.PrimaryFailed(c.Snapshot, c.Detection, d) {
 			return replicas.DescribeOutage(c.Snapshot, c.Detection, c.Committed.Datasets)
 		}
 		if d.Status.Phase != v1alpha1.DatasetSteady {
-			return fmt.Sprintf("dataset %s is %s", d.Name, d.Status.Phase)
+			return fmt.Sprintf("dataset %s is in phase %s, and a drill requires the phase Steady", d.Name, d.Status.Phase)
 		}
 	}
 	return ""

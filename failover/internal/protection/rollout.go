@@ -25,7 +25,7 @@ func (p rollout) advance() {
 	case r != nil && r.Restarting != "":
 		p.restart(r)
 	case r != nil && r.StandIn != "":
-		p.rolling = r.StandIn + " leaves the sync set, where it was a temporary replacement"
+		p.rolling = fmt.Sprintf("the replica in cluster %s was a temporary synchronous standby, and is returning to asynchronous replication", r.StandIn)
 	case len(outdated) == 0:
 		st.Rollout = nil
 	default:
@@ -33,7 +33,8 @@ func (p rollout) advance() {
 			st.Rollout = &v1alpha1.Rollout{Epoch: st.Epoch, Since: metav1.NewTime(p.Now.Truncate(time.Second))}
 		}
 		next := append(replicas.Without(outdated, st.Primary), st.Primary)[0]
-		p.rolling = fmt.Sprintf("%s must restart to apply %s: %s", next, replicas.PendingChange(p.Snapshot, p.committed, next), p.begin(next))
+		p.rolling = fmt.Sprintf("the replica in cluster %s must restart to apply %s: %s",
+			next, replicas.PendingChange(p.Snapshot, p.committed, next), p.begin(next))
 	}
 }
 
@@ -54,23 +55,23 @@ func (p rollout) begin(next string) string {
 		return how
 	}
 	if p.strict() && snapshot.InSyncSet(p.committed, next) && !p.replicasConfirm(next, true) {
-		return "the restart begins when the other standbys' agents have confirmed the sync set; to restart the replica now, delete its pod"
+		return "the restart begins when the other standbys' agents have confirmed which standbys are synchronous; to restart the replica now, delete its pod"
 	}
 	substitute := slices.ContainsFunc(p.committed.Spec.Members, func(m v1alpha1.DatasetMember) bool {
 		return m.Cluster != next && (p.mayStandIn(m) || p.awaited(m.Cluster))
 	})
 	if p.strict() && p.awaited(next) && !substitute {
 		if replicas.Recloning(p.committed, next) {
-			return "no third replica can temporarily replace it, so writes would block for the whole re-clone. To let writes " +
-				"continue with one replica meanwhile: " +
+			return "no third replica can temporarily replace this synchronous standby, so writes would block for the whole re-clone. " +
+				"To let writes continue with one replica meanwhile: " +
 				snapshot.LowerProtection(p.committed)
 		}
-		return "no third replica can temporarily replace it. Either delete its pod, which blocks writes until it is " +
-			"back, or let writes continue with one replica meanwhile: " +
+		return "no third replica can temporarily replace this synchronous standby. Either delete its pod, which blocks writes until it is back, " +
+			"or let writes continue with one replica meanwhile: " +
 			snapshot.LowerProtection(p.committed)
 	}
 	r.Restarting = next
-	return "it is next in the rollout"
+	return "this replica is next in the rolling restart"
 }
 
 // covered is true when a standby other than name is in the sync set and streams.
@@ -88,19 +89,19 @@ func (p rollout) restart(r *v1alpha1.Rollout) {
 	_, seen := snapshot.FreshObservation(p.Snapshot, p.committed, name)
 	change := replicas.PendingChange(p.Snapshot, p.committed, name)
 	primary, serves := p.primary()
-	p.rolling = fmt.Sprintf("%s is restarting for a planned change (%s)", name, waitReporter(p).describe(name))
+	p.rolling = fmt.Sprintf("the replica in cluster %s is restarting for a planned change (%s)", name, waitReporter(p).describe(name))
 	switch {
 	case m == nil || change == "" && replicas.InSync(p.Snapshot, p.committed, *m):
 		p.next.Status.Rollout.Restarting = ""
 	case !seen || !serves || change == "":
 	case p.needed(name, primary):
-		p.rolling = name +
-			" leaves the sync set for its restart, when the other standbys have caught up and their agents have confirmed it; to restart it now, delete its pod"
+		p.rolling = fmt.Sprintf("the synchronous standby in cluster %s restarts when the other standbys have caught up and commits no longer wait for it; "+
+			"to restart it now, delete its pod", name)
 	case replicas.Recloning(p.committed, name): // verification.reclone sends the command
 	default:
 		p.send(snapshot.Command{Cluster: name, Verb: snapshot.VerbRestart}, "restart", replicas.RestartInterval)
 		if result, ok := p.Results[p.commands[len(p.commands)-1].ID]; ok && result.Outcome != snapshot.Done {
-			p.rolling = fmt.Sprintf("the restart request to %s is being retried: %s", name, result.Message)
+			p.rolling = fmt.Sprintf("the restart request to cluster %s is being retried: %s", name, result.Message)
 		}
 	}
 }

@@ -33,7 +33,8 @@ func (p *reconciler) members() {
 			ms = MemberStatusFrom(p.Snapshot, ms, o)
 		} else if ms.State != v1alpha1.StateUnknown && p.detection.Classes[m.Cluster] != detection.Healthy {
 			// The guard's last known coverage is kept, because fencing needs it.
-			ms.State, ms.Waits, ms.Message = v1alpha1.StateUnknown, "", "not observed: the cluster is "+snapshot.OrUnknown(p.detection.Classes[m.Cluster])
+			ms.State, ms.Waits, ms.Message = v1alpha1.StateUnknown, "", fmt.Sprintf("the replica's state is unknown, because the cluster is %s",
+				snapshot.OrUnknown(p.detection.Classes[m.Cluster]))
 		}
 		f, _ := replicas.CurrentFault(p.Snapshot, p.committed, m.Cluster)
 		ms.Fault = f.Reason
@@ -108,7 +109,7 @@ func (p *reconciler) conditions() {
 	verification{p}.report()
 	if names := p.diverged(); len(names) > 0 {
 		p.condition("Diverged", true, "NeedsApproval",
-			fmt.Sprintf("%s holds writes that the primary does not have; to set them aside and re-clone the replica: tripodctl approve %s",
+			fmt.Sprintf("the replica in cluster %s holds writes that the primary does not have; to set them aside and re-clone the replica: tripodctl approve %s",
 				names[0], DiscardSubject(p.committed, names[0])))
 	} else {
 		meta.RemoveStatusCondition(&p.next.Status.Conditions, "Diverged")
@@ -137,18 +138,18 @@ func (p *reconciler) available() (bool, string, string) {
 			phase = "Forming"
 		}
 		if st.Phase == v1alpha1.DatasetClosing {
-			return false, phase, fmt.Sprintf("a switchover has stopped writes on %s: see run %s", st.Primary, st.Run)
+			return false, phase, fmt.Sprintf("a switchover has stopped writes in cluster %s: see tripodctl run %s", st.Primary, st.Run)
 		}
 		if p.refusal != "" {
 			return false, "FormationRefused",
-				fmt.Sprintf("%s cannot start as the first primary: %s; if an earlier dataset with this name existed in that cluster, "+
-					"give this dataset another name",
+				fmt.Sprintf(
+					"cluster %s cannot start as the first primary: %s; if an earlier dataset with this name existed in that cluster, give this dataset another name",
 					st.Primary, p.refusal)
 		}
 		if ms := snapshot.MemberStatus(p.next, st.Primary); ms != nil && ms.Waits != "" {
 			return false, phase, "writes wait for the next primary: " + waitReporter{p}.describe(st.Primary)
 		}
-		return false, phase, fmt.Sprintf("no primary is serving while the dataset is %s; the next primary is %q", phase, st.Primary)
+		return false, phase, fmt.Sprintf("no primary is serving while the dataset is in phase %s; the next primary is in cluster %q", phase, st.Primary)
 	}
 	if class := p.detection.Classes[st.Primary]; class == "" {
 		return false, "PrimaryLost", fmt.Sprintf("the primary's cluster %s is not in the fleet: join it to the fleet again, or run tripodctl failover", st.Primary)
@@ -157,7 +158,7 @@ func (p *reconciler) available() (bool, string, string) {
 	}
 	if f, _ := replicas.CurrentFault(p.Snapshot, p.committed, st.Primary); st.Epoch == p.committed.Status.Epoch &&
 		replicas.PrimaryFailed(p.Snapshot, p.detection, p.committed) {
-		return false, "PrimaryFailed", fmt.Sprintf("the primary in %s has failed (%s)", st.Primary, f.Describe())
+		return false, "PrimaryFailed", fmt.Sprintf("the primary in cluster %s has failed (%s)", st.Primary, f.Describe())
 	}
 	ms := snapshot.MemberStatus(p.next, st.Primary)
 	// A guard renews its own lease while the agent is down, so the primary may well accept writes.
@@ -167,16 +168,19 @@ func (p *reconciler) available() (bool, string, string) {
 	}
 	if ms == nil || ms.State != v1alpha1.StateRunning || ms.Epoch != st.Epoch {
 		return false, "PrimaryNotRunning",
-			fmt.Sprintf("%s does not report a running primary at epoch %d: %s", st.Primary, st.Epoch, waitReporter{p}.describe(st.Primary))
+			fmt.Sprintf("cluster %s does not report a running primary since the last change of primary (epoch %d): %s",
+				st.Primary, st.Epoch, waitReporter{p}.describe(st.Primary))
 	}
 	if o := p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed), Cluster: st.Primary}]; len(o.ClientsAwait) > 0 {
 		return false, "ClientsAwaitStandby",
-			fmt.Sprintf("%s has started, but refuses connections until %s has received all data written before the restart: bring that cluster back%s",
+			fmt.Sprintf("the primary in cluster %s has started, "+
+				"but refuses connections until the standby in cluster %s has received all data written before the restart: bring that cluster back%s",
 				st.Primary, strings.Join(o.ClientsAwait, ", "), p.removalHint())
 	}
 	if absent := (waitReporter{p}).blockingStandbys(); len(absent) > 0 {
 		return false, reasonWritesAwaitStandby,
-			fmt.Sprintf("writes are waiting for %s (%s): bring the standby back%s", strings.Join(absent, ", "), waitReporter{p}.describe(absent[0]), p.removalHint())
+			fmt.Sprintf("writes are waiting for the synchronous standby in cluster %s (%s): bring the standby back%s",
+				strings.Join(absent, ", "), waitReporter{p}.describe(absent[0]), p.removalHint())
 	}
 	// Only a fresh report ends an outage. Otherwise the RTO would restart when the primary's cluster falls silent.
 	if _, fresh := p.primary(); !fresh {
@@ -184,18 +188,18 @@ func (p *reconciler) available() (bool, string, string) {
 			return false, c.Reason, c.Message
 		}
 	}
-	return true, "PrimaryRuns", st.Primary + " serves"
+	return true, "PrimaryRuns", fmt.Sprintf("the primary in cluster %s is serving", st.Primary)
 }
 
 // removalHint tells the user how to make a primary stop waiting for an absent standby.
 func (p *reconciler) removalHint() string {
 	if names := p.next.Status.CurrentReplacement().StandIns; len(names) > 0 && !snapshot.InSyncSet(p.next, names[0]) {
-		return ", or wait until " + names[0] + " has replaced it"
+		return fmt.Sprintf(", or wait until the replica in cluster %s has replaced it", names[0])
 	}
 	if p.committed.Spec.Protection == v1alpha1.ZeroLoss {
 		return ", or set spec.protection to MaxAvailability to continue without it: " + snapshot.LowerProtection(p.committed)
 	}
-	return "; the hub removes it from the sync set automatically if it stays unavailable"
+	return "; if the standby stays unavailable, the hub automatically lets writes continue without it"
 }
 
 func (p *reconciler) protected() (bool, string, string) {
@@ -203,10 +207,10 @@ func (p *reconciler) protected() (bool, string, string) {
 		return backups.Protects(p.Snapshot, p.committed, p.app)
 	}
 	if p.committed.Spec.Protection == v1alpha1.Asynchronous {
-		return true, "Asynchronous", "no sync set is declared"
+		return true, "Asynchronous", "spec.protection is Asynchronous, so no synchronous standby is required"
 	}
 	if st := p.next.Status; st.Phase == v1alpha1.DatasetFencing || st.Phase == v1alpha1.DatasetPromoting {
-		return false, "SyncSetIncomplete", fmt.Sprintf("the primary role is moving to %s, and no standby has joined its sync set yet", st.Primary)
+		return false, "SyncSetIncomplete", fmt.Sprintf("the primary role is moving to cluster %s, and the new primary has no synchronous standby yet", st.Primary)
 	}
 	missing := waitReporter{p}.absentStandbys()
 	for _, m := range p.committed.Spec.Members {
@@ -222,7 +226,7 @@ func (p *reconciler) protected() (bool, string, string) {
 	standIns := slices.DeleteFunc(slices.Clone(p.next.Status.CurrentReplacement().StandIns), func(name string) bool { return !snapshot.InSyncSet(p.next, name) })
 	if len(missing) > len(standIns) || slices.ContainsFunc(missing, func(name string) bool { return snapshot.InSyncSet(p.next, name) }) {
 		return false, "SyncSetIncomplete",
-			fmt.Sprintf("new writes are not replicated synchronously to %s (%s)", strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
+			fmt.Sprintf("new writes are not replicated synchronously to cluster %s (%s)", strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
 	}
 	open := replicas.AckDoubt(p.next)
 	if c := meta.FindStatusCondition(p.next.Status.Conditions, v1alpha1.ConditionWritesWait); c != nil && c.Reason == snapshot.ReasonLowered {
@@ -230,11 +234,12 @@ func (p *reconciler) protected() (bool, string, string) {
 	}
 	if len(missing) > 0 {
 		return true, v1alpha1.ReasonStandIn,
-			fmt.Sprintf("%s temporarily replaces the synchronous standby %s (%s), so commit latency includes the round trip to the replacement",
+			fmt.Sprintf("the replica in cluster %s temporarily replaces the synchronous standby in cluster %s (%s), "+
+				"so commit latency includes the round trip to the replacement",
 				strings.Join(standIns, ", "), strings.Join(missing, ", "), waitReporter{p}.describe(missing[0]))
 	}
 	if q := p.next.Status.Quorum; q != nil && open == "" {
-		return true, "SyncSetComplete", "every acknowledged write is also on " + strings.Join(q.Standbys, " or ")
+		return true, "SyncSetComplete", "every acknowledged write is also in cluster " + strings.Join(q.Standbys, " or ")
 	}
 	if open != "" {
 		return true, "SyncSetComplete", "every synchronous standby has every write that waited for replication; but " + open

@@ -74,13 +74,13 @@ func (p verification) report() {
 		switch r := status.Replica(m.Cluster); {
 		case m.Cluster == p.next.Status.Primary:
 		case r == nil:
-			unknown = cmp.Or(unknown, m.Cluster+" has not been verified: run tripodctl verify")
+			unknown = cmp.Or(unknown, fmt.Sprintf("the replica in cluster %s has not been verified: run tripodctl verify", m.Cluster))
 		case r.Result == v1alpha1.VerificationDifferent:
 			p.condition(v1alpha1.ConditionReplicasEqual, false, "ReplicaDiffers",
-				fmt.Sprintf("%s differs from the primary and is not a failover target: %s. %s", m.Cluster, r.Summary(), p.remedy(r)))
+				fmt.Sprintf("the replica in cluster %s differs from the primary and is not a failover target: %s. %s", m.Cluster, r.Summary(), p.remedy(r)))
 			return
 		case r.Result != v1alpha1.VerificationEqual:
-			unknown = cmp.Or(unknown, m.Cluster+" was not compared completely: "+r.Summary())
+			unknown = cmp.Or(unknown, fmt.Sprintf("the replica in cluster %s was not compared completely with the primary: %s", m.Cluster, r.Summary()))
 		}
 	}
 	if unknown != "" {
@@ -92,12 +92,12 @@ func (p verification) report() {
 
 func (p verification) remedy(r *v1alpha1.ReplicaVerification) string {
 	if r.RecloneApprovedAt == nil {
-		return "To re-clone it and keep its old data: tripodctl approve " + DiscardSubject(p.next, r.Cluster)
+		return "To re-clone the replica and keep its old data: tripodctl approve " + DiscardSubject(p.next, r.Cluster)
 	}
 	for _, c := range p.commands {
 		if result, ok := p.Results[c.ID]; ok && c.Verb == snapshot.VerbReclone && c.Cluster == r.Cluster && result.Outcome != snapshot.Done {
-			return "Its re-clone has not finished: " + result.Message
+			return "The replica's re-clone has not finished: " + result.Message
 		}
 	}
-	return "Its re-clone is approved; the condition UpToDate shows the progress"
+	return "The replica's re-clone is approved; the condition UpToDate shows the progress"
 }

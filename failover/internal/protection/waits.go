@@ -21,16 +21,16 @@ func (p waitReporter) describe(cluster string) string {
 	ms := snapshot.MemberStatus(p.next, cluster)
 	switch class := p.detection.Classes[cluster]; {
 	case class != detection.Healthy:
-		return cluster + " is " + snapshot.OrUnknown(class)
+		return fmt.Sprintf("cluster %s is %s", cluster, snapshot.OrUnknown(class))
 	case ms == nil:
-		return cluster + " has not reported yet"
+		return fmt.Sprintf("cluster %s has not reported the state of its replica yet", cluster)
 	case ms.Fault != "" && ms.Waits == "":
 		f, _ := replicas.CurrentFault(p.Snapshot, p.committed, cluster)
-		return cluster + " has the fault " + f.Describe()
+		return fmt.Sprintf("the replica in cluster %s has the fault %s", cluster, f.Describe())
 	case ms.Waits != "":
 		return cluster + " " + ms.Waits
 	}
-	return strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", cluster, ms.State, ms.Message), ": ")
+	return strings.TrimSuffix(fmt.Sprintf("the replica in cluster %s is %s: %s", cluster, ms.State, ms.Message), ": ")
 }
 
 // absentStandbys returns the members of the sync set to which the primary sends no WAL, or a whole quorum

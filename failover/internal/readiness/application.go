@@ -40,7 +40,7 @@ func Assess(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Applica
 	if len(app.DatasetNames()) == 0 {
 		exposed = singleCenter(s, app, services)
 	}
-	protected, reason, message := combineConditions(s, app, v1alpha1.ConditionProtected, datasets, "every dataset is protected as declared")
+	protected, reason, message := combineConditions(s, app, v1alpha1.ConditionProtected, datasets, "every dataset is protected as its spec.protection requires")
 	if exposed != "" {
 		protected, reason, message = false, "SingleCenter", exposed
 	}
@@ -109,7 +109,7 @@ func combineConditions(s *snapshot.Snapshot, app *v1alpha1.Application, kind str
 	for _, d := range datasets {
 		c := meta.FindStatusCondition(d.Status.Conditions, kind)
 		if c == nil {
-			return false, "NotReported", "dataset " + d.Name + " has not been assessed yet"
+			return false, "NotReported", fmt.Sprintf("the hub has not evaluated the state of dataset %s yet", d.Name)
 		}
 		if c.Status != metav1.ConditionTrue {
 			return false, c.Reason, "dataset " + d.Name + ": " + c.Message
@@ -175,11 +175,12 @@ func preflightChecks(s *snapshot.Snapshot, det detection.Detection, app *v1alpha
 func fenceCoverageCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset) v1alpha1.PreflightCheck {
 	c := v1alpha1.PreflightCheck{Check: "FenceCoverage", Target: d.Status.Primary, Result: v1alpha1.PreflightPassed}
 	if s.TraitsOf(d).NeverGuarded {
-		c.Result, c.Message = v1alpha1.PreflightWarning, "no guard can stop the application: if its cluster is lost, two users must attest that it is without power"
+		c.Result, c.Message = v1alpha1.PreflightWarning,
+			"no guard can stop the application: if its cluster is lost, two users must attest that the cluster is powered off before a failover can continue"
 	} else if !replicas.IsGuarded(s, d, d.Status.Primary) {
 		c.Result = v1alpha1.PreflightFailed
-		c.Message = fmt.Sprintf("not every process that can write to %s at %s is guarded: if that cluster is lost, lease expiry cannot "+
-			"prove that writes have stopped", d.Name, d.Status.Primary)
+		c.Message = fmt.Sprintf("not every process that can write to dataset %s in cluster %s runs under a guard: if that cluster is lost, "+
+			"the hub cannot prove that writes have stopped, and a failover waits for an operator", d.Name, d.Status.Primary)
 	}
 	return c
 }
@@ -187,7 +188,8 @@ func fenceCoverageCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset) v1alpha1.Pref
 func reachableCheck(det detection.Detection, cluster string) v1alpha1.PreflightCheck {
 	c := v1alpha1.PreflightCheck{Check: "TargetReachable", Target: cluster, Result: v1alpha1.PreflightPassed}
 	if class := det.Classes[cluster]; class != detection.Healthy {
-		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("%s is %s", cluster, snapshot.OrUnknown(class))
+		c.Result, c.Message = v1alpha1.PreflightFailed, fmt.Sprintf("cluster %s is %s, so it cannot be a failover target now: see tripodctl clusters",
+			cluster, snapshot.OrUnknown(class))
 	}
 	return c
 }
@@ -197,11 +199,11 @@ func syncMemberCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset, m v1alpha1.Datas
 	switch {
 	case snapshot.Synchronous(d, m.Cluster):
 	case s.TraitsOf(d).FromBackup:
-		c.Result, c.Message = v1alpha1.PreflightWarning, "this cluster would restore a backup: a recovery to it needs an approval that accepts the loss"
+		c.Result, c.Message = v1alpha1.PreflightWarning, "this cluster would restore a backup: a recovery to it needs an approval that accepts the data loss"
 	case m.Link == v1alpha1.LinkAsynchronous || d.Spec.Protection == v1alpha1.Asynchronous:
-		c.Result, c.Message = v1alpha1.PreflightWarning, "this is an asynchronous replica: a recovery to it needs an approval that accepts the loss"
+		c.Result, c.Message = v1alpha1.PreflightWarning, "this is an asynchronous replica: a recovery to it needs an approval that accepts the data loss"
 	default:
-		c.Result, c.Message = v1alpha1.PreflightFailed, "this replica is not in the sync set yet: a recovery to it could lose acknowledged writes"
+		c.Result, c.Message = v1alpha1.PreflightFailed, "this replica is not a synchronous standby yet: a recovery to it could lose acknowledged writes"
 	}
 	return c
 }
@@ -211,7 +213,7 @@ func lagCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) v1alpha
 	ms := snapshot.MemberStatus(d, cluster)
 	switch {
 	case ms == nil || ms.State == v1alpha1.StateUnknown:
-		c.Result, c.Message = v1alpha1.PreflightFailed, "not observed"
+		c.Result, c.Message = v1alpha1.PreflightFailed, "the replica's state is unknown, because its cluster does not report it"
 	case replicas.WhyIncomplete(s, d, cluster) != "":
 		c.Result, c.Message = v1alpha1.PreflightFailed, replicas.WhyIncomplete(s, d, cluster)
 	case ms.State != v1alpha1.StateStreaming:
@@ -232,7 +234,7 @@ func readyCondition(checks []v1alpha1.PreflightCheck, run *v1alpha1.RecoveryRun,
 		}
 		return false, "RunInProgress", fmt.Sprintf("run %s is %s. See tripodctl run %[1]s", run.Name, strings.TrimSpace(phase+" "+run.Status.Message))
 	case datasets == 0:
-		return true, "Stateless", "nothing has to be fenced or promoted"
+		return true, "Stateless", "the application has no dataset, so nothing has to be fenced or promoted"
 	}
 	passed, failed := map[string]bool{}, map[string]bool{}
 	var why []string
@@ -250,7 +252,7 @@ func readyCondition(checks []v1alpha1.PreflightCheck, run *v1alpha1.RecoveryRun,
 	for _, c := range checks {
 		// These two checks also cover clusters that are not targets.
 		if c.Check != "FenceCoverage" && c.Check != "Routes" && passed[c.Target] && !failed[c.Target] {
-			return true, "TargetReady", c.Target + " could take over now"
+			return true, "TargetReady", fmt.Sprintf("cluster %s could take over now", c.Target)
 		}
 	}
 	if len(why) == 0 {
@@ -296,7 +298,8 @@ func heldCheck(s *snapshot.Snapshot, app *v1alpha1.Application, d *v1alpha1.Data
 	} else if ms := snapshot.MemberStatus(d, cluster); ms != nil && ms.HeldSince != nil {
 		// The message omits the remaining time, which would change the status every second.
 		c.Result = v1alpha1.PreflightWarning
-		c.Message = fmt.Sprintf("%s is held after a change, and is not an automatic target until it has been stable for %v", cluster, replicas.HoldTime(app))
+		c.Message = fmt.Sprintf("cluster %s is held (excluded from automatic failover) after a recent outage or change of primary, until it has been stable for %v",
+			cluster, replicas.HoldTime(app))
 	}
 	return c
 }

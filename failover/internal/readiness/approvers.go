@@ -23,15 +23,18 @@ func approversCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) v1alpha1.
 	who := s.Approvers
 	switch {
 	case len(policy.Groups) > 0 && len(machines) == len(policy.Groups):
-		targetchecks.Fail(&c, fmt.Sprintf("no user who could approve is in %s: specify groups of users", strings.Join(machines, ", ")))
+		targetchecks.Fail(&c, fmt.Sprintf("no user who could approve is in the plan's approver groups (%s): specify groups of users", strings.Join(machines, ", ")))
 	case who == nil:
 	case len(who.People) == 0 && len(who.Groups) == 0:
 		targetchecks.Fail(&c, "no user has permission to approve runs: bind the ClusterRole tripod:approver to a group or to users")
 	case len(who.Groups) == 0 && len(who.People) < need:
-		targetchecks.Fail(&c, fmt.Sprintf("%d users must approve, but the number with permission is %d: %s", need, len(who.People), snapshot.JoinFirst(who.People)))
+		targetchecks.Fail(&c, fmt.Sprintf(
+			"%d users must approve a run, but the number with permission is %d (%s): bind the ClusterRole tripod:approver to more users",
+			need, len(who.People), snapshot.JoinFirst(who.People)))
 	case len(who.Groups) == 0 && len(who.People) == need:
 		c.Result = v1alpha1.PreflightWarning
-		c.Message = fmt.Sprintf("all %d users with permission must approve, and a run's requester does not count: grant the permission to one more user", need)
+		c.Message = fmt.Sprintf(
+			"a run needs the approval of all %d users who have permission to approve, but its requester cannot approve: grant the permission to one more user", need)
 	}
 	return c
 }

@@ -21,7 +21,8 @@ func backupChecks(s *snapshot.Snapshot, app *v1alpha1.Application) (all []v1alph
 	for _, p := range s.Index().Policies[snapshot.Key(app)] {
 		age, stores := targetchecks.NewCheck("BackupAge", "policy "+p.Name), targetchecks.NewCheck("BackupStores", "policy "+p.Name)
 		if last := p.Status.LastGood; last == nil {
-			targetchecks.Fail(&age, "no backup outside the application's center has passed its check: see tripodctl backups "+snapshot.Key(app).String())
+			targetchecks.Fail(&age, fmt.Sprintf("no backup outside the application's data center has passed its test restore: see tripodctl backups %s",
+				snapshot.Key(app)))
 		} else if age.Message = "the newest good backup is from " + last.UTC().Format(time.RFC3339); backups.Age(s, *last) > p.Spec.MaxAge() {
 			targetchecks.Fail(&age, fmt.Sprintf("%s, more than %v ago: see tripodctl backups %s", age.Message, p.Spec.MaxAge(), snapshot.Key(app)))
 		}
@@ -44,10 +45,10 @@ func restoreReadiness(checks []v1alpha1.PreflightCheck, d *v1alpha1.Dataset) (re
 		switch {
 		case m.Cluster == d.Status.Primary:
 		case i < 0:
-			return snapshot.ReasonApproval, m.Cluster + " could restore a good backup, after an approval that accepts the loss"
+			return snapshot.ReasonApproval, fmt.Sprintf("cluster %s could restore a verified backup, after an approval that accepts the data loss", m.Cluster)
 		default:
 			faults = append(faults, fmt.Sprintf("%s %s: %s", m.Cluster, checks[i].Check, checks[i].Message))
 		}
 	}
-	return "NoTargetReady", cmp.Or(strings.Join(faults, "; "), "the dataset has no other member")
+	return "NoTargetReady", cmp.Or(strings.Join(faults, "; "), "the dataset lists no other cluster in spec.members, so no cluster can restore it")
 }

@@ -38,7 +38,7 @@ func assessDrillSchedule(s *snapshot.Snapshot, app *v1alpha1.Application) {
 	if status.Schedule != spec.Schedule || s.FindRun(ScheduledDrillName(app, status.NextTime)) != nil || drilledSince(s, app, status.NextTime) {
 		schedule, err := crontab.ParseHourly(spec.Schedule)
 		if err != nil {
-			setCondition(s, app, kind, false, "InvalidSchedule", fmt.Sprintf("spec.drills.schedule %q: %v", spec.Schedule, err))
+			setCondition(s, app, kind, false, "InvalidSchedule", fmt.Sprintf("spec.drills.schedule %q is invalid: %v", spec.Schedule, err))
 			return
 		}
 		after := s.Now

@@ -68,17 +68,19 @@ func (o forecast) policy() *snapshot.Refusal {
 	}
 	change := fmt.Sprintf(`To change that: kubectl -n %s patch tapp %s --type merge -p '{"spec":{"failover":{%q:"Automatic"}}}'`,
 		o.app.Namespace, o.app.Name, field)
-	asks := "the loss of " + from + " would wait for an approval: "
+	asks := fmt.Sprintf("after the loss of cluster %s, the failover would wait for an approval: ", from)
 	switch {
 	case !t.Sync:
 		return &snapshot.Refusal{Reason: snapshot.ReasonApproval,
 			Message: fmt.Sprintf("%s%s. See tripodctl preflight %s", asks, t.NeedsApproval, snapshot.Key(o.app))}
 	case automatic.IsManual(o.Snapshot, o.app, from, t.Cluster):
 		return &snapshot.Refusal{Reason: snapshot.ReasonManual,
-			Message: fmt.Sprintf("the policy is Manual: the loss of %s would wait for tripodctl failover %s --to %s. %s", from, snapshot.Key(o.app), t.Cluster, change)}
+			Message: fmt.Sprintf("the failover policy is Manual: after the loss of cluster %s, an operator would have to run tripodctl failover %s --to %s. %s",
+				from, snapshot.Key(o.app), t.Cluster, change)}
 	case t.NeedsApproval == t.Held:
 		return &snapshot.Refusal{Reason: snapshot.ReasonApproval,
-			Message: fmt.Sprintf("%s%s is held. See tripodctl preflight %s", asks, t.Cluster, snapshot.Key(o.app))}
+			Message: fmt.Sprintf("%scluster %s is held (temporarily excluded from automatic failover). See tripodctl preflight %s",
+				asks, t.Cluster, snapshot.Key(o.app))}
 	}
 	return &snapshot.Refusal{Reason: snapshot.ReasonApproval, Message: asks + t.NeedsApproval + ". " + change}
 }
@@ -91,7 +93,8 @@ func (o forecast) plan() *snapshot.Refusal {
 	}
 	stop := func(why string) *snapshot.Refusal {
 		return &snapshot.Refusal{Reason: snapshot.ReasonPlanWouldStop,
-			Message: fmt.Sprintf("the loss of center %s would wait for an operator: %s. To change that: kubectl edit recoveryplan %s", o.center, why, plan.Name)}
+			Message: fmt.Sprintf("after the loss of center %s, the failover would wait for an operator: %s. To change that: kubectl edit recoveryplan %s",
+				o.center, why, plan.Name)}
 	}
 	for i := range plan.Spec.Hooks {
 		h := &plan.Spec.Hooks[i]
@@ -100,10 +103,10 @@ func (o forecast) plan() *snapshot.Refusal {
 		}
 		why := o.HookFaults[snapshot.HookRef{Plan: plan.Name, Generation: plan.Generation, Hook: h.Name}]
 		if site := h.Site(); site.In == v1alpha1.HookActive || site.In == v1alpha1.HookNamed && o.CenterOf(site.Cluster) == o.center {
-			why = "its " + site.Object + " runs in the center that would be lost"
+			why = fmt.Sprintf("the hook's %s runs in the center that would be lost", site.Object)
 		}
 		if h.Ask != nil {
-			why = "it requires an approval"
+			why = "the hook requires an approval"
 		}
 		if why != "" && (h.OfWholePlan() || planning.HookApplies(h, o.app)) {
 			return stop(fmt.Sprintf("hook %s of plan %s would fail: %s", h.Name, plan.Name, why))
@@ -129,13 +132,13 @@ func (o forecast) classThen(c detection.Cluster) detection.Class {
 func (o forecast) confirmation() *snapshot.Refusal {
 	if n := planning.ReportingCenters(o.Snapshot, o.center); n < o.Config.VantageCenters && o.Fleet.Watching > o.Config.VantageAge {
 		return &snapshot.Refusal{Reason: snapshot.ReasonTooFewVantages, Message: fmt.Sprintf(
-			"hub members in %d other centers must confirm the loss of %s, but members in only %d are reporting: "+
-				"restore or add hub members; see tripodctl hub status",
+			"hub members in %d other centers must confirm the loss of center %s, but members in only %d are reporting: restore or add hub members; "+
+				"see tripodctl hub status",
 			o.Config.VantageCenters, o.center, n)}
 	}
 	breaker := func(why string) *snapshot.Refusal {
 		return &snapshot.Refusal{Reason: snapshot.ReasonBreaker,
-			Message: fmt.Sprintf("%s: if %s were lost now, an operator would have to run tripodctl failover %s. See tripodctl clusters",
+			Message: fmt.Sprintf("%s: if center %s were lost now, an operator would have to run tripodctl failover %s. See tripodctl clusters",
 				why, o.center, snapshot.Key(o.app))}
 	}
 	if o.detection.Breaker != "" {
@@ -143,7 +146,8 @@ func (o forecast) confirmation() *snapshot.Refusal {
 	}
 	for _, l := range o.detection.Losses {
 		if l.Center != o.center && (o.Uptime-l.At < o.Config.BreakerWindow || o.detection.Classes[l.Cluster] == detection.Silent) {
-			return breaker(fmt.Sprintf("%s was lost, and for %v after that the loss of another center suspends automatic failover", l.Cluster, o.Config.BreakerWindow))
+			return breaker(fmt.Sprintf("cluster %s was lost, and for %v after that the loss of another center suspends automatic failover",
+				l.Cluster, o.Config.BreakerWindow))
 		}
 	}
 	return nil
@@ -161,7 +165,7 @@ func (o forecast) dependencies() *snapshot.Refusal {
 	for _, dep := range o.Graph().Nearest(snapshot.Key(o.app), first) {
 		if meta.IsStatusConditionFalse(o.FindApplication(dep).Status.Conditions, v1alpha1.ConditionReady) {
 			return &snapshot.Refusal{Reason: snapshot.ReasonDependencyNotReady,
-				Message: fmt.Sprintf("after the loss of %s, the application would wait for its dependency %s, which is not Ready: see tripodctl preflight %[2]s",
+				Message: fmt.Sprintf("after the loss of center %s, the application would wait for its dependency %s, which is not Ready: see tripodctl preflight %[2]s",
 					o.center, dep)}
 		}
 	}

@@ -50,14 +50,16 @@ func (h *healthCheck) checkServing(services []*v1alpha1.GlobalService) {
 		if p := h.FindPlacement(h.app.Namespace, name); p != nil {
 			h.checkPlacement(p)
 		} else {
-			h.add(v1alpha1.HealthDegraded, "PlacementMissing", "Placement", name, "placement "+name+" does not exist: create it, or remove it from spec.placements")
+			h.add(v1alpha1.HealthDegraded, "PlacementMissing", "Placement", name, fmt.Sprintf(
+				"placement %s does not exist: create it, or remove it from spec.placements", name))
 		}
 	}
 	for _, name := range h.app.Spec.Services {
 		if i := slices.IndexFunc(services, func(g *v1alpha1.GlobalService) bool { return g.Name == name }); i >= 0 {
 			h.checkService(services[i])
 		} else {
-			h.add(v1alpha1.HealthDegraded, "ServiceMissing", "GlobalService", name, "GlobalService "+name+" does not exist: create it, or remove it from spec.services")
+			h.add(v1alpha1.HealthDegraded, "ServiceMissing", "GlobalService", name, fmt.Sprintf(
+				"GlobalService %s does not exist: create it, or remove it from spec.services", name))
 		}
 	}
 	h.addCondition(v1alpha1.ConditionRunning, v1alpha1.HealthUnavailable, "WorkloadsNotRunning")
@@ -82,14 +84,14 @@ func (h *healthCheck) checkPlacement(p *v1alpha1.Placement) {
 	}
 	for _, share := range p.Status.Decisions {
 		if c, _ := h.Fleet.Cluster(share.Cluster); h.detection.Classes[share.Cluster] == detection.Lost && !c.ExpectedDown {
-			add(v1alpha1.HealthDegraded, "ClusterLost", "cluster "+share.Cluster+" is lost")
+			add(v1alpha1.HealthDegraded, "ClusterLost", fmt.Sprintf("cluster %s is lost", share.Cluster))
 			return
 		}
 	}
 	for _, kind := range []string{v1alpha1.ConditionScheduled, v1alpha1.ConditionApplied, v1alpha1.ConditionHealthy} {
 		switch c := meta.FindStatusCondition(p.Status.Conditions, kind); {
 		case c == nil:
-			add(v1alpha1.HealthProgressing, "RollingOut", "it has no status yet")
+			add(v1alpha1.HealthProgressing, "RollingOut", "the Placement has no status yet")
 		case c.Status == metav1.ConditionTrue:
 			continue
 		case kind != v1alpha1.ConditionScheduled && h.Now.Sub(c.LastTransitionTime.Time) < rolloutGrace && !hasStuckObject(p):
@@ -119,7 +121,8 @@ func (h *healthCheck) checkService(g *v1alpha1.GlobalService) {
 	case ready != nil && len(g.Status.Answers) == 0:
 		add(v1alpha1.HealthUnavailable, "NoEndpoint", ready.Message)
 	case len(endpoints) > 0 && !slices.ContainsFunc(endpoints, usable):
-		add(v1alpha1.HealthUnavailable, "NoEndpoint", "every endpoint in "+strings.Join(g.Status.Active, ", ")+" is lost or refuses connections")
+		add(v1alpha1.HealthUnavailable, "NoEndpoint", fmt.Sprintf("every endpoint in the active clusters (%s) is lost or refuses connections",
+			strings.Join(g.Status.Active, ", ")))
 	case ready != nil:
 		add(v1alpha1.HealthDegraded, "RouteNotApplied", ready.Message)
 	case answering != nil:
@@ -142,7 +145,7 @@ func (h *healthCheck) checkDatasets(datasets []*v1alpha1.Dataset) {
 	for _, d := range datasets {
 		switch c := meta.FindStatusCondition(d.Status.Conditions, v1alpha1.ConditionAvailable); {
 		case c == nil:
-			h.add(v1alpha1.HealthProgressing, "Forming", "Dataset", d.Name, "dataset "+d.Name+" has not been assessed yet")
+			h.add(v1alpha1.HealthProgressing, "Forming", "Dataset", d.Name, fmt.Sprintf("the hub has not evaluated the state of dataset %s yet", d.Name))
 		case c.Status == metav1.ConditionTrue:
 		case c.Status == metav1.ConditionUnknown:
 			h.add(v1alpha1.HealthUnknown, c.Reason, "Dataset", d.Name, "dataset "+d.Name+": "+c.Message)
@@ -175,7 +178,7 @@ func (h *healthCheck) checkProtection(datasets []*v1alpha1.Dataset, recovery v1a
 		if c.Check == "BackupAge" {
 			reason = "BackupTooOld"
 		}
-		h.add(v1alpha1.HealthDegraded, reason, "Application", h.app.Name, fmt.Sprintf("check %s fails for %s: %s", c.Check, c.Target, c.Message))
+		h.add(v1alpha1.HealthDegraded, reason, "Application", h.app.Name, fmt.Sprintf("preflight check %s fails for %s: %s", c.Check, c.Target, c.Message))
 	}
 	if recovery == v1alpha1.RecoveryBlocked {
 		h.addCondition(v1alpha1.ConditionReady, v1alpha1.HealthDegraded, "RecoveryBlocked")
@@ -259,7 +262,7 @@ func singleCenter(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v
 			clusters = append(clusters, p.Spec.Clusters.Names...)
 		}
 		if inOneCenter(clusters) && (p.Spec.WhenLost != v1alpha1.WhenLostMove || len(p.Spec.Clusters.Names) > 0) {
-			return fmt.Sprintf("placement %s runs only in %s: place it in a second center", p.Name, clusters[0])
+			return fmt.Sprintf("placement %s runs only in cluster %s: place it in a second center", p.Name, clusters[0])
 		}
 	}
 	for _, g := range services {
@@ -268,7 +271,7 @@ func singleCenter(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v
 			clusters = append(clusters, e.Cluster)
 		}
 		if inOneCenter(clusters) {
-			return fmt.Sprintf("GlobalService %s has endpoints only in %s: add one in a second center", g.Name, clusters[0])
+			return fmt.Sprintf("GlobalService %s has endpoints only in cluster %s: add one in a second center", g.Name, clusters[0])
 		}
 	}
 	return ""

@@ -31,17 +31,17 @@ func hookCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapsh
 		targetchecks.Fail(&c, fault)
 	case gates && site.In == v1alpha1.HookActive:
 		targetchecks.Fail(&c,
-			"its "+site.Object+" runs in the primary's cluster, which is already lost when the plan runs automatically: set onFailure: "+
-				"Continue, or run it in another cluster")
+			fmt.Sprintf("the hook's %s runs in the primary's cluster, which is already lost when the plan runs automatically: set onFailure: Continue, "+
+				"or run it in another cluster", site.Object))
 	case (site.In == v1alpha1.HookTarget || h.Weights != nil && h.Weights.Target != nil) &&
 		slices.Contains([]v1alpha1.HookPoint{"BeforeRun", "BeforeClose", "BeforeFence"}, h.At):
-		warn("at %s the target is known only if the request specifies it or a user has approved it: run the hook "+
-			"later, or request the run with --to", h.At)
+		warn("at stage %s the target cluster is known only if the request specifies it or a user has approved it: run the hook later, or request the run with --to",
+			h.At)
 	case h.Wait != nil && strings.Contains(h.Wait.Condition, string(v1alpha1.DatasetSteady)) && (h.At == "AfterPromote" || h.At == "BeforeRoute"):
-		warn("at %s the datasets of a switchover are not Steady yet, because the switchover can still be rolled back: "+
-			"wait for Steady at AfterRoute instead", h.At)
+		warn("at stage %s the datasets of a switchover are not Steady yet, because the switchover can still be rolled back: wait for Steady at AfterRoute instead",
+			h.At)
 	case gates:
-		warn("if it fails at %s, a failover waits for an operator: set onFailure: Continue unless that is intended", h.At)
+		warn("if the hook fails at stage %s, a failover waits for an operator: set onFailure: Continue unless that is intended", h.At)
 	}
 	return c
 }
@@ -57,20 +57,21 @@ func gatesFailover(h *v1alpha1.PlanHook) bool {
 func validateHook(h *v1alpha1.PlanHook) string {
 	if h.Applications != nil {
 		if _, err := snapshot.NewMatcher(*h.Applications); err != nil {
-			return fmt.Sprintf("it matches no application: applications: %v", err)
+			return fmt.Sprintf("the hook matches no application, because its applications selector is invalid: %v", err)
 		}
 	}
 	wave := h.At == planning.BeforeWave || h.At == planning.AfterWave
 	whole, site := h.OfWholePlan(), h.Site()
 	switch {
 	case h.Wave != "" && !wave:
-		return fmt.Sprintf("it specifies wave %s but runs at %s: a hook for a wave must run at BeforeWave or AfterWave", h.Wave, h.At)
+		return fmt.Sprintf("the hook specifies wave %s but runs at stage %s: a hook for a wave must run at BeforeWave or AfterWave", h.Wave, h.At)
 	case whole && site.In != "" && site.In != v1alpha1.HookNamed:
-		return fmt.Sprintf("at %s there is no %s cluster, because a plan run covers many applications: specify a cluster with in: Named", h.At, site.In)
+		return fmt.Sprintf("at stage %s there is no %s cluster, because a plan run covers many applications: specify a cluster with in: Named", h.At, site.In)
 	case whole && site.Field != "" && site.Namespace == "":
-		return fmt.Sprintf("at %s there is no application whose namespace its %s could use: set %s.namespace", h.At, site.Object, site.Field)
+		return fmt.Sprintf("a hook at stage %s belongs to no single application, so its %s has no default namespace: set %s.namespace",
+			h.At, site.Object, site.Field)
 	case whole && h.Weights != nil && (h.Weights.Active != nil || h.Weights.Target != nil):
-		return fmt.Sprintf("at %s there is no active cluster and no target, because a plan run covers many applications: set weights.clusters", h.At)
+		return fmt.Sprintf("at stage %s there is no active cluster and no target, because a plan run covers many applications: set weights.clusters", h.At)
 	}
 	return ""
 }

@@ -1,6 +1,8 @@
 package readiness
 
 import (
+	"fmt"
+
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -23,7 +25,8 @@ type outageRisk struct {
 
 // assessHubOutage adds a check for each guarded primary, and sets the condition SurvivesHubOutage.
 func assessHubOutage(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, datasets []*v1alpha1.Dataset) {
-	worst := outageRisk{metav1.ConditionTrue, "PledgersReachable", "every primary's agent can reach the agents whose pledges keep it running during a hub outage"}
+	worst := outageRisk{metav1.ConditionTrue, "PledgersReachable",
+		"every primary would keep running during a hub outage, because its agent can reach the agents of its standbys"}
 	guarded := false
 	for _, d := range datasets {
 		if !s.Config.Pledges || !replicas.IsGuarded(s, d, d.Status.Primary) {
@@ -52,30 +55,34 @@ func assessHubOutage(s *snapshot.Snapshot, det detection.Detection, app *v1alpha
 // or errors, so that a change of those does not rewrite the status of every application.
 func hubOutageRisk(f detection.Fleet, det detection.Detection, d *v1alpha1.Dataset) *outageRisk {
 	stops := func(reason, why string) *outageRisk {
-		return &outageRisk{metav1.ConditionFalse, reason, "dataset " + d.Name + " would stop during a hub outage: " + why}
+		return &outageRisk{metav1.ConditionFalse, reason, fmt.Sprintf("dataset %s would stop during a hub outage: %s", d.Name, why)}
 	}
 	primary, pledgers := d.Status.Primary, replicas.Pledgers(f, d)
 	if len(pledgers) == 0 {
-		return stops("NoPledger", "it has no replica in another cluster. Add one to its spec.members")
+		return stops("NoPledger", "the dataset has no replica in another cluster. Add one to its spec.members")
 	}
 	var unverified *outageRisk
 	for _, name := range pledgers {
 		cluster, _ := f.Cluster(name)
 		switch reached, probed := f.AgentProbes[detection.AgentPair{From: primary, To: name}]; {
 		case det.Classes[name] == detection.Lost || det.Classes[name] == "":
-			return stops("PledgerDisconnected", "it needs pledges from "+name+", which is disconnected. See tripodctl clusters")
+			return stops("PledgerDisconnected", fmt.Sprintf(
+				"the primary can run without the hub only while it reaches the agent of cluster %s, which is disconnected. See tripodctl clusters", name))
 		case !cluster.HasAgentAddress:
-			return stops("NoAgentAddress", "the agent of "+name+" has no address. Upgrade that agent, or set one: "+
-				"tripodctl agent-manifest "+name+" --upgrade --agent-address HOST:PORT")
+			return stops("NoAgentAddress", fmt.Sprintf("the agent of cluster %s has no address at which other agents can reach it. Upgrade that agent, "+
+				"or set one: tripodctl agent-manifest %s --upgrade --agent-address HOST:PORT", name, name))
 		case !probed:
-			unverified = &outageRisk{metav1.ConditionUnknown, "NotVerified", "dataset " + d.Name + " might stop during a hub outage: the agent of " +
-				primary + " has not probed the agent of " + name + " yet. If this lasts, upgrade it: tripodctl agent-manifest " + primary + " --upgrade"}
+			unverified = &outageRisk{metav1.ConditionUnknown, "NotVerified", fmt.Sprintf("dataset %s might stop during a hub outage: "+
+				"the agent of cluster %s has not probed the agent of cluster %s yet. If this lasts, upgrade it: tripodctl agent-manifest %s --upgrade",
+				d.Name, primary, name, primary)}
 		case !reached:
-			return stops("AgentUnreachable", "the agent of "+primary+" cannot reach the agent of "+name+". For the addresses and the error, see tripodctl clusters")
+			return stops("AgentUnreachable", fmt.Sprintf(
+				"the agent of cluster %s cannot reach the agent of cluster %s. For the addresses and the error, see tripodctl clusters", primary, name))
 		}
 	}
 	if unverified == nil && !d.Status.Failsafe {
-		return stops("PledgesNotEnabled", "pledges are not enabled for it yet. If this lasts, upgrade all hub members and agents: see tripodctl hub members")
+		return stops("PledgesNotEnabled", "failsafe mode, which keeps a primary running without the hub, is not enabled for the dataset yet. If this lasts, "+
+			"upgrade all hub members and agents: see tripodctl hub members")
 	}
 	return unverified
 }

@@ -90,9 +90,9 @@ func memberChecks(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, apps []*v1a
 		policy := app.Spec.Failover
 		switch {
 		case ready == nil:
-			targetchecks.Fail(&c, "it has not been assessed yet")
+			targetchecks.Fail(&c, "the hub has not evaluated the application yet")
 		case plan.Spec.Use == v1alpha1.PlanAutomatic && policy.WithinRegion == v1alpha1.FailoverManual && policy.AcrossRegions == v1alpha1.FailoverManual:
-			targetchecks.Fail(&c, "its policy is Manual, and the plan runs automatically: an automatic run skips it")
+			targetchecks.Fail(&c, "the application's failover policy is Manual, so an automatic run of this plan skips it")
 		case ready.Status != metav1.ConditionTrue && (plan.Spec.Use == v1alpha1.PlanAutomatic || !needsUser(ready.Reason)):
 			targetchecks.Fail(&c, ready.Reason+": "+ready.Message)
 		default:
@@ -106,7 +106,7 @@ func memberChecks(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, apps []*v1a
 	}
 	if more > 0 {
 		c := targetchecks.NewCheck("Application", "")
-		targetchecks.Fail(&c, fmt.Sprintf("%d more are not ready", more))
+		targetchecks.Fail(&c, fmt.Sprintf("%d more applications are not ready", more))
 		checks = append(checks, c)
 	}
 	return checks
@@ -135,11 +135,14 @@ func safetyRulesCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) v1alpha
 		var why string
 		switch {
 		case bounded && float64(clusters[center]) > most*float64(len(s.Fleet.Clusters)):
-			why = fmt.Sprintf("maxLostFraction %s: %d of %d clusters are in %s", rules.MaxLostFraction, clusters[center], len(s.Fleet.Clusters), center)
+			why = fmt.Sprintf("the safety rule maxLostFraction is %s, but %d of %d clusters are in center %s",
+				rules.MaxLostFraction, clusters[center], len(s.Fleet.Clusters), center)
 		case len(clusters)-1 < int(rules.MinActiveCenters):
-			why = fmt.Sprintf("minActiveCenters %d: without %s there are %d centers with a cluster", rules.MinActiveCenters, center, len(clusters)-1)
+			why = fmt.Sprintf("the safety rule minActiveCenters is %d, but without center %s only %d centers have a cluster",
+				rules.MinActiveCenters, center, len(clusters)-1)
 		case vantages < int(rules.MinVantageCenters):
-			why = fmt.Sprintf("minVantageCenters %d: without %s there are hub members in %d centers", rules.MinVantageCenters, center, vantages)
+			why = fmt.Sprintf("the safety rule minVantageCenters is %d, but without center %s only %d centers have a hub member",
+				rules.MinVantageCenters, center, vantages)
 		}
 		if why != "" {
 			targetchecks.Fail(&c, why+"; so the loss of that center always requires an operator, and the plan does not run automatically")
@@ -196,7 +199,7 @@ func capacityChecks(s *snapshot.Snapshot, det detection.Detection, apps []*v1alp
 		}
 		if (sum.CPU.Sign() > 0 || sum.Memory.Sign() > 0) && (free.CPU.Sign() < 0 || free.Memory.Sign() < 0) {
 			targetchecks.Fail(&c,
-				fmt.Sprintf("after the plan moves all applications from center %s to this cluster, it would lack %s: add nodes or free up capacity",
+				fmt.Sprintf("after the plan moves all applications from center %s to this cluster, the cluster would lack %s: add nodes or free up capacity",
 					w.center, targetchecks.Shortage(free)))
 		}
 		checks = append(checks, c)
@@ -229,7 +232,8 @@ func overlapCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, apps []*v1a
 	c := targetchecks.NewCheck("Overlap", "")
 	for _, app := range apps {
 		if first := snapshot.AutomaticPlanFor(s, app); plan.Spec.Use == v1alpha1.PlanAutomatic && first != nil && first.Name != plan.Name {
-			targetchecks.Fail(&c, fmt.Sprintf("the loss of %s is handled by plan %s, not by this one: remove the application from one plan, or set use: Ordered on one",
+			targetchecks.Fail(&c, fmt.Sprintf("the automatic failover of application %s is handled by plan %s, not by this one: "+
+				"remove the application from one plan, or set spec.use to Ordered in one of them",
 				snapshot.Key(app), first.Name))
 			break
 		}

@@ -28,7 +28,7 @@ func assessReachable(s *snapshot.Snapshot, app *v1alpha1.Application) {
 	case !known && meta.FindStatusCondition(app.Status.Conditions, c.Type) != nil:
 		return
 	case !known:
-		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "NotProbed", "the probe has no result yet"
+		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "NotProbed", "the application's probe (spec.probe) has no result yet"
 	case result.Skipped != "":
 		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, "NotProbed", result.Skipped
 	case result.Succeeded == 0:
@@ -36,7 +36,7 @@ func assessReachable(s *snapshot.Snapshot, app *v1alpha1.Application) {
 	case len(result.Failures) > 0:
 		c.Reason, c.Message = reasonProbePartlyFailed, failures
 	default:
-		c.Reason, c.Message = "ProbeSucceeded", "every address of GlobalService "+app.Spec.Probe.Service+" passes the probe"
+		c.Reason, c.Message = "ProbeSucceeded", fmt.Sprintf("every address of GlobalService %s passes the probe", app.Spec.Probe.Service)
 	}
 	meta.SetStatusCondition(&app.Status.Conditions, c)
 }

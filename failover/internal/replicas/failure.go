@@ -105,10 +105,10 @@ func PrimaryFaulty(s *snapshot.Snapshot, d *v1alpha1.Dataset) bool {
 func DescribeOutage(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.Dataset) string {
 	for _, d := range datasets {
 		if f, _ := CurrentFault(s, d, d.Status.Primary); PrimaryFailed(s, det, d) {
-			return fmt.Sprintf("the primary of dataset %s in %s has failed (%s)", d.Name, d.Status.Primary, f.Describe())
+			return fmt.Sprintf("the primary of dataset %s in cluster %s has failed (%s)", d.Name, d.Status.Primary, f.Describe())
 		}
 	}
-	return datasets[0].Status.Primary + " is lost"
+	return fmt.Sprintf("cluster %s is lost", datasets[0].Status.Primary)
 }
 
 // WhyFailureRepeats explains why a failed primary is not failed over, or is empty. A fault that begins
@@ -122,7 +122,8 @@ func WhyFailureRepeats(s *snapshot.Snapshot, det detection.Detection, app *v1alp
 		}
 		if f, _ := CurrentFault(s, d, d.Status.Primary); s.Now.Add(-f.Lasted).Sub(last.At.Time) < max(HoldTime(app), s.Config.BreakerWindow) {
 			return fmt.Sprintf(
-				"the same fault occurred on the previous primary in %s (%s), so the hub does not move it again. Fix the cause, or move it: tripodctl failover %s",
+				"the same fault occurred on the previous primary in cluster %s (%s), so the hub does not fail over again. Fix the cause, or fail over manually: "+
+					"tripodctl failover %s",
 				last.Cluster, last.Reason, snapshot.Key(app))
 		}
 	}

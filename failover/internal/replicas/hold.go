@@ -28,7 +28,8 @@ func HoldTime(app *v1alpha1.Application) time.Duration {
 // WhyHeld explains why a cluster should not take over the datasets now, or is empty.
 func WhyHeld(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alpha1.Dataset, cluster string) string {
 	if c, ok := s.Fleet.Cluster(cluster); ok && c.Hold != "" {
-		return fmt.Sprintf("%s is held by an operator (%s). To release it: tripodctl hold %s --clear", cluster, c.Hold, cluster)
+		return fmt.Sprintf("cluster %s is held by an operator (%s), which excludes it from automatic failover. To release it: tripodctl hold %s --clear",
+			cluster, c.Hold, cluster)
 	}
 	if s.UnderMaintenance(cluster) && !OnlyLosslessTarget(s, datasets, cluster) {
 		return snapshot.MaintenanceHold(cluster)
@@ -39,8 +40,8 @@ func WhyHeld(s *snapshot.Snapshot, app *v1alpha1.Application, datasets []*v1alph
 			continue
 		}
 		hold := HoldTime(app)
-		return fmt.Sprintf("%s is held after a change, and is not an automatic target until it has been stable for %v; the hold "+
-			"ends in %v at the earliest", cluster, hold,
+		return fmt.Sprintf("cluster %s is held (excluded from automatic failover) after a recent outage or change of primary, until it has been stable for %v; "+
+			"the hold ends in %v at the earliest", cluster, hold,
 			HoldRemaining(s, ms.HeldSince, cluster, hold).Round(time.Second))
 	}
 	return ""

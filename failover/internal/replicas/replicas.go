@@ -50,11 +50,11 @@ func WhyIncomplete(s *snapshot.Snapshot, d *v1alpha1.Dataset, cluster string) st
 	}
 	switch {
 	case state == v1alpha1.CopyEmpty:
-		return "has an empty volume, and no replica of dataset " + snapshot.Key(d).String()
+		return fmt.Sprintf("cluster %s has an empty volume, and no replica of dataset %s", cluster, snapshot.Key(d))
 	case state == v1alpha1.CopyPartial:
-		return "has an incomplete replica of dataset " + snapshot.Key(d).String() + " that is being re-cloned"
+		return fmt.Sprintf("cluster %s has an incomplete replica of dataset %s that is being re-cloned", cluster, snapshot.Key(d))
 	case state == "" && !snapshot.InSyncSet(d, cluster):
-		return "has never reported a complete replica of dataset " + snapshot.Key(d).String()
+		return fmt.Sprintf("cluster %s has never reported a complete replica of dataset %s", cluster, snapshot.Key(d))
 	}
 	return ""
 }
@@ -74,7 +74,7 @@ func WhyNotFollowing(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.
 	if o.Epoch >= d.Status.Epoch && !stopped {
 		return ""
 	}
-	return fmt.Sprintf("has not yet replicated from %s, which has been the primary of dataset %s since epoch %d",
+	return fmt.Sprintf("cluster %s has not yet replicated from cluster %s, which runs the current primary of dataset %s (epoch %d)", cluster,
 		d.Status.Primary, snapshot.Key(d), d.Status.Epoch)
 }
 
@@ -91,20 +91,24 @@ func WhyPauseTooLong(s *snapshot.Snapshot, det detection.Detection, d *v1alpha1.
 	o, ok := snapshot.FreshObservation(s, d, source)
 	switch {
 	case s.TraitsOf(d).FromBackup:
-		return fmt.Sprintf("has no replica of %s that could catch up, and can take over only with data loss, by tripodctl restore or failover", snapshot.Key(d))
+		return fmt.Sprintf(
+			"cluster %s has only backups of dataset %s and no replica, so it can take over only with data loss: use tripodctl restore or tripodctl failover",
+			target, snapshot.Key(d))
 	case det.Classes[source] != detection.Healthy:
-		return fmt.Sprintf("cannot take over from %s, which is %s", source, snapshot.OrUnknown(det.Classes[source]))
+		return fmt.Sprintf("cluster %s cannot take over from cluster %s, which is %s", target, source, snapshot.OrUnknown(det.Classes[source]))
 	case !ok || o.Role != v1alpha1.RolePrimary || o.State != v1alpha1.StateRunning || o.Epoch != d.Status.Epoch:
-		return fmt.Sprintf("cannot take over from %s, which does not report a running primary of %s at epoch %d", source, snapshot.Key(d), d.Status.Epoch)
+		return fmt.Sprintf("cluster %s cannot take over from cluster %s, which does not report a running primary of dataset %s (epoch %d)",
+			target, source, snapshot.Key(d), d.Status.Epoch)
 	case !slices.Contains(o.Streaming, target):
-		return fmt.Sprintf("is not replicating %s from %s", snapshot.Key(d), source)
+		return fmt.Sprintf("cluster %s is not replicating dataset %s from the primary in cluster %s", target, snapshot.Key(d), source)
 	}
 	if len(o.SendMillis) > 0 {
 		return whyReplayTooSlow(s, d, o, target, limit)
 	}
 	for _, name := range o.Streaming {
 		if r, ok := snapshot.FreshObservation(s, d, name); ok && r.LagBytes != nil && *r.LagBytes > s.Config.SyncLagBytes {
-			return fmt.Sprintf("has to wait: %s is %d bytes behind in %s, and the primary shuts down only after that replica has caught up",
+			return fmt.Sprintf(
+				"the replica in cluster %s is %d bytes behind the primary of dataset %s, and the primary shuts down only after that replica has caught up",
 				name, *r.LagBytes, snapshot.Key(d))
 		}
 	}
@@ -117,14 +121,15 @@ func whyReplayTooSlow(s *snapshot.Snapshot, d *v1alpha1.Dataset, source snapshot
 	left := limit.Milliseconds() / 2
 	if o, ok := snapshot.FreshObservation(s, d, target); ok && o.ReplayMillis != nil {
 		if left -= *o.ReplayMillis; left < 0 {
-			return fmt.Sprintf("has to replay the WAL or binlog of %s first, which needs %s, but writes may pause for at most %v", snapshot.Key(d),
+			return fmt.Sprintf("cluster %s has to replay the WAL or binlog of dataset %s first, which needs %s, but writes may pause for at most %v",
+				target, snapshot.Key(d),
 				snapshot.FormatMillis(*o.ReplayMillis), limit)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(source.SendMillis)) {
 		if millis := source.SendMillis[name]; millis > left {
-			return fmt.Sprintf("has to wait: %s needs %s to catch up on the WAL or binlog of %s, the primary shuts down only after that, "+
-				"and writes may pause for at most %v",
+			return fmt.Sprintf("the replica in cluster %s needs %s to catch up on the WAL or binlog of dataset %s before the primary can shut down, "+
+				"but writes may pause for at most %v",
 				name, snapshot.FormatMillis(millis), snapshot.Key(d), limit)
 		}
 	}

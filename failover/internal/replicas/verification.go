@@ -28,5 +28,6 @@ func WhyContentsDiffer(d *v1alpha1.Dataset, cluster string) (why string, allowed
 	if r == nil {
 		return "", false
 	}
-	return fmt.Sprintf("differs from the primary of dataset %s (%s)", snapshot.Key(d), r.Summary()), d.Annotations[v1alpha1.AnnotationAllowDifferent] == cluster
+	return fmt.Sprintf("the replica in cluster %s differs from the primary of dataset %s (%s)",
+		cluster, snapshot.Key(d), r.Summary()), d.Annotations[v1alpha1.AnnotationAllowDifferent] == cluster
 }

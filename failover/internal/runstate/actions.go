@@ -72,7 +72,8 @@ func pausedByUser(x *Step) bool {
 
 func pauseFor(x *Step, a *v1alpha1.Approval) {
 	x.RecordAction(a)
-	x.Pause(snapshot.ReasonPausedByPerson, fmt.Sprintf("paused by %s: to continue, use tripodctl run resume %s", a.Spec.Approver, x.Committed.Run.Name))
+	x.Pause(snapshot.ReasonPausedByPerson, fmt.Sprintf("the run was paused by %s: to continue, use tripodctl run resume %s",
+		a.Spec.Approver, x.Committed.Run.Name))
 }
 
 // pausable is true where a pause causes no additional outage. A switchover cannot pause while writes are

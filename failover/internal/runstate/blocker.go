@@ -79,7 +79,7 @@ func AbortedBeforeStart(c *Case) *Blocker {
 	if by == "" {
 		return nil
 	}
-	return &Blocker{Abort, snapshot.ReasonAborted, "aborted by " + by + ": nothing was changed"}
+	return &Blocker{Abort, snapshot.ReasonAborted, fmt.Sprintf("the run was aborted by %s: nothing was changed", by)}
 }
 
 // NothingToMove ends a run that has nothing to move.
@@ -90,16 +90,17 @@ func NothingToMove(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 	spec, message := c.Committed.Run.Spec, ""
 	switch {
 	case spec.Backup != "":
-		message = fmt.Sprintf("%s/%s has no initialized dataset that is recovered from backups, so there is nothing to restore: nothing was changed",
+		message = fmt.Sprintf("application %s/%s has no initialized dataset that is recovered from backups, so there is nothing to restore: nothing was changed",
 			spec.Application.Namespace, spec.Application.Name)
 	case spec.InsteadOf != "":
-		message = fmt.Sprintf("no dataset of %s/%s waits for the target of run %s: nothing was changed", spec.Application.Namespace,
+		message = fmt.Sprintf("no dataset of application %s/%s is waiting for a promotion by run %s, so there is no run to replace: nothing was changed",
+			spec.Application.Namespace,
 			spec.Application.Name, spec.InsteadOf)
 	case spec.Action == v1alpha1.ActionFailback:
-		message = fmt.Sprintf("every dataset of %s/%s already has its primary in its home cluster: nothing was changed",
+		message = fmt.Sprintf("every dataset of application %s/%s already has its primary in its home cluster: nothing was changed",
 			spec.Application.Namespace, spec.Application.Name)
 	default:
-		message = fmt.Sprintf("no dataset of %s/%s has its primary in %s%s: nothing was changed",
+		message = fmt.Sprintf("no dataset of application %s/%s has its primary in %s%s: nothing was changed",
 			spec.Application.Namespace, spec.Application.Name, spec.From.Cluster, spec.From.Center)
 	}
 	return &Blocker{Abort, snapshot.ReasonNothingToDo, message}
@@ -126,7 +127,7 @@ func outageUnconfirmed(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 		return nil
 	case !c.Detection.Automatic():
 		return &Blocker{Wait, snapshot.ReasonBreaker,
-			fmt.Sprintf("%s%s. To move it now: tripodctl failover %s", c.Detection.Breaker, c.Detection.Waiting, snapshot.Key(c.Committed.App))}
+			fmt.Sprintf("%s%s. To move the application now: tripodctl failover %s", c.Detection.Breaker, c.Detection.Waiting, snapshot.Key(c.Committed.App))}
 	case !c.AnyDown(moving): // a new leader has not observed the fleet for long enough
 		return &Blocker{Action: Suspend}
 	}
@@ -150,7 +151,8 @@ func Overtaken(c *Case, d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) *Blocker {
 		slices.Contains([]string{"", c.Committed.Run.Name, c.Committed.Run.Spec.InsteadOf}, d.Status.Run) {
 		return nil
 	}
-	return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("another role change has taken over dataset %s: this run makes no further changes", rd.Name)}
+	return &Blocker{Abort, snapshot.ReasonOvertaken, fmt.Sprintf("another failover or switchover has taken over dataset %s: this run makes no further changes",
+		rd.Name)}
 }
 
 // DecisionOutdated ends or delays an automatic run whose epoch was never committed and whose outage no
@@ -172,7 +174,8 @@ func DecisionOutdated(c *Case, moves []v1alpha1.RunDataset) *Blocker {
 	}
 	for _, rd := range moves {
 		if c.Committed.Run.Status.Timeline.ApprovedAt == nil && !replicas.Lossless(c.Snapshot, c.Detection, c.Committed.Dataset(rd.Name), rd.Target) {
-			return &Blocker{Abort, snapshot.ReasonNoTarget, rd.Target + " has left the sync set of " + rd.Name + ": nothing was changed"}
+			return &Blocker{Abort, snapshot.ReasonNoTarget, fmt.Sprintf(
+				"cluster %s is no longer a synchronous standby of dataset %s, so a failover to it could lose writes: nothing was changed", rd.Target, rd.Name)}
 		}
 	}
 	return nil

@@ -22,28 +22,28 @@ func DrillTarget(c *Case) (string, string) {
 		if reason == "" {
 			return m.Cluster, ""
 		}
-		why += fmt.Sprintf("%s: %s; ", m.Cluster, reason)
+		why += reason + "; "
 	}
 	if why == "" {
-		why = requested + ": has no replica; "
+		why = fmt.Sprintf("cluster %s has no replica; ", requested)
 	}
-	return "", "no standby can be drilled: " + why + "start the drill again when a standby is streaming"
+	return "", fmt.Sprintf("no standby is available for a drill: %sstart the drill again when a standby is streaming", why)
 }
 
 // whyNotDrillable explains why the replicas in a cluster cannot be drilled, or is empty.
 func whyNotDrillable(c *Case, cluster string) string {
 	if class := c.Detection.Classes[cluster]; class != detection.Healthy {
-		return "is " + snapshot.OrUnknown(class)
+		return fmt.Sprintf("cluster %s is %s", cluster, snapshot.OrUnknown(class))
 	}
 	for _, d := range c.Committed.Datasets {
 		o, ok := snapshot.FreshObservation(c.Snapshot, d, cluster)
 		switch {
 		case snapshot.Member(d, cluster) == nil:
-			return "has no replica of dataset " + d.Name
+			return fmt.Sprintf("cluster %s has no replica of dataset %s", cluster, d.Name)
 		case d.Status.Primary == cluster:
-			return "is the primary of dataset " + d.Name + ", which a drill never touches"
+			return fmt.Sprintf("cluster %s runs the primary of dataset %s, which a drill never touches", cluster, d.Name)
 		case !ok || o.State != v1alpha1.StateStreaming:
-			return "its replica of dataset " + d.Name + " is not streaming"
+			return fmt.Sprintf("the replica of dataset %s in cluster %s is not streaming", d.Name, cluster)
 		}
 	}
 	return ""
@@ -54,7 +54,7 @@ func (x *Step) StartDrillCleanup(reason, message string) {
 	x.Enter(v1alpha1.RunCleaning)
 	x.Wait(reason, message)
 	if reason != "" {
-		x.Note(snapshot.NoteDecision, x.Committed.Run.Name, "ends: "+reason+": "+message, 0)
+		x.Note(snapshot.NoteDecision, x.Committed.Run.Name, "the drill ends: "+reason+": "+message, 0)
 	}
 	x.Commands = nil
 	for _, rd := range x.Status().Datasets {

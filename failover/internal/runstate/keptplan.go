@@ -66,7 +66,7 @@ func (x *Step) RecordPlanEdits() {
 	plan := planning.CurrentPlan(x.Snapshot, x.Committed.Run)
 	if plan == nil || plan.UID != kept.ObservedUID {
 		if kept.ObservedUID != "" {
-			x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was deleted (the audit log shows by whom); the run keeps its copy", name), 0)
+			x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was deleted (the audit log shows by whom); the run keeps its copy of the plan", name), 0)
 		}
 		kept.ObservedUID, kept.ObservedGeneration = "", 0
 	}
@@ -80,7 +80,8 @@ func (x *Step) RecordPlanEdits() {
 	// The annotation holds only the latest edits, which also bounds this loop.
 	for generation := max(kept.ObservedGeneration+1, plan.Generation-int64(len(editors))); generation <= plan.Generation; generation++ {
 		editor := cmp.Or(editors[generation], "an unknown user (see the audit log)")
-		x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was edited by %s (generation %d); the run keeps its copy", name, editor, generation), 0)
+		x.Note(snapshot.NoteObservation, name, fmt.Sprintf("plan %s was edited by %s (generation %d); the run keeps its copy of the earlier version",
+			name, editor, generation), 0)
 	}
 	kept.ObservedUID, kept.ObservedGeneration = plan.UID, plan.Generation
 }

@@ -90,7 +90,7 @@ func ChooseTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, string) 
 	if to.Cluster != "" {
 		t, why := targets.Evaluate(c.Snapshot, c.Detection, c.Committed.App, moving, to.Cluster)
 		if why != "" {
-			return targets.Target{}, fmt.Sprintf("target %s %s: the run waits for it; to use another target, abort the run and start a new one", to.Cluster, why)
+			return targets.Target{}, fmt.Sprintf("the run waits for its target: %s. To use another target, abort the run and start a new one", why)
 		}
 		if c.Committed.Run.Spec.Parent == "" { // otherwise the plan run has requested the approval
 			t.NeedsApproval = cmp.Or(t.NeedsApproval, c.ViolatedSafetyRule())
@@ -186,10 +186,10 @@ func switchoverTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, stri
 	}
 	if why != "" {
 		return targets.Target{},
-			fmt.Sprintf("target %s %s: the run waits, and nothing is changed; to cancel it: tripodctl run abort %s", name, why, c.Committed.Run.Name)
+			fmt.Sprintf("the switchover cannot start yet: %s. The run waits, and nothing is changed; to cancel it: tripodctl run abort %s", why, c.Committed.Run.Name)
 	}
 	to, _ := c.Fleet.Cluster(name)
-	t.Sync, t.Loss = true, v1alpha1.LossEstimate{Message: "none: the target is proven to have every write before it takes over"}
+	t.Sync, t.Loss = true, v1alpha1.LossEstimate{Message: "no data loss is possible: the target is proven to have every write before it takes over"}
 	t.NeedsApproval = targets.NeedsApproval(c.Committed.App, t, to)
 	return t.Target, ""
 }
@@ -210,14 +210,14 @@ func restoreTarget(c *Case, moving []*v1alpha1.Dataset) (targets.Target, string)
 	for _, d := range moving {
 		switch class := c.Detection.Classes[t.Cluster]; {
 		case class != detection.Healthy:
-			why = "is " + snapshot.OrUnknown(class)
+			why = fmt.Sprintf("cluster %s is %s", t.Cluster, snapshot.OrUnknown(class))
 		case snapshot.Member(d, t.Cluster) == nil:
-			why = "is not a member of dataset " + snapshot.Key(d).String()
+			why = fmt.Sprintf("cluster %s is not listed in spec.members of dataset %s", t.Cluster, snapshot.Key(d))
 		default:
 			why = backups.WhyUnusable(c.Snapshot, d, t.Cluster, spec.Backup)
 		}
 		if why != "" {
-			return targets.Target{}, fmt.Sprintf("target %s %s. The run waits, and nothing is changed", t.Cluster, why)
+			return targets.Target{}, fmt.Sprintf("the restore cannot start yet: %s. The run waits, and nothing is changed", why)
 		}
 		t.Loss, t.SoFar = backups.EstimateLoss(c.Snapshot, d, t.Cluster, spec.Backup)
 	}

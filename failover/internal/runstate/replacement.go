@@ -65,7 +65,7 @@ func ReplacementBlocker(c *Case) *Blocker {
 		return &Blocker{pause, snapshot.ReasonReplaced,
 			fmt.Sprintf("run %s was requested instead of this run: to continue this run, abort the other with tripodctl run abort %s", next.Name, next.Name)}
 	case resting && st.Phase == v1alpha1.RunPaused:
-		return &Blocker{Action: resume, Message: "the run that was requested instead has ended and has changed nothing"}
+		return &Blocker{Action: resume, Message: "the run that was requested to replace this run has ended without changing anything"}
 	}
 	return nil
 }
@@ -82,14 +82,15 @@ func awaitReplacedRun(c *Case) *Blocker {
 	case spec.InsteadOf == "":
 		return nil
 	case slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool { return Inherits(c, d) && d.Status.UnsettledAfter == 0 }):
-		return ending("run %s was started by an older hub version, which did not record the basis of its fencing proofs: bring its target back. Nothing was changed",
+		return ending("run %s cannot be replaced safely, because it was started by an older hub version: bring its target cluster back. Nothing was changed",
 			spec.InsteadOf)
 	case old == nil:
 		return nil
 	case old.Spec.Application != spec.Application:
-		return ending("run %s does not belong to %s/%s: nothing was changed", old.Name, spec.Application.Namespace, spec.Application.Name)
+		return ending("run %s does not belong to application %s/%s: nothing was changed", old.Name, spec.Application.Namespace, spec.Application.Name)
 	case old.Spec.Action.Planned() && !replacedRunEnded(c):
-		return ending("run %s is a %s and can be rolled back: tripodctl run abort %s. Nothing was changed", old.Name, old.Spec.Action, old.Name)
+		return ending("run %s is a %s, which cannot be replaced but can be rolled back: tripodctl run abort %s. Nothing was changed",
+			old.Name, old.Spec.Action, old.Name)
 	case snapshot.Finished(old.Status.Phase) || isStalled(c, old) && old.Status.Phase == v1alpha1.RunPaused:
 		return nil
 	}

@@ -23,7 +23,7 @@ func (j *Journal) recordFailure(d *v1alpha1.Dataset) {
 		return
 	}
 	j.Note(snapshot.NoteObservation, snapshot.Key(d).String(),
-		fmt.Sprintf("the primary in %s has been failing for %v: %s", d.Status.Primary, f.Lasted, f.Describe()), 0)
+		fmt.Sprintf("the primary in cluster %s has been failing for %v: %s", d.Status.Primary, f.Lasted, f.Describe()), 0)
 	d.Status.LastFailure = &v1alpha1.PrimaryFailure{Cluster: d.Status.Primary, Reason: f.Reason, Epoch: d.Status.Epoch + 1,
 		At: metav1.NewTime(j.input.Now.Truncate(time.Second))}
 }
@@ -42,7 +42,8 @@ func (x *Step) PermitPromotion(d *v1alpha1.Dataset, former string, proof v1alpha
 // RevokeRole is the decision that moves a role: it starts the next epoch with target as the new primary.
 // After that commit no grant names the dataset to the old primary.
 func (j *Journal) RevokeRole(d *v1alpha1.Dataset, target string) {
-	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("epoch %d: primary moves from %s to %s", d.Status.Epoch+1, d.Status.Primary, target),
+	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("epoch %d: the primary moves from cluster %s to cluster %s",
+		d.Status.Epoch+1, d.Status.Primary, target),
 		j.input.SinceRenewal(d.Status.Primary, 0))
 	if j.input.TraitsOf(d).FromBackup {
 		j.commitBackup(d, target)
@@ -58,7 +59,7 @@ func (j *Journal) RevokeRole(d *v1alpha1.Dataset, target string) {
 // CloseWrites closes a dataset for writes, so that a switchover's target can catch up.
 func (j *Journal) CloseWrites(d *v1alpha1.Dataset, target string) {
 	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
-		fmt.Sprintf("writes are stopped on %s at epoch %d, so that %s can take over", d.Status.Primary, d.Status.Epoch, target), 0)
+		fmt.Sprintf("writes are stopped in cluster %s (epoch %d), so that cluster %s can take over", d.Status.Primary, d.Status.Epoch, target), 0)
 	if d.Status.ReturnedRun == j.input.Committed.Run.Name { // an earlier run had this name
 		d.Status.ReturnedRun, d.Status.ReturnedUID = "", ""
 	}
@@ -88,6 +89,7 @@ func (j *Journal) commitBackup(d *v1alpha1.Dataset, target string) {
 		b = all[i]
 	}
 	d.Status.Restored = &v1alpha1.RestoredBackup{Name: b.Name, Cluster: b.Cluster, StartedAt: b.StartedAt, Epoch: d.Status.Epoch + 1}
-	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf("epoch %d begins with backup %s from %s in store %s, which was verified in %s",
+	j.Note(snapshot.NoteDecision, snapshot.Key(d).String(), fmt.Sprintf(
+		"the new primary (epoch %d) starts from backup %s, taken at %s and kept in store %s; the backup was verified in cluster %s",
 		d.Status.Epoch+1, b.Name, b.StartedAt.UTC().Format(time.RFC3339), b.Store, b.CheckedIn), 0)
 }

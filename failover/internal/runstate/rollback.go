@@ -48,7 +48,8 @@ func (x *Step) RevertRoleChange(d *v1alpha1.Dataset, rd *v1alpha1.RunDataset) {
 		x.Begin(snapshot.StepReopen, a, d.Name)
 	case v1alpha1.DatasetFencing:
 		x.Note(snapshot.NoteDecision, snapshot.Key(d).String(),
-			fmt.Sprintf("epoch %d: %s becomes the primary again; no replica was granted epoch %d", d.Status.Epoch+1, a, d.Status.Epoch), 0)
+			fmt.Sprintf("epoch %d: cluster %s becomes the primary again; no replica was promoted during the cancelled change (epoch %d)",
+				d.Status.Epoch+1, a, d.Status.Epoch), 0)
 		replicas.AdvanceEpoch(next, a)
 		x.PermitPromotion(d, rd.Target, v1alpha1.FenceNotGranted)
 		next.Status.CatchUp = nil

@@ -62,7 +62,7 @@ func (x *Step) Open(d *v1alpha1.Dataset, cluster, name string, c snapshot.Comman
 	x.Send(name, c)
 	switch result, done := x.Result(name, d.Name); {
 	case done && result.Outcome == snapshot.Done:
-		x.Finish(name, cluster, d.Name, "open for writing")
+		x.Finish(name, cluster, d.Name, "the primary is open for writing")
 	case done && result.Outcome == snapshot.Refused:
 		x.Fail(name, d.Name, result.Message)
 	}
@@ -112,19 +112,20 @@ func WhyRollBack(c *Case) (reason, message string) {
 		source, target := c.Detection.Classes[rd.PreviousPrimary], c.Detection.Classes[rd.Target]
 		switch {
 		case source == detection.Lost && closing:
-			return snapshot.ReasonSourceLost, fmt.Sprintf("%s was lost before the epoch was committed: the hub will evaluate an automatic failover", rd.PreviousPrimary)
+			return snapshot.ReasonSourceLost, fmt.Sprintf(
+				"cluster %s was lost before the switchover had transferred its primary role: the hub will evaluate an automatic failover", rd.PreviousPrimary)
 		case source != detection.Healthy && source != detection.Unobservable && !closing:
 			return "", "" // there is nothing to return to: the target goes on
 		case target == detection.Lost:
-			reason, message = snapshot.ReasonTargetLost, rd.Target+" was lost before it took over"
+			reason, message = snapshot.ReasonTargetLost, fmt.Sprintf("the target cluster %s was lost before it took over", rd.Target)
 		}
 	}
 	if by := c.AbortedBy(); by != "" {
-		return snapshot.ReasonAborted, "aborted by " + by
+		return snapshot.ReasonAborted, "the run was aborted by " + by
 	}
 	if limit := pauseLimit(c); reason == "" && writesClosedFor(c) >= limit {
-		return snapshot.ReasonPauseLimit, fmt.Sprintf("writes were paused for %v and had not resumed: %s", limit,
-			cmp.Or(c.Committed.Run.BareMessage(), "the run was "+string(c.Committed.Run.Status.Phase)))
+		return snapshot.ReasonPauseLimit, fmt.Sprintf("the switchover reached its pause limit, because writes were paused for %v and had not resumed: %s", limit,
+			cmp.Or(c.Committed.Run.BareMessage(), "the run was in phase "+string(c.Committed.Run.Status.Phase)))
 	}
 	return reason, message
 }
@@ -142,7 +143,7 @@ func RollbackStarted(c *Case) *Blocker {
 		}
 		own := d.Status.Run == c.Committed.Run.Name
 		if own && (d.Status.Phase == v1alpha1.DatasetSteady || d.Status.Epoch > rd.Epoch) || snapshot.ReturnedBy(d, c.Committed.Run) {
-			return &Blocker{rollBack, snapshot.ReasonReturns, "the rollback to " + rd.PreviousPrimary + " has begun"}
+			return &Blocker{rollBack, snapshot.ReasonReturns, fmt.Sprintf("the rollback to the old primary in cluster %s has begun", rd.PreviousPrimary)}
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"fmt"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -45,7 +46,7 @@ func (s *Snapshot) UnderMaintenance(cluster string) bool {
 }
 
 func MaintenanceHold(cluster string) string {
-	return cluster + " is under maintenance, or has the taint Evacuate: see tripodctl maintenance status"
+	return fmt.Sprintf("cluster %s is under maintenance, or has the taint Evacuate: see tripodctl maintenance status", cluster)
 }
 
 // DrainsNames is true when names are to leave a cluster. A maintenance first starts the replicas

@@ -39,23 +39,23 @@ func (a *Answers) Condition(primary string) (status metav1.ConditionStatus, reas
 	switch {
 	case a == nil:
 		return metav1.ConditionUnknown, reasonNotKnown,
-			fmt.Sprintf("%s does not report whether a write was acknowledged before it reached the sync set: its guard or driver "+
-				"does not track this, or has not tracked it for the whole epoch; update the guard or driver", primary)
+			fmt.Sprintf("cluster %s does not report whether a write was acknowledged before it reached the synchronous standbys: "+
+				"its guard or driver does not track this, or has not tracked it since the primary was promoted; update the guard or driver", primary)
 	case a.Enforced:
-		return metav1.ConditionTrue, reasonEnforced, "no write is acknowledged or visible to readers before it has reached the sync set"
+		return metav1.ConditionTrue, reasonEnforced, "no write is acknowledged or visible to readers before it has reached the synchronous standbys"
 	case len(a.Lowered) > 0:
 		return metav1.ConditionFalse, ReasonLowered,
-			fmt.Sprintf("writes at %s do not wait for the sync set because of a setting for %s: reset the setting and reconnect "+
-				"the affected sessions%s",
+			fmt.Sprintf(
+				"writes in cluster %s do not wait for the synchronous standbys because of a setting for %s: reset the setting and reconnect the affected sessions%s",
 				primary, strings.Join(a.Lowered, ", "), a.why())
 	case a.Early > 0:
 		return metav1.ConditionFalse, reasonEarly, fmt.Sprintf(
-			"%d writes at %s were acknowledged or visible to readers before they reached the sync set, because their "+
-				"wait for replication was cancelled%s", a.Early, primary, a.why())
+			"%d writes in cluster %s were acknowledged or visible to readers before they reached the synchronous standbys, "+
+				"because their wait for replication was cancelled%s", a.Early, primary, a.why())
 	}
 	return metav1.ConditionFalse, reasonNotEnforced,
-		fmt.Sprintf("a client at %s that cancels a commit, or lowers its synchronous commit setting, receives an acknowledgment for a "+
-			"write that the sync set lacks%s",
+		fmt.Sprintf("a client of the primary in cluster %s that cancels a commit, or lowers its synchronous commit setting, "+
+			"receives an acknowledgment for a write that the synchronous standbys lack%s",
 			primary, a.why())
 }
 

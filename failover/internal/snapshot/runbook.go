@@ -61,12 +61,12 @@ func ParsePlan(plan *v1alpha1.RecoveryPlan) (Runbook, *Refusal) {
 	}
 	var err error
 	if b.Applications, err = NewMatcher(plan.Spec.Applications); err != nil {
-		return b, &Refusal{ReasonPlanSelector, fmt.Sprintf("plan %s, applications: %v", plan.Name, err)}
+		return b, &Refusal{ReasonPlanSelector, fmt.Sprintf("plan %s has an invalid selector in spec.applications: %v", plan.Name, err)}
 	}
 	for _, w := range plan.Spec.Waves {
 		m, err := NewMatcher(w.Applications)
 		if err != nil {
-			return b, &Refusal{ReasonPlanSelector, fmt.Sprintf("plan %s, wave %s: %v", plan.Name, w.Name, err)}
+			return b, &Refusal{ReasonPlanSelector, fmt.Sprintf("plan %s has an invalid selector in wave %s: %v", plan.Name, w.Name, err)}
 		}
 		b.matchers = append(b.matchers, m)
 		b.Waves = append(b.Waves, v1alpha1.RunWave{Name: w.Name, Parallelism: w.Parallelism})

@@ -52,9 +52,10 @@ func Resources(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v1al
 	}
 	switch {
 	case slices.Contains(k.Crowded, app.Namespace):
-		Fail(&capacity, "pods of namespace "+app.Namespace+" are already unschedulable there")
+		Fail(&capacity, fmt.Sprintf("pods of namespace %s are already unschedulable in this cluster: add nodes or free up capacity", app.Namespace))
 	case free.CPU.Sign() < 0 || free.Memory.Sign() < 0:
-		Fail(&capacity, fmt.Sprintf("to run the workloads that now run in %s, this cluster would lack %s: add nodes or free up capacity", active, Shortage(free)))
+		Fail(&capacity, fmt.Sprintf("to run the workloads that now run in cluster %s, this cluster would lack %s: add nodes or free up capacity",
+			active, Shortage(free)))
 	}
 	return append(checks, capacity, storage, kinds, images)
 }
@@ -75,7 +76,7 @@ func endpointCheck(services []*v1alpha1.GlobalService, target string) v1alpha1.P
 	c := NewCheck("DNS", target)
 	for _, g := range services {
 		if !slices.ContainsFunc(g.Spec.Endpoints, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster == target }) {
-			Fail(&c, fmt.Sprintf("%s has no endpoint in this cluster: add one to GlobalService %s", g.Spec.Host, g.Name))
+			Fail(&c, fmt.Sprintf("host %s has no endpoint in this cluster: add one to GlobalService %s", g.Spec.Host, g.Name))
 		}
 	}
 	return c
@@ -84,7 +85,7 @@ func endpointCheck(services []*v1alpha1.GlobalService, target string) v1alpha1.P
 func requireAll(c *v1alpha1.PreflightCheck, p *v1alpha1.Placement, what string, wanted, there []string) {
 	for _, name := range wanted {
 		if !slices.Contains(there, name) {
-			Fail(c, fmt.Sprintf("%s %s, which placement %s refers to, does not exist", what, name, p.Name))
+			Fail(c, fmt.Sprintf("%s %s, which placement %s refers to, does not exist in this cluster", what, name, p.Name))
 		}
 	}
 }

@@ -1,6 +1,10 @@
 package targetchecks
 
-import "tripod.dev/tripod/hub/api/v1alpha1"
+import (
+	"fmt"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
 
 // Standby returns what the standby controller has found in each target. A target that lacks
 // something is not ready. Warnings are advisory.
@@ -26,7 +30,7 @@ func WhyStandbyCannotStart(app *v1alpha1.Application, target string) string {
 	lacking, _ := Standby(app)
 	for _, c := range lacking {
 		if c.Target == target {
-			return "could not run the application (" + c.Message + ")"
+			return fmt.Sprintf("cluster %s could not run the application (%s)", target, c.Message)
 		}
 	}
 	return ""

@@ -58,14 +58,15 @@ func lossByTrail(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string, held,
 	if outlives == "" {
 		soFar := max(0, held-silent) + s.Config.Transit()
 		loss.Seconds = snapshot.CeilSeconds(soFar + s.Config.LeaseBound())
-		loss.Message = fmt.Sprintf("dataset %s: %s may lack the writes acknowledged in %d s, and was %d bytes behind when both replicas were last observed",
+		loss.Message = fmt.Sprintf(
+			"dataset %s: cluster %s may lack up to %d s of acknowledged writes, and was %d bytes behind when both replicas were last observed",
 			snapshot.Key(d), target, loss.Seconds, loss.Bytes)
 		return loss, snapshot.CeilSeconds(soFar)
 	}
 	soFar := snapshot.CeilSeconds(held + s.Config.Transit())
 	loss.Seconds = snapshot.CeilSeconds(held + s.Config.Transit() + s.Config.LeaseBound() + s.Config.Answer)
-	loss.Message = fmt.Sprintf("dataset %s: %s may lack the writes acknowledged in %d s so far, and any writes until %s is proven "+
-		"stopped, because %s; this estimate holds if fencing finishes within %v; otherwise the run asks for approval again",
+	loss.Message = fmt.Sprintf("dataset %s: cluster %s may lack up to %d s of acknowledged writes so far, "+
+		"and any further writes until cluster %s is proven stopped, because %s. If fencing takes longer than %v, the run asks for approval again",
 		snapshot.Key(d), target, soFar, d.Status.Primary, outlives, s.Config.Answer)
 	return loss, soFar
 }
@@ -75,9 +76,11 @@ func lossByTrail(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string, held,
 func WhyOutlivesLease(s *snapshot.Snapshot, d *v1alpha1.Dataset, primary string) string {
 	switch {
 	case !replicas.IsGuarded(s, d, primary):
-		return fmt.Sprintf("not every process that can write to %s at %s is guarded, so it may continue writing", snapshot.Key(d), primary)
+		return fmt.Sprintf("not every process that can write to dataset %s in cluster %s runs under a guard, so the old primary may continue writing",
+			snapshot.Key(d), primary)
 	case replicas.InFailsafe(s, d):
-		return fmt.Sprintf("%s is disconnected, and may continue writing to %s while other clusters give it pledges", primary, snapshot.Key(d))
+		return fmt.Sprintf("cluster %s is disconnected, and may continue writing to dataset %s without the hub while it reaches its standbys (failsafe mode)",
+			primary, snapshot.Key(d))
 	}
 	return ""
 }
@@ -99,12 +102,14 @@ func missingBytes(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) int6
 func lossByLag(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, outlives string) v1alpha1.LossEstimate {
 	behind, known := ReportedLag(s, d, target)
 	if !known {
-		return snapshot.UnboundedLoss(fmt.Sprintf("%s does not report its lag, and the hub leader has not seen it caught up with %s", target, d.Status.Primary))
+		return snapshot.UnboundedLoss(fmt.Sprintf("cluster %s does not report its lag, and the hub leader has not seen it caught up with the primary in cluster %s",
+			target, d.Status.Primary))
 	}
 	// The lease counts for a connected primary too: it may fall silent just as the approval is given, and
 	// the target then stops following it.
 	loss := v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(s.Config.LeaseBound() + behind), Bytes: missingBytes(s, d, target)}
-	loss.Message = fmt.Sprintf("dataset %s: %s was %d s and %d bytes behind at most when last observed", snapshot.Key(d), target, loss.Seconds, loss.Bytes)
+	loss.Message = fmt.Sprintf("dataset %s: cluster %s was %d s and %d bytes behind at most when last observed",
+		snapshot.Key(d), target, loss.Seconds, loss.Bytes)
 	if outlives != "" {
 		return snapshot.UnboundedLoss(outlives + "; " + loss.Message)
 	}
@@ -156,8 +161,8 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 	named := d.Status.Primary
 	lacks, known := LagAfterUnresolved(s, d, target)
 	if !known {
-		loss := snapshot.UnboundedLoss(fmt.Sprintf("%s was designated as the primary of %s and may have acknowledged writes, and the hub leader has not "+
-			"observed which earlier writes %s has", named, snapshot.Key(d), target))
+		loss := snapshot.UnboundedLoss(fmt.Sprintf("cluster %s was designated as the primary of dataset %s and may have acknowledged writes, "+
+			"and the hub leader has not observed which earlier writes cluster %s has", named, snapshot.Key(d), target))
 		return loss, loss.Seconds
 	}
 	stopsBy, soFar := s.Config.LeaseBound()+s.Config.Answer, lacks
@@ -165,8 +170,9 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 		stopsBy, soFar = s.Config.LeaseBound(), max(0, lacks-silent)
 	}
 	loss := v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(soFar + stopsBy), Bytes: missingBytes(s, d, target)}
-	loss.Message = fmt.Sprintf("dataset %s: %s may lack the writes that %s, which was designated as the primary, acknowledges until it "+
-		"is proven stopped: %d s at most if fencing finishes within %v; otherwise the run asks for approval again",
-		snapshot.Key(d), target, named, loss.Seconds, s.Config.Answer)
+	loss.Message = fmt.Sprintf("dataset %s: cluster %s may lack up to %d s of writes, "+
+		"because cluster %s was designated as the primary and may accept writes until it is proven stopped. If fencing takes longer than %v, "+
+		"the run asks for approval again",
+		snapshot.Key(d), target, loss.Seconds, named, s.Config.Answer)
 	return loss, snapshot.CeilSeconds(soFar)
 }

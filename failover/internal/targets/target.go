@@ -53,18 +53,18 @@ func ChooseBetween(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	for _, m := range datasets[0].Spec.Members {
 		c, reason := Evaluate(s, det, app, datasets, m.Cluster)
 		if site, _ := s.Fleet.Cluster(m.Cluster); reason == "" && !detection.MayTarget(site, from, to) {
-			reason = "is not the run's target"
+			reason = fmt.Sprintf("cluster %s is not the run's target", m.Cluster)
 		}
 		if reason != "" {
 			if m.Cluster != datasets[0].Status.Primary {
-				why += fmt.Sprintf("%s: %s; ", m.Cluster, reason)
+				why += reason + "; "
 			}
 			continue
 		}
 		found = append(found, c)
 	}
 	if len(found) == 0 {
-		return Candidate{}, "no target: " + why + "bring one of them back, or add a member"
+		return Candidate{}, fmt.Sprintf("no target cluster can take over: %sbring one of them back, or add a replica to the dataset's spec.members", why)
 	}
 	slices.SortStableFunc(found, func(a, b Candidate) int {
 		return cmp.Or(snapshot.TrueFirst(a.differs == "", b.differs == ""), snapshot.TrueFirst(a.Sync, b.Sync), snapshot.TrueFirst(a.inSet, b.inSet),
@@ -80,23 +80,23 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 	c := Candidate{Target: Target{Cluster: name}, Sync: true, SameRegion: true, inSet: true}
 	to, ok := s.Fleet.Cluster(name)
 	if !ok {
-		return c, "is not an accepted cluster"
+		return c, fmt.Sprintf("cluster %s is not an accepted cluster of this hub", name)
 	}
 	if class := det.Classes[name]; class != detection.Healthy {
-		return c, "is " + string(class)
+		return c, fmt.Sprintf("cluster %s is %s", name, class)
 	}
 	for _, d := range datasets {
 		if snapshot.Member(d, name) == nil {
-			return c, "has no replica of dataset " + snapshot.Key(d).String()
+			return c, fmt.Sprintf("cluster %s has no replica of dataset %s", name, snapshot.Key(d))
 		}
 		if d.Status.Primary == name {
-			return c, "is the primary"
+			return c, fmt.Sprintf("cluster %s is the primary already", name)
 		}
 		if o, ok := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: name}]; ok && o.State == v1alpha1.StateDiverged {
-			return c, "has diverged"
+			return c, fmt.Sprintf("the replica in cluster %s has diverged from the primary", name)
 		}
 		if f, failed := replicas.Failure(s, d, name); failed {
-			return c, "has failed (" + f.Describe() + ")"
+			return c, fmt.Sprintf("the replica in cluster %s has failed (%s)", name, f.Describe())
 		}
 		if why, allowed := replicas.WhyContentsDiffer(d, name); allowed {
 			c.differs = cmp.Or(c.differs, why)
@@ -135,17 +135,18 @@ func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster)
 	policy := app.Spec.Failover
 	switch {
 	case c.differs != "":
-		return c.Cluster + " " + c.differs + ": its promotion makes that difference permanent"
+		return fmt.Sprintf("%s: promoting this replica makes that difference permanent", c.differs)
 	case c.restores:
-		return c.Cluster + " would be restored from a backup: the writes made after that backup are lost"
+		return fmt.Sprintf("the data in cluster %s would be restored from a backup: the writes made after that backup are lost", c.Cluster)
 	case c.unresolved != "" && c.inSet:
-		return fmt.Sprintf("%s was designated as the primary before %s: any writes that it acknowledged may be lost", c.unresolved, c.Cluster)
+		return fmt.Sprintf("cluster %s was designated as the primary before cluster %s: any writes that the former acknowledged may be lost",
+			c.unresolved, c.Cluster)
 	case !c.Sync && c.absent != "":
-		return fmt.Sprintf("%s is unavailable, and may have acknowledged writes that %s lacks: they may be lost", c.absent, c.Cluster)
+		return fmt.Sprintf("cluster %s is unavailable, and may have acknowledged writes that cluster %s lacks: they may be lost", c.absent, c.Cluster)
 	case !c.Sync:
-		return fmt.Sprintf("%s is not in the committed sync set: acknowledged writes may be lost", c.Cluster)
+		return fmt.Sprintf("cluster %s is not a synchronous standby: acknowledged writes may be lost", c.Cluster)
 	case !c.SameRegion && policy.AcrossRegions != v1alpha1.FailoverAutomatic:
-		return fmt.Sprintf("%s is in another region, %s", c.Cluster, to.Region)
+		return fmt.Sprintf("cluster %s is in another region, %s, and spec.failover.acrossRegions is not Automatic", c.Cluster, to.Region)
 	case c.SameRegion && (policy.WithinRegion == v1alpha1.FailoverApproval || policy.WithinRegion == v1alpha1.FailoverManual):
 		return "the application's policy withinRegion requires an approval"
 	case c.Held != "":
