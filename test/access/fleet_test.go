@@ -99,7 +99,8 @@ func (f *fleet) person(t *testing.T, name string, groups ...string) *actor {
 // team makes the team of docs/permissions.md under another name, and returns one of its people.
 func (f *fleet) team(t *testing.T, name string) *actor {
 	t.Helper()
-	_, example, _ := strings.Cut(manual(t), "## Teams\n\n```yaml\n")
+	_, section, _ := strings.Cut(manual(t), "## Teams\n")
+	_, example, _ := strings.Cut(section, "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
 	f.root.creates(t, strings.Split(strings.ReplaceAll(example, "pay", name), "---\n")...)
 	f.root.rightsHold(t)

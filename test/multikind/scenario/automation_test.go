@@ -9,10 +9,8 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"os/exec"
 	"path"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -23,6 +21,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/test/manual"
 	"tripod.dev/tripod/test/multikind/fault"
 )
 
@@ -68,16 +67,6 @@ func (p *pager) awaits(t *testing.T, f *Fleet, run, kind string) (text string) {
 	return text
 }
 
-// examples are the blocks of a language in docs/automation.md.
-func examples(t *testing.T, language string) (blocks []string) {
-	text, err := os.ReadFile("../../../docs/automation.md")
-	noError(t, err)
-	for _, found := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
-		blocks = append(blocks, found[1])
-	}
-	return blocks
-}
-
 // shell runs lines in the repository's root until one fails, and wants an exit code.
 func (f *Fleet) shell(t *testing.T, code int, lines ...string) string {
 	t.Helper()
@@ -97,7 +86,7 @@ func (f *Fleet) shell(t *testing.T, code int, lines ...string) string {
 func TestS42TheRunbooksOfTheManual(t *testing.T) {
 	f := fleet(t)
 	primary, standby, before := f.pair(t)
-	p, bob, files := f.openPager(t), f.people(t, "bob")[0], examples(t, "yaml")
+	p, bob, files := f.openPager(t), f.people(t, "bob")[0], manual.Manifests(t, "automation", "")
 	t.Cleanup(func() {
 		drop(t, f, "hub", "-n", "default", "recoveryplan/payments", "recoveryplan/whole-city", "serviceaccount/runbook", "clusterrolebinding/runbook")
 	})
@@ -108,7 +97,7 @@ func TestS42TheRunbooksOfTheManual(t *testing.T) {
 	must(t)(f.create(t, "%s", files[0]))
 	variables := fmt.Sprintf("HUB=%s TICKET=CHG-%d FROM=%s TO=%s PAGER_URL=%s KEY=%s", f.address(remoteCenter),
 		time.Now().Unix(), standby, primary, p.url, pagerKey)
-	says(t, f.shell(t, 0, append([]string{variables}, examples(t, "sh")...)...), "hook.books Skipped",
+	says(t, f.shell(t, 0, append([]string{variables}, manual.Commands(t, "automation", "")...)...), "hook.books Skipped",
 		"1 of 1 applications were drilled", "evidence verified: true",
 		`"SERVING"`, `{"name":"clusters/north-2","ready":true,"leased":true}`, `{"name":"hook.payments","state":"Succeeded"}`,
 		`"ZeroLoss"`, `{"state":"COMPLETED","verified":true`)
@@ -138,7 +127,7 @@ func TestS42TheRunbooksOfTheManual(t *testing.T) {
 
 func TestS43RunbooksOutliveTheLeader(t *testing.T) {
 	f := fleet(t)
-	p, batch, commands := f.openPager(t), f.openCallee(t), examples(t, "sh")
+	p, batch, commands := f.openPager(t), f.openCallee(t), manual.Commands(t, "automation", "")
 	p.down.Store(true)
 	f.shell(t, 0, "PAGER_URL="+p.url+" KEY="+pagerKey, commands[len(commands)-1])
 	noError(t, f.LeadFrom(t.Context(), remoteCenter))

@@ -4,10 +4,11 @@ import (
 	"context"
 	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"tripod.dev/tripod/test/manual"
 )
 
 // S49: the pages that move nothing, word for word.
@@ -16,9 +17,9 @@ func TestS49TheManualIsFollowed(t *testing.T) {
 	for _, c := range f.Lab.Centers() {
 		defer f.Kubectl(t.Context(), nil, "--context", "direct-"+c.Name, "delete", "namespace", "web", "--ignore-not-found", "--wait=false")
 	}
-	for page, want := range map[string]string{"place-an-application": "hello", "routes-and-dns": "ledger-db-0", "hub-configuration": "tripod_store_quota_bytes"} {
-		says(t, f.follows(t, page, ""), want)
-	}
+	says(t, f.follows(t, "place-an-application", ""), "hello")
+	says(t, f.follows(t, "routes-and-dns", ""), "ledger-db-0")
+	says(t, f.follows(t, "hub-configuration", "Common settings"), "tripod_store_quota_bytes")
 	noError(t, f.awaitEvery(t.Context(), time.Second, 2*time.Minute, "the applications of earlier scenarios are well, or gone",
 		func(ctx context.Context) (string, error) {
 			return "", f.prepare(ctx, "tripodctl", "apps").Run()
@@ -36,24 +37,17 @@ func TestS49TheManualMovesTheLedger(t *testing.T) {
 	f.follows(t, "quick-start", "Lose a center")
 }
 
-// follows runs the sh blocks of a page of docs, or of one section, until a command fails.
-func (f *Fleet) follows(t *testing.T, page, section string) string {
+// follows runs the sh blocks of a page of docs, or of one section, until a command fails. Substitutions are pairs of a placeholder and its value.
+func (f *Fleet) follows(t *testing.T, page, section string, substitutions ...string) string {
 	t.Helper()
-	content, err := os.ReadFile(folder + "/docs/" + page + ".md")
-	noError(t, err)
-	text := string(content)
-	if section != "" {
-		_, text, _ = strings.Cut(text, "\n## "+section+"\n")
-		text, _, _ = strings.Cut(text, "\n## ")
-	}
-	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(text, -1)
-	if len(blocks) == 0 {
-		t.Fatalf("%s has no commands under %q", page, section)
-	}
-	script := `kubectl() { kubernode kubectl "$@"; }; multikind() { command multikind --name ` + labName() + ` "$@"; }` + "\n"
-	for _, block := range blocks {
-		script += block[1]
-	}
+	return f.runExample(t, strings.Join(manual.Commands(t, page, section), ""), substitutions...)
+}
+
+// runExample runs commands of the manual in the repository's root, and returns their standard output.
+func (f *Fleet) runExample(t *testing.T, commands string, substitutions ...string) string {
+	t.Helper()
+	script := `kubectl() { kubernode kubectl "$@"; }; multikind() { command multikind --name ` + labName() + ` "$@"; }` + "\n" +
+		manual.Substitute(t, commands, substitutions...)
 	shell := exec.CommandContext(t.Context(), "bash", "-evo", "pipefail", "-c", script)
 	shell.Dir, shell.Env = folder, f.prepare(t.Context(), "tripodctl").Env
 	shell.Env = append(shell.Env, "PATH="+f.config.BinDir+":"+os.Getenv("PATH"))

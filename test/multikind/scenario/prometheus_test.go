@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/test/freeport"
+	"tripod.dev/tripod/test/manual"
 	"tripod.dev/tripod/test/multikind/kubeapi"
 )
 
@@ -31,12 +32,6 @@ func readText(t *testing.T, path string) string {
 	return string(text)
 }
 
-// monitoringBlock is the first block of a language in docs/monitoring.md.
-func monitoringBlock(t *testing.T, language string) string {
-	t.Helper()
-	return regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(readText(t, "../../../docs/monitoring.md"))[1]
-}
-
 // startPrometheus follows the manual.
 func (f *Fleet) startPrometheus(t *testing.T) *watcher {
 	t.Helper()
@@ -45,7 +40,8 @@ func (f *Fleet) startPrometheus(t *testing.T) *watcher {
 		"alerts.yaml": readText(t, "../../../deploy/hub/alerts.yaml"),
 		"ca.crt":      readText(t, filepath.Join(f.hubFolder(f.Lab.Centers()[0].Name), "data/pki/ca.crt")),
 		"prometheus.yml": "global: {scrape_interval: 1s, evaluation_interval: 1s}\n" +
-			strings.Replace(monitoringBlock(t, "yaml"), "192.0.2.1:6443, 192.0.2.2:6443, 192.0.2.3:6443", strings.Join(f.members(nil), ", "), 1),
+			strings.Replace(manual.Manifests(t, "monitoring", "Prometheus")[0],
+				"192.0.2.1:6443, 192.0.2.2:6443, 192.0.2.3:6443", strings.Join(f.members(nil), ", "), 1),
 	}
 	if strings.Contains(files["prometheus.yml"], "192.0.2.") {
 		t.Fatal("the manual's targets are not those that this test replaces")
@@ -54,7 +50,7 @@ func (f *Fleet) startPrometheus(t *testing.T) *watcher {
 		_, _ = f.Kubectl(context.WithoutCancel(t.Context()), nil, "--context", "hub", "-n", "tripod-system", "delete",
 			"serviceaccount/prometheus", "clusterrole/metrics", "clusterrolebinding/metrics")
 	})
-	for line := range strings.Lines(monitoringBlock(t, "sh")) {
+	for line := range strings.Lines(manual.Commands(t, "monitoring", "Prometheus")[0]) {
 		command, file, _ := strings.Cut(strings.TrimSpace(line), " > ")
 		if out := must(t)(f.Kubectl(t.Context(), nil, strings.Fields(command)[1:]...)); file != "" {
 			files[file] = out
