@@ -82,7 +82,7 @@ func TestTheManifestIsWhatKubernetesReads(t *testing.T) {
 			}
 		}
 	}
-	want := map[string]int{"Namespace": 1, "ServiceAccount": 1, "ClusterRole": 10, "ClusterRoleBinding": 10, "Role": 1,
+	want := map[string]int{"Namespace": 1, "ServiceAccount": 1, "ClusterRole": 11, "ClusterRoleBinding": 11, "Role": 1,
 		"RoleBinding": 1, "Secret": 1, "ResourceQuota": 1, "Service": 4, "PodDisruptionBudget": 1, "Deployment": 1}
 	if diff := cmp.Diff(want, kinds); diff != "" {
 		t.Error(diff)

@@ -162,4 +162,10 @@ func (f *fleet) hostHasOneNamespace(t *testing.T) {
 	}
 	must(t, f.root.patch(ctx, "Namespace second", "metadata: {annotations: {tripod.dev/hosts: 'a.test, Lent.first.example.test'}}"))
 	second.creates(t, manifest("GlobalService second/lent", serving("lent.first.example.test")))
+
+	const throughGateway = "spec: {drivers: [Gateway], http: {gateway: {namespace: edge, name: public}, backend: {name: api, port: 80}}}"
+	refused(t, second.patch(ctx, "GlobalService second/db", throughGateway), "gateways route only reserved hosts")
+	must(t, second.patch(ctx, "GlobalService second/lent", throughGateway))
+	refused(t, second.patch(ctx, "GlobalService second/lent", "spec: {host: other.test}"), "gateways route only reserved hosts")
+	refused(t, second.patch(ctx, "GlobalService second/lent", "spec: {clientClusters: [elsewhere]}"), "cluster elsewhere")
 }

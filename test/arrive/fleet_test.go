@@ -21,7 +21,7 @@ import (
 // Controllers of kube-controller-manager.
 const (
 	bookkeepers         = "clusterrole-aggregation,garbagecollector,pvc-protection,pv-protection,resourcequota"
-	workloadControllers = ",deployment,replicaset,statefulset,daemonset,job,disruption"
+	workloadControllers = ",deployment,replicaset,statefulset,daemonset,job,disruption,endpoint,endpointslice,endpointslicemirroring"
 )
 
 // fleet is a hub and two clusters. Comparisons place in north, and write directly to south.

@@ -61,6 +61,7 @@ func TestArrive(t *testing.T) {
 		"missing right":      f.missingRightIsNamed,
 		"quota":              f.quotaStopsARollout,
 		"partition":          f.partitionIsHealthy,
+		"Services":           f.servicesFollowTheActiveCluster,
 		"budget":             f.dividedBudgetIsNoticed,
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
@@ -35,6 +36,7 @@ func connect(t *testing.T, dir, name string) *server {
 	s.host, config.QPS, config.WarningHandler = config.Host, -1, rest.NoWarnings{}
 	scheme := runtime.NewScheme()
 	must(t, corev1.AddToScheme(scheme))
+	must(t, discoveryv1.AddToScheme(scheme))
 	must(t, v1alpha1.AddToScheme(scheme))
 	s.WithWatch, err = client.NewWithWatch(config, client.Options{Scheme: scheme})
 	must(t, err)
