@@ -184,7 +184,7 @@ func TestBadParamsAreRefused(t *testing.T) {
 		params Params
 		want   string
 	}{
-		"a token of another cluster": {Params{Cluster: "north-2", Hub: []string{"a"}, Token: token}, `for cluster "north-1", this is "north-2"`},
+		"a token of another cluster": {Params{Cluster: "north-2", Hub: []string{"a"}, Token: token}, `for cluster "north-1", but this cluster is "north-2"`},
 		"mode Direct without the gateway": {Params{Cluster: "north-1", Hub: []string{"a"}, Token: token,
 			Values: Values{"direct": true}, Without: []string{"gateway"}}, "remove one of the two"},
 		"half a token":                        {Params{Cluster: "north-1", Hub: []string{"a"}, Token: "north-1.abcdef"}, "malformed"},

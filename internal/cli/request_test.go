@@ -61,9 +61,9 @@ func TestAnOrderBesideAnotherMoveIsNotMoved(t *testing.T) {
 
 func TestAnOrderThatLeadsNowhereMakesNoRun(t *testing.T) {
 	for line, want := range map[string]string{
-		"failover pay/ledger --to nroth-2":         "its members are north-1, north-2",
-		"switchover pay/ledger --to north-1":       "active in north-1 already",
-		"drill pay/ledger --in nroth-2":            "its members are north-1, north-2",
+		"failover pay/ledger --to nroth-2":         "the dataset's replicas are in clusters north-1, north-2",
+		"switchover pay/ledger --to north-1":       "active in cluster north-1 already",
+		"drill pay/ledger --in nroth-2":            "the dataset's replicas are in clusters north-1, north-2",
 		"failover pay/ledger --plan nothere":       "get the plan nothere",
 		"drill pay/ledger --plan nothere":          "get the plan nothere",
 		"failover pay/ledger --instead-of nothere": "get the run nothere",

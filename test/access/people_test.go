@@ -101,7 +101,7 @@ func (f *fleet) stepsAreJudged(t *testing.T) {
 func (f *fleet) commandsWork(t *testing.T) {
 	team, operator := f.team(t, "shop"), f.holder(t, "otto", "tripod:operator")
 	team.creates(t, manifest("Application shop/app", "spec: {}"))
-	refused(t, team.create(t.Context(), manifest("RecoveryRun pay.ledger.7", ordering("shop", ""))), "begins with its namespace")
+	refused(t, team.create(t.Context(), manifest("RecoveryRun pay.ledger.7", ordering("shop", ""))), "must begin with that namespace")
 	team.creates(t, manifest("RecoveryRun shop.run", ordering("shop", "")))
 	f.root.awaits(t, "ConfigMap tripod-system/evidence-shop.run", there)
 	for _, a := range []*actor{team, operator, f.holder(t, "anna", "tripod:approver")} {

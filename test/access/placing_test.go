@@ -20,7 +20,7 @@ func (f *fleet) teamStaysInItsClusters(t *testing.T) {
 	team, ctx := f.team(t, "near"), t.Context()
 	team.creates(t, manifest("Deployment near/app", workload("")),
 		manifest("Placement near/app", placing("Deployment", "app"), "annotations: {tripod.dev/clusters: '*'}"))
-	contains(t, team.awaits(t, "Placement near/app", applied), "the placement's author may not use it")
+	contains(t, team.awaits(t, "Placement near/app", applied), "the placement's author may not use this cluster")
 	f.south.lacks(t, "Deployment near/app")
 	refused(t, team.create(ctx, manifest("Dataset near/db", strings.ReplaceAll(database, "north-1", "south-1"))), "cluster south-1")
 	refused(t, team.create(ctx, manifest("GlobalService near/db", strings.ReplaceAll(serving("near.example.test"), "north-1", "south-1"))), "cluster south-1")
@@ -77,7 +77,7 @@ func (f *fleet) overridesAreJudged(t *testing.T) {
 	team.awaits(t, "Placement pods/app", applied)
 	refused(t, team.patch(ctx, "Deployment pods/app", workload(hostPath)), "hostPath")
 	must(t, f.root.patch(ctx, "Cluster north-1", "metadata: {labels: {tier: new}}"))
-	team.awaits(t, "Placement pods/app", "0 of 1 applied: Deployment app violates PodSecurity")
+	team.awaits(t, "Placement pods/app", "0 of 1 objects are applied: Deployment app violates PodSecurity")
 	if strings.Contains(f.north.awaits(t, "Deployment pods/app", there), "privileged") {
 		t.Error("a privileged pod has reached north-1")
 	}
@@ -131,12 +131,12 @@ func (f *fleet) bindingsMeanWhatWasJudged(t *testing.T) {
 
 	f.root.creates(t, manifest("ClusterRole capacity", ""), manifest("Role roles/quotas", ""), binding("roles", "big", "cluster-admin", "boss"))
 	f.root.rightsHold(t)
-	refused(t, team.create(ctx, manifest("RoleBinding roles/capacity", binds("ClusterRole", "capacity", "ann"), meant)), "may be any role in a cluster")
+	refused(t, team.create(ctx, manifest("RoleBinding roles/capacity", binds("ClusterRole", "capacity", "ann"), meant)), "does not distribute and so cannot check")
 	refused(t, team.create(ctx, manifest("Placement roles/big", placing("RoleBinding", "big"))), "grants permissions that the user does not have")
 
 	f.north.creates(t, manifest("Role roles/quotas", `rules: [{apiGroups: [""], resources: [resourcequotas], verbs: [delete]}]`))
 	team.creates(t, manifest("RoleBinding roles/quotas", binds("Role", "quotas", "ann"), meant))
-	team.awaits(t, "Placement roles/all", "which belongs to the cluster")
+	team.awaits(t, "Placement roles/all", "which Tripod does not manage")
 	f.north.lacks(t, "RoleBinding roles/quotas")
 	must(t, f.north.patch(ctx, "Role roles/quotas", "metadata: {"+meant+"}"))
 	f.north.awaits(t, "RoleBinding roles/quotas", there)

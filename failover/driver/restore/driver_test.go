@@ -147,7 +147,7 @@ func TestARestoreInPlaceIsMadeOnceAfterWhicheverWriteTheAgentDies(t *testing.T) 
 
 func TestAPromotionThatIsNotSureChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for backup, text := range map[string]string{"": "names no backup", "theirs": "not of namespace files", "not-synced": "has not found backup"} {
+		for backup, text := range map[string]string{"": "names no backup", "theirs": "not a backup of namespace files", "not-synced": "has not found backup"} {
 			r := newRig(t, running()...)
 			want(t, r.promote(1, ""), nil, "")
 			if want(t, r.promote(2, backup), nil, text); r.restores() > 0 || slices.ContainsFunc(running(), func(o client.Object) bool { return !r.has(o) }) {

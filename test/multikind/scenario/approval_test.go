@@ -231,7 +231,7 @@ func awaitQuestion(t *testing.T, f *Fleet) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	says(t, run.Status.Message, remoteCenter, "not in the committed sync set", "possible loss", "tripodctl approve "+run.Name)
+	says(t, run.Status.Message, remoteCenter, "not a synchronous standby", "possible loss", "tripodctl approve "+run.Name)
 	return run.Name
 }
 

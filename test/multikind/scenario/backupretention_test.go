@@ -35,7 +35,7 @@ func TestS58TheLastGoodBackupOutlivesItsExpiry(t *testing.T) {
 		}
 		return "", err
 	}))
-	says(t, must(t)(f.Tripodctl(t.Context(), "backups", p.Name())), last.Name, "no newer good backup")
+	says(t, must(t)(f.Tripodctl(t.Context(), "backups", p.Name())), last.Name, "no newer verified backup")
 	says(t, must(t)(f.atHub(t, "-n", p.Namespace, "get", "events")), "BackupRetained")
 
 	newer := p.backup(t, remoteCenter, p.backUp(t), v1alpha1.BackupGood)

@@ -158,9 +158,9 @@ func badTokens(t *testing.T, f *Fleet) {
 			`does not accept the join token of cluster "bad-input-1"`, "expired", "tripodctl join-token bad-input-1"}},
 		"used before": {"south-1", string(used), []string{"south-1", "used", "tripodctl join-token south-1"}},
 		"malformed": {"south-1", "south-1.cut-off", []string{
-			"join token is malformed", "it has 2 parts, wants 4", "tripodctl join-token south-1"}},
+			"join token is malformed", "the token has 2 parts instead of 4", "tripodctl join-token south-1"}},
 		"another cluster's": {fresh, string(used), []string{
-			`join token is for cluster "south-1", this is "bad-input-1"`, "tripodctl join-token bad-input-1"}},
+			`join token is for cluster "south-1", but this cluster is "bad-input-1"`, "tripodctl join-token bad-input-1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			says(t, joinAgain(t, f, test.cluster, test.token, test.refusal[0]), test.refusal...)

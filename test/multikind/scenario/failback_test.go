@@ -48,7 +48,7 @@ func TestS18FailbackAndHolds(t *testing.T) {
 	says(t, must(t)(f.Tripodctl(t.Context(), "hold", home, "--until", "1h", "--reason", "power works")), "cluster "+home+" is held until")
 	t.Cleanup(func() { _, _ = f.Tripodctl(context.WithoutCancel(t.Context()), "hold", home, "--clear") })
 	f.failbackRefused(t, "Held", "held by an operator (power works", "tripodctl hold "+home+" --clear")
-	says(t, must(t)(f.Tripodctl(t.Context(), "hold", home, "--clear")), "is not held by anybody")
+	says(t, must(t)(f.Tripodctl(t.Context(), "hold", home, "--clear")), "has no manual hold")
 	if err := b.AwaitTransfers(t.Context(), 100, time.Minute); err != nil {
 		t.Error(err)
 	}

@@ -212,7 +212,7 @@ func TestS89AFaultFollowsTheRole(t *testing.T) {
 	noError(t, err)
 	_, err = f.damageDatabase(t.Context(), to)
 	noError(t, err)
-	f.awaitNotReady(t, "the same fault occurred on the previous primary in "+from)
+	f.awaitNotReady(t, "the same fault occurred on the previous primary in cluster "+from)
 	noError(t, f.Throughout(t.Context(), 2*leaseTTL, "the role stays", unmoved(f, before)))
 	noError(t, f.repairDatabase(t.Context(), to))
 	noError(t, b.AwaitTransfers(t.Context(), 50, time.Minute))

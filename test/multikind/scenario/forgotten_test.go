@@ -32,7 +32,7 @@ func TestEmptiedDiskUnderAHubMember(t *testing.T) {
 	f.inject(t, fault.Fault{Kind: fault.PowerOn, Center: stale})
 	f.inject(t, fault.Fault{Kind: fault.PowerOn, Center: emptied})
 	for _, center := range city {
-		named := f.statusSays(center, 2, "member hub-"+emptied+" takes no part in any majority")
+		named := f.statusSays(center, 2, "member hub-"+emptied+" does not count toward quorum")
 		if err := f.await(t.Context(), time.Minute, "hub-"+center+" names the emptied member", named); err != nil {
 			t.Error(err)
 		}

@@ -36,7 +36,7 @@ func TestS20TheTargetIsLostBeforeItHasTakenOver(t *testing.T) {
 	f.comesTo(t, first, v1alpha1.RunPaused, "--instead-of "+first)
 
 	next := f.order(t, "failover", application, "--instead-of", first, "--to", primary)
-	f.comesTo(t, next, v1alpha1.RunAwaitingApproval, standby+" was designated as the primary before "+primary)
+	f.comesTo(t, next, v1alpha1.RunAwaitingApproval, standby+" was designated as the primary before cluster "+primary)
 	asks, err := f.recoveryRun(t.Context(), next)
 	if err != nil {
 		t.Fatal(err)

@@ -30,7 +30,7 @@ func TestOrderedFailover(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := f.Tripodctl(t.Context(), "failover", application, "--to", before.Status.Primary); err == nil ||
-		!strings.Contains(err.Error(), "active in "+before.Status.Primary+" already") {
+		!strings.Contains(err.Error(), "active in cluster "+before.Status.Primary+" already") {
 		t.Errorf("a failover to where it is: %v", err)
 	}
 	said := must(t)(f.Tripodctl(t.Context(), "failover", application, "--to", to))

@@ -150,8 +150,8 @@ func (f *Fleet) sealedHub(t *testing.T, primary string) {
 		t.Fatal(err)
 	}
 	t.Log(shown)
-	says(t, shown, "read-only until", "Dataset", "pay/ledger-db", "primary "+primary, "the hub takes over the clusters' epoch",
-		"ConfigMap/"+guest+"/extra", "it stays")
+	says(t, shown, "read-only until", "Dataset", "pay/ledger-db", "primary "+primary, "the hub will adopt the primary",
+		"ConfigMap/"+guest+"/extra", "the object stays")
 	_, err = f.Kubectl(t.Context(), nil, "--context", "hub", "--server", "https://"+f.address(remoteCenter)+":6443", "create", "namespace", guest)
 	saysError(t, err, "restored from a backup and is read-only", "tripodctl hub restore diff")
 }

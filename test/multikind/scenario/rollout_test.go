@@ -115,7 +115,7 @@ func TestS41ADatabaseIsNotStoppedInSilence(t *testing.T) {
 	}
 	f.withoutStandIn(t)
 	f.inject(t, fault.Fault{Kind: fault.Stop, Process: "postgres", Center: standby})
-	f.awaitOutput(t, "writes are waiting for "+standby, true, "apps")
+	f.awaitOutput(t, "writes are waiting for the synchronous standby in cluster "+standby, true, "apps")
 	f.inject(t, fault.Fault{Kind: fault.Cont, Process: "postgres", Center: standby})
 	must(t)("", f.AwaitApplication(t.Context(), 2*time.Minute))
 }

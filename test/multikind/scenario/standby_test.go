@@ -229,7 +229,7 @@ func TestS55TwoApplicationsSelectOneObject(t *testing.T) {
 		office.is(name, v1alpha1.ConditionStandbyReady, "False", "has no object")
 	}
 	office.apply("direct-north-1", twoOwners)
-	office.is("reports", v1alpha1.ConditionConflict, "True", "application orders has deployments.apps/shared")
+	office.is("reports", v1alpha1.ConditionConflict, "True", "application orders already owns object deployments.apps/shared")
 	office.is("orders", v1alpha1.ConditionConflict, "False", "")
 	office.has("north-2", keptBy, "orders/1/north-1")
 
@@ -237,7 +237,7 @@ func TestS55TwoApplicationsSelectOneObject(t *testing.T) {
 	office.switchover("reports", "north-2")
 	office.has("north-1", "configmap/of-reports {.metadata.annotations.tripod\\.dev/standby}", "reports/2/north-2")
 	office.is("reports", v1alpha1.ConditionRunning, "True", "north-2")
-	office.is("reports", v1alpha1.ConditionConflict, "True", "application orders has deployments.apps/shared")
+	office.is("reports", v1alpha1.ConditionConflict, "True", "application orders already owns object deployments.apps/shared")
 	office.has("north-1", replicas, "1")
 	office.has("north-2", replicas, "0")
 
