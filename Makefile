@@ -59,7 +59,7 @@ help: ## List the targets
 	@awk 'BEGIN{FS=":.*## "} /^##@ /{printf "\n%s\n",substr($$0,5)} /^[a-z-]+:.*## /{printf "  %-24s %s\n",$$1,$$2}' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: toolbox build ## Boot a lab, destroy a center, and watch the failover; ROUNDS=5 alternates the centers
+demo: toolbox build traefik ## Boot a lab, destroy a center, and watch the failover; ROUNDS=5 alternates the centers
 	$(MULTIKIND) demo --rounds $(ROUNDS)
 
 .PHONY: demo-down
@@ -405,7 +405,7 @@ deps:
 	$(AS_ROOT) sh -c "apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-remove --no-install-recommends $$missing >/dev/null"
 
 .PHONY: clients
-clients: prometheus ## Build the third-party clients that the tests use (Helm, grpcurl, a sample aggregated API)
+clients: prometheus traefik ## Build the third-party clients that the tests use (Helm, grpcurl, a sample aggregated API)
 	cd test/clients && $(GO) build -o ../../bin/ tool
 	[ -x bin/grpcurl ] || GOBIN=$(CURDIR)/bin $(GO) install github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3
 
@@ -415,6 +415,10 @@ prometheus: ## Put Debian's prometheus and promtool into bin/, for the tests of 
 	@[ -x bin/promtool ] || { mkdir -p bin && work=$$(mktemp -d) && trap 'rm -rf $$work' EXIT && \
 		(cd $$work && { apt-get download -qq prometheus || { apt-get update -qq && apt-get download -qq prometheus; }; } && dpkg-deb -x *.deb .) && \
 		install $$work/usr/bin/prometheus $$work/usr/bin/promtool bin/; }
+
+.PHONY: traefik
+traefik: ## Put conda-forge's Traefik into bin/, for the lab's gateways; needs micromamba, mamba, conda or Traefik 3.7 on the PATH
+	@test/toolbox/traefik.sh bin/traefik
 
 .PHONY: velero
 velero: ## Build Velero, its AWS plugin and an S3 server for the lab's backups (about 5 minutes on 2 cores)
