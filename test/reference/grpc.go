@@ -111,7 +111,7 @@ func compileProtos(root fs.FS) (files []protoreflect.FileDescriptor, err error) 
 
 func writeService(p *page, service protoreflect.ServiceDescriptor, routes map[string][]string) {
 	p.heading(3, "Service "+string(service.Name()))
-	p.text(p.required(string(service.FullName()), protoComment(service)))
+	p.text(requiredComment(p, service))
 	p.table("Method", "Request", "Response", "HTTP route", "Description")
 	for i := range service.Methods().Len() {
 		m := service.Methods().Get(i)
@@ -122,7 +122,7 @@ func writeService(p *page, service protoreflect.ServiceDescriptor, routes map[st
 		if m.IsStreamingServer() {
 			response = "stream of " + response
 		}
-		p.row(spans(string(m.Name())), request, response, spans(routes[string(m.FullName())]...), protoComment(m))
+		p.row(spans(string(m.Name())), request, response, spans(routes[string(m.FullName())]...), requiredComment(p, m))
 	}
 }
 
@@ -141,7 +141,7 @@ func writeTypes(p *page, messages protoreflect.MessageDescriptors, enums protore
 		}
 		for j := range message.Fields().Len() {
 			field := message.Fields().Get(j)
-			p.row(spans(string(field.Name())), fieldType(field), protoComment(field))
+			p.row(spans(string(field.Name())), fieldType(field), requiredComment(p, field))
 		}
 		writeTypes(p, message.Messages(), message.Enums())
 	}
@@ -151,7 +151,7 @@ func writeTypes(p *page, messages protoreflect.MessageDescriptors, enums protore
 		p.text(protoComment(enum))
 		p.table("Value", "Description")
 		for j := range enum.Values().Len() {
-			p.row(spans(string(enum.Values().Get(j).Name())), protoComment(enum.Values().Get(j)))
+			p.row(spans(string(enum.Values().Get(j).Name())), requiredComment(p, enum.Values().Get(j)))
 		}
 	}
 }
@@ -186,4 +186,9 @@ func typeLink(d protoreflect.Descriptor) string {
 func protoComment(d protoreflect.Descriptor) string {
 	location := d.ParentFile().SourceLocations().ByDescriptor(d)
 	return location.LeadingComments + location.TrailingComments
+}
+
+// requiredComment returns the comment of d. If there is none, the page cannot be saved.
+func requiredComment(p *page, d protoreflect.Descriptor) string {
+	return p.required(string(d.FullName()), protoComment(d))
 }

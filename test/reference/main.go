@@ -1,4 +1,8 @@
 // Command reference generates docs/reference from the source code. `make reference` runs it in the repository's root.
+//
+// The CLI's page comes from cobra/doc. The other pages combine sources that a generator for one format does not read together:
+// HTTP routes are in routes.yaml rather than in the proto files, and Helm values are described in values.schema.json.
+// Generation fails if an entry has no description.
 package main
 
 import (

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"google.golang.org/protobuf/types/known/structpb"
 )
 
 func render(t *testing.T, write func(*page, *source) error, directory, goCode string) (string, error) {
@@ -54,6 +56,18 @@ func TestIncompleteDeclarationsFailGeneration(t *testing.T) {
 	} {
 		if _, err := render(t, c.write, c.directory, c.code); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: the error is %v, want %q", c.code, err, c.want)
+		}
+	}
+}
+
+// The descriptors in generated Go code have no comments.
+func TestProtobufDeclarationsWithoutCommentsFailGeneration(t *testing.T) {
+	p, file := newPage("Example"), structpb.File_google_protobuf_struct_proto
+	writeTypes(p, file.Messages(), file.Enums())
+	err := p.save(filepath.Join(t.TempDir(), "page.md"))
+	for _, name := range []string{"Struct.fields", "NULL_VALUE"} {
+		if err == nil || !strings.Contains(err.Error(), name+" has no description") {
+			t.Errorf("the error is %v, want one about %s", err, name)
 		}
 	}
 }

@@ -1,72 +1,51 @@
 package main
 
 import (
-	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
 
 	"tripod.dev/tripod/internal/cli"
 )
 
 func writeCLI(p *page, _ *source) error {
-	root := cli.NewCommand("")
-	commands := subcommands(root)
-	p.text("This page lists every command of `tripodctl` with the text that `--help` prints.")
-	p.table("Command", "Purpose")
-	for _, c := range commands {
-		p.row(link(c.CommandPath()), p.required(c.CommandPath(), c.Short))
-	}
-	p.heading(2, "Global flags")
-	writeHelp(p, root)
-	for _, c := range commands {
-		p.heading(2, c.CommandPath())
-		p.text(c.Short)
-		p.text("Usage: " + spans(c.UseLine()))
-		if len(c.Aliases) > 0 {
-			p.text("Aliases: " + spans(c.Aliases...))
+	p.text("This page lists every command of `tripodctl` with the text that `--help` prints. All commands accept the options of " + link("tripodctl") + " itself.")
+	return writeCommand(p, cli.NewCommand(""))
+}
+
+// writeCommand appends cobra's documentation of c and of its subcommands.
+func writeCommand(p *page, c *cobra.Command) error {
+	p.required(c.CommandPath(), c.Short)
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			p.required(c.CommandPath()+" --"+f.Name, f.Usage)
 		}
-		writeHelp(p, c)
+	})
+	c.DisableAutoGenTag = true
+	if len(c.Aliases) > 0 {
+		c.Long += "\n\nAliases: " + strings.Join(c.Aliases, ", ")
+	}
+	if c.Long != "" {
+		c.Long = "```text\n" + strings.Trim(c.Long, "\n") + "\n```"
+	}
+	var markdown strings.Builder
+	anchor := func(file string) string { return "#" + strings.NewReplacer("_", "-", ".md", "").Replace(file) }
+	if err := doc.GenMarkdownCustom(c, &markdown, anchor); err != nil {
+		return err
+	}
+	// The manual's tests parse blocks between backticks as commands, but these blocks also hold prose and usage patterns.
+	p.WriteString("\n" + strings.ReplaceAll(strings.TrimSpace(markdown.String()), "```", "~~~") + "\n")
+	if !c.HasParent() {
+		c.PersistentFlags().VisitAll(func(f *pflag.Flag) { f.Hidden = true }) // List the global flags only once.
+	}
+	for _, child := range c.Commands() {
+		if child.IsAvailableCommand() {
+			if err := writeCommand(p, child); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
-}
-
-// subcommands returns the visible commands below parent, depth first.
-func subcommands(parent *cobra.Command) (all []*cobra.Command) {
-	for _, c := range parent.Commands() {
-		if c.IsAvailableCommand() {
-			all = append(append(all, c), subcommands(c)...)
-		}
-	}
-	return all
-}
-
-func writeHelp(p *page, c *cobra.Command) {
-	if c.Long != "" {
-		// The manual's tests parse blocks between backticks as commands. This block is preformatted prose.
-		fmt.Fprintf(p, "\n~~~text\n%s\n~~~\n", strings.Trim(c.Long, "\n"))
-	}
-	if c.Example != "" {
-		p.block("sh", strings.ReplaceAll("\n"+c.Example, "\n  ", "\n"))
-	}
-	if !c.HasAvailableLocalFlags() {
-		return
-	}
-	p.table("Flag", "Value", "Default", "Description")
-	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if f.Hidden {
-			return
-		}
-		names, preset := spans("--"+f.Name), f.DefValue
-		if f.Shorthand != "" {
-			names += ", " + spans("-"+f.Shorthand)
-		}
-		if slices.Contains([]string{"false", "0", "0s", "[]"}, preset) {
-			preset = ""
-		}
-		value, usage := pflag.UnquoteUsage(f)
-		p.row(names, value, spans(preset), p.required(c.CommandPath()+" --"+f.Name, usage))
-	})
 }
