@@ -134,6 +134,9 @@ func (c *controller) remove(ctx context.Context, r *route) error {
 			return err
 		}
 	}
+	if stateful, ok := c.drivers[r.service.ClusterDriver()].(interface{ Forget(key string) }); ok {
+		stateful.Forget(r.key())
+	}
 	c.cluster.Forget(r.key())
 	return c.store.delete(ctx, r)
 }

@@ -3,11 +3,13 @@ package reconcile
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -126,10 +128,29 @@ func (c *Cluster) watch(ctx context.Context, example client.Object) (schema.Grou
 	}
 	changed := func(object any) { c.changed(kind, object) }
 	_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{
-		AddFunc: changed, DeleteFunc: changed, UpdateFunc: func(before, after any) { changed(before); changed(after) },
+		AddFunc: changed, DeleteFunc: changed, UpdateFunc: func(before, after any) {
+			if !onlyListenerStatusChanged(before, after) {
+				changed(before)
+				changed(after)
+			}
+		},
 	})
 	c.watched[kind] = err == nil
 	return kind, err
+}
+
+// onlyListenerStatusChanged recognizes an update of a Gateway that no driver reads. The status of a Gateway counts
+// its routes, so each new route would otherwise cause a pass of all the others.
+func onlyListenerStatusChanged(before, after any) bool {
+	a, ok := before.(*unstructured.Unstructured)
+	if !ok || a.GetKind() != "Gateway" {
+		return false
+	}
+	read := func(gateway *unstructured.Unstructured) []any {
+		addresses, _, _ := unstructured.NestedFieldNoCopy(gateway.Object, "status", "addresses")
+		return []any{gateway.GetUID(), gateway.GetGeneration(), gateway.GetLabels(), gateway.GetAnnotations(), addresses}
+	}
+	return reflect.DeepEqual(read(a), read(after.(*unstructured.Unstructured)))
 }
 
 func (c *Cluster) changed(kind schema.GroupVersionKind, event any) {

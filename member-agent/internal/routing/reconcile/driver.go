@@ -14,6 +14,7 @@ import (
 
 // Driver programs a cluster for GlobalServices. Calls for one GlobalService never overlap.
 // A driver that also has a method Run(context.Context) error is run while its agent replica is active.
+// A method Forget(key string) is called after a route is gone, even if Remove was not allowed to run.
 type Driver interface {
 	// Apply brings the cluster's objects up to date and fills in pass.Status. It returns nil once the route is
 	// proven. It must not wait for that: it returns Pending, and calls pass.Requeue.

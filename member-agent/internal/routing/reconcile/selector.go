@@ -5,6 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -27,6 +28,9 @@ func WithAddress(ip string) Selector { return Selector("address=" + ip) }
 // WithNodePort selects the Service that has a node port.
 func WithNodePort(port int32) Selector { return Selector(fmt.Sprint("nodePort=", port)) }
 
+// WithHostname selects the routes of Gateway API that list a host name.
+func WithHostname(host string) Selector { return Selector("hostname=" + host) }
+
 func indexValues(object client.Object) (values []string) {
 	add := func(s Selector) { values = append(values, string(s)) }
 	if name := object.GetLabels()[v1alpha1.LabelGlobalService]; name != "" {
@@ -35,6 +39,11 @@ func indexValues(object client.Object) (values []string) {
 	switch o := object.(type) {
 	case *discoveryv1.EndpointSlice:
 		add(OfService(o.Labels[discoveryv1.LabelServiceName]))
+	case *unstructured.Unstructured:
+		hosts, _, _ := unstructured.NestedStringSlice(o.Object, "spec", "hostnames")
+		for _, host := range hosts {
+			add(WithHostname(host))
+		}
 	case *corev1.Node:
 		for _, a := range o.Status.Addresses {
 			add(WithAddress(a.Address))
