@@ -2,6 +2,7 @@ package routing
 
 import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/gatewayapi"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 	"tripod.dev/tripod/member-agent/internal/routing/services"
 )
@@ -9,6 +10,7 @@ import (
 // newDrivers returns the drivers by name. Each activation of a replica gets new ones.
 func newDrivers() map[string]reconcile.Driver {
 	return map[string]reconcile.Driver{
+		v1alpha1.TrafficGateway: gatewayapi.New(),
 		v1alpha1.TrafficService: services.Driver{},
 	}
 }

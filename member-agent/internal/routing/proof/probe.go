@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// maxBody limits how much of a response is read so that its connection can be reused.
+// maxBody limits how much of a response is read before its connection is closed.
 const maxBody = 4096
 
 // Probe is one request to one gateway pod, and the response that proves a route. Equal probes share one result.
@@ -33,6 +33,8 @@ type Probe struct {
 	Status int
 }
 
+// transport connects for each attempt. A gateway selects its TLS configuration once for each connection,
+// so a connection from before a listener was configured would never see the route.
 func (p Probe) transport() *http.Transport {
 	config := &tls.Config{ServerName: p.ServerName, InsecureSkipVerify: true}
 	if p.ClientCertificate != nil {
@@ -42,7 +44,7 @@ func (p Probe) transport() *http.Transport {
 	protocols.SetHTTP1(!p.GRPC)
 	protocols.SetHTTP2(p.GRPC)
 	protocols.SetUnencryptedHTTP2(p.GRPC)
-	return &http.Transport{TLSClientConfig: config, Protocols: protocols, TLSHandshakeTimeout: probeTimeout, MaxConnsPerHost: 1}
+	return &http.Transport{TLSClientConfig: config, Protocols: protocols, TLSHandshakeTimeout: probeTimeout, DisableKeepAlives: true}
 }
 
 // send returns nil if the response is the expected one. It follows no redirect and uses no proxy.

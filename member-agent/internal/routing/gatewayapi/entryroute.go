@@ -1,0 +1,123 @@
+package gatewayapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/proof"
+	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
+)
+
+const epochHeader = "Tripod-Epoch"
+
+// applyEntryRoute returns nil once every gateway pod serves the route for clients on all its listeners.
+func (u *update) applyEntryRoute(ctx context.Context, listeners []listener, peers []peer) error {
+	r := u.newRoute(entryRole, listeners...)
+	object, current := empty(r.kind), storedRoute{}
+	if err := u.Get(ctx, u.Service.Namespace, r.name, object); client.IgnoreNotFound(err) != nil {
+		return explainMissingCRD(r.kind, err)
+	}
+	if err := decode(object, &current); err != nil {
+		return err
+	}
+	peers, destinationErr := u.chooseDestinations(peers, current)
+	r.rules = u.entryRules(peers)
+	if u.gateway.traefik && len(peers) > 0 {
+		r.addBackendsToken(peers)
+	}
+	u.addToken(r, fmt.Sprintf("e%d-g%d-", u.Service.Status.Epoch, u.Service.Generation))
+	if err := r.apply(ctx, u.Pass); err != nil {
+		u.driver.prover.Forget(u.Key + "/" + entryRole)
+		return err
+	}
+	proofErr := u.proveEntry(ctx, r, listeners)
+	if proofErr == nil && u.state.markLoaded() {
+		u.Requeue(0)
+	}
+	return mostSevere(proofErr, destinationErr, u.checkConflicts(ctx, r, listeners...))
+}
+
+// entryRules renders Status.Targets. The gateway answers a rule without backends with an error.
+func (u *update) entryRules(peers []peer) (rules []fields) {
+	backends := map[string]fields{u.Cluster.Name: u.backend.ref}
+	for _, p := range peers {
+		backends[p.cluster] = p.ref
+	}
+	for i, target := range u.Status.Targets {
+		refs := []fields{}
+		for _, d := range target.Destinations {
+			if ref := backends[d.Cluster]; ref != nil {
+				refs = append(refs, withWeight(ref, d.Weight))
+			}
+		}
+		rule := fields{"backendRefs": refs, "filters": setResponseHeader(epochHeader, fmt.Sprint(u.Service.Status.Epoch))}
+		if i > 0 {
+			rule["matches"] = []any{fields{"headers": []any{headerMatch(u.Service.Spec.HTTP.Rules[i-1])}}}
+		}
+		rules = append(rules, rule)
+	}
+	return rules
+}
+
+func headerMatch(rule v1alpha1.RoutingRule) fields {
+	if rule.Cookie == "" {
+		return fields{"name": rule.Header, "value": rule.Value}
+	}
+	// Some gateways search the header for the expression, and others match all of it.
+	return fields{"name": "Cookie", "type": "RegularExpression", "value": `^(.*; *)?` + regexp.QuoteMeta(rule.Cookie+"="+rule.Value) + ` *(;.*)?$`}
+}
+
+func withWeight(ref fields, weight int32) fields {
+	ref = maps.Clone(ref)
+	ref["weight"] = weight
+	return ref
+}
+
+func (u *update) proveEntry(ctx context.Context, r *route, listeners []listener) (problem error) {
+	var probes []proof.Probe
+	for _, l := range listeners {
+		pods, _, err := u.gateway.pods(ctx, u.Pass, l)
+		problem = mostSevere(problem, err)
+		for _, pod := range pods {
+			for _, probe := range r.probes {
+				if probe.Pod, probe.Address = pod.ID, pod.Address; l.Protocol == protocolHTTPS {
+					probe.ServerName = probe.Host
+				}
+				probes = append(probes, probe)
+			}
+		}
+	}
+	result, err := u.prove(r, probes)
+	u.Status.GatewayPods, u.Status.ProvenPods = result.Pods, result.Proven
+	return mostSevere(problem, err)
+}
+
+func (u *update) prove(r *route, probes []proof.Probe) (proof.Result, error) {
+	result := u.driver.prover.Check(u.Key+"/"+r.role, probes, u.requeue())
+	if result.Err != nil {
+		return result, reconcile.Pending("NotServed", "%d of %d gateway pods have applied the last change of %s %s/%s; %v",
+			result.Proven, result.Pods, r.kind.Kind, u.Service.Namespace, r.name, result.Err)
+	}
+	return result, nil
+}
+
+// proveRemoved returns nil once no gateway pod serves any version of the entry route.
+func (u *update) proveRemoved(ctx context.Context) (err error) {
+	if u.gateway, err = readGateway(ctx, u.Pass); err == nil {
+		listeners, _ := u.gateway.clientListeners(u.Service)
+		r := u.newRoute(entryRole)
+		u.addToken(r, "")
+		r.probes[0].Token, r.probes[0].Absent = tokenDomain(u.Key, entryRole), true
+		err = u.proveEntry(ctx, r, listeners)
+	}
+	if problem, ok := errors.AsType[*reconcile.Problem](err); ok && problem.State == v1alpha1.RouteFailed {
+		return nil // Without a Gateway or its pods, nothing serves the route.
+	}
+	return err
+}

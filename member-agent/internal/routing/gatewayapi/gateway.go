@@ -1,0 +1,111 @@
+package gatewayapi
+
+import (
+	"context"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/gatewaypods"
+	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
+)
+
+const traefikController = "traefik.io/gateway-controller"
+
+// gateway has the fields of a Gateway that the driver reads.
+type gateway struct {
+	Metadata reference
+	Spec     struct {
+		GatewayClassName string
+		Listeners        []listener
+		TLS              struct {
+			Backend struct{ ClientCertificateRef reference }
+		}
+	}
+	Status struct{ Addresses []struct{ Value string } }
+
+	object *unstructured.Unstructured
+	// traefik selects the rendering for Traefik, which ignores spec.tls.
+	traefik bool
+	// routeNamespace holds the labels of the GlobalService's namespace, for allowedRoutes.
+	routeNamespace labels.Set
+}
+
+func (g *gateway) String() string { return g.Metadata.Namespace + "/" + g.Metadata.Name }
+
+func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
+	if p.Service.Spec.HTTP == nil {
+		return nil, reconcile.Failed("GatewayMissing", "the GlobalService names no Gateway: set spec.http")
+	}
+	ref, g := p.Service.Spec.HTTP.Gateway, &gateway{object: empty(gatewayKind)}
+	switch err := p.Get(ctx, ref.Namespace, ref.Name, g.object); {
+	case apierrors.IsNotFound(err):
+		return nil, reconcile.Failed("GatewayMissing", "Gateway %s/%s does not exist: create it, or correct spec.http.gateway", ref.Namespace, ref.Name)
+	case err != nil:
+		return nil, explainMissingCRD(gatewayKind, err)
+	}
+	if err := decode(g.object, g); err != nil {
+		return nil, err
+	}
+	class, namespace := empty(gatewayClassKind), &corev1.Namespace{}
+	switch err := p.Get(ctx, "", g.Spec.GatewayClassName, class); {
+	case apierrors.IsNotFound(err):
+		return nil, reconcile.Failed("GatewayMissing", "GatewayClass %s of Gateway %s does not exist: install the gateway's controller", g.Spec.GatewayClassName, g)
+	case err != nil:
+		return nil, explainMissingCRD(gatewayClassKind, err)
+	}
+	controller, _, _ := unstructured.NestedString(class.Object, "spec", "controllerName")
+	err := p.Get(ctx, "", p.Service.Namespace, namespace)
+	g.traefik, g.routeNamespace = controller == traefikController, namespace.Labels
+	return g, err
+}
+
+// routeKind returns the kind of the entry or peer route. A GRPCRoute of Traefik cannot present a client certificate
+// to a backend, so an HTTPRoute forwards gRPC calls to other clusters there.
+func (g *gateway) routeKind(service *v1alpha1.GlobalService, role string) schema.GroupVersionKind {
+	if service.Spec.HTTP.Protocol == v1alpha1.RouteGRPC && (role == peerRole || !g.traefik) {
+		return grpcRouteKind
+	}
+	return httpRouteKind
+}
+
+func (g *gateway) service(ctx context.Context, p *reconcile.Pass) (*corev1.Service, error) {
+	namespace, names := g.Metadata.Namespace, []string{g.Metadata.Name, g.Metadata.Name + "-" + g.Spec.GatewayClassName}
+	if before, after, qualified := strings.Cut(g.object.GetAnnotations()[gatewaypods.AnnotationService], "/"); qualified {
+		namespace, names = before, []string{after}
+	} else if before != "" {
+		names = []string{before}
+	}
+	for _, name := range names {
+		service := &corev1.Service{}
+		if err := p.Get(ctx, namespace, name, service); !apierrors.IsNotFound(err) {
+			return service, err
+		}
+	}
+	return nil, reconcile.Failed("GatewayPodsMissing",
+		"Service %s/%s does not exist, so the agent cannot find the pods of Gateway %s: annotate the Gateway with %s=NAMESPACE/NAME",
+		namespace, names[0], g, gatewaypods.AnnotationService)
+}
+
+// pods returns at least one ready pod of a listener, and the listener's port number in the gateway's Service.
+func (g *gateway) pods(ctx context.Context, p *reconcile.Pass, l listener) ([]gatewaypods.Pod, int32, error) {
+	service, err := g.service(ctx, p)
+	if err != nil {
+		return nil, 0, err
+	}
+	port, found := gatewaypods.ServicePort(service, l.Name, l.Port)
+	if !found {
+		return nil, 0, reconcile.Failed("GatewayPodsMissing", "Service %s/%s does not expose listener %s of Gateway %s: add port %d to the Service",
+			service.Namespace, service.Name, l.Name, g, l.Port)
+	}
+	pods, err := gatewaypods.Ready(ctx, p, service, port.Name)
+	if err == nil && len(pods) == 0 {
+		err = reconcile.Failed("GatewayPodsMissing", "Gateway %s has no ready pod: check the pods of Service %s/%s", g, service.Namespace, service.Name)
+	}
+	return pods, port.Port, err
+}

@@ -1,0 +1,61 @@
+package gatewayapi
+
+import (
+	"context"
+
+	"tripod.dev/tripod/member-agent/internal/routing/gatewaypods"
+	"tripod.dev/tripod/member-agent/internal/routing/proof"
+)
+
+// applyPeerRoute returns nil once every gateway pod serves the route for other gateways. The route has only the local
+// backend, so two clusters that disagree about the destination cannot form a loop. The cluster's addresses are
+// reported after the first proof, and a later problem does not withdraw them.
+func (u *update) applyPeerRoute(ctx context.Context) error {
+	if !hasEndpoints(u.Service, u.Cluster.Name) || len(u.Service.RoutedClusters()) == 1 {
+		u.driver.prover.Forget(u.Key + "/" + peerRole)
+		u.driver.mutualTLS.Forget(u.Key)
+		u.state.addresses, u.Status.Addresses = nil, nil
+		return nil
+	}
+	l, err := u.gateway.peerListener(u.Service)
+	if err != nil {
+		return err
+	}
+	r, refs := u.newRoute(peerRole, l), []fields{}
+	if u.backend.ref != nil {
+		refs = append(refs, u.backend.ref)
+	}
+	r.rules = []fields{{"backendRefs": refs}}
+	u.addToken(r, "")
+	if err := r.apply(ctx, u.Pass); err != nil {
+		u.driver.prover.Forget(u.Key + "/" + peerRole)
+		return err
+	}
+	var hosts []string
+	for _, address := range u.gateway.Status.Addresses {
+		hosts = append(hosts, address.Value)
+	}
+	pods, port, podsErr := u.gateway.pods(ctx, u.Pass, l)
+	addresses, addressErr := gatewaypods.PeerAddresses(u.gateway.object, hosts, port)
+	err = mostSevere(podsErr, addressErr, u.provePeer(r, pods), u.checkConflicts(ctx, r, l))
+	if err == nil && u.backend.ref != nil {
+		u.state.addresses, u.Status.Addresses = addresses, addresses
+	}
+	return err
+}
+
+func (u *update) provePeer(r *route, pods []gatewaypods.Pod) error {
+	c, err := u.driver.validCertificate(u.peerSecret())
+	if err != nil {
+		return err
+	}
+	var probes []proof.Probe
+	for _, pod := range pods {
+		for _, probe := range r.probes {
+			probe.Pod, probe.Address, probe.ServerName, probe.ClientCertificate = pod.ID, pod.Address, peerServerName, &c.pair
+			probes = append(probes, probe)
+		}
+	}
+	_, err = u.prove(r, probes)
+	return mostSevere(err, u.checkMutualTLS(pods))
+}
