@@ -20,6 +20,11 @@ data:
     tls:
       certificates:
       - {certFile: /etc/traefik-peer/tls.crt, keyFile: /etc/traefik-peer/tls.key}
+      # Without a default certificate, Traefik generates an RSA key at every route change, which delays the change
+      # by hundreds of milliseconds. Remove this store if you create a TLSStore named default.
+      stores:
+        default:
+          defaultCertificate: {certFile: /etc/traefik-peer/tls.crt, keyFile: /etc/traefik-peer/tls.key}
       options:
         tripod-peer:
           minVersion: VersionTLS13
