@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/member-agent/internal/routing/gatewaypods"
+	"tripod.dev/tripod/member-agent/internal/routing/proof"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 )
 
@@ -50,6 +51,7 @@ func requestHealth(ctx context.Context, address netip.AddrPort, config *tls.Conf
 	if err != nil {
 		return err
 	}
+	request.Header.Set("User-Agent", proof.UserAgent)
 	transport := &http.Transport{DisableKeepAlives: true, DialTLSContext: func(context.Context, string, string) (net.Conn, error) {
 		return (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address.String())
 	}}

@@ -10,6 +10,9 @@ import (
 	"strings"
 )
 
+// UserAgent identifies probes in access logs.
+const UserAgent = "tripod-route-probe"
+
 // maxBody limits how much of a response is read before its connection is closed.
 const maxBody = 4096
 
@@ -56,7 +59,7 @@ func (p Probe) send(ctx context.Context, transport *http.Transport) error {
 		return err
 	}
 	request.Host = p.Host
-	request.Header.Set("User-Agent", "tripod-route-probe")
+	request.Header.Set("User-Agent", UserAgent)
 	if p.ServerName != "" {
 		request.URL.Scheme = "https"
 	}
