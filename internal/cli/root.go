@@ -19,6 +19,7 @@ import (
 	"tripod.dev/tripod/internal/cli/runs"
 	"tripod.dev/tripod/internal/cli/support"
 	"tripod.dev/tripod/internal/cli/terminal"
+	"tripod.dev/tripod/internal/cli/traffic"
 	"tripod.dev/tripod/internal/cli/views"
 )
 
@@ -75,7 +76,7 @@ func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) 
 	group("recovery", "Failover and Maintenance Commands:",
 		runs.NewSwitchoverCommand(conn), runs.NewFailoverCommand(conn), runs.NewFailbackCommand(conn), runs.NewDrillCommand(conn),
 		runs.NewRunsCommand(conn), runs.NewRunCommand(conn), runs.NewApproveCommand(conn), runs.NewAttestCommand(conn),
-		clusters.NewHoldCommand(conn), runs.NewMaintenanceCommand(conn))
+		clusters.NewHoldCommand(conn), runs.NewMaintenanceCommand(conn), traffic.NewCommand(conn))
 	group("data", "Data Protection Commands:",
 		newProtectCommand(conn), apps.NewVerifyCommand(conn),
 		apps.NewBackupsCommand(conn), apps.NewBackupCommand(conn), runs.NewRestoreCommand(conn))

@@ -13,13 +13,14 @@ type Kind string
 
 // The names of namespaced kinds are completed as NAMESPACE/NAME.
 const (
-	Application Kind = "Application"
-	Cluster     Kind = "Cluster"
-	Dataset     Kind = "Dataset"
-	Placement   Kind = "Placement"
-	Plan        Kind = "RecoveryPlan"
-	Run         Kind = "RecoveryRun"
-	Session     Kind = "TerminalSession"
+	Application   Kind = "Application"
+	Cluster       Kind = "Cluster"
+	Dataset       Kind = "Dataset"
+	GlobalService Kind = "GlobalService"
+	Placement     Kind = "Placement"
+	Plan          Kind = "RecoveryPlan"
+	Run           Kind = "RecoveryRun"
+	Session       Kind = "TerminalSession"
 )
 
 // annotation holds the declared Kind of a command or a flag.

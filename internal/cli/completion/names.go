@@ -23,13 +23,14 @@ type nameLister func(context.Context, *hubconn.Connection) ([]string, error)
 
 func listerOf(kind Kind) nameLister {
 	return map[Kind]nameLister{
-		Application: applicationNames,
-		Cluster:     objectNames(&v1alpha1.ClusterList{}),
-		Dataset:     objectNames(&v1alpha1.DatasetList{}),
-		Placement:   objectNames(&v1alpha1.PlacementList{}),
-		Plan:        objectNames(&v1alpha1.RecoveryPlanList{}),
-		Run:         runNames,
-		Session:     objectNames(&v1alpha1.TerminalSessionList{}),
+		Application:   applicationNames,
+		Cluster:       objectNames(&v1alpha1.ClusterList{}),
+		Dataset:       objectNames(&v1alpha1.DatasetList{}),
+		GlobalService: serviceNames,
+		Placement:     objectNames(&v1alpha1.PlacementList{}),
+		Plan:          objectNames(&v1alpha1.RecoveryPlanList{}),
+		Run:           runNames,
+		Session:       objectNames(&v1alpha1.TerminalSessionList{}),
 	}[kind]
 }
 
@@ -45,9 +46,18 @@ func complete(conn *hubconn.Connection, kind Kind) cobra.CompletionFunc {
 	}
 }
 
-// applicationNames and runNames also work for a user who may read only some namespaces.
+// applicationNames, serviceNames and runNames also work for a user who may read only some namespaces.
 func applicationNames(ctx context.Context, conn *hubconn.Connection) ([]string, error) {
 	all, err := conn.Applications(ctx, "")
+	var names []string
+	for i := range all {
+		names = append(names, all[i].Namespace+"/"+all[i].Name)
+	}
+	return names, err
+}
+
+func serviceNames(ctx context.Context, conn *hubconn.Connection) ([]string, error) {
+	all, err := conn.GlobalServices(ctx, "")
 	var names []string
 	for i := range all {
 		names = append(names, all[i].Namespace+"/"+all[i].Name)

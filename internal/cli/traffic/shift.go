@@ -1,0 +1,198 @@
+package traffic
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/cli/completion"
+	"tripod.dev/tripod/internal/cli/hubconn"
+	"tripod.dev/tripod/internal/cli/output"
+	"tripod.dev/tripod/internal/routestatus"
+	"tripod.dev/tripod/internal/trafficshift"
+)
+
+const shiftHelp = `Move traffic between clusters gradually, by changing the weights of a GlobalService.
+
+Each step moves the same share of the traffic, and waits until every cluster that is not
+lost serves it. The shift stops if a step is not proven in time, if a receiving cluster
+becomes unhealthy, or if someone else changes the weights. It then leaves the weights as
+they are, prints the command that restores them, and exits with code 1.
+
+The mode must be AllHealthy or Nearest. An ActiveOnly name moves with a switchover.
+You need permission to patch the GlobalService, which tripod:operator does not have.`
+
+type shiftOptions struct {
+	to                string
+	weights           []string
+	percent, steps    int
+	interval, timeout time.Duration
+	dryRun, force     bool
+}
+
+func newShiftCommand(conn *hubconn.Connection) *cobra.Command {
+	var o shiftOptions
+	c := &cobra.Command{
+		Use:   "shift NAMESPACE/NAME",
+		Short: "Move traffic between clusters gradually",
+		Long:  shiftHelp,
+		Example: `  tripodctl traffic shift pay/ledger-api --to north-2 --dry-run
+  tripodctl traffic shift pay/ledger-api --to north-2 --percent 80 --steps 3 --interval 1m
+  tripodctl traffic shift pay/ledger-api --weights north-1=1,north-2=1 --steps 1`,
+		Args:        cobra.ExactArgs(1),
+		Annotations: completion.FirstArg(completion.GlobalService),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.validate(cmd.Flags().Changed("percent")); err != nil {
+				return err
+			}
+			api, g, err := get(cmd.Context(), conn, args[0])
+			if err != nil {
+				return err
+			}
+			if !g.Spec.Mode.ServesEverywhere() {
+				return refuseActiveOnly(cmd.Context(), api, g, o.to)
+			}
+			shift, err := o.plan(g)
+			if err != nil {
+				return printableError{err}
+			}
+			o.printLimits(cmd.ErrOrStderr(), g)
+			return o.run(cmd.Context(), cmd.OutOrStdout(), client.WithFieldOwner(api, "tripodctl"), shift)
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&o.to, "to", "", "the `cluster` that receives --percent of the traffic; the others divide the rest in their present ratio")
+	f.IntVar(&o.percent, "percent", 100, "the final share of the cluster in --to, from 0 to 100")
+	f.StringSliceVar(&o.weights, "weights", nil, "the final weights as `CLUSTER=WEIGHT,...`; CLUSTER=3:1 gives each endpoint of a cluster its own weight")
+	f.IntVar(&o.steps, "steps", 5, "the number of equal steps, from 1 to 100")
+	f.DurationVar(&o.interval, "interval", 10*time.Second, "the pause between the proof of one step and the next step")
+	f.DurationVar(&o.timeout, "timeout", defaultTimeout, "how long to wait for the proof of each step")
+	f.BoolVar(&o.dryRun, "dry-run", false, "check your permissions and print the steps, but change nothing")
+	f.BoolVar(&o.force, "force", false, "set --weights even if a receiving cluster is unhealthy")
+	completion.Flag(f, "to", completion.Cluster)
+	return c
+}
+
+func (o shiftOptions) validate(hasPercent bool) error {
+	switch {
+	case (o.to == "") == (len(o.weights) == 0):
+		return errors.New("give either --to CLUSTER or --weights CLUSTER=WEIGHT,CLUSTER=WEIGHT")
+	case hasPercent && o.to == "":
+		return errors.New("--percent requires --to")
+	case o.force && o.to != "":
+		return errors.New("--force requires --weights, because percentages count only healthy clusters")
+	case o.percent < 0 || o.percent > 100:
+		return errors.New("--percent must be from 0 to 100")
+	case o.steps < 1 || o.steps > 100:
+		return errors.New("--steps must be from 1 to 100")
+	case o.interval < 0:
+		return errors.New("--interval must not be negative")
+	case o.timeout <= 0:
+		return errTimeoutFlag
+	}
+	return nil
+}
+
+func refuseActiveOnly(ctx context.Context, api client.Reader, g *v1alpha1.GlobalService, to string) error {
+	application := "APPLICATION"
+	var apps v1alpha1.ApplicationList
+	_ = api.List(ctx, &apps, client.InNamespace(g.Namespace)) // On failure, the advice keeps its placeholder.
+	for _, app := range apps.Items {
+		if slices.Contains(app.Spec.Services, g.Name) {
+			application = app.Name
+		}
+	}
+	return fmt.Errorf("GlobalService %s/%s has the mode ActiveOnly, so weights cannot move its traffic: "+
+		"run `tripodctl switchover %[1]s/%[3]s --to %[4]s`, or set spec.mode to AllHealthy if every cluster may serve",
+		g.Namespace, g.Name, application, cmp.Or(to, "CLUSTER"))
+}
+
+func (o shiftOptions) plan(g *v1alpha1.GlobalService) (*trafficshift.Shift, error) {
+	if o.to != "" {
+		if g.Spec.Mode == v1alpha1.Nearest && !routestatus.UsesDNS(g) {
+			return nil, errors.New("in the mode Nearest, each cluster keeps its own traffic, so percentages have no effect: " +
+				"set spec.mode to AllHealthy, or take a cluster out with --weights CLUSTER=0 --steps 1")
+		}
+		return trafficshift.ToPercent(g, o.to, o.percent, o.steps)
+	}
+	weights, err := trafficshift.ParseWeights(o.weights)
+	if err != nil {
+		return nil, err
+	}
+	shift, err := trafficshift.ToWeights(g, weights, o.steps)
+	switch {
+	case err != nil:
+		return nil, err
+	case o.force:
+		shift.Receivers = nil
+	case !shift.LeavesDestination():
+		return nil, errors.New("every healthy cluster would have weight 0, which does not stop traffic: give one of them a positive weight")
+	}
+	return shift, nil
+}
+
+// printLimits says why real traffic may differ from the printed percentages.
+func (o shiftOptions) printLimits(w io.Writer, g *v1alpha1.GlobalService) {
+	if g.ClusterDriver() != "" {
+		if g.Spec.Mode == v1alpha1.Nearest {
+			fmt.Fprintln(w, "warning: in the mode Nearest, a cluster keeps the traffic that enters it until its weight is 0")
+		}
+		return
+	}
+	if g.Spec.MaxAddresses != 1 {
+		fmt.Fprintln(w, "warning: weights only order the addresses in DNS answers, and many resolvers reorder them: set spec.maxAddresses to 1")
+	}
+	if ttl := time.Duration(g.Spec.TTLSeconds) * time.Second; o.steps > 1 && o.interval < ttl {
+		fmt.Fprintf(w, "warning: --interval is shorter than the DNS TTL of %v, so clients may skip steps\n", ttl)
+	}
+}
+
+func (o shiftOptions) run(ctx context.Context, w io.Writer, api client.Client, s *trafficshift.Shift) error {
+	shares := func(step int) string { return output.OneLine(s.SharesAt(step).String()) }
+	trial := *s
+	if err := (trafficshift.Runner{Client: client.NewDryRunClient(api), Timeout: o.timeout}).WriteStep(ctx, &trial); err != nil {
+		return notStarted(err)
+	}
+	fmt.Fprintf(w, "now:      %s\n", shares(0))
+	if o.dryRun {
+		for step := 1; step <= s.Steps; step++ {
+			fmt.Fprintf(w, "step %d/%d: %s\n", step, s.Steps, shares(step))
+		}
+		fmt.Fprintln(w, "dry run: no weight was changed")
+		return nil
+	}
+	undo := output.OneLine(s.UndoCommand())
+	if slices.Equal(s.Original, s.Final) {
+		fmt.Fprintln(w, "the GlobalService already has these weights")
+	} else {
+		fmt.Fprintf(w, "to undo:  %s\n", undo)
+	}
+	err := trafficshift.Runner{Client: api, Interval: o.interval, Timeout: o.timeout, Proven: func(g *v1alpha1.GlobalService, took time.Duration) {
+		fmt.Fprintf(w, "step %d/%d: %s (%.1fs, %s)\n", s.Step, s.Steps, shares(s.Step), took.Seconds(), describeProof(g))
+	}}.Run(ctx, s)
+	if err == nil {
+		return nil
+	}
+	if s.Step == 0 && !errors.Is(err, trafficshift.ErrUnconfirmed) {
+		return notStarted(err)
+	}
+	// The cause is not wrapped, because advice on a connection error would be appended to the last command.
+	return fmt.Errorf("the shift stopped at step %d of %d (%s): %s\nto continue: %s --interval %v\nto undo:     %s",
+		s.Step, s.Steps, shares(s.Step), output.OneLine(hubconn.Explain(err).Error()), output.OneLine(s.ContinueCommand()), o.interval, undo)
+}
+
+func notStarted(err error) error {
+	if apierrors.IsForbidden(err) {
+		err = fmt.Errorf("%w; the namespace's team (tripod:team) and administrators may shift traffic, and operators may run a plan with a weights hook", err)
+	}
+	return fmt.Errorf("no weight was changed: %w", printableError{err})
+}
