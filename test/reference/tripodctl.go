@@ -11,7 +11,7 @@ import (
 )
 
 func writeCLI(p *page, _ *source) error {
-	p.text("This page lists every command of `tripodctl` with the text that `--help` prints. All commands accept the options of " + link("tripodctl") + " itself.")
+	p.text("This page lists every command of `tripodctl` with its help text. All commands accept the options of " + link("tripodctl") + " itself.")
 	return writeCommand(p, cli.NewCommand(""))
 }
 

@@ -11,6 +11,6 @@ func adoption() []Scenario {
 			Proofs: []Proof{always("TestS48LeavingIsRefusedOrAnnounced"), sometimes("TestS48EverythingLeaves")}},
 		{ID: "S49", Disaster: "A new user follows the manual literally",
 			Passes: "Every command succeeds.",
-			Proofs: []Proof{always("TestS49TheManualIsFollowed"), sometimes("TestS49TheManualMovesTheLedger")}},
+			Proofs: []Proof{always("TestS49TheManualIsFollowed"), sometimes("TestS49TheManualMovesTheLedger"), sometimes("TestS49TheTaskPagesAreFollowed")}},
 	}
 }

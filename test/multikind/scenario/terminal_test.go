@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"tripod.dev/tripod/test/manual"
 	"tripod.dev/tripod/test/multikind/fault"
 )
 
@@ -22,7 +23,8 @@ spec:
   clusters: [south-1]
   rules:
   - {name: look, groups: [dba], namespaces: [pay], runAs: {user: terminal}, programs: [{command: [cat, "/etc/*"]}]}
-  - {name: shell, groups: [dba], namespaces: [pay], runAs: {user: terminal}, ways: [Exec, Debug], maxDuration: 10m, approval: {groups: [security]}}
+  - {name: shell, groups: [dba], namespaces: [pay], runAs: {user: terminal}, ways: [Exec, Debug], maxDuration: 10m, approval: {groups: [security]},
+     pipedInput: Counted}
 `
 
 // The person works through the first hub member, and the second person through another.
@@ -48,6 +50,7 @@ func TestS61ATerminalUnderAPolicy(t *testing.T) {
 	t.Setenv("KUBECTL_REMOTE_COMMAND_WEBSOCKETS", "true")
 	s.otherWaysAreClosed()
 	s.debugs()
+	s.followWatchCommands()
 
 	name, screen, typed := s.shell()
 	fmt.Fprintln(typed, "echo last $((6*7))")
@@ -114,7 +117,7 @@ func (s terminals) approved(command string) (name string, screen *bufio.Scanner,
 	_, err := s.kubectl(command)
 	saysError(s.t, err, "requires approval by a second user")
 	name = regexp.MustCompile(`t-[a-z2-7]{10}`).FindString(fmt.Sprint(err))
-	s.t.Logf("%v\n%s", err, must(s.t)(s.asBob("terminal approve "+name)))
+	says(s.t, s.follows(s.t, "terminal", "Approve a session", s.exampleSession(name)...), name)
 	input, typed, err := os.Pipe()
 	if err != nil {
 		s.t.Fatal(err)
@@ -214,4 +217,18 @@ func (s terminals) debugs() {
 	fmt.Fprintln(typed, "echo debugged $((6*7))")
 	s.reads(screen, "debugged 42")
 	s.bobSees("terminal list", `Running .*shellless/debugger-\w+ +debug -i \S+ +security:bob`)
+}
+
+// exampleSession returns the substitutions with which bob runs the manual's commands for a session.
+func (s terminals) exampleSession(name string) []string {
+	return []string{"t-x7k2m9qdab", name, "tripodctl", "tripodctl " + strings.Join(s.bob, " ")}
+}
+
+// followWatchCommands runs the manual's watch command in the background, because it returns only when the session ends.
+func (s terminals) followWatchCommands() {
+	name, screen, typed := s.shell()
+	fmt.Fprintln(typed, "echo watched $((6*7))")
+	s.reads(screen, "watched 42")
+	watch, others, _ := strings.Cut(manual.Commands(s.t, "terminal", "Watch, end or replay a session")[0], "\n")
+	says(s.t, s.runExample(s.t, "{ "+watch+"\n} &\n"+others+"wait $!", s.exampleSession(name)...), "watched 42", "wrong database")
 }
