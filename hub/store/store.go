@@ -128,7 +128,7 @@ func join(s *Store, metrics *fsm.Metrics) error {
 	s.transport = peering.NewConfirmingTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: s.layer, MaxPool: 3, Timeout: replyElections * cfg.Timing.Election, Logger: logbridge.RaftLogTo(s.log), MsgpackUseNewTimeFormat: true,
 	}), s.disk.Recent.Early.Await)
-	s.transport.Heard = s.intro.Acquaintances.Heard
+	s.transport.Heard, s.machine.OnCommit = s.intro.Acquaintances.Heard, s.transport.NotifyCommit
 	changes := make(chan bool, 64)
 	cfg.Dial = s.layer.Router.Dial
 	s.peers = peering.NewPeers(cfg, s.book)

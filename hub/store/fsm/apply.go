@@ -52,12 +52,16 @@ func (s *Machine) Apply(entry *raft.Log) any {
 // ApplyBatch implements raft.BatchingFSM.
 func (s *Machine) ApplyBatch(entries []*raft.Log) []any {
 	start := time.Now()
+	last := entries[len(entries)-1]
+	if s.OnCommit != nil {
+		s.OnCommit(last.Index, last.Term)
+	}
 	out := make([]any, len(entries))
 	for i, entry := range entries {
 		out[i] = s.applyEntry(entry)
 	}
 	if !s.Halted.Load() {
-		s.advanced(entries[len(entries)-1].Index)
+		s.advanced(last.Index)
 	}
 	s.Metrics.batch.Observe(float64(len(entries)))
 	s.Metrics.apply.Observe(time.Since(start).Seconds())

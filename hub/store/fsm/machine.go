@@ -55,6 +55,8 @@ type Machine struct {
 	Metrics   *Metrics
 	Fail      failpoint.Failpoints
 	Admission *admission.File
+	// OnCommit, if set, receives the last entry of each committed batch before the batch is applied. It must not block.
+	OnCommit func(index, term uint64)
 	// member is this member's name, understands the highest level of the command
 	// set that it may apply.
 	member      string

@@ -30,6 +30,8 @@ type ConfirmingTransport struct {
 	// pipelines are open.
 	pipelines map[*pipeline]struct{}
 	down      bool
+	// committed is the newest entry that this member knows to be committed.
+	committed entryID
 }
 
 // pipeline is one of Raft's. Raft itself does not close it while it waits to send:
@@ -42,8 +44,12 @@ type pipeline struct {
 	answers   chan raft.AppendFuture
 	closed    chan struct{}
 	once      sync.Once
-	handing   sync.WaitGroup
+	workers   sync.WaitGroup
+	// notify wakes the goroutine that sends commit notifications.
+	notify chan struct{}
 
+	// sending serializes Raft's requests and the commit notifications, and guards the fields below.
+	sending sync.Mutex
 	// last is the newest append that was sent, and repeats counts its copies since.
 	last    raft.AppendFuture
 	repeats int
@@ -57,11 +63,18 @@ const repeatEvery = 3
 // AppendEntries implements raft.AppendPipeline; Raft calls it from one goroutine. A copy
 // that is left out has the future of its original, and no answer of its own.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	defer p.wakeNotifier() // The entries may have been committed since Raft built the request.
+	p.sending.Lock()
+	defer p.sending.Unlock()
 	if p.last != nil && sameEmptyAppend(p.last.Request(), args) {
 		if p.repeats++; p.repeats < repeatEvery {
 			return p.last, nil
 		}
 	}
+	return p.sendLocked(args, resp)
+}
+
+func (p *pipeline) sendLocked(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	future, err := p.AppendPipeline.AppendEntries(args, resp)
 	p.last, p.repeats = future, 0
 	return future, err
@@ -91,6 +104,11 @@ func (p *pipeline) handOn() {
 			case <-p.closed:
 				return
 			}
+			if !answer.Response().Success {
+				// Raft reads no responses after a failure, so a sender would block forever on the full pipeline.
+				_ = p.AppendPipeline.Close()
+				return
+			}
 		}
 	}
 }
@@ -101,7 +119,7 @@ func (p *pipeline) Close() error {
 	delete(p.transport.pipelines, p)
 	p.transport.mu.Unlock()
 	p.once.Do(func() { close(p.closed) })
-	p.handing.Wait()
+	defer p.workers.Wait() // Closing the connection releases a blocked notifier.
 	return p.AppendPipeline.Close()
 }
 
@@ -119,18 +137,19 @@ func (t *ConfirmingTransport) AppendEntriesPipeline(id raft.ServerID, target raf
 	if err != nil {
 		return nil, err
 	}
-	p := &pipeline{AppendPipeline: inner, transport: t, to: id, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
+	p := &pipeline{AppendPipeline: inner, transport: t, to: id, answers: make(chan raft.AppendFuture), closed: make(chan struct{}), notify: make(chan struct{}, 1)}
 	t.mu.Lock()
 	down := t.down
 	if !down {
 		t.pipelines[p] = struct{}{}
+		p.workers.Go(p.handOn)
+		p.workers.Go(p.runNotifier)
 	}
 	t.mu.Unlock()
 	if down {
 		_ = inner.Close()
 		return nil, raft.ErrTransportShutdown
 	}
-	p.handing.Go(p.handOn)
 	return p, nil
 }
 
@@ -181,11 +200,7 @@ func (t *ConfirmingTransport) acknowledged(id raft.ServerID, args *raft.AppendEn
 	if !resp.Success || resp.Term != args.Term {
 		return
 	}
-	last := args.PrevLogEntry
-	if n := len(args.Entries); n > 0 {
-		last = args.Entries[n-1].Index
-	}
-	t.Heard(string(id), args.Term, last)
+	t.Heard(string(id), args.Term, lastEntryOf(args).index)
 }
 
 // note takes an answer into account, and returns what is closed when this member

@@ -43,7 +43,8 @@ type Timing struct {
 	// that is cut off has resigned before another one is elected, and no shorter, because a
 	// busy machine is late by as much (decision 0017).
 	LeaderLease time.Duration
-	// Commit bounds how late an idle follower learns that an entry is committed.
+	// Commit bounds how late an idle follower learns that an entry is committed, if the leader
+	// has not notified it immediately.
 	Commit time.Duration
 }
 
