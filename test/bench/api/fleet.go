@@ -8,8 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"regexp"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -25,12 +25,14 @@ import (
 // ClusterName is that of a Fleet's cluster.
 const ClusterName = "large"
 
-// Fleet is a hub of one member and one cluster that is invited to it, as processes.
+// Fleet is a hub and one cluster that is invited to it, as processes.
 type Fleet struct {
 	Hub, Cluster *Server
 	// Direct asks the cluster's API server.
 	Direct kubernetes.Interface
-	config Config
+	// AgentMember is the hub member that a new agent connects to first. The agent discovers the others from it.
+	AgentMember HubMember
+	config      Config
 }
 
 // WithFleet runs a Fleet as long as use does.
@@ -68,8 +70,23 @@ func (s *Server) Unlimited(route string) *rest.Config {
 
 // StartAgent runs a replica of the cluster's agent, which ends with the cluster.
 func (f *Fleet) StartAgent(replica string) error {
-	return f.Cluster.Run(f.config.Folder, filepath.Join(f.config.BinDir, "tripod-agent"), "--replica="+replica, "--cluster", ClusterName, "--hub", HubSessions,
-		"--kubeconfig", f.Kubeconfig(), "--join-token-file", f.tokenFile(), "--listen-guard", "127.0.0.1:0", "--listen-health", "")
+	return f.Cluster.Run(f.config.Folder, filepath.Join(f.config.BinDir, "tripod-agent"), "--replica="+replica, "--cluster", ClusterName,
+		"--hub", f.AgentMember.Sessions(), "--kubeconfig", f.Kubeconfig(), "--join-token-file", f.tokenFile(), "--listen-guard", "127.0.0.1:0", "--listen-health", "")
+}
+
+var followedMember = regexp.MustCompile(`(?s).*following the desired state[^\n]*(bench-\d+)`)
+
+// FollowedBy returns the name of the hub member that sends the desired state to an agent replica, according to the replica's log.
+func (f *Fleet) FollowedBy(replica string) (string, error) {
+	log, err := os.ReadFile(filepath.Join(f.config.Folder, "--replica="+replica+".log"))
+	if err != nil {
+		return "", fmt.Errorf("read the agent's log: %w", err)
+	}
+	match := followedMember.FindSubmatch(log)
+	if match == nil {
+		return "", errors.New("the agent's log names no hub member that it follows")
+	}
+	return string(match[1]), nil
 }
 
 // Kubeconfig is the file of the cluster's administrator.
@@ -82,10 +99,7 @@ func (f *Fleet) invite(ctx context.Context) error {
 		metav1.CreateOptions{}); err != nil {
 		return fmt.Errorf("make the agent's namespace: %w", err)
 	}
-	command := exec.CommandContext(ctx, filepath.Join(f.config.BinDir, "tripodctl"), "--kubeconfig", filepath.Join(HubData(f.config.Folder), "admin.kubeconfig"),
-		"join-token", ClusterName, "--region", "here", "--center", "here")
-	command.Stderr = f.config.Progress
-	token, err := command.Output()
+	token, err := f.tripodctl(ctx, "join-token", ClusterName, "--region", "here", "--center", "here")
 	if err != nil {
 		return fmt.Errorf("make a join token: %w", err)
 	}

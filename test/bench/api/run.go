@@ -30,6 +30,8 @@ type Config struct {
 	Duration time.Duration
 	// Trusted is a further authority, PEM, whose clients the peer knows. Optional.
 	Trusted []byte
+	// Members is the number of hub members. Zero means one.
+	Members int
 }
 
 const (

@@ -16,8 +16,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
-	"sigs.k8s.io/yaml"
 
 	"tripod.dev/tripod/test/freeport"
 	"tripod.dev/tripod/test/multikind/center/pki"
@@ -51,15 +49,6 @@ func (s *Server) Processes() (ids []int) {
 // Name implements report.Bench.
 func (s *Server) Name() string { return s.name }
 
-// hubAddress is the member's: its ports are fixed.
-const hubAddress = "127.0.0.93"
-
-// HubData is the data directory of the hub below a configuration's folder.
-func HubData(folder string) string { return filepath.Join(folder, hubFolder, "data") }
-
-// HubSessions is where agents reach the hub.
-const HubSessions = hubAddress + ":6444"
-
 // startLimit bounds how long a server may take to be ready.
 const startLimit = 2 * time.Minute
 
@@ -68,39 +57,6 @@ const (
 	hubFolder  = "api-hub"
 	peerFolder = "api-peer"
 )
-
-// StartHub runs a hub of one member.
-func StartHub(ctx context.Context, c Config) (*Server, error) {
-	folder := filepath.Join(c.Folder, hubFolder)
-	s := &Server{name: "tripod", ended: make(chan error, 1)}
-	token := filepath.Join(folder, "token")
-	if err := writeFile(token, []byte(strings.Repeat("0123456789abcdef", 4)+"\n")); err != nil {
-		return nil, err
-	}
-	data := filepath.Join(folder, "data")
-	text, err := yaml.Marshal(map[string]any{"name": "bench", "dataDir": data, "bootstrap": true, "hubTokenFile": token,
-		"directAccess": map[string]any{"allow": []string{"127.0.0.1/32"}}, // the cluster behind the gateway is on this machine
-		"members":      []map[string]string{{"name": "bench", "region": "here", "center": "here", "address": hubAddress}}})
-	if err != nil {
-		return nil, fmt.Errorf("encode the hub's configuration: %w", err)
-	}
-	file := filepath.Join(folder, "hub.yaml")
-	if err := writeFile(file, text); err != nil {
-		return nil, err
-	}
-	if err := s.Run(folder, filepath.Join(c.BinDir, "tripod-hub"), "--config", file, "--log-level", "warn"); err != nil {
-		return s, err
-	}
-	kubeconfig := filepath.Join(data, "admin.kubeconfig")
-	err = s.Await(ctx, func(context.Context) error {
-		s.Config, err = clientcmd.BuildConfigFromFlags("", kubeconfig)
-		return err
-	})
-	if err != nil {
-		return s, err
-	}
-	return s, s.Await(ctx, s.ready)
-}
 
 // StartPeer runs a kube-apiserver with one etcd, and with the policy of the hub that
 // runs from the same configuration.

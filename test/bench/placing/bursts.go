@@ -1,6 +1,7 @@
 package placing
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -29,11 +30,11 @@ func (b *bench) measureBursts(ctx context.Context) error {
 		{fmt.Sprint("burst/", 10*b.Unit), true, burst(10*b.Unit, 1)},
 		{fmt.Sprint("applications/", b.Unit), true, func(ctx context.Context, w *way) (time.Duration, error) { return b.applications(ctx, w, b.Unit) }},
 	} {
-		measured := report.Measured[*way]{Name: "placement/" + row.name, Unit: "s", Better: report.Lower, Once: row.once,
+		measured := report.Measured[*way]{Name: b.row(row.name), Unit: "s", Better: report.Lower, Once: row.once,
 			Measure: func(ctx context.Context, w *way) (float64, error) {
 				defer b.account()()
 				took, err := row.do(ctx, w)
-				return took.Seconds(), err
+				return took.Seconds(), cmp.Or(err, b.verifyRoles(ctx))
 			}}
 		if !b.Wants(measured.Name) {
 			continue
@@ -56,9 +57,12 @@ func (b *bench) account() (done func()) {
 	}
 	before := used()
 	return func() {
-		now := used()
-		fmt.Fprintf(b.Progress, "processor seconds: hub %.2f, etcd %.2f, kube-apiserver %.2f, agent %.2f\n",
-			now[0]-before[0], now[1]-before[1], now[2]-before[2], now[3]-before[3])
+		spent := used()
+		for i := range spent {
+			spent[i] -= before[i]
+		}
+		hub, cluster := spent[:b.Members], spent[b.Members:]
+		fmt.Fprintf(b.Progress, "processor seconds: hub members %.2f, etcd %.2f, kube-apiserver %.2f, agent %.2f\n", hub, cluster[0], cluster[1], cluster[2])
 	}
 }
 

@@ -3,7 +3,6 @@ package placing
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"net"
 
@@ -25,7 +24,7 @@ const manyClusters = 100
 // measureClusters sends one change to the real sessions of a hundred agents, which apply nothing,
 // beside one change to a hundred watches of the cluster. The last arrival counts.
 func (b *bench) measureClusters(ctx context.Context) error {
-	row := fmt.Sprintf("placement/%d-clusters", manyClusters)
+	row := b.row(manyClusters, "-clusters")
 	if !b.wantsQuantiles(row) {
 		return nil
 	}
@@ -47,7 +46,10 @@ func (b *bench) measureClusters(ctx context.Context) error {
 		}))
 	})
 	if err == nil {
-		err = b.inTurn(ctx, row, "watches of kube-apiserver", events, manyClusters, template, object)
+		err = b.compare(ctx, comparison{
+			row: row, peer: "watches of kube-apiserver", events: events, eventsPerChange: manyClusters,
+			ours: &series{way: b.placed, namespace: template}, theirs: &series{way: b.direct, namespace: object},
+		})
 	}
 	return cmp.Or(err, b.placed.DeleteAllOf(ctx, &v1alpha1.Cluster{}, client.MatchingLabels(ours)))
 }
@@ -66,7 +68,8 @@ func (b *bench) joinListener(ctx context.Context, authority *pki.Authority, i in
 		return err
 	}
 	sessions, err := session.New(session.Config{
-		Members: []string{api.HubSessions}, Replica: "only", TLS: secure, Receiver: api.IdleAgent{}, Orders: listener{events}, Logger: slog.New(slog.DiscardHandler),
+		Members: []string{b.memberAfterLeader(i).Sessions()}, Replica: agentReplica, TLS: secure,
+		Receiver: api.IdleAgent{}, Orders: listener{events}, Logger: slog.New(slog.DiscardHandler),
 		Heartbeat: func() *agentv1.Heartbeat { return &agentv1.Heartbeat{Active: true, Observable: true} },
 	})
 	if err == nil {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -14,7 +15,6 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/test/bench/api"
-	"tripod.dev/tripod/test/bench/report"
 )
 
 // patience bounds each wait.
@@ -33,6 +33,8 @@ type bench struct {
 	*api.Fleet
 	placed, direct *way
 	arrivals       *arrivals
+	// leader is the hub leader as of the last call of connectToLeader.
+	leader api.HubMember
 	// namespaces and templates count those that were made.
 	namespaces, templates int
 }
@@ -52,6 +54,9 @@ func Run(ctx context.Context, c Config) error {
 	if c.Rounds < 1 || c.Unit < 10 {
 		return errors.New("bench placement: rounds must be positive, and unit at least 10")
 	}
+	if c.Members != 1 && c.Members != 3 {
+		return fmt.Errorf("bench placement: --members must be 1 or 3, not %d", c.Members)
+	}
 	return api.WithFleet(ctx, c.Config, func(f *api.Fleet) error {
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
@@ -66,10 +71,11 @@ func Run(ctx context.Context, c Config) error {
 }
 
 func (b *bench) start(ctx context.Context) (err error) {
-	if err := cmp.Or(v1alpha1.AddToScheme(scheme.Scheme), b.StartAgent("only")); err != nil {
+	if err := cmp.Or(v1alpha1.AddToScheme(scheme.Scheme), b.connectToLeader(ctx)); err != nil {
 		return err
 	}
-	if b.placed.Client, err = client.New(b.Hub.Unlimited(""), client.Options{}); err != nil {
+	b.AgentMember = b.memberAfterLeader(1)
+	if err := b.StartAgent(agentReplica); err != nil {
 		return err
 	}
 	if b.direct.Client, err = client.New(b.Cluster.Unlimited(""), client.Options{}); err != nil {
@@ -82,12 +88,12 @@ func (b *bench) start(ctx context.Context) (err error) {
 	return err
 }
 
-// print writes a row of times, if it is asked for.
-func (b *bench) print(name string, ours time.Duration, peer string, theirs time.Duration) error {
-	if !b.Wants(name) {
-		return nil
+// row returns the full name of a row. The results for one member have their own names, so they never replace those for three.
+func (c Config) row(parts ...any) string {
+	if c.Members == 1 {
+		return "placement/1-member/" + fmt.Sprint(parts...)
 	}
-	return report.Row{Bench: name, Unit: "ms", Ours: ours.Seconds() * 1000, Peer: peer, Theirs: theirs.Seconds() * 1000, Better: report.Lower}.Print(b.Out)
+	return "placement/" + fmt.Sprint(parts...)
 }
 
 // each does n things with a number of clients.

@@ -42,7 +42,7 @@ func (r Row) Print(out io.Writer) error {
 	if r.Goal != 0 {
 		r.Met = new(r.Ours == r.Goal || (r.Ours < r.Goal) == (r.Better == Lower))
 	}
-	r.Ours, r.Theirs = round(r.Ours), round(r.Theirs)
+	r.Ours, r.Theirs, r.Goal = round(r.Ours), round(r.Theirs), round(r.Goal)
 	line, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("encode row %s: %w", r.Bench, err)
