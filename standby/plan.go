@@ -205,7 +205,7 @@ func (p planner) follow() {
 		}
 	}
 	for _, key := range p.picked.keys() {
-		if p.source[key] == nil && p.yielded[key] == "" && !p.busy[key] && p.ours(key, p.all[key]) {
+		if p.source[key] == nil && p.yielded[key] == "" && !p.busy[key] && p.ours(key, p.all[key]) && !provided(p.Sites[p.status.Active].Objects[key]) {
 			p.findings.add(checkLeftovers,
 				fmt.Sprintf("object %s is not part of the application in the active cluster %s, but would become part of it after a failover to this cluster: "+
 					"delete it here unless you want that", key, p.status.Active))
@@ -215,7 +215,7 @@ func (p planner) follow() {
 
 func (p planner) copy(key Key, wanted *unstructured.Unstructured) {
 	source, live := p.source[key], p.all[key]
-	if live != nil && (local(live) || key.Resource == claims) || slices.Contains(p.Sites[p.cluster].Unserved, key.Resource) {
+	if live != nil && (local(live) || provided(live) || key.Resource == claims) || slices.Contains(p.Sites[p.cluster].Unserved, key.Resource) {
 		return
 	}
 	if release := releaseRecorded(source); release != "" && p.hasOwnRecords(release) {

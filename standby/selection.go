@@ -80,10 +80,10 @@ func claimsOfSets(all Holdings) map[string]bool {
 	return made
 }
 
-// portable is false for an object that a controller, a placement or the cluster itself makes.
+// portable is false for an object that a controller, a placement, a traffic driver or the cluster itself makes.
 func portable(key Key, o *unstructured.Unstructured) bool {
 	switch {
-	case local(o), placed(o), metav1.GetControllerOfNoCopy(o) != nil, slices.Contains(madeByClusters, key):
+	case local(o), placed(o), routed(o), metav1.GetControllerOfNoCopy(o) != nil, slices.Contains(madeByClusters, key):
 		return false
 	case key.Resource == secrets:
 		return text(o.Object, "type") != "kubernetes.io/service-account-token" && !strings.HasPrefix(key.Name, v1alpha1.GuardSecretPrefix)
@@ -97,6 +97,18 @@ func local(o *unstructured.Unstructured) bool {
 
 func placed(o *unstructured.Unstructured) bool {
 	return text(o.Object, "metadata", "labels", v1alpha1.LabelManagedBy) != ""
+}
+
+// routed is true for an object that the agent has created or converted for a GlobalService.
+func routed(o *unstructured.Unstructured) bool {
+	return text(o.Object, "metadata", "labels", v1alpha1.LabelTrafficDriver) != "" ||
+		o.GetKind() == "Service" && text(o.Object, "metadata", "labels", v1alpha1.LabelGlobalService) != ""
+}
+
+// provided is true for an object that stands in for another cluster's original, so that neither is a conflict or a
+// leftover: a routed Service, or a dependency of a database that `tripodctl protect` has placed. o may be nil.
+func provided(o *unstructured.Unstructured) bool {
+	return o != nil && (routed(o) || placed(o) && text(o.Object, "metadata", "annotations", "tripod.dev/created-by") == "protect")
 }
 
 // ofDataset is true for what a dataset's copy runs on in every cluster: a replica must not be stopped.

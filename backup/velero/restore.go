@@ -137,9 +137,11 @@ func restoreOf(o Order) *velerov1.Restore {
 		return r
 	}
 	r.Spec.ExistingResourcePolicy, r.Spec.PreserveNodePorts = velerov1.PolicyTypeUpdate, new(true)
-	// What the hub places is the hub's to bring.
+	// The agent re-creates placed and routed objects. A restored EndpointSlice could point to a former primary.
 	r.Spec.LabelSelector = &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{
-		{Key: v1alpha1.LabelManagedBy, Operator: metav1.LabelSelectorOpDoesNotExist}}}
+		{Key: v1alpha1.LabelManagedBy, Operator: metav1.LabelSelectorOpDoesNotExist},
+		{Key: v1alpha1.LabelTrafficDriver, Operator: metav1.LabelSelectorOpDoesNotExist},
+		{Key: v1alpha1.LabelGlobalService, Operator: metav1.LabelSelectorOpDoesNotExist}}}
 	return r
 }
 

@@ -1,0 +1,22 @@
+package velero
+
+import (
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+func TestARestoreSkipsRoutedObjects(t *testing.T) {
+	selector, err := metav1.LabelSelectorAsSelector(restoreOf(Order{}).Spec.LabelSelector)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for label, want := range map[string]bool{"app": true, v1alpha1.LabelGlobalService: false, v1alpha1.LabelTrafficDriver: false} {
+		if got := selector.Matches(labels.Set{label: "db"}); got != want {
+			t.Errorf("an object with the label %s is restored: %t", label, got)
+		}
+	}
+}
