@@ -22,6 +22,10 @@ Without --yes, the command inspects the database and prints either the unmet req
 planned steps. With --yes, it performs the steps, which restart the database once. If the command
 is interrupted, run it again.
 
+The database's Services are converted to connect to the primary from every cluster. Workloads that
+use them get stopped copies in the other clusters, and move with the primary. To add both to a
+database that was taken over earlier, run the command again; it does not restart the database.
+
 If the database does not start after the restart, or you interrupt the restart, the command rolls
 back to the original StatefulSet. --rollback abandons an unfinished takeover.
 
@@ -31,7 +35,7 @@ To undo a completed takeover, use "tripodctl remove protection".`
 
 func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 	var r takeover.Request
-	var confirmed bool
+	var confirmed, convert bool
 	var output string
 	var limit time.Duration
 	c := &cobra.Command{
@@ -51,6 +55,7 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 			if cmd.Flags().Changed("timeout") && !cmd.Flags().Changed("restart-timeout") {
 				r.RestartTimeout = limit
 			}
+			r.KeepServices, r.RequireServices = !convert, convert && cmd.Flags().Changed("convert-services")
 			hub, err := conn.SingleMemberConfig(cmd.Context())
 			if err != nil {
 				return err
@@ -74,7 +79,9 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 	}
 	fs := c.Flags()
 	addTakeoverFlags(fs, &r)
-	fs.StringVarP(&output, "output", "o", "", "yaml prints the manifests")
+	fs.BoolVar(&convert, "convert-services", true,
+		"make the database's Services connect to the primary from every cluster; if set explicitly, a Service that cannot be converted is an error")
+	fs.StringVarP(&output, "output", "o", "", "set to yaml to print the manifests for the hub without applying them")
 	fs.BoolVar(&confirmed, "yes", false, "perform the steps; without this flag they are only printed")
 	fs.DurationVar(&limit, "timeout", 5*time.Minute, "timeout for each step")
 	_ = c.MarkFlagRequired("cluster") // the flag exists
@@ -84,17 +91,19 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
 	fs.StringVar(&r.Cluster, "cluster", "", "the cluster in which the database runs")
 	fs.StringSliceVar(&r.To, "to", nil, "the clusters that get a standby: synchronous in the same region, asynchronous in another (default: prompt)")
-	fs.StringVar((*string)(&r.Protection), "protection", string(v1alpha1.ZeroLoss), "ZeroLoss, MaxAvailability or Asynchronous")
-	fs.StringVar(&r.Host, "host", "", "the DNS name that points clients to the primary, in one of the hub's zones")
+	fs.StringVar((*string)(&r.Protection), "protection", string(v1alpha1.ZeroLoss), "the replication mode: ZeroLoss, MaxAvailability or Asynchronous")
+	fs.StringVar(&r.Host, "host", "", "the DNS name that points clients to the primary, in one of the hub's DNS zones")
 	fs.Int32Var(&r.Port, "port", 30432, "the node port of every replica")
 	fs.StringToStringVar(&r.Addresses, "address", nil, "CLUSTER=IP at which a cluster's node ports are reached (default: one of its nodes)")
 	fs.StringVar(&r.TLSSecret, "tls-secret", "", `a Secret with the tls.crt and tls.key for clients, or "none" for a self-signed certificate`)
-	fs.StringVar(&r.GuardImage, "guard-image", "", "the image of tripod-guard (default: from the same registry as the agent's image)")
+	fs.StringVar(&r.GuardImage, "guard-image", "", "the image of tripod-guard, which supervises PostgreSQL (default: from the same registry as the agent's image)")
 	fs.StringVar(&r.Data, "pgdata", "", "the data directory, if the container's environment does not set it")
 	fs.StringVar(&r.Image, "image", "", "the database image for every replica (default: the running image, pinned by its digest)")
 	fs.DurationVar(&r.RestartTimeout, "restart-timeout", 2*time.Minute,
-		"how long the database may take to come up under the guard before the takeover is rolled back; follows --timeout if only that is given")
+		"how long the database may take to restart before the takeover is rolled back; defaults to --timeout if you set that flag")
 	fs.DurationVar(&r.RTO, "rto", 30*time.Second, "the application's recovery time objective; 0 declares none")
 	fs.DurationVar(&r.RPO, "rpo", time.Minute, "the application's recovery point objective if no standby is synchronous; otherwise the RPO is 0")
+	fs.StringSliceVar(&r.Workloads, "standby-workloads", nil, "the workloads that move with the primary: all (every client of the database's Services), "+
+		"auto (the clients that can move without further setup; the default), none, or names such as deployment/api")
 	fs.BoolVar(&r.Rollback, "rollback", false, "abandon an unfinished takeover, and restore the original StatefulSet")
 }

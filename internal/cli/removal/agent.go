@@ -45,9 +45,9 @@ func Agent(ctx context.Context, config *rest.Config, namespace string) (*Steps, 
 	s := &Steps{}
 	resources, err := served.ServerPreferredResources()
 	if discovery.IsGroupDiscoveryFailedError(err) {
-		s.Note("Not looked at: %v", err)
+		s.Note("Some API groups are unavailable, so Tripod's objects in them are not removed: %v", err)
 	} else if err != nil {
-		return nil, fmt.Errorf("ask the cluster for its kinds: %w", err)
+		return nil, fmt.Errorf("discover the cluster's API resources: %w", err)
 	}
 	a := &agent{api: api, kinds: scannable(resources), namespace: namespace}
 	return s, a.prepare(ctx, s)
@@ -55,12 +55,15 @@ func Agent(ctx context.Context, config *rest.Config, namespace string) (*Steps, 
 
 func (a *agent) prepare(ctx context.Context, s *Steps) error {
 	if slices.Contains(a.kinds, v1alpha1.GroupVersion.WithKind("Dataset")) {
-		return errors.New("this context leads to the hub: give the cluster's own --kubeconfig and --context")
+		return errors.New("this context points to the hub: use a --kubeconfig and --context that connect directly to the cluster")
 	}
 	if err := a.stopFormerCopies(ctx, s); err != nil {
 		return err
 	}
 	if err := a.stop(ctx, s); err != nil {
+		return err
+	}
+	if err := a.releaseServices(ctx, s); err != nil {
 		return err
 	}
 	found, err := a.scan(ctx)
@@ -84,7 +87,7 @@ func (a *agent) prepare(ctx context.Context, s *Steps) error {
 		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, &namespace) }, "delete namespace %s", a.namespace)
 	}
 	if s.Empty() {
-		s.Note("The cluster has nothing of Tripod.")
+		s.Note("Tripod is not installed in this cluster, so there is nothing to remove.")
 	}
 	return client.IgnoreNotFound(err)
 }
@@ -102,8 +105,9 @@ func (a *agent) stopFormerCopies(ctx context.Context, s *Steps) error {
 		secret := volume.Secret.SecretName
 		err := a.api.Get(ctx, client.ObjectKey{Namespace: set.Namespace, Name: secret}, &corev1.Secret{})
 		if err == nil {
-			err = fmt.Errorf("StatefulSet %s/%s runs a database that needs the agent. First `tripodctl remove protection %[1]s/%[3]s`, or `tripodctl remove cluster`. "+
-				"If the cluster was disconnected when it left the fleet: kubectl -n %[1]s scale statefulset %[2]s --replicas=0",
+			err = fmt.Errorf("StatefulSet %s/%s runs a database that needs the agent. "+
+				"First run `tripodctl remove protection %[1]s/%[3]s`, or `tripodctl remove cluster`. "+
+				"If the cluster was disconnected when it was removed, run: kubectl -n %[1]s scale statefulset %[2]s --replicas=0",
 				set.Namespace, set.Name, strings.TrimPrefix(secret, v1alpha1.GuardSecretPrefix))
 		}
 		if !apierrors.IsNotFound(err) {
@@ -130,14 +134,14 @@ func (a *agent) stop(ctx context.Context, s *Steps) error {
 	}
 	for _, d := range agents.Items {
 		if d.Namespace != a.namespace {
-			return fmt.Errorf("an agent runs in namespace %s: give --namespace %[1]s. If that agent belongs to another fleet and must keep running, "+
-				"it needs the roles, labels and annotations: delete only namespace %s", d.Namespace, a.namespace)
+			return fmt.Errorf("an agent runs in namespace %s: use --namespace %[1]s. If that agent belongs to another hub and must keep running, "+
+				"do not use this command, which removes its permissions; delete only namespace %s instead", d.Namespace, a.namespace)
 		}
 		bounded, cancel := context.WithTimeout(ctx, unreadyWithin)
 		err := procedure.AwaitObject(bounded, a.api, &d, "the agent has no session", func() bool { return d.Status.ReadyReplicas == 0 })
 		cancel()
 		if err != nil {
-			return errors.New("the agent is connected to its hub, so the cluster is still in a fleet. First: tripodctl remove cluster CLUSTER")
+			return errors.New("the agent is connected to its hub, so the cluster is still in a fleet. First run: tripodctl remove cluster CLUSTER")
 		}
 		a.release = client.ObjectKey{Namespace: d.Annotations["meta.helm.sh/release-namespace"], Name: d.Annotations["meta.helm.sh/release-name"]}
 		s.AddFirst("stop the agent", func(ctx context.Context) error {

@@ -22,11 +22,12 @@ const removeAgent = "tripodctl remove agent --kubeconfig FILE --context CONTEXT"
 func (h *Hub) Cluster(ctx context.Context, name string) (*Steps, error) {
 	var cluster v1alpha1.Cluster
 	if err := h.api.Get(ctx, client.ObjectKey{Name: name}, &cluster); err != nil {
-		return nil, fmt.Errorf("%w: `tripodctl clusters` lists the fleet", err)
+		return nil, fmt.Errorf("%w: `tripodctl clusters` lists the clusters", err)
 	}
 	var datasets v1alpha1.DatasetList
 	var services v1alpha1.GlobalServiceList
-	if err := errors.Join(h.api.List(ctx, &datasets), h.api.List(ctx, &services)); err != nil {
+	var apps v1alpha1.ApplicationList
+	if err := errors.Join(h.api.List(ctx, &datasets), h.api.List(ctx, &services), h.api.List(ctx, &apps)); err != nil {
 		return nil, err
 	}
 	s := &Steps{}
@@ -39,10 +40,13 @@ func (h *Hub) Cluster(ctx context.Context, name string) (*Steps, error) {
 		}
 	}
 	for _, g := range services.Items {
-		h.dropEndpoints(s, &g, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster == name })
+		h.leaveRoute(s, &g, name)
+	}
+	for _, app := range apps.Items {
+		h.leaveStandby(s, &app, name)
 	}
 	h.deleteCluster(s, &cluster)
-	s.Note("Next, with the cluster's own kubeconfig: %s", removeAgent)
+	s.Note("Next, uninstall the agent with the cluster's own kubeconfig: %s", removeAgent)
 	return s, errors.Join(refusals...)
 }
 
@@ -53,16 +57,22 @@ func (h *Hub) Fleet(ctx context.Context) (*Steps, error) {
 	var clusters v1alpha1.ClusterList
 	refusals := []error{h.api.List(ctx, &datasets), h.api.List(ctx, &services), h.api.List(ctx, &clusters)}
 	for _, d := range datasets.Items {
-		refusals = append(refusals, fmt.Errorf("dataset %s/%s would stop without the hub. First: tripodctl remove protection %[1]s/%[2]s", d.Namespace, d.Name))
+		refusals = append(refusals, fmt.Errorf("dataset %s/%s would stop without the hub. First run: tripodctl remove protection %[1]s/%[2]s", d.Namespace, d.Name))
 	}
 	s := &Steps{}
 	for _, cluster := range clusters.Items {
 		h.deleteCluster(s, &cluster)
 	}
 	for _, g := range services.Items {
+		if g.ClusterDriver() != "" {
+			s.Note("The Services or gateway routes of GlobalService %s/%s are no longer updated: replace them with your own.", g.Namespace, g.Name)
+			if len(g.Spec.Drivers) == 1 {
+				continue
+			}
+		}
 		s.Note("The name %s stops resolving when the hub members stop: point it to %v in your own DNS.", g.Spec.Host, g.Status.Answers)
 	}
-	s.Note("Next, for each cluster: %s\nLast, on each member's machine: stop tripod-hub, then tripod-hub erase --config FILE", removeAgent)
+	s.Note("Next, uninstall the agent of each cluster: %s\nFinally, stop tripod-hub on each hub server, and run: tripod-hub erase --config FILE", removeAgent)
 	return s, errors.Join(refusals...)
 }
 
@@ -74,12 +84,12 @@ func needsCopy(d *v1alpha1.Dataset, cluster string) error {
 	case d.Status.Run != "":
 		return steady(d)
 	case d.Status.Primary == cluster || len(d.Spec.Members) == 1:
-		return fmt.Errorf("%s has the primary of dataset %s/%s. First move it by `tripodctl switchover` (`tripodctl failover` if the cluster is lost), "+
-			"or keep it there by `tripodctl remove protection %[2]s/%[3]s`", cluster, d.Namespace, d.Name)
+		return fmt.Errorf("cluster %s has the primary of dataset %s/%s. First move it with `tripodctl switchover` (`tripodctl failover` if the cluster is lost), "+
+			"or keep it there with `tripodctl remove protection %[2]s/%[3]s`", cluster, d.Namespace, d.Name)
 	case d.Spec.Protection == v1alpha1.ZeroLoss && (m.Link != v1alpha1.LinkAsynchronous || slices.Contains(d.Status.SyncSet, cluster)) &&
 		!slices.ContainsFunc(d.Status.LastingSyncSet(), otherStandby):
-		return fmt.Errorf("%s has the last synchronous standby of dataset %s/%s, which requires ZeroLoss. First give another replica `link: Synchronous`, "+
-			"or choose another protection: kubectl --context hub -n %[2]s edit dset %[3]s", cluster, d.Namespace, d.Name)
+		return fmt.Errorf("cluster %s has the last synchronous standby of dataset %s/%s, which requires ZeroLoss. First give another replica `link: Synchronous`, "+
+			"or choose another spec.protection: kubectl --context hub -n %[2]s edit dset %[3]s", cluster, d.Namespace, d.Name)
 	}
 	return nil
 }
@@ -87,7 +97,7 @@ func needsCopy(d *v1alpha1.Dataset, cluster string) error {
 func steady(d *v1alpha1.Dataset) error {
 	switch {
 	case d.Status.Run != "":
-		return fmt.Errorf("a run is moving dataset %s/%s. Wait until it ends: tripodctl run %s -w", d.Namespace, d.Name, d.Status.Run)
+		return fmt.Errorf("a failover or switchover is moving dataset %s/%s. Wait until it ends: tripodctl run %s -w", d.Namespace, d.Name, d.Status.Run)
 	case d.Status.Phase != v1alpha1.DatasetSteady:
 		return fmt.Errorf("dataset %s/%s has no primary: `tripodctl apps` says why", d.Namespace, d.Name)
 	}
@@ -107,7 +117,7 @@ func (h *Hub) dropCopy(ctx context.Context, d *v1alpha1.Dataset, cluster *v1alph
 	if err != nil || !meta.IsStatusConditionTrue(cluster.Status.Conditions, v1alpha1.ConditionReady) {
 		return err
 	}
-	if there, err := procedure.NewClient(procedure.Gateway(h.config, cluster.Name)); err == nil {
+	if there, err := h.cluster(cluster.Name); err == nil {
 		// Without the gateway the Secret stays, and `remove agent` names it.
 		_ = there.Delete(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: d.Namespace, Name: v1alpha1.GuardSecretPrefix + d.Name}})
 	}
@@ -127,25 +137,6 @@ func (h *Hub) awaitSyncSet(ctx context.Context, d *v1alpha1.Dataset) error {
 	})
 }
 
-// dropEndpoints leaves a name as it is that would have no endpoint left.
-func (h *Hub) dropEndpoints(s *Steps, g *v1alpha1.GlobalService, goes func(v1alpha1.ServiceEndpoint) bool) {
-	var addresses []string
-	for _, e := range g.Spec.Endpoints {
-		if goes(e) {
-			addresses = append(addresses, e.Address)
-		}
-	}
-	if len(addresses) == 0 || len(addresses) == len(g.Spec.Endpoints) {
-		return
-	}
-	s.Add(func(ctx context.Context) error {
-		return procedure.Edit(ctx, h.api, g, func() error {
-			g.Spec.Endpoints = slices.DeleteFunc(g.Spec.Endpoints, goes)
-			return nil
-		})
-	}, "remove the endpoints %v from GlobalService %s/%s", addresses, g.Namespace, g.Name)
-}
-
 func (h *Hub) deleteCluster(s *Steps, cluster *v1alpha1.Cluster) {
 	s.Add(func(ctx context.Context) error {
 		var secrets corev1.SecretList
@@ -159,5 +150,5 @@ func (h *Hub) deleteCluster(s *Steps, cluster *v1alpha1.Cluster) {
 			return err
 		}
 		return procedure.DeleteAndAwait(ctx, h.api, cluster)
-	}, "delete Cluster %s and its join tokens; workloads placed there keep running", cluster.Name)
+	}, "delete Cluster %s and its join tokens; workloads that the hub deployed there keep running", cluster.Name)
 }

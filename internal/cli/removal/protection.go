@@ -48,23 +48,26 @@ func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, err
 		return nil, err
 	}
 	s := &Steps{}
-	s.Add(db.dropStandbys, "keep only the replica in %s in Dataset %s; failover is no longer possible after this step", db.primary, key)
+	s.Add(db.dropStandbys, "remove all replicas except the primary in cluster %s from Dataset %s; failover is no longer possible after this step", db.primary, key)
 	if db.placement != nil {
 		s.Add(db.stopStandbys, "scale StatefulSet %s to 0 in the other clusters, by an override in Placement %s", db.set.Name, db.placement.Name)
 	} else {
-		s.Note("No placement runs the standbys: stop them yourself.")
+		s.Note("The hub does not manage the standbys' StatefulSets, so scale them to 0 yourself.")
 	}
-	s.Add(db.restartPlain, "restart pod %s as a plain PostgreSQL, without Tripod's roles, slots and files: clients have to connect again", db.pod().Name)
-	s.Add(db.dropGuard, "remove the guard from StatefulSet %s, without another restart", db.set.Name)
+	if err := db.pinRoutes(ctx, s); err != nil {
+		return nil, err
+	}
+	s.Add(db.restartPlain, "restart pod %s as a plain PostgreSQL, without Tripod's roles, replication slots and files; clients must reconnect", db.pod().Name)
+	s.Add(db.dropGuard, "remove the guard, Tripod's supervisor process, from StatefulSet %s, without another restart", db.set.Name)
 	if err := errors.Join(db.removeBudget(ctx, s), db.leaveApplications(ctx, s)); err != nil {
 		return nil, err
 	}
-	s.Add(db.deleteDataset, "delete Dataset %s; the agents delete its guards' Secrets", key)
+	s.Add(db.deleteDataset, "delete Dataset %s and the Secrets with its guards' certificates", key)
 	s.Note("The standbys' volumes contain outdated data. Delete them when you no longer need them.")
 	if takeover.TookOver(&db.set) {
 		s.Note("The database returns to its original directory, command and configuration files. The Dataset's parameters no longer apply; ALTER SYSTEM settings do.")
 	}
-	s.Note("If these objects are in Git, first stop syncing them, and copy the changes to Git. The old StatefulSet can no longer start the database.")
+	s.Note("If you sync these objects from Git, pause syncing and copy the changes there. A manifest that still has the guard cannot start the database.")
 	return s, nil
 }
 
@@ -78,9 +81,10 @@ func (db *database) read(ctx context.Context, key client.ObjectKey) (err error) 
 	}
 	db.primary, db.epoch = d.Status.Primary, d.Status.Epoch
 	if d.Spec.Driver != "postgresql" || d.Member(db.primary) == nil {
-		return fmt.Errorf("dataset %s has no primary under Tripod's PostgreSQL guard: annotate it with %s=true, and delete it", key, v1alpha1.AnnotationRetire)
+		return fmt.Errorf("this command supports only PostgreSQL datasets with a primary. To stop and delete dataset %s, annotate it with %s=true and delete it",
+			key, v1alpha1.AnnotationRetire)
 	}
-	if db.there, err = procedure.NewClient(procedure.Gateway(db.hub.config, db.primary)); err != nil {
+	if db.there, err = db.hub.cluster(db.primary); err != nil {
 		return err
 	}
 	key.Name = v1alpha1.StatefulSetOf(d.Name, d.Member(db.primary).Parameters)
@@ -126,7 +130,7 @@ func (db *database) pod() *corev1.Pod {
 
 func (db *database) unmoved() error {
 	if st := db.dataset.Status; st.Epoch != db.epoch {
-		return fmt.Errorf("the primary has moved from %s to %s meanwhile", db.primary, st.Primary)
+		return fmt.Errorf("the primary has moved from %s to %s while this command was running", db.primary, st.Primary)
 	}
 	return steady(&db.dataset)
 }
@@ -239,40 +243,9 @@ func (db *database) removeBudget(ctx context.Context, s *Steps) error {
 	added, err := takeover.BudgetObjects(ctx, db.hub.api, key)
 	if len(added) > 0 {
 		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, added...) },
-			"delete PodDisruptionBudget %s, which protect has added", key)
+			"delete PodDisruptionBudget %s, which `tripodctl protect` created", key)
 	} else if db.there.Get(ctx, key, &policyv1.PodDisruptionBudget{}) == nil {
-		s.Note("PodDisruptionBudget %s stays, and Tripod no longer moves the pod for a node drain: delete the budget if drains are to complete.", key)
-	}
-	return err
-}
-
-// leaveApplications pins the names of an application that loses its last dataset: at the next
-// loss they would move to a cluster without the database.
-func (db *database) leaveApplications(ctx context.Context, s *Steps) error {
-	var apps v1alpha1.ApplicationList
-	var services v1alpha1.GlobalServiceList
-	name, in := db.dataset.Name, client.InNamespace(db.dataset.Namespace)
-	err := errors.Join(db.hub.api.List(ctx, &apps, in), db.hub.api.List(ctx, &services, in))
-	for _, app := range apps.Items {
-		if !slices.Contains(app.Spec.Datasets, name) {
-			continue
-		}
-		for _, g := range services.Items {
-			if len(app.Spec.Datasets) == 1 && slices.Contains(app.Spec.Services, g.Name) && !g.Spec.Mode.ServesEverywhere() {
-				db.hub.dropEndpoints(s, &g, func(e v1alpha1.ServiceEndpoint) bool { return e.Cluster != db.primary })
-			}
-		}
-		if len(app.Spec.Datasets) == 1 && takeover.CreatedByProtect(&app) {
-			s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, db.hub.api, &app) },
-				"delete Application %s, which protect has created", app.Name)
-			continue
-		}
-		s.Add(func(ctx context.Context) error {
-			return procedure.Edit(ctx, db.hub.api, &app, func() error {
-				app.Spec.Datasets = slices.DeleteFunc(app.Spec.Datasets, func(d string) bool { return d == name })
-				return nil
-			})
-		}, "remove the dataset from Application %s", app.Name)
+		s.Note("PodDisruptionBudget %s stays, and Tripod no longer moves the pod for a node drain: delete the budget, or it may block drains.", key)
 	}
 	return err
 }

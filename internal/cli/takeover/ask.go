@@ -85,3 +85,23 @@ func link(homeRegion, region string) v1alpha1.Link {
 	}
 	return v1alpha1.LinkSynchronous
 }
+
+// confirmWorkload asks whether a workload should move with the primary. The default is yes unless there is a risk.
+func (p Terminal) confirmWorkload(ctx context.Context, name, risk string) bool {
+	choices := "Y/n"
+	if risk != "" {
+		choices = "y/N"
+	}
+	fmt.Fprintf(p.Out, "%s uses the database. %sMove it with the primary in a failover or switchover (--standby-workloads)? [%s] ", name, risk, choices)
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(p.In).ReadString('\n') // The end of the input selects the default.
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case text := <-answer:
+		return text == "y" || text == "yes" || text == "" && risk == ""
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -33,6 +33,6 @@ func pinnedImage(pod *corev1.Pod, c *corev1.Container, f *findings) string {
 		}
 	}
 	f.note("The node reports no registry digest for image %s (its ID is %q), so the image is not pinned. "+
-		"Every cluster must get the same build: name one by --image NAME@DIGEST.", c.Image, imageID)
+		"Every cluster must get the same build: specify it with --image NAME@DIGEST.", c.Image, imageID)
 	return c.Image
 }

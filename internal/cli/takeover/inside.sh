@@ -4,7 +4,7 @@ for folder in /usr/lib/postgresql/*/bin /usr/pgsql-*/bin /opt/bitnami/postgresql
 for data in "$1" "$PGDATA" "$POSTGRESQL_DATA_DIR" /bitnami/postgresql/data /var/lib/postgresql/data ""; do
 	[ -n "$data" ] && [ -f "$data/postmaster.pid" ] && break
 done
-[ -n "$data" ] || { echo "no PostgreSQL runs in \$PGDATA: name its folder by --pgdata" >&2; exit 1; }
+[ -n "$data" ] || { echo "no running PostgreSQL was found in \$PGDATA: specify the data directory with --pgdata" >&2; exit 1; }
 { read -r pid; read -r _; read -r _; read -r port; read -r socket; } <"$data/postmaster.pid"
 # A sidecar may mount the same volume.
 case $(cat "/proc/$pid/comm" 2>/dev/null) in postgres | postmaster) ;; *) echo "PostgreSQL does not run in this container" >&2; exit 1 ;; esac
@@ -28,5 +28,5 @@ as postgres POSTGRES_POSTGRES_PASSWORD
 as postgres POSTGRESQL_POSTGRES_PASSWORD
 as "${POSTGRESQL_USERNAME:-postgres}" POSTGRESQL_PASSWORD
 as "${POSTGRES_USER:-postgres}" POSTGRES_PASSWORD
-echo "no superuser gets into the database postgres: give the container PGUSER and PGPASSWORD of one. The last answer: $refusal" >&2
+echo "cannot connect to the database postgres as a superuser: set PGUSER and PGPASSWORD in the container. The last error: $refusal" >&2
 exit 1

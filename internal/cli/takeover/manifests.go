@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"math"
-	"net"
 	"slices"
 	"time"
 
@@ -48,12 +47,7 @@ func (r Request) manifests(set *appsv1.StatefulSet, s survey, members []v1alpha1
 		&v1alpha1.Dataset{ObjectMeta: r.named(name), Spec: v1alpha1.DatasetSpec{Driver: "postgresql", Protection: r.Protection, Members: members}},
 	}
 	if r.Host != "" {
-		global := &v1alpha1.GlobalService{ObjectMeta: r.named(name), Spec: v1alpha1.GlobalServiceSpec{Host: r.Host}}
-		for _, m := range members {
-			address, _, _ := net.SplitHostPort(m.Address) // joined here
-			global.Spec.Endpoints = append(global.Spec.Endpoints, v1alpha1.ServiceEndpoint{Cluster: m.Cluster, Address: address, Port: r.Port})
-		}
-		objects, app.Spec.Services = append(objects, global), []string{name}
+		objects, app.Spec.Services = append(objects, r.globalService(members)), []string{name}
 	}
 	if len(needs) > 0 {
 		var selectors []v1alpha1.ResourceSelector
@@ -127,12 +121,23 @@ func written(api client.Client, o client.Object) (*unstructured.Unstructured, er
 	return u, nil
 }
 
+func allWritten(api client.Client, objects []client.Object) (all []*unstructured.Unstructured, _ error) {
+	for _, o := range objects {
+		u, err := written(api, o)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, u)
+	}
+	return all, nil
+}
+
 // PrintManifests writes the hub's objects as YAML.
 func (t *Takeover) PrintManifests(out io.Writer) error {
 	if len(t.objects) == 0 {
 		return fmt.Errorf("the hub already has the manifests of %s: use --yes to continue the takeover", t.Set)
 	}
-	for _, o := range t.objects {
+	for _, o := range t.printed {
 		text, err := yaml.Marshal(o.Object)
 		if err != nil {
 			return err

@@ -79,13 +79,13 @@ func (t *Takeover) copyNeeds(ctx context.Context, set *appsv1.StatefulSet) (copi
 		lacks := func(cluster string) bool { _, err := t.get(ctx, cluster, n); return err != nil }
 		switch {
 		case apierrors.IsNotFound(err) && n == need{"Secret", t.TLSSecret}:
-			t.miss("%s has no Secret %s/%s for --tls-secret", t.Cluster, t.Set.Namespace, n.name)
+			t.miss("cluster %s has no Secret %s/%s for --tls-secret", t.Cluster, t.Set.Namespace, n.name)
 		case apierrors.IsNotFound(err): // an optional one
 		case err != nil:
 			return nil, fmt.Errorf("read %s %s in %s: %w", n.kind, n.name, t.Cluster, err)
 		case !slices.ContainsFunc(t.To, lacks):
 		case o.GetLabels()[v1alpha1.LabelManagedBy] != "":
-			t.miss("%s %s is placed in %s, and not in all of %v: widen its placement", n.kind, n.name, t.Cluster, t.To)
+			t.miss("the database needs %s %s, which a Placement deploys to cluster %s: extend that Placement to the clusters %v", n.kind, n.name, t.Cluster, t.To)
 		default:
 			meta := ownMeta(o)
 			o.Object["metadata"] = map[string]any{"namespace": meta.Namespace, "name": meta.Name}
@@ -106,7 +106,8 @@ func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1
 	api := t.clusters[cluster]
 	var namespace corev1.Namespace
 	if api.Get(ctx, client.ObjectKey{Name: set.Namespace}, &namespace) == nil && namespace.Labels[v1alpha1.LabelHubNamespace] == "" {
-		t.note("If you apply the manifests yourself, first: kubectl --context %s label namespace %s %s=true", cluster, set.Namespace, v1alpha1.LabelHubNamespace)
+		t.note("If you apply the manifests yourself, first run: kubectl --context %s label namespace %s %s=true",
+			cluster, set.Namespace, v1alpha1.LabelHubNamespace)
 	}
 	if namespace.Labels["pod-security.kubernetes.io/enforce"] == "restricted" {
 		t.miss("the guard runs as root, which namespace %s in %s forbids: label it pod-security.kubernetes.io/enforce=baseline", set.Namespace, cluster)
@@ -116,19 +117,20 @@ func (t *Takeover) checkCluster(ctx context.Context, cluster string, set *appsv1
 	for _, s := range services.Items {
 		ours := s.Namespace == set.Namespace && s.Name == t.service()
 		if !ours && slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == t.Port }) {
-			t.miss("Service %s/%s in %s has the node port %d: choose another by --port", s.Namespace, s.Name, cluster, t.Port)
+			t.miss("Service %s/%s in cluster %s already has the node port %d: choose another with --port", s.Namespace, s.Name, cluster, t.Port)
 		}
 	}
 	if cluster == t.Cluster {
 		return
 	}
 	if there := new(appsv1.StatefulSet); api.Get(ctx, t.Set, there) == nil && !TookOver(there) {
-		t.miss("%s has a StatefulSet %s already: delete it there, or leave that cluster out", cluster, t.Set)
+		t.miss("cluster %s already has a StatefulSet %s: delete it there, or remove that cluster from --to", cluster, t.Set)
 	}
 	for _, claim := range set.Spec.VolumeClaimTemplates {
 		if class := claim.Spec.StorageClassName; class != nil && *class != "" &&
 			apierrors.IsNotFound(api.Get(ctx, client.ObjectKey{Name: *class}, &storagev1.StorageClass{})) {
-			t.note("%s has no storage class %s: its replica cannot start until you create that class or map the name to another.", cluster, *class)
+			t.note("Cluster %s has no StorageClass %s. Its replica cannot start until you create the class, or map it in the Cluster's spec.storageClasses.",
+				cluster, *class)
 		}
 	}
 }
@@ -165,7 +167,7 @@ func (t *Takeover) guardImage(ctx context.Context) string {
 			return image[:i] + "/guard:" + image[i+len("/agent:"):]
 		}
 	}
-	t.miss("name the image of tripod-guard: --guard-image")
+	t.miss("the image of tripod-guard cannot be derived from the agent's image: set it with --guard-image")
 	return ""
 }
 
@@ -177,5 +179,5 @@ func (t *Takeover) checkStatefulSet(set *appsv1.StatefulSet) {
 	if pod := set.Spec.Template.Spec; pod.HostPID || pod.ShareProcessNamespace != nil && *pod.ShareProcessNamespace {
 		t.miss("the guard must be PID 1 of its container: remove hostPID and shareProcessNamespace")
 	}
-	t.note("If Helm, Argo CD or Flux writes this StatefulSet in %s, stop that first.", t.Cluster)
+	t.note("If Helm, Argo CD or Flux manages this StatefulSet in cluster %s, stop it from syncing the StatefulSet, or it will undo the takeover.", t.Cluster)
 }

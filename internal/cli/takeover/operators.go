@@ -101,5 +101,5 @@ func (t *Takeover) explainMissing(ctx context.Context, err error) error {
 			return fmt.Errorf("%s in %s is a Deployment, and only a StatefulSet can be taken over in place.\n%s", t.Set, t.Cluster, migrationAdvice)
 		}
 	}
-	return fmt.Errorf("in %s: %w: `kubectl --context fleet get statefulsets -A` lists them", t.Cluster, err)
+	return fmt.Errorf("read the StatefulSet in cluster %s: %w: `kubectl --context fleet get statefulsets -A` lists all StatefulSets", t.Cluster, err)
 }

@@ -68,3 +68,12 @@ func containerNamed(containers []corev1.Container, name string) *corev1.Containe
 	}
 	return nil
 }
+
+// portOf reads the database's port from the guard's flags.
+func portOf(guarded *appsv1.StatefulSet) int32 {
+	c, port := guarded.Spec.Template.Spec.Containers[0], int32(5432)
+	for _, argument := range slices.Concat(c.Command, c.Args) {
+		_, _ = fmt.Sscanf(argument, "--port=%d", &port) // Other arguments do not match.
+	}
+	return port
+}

@@ -129,7 +129,7 @@ func TestPreflightFindsWhereTheDataReallyIs(t *testing.T) {
 		"below the guard's directory":          {data: "/mnt/claim/data/pgdata", volume: "/mnt/claim/data/pgdata"},
 		"beside the database of an upgrade":    {data: "/mnt/claim/15", prepare: "mkdir ../14; touch ../14/PG_VERSION", volume: "/mnt/claim/15"},
 		"beside a directory the guard deletes": {data: "/mnt/claim/data", prepare: "mkdir ../data.new; touch ../data.new/dump", volume: "/mnt/claim/data"},
-		"no place for the guard's directory":   {data: "/mnt/claim/pgdata", prepare: "touch data ../data", want: "needs /mnt/claim/pgdata/data for itself"},
+		"no place for the guard's directory":   {data: "/mnt/claim/pgdata", prepare: "touch data ../data", want: "needs /mnt/claim/pgdata/data for its own files"},
 		"WAL on a claim of its own":            {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal /mnt/wal/pg", volume: "/mnt/claim", walMount: "/mnt/wal"},
 		"WAL on an emptyDir": {data: "/mnt/claim/pgdata", prepare: moveWAL + "wal /mnt/claim/scratch/wal",
 			want: "the WAL directory /mnt/claim/scratch/wal is on volume scratch"},
@@ -163,7 +163,7 @@ func TestPreflightRefusesWhatTheNextStartWouldRefuse(t *testing.T) {
 	c := startContainer(t, template(t), data, "echo 'archive_mode = on' >>postgresql.conf", "/mnt/claim")
 	set := setWithVolumes(t)
 	for _, tc := range []struct{ change, undo, want string }{
-		{"ALTER SYSTEM SET shared_preload_libraries = 'missing'", "", "wait for a restart: shared_preload_libraries in " + data + "/postgresql.auto.conf"},
+		{"ALTER SYSTEM SET shared_preload_libraries = 'missing'", "", "pending a restart: shared_preload_libraries in " + data + "/postgresql.auto.conf"},
 		{"ALTER SYSTEM SET ssl_ca_file = '/missing'", "", "ssl_ca_file names a file that does not exist"},
 		{"ALTER SYSTEM SET archive_command = 'pgbackrest --pg1-path=" + data + " archive-push %p'", "", "move --pg1-path into"},
 		{"ALTER SYSTEM SET archive_command = 'cp $PGDATA/%p /archive'", "", "moves to /mnt/claim/data"},
@@ -180,7 +180,7 @@ func TestPreflightRefusesWhatTheNextStartWouldRefuse(t *testing.T) {
 
 	pod := podOf(set)
 	set.Spec.Template.Spec.Containers[0].VolumeMounts[0].SubPath = "new"
-	if _, refusal := c.preflightIn(set, pod, data); !strings.Contains(refusal, "mounts another volume at /mnt/claim/") {
+	if _, refusal := c.preflightIn(set, pod, data); !strings.Contains(refusal, "mounts a different volume at /mnt/claim/") {
 		t.Errorf("with a template that has not been rolled out: %q", refusal)
 	}
 }

@@ -34,7 +34,7 @@ const dropRoles = `DO $$ BEGIN IF EXISTS (SELECT FROM pg_namespace WHERE nspname
 	DROP OWNED BY tripod_monitor, tripod_replication; DROP ROLE tripod_monitor, tripod_replication; END IF; END $$`
 
 // errInService refuses a rollback: once a Dataset is in service, another copy may have newer data.
-var errInService = errors.New("the database has come up under the guard, so the takeover is not rolled back: `tripodctl remove protection` is the way back")
+var errInService = errors.New("the takeover cannot be rolled back, because the database already runs under Tripod: use `tripodctl remove protection`")
 
 func inService(d *v1alpha1.Dataset) bool {
 	return d.Status.Epoch > 1 || d.Status.Run != "" || d.Status.Phase != v1alpha1.DatasetForming && d.Status.Phase != v1alpha1.DatasetPromoting
@@ -66,13 +66,13 @@ func (t *Takeover) Run(ctx context.Context, out io.Writer, limit time.Duration) 
 // rollbackSteps delete the Dataset first: without it no guard starts a primary, in any cluster.
 func (t *Takeover) rollbackSteps() *procedure.Steps {
 	s := &procedure.Steps{}
-	s.Add(t.deleteDataset, "delete Dataset %s, unless it has come into service", t.Set)
+	s.Add(t.deleteDataset, "delete Dataset %s, unless the database has already started under Tripod", t.Set)
 	if t.guarded != nil {
 		s.Add(t.restoreStatefulSet, "restore the original StatefulSet %s in %s, and move the data directory back to its original path", t.Set.Name, t.Cluster)
 		s.Add(t.awaitOriginal, "wait until pod %s serves the database", t.pod().Name)
 	}
 	s.Add(t.deleteHubObjects, "delete the takeover's objects from the hub and the clusters")
-	s.Note("The namespaces and the standbys' claims remain.")
+	s.Note("The namespaces and the standbys' PersistentVolumeClaims are not deleted.")
 	return s
 }
 
@@ -142,7 +142,7 @@ func (t *Takeover) restoreStatefulSet(ctx context.Context) error {
 
 	there := t.clusters[t.Cluster]
 	var set *appsv1.StatefulSet
-	err = procedure.Await(ctx, "the StatefulSet is no longer the hub's", func() (bool, error) {
+	err = procedure.Await(ctx, "the original StatefulSet has replaced the hub's version", func() (bool, error) {
 		var pod corev1.Pod
 		set = &appsv1.StatefulSet{}
 		noSet, noPod := there.Get(ctx, t.Set, set), there.Get(ctx, t.pod(), &pod)

@@ -25,7 +25,23 @@ func (t *Takeover) Steps() *procedure.Steps {
 		return t.rollbackSteps()
 	}
 	s := &procedure.Steps{}
-	s.Add(t.optIn, "opt namespace %s in %s in to management by the hub's namespace of the same name", t.Set.Namespace, strings.Join(t.all(), ", "))
+	if t.primary == "" {
+		t.addDatabaseSteps(s)
+	} else {
+		s.Note("Database %s is already protected, with its primary in cluster %s. It is not restarted.", t.Set, t.primary)
+	}
+	t.addClientSteps(s)
+	if t.primary == "" || t.primary == t.Cluster {
+		s.Add(t.verifyArchiving, "if WAL archiving is on, check that it still works")
+	}
+	for _, note := range t.notes {
+		s.Note("%s", note)
+	}
+	return s
+}
+
+func (t *Takeover) addDatabaseSteps(s *procedure.Steps) {
+	s.Add(t.optIn, "label namespace %s in %s, so that the hub may manage objects in it", t.Set.Namespace, strings.Join(t.all(), ", "))
 	if len(t.objects) > 0 {
 		var names []string
 		for _, o := range t.objects {
@@ -33,22 +49,17 @@ func (t *Takeover) Steps() *procedure.Steps {
 		}
 		s.Add(t.create, "create these objects in the hub (-o yaml prints them): %s", strings.Join(names, ", "))
 	}
-	s.Add(t.awaitStandbys, "wait until a guard runs in %s", strings.Join(t.To, " and "))
+	s.Add(t.awaitStandbys, "wait until the standby pods in %s run the guard, Tripod's supervisor process for PostgreSQL", strings.Join(t.To, " and "))
 	s.Add(t.handOver, "replace StatefulSet %s in %s with the hub's version, keeping its pod and its volume", t.Set.Name, t.Cluster)
-	s.Add(t.restart, "restart pod %s under the guard, which adds its roles and renames the data directory: "+
-		"clients have to connect again. If it does not come up, roll back", t.pod().Name)
-	s.Add(t.verifyArchiving, "if WAL archiving is on, check that it still works")
-	for _, note := range t.notes {
-		s.Note("%s", note)
-	}
-	return s
+	s.Add(t.restart, "restart pod %s under the guard, which adds Tripod's database roles and renames the data directory. "+
+		"Clients must reconnect. If the database does not start, the command rolls back", t.pod().Name)
 }
 
 // create leaves what is there: the passwords of an earlier attempt may be in use.
 func (t *Takeover) create(ctx context.Context) error {
 	for _, o := range t.objects {
 		if err := t.createOnce(ctx, o); err != nil {
-			return fmt.Errorf("make %s %s: %w", o.GetKind(), o.GetName(), err)
+			return fmt.Errorf("create %s %s in the hub: %w", o.GetKind(), o.GetName(), err)
 		}
 	}
 	return nil
@@ -80,7 +91,7 @@ func (t *Takeover) optIn(ctx context.Context) error {
 			})
 		}
 		if client.IgnoreNotFound(err) != nil { // the agent makes a namespace that is missing
-			return fmt.Errorf("in %s: %w", cluster, err)
+			return fmt.Errorf("label the namespace in cluster %s: %w", cluster, err)
 		}
 	}
 	return nil
@@ -99,7 +110,7 @@ func (t *Takeover) awaitMembers(ctx context.Context, clusters []string, what str
 				return false, nil
 			}
 			if m := d.Status.Members[i]; !met(&d, m) {
-				return false, fmt.Errorf("%s: %s %s (tripodctl explain placement %s)", cluster, m.Message, m.Waits, t.Set)
+				return false, fmt.Errorf("the replica in cluster %s is not ready: %s %s (see tripodctl explain placement %s)", cluster, m.Message, m.Waits, t.Set)
 			}
 		}
 		return true, nil
@@ -111,7 +122,7 @@ func (t *Takeover) awaitStandbys(ctx context.Context) error {
 	if t.sizeKiB == 0 {
 		return nil // the restart has begun, and a standby must not hold up its rollback
 	}
-	err := t.awaitMembers(ctx, t.To, "the standbys' guards run", func(_ *v1alpha1.Dataset, m v1alpha1.DatasetMemberStatus) bool {
+	err := t.awaitMembers(ctx, t.To, "the standby pods are running", func(_ *v1alpha1.Dataset, m v1alpha1.DatasetMemberStatus) bool {
 		return m.Guarded == v1alpha1.Guarded
 	})
 	if err == nil {
@@ -127,7 +138,7 @@ func (t *Takeover) awaitStandbys(ctx context.Context) error {
 // One that the agent adopted would keep the probes, which the template does not name.
 func (t *Takeover) handOver(ctx context.Context) error {
 	there := t.clusters[t.Cluster]
-	return procedure.Await(ctx, fmt.Sprintf("%s has the hub's objects (tripodctl explain placement %s)", t.Cluster, t.Set), func() (bool, error) {
+	return procedure.Await(ctx, fmt.Sprintf("cluster %s has the new StatefulSet (see tripodctl explain placement %s)", t.Cluster, t.Set), func() (bool, error) {
 		for _, name := range []string{t.credentials(), v1alpha1.GuardSecretPrefix + t.Set.Name} {
 			if err := there.Get(ctx, client.ObjectKey{Namespace: t.Set.Namespace, Name: name}, &corev1.Secret{}); err != nil {
 				return false, err

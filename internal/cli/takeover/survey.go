@@ -137,7 +137,7 @@ func (s survey) check(r Request, f *findings) {
 		f.miss("the database already has synchronous standbys (%s), which commits would no longer wait for: clear synchronous_standby_names first", s.Awaits)
 	}
 	if len(s.Tablespaces) > 0 {
-		f.miss("tablespaces are not copied: move the tables of %s to pg_default, and drop the tablespaces", strings.Join(s.Tablespaces, ", "))
+		f.miss("Tripod does not replicate tablespaces: move the tables of %s to pg_default, and drop the tablespaces", strings.Join(s.Tablespaces, ", "))
 	}
 	if s.Ordinary {
 		f.miss("the guard connects as the role postgres: run ALTER ROLE postgres SUPERUSER LOGIN, or rename the superuser to postgres")
@@ -146,7 +146,7 @@ func (s survey) check(r Request, f *findings) {
 		f.miss("the database has a certificate that clients may verify: pass a Secret with a certificate for all replicas as --tls-secret, or use --tls-secret none")
 	}
 	if strings.HasPrefix(s.User, "0:") {
-		f.miss("the database's files belong to root")
+		f.miss("the database's files belong to root, and PostgreSQL cannot run as root: change their owner to the database's user")
 	}
 }
 
@@ -154,7 +154,7 @@ func (s survey) check(r Request, f *findings) {
 // depends on that start too.
 func (s survey) checkRestart(f *findings) {
 	if len(s.Unapplied) > 0 {
-		f.miss("these settings are invalid or wait for a restart: %s. Revert them, or restart the database to prove that it starts with them",
+		f.miss("these settings are invalid or pending a restart: %s. Revert them, or restart the database to prove that it starts with them",
 			strings.Join(s.Unapplied, ", "))
 	}
 	if len(s.BadRules) > 0 {

@@ -1,9 +1,8 @@
 // Package takeover brings a PostgreSQL that runs in a cluster under Tripod, in place
-// (docs/protect-a-database.md). The database runs on untouched until the last step restarts it.
+// (docs/protect-a-database.md). The database runs on untouched until one step restarts it.
 package takeover
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +41,10 @@ type Request struct {
 	RTO, RPO time.Duration
 	// Rollback abandons an unfinished takeover.
 	Rollback bool
+	// KeepServices leaves the database's Services unchanged. RequireServices makes it an error if one cannot be converted.
+	KeepServices, RequireServices bool
+	// Workloads selects the workloads that move with the primary, by keyword or as KIND/NAME. Empty means workloadsAuto.
+	Workloads []string
 	// Terminal is asked if To is empty; nil asks nobody.
 	Terminal *Terminal
 }
@@ -65,6 +68,15 @@ type Takeover struct {
 	clusters map[string]client.Client
 	// objects are for the hub; there are none when an earlier attempt, or the user, has applied them.
 	objects []*unstructured.Unstructured
+	// printed are objects with the changes that services and workloads make in the hub.
+	printed   []*unstructured.Unstructured
+	services  serviceConversion
+	workloads standbyWorkloads
+	// hubOutdated is true if the hub lacks the traffic driver Service.
+	hubOutdated bool
+	// replicas are the members of an existing Dataset. primary is set if that Dataset is already in service.
+	replicas []v1alpha1.DatasetMember
+	primary  string
 	// container is the database's.
 	container string
 	// guarded is the hub's StatefulSet, and layout what it tells the guard.
@@ -90,6 +102,9 @@ func Prepare(ctx context.Context, hub *rest.Config, r Request) (t *Takeover, err
 		return nil, err
 	}
 	begun, err := t.resume(ctx)
+	if begun || len(t.To) > 0 {
+		t.Terminal = nil // A complete command line never prompts, because a script may run on a terminal.
+	}
 	if err == nil && !begun {
 		err = t.askForClusters(ctx)
 	}
@@ -101,15 +116,20 @@ func Prepare(ctx context.Context, hub *rest.Config, r Request) (t *Takeover, err
 			return nil, err
 		}
 	}
+	t.hubOutdated = !t.rollingBack && !t.KeepServices && lacksServiceDriver(ctx, hub)
 	switch {
 	case t.rollingBack:
 	case begun:
-		err = t.recheck(ctx)
+		err = errors.Join(t.recheck(ctx), t.planClients(ctx, t.replicas))
 	default:
 		err = t.plan(ctx)
 	}
 	if err == nil && len(t.missing) > 0 {
-		err = fmt.Errorf("%s cannot be protected yet, and nothing was changed:\n- %s", t.Set, strings.Join(t.missing, "\n- "))
+		problem := "cannot be protected yet"
+		if t.primary != "" {
+			problem = "is protected, but its clients cannot be set up as requested"
+		}
+		err = fmt.Errorf("%s %s, and nothing was changed:\n- %s", t.Set, problem, strings.Join(t.missing, "\n- "))
 	}
 	return t, err
 }
@@ -124,17 +144,21 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 	case err != nil:
 		return false, err
 	case noDataset == nil && (d.Home() != t.Cluster || d.Member(t.Cluster).Parameters["credentialsSecret"] != t.credentials()):
-		return false, fmt.Errorf("the hub already has a Dataset %s, which does not belong to a takeover in %s", t.Set, t.Cluster)
+		return false, fmt.Errorf("the hub already has a Dataset %s, which `tripodctl protect --cluster %s` did not create: check --cluster", t.Set, t.Cluster)
 	case t.Rollback && !canRollBack:
 		return false, fmt.Errorf("the hub has no unfinished takeover of %s to roll back", t.Set)
 	case noSet != nil, TookOver(&set) && noDataset != nil && !t.rollingBack:
 		return t.rollingBack, nil
 	case !TookOver(&set):
 		return false, fmt.Errorf(
-			"the hub has a StatefulSet %s already. First give its placement whenRemoved: KeepAll, and delete that placement and the hub's StatefulSet", t.Set)
+			"StatefulSet %s is already deployed from the hub. First set whenRemoved: KeepAll in its Placement, so that it keeps running, "+
+				"and then delete the Placement and the StatefulSet from the hub", t.Set)
 	}
 	t.To, t.container = nil, set.Spec.Template.Spec.Containers[0].Name
-	t.guarded, t.layout = &set, layoutOf(&set)
+	t.guarded, t.layout, t.replicas = &set, layoutOf(&set), d.Spec.Members
+	if d.Status.Phase == v1alpha1.DatasetSteady {
+		t.primary = d.Status.Primary
+	}
 	for _, m := range d.Spec.Members[min(1, len(d.Spec.Members)):] {
 		t.To = append(t.To, m.Cluster)
 	}
@@ -158,7 +182,7 @@ func (t *Takeover) plan(ctx context.Context) error {
 	s.check(t.Request, &t.findings)
 	t.checkStatefulSet(&was)
 	if app := new(v1alpha1.Application); t.hub.Get(ctx, t.Set, app) == nil && !slices.Contains(app.Spec.Datasets, t.Set.Name) {
-		t.miss("the hub's Application %s would not move the database: add %s to its datasets and placements", t.Set, t.Set.Name)
+		t.miss("Application %s already exists in the hub and does not include the database: add %s to its spec.datasets and spec.placements", t.Set, t.Set.Name)
 	}
 	if t.GuardImage == "" {
 		t.GuardImage = t.guardImage(ctx)
@@ -178,19 +202,18 @@ func (t *Takeover) plan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.note("PostgreSQL %d has %s in %s. Each standby clones this data while writes continue, and tripodctl apps shows the progress.",
+	t.note("PostgreSQL %d has %s of data in %s. Each standby clones it while writes continue, and `tripodctl apps` shows the progress.",
 		s.Version/10000, s.Size, s.Data)
-	t.note("While the hub is down, the database accepts writes only if the agents reach each other: see the check HubOutage of tripodctl preflight %s.", t.Set)
-	t.note("A Service in one cluster points to that cluster's replica, which is read-only after a failover. Configure clients with %s, port %d.",
-		cmp.Or(t.Host, "every member's address and target_session_attrs=read-write"), t.Port)
-	for _, o := range t.manifests(set, s, members, needs, t.budgetManifests(ctx, set)...) {
-		u, err := written(t.hub, o)
-		if err != nil {
-			return err
-		}
-		t.objects = append(t.objects, u)
+	t.note("During a hub outage, the database accepts writes only if the clusters' agents can reach each other. `tripodctl preflight %s` checks that.", t.Set)
+	if err := t.planClients(ctx, members); err != nil {
+		return err
 	}
-	return nil
+	objects := t.manifests(set, s, members, needs, t.budgetManifests(ctx, set)...)
+	if t.objects, err = allWritten(t.hub, objects); err != nil {
+		return err
+	}
+	t.printed, err = allWritten(t.hub, t.withClients(objects))
+	return err
 }
 
 // members are the copies, linked by their regions.
@@ -200,13 +223,13 @@ func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMembe
 		var c v1alpha1.Cluster
 		switch err := t.hub.Get(ctx, client.ObjectKey{Name: name}, &c); {
 		case apierrors.IsNotFound(err), regions[name] != "":
-			return nil, fmt.Errorf("%s is not in the fleet, or is named twice: `tripodctl clusters` lists the clusters", name)
+			return nil, fmt.Errorf("cluster %s has not joined the hub, or is named twice in --cluster and --to: `tripodctl clusters` lists the clusters", name)
 		case err != nil:
 			return nil, err
 		}
 		regions[name] = c.Spec.Region
 		if len(c.AgentAddresses()) == 0 {
-			t.note("WARNING: the agent of %s has no address, so the database can stop while the hub is down. "+
+			t.note("WARNING: Other agents have no address for the agent in cluster %s, so the database can stop while the hub is down. "+
 				"Set one: tripodctl agent-manifest %[1]s --upgrade --agent-address HOST:PORT | kubectl apply -f -", name)
 		}
 		members = append(members, v1alpha1.DatasetMember{Cluster: name, Link: link(regions[t.Cluster], c.Spec.Region)})
@@ -216,9 +239,10 @@ func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMembe
 	case len(t.To) == 0:
 		t.miss("name the clusters that get a standby with --to: `tripodctl clusters` lists them")
 	case !slices.Contains([]v1alpha1.Protection{v1alpha1.ZeroLoss, v1alpha1.MaxAvailability, v1alpha1.Asynchronous}, t.Protection):
-		t.miss("--protection is ZeroLoss, MaxAvailability or Asynchronous")
+		t.miss("--protection must be ZeroLoss, MaxAvailability or Asynchronous")
 	case !near && t.Protection != v1alpha1.Asynchronous:
-		t.miss("%s needs a second cluster in region %s: add one to --to, or use --protection Asynchronous", t.Protection, regions[t.Cluster])
+		t.miss("--protection %s needs a second cluster in region %s for a synchronous standby: add one to --to, or use --protection Asynchronous",
+			t.Protection, regions[t.Cluster])
 	}
 	return members, nil
 }

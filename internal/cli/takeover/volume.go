@@ -111,7 +111,7 @@ func (t *Takeover) refuseEphemeral(s storage, superuser string) error {
 	}
 	kubectl := fmt.Sprintf("kubectl --context %s -n %s", t.Cluster, t.Set.Namespace)
 	exec := fmt.Sprintf("%s exec %s -c %s --", kubectl, t.pod().Name, s.container.Name)
-	move := "Then mount a claim at the data directory, and restore the dump."
+	move := "Then mount a PersistentVolumeClaim at the data directory, and restore the dump."
 	if claim := s.claimForRescue(); claim != "" && len(s.inspection["tablespace"]) == 0 {
 		target := shellQuote(path.Join(claim, "pgdata-rescued"))
 		move = fmt.Sprintf(
@@ -136,7 +136,7 @@ func (s storage) checkRunningPod(pod *corev1.Pod, f *findings) {
 	for _, m := range slices.Compact([]*corev1.VolumeMount{s.mountOf(s.first("data")), s.mountOf(s.first("wal"))}) {
 		mounted := i >= 0 && slices.ContainsFunc(pod.Spec.Containers[i].VolumeMounts, func(r corev1.VolumeMount) bool { return equality.Semantic.DeepEqual(r, *m) })
 		if !mounted || !equality.Semantic.DeepEqual(volumeNamed(&pod.Spec, m.Name), volumeNamed(podSpecOf(s.set), m.Name)) {
-			f.miss("the StatefulSet's template mounts another volume at %s than the running pod does, "+
+			f.miss("the StatefulSet's template mounts a different volume at %s than the running pod does, "+
 				"so a restart would not find the database: change the template back", m.MountPath)
 		}
 	}
@@ -169,7 +169,7 @@ func (t *Takeover) chooseLayout(ctx context.Context, found inspection) (layout, 
 		}
 	}
 	for _, conflict := range conflicts {
-		t.miss("the guard needs %s for itself: rename it", conflict)
+		t.miss("the guard needs %s for its own files, but that path is in use: rename the existing file or directory", conflict)
 	}
 	if len(l.socketDirectory()+"/.s.PGSQL.65535") > maxSocketPath {
 		t.miss("%s is too long for PostgreSQL's Unix socket: mount the volume at a shorter path", l.socketDirectory())

@@ -24,7 +24,7 @@ func TestS48LeavingIsRefusedOrAnnounced(t *testing.T) {
 		"cluster " + standby:                "last synchronous standby",
 		"hub":                               "tripodctl remove protection pay/ledger-db",
 		"agent --context direct-" + primary: "runs a database that needs the agent",
-		"agent --context hub":               "leads to the hub",
+		"agent --context hub":               "to the hub",
 		"protection ledger-db":              "is not NAMESPACE/DATASET",
 	} {
 		_, err := f.Tripodctl(t.Context(), strings.Fields("remove "+command+" --yes")...)
@@ -56,7 +56,7 @@ func TestS48EverythingLeaves(t *testing.T) {
 	noError(t, f.Lab.ReplaceHubMember(ctx, remoteCenter))
 	noError(t, f.Lab.AwaitHub(ctx))
 
-	for _, step := range []string{"2/", "3/", "4/"} {
+	for _, step := range []string{"scale StatefulSet", "restart pod", "remove the guard"} {
 		f.killsAt(t, step, "remove", "protection", "pay/ledger-db", "--yes")
 	}
 	f.follows(t, "leaving", "Remove protection from a database")
@@ -99,7 +99,7 @@ func (f *Fleet) killsAt(t *testing.T, step string, arguments ...string) {
 	noError(t, errors.Join(err, command.Start()))
 	defer command.Wait()
 	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if strings.HasPrefix(lines.Text(), step) {
+		if _, action, _ := strings.Cut(lines.Text(), " "); strings.HasPrefix(lines.Text(), step) || strings.HasPrefix(action, step) {
 			noError(t, command.Process.Kill())
 			return
 		}

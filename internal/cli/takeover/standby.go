@@ -1,0 +1,269 @@
+package takeover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+)
+
+// labelMovesWith names the database with whose primary an object moves between clusters.
+const labelMovesWith = "tripod.dev/moves-with"
+
+// Keywords in Request.Workloads.
+const (
+	workloadsAuto = "auto"
+	workloadsAll  = "all"
+	workloadsNone = "none"
+)
+
+// MovesWorkloads is true if a takeover has set an Application's spec.standby.
+func MovesWorkloads(app *v1alpha1.Application) bool {
+	return app.Spec.Standby != nil && app.Spec.Standby.Selector.MatchLabels[labelMovesWith] == app.Name
+}
+
+// objectRef identifies an object in the database's namespace.
+type objectRef struct{ apiVersion, kind, name string }
+
+func (r objectRef) String() string { return strings.ToLower(r.kind) + "/" + r.name }
+
+// standbyWorkloads keeps stopped copies of the database's clients in the other clusters.
+type standbyWorkloads struct {
+	clientScope
+	// objects are the chosen workloads, each after its dependencies.
+	objects []objectRef
+	// services are the namespace's Services that no GlobalService routes.
+	services []corev1.Service
+	apps     v1alpha1.ApplicationList
+}
+
+func (s *standbyWorkloads) automatic() bool {
+	return !slices.ContainsFunc(s.Workloads, func(choice string) bool { return choice != workloadsAuto })
+}
+
+// plan chooses among the workloads. routed are the converted Services. primary is empty before the takeover.
+func (s *standbyWorkloads) plan(ctx context.Context, routed []string, primary string) error {
+	if slices.Equal(s.Workloads, []string{workloadsNone}) || len(routed) == 0 && s.automatic() {
+		return nil
+	}
+	var services corev1.ServiceList
+	api, in := s.clusters[s.Cluster], client.InNamespace(s.Set.Namespace)
+	all, err := listWorkloads(ctx, api, s.Set)
+	if err := errors.Join(err, api.List(ctx, &services, in), s.hub.List(ctx, &s.apps, in)); err != nil {
+		s.skip(!s.automatic(), "The workloads that use the database", err)
+		return nil
+	}
+	s.services = slices.DeleteFunc(services.Items, func(o corev1.Service) bool {
+		return slices.Contains(routed, o.Name) || o.Labels[v1alpha1.LabelGlobalService] != ""
+	})
+	for _, name := range s.Workloads {
+		if name != workloadsAuto && name != workloadsAll && !slices.ContainsFunc(all, func(w workload) bool { return w.String() == name }) {
+			s.miss("--standby-workloads has %q, which is not a workload in cluster %s: use auto, all, none, or names such as deployment/api", name, s.Cluster)
+		}
+	}
+	for _, w := range all {
+		found := slices.ContainsFunc(routed, w.uses)
+		requested := slices.Contains(s.Workloads, w.String()) || found && slices.Contains(s.Workloads, workloadsAll)
+		if requested || found && (s.automatic() || slices.Contains(s.Workloads, workloadsAuto)) {
+			s.consider(ctx, w, requested, cmp.Or(primary, s.Cluster))
+		}
+	}
+	if len(s.objects) > 0 {
+		s.note("After a failover or switchover, deploy the workloads to the primary's cluster. The kubeconfig context %s always points to it.", s.Set)
+	}
+	return ctx.Err()
+}
+
+func (s *standbyWorkloads) skip(requested bool, what string, reason error) {
+	report := s.note
+	if requested {
+		report = s.miss
+	}
+	report("%s cannot be copied to the other clusters: %v.", what, reason)
+}
+
+func (s *standbyWorkloads) consider(ctx context.Context, w workload, requested bool, primary string) {
+	labelled := w.GetLabels()[labelMovesWith] == s.Set.Name
+	if primary != s.Cluster {
+		if !labelled {
+			s.skip(requested, w.String(), fmt.Errorf("the primary is in another cluster. First run `tripodctl switchover %s --to %s`", s.Set, s.Cluster))
+		}
+		return
+	}
+	objects, err := s.objectsOf(ctx, w)
+	if err := cmp.Or(s.checkMovable(w), err); err != nil {
+		s.skip(requested, w.String(), err)
+		return
+	}
+	risk := s.risk(w)
+	chosen := requested || labelled || risk == ""
+	if s.Terminal != nil && len(s.Workloads) == 0 {
+		chosen = s.Terminal.confirmWorkload(ctx, w.String(), risk)
+	}
+	if !chosen {
+		s.note("%s uses the database and stays in cluster %s, so it is down if that cluster is lost. %s"+
+			"To move it with the primary, add --standby-workloads auto,%[1]s.",
+			w, s.Cluster, risk)
+		return
+	}
+	if risk != "" {
+		s.note("WARNING: %s will move with the primary. %s", w, strings.TrimSpace(risk))
+	}
+	for _, ref := range objects {
+		if !slices.Contains(s.objects, ref) {
+			s.objects = append(s.objects, ref)
+		}
+	}
+}
+
+func (s *standbyWorkloads) checkMovable(w workload) error {
+	for _, app := range s.apps.Items {
+		if app.Spec.Standby == nil || app.Name == s.Set.Name && MovesWorkloads(&app) {
+			continue
+		}
+		if selector, err := metav1.LabelSelectorAsSelector(&app.Spec.Standby.Selector); err == nil && selector.Matches(labels.Set(w.GetLabels())) {
+			return fmt.Errorf("it already moves with Application %s", app.Name)
+		}
+		if app.Name == s.Set.Name {
+			return fmt.Errorf("it does not match the existing spec.standby.selector of Application %s", app.Name)
+		}
+	}
+	if slices.ContainsFunc(w.template.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil }) {
+		return errors.New("its persistent volumes would be empty there. See docs/standby-applications.md")
+	}
+	return nil
+}
+
+// risk says what a move of the workload could break, as a sentence with a trailing space, or is empty.
+func (s *standbyWorkloads) risk(w workload) string {
+	if tool := gitOpsTool(w); tool != "" {
+		return tool + " would restart it in the old cluster after a move. "
+	}
+	if slices.ContainsFunc(w.template.Spec.Volumes, func(v corev1.Volume) bool { return v.HostPath != nil }) {
+		return "The files in its hostPath volume are not copied. "
+	}
+	for _, service := range s.services {
+		switch {
+		case selects(service.Spec.Selector, w.template.Labels):
+			return fmt.Sprintf("After a move, the callers of its Service %s need a route to the new cluster. ", service.Name)
+		case w.uses(service.Name):
+			return fmt.Sprintf("It also uses Service %s, which must be available in every cluster. ", service.Name)
+		}
+	}
+	return ""
+}
+
+// objectsOf returns what the hub must copy for a workload. It omits what the other clusters already have, and what
+// the database's own Placement deploys there, such as a shared Secret.
+func (s *standbyWorkloads) objectsOf(ctx context.Context, w workload) (objects []objectRef, _ error) {
+	var candidates []objectRef
+	for _, n := range needsOf(&w.template.Spec) {
+		if !slices.Contains(needsOf(&s.set.Spec.Template.Spec), n) {
+			candidates = append(candidates, objectRef{"v1", n.kind, n.name})
+		}
+	}
+	for _, service := range s.services {
+		if selects(service.Spec.Selector, w.template.Labels) {
+			candidates = append(candidates, objectRef{"v1", "Service", service.Name})
+		}
+	}
+	self := objectRef{w.apiVersion, w.kind, w.GetName()}
+	for _, ref := range append(candidates, self) {
+		taken := slices.DeleteFunc(slices.Clone(s.To), func(cluster string) bool {
+			o, err := s.get(ctx, cluster, ref)
+			return err != nil || o.GetLabels()[labelMovesWith] == s.Set.Name
+		})
+		switch o, err := s.get(ctx, s.Cluster, ref); {
+		case client.IgnoreNotFound(err) != nil:
+			return nil, err
+		case err != nil, ref != self && len(taken) == len(s.To):
+		case o.GetLabels()[v1alpha1.LabelManagedBy] != "":
+			return nil, fmt.Errorf("a Placement decides which clusters get %s", ref)
+		case len(taken) > 0:
+			return nil, fmt.Errorf("cluster %s already has its own %s", taken[0], ref)
+		case metav1.GetControllerOf(o) != nil, o.GetLabels()[v1alpha1.LabelLocal] == "true":
+			return nil, fmt.Errorf("%s is owned by a controller or has the label %s, so you must create it in each cluster", ref, v1alpha1.LabelLocal)
+		case cmp.Or(o.GetLabels()[labelMovesWith], s.Set.Name) != s.Set.Name:
+			return nil, fmt.Errorf("%s has the label %s of another database", ref, labelMovesWith)
+		default:
+			objects = append(objects, ref)
+		}
+	}
+	return objects, nil
+}
+
+func (s *standbyWorkloads) get(ctx context.Context, cluster string, ref objectRef) (*unstructured.Unstructured, error) {
+	o := &unstructured.Unstructured{Object: map[string]any{"apiVersion": ref.apiVersion, "kind": ref.kind}}
+	return o, s.clusters[cluster].Get(ctx, client.ObjectKey{Namespace: s.Set.Namespace, Name: ref.name}, o)
+}
+
+func (s *standbyWorkloads) describe() string {
+	var names []string
+	for _, ref := range s.objects {
+		names = append(names, ref.String())
+	}
+	return strings.Join(names, ", ")
+}
+
+func (s *standbyWorkloads) spec() *v1alpha1.Standby {
+	spec := &v1alpha1.Standby{Selector: metav1.LabelSelector{MatchLabels: map[string]string{labelMovesWith: s.Set.Name}}}
+	for _, cluster := range s.all() {
+		spec.Clusters = append(spec.Clusters, v1alpha1.StandbyCluster{Name: cluster})
+	}
+	return spec
+}
+
+// apply removes a new spec.standby again if the copies do not become ready, because they would block switchovers.
+func (s *standbyWorkloads) apply(ctx context.Context) error {
+	for _, ref := range s.objects {
+		o, err := s.get(ctx, s.Cluster, ref)
+		if err == nil {
+			err = s.label(ctx, s.Cluster, o, labelMovesWith)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	var before *v1alpha1.Standby
+	if err := s.editApplication(ctx, func(app *v1alpha1.ApplicationSpec) { before, app.Standby = app.Standby, cmp.Or(app.Standby, s.spec()) }); err != nil {
+		return err
+	}
+	err := awaitConfirmation(ctx, s.checkReady)
+	if err == nil || ctx.Err() != nil || before != nil {
+		return err
+	}
+	return errors.Join(err, s.editApplication(ctx, func(app *v1alpha1.ApplicationSpec) { app.Standby = nil }))
+}
+
+// checkReady also looks for the copies, because the condition may predate the labels.
+func (s *standbyWorkloads) checkReady(ctx context.Context) error {
+	var app v1alpha1.Application
+	if err := s.hub.Get(ctx, s.Set, &app); err != nil {
+		return err
+	}
+	switch ready := meta.FindStatusCondition(app.Status.Conditions, v1alpha1.ConditionStandbyReady); {
+	case ready == nil:
+		return fmt.Errorf("the hub has not set the condition StandbyReady of Application %s", s.Set)
+	case ready.Status != metav1.ConditionTrue:
+		return errors.New(ready.Message)
+	}
+	for _, cluster := range s.To {
+		for _, ref := range s.objects {
+			if _, err := s.get(ctx, cluster, ref); err != nil {
+				return fmt.Errorf("read the copy in cluster %s: %w", cluster, err)
+			}
+		}
+	}
+	return nil
+}
