@@ -117,6 +117,7 @@ linters:
             - "!**/failover/internal/{clientprobe,egress,pginspection}/**"
             - "**/backup/*.go"
             - "!**/hub/api/backup/*.go"
+            - "**/internal/mcs/plan/*.go"
             - "**/internal/ownership/*.go"
             - "!$test"
           list-mode: original
@@ -128,7 +129,10 @@ linters:
             - tripod.dev/tripod/internal/backoff$
             - tripod.dev/tripod/internal/crontab$
             - github.com/evanphx/json-patch/v5
+            - k8s.io/api/
             - k8s.io/apimachinery
+            - k8s.io/utils/ptr$
+            - sigs.k8s.io/mcs-api/pkg/apis/
             - tripod.dev/tripod/hub/api/
             - tripod.dev/tripod/internal/ownership$
             - tripod.dev/tripod/placement$
@@ -222,7 +226,7 @@ linters:
       - source: "kubebuilder|`|SELECT |WHERE "
         linters: [lll]
       # The clock is forbidden in the pure cores, and in nothing else.
-      - path-except: ^(backup|placement|placement/render|failover|failover/(internal/\w+|lease|pledge|trail)|syncer|standby|internal/ownership)/[^/]+\.go$
+      - path-except: ^(backup|placement|placement/render|failover|failover/(internal/\w+|lease|pledge|trail)|syncer|standby|internal/mcs/plan|internal/ownership)/[^/]+\.go$
         text: a pure core
         linters: [forbidigo]
       - path: ^failover/internal/(clientprobe|egress|pginspection)/

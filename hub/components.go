@@ -5,6 +5,7 @@ import (
 
 	"tripod.dev/tripod/hub/term"
 	"tripod.dev/tripod/internal/component"
+	"tripod.dev/tripod/internal/mcs"
 )
 
 // components are the features that need nothing but component.Member. A term starts their
@@ -12,6 +13,7 @@ import (
 var components = []component.Component{
 	{Name: "standby", NewController: newStandbyController},
 	{Name: "backups", NewController: newBackupController},
+	mcs.Component,
 }
 
 func (m *Member) componentMember() component.Member {
