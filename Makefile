@@ -43,7 +43,7 @@ ON_LINUX = $(filter linux/%,$(NATIVE))
 
 test test-unit shell scenarios console-pictures bench-verify bench-size bench-state: SETS = tests
 test-oldest-kubernetes test-fault-injection test-overload test-stalled-transfers: SETS = tests
-test-mariadb test-postgresql test-verify test-workload: SETS = tests
+test-mariadb test-mcs test-postgresql test-verify test-workload: SETS = tests
 bench-failover bench-peers patroni: SETS = peers
 test-machines: SETS = emulator
 
@@ -169,6 +169,7 @@ verify: lint ## Check formatting, lint, and that generated code is current
 	cd test/multikind/coredns && $(GO) vet ./...
 	$(GO) mod tidy -diff
 	cd test/multikind/coredns && $(GO) mod tidy -diff
+	cd test/multikind/mcsconformance && $(GO) mod tidy -diff
 	cd test/multikind/storage/sidecars && $(GO) mod tidy -diff
 	$(MAKE) generate
 	$(GO) test ./test/manual -count 1 -run Wording
@@ -209,7 +210,7 @@ shell: toolbox ## Start a root shell with the toolbox's programs, to run single 
 ##@ Longer tests
 
 .PHONY: scenarios
-scenarios: toolbox build clients velero ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/data/scenarios.csv
+scenarios: toolbox build clients velero mcs-conformance ## Every disaster in the lab; ROUNDS=3, ONLY='S1|S17'; writes _scenarios/result.json and docs/data/scenarios.csv
 	cd test/multikind/otlpreceiver && $(GO) build -ldflags '-s -w' -o ../../../bin/ .
 	$(GO_TEST) ./test/multikind/scenario -count $(ROUNDS) -timeout 0 -v -all -results $(CURDIR)/_scenarios $(if $(ONLY),-run '^Test($(ONLY))([A-Z]|$$)')
 
@@ -262,6 +263,10 @@ test-manifests: build ## Apply, change and delete manifests directly and through
 test-mariadb: toolbox ## Real MariaDBs of 10.11 and 11.8 under real guards: losses, restarts, clones, passwords, events, parameters and an upgrade
 	newer=$$($(IN_TOOLBOX) test/mariadb/programs.sh) && $(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -newer-mariadb $$newer && \
 		$(GO_TEST) ./member-agent/effector -run MariaDB -count 1 -timeout 30m -v -mariadb -mariadb-programs $$newer
+
+.PHONY: test-mcs
+test-mcs: toolbox build mcs-conformance ## Multi-cluster Services in a lab: failures, and the upstream conformance suite, whose report goes to _scenarios/mcs
+	$(GO_TEST) ./test/multikind/scenario -count 1 -timeout 30m -v -run '^TestS10[23]'
 
 .PHONY: test-no-false-failover
 test-no-false-failover: toolbox build ## Disturb a healthy fleet, in which no primary may move; DURATION=2h SEED=7 PROFILE=Fast
@@ -423,6 +428,10 @@ traefik: ## Put conda-forge's Traefik into bin/, for the lab's gateways; needs m
 .PHONY: velero
 velero: ## Build Velero, its AWS plugin and an S3 server for the lab's backups (about 5 minutes on 2 cores)
 	cd test/multikind/velero && $(GO) build -ldflags '-s -w -X github.com/vmware-tanzu/velero/pkg/buildinfo.Version=v1.18.3' -o ../../../bin/ tool
+
+.PHONY: mcs-conformance
+mcs-conformance: ## Build the conformance suite of the Multi-Cluster Services API
+	cd test/multikind/mcsconformance && $(GO) test -c -ldflags '-s -w' -o ../../../bin/mcs-conformance .
 
 .PHONY: patroni
 patroni: toolbox ## Unpack Patroni 4 from Debian 13 for the benchmarks; the toolbox has 3.0

@@ -53,6 +53,7 @@ keys:
   tripod.dev/dataset: Marks a dataset's volume claims, so that its consistency group selects them, and the data that was set aside from it.
   tripod.dev/drill: Marks the namespace that a drill has created.
   tripod.dev/expendable: On a Velero Backup, records that the backup has failed or that a newer good one exists.
+  tripod.dev/exports: On a ServiceImport, the exports from which the hub made it, as JSON. The hub uses them while it cannot read an exporting cluster.
   tripod.dev/filled-in: On a template, the fields that the hub filled in, as JSON.
   tripod.dev/hook: Marks the Job and the pod of a hook.
   tripod.dev/incomplete: In a list from the fleet view, why the list is incomplete.
@@ -60,6 +61,8 @@ keys:
     On a BackupStorageLocation, the bucket's default retention in COMPLIANCE mode. The agent sets it if it can query the store.
     Otherwise an operator may set it.
   tripod.dev/memory: On a csi-addons replication object, the driver's own state as JSON.
+  tripod.dev/multicluster-services: On a Cluster, the value `disabled` makes the hub ignore its ServiceExports and stop updating its ServiceImports.
+  tripod.dev/not-exported: The selector of an imported Service in a cluster that does not export it. Do not set it on a pod.
   tripod.dev/raised-by: On a NetworkFence, the datasets that may activate it. The cluster's administrator sets it, and only an operator lifts the fence.
   tripod.dev/restored: On a namespace, the backup that was restored into it next to the running application.
   tripod.dev/run: On a drill's namespace, the name of the run.
@@ -105,9 +108,12 @@ reasons:
   EndpointDown: An endpoint of the application's GlobalService does not respond.
   Enforced: No write is acknowledged or readable before the sync set has it.
   Expired: The cluster's lease has expired.
+  Failed: A ServiceExport is invalid, or the cluster rejected an object of a multi-cluster Service.
   FenceCoverage: The hub could not prove automatically that the primary has stopped.
+  ForeignServiceImport: Tripod ignores the ServiceExport, because someone else created the ServiceImport of that name.
   Forming: A dataset is being initialized and has no primary yet.
   GivesWay: The run ended early to make way for an outage or another run.
+  HeadlessLocalOnly: The exported Service is headless, so its name resolves only to the pods of the client's own cluster.
   Healthy: The placement's objects are healthy in the selected clusters.
   Held: The target cluster is on hold, or has not been connected for the hold time.
   HomeNotCaughtUp: The failback's target is not in the committed sync set yet.
@@ -123,6 +129,7 @@ reasons:
   MovedAlready: The application has already left the site that the run evacuates.
   Moving: A run is moving the application.
   NameTaken: Another run has the name that the plan's run needs for this application.
+  NamespaceNotOptedIn: The cluster's namespace is not opted in to the hub, or is a system namespace.
   NeedsApproval: A replica has writes that the primary lacks. Re-cloning it requires an approval.
   NoAgentAddress: An agent whose pledge the primary would need during a hub outage has no address.
   NoCluster: No cluster is eligible for the placement. `status.rejected` has the reason for each.
@@ -132,8 +139,10 @@ reasons:
   NoLongerPlaced: Objects that are no longer placed remain in clusters.
   NoPledger: The dataset has no replica in another cluster, so its primary would stop during a hub outage.
   NoPrimary: The hub cannot determine the cluster in which the standby application is active.
+  NoReadyEndpoints: The exported or imported Service has no ready endpoint.
   NoReadyNode: None of the cluster's nodes is ready.
   NoReadyPod: No reachable cluster has a ready pod of one of the placement's workloads.
+  NoSelector: A Service without a selector cannot be exported.
   NotAccepted: The cluster has not been admitted to the fleet, so it gets no lease.
   NoTarget: No cluster can take over, or the approved one is no longer the target.
   NoTargetReady: No cluster is ready to take over the application.

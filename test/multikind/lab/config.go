@@ -62,6 +62,8 @@ type Config struct {
 	// with workers, applications run only on the workers. It cannot be changed in an
 	// existing lab.
 	Workers map[string]int
+	// OverlappingNetworks gives all clusters the same pod and Service networks. It is read only when a lab is created.
+	OverlappingNetworks bool
 	// Profile is the hub's: LAN, WAN or Fast. A member takes it at its next start.
 	Profile string
 }

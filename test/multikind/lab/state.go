@@ -40,6 +40,8 @@ type state struct {
 	IsolatedNodes []string     `json:"isolatedNodes,omitempty"`
 	Delays        []fault.Link `json:"delays,omitempty"`
 	Toolbox       rootfs.Root  `json:"toolbox,omitempty"`
+
+	OverlappingNetworks bool `json:"overlappingNetworks,omitempty"`
 }
 
 const stateFile = "lab.json"
@@ -89,6 +91,9 @@ func (l *Lab) layOut() (err error) {
 		l.plans[i].HubStore = l.state.Store == StoreTripod
 		l.plans[i].HubProfile = l.state.Profile
 		l.plans[i].NoPodLimits = noPodLimits
+		if first := l.plans[0]; l.state.OverlappingNetworks {
+			l.plans[i].PodCIDR, l.plans[i].NodePodCIDR, l.plans[i].ServiceCIDR = first.PodCIDR, first.NodePodCIDR, first.ServiceCIDR
+		}
 	}
 	return center.AddWorkers(l.plans, l.state.Workers)
 }
@@ -102,6 +107,7 @@ func create(config Config) (*Lab, error) {
 		}
 		l = &Lab{name: config.Name, root: config.StateRoot, state: state{
 			Centers: config.Centers, Nodes: NodesReal, Hub: true, Store: config.Store, Volume: config.Volume, Workers: config.Workers,
+			OverlappingNetworks: config.OverlappingNetworks,
 		}}
 		l.state.Index, err = freeIndex(config)
 	}

@@ -45,7 +45,8 @@ func InSlice(test string) bool {
 
 func disasters() []Scenario {
 	return slices.Concat(losses(), singleFailures(), nodeFailures(), operations(), runbooks(), backups(), databases(), adoption(), volumes(),
-		standbys(), takeovers(), viewing(), monitoring(), mariadbs(), verifications(), maintenances(), console(), hubOutages())
+		standbys(), takeovers(), viewing(), monitoring(), mariadbs(), verifications(), maintenances(), console(), hubOutages(),
+		multiClusterServices())
 }
 
 func losses() []Scenario {

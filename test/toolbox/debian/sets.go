@@ -28,6 +28,8 @@ const (
 const (
 	PostgreSQLImage Set = "postgresql-image"
 	MariaDBImage    Set = "mariadb-image"
+	// NetworkToolsImage has the clients and servers that the MCS conformance suite runs.
+	NetworkToolsImage Set = "network-tools-image"
 	// OfficialLayer and BitnamiLayer are added to PostgreSQLImage, which has their dependencies.
 	OfficialLayer Set = "official-layer"
 	BitnamiLayer  Set = "bitnami-layer"
@@ -71,6 +73,8 @@ var recipes = map[Set]recipe{
 	MariaDBImage:  {release: debian12, packages: shell + "hostname mariadb-client mariadb-server-core tar"},
 	OfficialLayer: {release: debian12, packages: "gosu libbz2-1.0 locales pgbackrest", alone: true},
 	BitnamiLayer:  {release: debian12, packages: "libnss-wrapper locales", alone: true},
+
+	NetworkToolsImage: {release: debian12, packages: shell + "bind9-dnsutils mawk netcat-openbsd socat"},
 
 	// make test-machines boots a guest, and enters a root of another distribution.
 	Emulator: {release: debian12, architecture: "amd64", packages: "fdisk qemu-system-x86"},
