@@ -20,8 +20,6 @@ import (
 	"tripod.dev/tripod/test/multikind/lab"
 )
 
-const mcsPage = "multi-cluster-services"
-
 // mcsFleet boots a lab without the ledger, and prepares its clusters as the manual says.
 func mcsFleet(t *testing.T, config lab.Config) *Fleet {
 	t.Helper()
@@ -40,11 +38,12 @@ func mcsFleet(t *testing.T, config lab.Config) *Fleet {
 	noError(t, os.WriteFile(checkout+"/config/crd/exports.yaml", crd.ServiceExportCRD, 0o644))
 	noError(t, os.WriteFile(checkout+"/config/crd/imports.yaml", crd.ServiceImportCRD, 0o644))
 	t.Setenv("MCS_API", checkout)
-	page, err := os.ReadFile(folder + "/docs/" + mcsPage + ".md")
+	page, err := os.ReadFile(folder + "/docs/multi-cluster-services.md")
 	noError(t, err)
 	plugin := regexp.MustCompile("(?s)```corefile\n(.*?)```").FindSubmatch(page)[1]
 	for _, c := range f.Lab.Centers() {
-		f.followsMCS(t, c.Name, "Prepare each cluster")
+		t.Setenv("CONTEXT", lab.DirectContext(c.Name))
+		f.follows(t, "multi-cluster-services", "Prepare each cluster")
 		corefile := f.kubectlIn(t, c.Name, "", "-n", "kube-system", "get", "configmap", "coredns", "-o", "jsonpath={.data.Corefile}")
 		corefile = regexp.MustCompile(`(?s)kubernetes .*?}\n`).ReplaceAllLiteralString(corefile, string(plugin))
 		patch, err := json.Marshal(corev1.ConfigMap{Data: map[string]string{"Corefile": corefile}})
@@ -53,12 +52,6 @@ func mcsFleet(t *testing.T, config lab.Config) *Fleet {
 		f.restartCoreDNS(t, c.Name)
 	}
 	return f
-}
-
-func (f *Fleet) followsMCS(t *testing.T, cluster, section string) {
-	t.Helper()
-	t.Setenv("CONTEXT", lab.DirectContext(cluster))
-	f.follows(t, mcsPage, section)
 }
 
 // quotesComeFrom opens 20 connections from a pod, and requires answers from exactly these clusters.
@@ -81,7 +74,8 @@ func TestS102AMultiClusterServiceFailsOver(t *testing.T) {
 	noError(t, err)
 	for _, c := range f.Lab.Centers() {
 		f.kubectlIn(t, c.Name, "", "create", "namespace", "shop")
-		f.followsMCS(t, c.Name, "Opt a namespace in")
+		t.Setenv("CONTEXT", lab.DirectContext(c.Name))
+		f.follows(t, "multi-cluster-services", "Opt a namespace in")
 		f.kubectlIn(t, c.Name, "", "-n", "shop", "wait", "--for", "create", "serviceaccount/default")
 		f.kubectlIn(t, c.Name, strings.ReplaceAll(string(manifest), "CLUSTER", c.Name), "apply", "-f", "-")
 		t.Cleanup(func() {
@@ -111,7 +105,12 @@ func TestS102AMultiClusterServiceFailsOver(t *testing.T) {
 		noError(t, err)
 	}
 
-	step("two clusters export the Service", func() { f.followsMCS(t, first, "Export a Service"); f.followsMCS(t, second, "Export a Service") })
+	step("two clusters export the Service", func() {
+		for _, cluster := range []string{first, second} {
+			t.Setenv("CONTEXT", lab.DirectContext(cluster))
+			f.follows(t, "multi-cluster-services", "Export a Service")
+		}
+	})
 	expect(remoteCenter, first, second)
 	expect(first, first)
 	expect(second, second)
