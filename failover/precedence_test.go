@@ -307,5 +307,6 @@ func TestADatasetThatNeverFormedIsNeitherAskedAboutNorMoved(t *testing.T) {
 	d.refusing(VerbPromote, "podless")
 	d.evacuate("out", v1alpha1.ActionFailover, "")
 	d.play(4 * time.Second)
-	d.wantRun("out", v1alpha1.RunCompleted, "", "1 of 2 applications were moved; no primary was left to move for these applications: pay/podless")
+	d.wantRun("out", v1alpha1.RunCompleted, "",
+		"1 of 2 applications were moved; these applications were skipped, because they had no primary left to move: pay/podless")
 }

@@ -177,7 +177,7 @@ func TestWhoseRunCannotBeReplaced(t *testing.T) {
 		"one that has ended": {func(w *world) {
 			w.order("north-2")
 			w.beats(20)
-		}, v1alpha1.RunAborted, ReasonNothingToDo, "no dataset of application pay/ledger is waiting"},
+		}, v1alpha1.RunAborted, ReasonNothingToDo, "application pay/ledger has no unfinished promotion"},
 		"one of a hub that did not note what its proofs rest on": {func(w *world) {
 			w.answer = unanswered(VerbPromote)
 			w.order("north-2")

@@ -38,7 +38,7 @@ func newHealth(listen string, ready func() error, lacking func() string, margins
 		gauge("sessions", "Hub members with which a session is open.", sessions),
 		gauge("tunnels", "Hub members to which a tunnel is open.", tunnels),
 		gauge("active", "1 on the active agent replica.", active),
-		gauge("lease_remaining_seconds", "Time until the roles of the last lease grant expire; negative after they have expired.", leaseSeconds),
+		gauge("lease_remaining_seconds", "Time until the cluster's lease from the hub expires; negative after it has expired.", leaseSeconds),
 	)
 	return &health{listen: listen, ready: ready, lacking: lacking, gauges: registry}
 }

@@ -51,8 +51,8 @@ func rejections(p *v1alpha1.Placement, c Cluster, holds bool) ([]string, error) 
 	}
 	if !p.MayUse(c.Name) {
 		reasons = append(reasons,
-			fmt.Sprintf("the placement's author may not use this cluster. A user with the RBAC verb %q on the Cluster can allow it with `kubectl -n %s annotate "+
-				"placement %s '%s=%s' --overwrite`",
+			fmt.Sprintf("the user who wrote the placement has no permission to use this cluster. "+
+				"A user with the RBAC verb %q on the Cluster can allow it with `kubectl -n %s annotate placement %s '%s=%s' --overwrite`",
 				v1alpha1.VerbUse, p.Namespace, p.Name, v1alpha1.AnnotationClusters, v1alpha1.AllClusters))
 	}
 	for _, t := range c.Taints {

@@ -39,7 +39,7 @@ func Matches(p *v1alpha1.Placement, obj *unstructured.Unstructured) (bool, error
 func Withheld(p *v1alpha1.Placement, s v1alpha1.ResourceSelector, obj *unstructured.Unstructured) string {
 	kind, has, wide := obj.GroupVersionKind().GroupKind(), obj.GetLabels(), obj.GetNamespace() == ""
 	meant := has[v1alpha1.LabelPlace] == "true"
-	const unlabelled = "lacks the label " + v1alpha1.LabelPlace + "=true, which confirms that these permissions are meant for clusters"
+	const unlabelled = "lacks the label " + v1alpha1.LabelPlace + "=true, which an RBAC object needs to be distributed to clusters"
 	switch labelled := p.PlacesLabelledRights(kind); {
 	case !wide && obj.GetNamespace() != p.Namespace:
 		return "is in another namespace"
@@ -48,7 +48,7 @@ func Withheld(p *v1alpha1.Placement, s v1alpha1.ResourceSelector, obj *unstructu
 	case wide && has[v1alpha1.LabelAggregateToAgent] != "":
 		return "would grant the agent permissions, which can only be done in the cluster"
 	case labelled && s.LabelSelector != nil:
-		return "can only be selected by name in this namespace"
+		return "grants cluster-wide permissions, so this placement must select it by name, not by label"
 	case labelled && !meant:
 		return unlabelled
 	case wide && !labelled && !p.MayPlaceClusterWide(kind):

@@ -38,7 +38,7 @@ func Direct(w World) (v1alpha1.StandbyStatus, *Hold) {
 		next.Clusters = nil // what was found before must not hold up the remedy
 		return next, &Hold{"Overtaken", fmt.Sprintf(
 			"object %s records that the application was last active in cluster %s (epoch %d), so the objects in cluster %s may be outdated. "+
-				"To continue with the newer ones: tripodctl switchover %s/%s --to %[2]s",
+				"To use the cluster that has the newer objects: tripodctl switchover %s/%s --to %[2]s",
 			where, newest.active, newest.epoch, next.Active, w.App.Namespace, w.App.Name)}
 	}
 	next.Epoch = max(next.Epoch, newest.epoch)

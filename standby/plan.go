@@ -207,8 +207,8 @@ func (p planner) follow() {
 	for _, key := range p.picked.keys() {
 		if p.source[key] == nil && p.yielded[key] == "" && !p.busy[key] && p.ours(key, p.all[key]) && !provided(p.Sites[p.status.Active].Objects[key]) {
 			p.findings.add(checkLeftovers,
-				fmt.Sprintf("object %s is not part of the application in the active cluster %s, but would become part of it after a failover to this cluster: "+
-					"delete it here unless you want that", key, p.status.Active))
+				fmt.Sprintf("object %s is in this standby cluster, but is not part of the application in the active cluster %s. "+
+					"A failover would add it to the application: delete it here unless that is intended", key, p.status.Active))
 		}
 	}
 }

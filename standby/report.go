@@ -110,7 +110,8 @@ func runningOf(w World, active string, work *Work) metav1.Condition {
 		return metav1.Condition{Type: kind, Status: metav1.ConditionUnknown, Reason: "SourceUnseen", Message: "in cluster " + active + ": " + problem}
 	case work.objects == 0:
 		return condition(kind, false, "NothingSelected",
-			fmt.Sprintf("namespace %s in cluster %s has no object for the application: deploy there, or correct spec.standby.selector", w.App.Namespace, active))
+			fmt.Sprintf("namespace %s in cluster %s has no object that matches the application's selector: deploy the application there, "+
+				"or correct spec.standby.selector", w.App.Namespace, active))
 	case problem != "":
 		return condition(kind, false, "Starting", "in cluster "+active+": "+problem)
 	}

@@ -51,7 +51,7 @@ func (o *order) repeat(ctx context.Context) error {
 		return err
 	}
 	if run.Status.Phase != v1alpha1.RunAborted {
-		return Failure(codes.FailedPrecondition, "", "the run %s is not aborted, so it cannot be repeated%s", run.Name, run.Signpost())
+		return Failure(codes.FailedPrecondition, "", "the run %s is not aborted, and only an aborted run can be repeated%s", run.Name, run.Signpost())
 	}
 	*o.spec = run.Spec
 	o.spec.Requester, o.spec.Impersonator, o.spec.Parent, o.spec.ParentUID = "", "", "", ""
@@ -103,7 +103,7 @@ func (o *order) ofApplication(ctx context.Context) error {
 		return err
 	case len(app.DatasetNames()) == 0:
 		return Failure(codes.FailedPrecondition, "",
-			"application %s has no dataset, so there is no primary to move: its routes follow the healthy clusters automatically", name)
+			"application %s has no dataset, so there is no primary to move: its traffic is routed to the healthy clusters automatically", name)
 	case len(datasets) == 0 || datasets[0].Status.Primary == "":
 		return Failure(codes.FailedPrecondition, "", "dataset %s of application %s does not exist, or has no primary yet: see its conditions",
 			app.DatasetNames()[0], name)

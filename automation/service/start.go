@@ -127,7 +127,7 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 	case asked.GetBreakGlass() && strings.TrimSpace(asked.GetReason()) == "":
 		return invalid("reason", "a break-glass request, which bypasses mandatory plans, needs a reason")
 	case asked.GetRepeat() != "" && spec != (v1alpha1.RecoveryRunSpec{}):
-		return invalid("repeat", "the field repeat resubmits an earlier request: omit the other fields")
+		return invalid("repeat", "the \"repeat\" field resubmits an earlier run's request, so it cannot be combined with a new request: omit the other fields")
 	case asked.GetRepeat() != "":
 	case spec.Action == "":
 		return invalid("action", "the request has no action: specify SWITCHOVER, FAILOVER, FAILBACK, DRILL, RESTORE or MAINTENANCE")
@@ -144,7 +144,8 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 	case place && !spec.ForPlan():
 		return invalid("application", "both an application and a center or region were given: specify only one of them")
 	case !place && spec.ForPlan() && (spec.Plan == "" || spec.Action == v1alpha1.ActionFailover || spec.Action == v1alpha1.ActionSwitchover):
-		return invalid("application", "name one application, or the center or region to move applications out of; for a drill or a failback a plan is enough")
+		return invalid("application", "the request does not say what to move: name one application, or the center or region to move applications out of; "+
+			"a drill or a failback may name only a plan")
 	case spec.Action == v1alpha1.ActionFailback && asked.GetTo() != "":
 		return invalid("to", "a failback always returns to the home cluster: omit the target, or request a switchover")
 	}

@@ -20,7 +20,7 @@ func TestAStoreInTroubleGetsNoGoodBackupWithAFaultAtEveryStep(t *testing.T) {
 		"it refuses its credentials":  {refusesKeys, "InvalidAccessKeyId"},
 		"the backup is cut short":     {cutShort, "cut short"},
 		"the backup lacks its volume": {skipsVolume, "lacks the data of PersistentVolumeClaim data"},
-		"the restore lacks its claim": {skipsClaim, "filled 0 of 1 volumes"},
+		"the restore lacks its claim": {skipsClaim, "only 0 of 1 volumes"},
 		"the check fails":             {rubbish, "its check has failed"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -22,8 +22,8 @@ var (
 	stored   = describe("tripod_backup_stored", "1 while the policy's stores are in different centers, available and locked.")
 	failures = describe("tripod_backup_store_failures", "Backups to a store that have failed since the last good one.", "store")
 	retained = describe("tripod_backup_retained",
-		"Good backups in a store that are kept after their expiry, because no newer one is good or a run has chosen them.", "store")
-	backups = describe("tripod_backups", "Backups that the policy has in its status.", "phase")
+		"Expired backups that a store retains, because no newer backup is verified or a restore needs them.", "store")
+	backups = describe("tripod_backups", "Number of backups listed in the BackupPolicy's status, by phase.", "phase")
 )
 
 // metrics are read from the committed policies when they are asked for, so an age grows also

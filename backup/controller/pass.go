@@ -105,7 +105,7 @@ func (p *pass) drive(ctx context.Context, b v1alpha1.Backup) backup.Report {
 func unasked(cluster string, err error) backup.Report {
 	report := backup.Report{Message: fmt.Sprintf("cluster %s: %v", cluster, err)}
 	if apierrors.IsForbidden(err) {
-		report.Message += ". The cluster's agent needs the feature backups: see `tripodctl agent-manifest --help`"
+		report.Message += ". The cluster's agent needs the permissions of its \"backups\" feature: see `tripodctl agent-manifest --help`"
 	}
 	return report
 }

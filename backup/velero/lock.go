@@ -49,7 +49,8 @@ func (c Cluster) NoteLock(ctx context.Context, l *velerov1.BackupStorageLocation
 	lock, err := c.askLock(ctx, l)
 	switch {
 	case errors.Is(err, errNoKeys):
-		l.Annotations[AnnotationLockNote], err = fmt.Sprintf("%v, so an operator must state the retention days in the annotation %s", err, AnnotationLockedDays), nil
+		l.Annotations[AnnotationLockNote], err = fmt.Sprintf("%v, so an operator must enter the bucket's object lock period, in days, in the annotation %s",
+			err, AnnotationLockedDays), nil
 	case err != nil:
 		l.Annotations[AnnotationLockNote] = "the store did not report its object lock settings; see the agent's log"
 	default:

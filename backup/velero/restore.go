@@ -95,7 +95,7 @@ const annotationVolumes = "tripod.dev/volumes"
 // restored distrusts Completed: Velero passes over a claim that exists, with its old data.
 func restored(r *velerov1.Restore) backup.Report {
 	if want, got := r.Annotations[annotationVolumes], strconv.Itoa(r.Status.RestoreItemOperationsCompleted); want != got {
-		return failed("Velero's restore %s has filled %s of %s volumes: a PersistentVolumeClaim in the backup already existed before the restore",
+		return failed("Velero's restore %s has restored the data of only %s of %s volumes, because Velero skips a PersistentVolumeClaim that already exists",
 			r.Name, got, want)
 	}
 	return backup.Report{Outcome: backup.Succeeded}

@@ -17,8 +17,8 @@ import (
 	"tripod.dev/tripod/hub/api/textfile"
 )
 
-const foundUsage = `tripod-hub %[1]s starts a new incarnation of the hub on this member, which must
-be stopped. Two operators must sign a statement first.
+const foundUsage = `tripod-hub %[1]s rebuilds the hub with this member as its only member. This member
+must be stopped, and two operators must sign a recovery statement first.
 
   tripod-hub %[1]s --config FILE %[2]s > statement.json
       prints the statement and changes nothing
@@ -26,7 +26,7 @@ be stopped. Two operators must sign a statement first.
       signs it; each of two operators runs this, on any machine
   tripod-hub %[1]s --config FILE %[2]s --statement statement.json \
       --signature NAME.signature --signature NAME.signature
-      creates the new incarnation, and keeps the old data next to it
+      rebuilds the hub, and keeps the old data next to it
 
 Flags:
 `

@@ -334,7 +334,7 @@ type Divergence struct {
 // Errors of a driver. Both are final for the call.
 var (
 	// ErrOlder: a newer incarnation or epoch has been seen (invariant I5).
-	ErrOlder = errors.New("the request is older than one that this replica has already seen")
+	ErrOlder = errors.New("the request is stale: this replica has already received a newer request from the hub")
 	// ErrRefused: not allowed, or the driver is not sure.
 	ErrRefused = errors.New("refused")
 )

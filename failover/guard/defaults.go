@@ -32,7 +32,7 @@ type absent struct{}
 
 func (absent) Prepare(context.Context) {}
 func (absent) Enforced() (bool, string) {
-	return false, "the guard does not monitor this database's commits"
+	return false, "the guard does not monitor whether this database's commits wait for a standby"
 }
 func (absent) Awaits() []string                        { return nil }
 func (absent) Progress() (*agentv1.WorkProgress, bool) { return nil, false }

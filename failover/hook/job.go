@@ -135,7 +135,8 @@ func placeOf(c failover.HookCall, in v1alpha1.HookPlace) (string, error) {
 	cluster := map[v1alpha1.HookPlace]string{v1alpha1.HookActive: active, v1alpha1.HookTarget: c.Run.Destination().Cluster,
 		v1alpha1.HookNamed: c.Hook.Site().Cluster}[in]
 	if cluster == "" {
-		return "", fmt.Errorf("the hook's %s cluster is not known yet at stage %s: specify a cluster by name, or run the hook later", in, c.Hook.At)
+		return "", fmt.Errorf("the hook is set to run in the %s cluster, which is not known yet at stage %s: specify a cluster by name, or run the hook later",
+			in, c.Hook.At)
 	}
 	return cluster, nil
 }

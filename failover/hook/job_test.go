@@ -129,7 +129,7 @@ func TestAJobThatCannotBeMadeSaysWhy(t *testing.T) {
 	reserved.Hook.Job.Namespace = "kube-system"
 	for want, c := range map[string]failover.HookCall{
 		"reach cluster gone: no session with it":        jobbing(v1alpha1.HookNamed, "gone"),
-		"the hook's Target cluster is not known yet at": unknown,
+		"the Target cluster, which is not known yet at": unknown,
 		"Jobs are not allowed in namespace kube-system": reserved,
 	} {
 		if got := m.runner().Do(t.Context(), c); got.Outcome != failover.Failed || !strings.Contains(got.Message, want) {

@@ -26,7 +26,7 @@ const sealComment = "tripod.dev/seal"
 var (
 	errNameTaken = errors.New("the hook cannot create its Job, because another Job has the same name; that Job was not changed")
 	errNotLent   = errors.New("the hub has no permissions in the hook's namespace")
-	errUnsealed  = errors.New("an existing Job with the name of the hook's Job was not created by the hub, and is being re-created")
+	errUnsealed  = errors.New("the hook's Job is being re-created, because the existing Job of that name was not created by the hub")
 )
 
 // refused is true for an error that asking again does not mend.

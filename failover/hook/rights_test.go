@@ -75,7 +75,7 @@ func TestAJobRunsOnlyWhereItsPlanMay(t *testing.T) {
 		says               string
 	}{
 		"a namespace of the cluster's people":  {"", true, false, "tripod.dev/hub-namespace=ours"},
-		"a namespace of an earlier team":       {"earlier", true, false, "an earlier hub namespace"},
+		"a namespace of an earlier team":       {"earlier", true, false, "re-created after the opt-in"},
 		"an application that is not selected":  {"ours", true, true, "does not select application pay/ledger"},
 		"an opted-in namespace":                {"ours", true, false, "has not finished"},
 		"a plan that a released hub has taken": {"", false, true, "has not finished"},

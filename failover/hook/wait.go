@@ -23,7 +23,7 @@ func (r *Runner) wait(ctx context.Context, c failover.HookCall) (string, error) 
 		return "", err
 	}
 	if r.cfg.View == nil {
-		return "", errors.New("this hub is not configured to provide the variable view to the conditions of wait hooks")
+		return "", errors.New("the wait hook cannot be evaluated: this hub is not configured to provide cluster state (the CEL variable \"view\")")
 	}
 	ticker := time.NewTicker(r.cfg.Pace)
 	defer ticker.Stop()

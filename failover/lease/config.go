@@ -91,8 +91,8 @@ func (c Config) Validate() error {
 	case c.RaftLease > c.RaftHeartbeat:
 		return fmt.Errorf("the raft leader lease is %v: it must not exceed the raft heartbeat timeout, %v", c.RaftLease, c.RaftHeartbeat)
 	case c.GuardMargin <= 0 || c.GuardMargin > c.TTL-2*c.Tick:
-		return fmt.Errorf("the guard margin (how long before lease expiry a primary is stopped) is %v: "+
-			"it must be positive and leave two heartbeat intervals of the lease, so at most %v", c.GuardMargin, c.TTL-2*c.Tick)
+		return fmt.Errorf("the guard margin (how long before lease expiry a primary is stopped) is %v: it must be positive and at most %v, "+
+			"which is the lease TTL minus two heartbeat intervals", c.GuardMargin, c.TTL-2*c.Tick)
 	case c.GuardMargin > c.Tick:
 		return fmt.Errorf("the guard margin (how long before lease expiry a primary is stopped) is %v: it must not exceed the tick (heartbeat interval) of %v, "+
 			"or primaries could stop during a hub outage", c.GuardMargin, c.Tick)

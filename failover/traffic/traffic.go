@@ -16,7 +16,7 @@ import (
 var (
 	// ErrOlderEpoch is returned by Switch for a route older than the one in effect
 	// (invariant I5).
-	ErrOlderEpoch = errors.New("the route is older than the one in effect")
+	ErrOlderEpoch = errors.New("the route update is stale: a newer route is already in effect")
 	// ErrOff is returned by Switch of a driver that the member's configuration does not turn on.
 	ErrOff = errors.New("the driver is not enabled")
 )

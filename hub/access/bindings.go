@@ -76,7 +76,7 @@ func checkRoleIsUnambiguous(ctx context.Context, c *check, template *unstructure
 	}
 	role, err := readRole(ctx, c, grant)
 	if role == nil || role.Labels[v1alpha1.LabelPlace] != "true" {
-		c.require(ctx, grant, fmt.Sprintf("placing %s %s, which binds a ClusterRole that the hub does not distribute and so cannot check,",
+		c.require(ctx, grant, fmt.Sprintf("placing %s %s, which binds a ClusterRole whose rules in the clusters the hub cannot check,",
 			template.GetKind(), template.GetName()))
 	}
 	return err
@@ -88,7 +88,7 @@ func warnUnselectedRole(c *check, p *v1alpha1.Placement, template *unstructured.
 	if _, ok := roleOf(template); !ok || template.GetLabels()["kubernetes.io/bootstrapping"] != "" {
 		return
 	}
-	text := fmt.Sprintf("a placement's label selector picks %s %s only if that object is labelled for placement: run `kubectl -n %s label %s %[2]s %[5]s=true`",
+	text := fmt.Sprintf("a placement's label selector skips the RBAC object %s %s unless it has an opt-in label: run `kubectl -n %s label %s %[2]s %[5]s=true`",
 		template.GetKind(), template.GetName(), p.Namespace, strings.ToLower(template.GetKind()), v1alpha1.LabelPlace)
 	if c.rules.cfg.Places(p, placement.ReferenceOf(template)) {
 		c.refuse(text)

@@ -35,11 +35,12 @@ func checkService(ctx context.Context, c *check, before, after *v1alpha1.GlobalS
 	// A shared gateway also serves hosts that the hub does not know, so the first claim proves nothing there.
 	if after.Spec.HTTP != nil && !slices.ContainsFunc(c.hosts.reserved, func(r claim) bool { return r.covers(wanted) }) &&
 		!c.may(ctx, permission{Verb: "patch", Resource: namespaces.Resource}) {
-		c.refuse(fmt.Sprintf("gateways route only reserved hosts: have the hub's administrator add %s to the annotation %s of namespace %s",
+		c.refuse(fmt.Sprintf("a host must be reserved for a namespace before a gateway can route it: "+
+			"have the hub's administrator add %s to the annotation %s of namespace %s",
 			after.Spec.Host, v1alpha1.AnnotationHosts, after.Namespace))
 	}
 	if owner, taken := c.hosts.conflict(wanted); taken {
-		c.refuse(fmt.Sprintf("host %s overlaps %s, which belongs to namespace %s with all names below it: choose another host, "+
+		c.refuse(fmt.Sprintf("host %s overlaps %s, which belongs to namespace %s together with its subdomains: choose another host, "+
 			"or have the hub's administrator reserve it in the annotation %s of namespace %s",
 			after.Spec.Host, owner.host, owner.namespace, v1alpha1.AnnotationHosts, after.Namespace))
 	}

@@ -37,7 +37,7 @@ func checkApplication(ctx context.Context, c *check, before, after *v1alpha1.App
 		c.refuse("spec.standby.selector cannot be read: " + err.Error())
 	}
 	if v1alpha1.ReservedNamespace(after.Namespace) {
-		c.refuse(fmt.Sprintf("objects in namespace %s have cluster-wide permissions and are never copied to standby clusters: use another namespace, "+
+		c.refuse(fmt.Sprintf("namespace %s is a privileged system namespace, so its objects are never copied to standby clusters: use another namespace, "+
 			"or remove spec.standby", after.Namespace))
 	}
 	namespace, err := c.rules.namespace(ctx, after.Namespace)

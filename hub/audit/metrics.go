@@ -18,7 +18,7 @@ func newMetrics() *metrics {
 	}
 	return &metrics{
 		records: counter("records_total", "Records written to this member's audit log."),
-		failed:  counter("failures_total", "Records and marks that could not be written to this member's audit log."),
+		failed:  counter("failures_total", "Records and signed checkpoints that could not be written to this member's audit log."),
 		signed: prometheus.NewGauge(prometheus.GaugeOpts{Namespace: "tripod", Subsystem: "audit", Name: "signed_sequence",
 			Help: "Number of the newest record of the audit log that is signed and durable."}),
 	}

@@ -8,8 +8,8 @@ import (
 	"tripod.dev/tripod/hub/api/endpoint"
 )
 
-var errDroppedApplication = errors.New("this context belongs to an application, but the client dropped the path prefix that names it (kubectl's --raw does " +
-	"so before version 1.36): add the prefix to the path, as in /applications/NAMESPACE/NAME/api")
+var errDroppedApplication = errors.New("the request uses an application's kubeconfig context, " +
+	"but its path lacks the application's prefix (kubectl --raw drops it before version 1.36): add the prefix to the path, as in /applications/NAMESPACE/NAME/api")
 
 // inPlace returns the request for the place that its connection was made to. A
 // context names its place by the path of its address and by the name of its server;

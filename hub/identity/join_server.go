@@ -104,8 +104,8 @@ func (i *Identity) tooOld(hello joinHello) string {
 		return ""
 	}
 	if understands, inForce := max(hello.Understands, 1), (*level)(); understands < inForce {
-		return fmt.Sprintf("the tripod-hub of member %q is too old: it supports the Raft command set up to level %d, and the hub uses level %d; "+
-			"install the version that the other members run (see tripodctl hub members)", hello.Member, understands, inForce)
+		return fmt.Sprintf("the tripod-hub of member %q is too old: it supports the Raft command set (the hub's replication format) up to level %d, "+
+			"and the hub uses level %d; install the version that the other members run (see tripodctl hub members)", hello.Member, understands, inForce)
 	}
 	return ""
 }

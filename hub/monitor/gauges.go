@@ -28,14 +28,14 @@ var (
 	clusterRequested = gauge("tripod_cluster_requested_ratio", "Share of a cluster's cpu or memory that its pods request.", "cluster", "resource")
 
 	applicationCondition = gauge("tripod_application_condition", ofCondition, "namespace", "application", "condition")
-	applicationHealth    = gauge("tripod_application_health", "1 for the application's health state, with the reason of its worst problem.",
+	applicationHealth    = gauge("tripod_application_health", "Always 1; the labels give the application's health state and its worst problem.",
 		"namespace", "application", "state", "reason")
 	estimatedRTO      = gauge("tripod_application_estimated_rto_seconds", "The RTO that the application's last drill predicts.", "namespace", "application")
 	nextDrill         = gauge("tripod_application_next_drill_timestamp_seconds", "When the application's next scheduled drill is due.", "namespace", "application")
 	applicationActive = gauge("tripod_application_active", "1 for each cluster where the application is active.", "namespace", "application", "cluster")
 	rtoObjective      = gauge("tripod_application_rto_objective_seconds", "The RTO that the application declares.", "namespace", "application")
 	lastRTO           = gauge("tripod_application_last_rto_seconds", "The RTO that was measured in the application's last move.", "namespace", "application")
-	lastDrill         = gauge("tripod_application_last_drill_timestamp_seconds", "When the application's last drill ended, by its last phase.",
+	lastDrill         = gauge("tripod_application_last_drill_timestamp_seconds", "When the application's last drill ended, by the drill's final phase.",
 		"namespace", "application", "phase")
 
 	datasetCondition = gauge("tripod_dataset_condition", ofCondition, "namespace", "dataset", "condition")
@@ -60,7 +60,7 @@ var (
 	placementPods      = gauge("tripod_placement_ready_pods", "Ready pods of a placement, as each cluster last reported them.",
 		"namespace", "placement", "cluster")
 
-	runBreakGlass = gauge("tripod_run_break_glass_timestamp_seconds", "When a run was requested that may bypass mandatory plans.", "run", "requester")
+	runBreakGlass = gauge("tripod_run_break_glass_timestamp_seconds", "Request time of each break-glass run, which bypasses mandatory plans.", "run", "requester")
 	runsByPhase   = gauge("tripod_runs", "Recovery runs that the hub keeps, by action and phase.", "action", "phase")
 	runStarted    = gauge("tripod_run_start_timestamp_seconds", "Creation time of each unfinished run.", "run", "action", "phase")
 	runWaits      = gauge("tripod_run_waits_for_person", "1 while an unfinished run is waiting for an operator, otherwise 0.", "run")

@@ -24,7 +24,8 @@ func (s *Server) Bulk(stream agentv1.Sessions_BulkServer) error {
 	session := s.registry.session(id.Cluster, first.GetHello().GetReplica())
 	if session == nil || !session.bulk {
 		return status.Errorf(codes.PermissionDenied,
-			"agent replica %q opened a Bulk stream without a session that requested one: the agent must open the session first", first.GetHello().GetReplica())
+			"protocol error: agent replica %q opened a bulk data stream that belongs to no session: the agent must open the session first",
+			first.GetHello().GetReplica())
 	}
 	s.talkers.Go(func() { session.cancel(s.receiveBulk(session, stream)) }) // see converse
 	<-session.done

@@ -59,7 +59,7 @@ func (s *Server) hello(stream agentv1.Sessions_SessionServer) (*agentv1.Hello, e
 	incarnation := s.config.Incarnation()
 	if hello.GetIncarnation() > incarnation {
 		return nil, status.Errorf(codes.FailedPrecondition,
-			"the hub was recovered without hub member %q (its recovery counter is at incarnation %d, but the cluster has seen %d): "+
+			"the hub was recovered without hub member %q (the member has incarnation %d, but the cluster has seen %d; each recovery raises this number): "+
 				"that member must rejoin as a new member",
 			s.config.Name, incarnation, hello.GetIncarnation())
 	}

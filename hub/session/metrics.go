@@ -33,7 +33,7 @@ func newMetrics() *metrics {
 		heartbeats: counter("heartbeats_total", "Heartbeats received by this member.", "cluster"),
 		grants:     counter("grants_total", "Lease grants returned to agents through this member.", "cluster"),
 		unanswered: counter("heartbeats_unanswered_total", "Heartbeats that were dropped without a lease grant.", "cluster"),
-		relays:     counter("relays_total", "Relays to the leader.", "leader", "outcome"),
+		relays:     counter("relays_total", "Requests in which this member forwarded agent heartbeats to the hub leader.", "leader", "outcome"),
 		directives: counter("directives_total", "Directives sent to agents by this member.", "cluster", "verb"),
 		refused: prometheus.NewCounter(prometheus.CounterOpts{Namespace: "tripod", Subsystem: "session", Name: "refused_total",
 			Help: "Sessions and tunnels refused."}),

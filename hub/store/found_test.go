@@ -131,7 +131,7 @@ func oldOnesStayBehind(t *testing.T, c *storetest.Cluster, survivor *storetest.M
 		defer neverLeads(t, m)()
 	}
 	behind := func(m *storetest.Member) bool {
-		return strings.Contains(strings.Join(m.Store.Maintenance().Alarms(), " "), "gone on without")
+		return strings.Contains(strings.Join(m.Store.Maintenance().Alarms(), " "), "data is obsolete")
 	}
 	c.Eventually("the old members know that they are left behind", func() bool { return behind(c.Members[0]) && behind(c.Members[1]) })
 	for _, m := range c.Members[:2] {

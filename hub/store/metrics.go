@@ -29,14 +29,14 @@ func registerMetrics(m *fsm.Metrics, r prometheus.Registerer, s *Store) error {
 		gauge("applied_index", "Index of the last applied entry.", func() float64 { return float64(s.AppliedIndex()) }),
 		gauge("commit_index", "Index of the last entry known to be committed.", func() float64 { return float64(s.raft.CommitIndex()) }),
 		gauge("revision", "Revision of the key-value state.", func() float64 { return float64(s.Revision()) }),
-		gauge("command_level", "Level of the command set in force, as applied here.", func() float64 { return float64(s.Level()) }),
-		gauge("command_level_understood", "Highest level of the command set that this member's binary supports.", func() float64 {
+		gauge("command_level", "Replication format version (Raft command set level) in use on this member.", func() float64 { return float64(s.Level()) }),
+		gauge("command_level_understood", "Highest replication format version that this member's binary supports.", func() float64 {
 			return float64(s.Understands())
 		}),
 		gauge("compacted_revision", "Revision up to which the history was compacted.", func() float64 { return float64(s.machine.KV.FirstRev()) }),
 		gauge("db_bytes", "Size of the database file.", func() float64 { size, _ := s.Maintenance().Size(); return float64(size) }),
 		gauge("db_in_use_bytes", "Part of the database file in use.", func() float64 { _, used := s.Maintenance().Size(); return float64(used) }),
-		gauge("quota_bytes", "Quota of the part of the database file in use.", func() float64 { return float64(s.cfg.Quota) }),
+		gauge("quota_bytes", "Limit on the bytes in use in the database file.", func() float64 { return float64(s.cfg.Quota) }),
 		gauge("no_space", "1 while this member rejects writes that add data, because of the quota or a full disk.", func() float64 {
 			if s.space.Short() || s.machine.Full.Load() {
 				return 1

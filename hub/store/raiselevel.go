@@ -119,9 +119,10 @@ func waitsFor(next uint32, incarnation uint64, members []MemberInfo, announced m
 		case said == nil:
 			waits = append(waits, m.Name+" does not answer")
 		case said.GetIncarnation() != 0 && said.GetIncarnation() != incarnation:
-			waits = append(waits, fmt.Sprintf("hub member %s has data from another recovery of the hub (incarnation %d)", m.Name, said.GetIncarnation()))
+			waits = append(waits, fmt.Sprintf("hub member %s has data that does not come from the hub's latest recovery or restore (incarnation %d)",
+				m.Name, said.GetIncarnation()))
 		case said.GetCommandVersion() < next:
-			waits = append(waits, fmt.Sprintf("hub member %s runs %s, which supports only Raft command set level %d",
+			waits = append(waits, fmt.Sprintf("hub member %s runs %s, which supports only an older replication format (Raft command set level %d)",
 				m.Name, versionText(said.GetVersion()), said.GetCommandVersion()))
 		}
 	}

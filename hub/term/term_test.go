@@ -265,7 +265,7 @@ func TestVantages(t *testing.T) {
 		guard := beat("a", "north-1", 9)
 		guard.Heartbeats[0].Heartbeat.Guard = true
 		_, _ = d.leaser.Hear(t.Context(), guard)
-		if got := d.vantages.Unobservable("north-1"); !strings.Contains(got, "only the cluster's guards") {
+		if got := d.vantages.Unobservable("north-1"); !strings.Contains(got, "the cluster's agent is disconnected, although") {
 			t.Errorf("a cluster of which only a guard is heard: %q", got)
 		}
 		elapse(4 * time.Second)

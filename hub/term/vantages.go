@@ -120,7 +120,7 @@ func (v *Vantages) Unobservable(cluster string) string {
 	case s == nil:
 		return ""
 	case s.last-s.agent > v.gap:
-		return "only the cluster's guards are connected, not its agent: check the Deployment tripod-agent in its namespace tripod-system"
+		return "the cluster's agent is disconnected, although its database guards still reach the hub: check the Deployment tripod-agent in namespace tripod-system"
 	}
 	return s.unobservable
 }

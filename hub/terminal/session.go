@@ -255,7 +255,7 @@ func (s *session) stillWanted(ctx context.Context, seen *time.Time) error {
 	case apierrors.IsNotFound(err):
 		return errors.New("the session's TerminalSession was deleted")
 	case err != nil && time.Since(*seen) > blindLimit:
-		return s.missed("the hub is unreachable, so the session could not have been terminated on request", err)
+		return s.missed("the hub is unreachable, so this member cannot check whether the session has been revoked", err)
 	case err != nil:
 		return nil
 	}

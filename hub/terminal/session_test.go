@@ -307,9 +307,9 @@ func TestTheSweepEndsWhatNobodyServes(t *testing.T) {
 		Approval: &v1alpha1.TerminalApproval{ValidFor: &metav1.Duration{Duration: time.Hour}}}
 	wants := map[string]string{}
 	for reason, status := range map[string]v1alpha1.TerminalSessionStatus{
-		"hub member a was interrupted":                         {Phase: v1alpha1.TerminalRunning, Member: "a", StartedAt: new(metav1.Now())},
-		"hub member b has not reported the end of the session": {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: long},
-		"the session expired before it was approved or used":   {Phase: v1alpha1.TerminalApproved, ApprovedAt: long},
+		"hub member a was interrupted while it served the session": {Phase: v1alpha1.TerminalRunning, Member: "a", StartedAt: new(metav1.Now())},
+		"hub member b has not reported the end of the session":     {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: long},
+		"the session expired before it was approved or used":       {Phase: v1alpha1.TerminalApproved, ApprovedAt: long},
 		"": {Phase: v1alpha1.TerminalRunning, Member: "b", StartedAt: new(metav1.Now())},
 	} {
 		object := newObject(spec)

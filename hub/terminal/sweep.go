@@ -74,7 +74,7 @@ func (t *Terminals) sweep(ctx context.Context) (open bool, err error) {
 		case !running && lapsed(&o, time.Now()):
 			conclude(&o, "the session expired before it was approved or used")
 		case running && o.Status.Member == t.config.Member && !t.serves(o.Name):
-			conclude(&o, "hub member "+o.Status.Member+" was interrupted")
+			conclude(&o, "hub member "+o.Status.Member+" was interrupted while it served the session")
 			o.Status.Recording = t.recordings.measure(ctx, o.Name)
 		case running && o.Status.StartedAt != nil && timeLeft(&o) < -silenceLimit:
 			conclude(&o, "hub member "+o.Status.Member+" has not reported the end of the session")

@@ -17,11 +17,11 @@ func newMetrics() metrics {
 	}
 	return metrics{
 		differences: prometheus.NewCounter(prometheus.CounterOpts(
-			named("differences_total", "Resynchronizations of a cluster because its agent's digest differed from the view's."))),
+			named("differences_total", "Resynchronizations of the hub's cache of a cluster's objects after a checksum mismatch with the agent."))),
 		cacheFailures: prometheus.NewCounter(prometheus.CounterOpts(
-			named("cache_failures_total", "Files of the view that could not be read or written."))),
+			named("cache_failures_total", "Cache files of the fleet view that could not be read or written."))),
 		pastBytes:  prometheus.NewGauge(prometheus.GaugeOpts(named("history_bytes", "Memory used by earlier versions of objects."))),
-		cacheBytes: prometheus.NewGauge(prometheus.GaugeOpts(named("cache_bytes", "Size of the view's files."))),
+		cacheBytes: prometheus.NewGauge(prometheus.GaugeOpts(named("cache_bytes", "Size of the fleet view's cache files."))),
 	}
 }
 

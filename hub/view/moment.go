@@ -122,7 +122,7 @@ func (c *cluster) freshnessAt(name string, gvr schema.GroupVersionResource, mome
 	}
 	age := max(moment.Sub(from), time.Millisecond)
 	return Freshness{Cluster: name, Whole: true, Age: age,
-		Reason: fmt.Sprintf("this hub member was not connected to the cluster at the requested time: the data shown is %s older", short(age))}
+		Reason: fmt.Sprintf("this hub member was not connected to the cluster at the requested time: the data shown is from %s before that time", short(age))}
 }
 
 func forgottenAt(name string) Freshness {

@@ -118,6 +118,7 @@ func (h *Handler) leftOut(q *query) string {
 		return ""
 	}
 	return fmt.Sprintf(
-		"clusters omitted: %d. You lack permission to get those Cluster objects. To see their objects, specify one namespace that those clusters let the hub manage",
+		"clusters omitted: %d, because you lack the get permission on their Cluster objects. To include them, "+
+			"limit the query to one namespace that the hub manages there",
 		hidden)
 }

@@ -36,7 +36,7 @@ func TestDriverTestReportsToAVendor(t *testing.T) {
 	if err != nil || json.Unmarshal([]byte(out), &report) != nil || len(report.Results) == 0 || strings.Count(out, `"passed"`) != len(report.Results) {
 		t.Errorf("a good hook: %v\n%s", err, out)
 	}
-	if _, err := try(good); exit.Code(err) != exit.CodeFailed || !strings.Contains(err.Error(), "no rule was tested") {
+	if _, err := try(good); exit.Code(err) != exit.CodeFailed || !strings.Contains(err.Error(), "no conformance test was run") {
 		t.Errorf("a copy that has had an epoch: %v", err)
 	}
 	blind := t.TempDir()

@@ -76,7 +76,7 @@ func TestAnOrderThatLeadsNowhereMakesNoRun(t *testing.T) {
 		"switchover pay/ledger --pause-limit 0s":   "whole seconds",
 		"switchover pay/ledger --pause-limit 1.5s": "whole seconds",
 		"switchover pay/ledger --pause-limit 2h":   "whole seconds",
-		"approve first resmue":                     `no open question "resmue"`,
+		"approve first resmue":                     `not waiting for an approval of step "resmue"`,
 		"failback pay/ledger":                      "in its home cluster",
 	} {
 		h := newLedgerHub(t, v1alpha1.RunCompleted)

@@ -98,7 +98,7 @@ func (f *Facts) holder(live *unstructured.Unstructured) string {
 		return fmt.Sprintf("placement %s of another fleet (%s) manages it",
 			live.GetAnnotations()[v1alpha1.AnnotationPlacement], live.GetAnnotations()[v1alpha1.AnnotationFleet])
 	case f.Written && f.ManagedBy == v1alpha1.ManagedByAdopted:
-		return fmt.Sprintf("Tripod had adopted it, and released it when its label %s was removed", v1alpha1.LabelAdopt)
+		return fmt.Sprintf("Tripod stopped managing it when its label %s was removed", v1alpha1.LabelAdopt)
 	}
 	var parts []string
 	if tool := toolOf(live); tool != "" {

@@ -154,7 +154,7 @@ func Decide(order Order, f *Facts) Decision {
 	case f.Retention == v1alpha1.RetentionKeep:
 		return Decision{Leave, "is marked to be kept: " + f.RetentionBy}
 	case order == BuryWithData || f.Retention == v1alpha1.RetentionDelete:
-		return Decision{Delete, "is to be deleted, whatever it holds"}
+		return Decision{Delete, "is to be deleted, even if it holds data"}
 	case f.HoldsData:
 		return Decision{Leave, "holds data"}
 	case len(f.Claims) > 0:

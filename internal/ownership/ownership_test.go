@@ -60,7 +60,7 @@ func TestHolder(t *testing.T) {
 		"a copy": {thing{managedBy: "tripod", writer: "kubectl-replace"}, "kubectl-replace wrote it"},
 		"another fleet's": {thing{managedBy: "tripod", writer: "tripod", annotations: map[string]string{v1alpha1.AnnotationFleet: "b",
 			v1alpha1.AnnotationPlacement: "pay/ledger"}}, "placement pay/ledger of another fleet (b) manages it"},
-		"taken back": {thing{managedBy: "adopted", writer: "tripod"}, "Tripod had adopted it, and released it when its label tripod.dev/adopt was removed"},
+		"taken back": {thing{managedBy: "adopted", writer: "tripod"}, "Tripod stopped managing it when its label tripod.dev/adopt was removed"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

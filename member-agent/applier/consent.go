@@ -23,7 +23,7 @@ import (
 // lentFor is how long a namespace that was found lent counts as lent, unless the watch says otherwise.
 const lentFor = 10 * time.Second
 
-var errNotLent = errors.New("the object's namespace is not opted in to the hub")
+var errNotLent = errors.New("the object's namespace is not opted in to management by the hub")
 
 // consent asks the cluster whether an order may touch what the cluster's own people have: their
 // namespaces and their roles. It is safe for concurrent use.

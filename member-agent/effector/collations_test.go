@@ -74,11 +74,11 @@ func TestCollationVersionsAreChecked(t *testing.T) {
 	t.Log("A replica with the primary's library remains a promotion target, also when the primary is lost.")
 	f.restartWith("north-1", locales, newerLibc)
 	f.collationCheck("north-1", "Indexes may miss rows", fails)
-	f.collationCheck("north-2", "as on the primary", warns)
+	f.collationCheck("north-2", "The primary has the same mismatch", warns)
 	f.off("north-1")
 	f.rootSees("north-2", "SELECT count(*) FROM tripod.collation_mismatches", "1")
 	f.comeBack("north-1")
-	f.collationCheck("north-2", "as on the primary", warns)
+	f.collationCheck("north-2", "The primary has the same mismatch", warns)
 
 	t.Log("The documented fix clears the check.")
 	f.waitState("north-1", "Running")

@@ -160,8 +160,8 @@ func (w *stopCheck) confirm(ctx context.Context) (string, error) {
 		return "", w.unproven("the replica has no address to probe: set the address of cluster %s in the Dataset's spec.members, "+
 			"and make sure that no hub member is older than this agent", w.dataset.Cluster)
 	case w.replica.isUnreachable(w.address):
-		return "", w.unproven("the agent could not connect to %s even while the driver reported the replica as running, so a "+
-			"refused connection proves nothing: correct spec.members[].address of cluster %s, or fix the network path from the agent",
+		return "", w.unproven("the agent could not connect to %s even while the driver reported the replica as running, "+
+			"so a refused connection does not prove that it has stopped: correct spec.members[].address of cluster %s, or fix the network path from the agent",
 			w.address, w.dataset.Cluster)
 	}
 	every := time.NewTicker(probeInterval)

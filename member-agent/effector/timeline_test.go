@@ -265,7 +265,7 @@ func TestAReplicaThatReconnectedByItselfIsKnownByItsLog(t *testing.T) {
 		f.silence("south-1", false)
 		f.powerOn("south-1")
 		f.waitState("south-1", "Diverged")
-		if m := f.observed("south-1").GetMessage(); !strings.Contains(m, "timeline 3 starts differently from the primary's") {
+		if m := f.observed("south-1").GetMessage(); !strings.Contains(m, "timeline 3, but the two timelines begin with different WAL") {
 			t.Errorf("what is the matter is not told: %q", m)
 		}
 	})

@@ -59,14 +59,14 @@ func placementReason(p *v1alpha1.Placement, share v1alpha1.PlacementDecision) st
 	selector, _ := json.Marshal(p.Spec.Clusters) // it was read from JSON
 	reasons := []string{fmt.Sprintf("spec.clusters %s selects this cluster", selector)}
 	for _, s := range p.Spec.Spread {
-		reasons = append(reasons, "the cluster satisfies the spread over "+string(s.Over))
+		reasons = append(reasons, "the cluster satisfies the spec.spread constraint over "+string(s.Over))
 	}
 	by := string(cmp.Or(p.Spec.Replicas.By, v1alpha1.DivideByWeight))
 	if share.Replicas != nil {
-		reasons = append(reasons, fmt.Sprintf("division by %s gives the cluster %d replicas", by, *share.Replicas))
+		reasons = append(reasons, fmt.Sprintf("dividing the replicas by %s gives the cluster %d replicas", by, *share.Replicas))
 	}
 	for _, key := range slices.Sorted(maps.Keys(share.Templates)) {
-		reasons = append(reasons, fmt.Sprintf("division by %s gives the cluster %d replicas of %s", by, share.Templates[key], key))
+		reasons = append(reasons, fmt.Sprintf("dividing the replicas by %s gives the cluster %d replicas of %s", by, share.Templates[key], key))
 	}
 	return strings.Join(reasons, "; ")
 }

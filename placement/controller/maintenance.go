@@ -26,6 +26,6 @@ func (n *namespace) describeMaintenance(b *placementState, p *v1alpha1.Placement
 		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionFalse, string(n.fleet[i].Maintenance), b.next.NotDrained)
 	default:
 		n.set(p, v1alpha1.ConditionMaintenance, metav1.ConditionTrue, string(n.fleet[i].Maintenance),
-			"other clusters run the replicas of cluster "+n.fleet[i].Name+", which is under maintenance")
+			"other clusters have taken over the pods of cluster "+n.fleet[i].Name+", which is under maintenance")
 	}
 }

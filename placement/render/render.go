@@ -124,7 +124,7 @@ func override(obj *unstructured.Unstructured, target Target) (*unstructured.Unst
 			}
 			if obj.GroupVersionKind().Group == v1alpha1.GroupRights {
 				return nil, fmt.Errorf(
-					"placement %s: overrides[%d].patches[%d] is for %s: the hub authorized these permissions as written, so an override cannot change them: remove the patch",
+					"placement %s: overrides[%d].patches[%d] is for %s: an override cannot change an RBAC object, so remove the patch",
 					target.Placement, i, j, describe(obj))
 			}
 			patched, err := apply(obj, patch.JSONPatch)

@@ -121,7 +121,7 @@ func TestRefusals(t *testing.T) {
 				r.Overrides[0].Patches[0] = v1alpha1.OverridePatch{Kind: "RoleBinding", JSONPatch: []v1alpha1.JSONPatchOperation{
 					{Op: "add", Path: "/subjects", Value: &apiextensionsv1.JSON{Raw: []byte(`[]`)}},
 				}}
-			}, "an override cannot change them",
+			}, "an override cannot change an RBAC object",
 		},
 		"a service account token": {
 			func(o *unstructured.Unstructured, _ *render.Target) {

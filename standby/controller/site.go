@@ -263,7 +263,7 @@ func (s *site) enter(ctx context.Context, api dynamic.Interface) (string, error)
 	inHub := s.config.Catalog.Namespace(s.namespace)
 	switch {
 	case v1alpha1.ReservedNamespace(s.namespace):
-		return "", refusal(fmt.Sprintf("namespace %s has cluster-wide permissions and is never copied to standby clusters", s.namespace))
+		return "", refusal(fmt.Sprintf("namespace %s is a privileged system namespace and is never copied to standby clusters", s.namespace))
 	case inHub == nil || s.config.Catalog.Cluster(s.cluster) == nil:
 		return "", refusal("the hub has no such cluster: join the cluster to the hub, or correct spec.standby.clusters")
 	}

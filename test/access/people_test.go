@@ -57,9 +57,9 @@ func (f *fleet) approvalsArePeople(t *testing.T) {
 	refused(t, f.root.as(user.APIServerUser).create(ctx, manifest("RecoveryRun nameless", ordering("ci", ""))), "reserved for the hub")
 
 	orders.creates(t, manifest("RecoveryRun token", ordering("ci", "robots")))
-	refused(t, eve.create(ctx, yes("token")), "may get tokens of service account ci/orders")
+	refused(t, eve.create(ctx, yes("token")), "can create tokens for service account ci/orders")
 	f.root.awaits(t, "RecoveryRun token", "Aborted")
-	contains(t, fmt.Sprint(approves.create(ctx, yes("token"))), "has no open question") // the right is there
+	contains(t, fmt.Sprint(approves.create(ctx, yes("token"))), "is not waiting for an approval of step") // the right is there
 
 	var groups []string
 	for i := range 70 {

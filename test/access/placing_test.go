@@ -20,7 +20,7 @@ func (f *fleet) teamStaysInItsClusters(t *testing.T) {
 	team, ctx := f.team(t, "near"), t.Context()
 	team.creates(t, manifest("Deployment near/app", workload("")),
 		manifest("Placement near/app", placing("Deployment", "app"), "annotations: {tripod.dev/clusters: '*'}"))
-	contains(t, team.awaits(t, "Placement near/app", applied), "the placement's author may not use this cluster")
+	contains(t, team.awaits(t, "Placement near/app", applied), "has no permission to use this cluster")
 	f.south.lacks(t, "Deployment near/app")
 	refused(t, team.create(ctx, manifest("Dataset near/db", strings.ReplaceAll(database, "north-1", "south-1"))), "cluster south-1")
 	refused(t, team.create(ctx, manifest("GlobalService near/db", strings.ReplaceAll(serving("near.example.test"), "north-1", "south-1"))), "cluster south-1")
@@ -113,7 +113,7 @@ func (f *fleet) namespaceMustBeLent(t *testing.T) {
 	f.root.awaits(t, "Namespace payroll", gone)
 	team = f.team(t, "payroll")
 	team.creates(t, manifest("ConfigMap payroll/app", ""), manifest("Placement payroll/app", placing("ConfigMap", "app", "whenRemoved: DeleteAll")))
-	team.awaits(t, "Placement payroll/app", "an earlier hub namespace of that name")
+	team.awaits(t, "Placement payroll/app", "re-created after the opt-in")
 	team.through("/fleet").lacks(t, "ConfigMap payroll/salaries")
 	must(t, team.delete(ctx, "ConfigMap payroll/app"))
 	team.awaits(t, "Placement payroll/app", "NothingSelected")
@@ -131,7 +131,7 @@ func (f *fleet) bindingsMeanWhatWasJudged(t *testing.T) {
 
 	f.root.creates(t, manifest("ClusterRole capacity", ""), manifest("Role roles/quotas", ""), binding("roles", "big", "cluster-admin", "boss"))
 	f.root.rightsHold(t)
-	refused(t, team.create(ctx, manifest("RoleBinding roles/capacity", binds("ClusterRole", "capacity", "ann"), meant)), "does not distribute and so cannot check")
+	refused(t, team.create(ctx, manifest("RoleBinding roles/capacity", binds("ClusterRole", "capacity", "ann"), meant)), "in the clusters the hub cannot check")
 	refused(t, team.create(ctx, manifest("Placement roles/big", placing("RoleBinding", "big"))), "grants permissions that the user does not have")
 
 	f.north.creates(t, manifest("Role roles/quotas", `rules: [{apiGroups: [""], resources: [resourcequotas], verbs: [delete]}]`))
@@ -164,8 +164,8 @@ func (f *fleet) hostHasOneNamespace(t *testing.T) {
 	second.creates(t, manifest("GlobalService second/lent", serving("lent.first.example.test")))
 
 	const throughGateway = "spec: {drivers: [Gateway], http: {gateway: {namespace: edge, name: public}, backend: {name: api, port: 80}}}"
-	refused(t, second.patch(ctx, "GlobalService second/db", throughGateway), "gateways route only reserved hosts")
+	refused(t, second.patch(ctx, "GlobalService second/db", throughGateway), "a host must be reserved")
 	must(t, second.patch(ctx, "GlobalService second/lent", throughGateway))
-	refused(t, second.patch(ctx, "GlobalService second/lent", "spec: {host: other.test}"), "gateways route only reserved hosts")
+	refused(t, second.patch(ctx, "GlobalService second/lent", "spec: {host: other.test}"), "a host must be reserved")
 	refused(t, second.patch(ctx, "GlobalService second/lent", "spec: {clientClusters: [elsewhere]}"), "cluster elsewhere")
 }

@@ -47,8 +47,8 @@ func dialectIn(text string) (word, term string) {
 	return "", ""
 }
 
-// exempt matches a stored file's text, a released constant, and errors that name the Go field Folder.
-var exempt = regexp.MustCompile(`^"(tripod-guard runs this database|bury with data"|(terminal|view): .* Folder )`)
+// exempt matches a released constant, and errors that name the Go field Folder.
+var exempt = regexp.MustCompile(`^"(bury with data"|(terminal|view): .* Folder )`)
 
 // userPage matches the pages for users. Field descriptions, help texts and alerts are in the generated reference.
 var userPage = regexp.MustCompile(`^(README|CONTRIBUTING|docs/[^/]+|docs/reference/[^/]+)\.md$`)

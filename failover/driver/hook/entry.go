@@ -69,8 +69,8 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 		}
 		if names, err := claims.Parse(m.Parameters[claims.Parameter]); err == nil && len(names) == 0 && m.Address == "" {
 			errs = append(errs,
-				field.Required(member.Child("address"), "a hook's report that a replica has stopped is not sufficient proof: set an address that the agent can probe, "+
-					"or list the replica's PersistentVolumeClaims in the parameter claims"))
+				field.Required(member.Child("address"), "the agent must be able to confirm, independently of the hook, that the replica has stopped: "+
+					"set an address that the agent can probe, or list the replica's PersistentVolumeClaims in the parameter claims"))
 		}
 	}
 	return errs

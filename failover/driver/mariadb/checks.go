@@ -44,7 +44,7 @@ func (d *Driver) checks(set driver.Dataset, status *agentv1.GuardStatus) []drive
 	settings, guard := driver.Check{Name: "Settings"}, driver.Check{Name: traits.GuardCheck, Advisory: true}
 	switch facts := status.GetSettings(); {
 	case facts == nil: // only the guard of release 7db1377 sends none
-		guard.Problem = "this guard is from a release whose replicas can lack acknowledged transactions: update the guard image in the StatefulSet, " +
+		guard.Problem = "this version of tripod-guard has a bug by which replicas can lack acknowledged transactions: update the guard image in the StatefulSet, " +
 			"delete the primary's pod when the replicas have restarted, and run tripodctl verify before any switchover"
 	case facts.GetRefusal() != "":
 		settings.Problem = fmt.Sprintf("MariaDB rejected a parameter, so it is not used (%s): correct it with kubectl -n %s edit dset %s",

@@ -126,7 +126,7 @@ func (i inspection) collationCheck(accepted bool) driver.Check {
 	case !i.replica:
 		c.Problem = first.String() + ". Indexes may miss rows or admit duplicates: " + rebuild
 	case unsafe < 0:
-		c.Problem, c.Advisory = first.String()+", as on the primary: "+rebuild, true
+		c.Problem, c.Advisory = first.String()+". The primary has the same mismatch: "+rebuild, true
 	case accepted:
 		c.Problem, c.Advisory = mismatches[unsafe].String()+". The parameter "+parameters.AcceptCollationMismatch+" allows a promotion: afterwards "+rebuild, true
 	default:

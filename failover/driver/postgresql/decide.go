@@ -111,7 +111,7 @@ func (e evidence) acknowledged() string {
 	case e.promoter == "" || e.promoted <= 0:
 		return "there is no record of which cluster started the primary's timeline"
 	case s.GetHeldEpoch() > 0 && e.promoted <= s.GetHeldEpoch():
-		return fmt.Sprintf("the promotion in cluster %s (epoch %d) was not later than this replica's own promotion (epoch %d)",
+		return fmt.Sprintf("this replica may have the newer data: cluster %s was promoted (epoch %d) no later than this replica was (epoch %d)",
 			e.promoter, e.promoted, s.GetHeldEpoch())
 	case s.GetHeldEpoch() > 0 && !s.GetStandby():
 		if !e.lossless && !slices.Contains(s.GetWaitsFor(), e.promoter) {
@@ -164,7 +164,7 @@ func (e evidence) namesake() string {
 	switch {
 	case d.GetForkTimeline() != end || e.kin == kinSame:
 	case e.kin == kinOther:
-		return fmt.Sprintf("the replica's timeline %d starts differently from the primary's timeline of that number", end)
+		return fmt.Sprintf("the replica and the primary both have a timeline %d, but the two timelines begin with different WAL", end)
 	case s.GetStandby() && len(e.own) > 0 && e.own[end] == "":
 		return fmt.Sprintf("there is no record of which cluster started the replica's current timeline %d", end)
 	case !s.GetStandby() && s.GetHeldEpoch() > 0 && e.begun != "" && e.begun != e.cluster:

@@ -162,8 +162,8 @@ func TestARestoreThatHasSkippedAClaimIsNoPromotion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.outcome.RestoreItemOperationsCompleted = 0
-		want(t, r.promote(2, "ours"), nil, "filled 0 of 1 volumes")
-		want(t, r.promote(2, "ours"), nil, "filled 0 of 1 volumes")
+		want(t, r.promote(2, "ours"), nil, "only 0 of 1 volumes")
+		want(t, r.promote(2, "ours"), nil, "only 0 of 1 volumes")
 		if want(t, r.promote(2, "ours"), driver.ErrRefused, "3 restores"); !r.has(fenceOf("files")) || r.restores() != 3 {
 			t.Errorf("after %d restores the namespace is open", r.restores())
 		}

@@ -111,7 +111,7 @@ func (s *stopper) restoreAtWork(ctx context.Context) (string, error) {
 	if namespace, err := s.namespaceNamed(ctx, s.namespace); namespace == nil {
 		return "", err
 	}
-	return fmt.Sprintf("Velero's restore %s has created the namespace, so the agent must check it for pods again", s.restore), nil
+	return fmt.Sprintf("Velero's restore %s created the namespace during fencing, so the agent is checking again that no pods run there", s.restore), nil
 }
 
 // foreignPods leaves a namespace alone that the cluster does not lend to the hub.
@@ -120,7 +120,7 @@ func (s *stopper) foreignPods(ctx context.Context) (string, error) {
 	if err := s.cluster.List(ctx, &pods, client.InNamespace(s.namespace), client.Limit(1)); err != nil || len(pods.Items) == 0 {
 		return "", err
 	}
-	return "pods run in a namespace that Tripod may not stop: " + notLent(s.namespace), nil
+	return "pods are still running, and Tripod has no permission to stop them: " + notLent(s.namespace), nil
 }
 
 // tryPod asks the API server whether it would take a pod that the strictest PodSecurity allows.

@@ -63,7 +63,8 @@ func recoveryWrites(ctx context.Context, d *daemon) (gtid.History, error) {
 	return slices.DeleteFunc(history, func(id gtid.ID) bool { return int64(id.Server) != row.Int("server") }), err
 }
 
-var errRecoveryWrote = errors.New("MariaDB's crash recovery completed a schema change under a local GTID that the primary does not have")
+var errRecoveryWrote = errors.New("the replica has diverged: " +
+	"MariaDB's crash recovery logged an interrupted schema change under a GTID that the primary does not have")
 
 // launchAndRecover is launch for a copy that may have crashed.
 func (p *place) launchAndRecover(ctx context.Context, args []string, primary bool) (*daemon, error) {

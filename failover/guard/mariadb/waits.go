@@ -128,7 +128,7 @@ func (a *earlyAnswers) look(ctx context.Context, c *server.Client) {
 func (*earlyAnswers) Prepare(context.Context) {}
 
 func (*earlyAnswers) Enforced() (bool, string) {
-	return false, "in MariaDB, KILL can end a commit's wait for the standby, and also the waits of the other commits in its commit group"
+	return false, "in MariaDB, KILL can make a commit, and the others in its group commit, complete without waiting for the standby"
 }
 
 func (a *earlyAnswers) Cancelled(ctx context.Context) (int64, error) {

@@ -121,7 +121,7 @@ func (a adopter) check() error {
 	case !exists(l.own, "PG_VERSION") || !exists(l.own, "global", "pg_control"):
 		return errors.New("the directory contains no database; the first entry in the Dataset's spec.members must be the cluster that has the database")
 	case l.own != l.data && len(inTheWay) > 0:
-		return fmt.Errorf("the guard needs the directory %s, which is not empty", l.data)
+		return fmt.Errorf("the guard must move the database into the directory %s, which is not empty", l.data)
 	case exists(l.own, "standby.signal") || exists(l.own, "recovery.signal") || exists(l.own, "backup_label"):
 		return errors.New("the database is a standby or a backup: recover and promote it with plain PostgreSQL first")
 	case len(tablespaces) > 0:

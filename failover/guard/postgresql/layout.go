@@ -18,7 +18,7 @@ import (
 // signpost keeps an image's entry point from making a new database in the folder that was left.
 const (
 	signpost     = "MOVED-BY-TRIPOD"
-	signpostText = "tripod-guard runs this database, in the volume's folder data. `tripodctl remove protection` brings it back here.\n"
+	signpostText = "tripod-guard moved this database to the directory \"data\" on this volume. `tripodctl remove protection` moves it back here.\n"
 )
 
 // vital are the entries without which PostgreSQL does not start: they leave first and arrive last.

@@ -115,7 +115,7 @@ func EstimateLoss(s *snapshot.Snapshot, d *v1alpha1.Dataset, target, name string
 	}
 	age := Age(s, b.StartedAt)
 	return v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(age + s.Config.Answer), Message: fmt.Sprintf(
-		"dataset %s: cluster %s restores backup %s from %s, and loses all later writes until the old primary in cluster %s is fenced. "+
+		"dataset %s: cluster %s restores backup %s from %s, and loses every write made between that backup and the fencing of the old primary in cluster %s. "+
 			"If fencing takes longer than %v, the run asks for approval again",
 		snapshot.Key(d), target, b.Name, b.StartedAt.UTC().Format(time.RFC3339), d.Status.Primary, s.Config.Answer)}, snapshot.CeilSeconds(age)
 }
@@ -153,9 +153,9 @@ func Protects(s *snapshot.Snapshot, d *v1alpha1.Dataset, app *v1alpha1.Applicati
 		return false, "NoBackupPolicy", "the dataset is protected only by backups, but no BackupPolicy covers its application: create one"
 	}
 	if slices.ContainsFunc(policies, func(p *v1alpha1.BackupPolicy) bool { return Within(s, p, p.Spec.MaxAge()) }) {
-		return true, "BackedUp", "a verified backup outside the primary's center is as recent as its policy requires"
+		return true, "BackedUp", "a verified backup outside the primary's data center is within the BackupPolicy's maximum age"
 	}
-	return false, "NoFreshBackup", "no verified backup outside the primary's center is as recent as its policy requires: see tripodctl backups " +
+	return false, "NoFreshBackup", "no verified backup outside the primary's data center is within the BackupPolicy's maximum age: see tripodctl backups " +
 		snapshot.Key(app).String()
 }
 

@@ -46,7 +46,7 @@ func finalLoss(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision i
 	}
 	switch outlives := targets.WhyOutlivesLease(c.Snapshot, d, cluster); {
 	case !trailed && outlives != "" && since > c.Config.LeaseBound():
-		return snapshot.UnboundedLoss(outlives + fmt.Sprintf("; this was possible for %v after its last heartbeat as the primary", since.Round(time.Second)))
+		return snapshot.UnboundedLoss(outlives + fmt.Sprintf("; the old primary may have accepted writes for %v after its last heartbeat", since.Round(time.Second)))
 	case !known:
 		return snapshot.UnboundedLoss(fmt.Sprintf(
 			"the old primary in cluster %s may have continued writing after the data loss was approved, and cluster %s does not report its replication lag",
@@ -118,7 +118,7 @@ func dataLossOf(c *runstate.Case, d *v1alpha1.Dataset, cluster string, revision 
 	}
 	grown.Bytes = st.Loss.Bytes
 	grown.Message = fmt.Sprintf(
-		"the data loss in cluster %s is %s, which exceeds the accepted %s: cluster %s will lack the writes that cluster %s acknowledged until it stopped",
+		"the data loss in cluster %s is %s, which exceeds the accepted %s: cluster %s will lack the last writes that the old primary in cluster %s acknowledged",
 		target, found, snapshot.DescribeLoss(st.Loss), target, cluster)
 	return dataLoss{found: &loss, grown: &grown, question: describeExcess(c, d, &grown, grown.Message)}
 }
@@ -161,7 +161,7 @@ func finalLossAfterUnresolved(c *runstate.Case, d *v1alpha1.Dataset, cluster str
 	lacks, known := targets.LagAfterUnresolved(c.Snapshot, d, target)
 	if !known {
 		return snapshot.UnboundedLoss(fmt.Sprintf(
-			"cluster %s was designated as the primary and may have acknowledged writes, and the hub leader has not observed which writes cluster %s has",
+			"an unfinished failover to cluster %s may have let that cluster accept writes, and the hub does not know how far behind cluster %s is",
 			cluster, target))
 	}
 	if snapshot.InSyncSet(d, target) && targets.WhyOutlivesLease(c.Snapshot, d, cluster) == "" {

@@ -40,10 +40,11 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 	switch {
 	case len(lost) > 0:
 		f.Reason, f.Text = snapshot.ReasonFenceUnproven,
-			fmt.Sprintf("cluster %s is disconnected, and its primary may keep running without the hub (failsafe mode) while it reaches cluster %s, "+
-				"which is also disconnected: reconnect one of them, and the run continues%s", cluster, strings.Join(lost, ", "), attestHint(c, cluster))
+			fmt.Sprintf("the old primary may still accept writes: its cluster %s and the standby's cluster %s are both disconnected from the hub, "+
+				"but may still reach each other (failsafe mode). To continue the run, reconnect one of them%s", cluster, strings.Join(lost, ", "), attestHint(c, cluster))
 	case len(missing) > 0:
-		f.Text = fmt.Sprintf("the run is waiting until cluster %s stops allowing the old primary in cluster %s to run without the hub (failsafe mode)",
+		f.Text = fmt.Sprintf("the run is waiting for cluster %s to acknowledge the failover; until then, "+
+			"the old primary in cluster %s may keep running without the hub (failsafe mode)",
 			strings.Join(missing, ", "), cluster)
 	}
 	return f

@@ -117,7 +117,8 @@ func whyNotFenced(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) s
 		return ""
 	}
 	if replicas.IsGuarded(c.Snapshot, d, cluster) {
-		return fmt.Sprintf("cluster %s did not acknowledge the fence (%s): the run is waiting until its guard's lease has expired", cluster, why)
+		return fmt.Sprintf("cluster %s did not acknowledge the fence (%s): the run is waiting until the old primary's lease has expired, which forces it to stop",
+			cluster, why)
 	}
 	return fmt.Sprintf("the old primary in cluster %s is not proven stopped, and the fence request is being retried: %s%s", cluster, why, attestHint(c, cluster))
 }
@@ -131,7 +132,8 @@ func (f Result) Combine(earlier Result, former, last string) Result {
 	}
 	if earlier.Text == "" {
 		earlier.Text = fmt.Sprintf(
-			"the earlier primary in cluster %s may keep running without the hub while it reaches cluster %s: the run is waiting for proof that it has also stopped",
+			"the run is waiting for proof that the earlier primary in cluster %s has also stopped: "+
+				"it can keep running without the hub as long as it can reach cluster %s",
 			former, last)
 	}
 	return earlier

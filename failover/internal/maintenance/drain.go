@@ -31,7 +31,7 @@ func (x *Run) drainSteps() []task {
 			result: "the DNS records point to other clusters"},
 		{name: snapshot.StepExpireNames, after: []string{snapshot.StepDrainNames}, check: x.namesCached, result: "the TTLs of the old DNS answers have expired"},
 		{name: snapshot.StepStopWorkloads, after: []string{snapshot.StepExpireNames}, check: x.workloadsLeft,
-			result: "workloads that are divided across clusters are scaled to zero at the site under maintenance"},
+			result: "workloads whose replicas are spread over clusters are scaled to zero at the site under maintenance"},
 	}
 }
 
@@ -92,8 +92,8 @@ func (x *Run) standbysLeft() (found findings) {
 		case !needed && (isProtected(d) || !strict && spare == ""):
 		case spare == "" && strict:
 			found = append(found, findingOf("Dataset", d, snapshot.LowerProtection(d),
-				"has no replica that could temporarily replace the synchronous standby, so writes would block. Add a "+
-					"replica, allow spec.standIn, or let writes continue on one replica"))
+				"has no replica that could temporarily replace the synchronous standby, so writes would block. Add a replica, set spec.standIn to Automatic, "+
+					"or let writes continue on one replica"))
 		case spare == "":
 			found = append(found, findingOf("Dataset", d, describeDataset(d), "still depends on its synchronous standby in %s", detection.SiteName(x.site)))
 		default:

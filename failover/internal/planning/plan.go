@@ -45,7 +45,7 @@ func SortApplications(b snapshot.Runbook, g *snapshot.Graph, apps []*v1alpha1.Ap
 		if cycle := g.CycleOf[name]; cycle != 0 {
 			if a.Wave = int32(len(b.Waves)); !named[cycle] {
 				seq.Remarks = append(seq.Remarks,
-					fmt.Sprintf("applications form a dependency cycle, and move last: %s; remove one of these from spec.dependsOn", g.Cycle(name)))
+					fmt.Sprintf("these applications form a dependency cycle, so they are moved last: %s; remove one of the dependencies from spec.dependsOn", g.Cycle(name)))
 			}
 			named[cycle] = true
 		}

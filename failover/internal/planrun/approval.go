@@ -47,7 +47,7 @@ func (x approvalRound) showLoss() {
 		losers = append(losers, fmt.Sprintf("%s %s and %d bytes", a.Key(), snapshot.DescribeLoss(a.Loss), a.Loss.Bytes))
 	}
 	if loss.Possible {
-		loss.Message = fmt.Sprintf("%d applications may lose writes, up to %s each and %d bytes together: %s", len(losers),
+		loss.Message = fmt.Sprintf("%d applications may lose writes, up to %s each and %d bytes in total: %s", len(losers),
 			snapshot.DescribeLoss(&loss), loss.Bytes, snapshot.JoinFirst(losers))
 	}
 	if st.Loss == nil || loss.Seconds > st.Loss.Seconds {

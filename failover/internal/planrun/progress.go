@@ -63,13 +63,13 @@ func (x progressTracker) summary() string {
 	}
 	text := fmt.Sprintf("%d of %d applications were %s", int(p.Completed)-len(stay)-len(idle), p.Applications, done)
 	if len(idle) == int(p.Applications) {
-		return "no primary was left to move for these applications: " + snapshot.JoinFirst(idle)
+		return "these applications were skipped, because they had no primary left to move: " + snapshot.JoinFirst(idle)
 	}
 	if len(stay) > 0 {
 		text += "; the lost site is connected again, so these applications stay there: " + snapshot.JoinFirst(stay)
 	}
 	if len(idle) > 0 {
-		text += "; no primary was left to move for these applications: " + snapshot.JoinFirst(idle)
+		text += "; these applications were skipped, because they had no primary left to move: " + snapshot.JoinFirst(idle)
 	}
 	if len(cycle) > 0 {
 		text += "; these applications moved last because of a dependency cycle: " + snapshot.JoinFirst(cycle)

@@ -62,7 +62,8 @@ func (x progressTracker) stateOf(a *v1alpha1.RunApplication) state {
 	switch phase := r.Status.Phase; {
 	case x.Index().ParentOf(r) != x.Committed.Run || r.Spec.Application.Name != a.Name || r.Spec.Application.Namespace != a.Namespace:
 		s.RunApplicationState, s.reason = v1alpha1.ApplicationFailed, snapshot.ReasonNameTaken
-		s.message = fmt.Sprintf("a different run already has the name %s: tripodctl run retry %s uses a new name", s.run, x.Committed.Run.Name)
+		s.message = fmt.Sprintf("the application's run cannot be created, because a different run already has the name %s. To retry under a new name: "+
+			"tripodctl run retry %s", s.run, x.Committed.Run.Name)
 	case phase == v1alpha1.RunCompleted,
 		phase == v1alpha1.RunAborted && (s.reason == snapshot.ReasonNothingToDo || s.reason == snapshot.ReasonSourceBack):
 		s.RunApplicationState = v1alpha1.ApplicationCompleted

@@ -161,7 +161,7 @@ func nextOutage(c *runstate.Case) *runstate.Blocker {
 	}
 	if next := outages.ReplacementOf(c.Snapshot, run); next != nil && next.Status.Phase == v1alpha1.RunPending && outages.WaitsForHookOrUser(run) {
 		return &runstate.Blocker{Action: then, Reason: snapshot.ReasonReplaced,
-			Message: fmt.Sprintf("run %s was requested instead of this run: the primary role has moved, and the remaining steps are skipped", next.Name)}
+			Message: fmt.Sprintf("run %s replaces this run, which had already moved the primary: the remaining steps are skipped", next.Name)}
 	}
 	return nil
 }

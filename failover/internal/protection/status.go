@@ -143,11 +143,11 @@ func (p *reconciler) available() (bool, string, string) {
 		if p.refusal != "" {
 			return false, "FormationRefused",
 				fmt.Sprintf(
-					"cluster %s cannot start as the first primary: %s; if an earlier dataset with this name existed in that cluster, give this dataset another name",
+					"cluster %s cannot initialize the dataset's primary: %s; if an earlier dataset with this name existed in that cluster, give this dataset another name",
 					st.Primary, p.refusal)
 		}
 		if ms := snapshot.MemberStatus(p.next, st.Primary); ms != nil && ms.Waits != "" {
-			return false, phase, "writes wait for the next primary: " + waitReporter{p}.describe(st.Primary)
+			return false, phase, "writes are blocked until the new primary is ready: " + waitReporter{p}.describe(st.Primary)
 		}
 		return false, phase, fmt.Sprintf("no primary is serving while the dataset is in phase %s; the next primary is in cluster %q", phase, st.Primary)
 	}
@@ -168,7 +168,7 @@ func (p *reconciler) available() (bool, string, string) {
 	}
 	if ms == nil || ms.State != v1alpha1.StateRunning || ms.Epoch != st.Epoch {
 		return false, "PrimaryNotRunning",
-			fmt.Sprintf("cluster %s does not report a running primary since the last change of primary (epoch %d): %s",
+			fmt.Sprintf("cluster %s has the primary role (epoch %d), but does not report a running primary: %s",
 				st.Primary, st.Epoch, waitReporter{p}.describe(st.Primary))
 	}
 	if o := p.Observed[snapshot.Copy{Dataset: snapshot.Key(p.committed), Cluster: st.Primary}]; len(o.ClientsAwait) > 0 {
@@ -242,7 +242,7 @@ func (p *reconciler) protected() (bool, string, string) {
 		return true, "SyncSetComplete", "every acknowledged write is also in cluster " + strings.Join(q.Standbys, " or ")
 	}
 	if open != "" {
-		return true, "SyncSetComplete", "every synchronous standby has every write that waited for replication; but " + open
+		return true, "SyncSetComplete", "the synchronous standbys are in sync, but some writes may bypass synchronous replication: " + open
 	}
 	return true, "SyncSetComplete", "every synchronous standby has every acknowledged write"
 }

@@ -176,7 +176,8 @@ func fenceCoverageCheck(s *snapshot.Snapshot, d *v1alpha1.Dataset) v1alpha1.Pref
 	c := v1alpha1.PreflightCheck{Check: "FenceCoverage", Target: d.Status.Primary, Result: v1alpha1.PreflightPassed}
 	if s.TraitsOf(d).NeverGuarded {
 		c.Result, c.Message = v1alpha1.PreflightWarning,
-			"no guard can stop the application: if its cluster is lost, two users must attest that the cluster is powered off before a failover can continue"
+			"the application runs without a guard, so it cannot be fenced automatically: if its cluster is lost, "+
+				"two users must attest that the cluster is powered off before a failover can continue"
 	} else if !replicas.IsGuarded(s, d, d.Status.Primary) {
 		c.Result = v1alpha1.PreflightFailed
 		c.Message = fmt.Sprintf("not every process that can write to dataset %s in cluster %s runs under a guard: if that cluster is lost, "+

@@ -34,7 +34,8 @@ func approversCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) v1alpha1.
 	case len(who.Groups) == 0 && len(who.People) == need:
 		c.Result = v1alpha1.PreflightWarning
 		c.Message = fmt.Sprintf(
-			"a run needs the approval of all %d users who have permission to approve, but its requester cannot approve: grant the permission to one more user", need)
+			"a run needs %d approvals, and only that many users may approve, so a run that one of them requests can never be approved: "+
+				"grant the permission to one more user", need)
 	}
 	return c
 }

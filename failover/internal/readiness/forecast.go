@@ -146,7 +146,7 @@ func (o forecast) confirmation() *snapshot.Refusal {
 	}
 	for _, l := range o.detection.Losses {
 		if l.Center != o.center && (o.Uptime-l.At < o.Config.BreakerWindow || o.detection.Classes[l.Cluster] == detection.Silent) {
-			return breaker(fmt.Sprintf("cluster %s was lost, and for %v after that the loss of another center suspends automatic failover",
+			return breaker(fmt.Sprintf("cluster %s was lost recently, and automatic failover is suspended if a second center is lost within %v",
 				l.Cluster, o.Config.BreakerWindow))
 		}
 	}

@@ -38,7 +38,7 @@ func hookCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapsh
 		warn("at stage %s the target cluster is known only if the request specifies it or a user has approved it: run the hook later, or request the run with --to",
 			h.At)
 	case h.Wait != nil && strings.Contains(h.Wait.Condition, string(v1alpha1.DatasetSteady)) && (h.At == "AfterPromote" || h.At == "BeforeRoute"):
-		warn("at stage %s the datasets of a switchover are not Steady yet, because the switchover can still be rolled back: wait for Steady at AfterRoute instead",
+		warn("the hook waits for the dataset phase Steady at stage %s, but a switchover reaches that phase only later: move the hook to stage AfterRoute",
 			h.At)
 	case gates:
 		warn("if the hook fails at stage %s, a failover waits for an operator: set onFailure: Continue unless that is intended", h.At)
@@ -66,12 +66,12 @@ func validateHook(h *v1alpha1.PlanHook) string {
 	case h.Wave != "" && !wave:
 		return fmt.Sprintf("the hook specifies wave %s but runs at stage %s: a hook for a wave must run at BeforeWave or AfterWave", h.Wave, h.At)
 	case whole && site.In != "" && site.In != v1alpha1.HookNamed:
-		return fmt.Sprintf("at stage %s there is no %s cluster, because a plan run covers many applications: specify a cluster with in: Named", h.At, site.In)
+		return fmt.Sprintf("a hook at stage %s belongs to no single application, so it has no %s cluster: set \"in: Named\" and specify a cluster", h.At, site.In)
 	case whole && site.Field != "" && site.Namespace == "":
 		return fmt.Sprintf("a hook at stage %s belongs to no single application, so its %s has no default namespace: set %s.namespace",
 			h.At, site.Object, site.Field)
 	case whole && h.Weights != nil && (h.Weights.Active != nil || h.Weights.Target != nil):
-		return fmt.Sprintf("at stage %s there is no active cluster and no target, because a plan run covers many applications: set weights.clusters", h.At)
+		return fmt.Sprintf("a hook at stage %s belongs to no single application, so it cannot use weights.active or weights.target: set weights.clusters", h.At)
 	}
 	return ""
 }

@@ -233,7 +233,7 @@ func overlapCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, apps []*v1a
 	for _, app := range apps {
 		if first := snapshot.AutomaticPlanFor(s, app); plan.Spec.Use == v1alpha1.PlanAutomatic && first != nil && first.Name != plan.Name {
 			targetchecks.Fail(&c, fmt.Sprintf("the automatic failover of application %s is handled by plan %s, not by this one: "+
-				"remove the application from one plan, or set spec.use to Ordered in one of them",
+				"remove the application from one plan, or set spec.use to Ordered (run only on request) in one of them",
 				snapshot.Key(app), first.Name))
 			break
 		}

@@ -63,7 +63,7 @@ func ReplacementBlocker(c *Case) *Blocker {
 		return &Blocker{Action: Suspend}
 	case next != nil:
 		return &Blocker{pause, snapshot.ReasonReplaced,
-			fmt.Sprintf("run %s was requested instead of this run: to continue this run, abort the other with tripodctl run abort %s", next.Name, next.Name)}
+			fmt.Sprintf("run %s was requested to replace this run, which is now paused. To continue this run instead: tripodctl run abort %s", next.Name, next.Name)}
 	case resting && st.Phase == v1alpha1.RunPaused:
 		return &Blocker{Action: resume, Message: "the run that was requested to replace this run has ended without changing anything"}
 	}
@@ -95,7 +95,8 @@ func awaitReplacedRun(c *Case) *Blocker {
 		return nil
 	}
 	return &Blocker{WaitInPreflight, snapshot.ReasonInsteadOf,
-		fmt.Sprintf("run %s is in phase %s: it can be replaced only while it waits for its target's promotion. %s", old.Name, old.Status.Phase, old.BareMessage())}
+		fmt.Sprintf("run %s is in phase %s: it can be replaced only while it is waiting to promote the replica in its target cluster. %s",
+			old.Name, old.Status.Phase, old.BareMessage())}
 }
 
 // Inherits is true for a dataset that waits for the replaced run's target.

@@ -39,8 +39,8 @@ func (a *Answers) Condition(primary string) (status metav1.ConditionStatus, reas
 	switch {
 	case a == nil:
 		return metav1.ConditionUnknown, reasonNotKnown,
-			fmt.Sprintf("cluster %s does not report whether a write was acknowledged before it reached the synchronous standbys: "+
-				"its guard or driver does not track this, or has not tracked it since the primary was promoted; update the guard or driver", primary)
+			fmt.Sprintf("cluster %s does not report whether every commit waits for the synchronous standbys: its guard or driver does not track this, "+
+				"or has not tracked it since the primary was promoted; update the guard or driver", primary)
 	case a.Enforced:
 		return metav1.ConditionTrue, reasonEnforced, "no write is acknowledged or visible to readers before it has reached the synchronous standbys"
 	case len(a.Lowered) > 0:
@@ -54,8 +54,7 @@ func (a *Answers) Condition(primary string) (status metav1.ConditionStatus, reas
 				"because their wait for replication was cancelled%s", a.Early, primary, a.why())
 	}
 	return metav1.ConditionFalse, reasonNotEnforced,
-		fmt.Sprintf("a client of the primary in cluster %s that cancels a commit, or lowers its synchronous commit setting, "+
-			"receives an acknowledgment for a write that the synchronous standbys lack%s",
+		fmt.Sprintf("clients of the primary in cluster %s can bypass synchronous replication by canceling a commit or by lowering their synchronous commit setting%s",
 			primary, a.why())
 }
 

@@ -39,7 +39,7 @@ func estimate(s *snapshot.Snapshot, d *v1alpha1.Dataset, target string) (v1alpha
 		outlives = ""
 	}
 	if outlives == "" && replicas.PrimaryFaulty(s, d) {
-		outlives = "the primary has a fault, and may recover before it is fenced"
+		outlives = "the failed primary may recover and accept writes before it is fenced"
 	}
 	o, seen := s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: target}]
 	switch {
@@ -161,8 +161,8 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 	named := d.Status.Primary
 	lacks, known := LagAfterUnresolved(s, d, target)
 	if !known {
-		loss := snapshot.UnboundedLoss(fmt.Sprintf("cluster %s was designated as the primary of dataset %s and may have acknowledged writes, "+
-			"and the hub leader has not observed which earlier writes cluster %s has", named, snapshot.Key(d), target))
+		loss := snapshot.UnboundedLoss(fmt.Sprintf("an unfinished failover to cluster %s may have let that cluster accept writes to dataset %s, "+
+			"and the hub does not know how far behind cluster %s is", named, snapshot.Key(d), target))
 		return loss, loss.Seconds
 	}
 	stopsBy, soFar := s.Config.LeaseBound()+s.Config.Answer, lacks
@@ -170,9 +170,8 @@ func lossAfterUnresolved(s *snapshot.Snapshot, d *v1alpha1.Dataset, target strin
 		stopsBy, soFar = s.Config.LeaseBound(), max(0, lacks-silent)
 	}
 	loss := v1alpha1.LossEstimate{Possible: true, Seconds: snapshot.CeilSeconds(soFar + stopsBy), Bytes: missingBytes(s, d, target)}
-	loss.Message = fmt.Sprintf("dataset %s: cluster %s may lack up to %d s of writes, "+
-		"because cluster %s was designated as the primary and may accept writes until it is proven stopped. If fencing takes longer than %v, "+
-		"the run asks for approval again",
+	loss.Message = fmt.Sprintf("dataset %s: cluster %s may lack up to %d s of writes, because cluster %s, the target of an unfinished failover, "+
+		"may accept writes until it is proven stopped. If fencing takes longer than %v, the run asks for approval again",
 		snapshot.Key(d), target, loss.Seconds, named, s.Config.Answer)
 	return loss, snapshot.CeilSeconds(soFar)
 }

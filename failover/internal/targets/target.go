@@ -80,7 +80,7 @@ func Evaluate(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Appli
 	c := Candidate{Target: Target{Cluster: name}, Sync: true, SameRegion: true, inSet: true}
 	to, ok := s.Fleet.Cluster(name)
 	if !ok {
-		return c, fmt.Sprintf("cluster %s is not an accepted cluster of this hub", name)
+		return c, fmt.Sprintf("cluster %s is not registered with this hub, or its spec.admission is not Accepted", name)
 	}
 	if class := det.Classes[name]; class != detection.Healthy {
 		return c, fmt.Sprintf("cluster %s is %s", name, class)
@@ -135,11 +135,11 @@ func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster)
 	policy := app.Spec.Failover
 	switch {
 	case c.differs != "":
-		return fmt.Sprintf("%s: promoting this replica makes that difference permanent", c.differs)
+		return fmt.Sprintf("%s: if this replica is promoted, its differing data permanently replaces the primary's", c.differs)
 	case c.restores:
 		return fmt.Sprintf("the data in cluster %s would be restored from a backup: the writes made after that backup are lost", c.Cluster)
 	case c.unresolved != "" && c.inSet:
-		return fmt.Sprintf("cluster %s was designated as the primary before cluster %s: any writes that the former acknowledged may be lost",
+		return fmt.Sprintf("an unfinished failover to cluster %s may have let that cluster accept writes: they may be lost if cluster %s takes over",
 			c.unresolved, c.Cluster)
 	case !c.Sync && c.absent != "":
 		return fmt.Sprintf("cluster %s is unavailable, and may have acknowledged writes that cluster %s lacks: they may be lost", c.absent, c.Cluster)
@@ -148,7 +148,7 @@ func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster)
 	case !c.SameRegion && policy.AcrossRegions != v1alpha1.FailoverAutomatic:
 		return fmt.Sprintf("cluster %s is in another region, %s, and spec.failover.acrossRegions is not Automatic", c.Cluster, to.Region)
 	case c.SameRegion && (policy.WithinRegion == v1alpha1.FailoverApproval || policy.WithinRegion == v1alpha1.FailoverManual):
-		return "the application's policy withinRegion requires an approval"
+		return "the application's spec.failover.withinRegion requires an approval"
 	case c.Held != "":
 		return c.Held
 	}

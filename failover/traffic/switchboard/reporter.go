@@ -119,7 +119,7 @@ func (r *reporter) switched(g *v1alpha1.GlobalService) (c metav1.Condition, know
 		switch behind := time.Since(p.behindSince); {
 		case !drivers.Carries(l.Name, g):
 		case errors.Is(p.err, traffic.ErrOff):
-			off = append(off, fmt.Sprintf("driver %s on the leader: %v", l.Name, p.err))
+			off = append(off, fmt.Sprintf("traffic driver %s on the hub leader: %v", l.Name, p.err))
 		case p.err != nil:
 			failed = append(failed, fmt.Sprintf("driver %s has failed, and will be retried: %.300s", l.Name, p.err))
 		case p.has(route):

@@ -69,13 +69,12 @@ func (n HubNamespace) Has(labels map[string]string) bool {
 func (n HubNamespace) Refusal(labels map[string]string) string {
 	whose, to := "is not opted in to management by the hub", string(n.UID)
 	if labels[LabelHubNamespace] != "" {
-		whose = "is opted in to another hub, or to an earlier hub namespace of that name"
+		whose = "is opted in to another hub, or the hub's namespace of that name was re-created after the opt-in"
 	}
 	if to == "" {
 		to = "true"
 	}
-	return fmt.Sprintf("namespace %s %s. To opt it in with all its contents, run in that cluster: "+
-		"`kubectl label namespace %[1]s %[3]s=%[4]s --overwrite`",
+	return fmt.Sprintf("namespace %s %s. To let this hub manage everything in it, run in that cluster: `kubectl label namespace %[1]s %[3]s=%[4]s --overwrite`",
 		n.Name, whose, LabelHubNamespace, to)
 }
 

@@ -23,8 +23,8 @@ func (d *Dataset) WhyRequires(cluster string) string {
 	case st.Primary == cluster:
 		return fmt.Sprintf("it has the primary of dataset %s; move it with tripodctl switchover %s/APPLICATION", name, d.Namespace)
 	case awaited, d.Spec.Protection != Asynchronous && member.Link != LinkAsynchronous && len(st.SyncSet) == 1:
-		return fmt.Sprintf("it has the synchronous standby of dataset %s until another replica stands in; "+
-			"if there is none, add one or remove %s from spec.members",
+		return fmt.Sprintf("it has the synchronous standby of dataset %s, which another replica must replace first; if there is no other replica, "+
+			"add one or remove cluster %s from spec.members",
 			name, cluster)
 	}
 	return ""

@@ -113,6 +113,6 @@ func (r *RecoveryRun) whyNotEnd() string {
 
 func secondMaintenance(first *RecoveryRun) string {
 	return fmt.Sprintf(
-		"%s is under maintenance (run %s), and a second maintenance would put the hub's majority and the last replicas at risk. End the first one with: %s",
+		"%s is under maintenance (run %s), and a second maintenance could break the hub's quorum or stop a database's last replica. End the first one with: %s",
 		first.Spec.From.Name(), first.Name, first.EndCommand())
 }

@@ -120,7 +120,7 @@ func (r *RecoveryRun) Refuses(word *ApprovalSpec) string {
 	case step == StepEnd && word.Decision == DecisionApprove:
 		why = r.whyNotEnd()
 	case !stops && step != StepResume && step != StepRetry:
-		why = fmt.Sprintf("is %s and has no open question %q", r.phaseText(), step)
+		why = fmt.Sprintf("is %s and is not waiting for an approval of step %q", r.phaseText(), step)
 	case stops != (word.Decision == DecisionReject):
 		why = fmt.Sprintf("does not accept the action %s with the decision %s", step, word.Decision)
 	default:
@@ -164,7 +164,7 @@ func (r *RecoveryRun) ToAttest(named string) (cluster, why string) {
 		return "", "is " + r.phaseText() + " and is not waiting for proof that a primary has stopped"
 	// A run instead of another one may also wait for an earlier primary, which only the Dataset names.
 	case named != "" && !slices.Contains(clusters, named) && r.Spec.InsteadOf == "":
-		return "", fmt.Sprintf("is waiting for the primary to stop in %v, not in %q", slices.Compact(clusters), named)
+		return "", fmt.Sprintf("is waiting for the primary to stop in clusters %v, not in cluster %q", slices.Compact(clusters), named)
 	}
 	return cmp.Or(named, clusters[0]), ""
 }
@@ -200,7 +200,7 @@ func (r *RecoveryRun) unpausable() string {
 	case r.Spec.Action == ActionDrill:
 		return "is the drill of one application, which cannot be paused"
 	case r.Spec.Action.Planned() && r.Changed(), st.Phase == RunRouting:
-		return "is " + r.phaseText() + " and cannot be paused, because clients would have to wait: it completes or rolls back automatically"
+		return "is " + r.phaseText() + " and cannot be paused, because that would prolong the downtime: it completes or rolls back automatically"
 	}
 	return ""
 }

@@ -52,7 +52,8 @@ func (c *planCheck) Validate(_ context.Context, a admission.Attributes, _ admiss
 	for i, h := range plan.Spec.Hooks {
 		if h.Plan != nil && (!h.OfWholePlan() || plan.Spec.Use == v1alpha1.PlanAutomatic) {
 			faults = append(faults, field.Invalid(field.NewPath("spec", "hooks").Index(i).Child("plan"), h.Plan.Name,
-				"a hook can call another plan only at BeforePlan, BeforeWave, AfterWave or AfterPlan, and only from a plan that sets spec.use to Ordered"))
+				"a hook can call another plan only at BeforePlan, BeforeWave, AfterWave or AfterPlan, "+
+					"and only from a plan that sets spec.use to Ordered (run only on request)"))
 		}
 		if h.Wait == nil || present[h.Wait.Condition] {
 			continue

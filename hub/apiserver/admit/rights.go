@@ -117,7 +117,8 @@ func (c *rightsCheck) validateBinding(ctx context.Context, a admission.Attribute
 	}
 	if err != nil || role.GetLabels()[v1alpha1.LabelPlace] != "true" {
 		return admission.NewForbidden(a,
-			fmt.Errorf("the binding is labelled for placement, but ClusterRole %s is not: bind one of the built-in roles %q, or a ClusterRole with the label %s=true",
+			fmt.Errorf("the binding is labelled for distribution to clusters, but ClusterRole %s is not: bind one of the built-in roles %q, "+
+				"or a ClusterRole with the label %s=true",
 				name, v1alpha1.RolesOfEveryCluster, v1alpha1.LabelPlace))
 	}
 	return nil

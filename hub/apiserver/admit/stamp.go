@@ -236,8 +236,8 @@ func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, dis
 	primary, _, _ := unstructured.NestedString(dataset.Object, "status", "primary")
 	if epoch != discard.Epoch || primary == discard.Cluster {
 		return admission.NewForbidden(a,
-			fmt.Errorf("the approval is outdated or targets the primary: dataset %s/%s is at epoch %d (the count of primary changes) with its primary in cluster "+
-				"%q; see its condition Diverged or ReplicasEqual for the current approval command",
+			fmt.Errorf("the replica's data cannot be discarded, because the approval is outdated or targets the primary. "+
+				"Dataset %s/%s is at epoch %d with its primary in cluster %q. Its condition Diverged or ReplicasEqual shows the current approval command",
 				discard.Namespace, discard.Dataset, epoch, primary))
 	}
 	return nil

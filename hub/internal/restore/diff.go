@@ -103,7 +103,7 @@ func objectDifferences(cluster string, wanted *agentv1.DesiredState, applied *ag
 	}
 	for id := range kept {
 		out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "unknown", InCluster: "applied",
-			Consequence: "the object stays in the cluster, and is neither repaired nor deleted until a placement selects it again"})
+			Consequence: "the object stays in the cluster, and the hub does not manage it until a placement selects it again"})
 	}
 	return out
 }
@@ -142,7 +142,7 @@ func datasetDifferences(datasets []*v1alpha1.Dataset, observed map[fleetstate.Co
 		}
 		if newest.Primary == "" {
 			found.Cluster, found.Blocks = "-", true
-			found.InCluster = fmt.Sprintf("epoch %d, but the cluster of its primary is not reporting", newest.Epoch)
+			found.InCluster = fmt.Sprintf("epoch %d, primary unknown (its cluster is not reporting)", newest.Epoch)
 			found.Consequence = "the restore cannot be approved until the primary's cluster reports: bring that cluster back"
 		} else {
 			adoptions = append(adoptions, newest)

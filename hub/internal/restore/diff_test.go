@@ -82,7 +82,7 @@ func TestObjectDifferencesNeverDeleteWhatTheHubDoesNotKnow(t *testing.T) {
 		"ConfigMap/shop/older":   "the object will be reverted to the version in the backup",
 		"ConfigMap/shop/missing": "the object will be applied; an existing object of that name is updated only if Tripod manages it",
 		"ConfigMap/shop/buried":  "the object will be DELETED; to keep it, first delete the hub's deletion record: kubectl delete tombstones.tripod.dev",
-		"ConfigMap/shop/unknown": "the object stays in the cluster, and is neither repaired nor deleted until a placement selects it again",
+		"ConfigMap/shop/unknown": "the object stays in the cluster, and the hub does not manage it until a placement selects it again",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -45,11 +45,11 @@ func (a Record) Contradiction(k Known) string {
 	oldest, newest := a.Starts[0].Number, a.Starts[len(a.Starts)-1].Number
 	switch {
 	case k.Disk > a.Index:
-		return "the hub member's disk was restored from a copy that predates a disk replacement"
+		return "the hub member's data is stale: it was restored from a copy of a disk that has since been replaced"
 	case k.Start < oldest:
 		return ""
 	case k.Start > newest, a.Starts[k.Start-oldest].Mark != k.Mark:
-		return "the hub member's disk was restored from a copy: it has no record of a start that other members have seen"
+		return "the hub member's disk was restored from a copy and is stale: other members have seen a restart of this member that the disk does not record"
 	case k.Start == newest:
 		return "" // it is the present one
 	}

@@ -53,8 +53,8 @@ func (e *TooOldError) Error() string {
 	if versions := versionsOf(e.Members, e.Level); len(versions) > 0 {
 		ran = fmt.Sprintf(" (the members ran %s then)", strings.Join(versions, " and "))
 	}
-	return fmt.Sprintf("hub member %q is too old: it supports the Raft command set up to level %d, but %s requires level %d%s, "+
-		"and the level cannot be lowered; install the tripod-hub that the other members run (see tripodctl hub members) and start it on the same data: "+
+	return fmt.Sprintf("hub member %q is too old: it supports the Raft command set (the hub's replication format) up to level %d, but %s requires level %d%s. "+
+		"The level cannot be lowered, so install the tripod-hub that the other members run (see tripodctl hub members) and start it on the same data: "+
 		"no data is lost",
 		e.Member, e.Understands, e.Met, e.Level, ran)
 }
@@ -75,6 +75,6 @@ func versionsOf(members []*raftlogv1.Announcement, level uint32) []string {
 }
 
 func AboveLevel(wanted, level uint32) error {
-	return fmt.Errorf("store: this operation requires Raft command set level %d, but the hub is at level %d: "+
+	return fmt.Errorf("store: this operation requires a newer replication format (Raft command set level %d), but the hub is at level %d: "+
 		"upgrade every member of the hub first (tripodctl hub members shows their versions)", wanted, level)
 }

@@ -197,7 +197,7 @@ func TestADowngradeIsRefusedAtTheStart(t *testing.T) {
 	if !errors.Is(err, commandset.ErrTooOld) {
 		t.Fatalf("an older program opens the data: %v", err)
 	}
-	for _, text := range []string{"refusing to start", `member "m1" is too old: it supports the Raft command set up to level 1`,
+	for _, text := range []string{"refusing to start", `member "m1" is too old: it supports the Raft command set (the hub's replication format) up to level 1`,
 		"requires level 2", "the members ran v0.2 then", dir, "install the tripod-hub"} {
 		if !strings.Contains(err.Error(), text) {
 			t.Errorf("refused with %q, want %q in it", err, text)
@@ -263,7 +263,7 @@ func TestTheLevelComesWithTheSnapshot(t *testing.T) {
 	if err := old.Restore(io.NopCloser(bytes.NewReader(snapshot))); !errors.Is(err, commandset.ErrTooOld) {
 		t.Errorf("an older program takes the snapshot: %v", err)
 	}
-	if err := <-old.HaltErr; !strings.Contains(err.Error(), "the snapshot that it was sent requires level 2") {
+	if err := <-old.HaltErr; !strings.Contains(err.Error(), "the Raft snapshot from the leader requires level 2") {
 		t.Errorf("it stops with %v", err)
 	}
 	if old.KV.Rev() != 2 || old.Level() != 1 {

@@ -189,7 +189,7 @@ func (s *Machine) receiveSnapshot(source io.Reader) (name string, index uint64, 
 	if err != nil {
 		return "", 0, err
 	}
-	if err := s.understood(raised, "the snapshot that it was sent"); err != nil {
+	if err := s.understood(raised, "the Raft snapshot from the leader"); err != nil {
 		s.Halt(err)
 		return "", 0, err
 	}

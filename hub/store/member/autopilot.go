@@ -225,11 +225,12 @@ func unable(m store.MemberInfo, h *health, incarnation uint64, level uint32) str
 	case h.standing.Unadmitted != "":
 		return h.standing.Unadmitted
 	case h.standing.CommandVersion < level:
-		return fmt.Sprintf("the member's tripod-hub is too old for the hub (it supports the Raft command set up to level %d, and the hub uses level %d): upgrade %s",
+		return fmt.Sprintf("the member's tripod-hub is too old for the hub: it supports the Raft command set (the hub's replication format) up to level %d, "+
+			"and the hub uses level %d; upgrade %s",
 			h.standing.CommandVersion, level, m.Name)
 	case h.standing.Incarnation != 0 && h.standing.Incarnation != incarnation:
-		return fmt.Sprintf("the member's data belongs to another recovery of the hub (incarnation %d instead of %d): stop the member, empty its data directory, "+
-			"and start it again", h.standing.Incarnation, incarnation)
+		return fmt.Sprintf("the member's data does not come from the hub's latest recovery or restore (incarnation %d instead of %d): stop the member, "+
+			"empty its data directory, and start it again", h.standing.Incarnation, incarnation)
 	}
 	return ""
 }

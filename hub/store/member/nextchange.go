@@ -191,7 +191,8 @@ func refusal(voters []Peer, p Peer, leaving map[string]string) string {
 		return fmt.Sprintf("promoting this member would give the hub %d voters, and fewer than the required %d are reachable: "+
 			"bring the unreachable members back first", len(after), quorum(len(after)))
 	case len(after)%2 == 0:
-		return fmt.Sprintf("%d voters tolerate no more failures than %d: add one more hub member, or let this member replace a voter (tripodctl hub replace)",
+		return fmt.Sprintf("this member stays a non-voter, because %d voters tolerate no more failures than %d: add one more hub member, "+
+			"or let this member replace a voter (tripodctl hub replace)",
 			len(after), len(after)-1)
 	default:
 		return fmt.Sprintf(

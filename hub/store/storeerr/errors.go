@@ -33,7 +33,7 @@ var (
 	ErrHalted = errors.New("store: this hub member has stopped applying Raft entries; see its log for the cause")
 	// ErrLeftBehind is matched by the error of a member whose hub was recovered or
 	// restored without it (docs/safety.md#loss-of-quorum): it is read-only for good.
-	ErrLeftBehind = errors.New("store: the hub has gone on without this member after a recovery or restore")
+	ErrLeftBehind = errors.New("store: the hub was recovered or restored without this member, so this member's data is obsolete")
 	// ErrNoSpace: the database is over its quota, or an alarm says so. The error
 	// that names a full disk matches it too.
 	ErrNoSpace = etcderrors.ErrNoSpace

@@ -28,7 +28,8 @@ names. Running workloads are not affected. A new hub enforces the rules from its
   tripodctl access enforce --undo`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			value, done := "Warn", "the access rules only produce warnings, and Tripod's roles have their earlier, broader permissions"
+			value, done := "Warn", "the access rules are not enforced: violations only produce warnings, "+
+				"and Tripod's built-in roles have their broader permissions again"
 			if !undo {
 				review, err := readReview(cmd.Context(), conn)
 				if err != nil {

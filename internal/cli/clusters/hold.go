@@ -86,7 +86,7 @@ func holdOf(until, reason string, clearIt bool, now time.Time) (*v1alpha1.Cluste
 func holdText(cluster string, hold *v1alpha1.ClusterHold) string {
 	switch {
 	case hold == nil:
-		return fmt.Sprintf("cluster %s has no manual hold that excludes it as an automatic failover target", cluster)
+		return fmt.Sprintf("cluster %s has no manual hold: no operator has excluded it from automatic failover", cluster)
 	case hold.Until == nil:
 		return fmt.Sprintf("cluster %s is held until `tripodctl hold %s --clear`: no primary moves to it automatically", cluster, cluster)
 	}

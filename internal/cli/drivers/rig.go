@@ -106,7 +106,7 @@ func (s driverUnderTest) builtIn() (driver.Driver, error) {
 	case entry.New == nil || entry.Name == hook.Name:
 		return nil, fmt.Errorf("specify how to reach driver %q, with --socket or --hooks", s.name)
 	case entry.Guard != nil:
-		return nil, fmt.Errorf("driver %s requires a guard that is connected to a hub: test it with `tripodctl drill`", s.name)
+		return nil, fmt.Errorf("this command cannot test driver %s, which requires a guard that is connected to a hub: test it with `tripodctl drill`", s.name)
 	}
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = s.kubeconfig

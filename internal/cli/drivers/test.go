@@ -69,7 +69,7 @@ func newDriverTestCommand(version string) *cobra.Command {
 	set.StringVar(&subject.cluster, "cluster", "test", "cluster name passed to the driver")
 	set.StringArrayVar(&subject.parameters, "parameter", nil, "NAME=VALUE parameter of the replica; may be repeated")
 	set.StringVar(&subject.address, "address", "", "HOST:PORT where the replica listens; it must refuse connections after it is stopped")
-	set.StringVar(&subject.restart, "restart", "", "command that kills and restarts the driver, for the crash recovery rules")
+	set.StringVar(&subject.restart, "restart", "", "command that kills and restarts the driver, for the crash recovery tests")
 	set.DurationVar(&subject.timeout, "patience", 30*time.Second, "how long to retry a failing call")
 	set.StringVarP(&output, "output", "o", "text", "text or json")
 	return c
@@ -94,7 +94,7 @@ func testDriver(ctx context.Context, out io.Writer, rig conformance.Rig, version
 	if asJSON {
 		text = io.Discard
 	}
-	fmt.Fprintf(text, "Driver %s %s, dataset %s, suite of tripodctl %s\n\n", report.Driver, report.Version, report.Dataset, report.Suite)
+	fmt.Fprintf(text, "Driver %s %s, dataset %s, conformance suite of tripodctl %s\n\n", report.Driver, report.Version, report.Dataset, report.Suite)
 	count := map[conformance.Verdict]int{}
 	for result := range conformance.Run(ctx, rig) {
 		if ctx.Err() != nil {
@@ -123,12 +123,13 @@ func checkUnused(ctx context.Context, rig conformance.Rig) error {
 	defer cancel()
 	switch o := rig.Driver.Observe(ctx, rig.Dataset); {
 	case o.State == driver.StateUnknown:
-		return fmt.Errorf("no rule was tested, because the driver cannot report the replica's state: %s", o.Message)
+		return fmt.Errorf("no conformance test was run, because the driver cannot report the replica's state: %s", o.Message)
 	case o.State == "":
 		return errors.New(
-			`no rule was tested, because the driver's Observe call returned no state: for a new replica it must return {"role": "ROLE_NONE", "state": "Stopped"}`)
+			`no conformance test was run, because the driver's Observe call returned no state: ` +
+				`for a new replica it must return {"role": "ROLE_NONE", "state": "Stopped"}`)
 	case o.Epoch != 0:
-		return fmt.Errorf("no rule was tested, because dataset %s is already in use (it has epoch %d): the suite stops the replica, so use a new one",
+		return fmt.Errorf("no conformance test was run, because dataset %s is already in use (it has epoch %d): the suite stops the replica, so use a new one",
 			rig.Dataset.Key(), o.Epoch)
 	}
 	return nil

@@ -36,9 +36,12 @@ anything, the run ends and does not block a failover.`,
 		step: v1alpha1.StepResume, call: hubconn.API.ResumeRun, short: "Resume a paused run",
 		long: `Resume a paused run.
 
-The requester or one approver can resume a run that a user has paused, a plan's run, or a requested
-run that a hook paused before it changed anything. Any other pause requires approvals from other
-users. "tripodctl run RUN" lists them.`,
+The requester or one approver can resume:
+  - a run that a user has paused
+  - a run of a whole plan
+  - a manually requested run that a hook paused before the run changed anything
+
+Any other pause requires approvals from other users. "tripodctl run RUN" lists them.`,
 	}}
 }
 

@@ -49,7 +49,7 @@ Exit code 2 means that a digest differs or could not be compared.`,
 			return err
 		}
 		if len(digests.Items) == 0 {
-			return fmt.Errorf("there is no cached data that you may check: you need permission to get the Cluster, and to list the kind in all namespaces")
+			return fmt.Errorf("the hub has no cached cluster objects that you may check: you need permission to get the Cluster, and to list the kind in all namespaces")
 		}
 		var rows [][]string
 		for i := range digests.Items {

@@ -32,7 +32,7 @@ var objectFlags = []searchFlag{
 	{"image", "", "image", "part of an image's reference"},
 	{"node", "", "node", "names of nodes"},
 	{"owner", "", "owner", "NAME or Kind/NAME of an owner"},
-	{"status", "", "status", "as in the column STATUS, such as CrashLoopBackOff or 0/*"},
+	{"status", "", "status", "value of the STATUS column to match, such as CrashLoopBackOff or 0/*"},
 	{"condition", "", "condition", "conditions that all hold, such as Ready=False"},
 	{"older-than", "", "olderThan", "minimum age, such as 7d"},
 	{"younger-than", "", "youngerThan", "maximum age, such as 10m"},

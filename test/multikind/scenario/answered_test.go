@@ -22,7 +22,7 @@ func TestS30ARejectionAnswersOneLoss(t *testing.T) {
 	must(t)(f.Tripodctl(t.Context(), "approve", run, "--reject", "--comment", "the power is coming back"))
 	f.endsFor(t, run, v1alpha1.RunAborted, "Rejected")
 	must(t)(f.Tripodctl(t.Context(), "hold", standby, "--clear"))
-	f.awaitNotReady(t, "the rejection applies until cluster "+primary+" recovers")
+	f.awaitNotReady(t, "no other automatic failover during this outage of cluster "+primary)
 	noError(t, f.Throughout(t.Context(), leaseTTL, "the rejection stands", unmoved(f, before, primary)))
 
 	noError(t, f.Repair(t.Context()))

@@ -165,7 +165,7 @@ func TestS44EveryStateHasAWayOn(t *testing.T) {
 	said := f.shell(t, 3, "tripodctl switchover pay/ledger --plan "+plan)
 	run := strings.Fields(said)[1]
 	says(t, said, "2 of 2 replicas are available", "would revert the change", "tripodctl run resume "+run)
-	says(t, f.shell(t, 1, "tripodctl approve "+run+bob), "has no open question", "tripodctl run resume "+run)
+	says(t, f.shell(t, 1, "tripodctl approve "+run+bob), "is not waiting for an approval of step", "tripodctl run resume "+run)
 	f.shell(t, 0, "tripodctl run resume "+run)
 	broken.awaitCalls(t, f, 2)
 	f.shell(t, 3, "tripodctl run -w "+run)

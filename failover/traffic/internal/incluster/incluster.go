@@ -50,7 +50,7 @@ func unusedFields(driver string, g *v1alpha1.GlobalService) []string {
 
 func validateServices(g *v1alpha1.GlobalService) (faults []string) {
 	if len(g.Spec.ClusterServices) == 0 {
-		faults = append(faults, "the driver Service needs spec.clusterServices: list the Services that follow the application")
+		faults = append(faults, "the traffic driver Service needs spec.clusterServices: list the Services that should route to the application's active cluster")
 	}
 	if g.Spec.Mode == v1alpha1.AllHealthy {
 		faults = append(faults, "a Kubernetes Service cannot divide connections by weight: set spec.mode to ActiveOnly or Nearest")
