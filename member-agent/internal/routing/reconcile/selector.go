@@ -28,7 +28,7 @@ func WithAddress(ip string) Selector { return Selector("address=" + ip) }
 // WithNodePort selects the Service that has a node port.
 func WithNodePort(port int32) Selector { return Selector(fmt.Sprint("nodePort=", port)) }
 
-// WithHostname selects the routes of Gateway API that list a host name.
+// WithHostname selects the routes of Gateway API or Istio that list a host name.
 func WithHostname(host string) Selector { return Selector("hostname=" + host) }
 
 func indexValues(object client.Object) (values []string) {
@@ -40,9 +40,11 @@ func indexValues(object client.Object) (values []string) {
 	case *discoveryv1.EndpointSlice:
 		add(OfService(o.Labels[discoveryv1.LabelServiceName]))
 	case *unstructured.Unstructured:
-		hosts, _, _ := unstructured.NestedStringSlice(o.Object, "spec", "hostnames")
-		for _, host := range hosts {
-			add(WithHostname(host))
+		for _, field := range []string{"hostnames", "hosts"} {
+			hosts, _, _ := unstructured.NestedStringSlice(o.Object, "spec", field)
+			for _, host := range hosts {
+				add(WithHostname(host))
+			}
 		}
 	case *corev1.Node:
 		for _, a := range o.Status.Addresses {
