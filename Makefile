@@ -239,6 +239,15 @@ test-charts: build clients ## Compare direct and placed installations of rendere
 		install -m 644 "$$($(GO) list -m -f '{{.Dir}}' github.com/fluxcd/kustomize-controller)"/config/crd/bases/*_kustomizations.yaml ../../../bin/kustomizations.yaml
 	@$(call arrive,releases) -test.v -test.run 'TestArrive|TestReleases' -gitops -releases "$$folder"
 
+# Istio's generated code compiles faster without optimization, and the test measures no time.
+ISTIO_BUILD = -tags disable_pgv -ldflags='-s -w' $(foreach p,istio.io/ github.com/envoyproxy/ sigs.k8s.io/gateway-api,-gcflags='$(p)...=-N -l -dwarf=false')
+
+.PHONY: test-istio
+test-istio: build ## Test the traffic driver Istio with a real istiod and gRPC's xDS client
+	cd test/istio && $(GO) build $(ISTIO_BUILD) -o ../../bin/istiod istio.io/istio/pilot/cmd/pilot-discovery
+	cd test/istio && $(GO) build $(ISTIO_BUILD) -o ../../bin/xdsclient ./xdsclient
+	$(GO) test -vet=off ./member-agent/internal/routing/istio -run TestIstiod -count 1 -v -istio "$(CURDIR)/bin"
+
 .PHONY: test-console
 test-console: programs ## Test the console in Chromium: sign-in, permissions, and 500 clusters with 2,000 applications
 	$(GO) test ./test/console -count 1 -timeout 20m -v -browser

@@ -3,6 +3,7 @@ package routing
 import (
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/routing/gatewayapi"
+	"tripod.dev/tripod/member-agent/internal/routing/istio"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 	"tripod.dev/tripod/member-agent/internal/routing/services"
 )
@@ -11,6 +12,7 @@ import (
 func newDrivers() map[string]reconcile.Driver {
 	return map[string]reconcile.Driver{
 		v1alpha1.TrafficGateway: gatewayapi.New(),
+		v1alpha1.TrafficIstio:   istio.New(),
 		v1alpha1.TrafficService: services.Driver{},
 	}
 }

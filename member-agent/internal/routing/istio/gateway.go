@@ -1,0 +1,224 @@
+package istio
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/gatewaypods"
+	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
+)
+
+const (
+	// annotationPeerIdentities on a Gateway lists, with commas, the SPIFFE IDs of the gateway pods of all clusters.
+	annotationPeerIdentities = "tripod.dev/peer-identities"
+	// peerPortName marks the server that receives the requests of other clusters.
+	peerPortName = "peer"
+)
+
+// gateway is the part of an Istio Gateway that one route can use.
+type gateway struct {
+	// key is the Gateway's NAMESPACE/NAME.
+	key    string
+	object *unstructured.Unstructured
+	// clients carry the route. probed are the servers at which the agent proves it.
+	clients, probed []server
+	// peerPort is 0 if the route has no valid peer server here, or needs none.
+	peerPort   int32
+	identities []string
+	// problem is the first thing that a person must fix.
+	problem error
+}
+
+// server has the fields of a Gateway's server that the driver reads.
+type server struct {
+	Port struct {
+		Name     string `json:"name"`
+		Number   int32  `json:"number"`
+		Protocol string `json:"protocol"`
+	} `json:"port"`
+	Hosts []string `json:"hosts"`
+	TLS   struct {
+		Mode            string   `json:"mode"`
+		HTTPSRedirect   bool     `json:"httpsRedirect"`
+		CredentialName  string   `json:"credentialName"`
+		CredentialNames []string `json:"credentialNames"`
+	} `json:"tls"`
+}
+
+func (s server) plaintext() bool {
+	return slices.Contains([]string{"HTTP", "HTTP2", "GRPC", "GRPC-WEB"}, strings.ToUpper(s.Port.Protocol))
+}
+
+func (s server) terminatesTLS(modes ...string) bool {
+	return strings.EqualFold(s.Port.Protocol, "HTTPS") && slices.Contains(modes, s.TLS.Mode)
+}
+
+// refusesProbes is true if the server redirects all requests or requires a client certificate.
+func (s server) refusesProbes() bool {
+	return s.plaintext() && s.TLS.HTTPSRedirect || s.terminatesTLS("MUTUAL", "ISTIO_MUTUAL")
+}
+
+func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
+	ref := p.Service.Spec.HTTP.Gateway
+	g := &gateway{key: ref.Namespace + "/" + ref.Name, object: emptyObject(kindGateway)}
+	if err := p.Get(ctx, ref.Namespace, ref.Name, g.object); err != nil {
+		g.problem = reconcile.Failed("GatewayMissing", "Gateway %s of networking.istio.io does not exist: create it, or correct spec.http.gateway", g.key)
+		return g, client.IgnoreNotFound(err)
+	}
+	var stored struct {
+		Spec struct {
+			Servers []server `json:"servers"`
+		} `json:"spec"`
+	}
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(g.object.Object, &stored); err != nil {
+		return nil, fmt.Errorf("decode Gateway %s: %w", g.key, err)
+	}
+	g.problem = g.selectClientServers(stored.Spec.Servers, p.Service)
+	if len(p.Service.RoutedClusters()) > 1 {
+		if hasEndpoint(p) {
+			g.problem = cmp.Or(g.problem, g.selectPeerServer(stored.Spec.Servers, p.Service.Namespace))
+		}
+		g.problem = cmp.Or(g.problem, g.readIdentities())
+	}
+	return g, nil
+}
+
+// admits reports whether a VirtualService in namespace may bind host to a server. Entries have the form [NAMESPACE/]HOST.
+func (g *gateway) admits(s server, namespace, host string) bool {
+	return slices.ContainsFunc(s.Hosts, func(entry string) bool {
+		if from, pattern, scoped := strings.Cut(entry, "/"); scoped {
+			if from == "." {
+				from = g.object.GetNamespace()
+			}
+			if from != "*" && from != namespace {
+				return false
+			}
+			entry = pattern
+		}
+		suffix, wildcard := strings.CutPrefix(entry, "*")
+		return entry == host || wildcard && strings.HasSuffix(host, suffix)
+	})
+}
+
+func (g *gateway) selectClientServers(all []server, service *v1alpha1.GlobalService) error {
+	host, listener := hostOf(service), service.Spec.HTTP.Gateway.Listener
+	usable := slices.DeleteFunc(slices.Clone(all), func(s server) bool {
+		routesHTTP := s.plaintext() || s.terminatesTLS("SIMPLE", "OPTIONAL_MUTUAL", "MUTUAL", "ISTIO_MUTUAL")
+		onPeerPort := slices.ContainsFunc(all, func(peer server) bool { return peer.Port.Name == peerPortName && peer.Port.Number == s.Port.Number })
+		return !routesHTTP || onPeerPort || !g.admits(s, service.Namespace, host)
+	})
+	g.clients = slices.DeleteFunc(slices.Clone(usable), func(s server) bool { return listener != "" && s.Port.Name != listener })
+	if g.probed = slices.DeleteFunc(slices.Clone(g.clients), server.refusesProbes); len(g.probed) == 0 {
+		g.probed = slices.DeleteFunc(slices.Clone(usable), server.refusesProbes)
+	}
+	switch {
+	case len(usable) == 0:
+		return reconcile.Failed("ListenerMissing", "no HTTP or HTTPS server of Gateway %s accepts this host and namespace: add %s/%s to a server's hosts",
+			g.key, service.Namespace, host)
+	case len(g.clients) == 0:
+		return reconcile.Failed("ListenerMissing", "Gateway %s has no server for %s with the port name %s: correct spec.http.gateway.listener", g.key, host, listener)
+	case len(g.probed) == 0:
+		return reconcile.Failed("ListenerMissing", "the agent cannot prove the route, because every server of Gateway %s for %s redirects or requires a "+
+			"client certificate: set spec.http.gateway.listener to the clients' server, and add an HTTP server on another port", g.key, host)
+	}
+	return nil
+}
+
+func (g *gateway) selectPeerServer(all []server, namespace string) error {
+	i := slices.IndexFunc(all, func(s server) bool { return s.Port.Name == peerPortName })
+	if i < 0 {
+		return reconcile.Failed("PeerListenerMissing",
+			"Gateway %s has no server for other clusters: add one with the port name peer, as docs/istio.md describes", g.key)
+	}
+	switch peer := all[i]; {
+	case !peer.terminatesTLS("ISTIO_MUTUAL"):
+		return reconcile.Failed("PeerListenerInsecure",
+			"server peer of Gateway %s does not use Istio's mutual TLS: set its protocol to HTTPS and its tls.mode to ISTIO_MUTUAL", g.key)
+	case slices.ContainsFunc(slices.Concat(all[:i], all[i+1:]), func(s server) bool { return s.Port.Number == peer.Port.Number }):
+		return reconcile.Failed("PeerListenerInvalid", "server peer of Gateway %s shares port %d with another server: give it its own port", g.key, peer.Port.Number)
+	case !g.admits(peer, namespace, "*"): // Any other host makes Envoy require SNI, which the shared health checks do not send.
+		return reconcile.Failed("PeerListenerInvalid", "server peer of Gateway %s must accept every host of this namespace: add %s/* to its hosts", g.key, namespace)
+	}
+	g.peerPort = all[i].Port.Number
+	return nil
+}
+
+func (g *gateway) readIdentities() error {
+	identities := strings.Fields(strings.ReplaceAll(g.object.GetAnnotations()[annotationPeerIdentities], ",", " "))
+	if len(identities) == 0 || slices.ContainsFunc(identities, func(id string) bool { return !strings.HasPrefix(id, "spiffe://") }) {
+		return reconcile.Failed("PeerIdentityMissing",
+			"proxies cannot authenticate the gateways of other clusters: annotate Gateway %s with %s=spiffe://TRUST_DOMAIN/ns/NAMESPACE/sa/SERVICE_ACCOUNT",
+			g.key, annotationPeerIdentities)
+	}
+	g.identities = identities
+	return nil
+}
+
+func (g *gateway) clientPorts() (ports []int32) {
+	for _, s := range g.clients {
+		ports = append(ports, s.Port.Number)
+	}
+	slices.Sort(ports)
+	return slices.Compact(ports)
+}
+
+// serviceKey names the Service of the gateway pods.
+func (g *gateway) serviceKey() client.ObjectKey {
+	text := g.object.GetAnnotations()[gatewaypods.AnnotationService]
+	if namespace, name, qualified := strings.Cut(text, "/"); qualified {
+		return client.ObjectKey{Namespace: namespace, Name: name}
+	}
+	return client.ObjectKey{Namespace: g.object.GetNamespace(), Name: cmp.Or(text, g.object.GetName())}
+}
+
+// exposedPort returns the Service of the gateway pods, and its port that leads to a server.
+func (g *gateway) exposedPort(ctx context.Context, p *reconcile.Pass, name string, number int32) (*corev1.Service, corev1.ServicePort, error) {
+	key, service := g.serviceKey(), &corev1.Service{}
+	err := p.Get(ctx, key.Namespace, key.Name, service)
+	port, found := gatewaypods.ServicePort(service, name, number)
+	switch {
+	case apierrors.IsNotFound(err):
+		err = reconcile.Failed("GatewayPodsMissing",
+			"Service %s does not exist, so the agent cannot find the pods of Gateway %s: annotate the Gateway with %s=NAMESPACE/NAME",
+			key, g.key, gatewaypods.AnnotationService)
+	case err == nil && !found:
+		err = reconcile.Failed("GatewayPodsMissing", "Service %s does not expose server %s of Gateway %s: add port %d to the Service", key, name, g.key, number)
+	}
+	return service, port, err
+}
+
+// pods returns at least one ready pod of a server.
+func (g *gateway) pods(ctx context.Context, p *reconcile.Pass, name string, number int32) ([]gatewaypods.Pod, error) {
+	service, port, err := g.exposedPort(ctx, p, name, number)
+	if err != nil {
+		return nil, err
+	}
+	pods, err := gatewaypods.Ready(ctx, p, service, port.Name)
+	if err == nil && len(pods) == 0 {
+		err = reconcile.Failed("GatewayPodsMissing", "Gateway %s has no ready pod: check the pods of Service %s", g.key, g.serviceKey())
+	}
+	return pods, err
+}
+
+// peerAddresses returns the addresses at which other clusters reach the peer server.
+func (g *gateway) peerAddresses(ctx context.Context, p *reconcile.Pass) ([]string, error) {
+	service, port, err := g.exposedPort(ctx, p, peerPortName, g.peerPort)
+	if err != nil {
+		return nil, err
+	}
+	var hosts []string
+	for _, ingress := range service.Status.LoadBalancer.Ingress {
+		hosts = append(hosts, ingress.IP)
+	}
+	return gatewaypods.PeerAddresses(g.object, hosts, port.Port)
+}

@@ -1,0 +1,89 @@
+package istio
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/member-agent/internal/routing/proof"
+	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
+)
+
+// peerPodsSuffix separates a route's health checks of the local gateway pods from those of the clusters.
+const peerPodsSuffix = "/pods"
+
+// prove returns nil once every ready gateway pod has returned the token of a stored VirtualService.
+func (d *Driver) prove(ctx context.Context, p *reconcile.Pass, g *gateway, stored client.Object, token string) error {
+	// An earlier result does not hold after someone has edited or re-created either object.
+	version := fmt.Sprint(stored.GetUID(), stored.GetGeneration(), g.object.GetUID(), g.object.GetGeneration())
+	var probes []proof.Probe
+	for _, s := range g.probed {
+		pods, err := g.pods(ctx, p, s.Port.Name, s.Port.Number)
+		if err != nil {
+			d.prover.Forget(p.Key)
+			return err
+		}
+		probe := proof.Probe{Host: hostOf(p.Service), Path: proofPath, Header: proofHeader, Token: token, Status: http.StatusOK}
+		if !s.plaintext() {
+			probe.ServerName = probe.Host
+		}
+		for _, pod := range pods {
+			probe.Pod, probe.Address = pod.ID+"/"+version, pod.Address
+			probes = append(probes, probe)
+		}
+	}
+	result := d.prover.Check(p.Key, probes, func() { p.Requeue(0) })
+	if p.Status.GatewayPods, p.Status.ProvenPods = result.Pods, result.Proven; result.Err != nil {
+		return reconcile.Pending("NotServed", "%d of %d gateway pods have applied the last change of VirtualService %s; %v",
+			result.Proven, result.Pods, client.ObjectKeyFromObject(stored), result.Err)
+	}
+	return nil
+}
+
+// checkPeerServer returns nil if the peer server of every ready gateway pod requests a client certificate.
+func (d *Driver) checkPeerServer(ctx context.Context, p *reconcile.Pass, g *gateway) error {
+	if g.peerPort == 0 {
+		d.health.Forget(p.Key + peerPodsSuffix)
+		return nil
+	}
+	pods, err := g.pods(ctx, p, peerPortName, g.peerPort)
+	var addresses []netip.AddrPort
+	for _, pod := range pods {
+		addresses = append(addresses, pod.Address)
+	}
+	d.health.Subscribe(p.Key+peerPodsSuffix, addresses, func() { p.Requeue(0) })
+	for _, address := range addresses {
+		switch health := d.health.Get(address); {
+		case health.Down:
+			return reconcile.Failed("PeerListenerInvalid",
+				"server peer of Gateway %s fails the TLS handshake at %s: %s. Check that the Gateway's selector matches this pod, and that the agent may connect to it",
+				g.key, address, health.Cause)
+		case !health.Up:
+			err = reconcile.Pending("NotServed", "server peer of Gateway %s has not responded at %s yet", g.key, address)
+		}
+	}
+	return err
+}
+
+// checkHostConflict looks for another VirtualService with the same host. A gateway merges the two and a sidecar uses
+// only one, so that the proof could succeed while the requests go elsewhere.
+func checkHostConflict(ctx context.Context, p *reconcile.Pass, g *gateway) error {
+	all, err := reconcile.List(ctx, p, emptyObject(kindVirtualService), "", reconcile.WithHostname(hostOf(p.Service)))
+	for _, other := range all {
+		bound, _, _ := unstructured.NestedStringSlice(other.Object, "spec", "gateways")
+		overlaps := len(bound) == 0 || slices.ContainsFunc(bound, func(name string) bool {
+			return name == meshGateway || name == g.key || other.GetNamespace()+"/"+strings.TrimPrefix(name, "./") == g.key
+		})
+		if own := other.GetNamespace() == p.Service.Namespace && p.Created(other); overlaps && !own {
+			return reconcile.Failed("HostConflict", "VirtualService %s also routes %s on Gateway %s or in the mesh: delete it, or remove that host from it",
+				client.ObjectKeyFromObject(other), hostOf(p.Service), g.key)
+		}
+	}
+	return err
+}
