@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -20,7 +21,8 @@ import (
 	"tripod.dev/tripod/internal/workloop"
 )
 
-// labelParticipation with the value "disabled" takes a Cluster out of the cluster set.
+// labelParticipation with the value "enabled" adds a Cluster to the cluster set. The CRDs alone are no consent,
+// because another MCS implementation may have installed them.
 const labelParticipation = "tripod.dev/multicluster-services"
 
 // Component is the entry in hub/components.go.
@@ -116,7 +118,7 @@ func stateOf(clusters cache.Store, name string) plan.State {
 		return cluster.Status.Kubernetes != nil && slices.Contains(cluster.Status.Kubernetes.CustomKinds, kind+"."+mcsv1.GroupName)
 	}
 	switch {
-	case cluster == nil || cluster.Labels[labelParticipation] == "disabled":
+	case cluster == nil || !strings.EqualFold(cluster.Labels[labelParticipation], "enabled"):
 		return plan.Absent
 	case meta.IsStatusConditionFalse(cluster.Status.Conditions, v1alpha1.ConditionLeased):
 		return plan.Lost

@@ -143,7 +143,7 @@ func TestWithTwoAPIServers(t *testing.T) {
 		must(t, east.Status().Patch(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}},
 			client.RawPatch(client.Merge.Type(), []byte(`{"status":{"conditions":[{"type":"Ready","status":"Unknown"}]}}`))))
 		west.awaitImport(t, ns, "NoReadyEndpoints")
-		hub.clusters.Modify(&v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "east", Labels: map[string]string{labelParticipation: "disabled"}}})
+		hub.clusters.Modify(&v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "east"}})
 		west.awaitNoDerivedObjects(t, ns)
 	})
 }

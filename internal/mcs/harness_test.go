@@ -199,7 +199,7 @@ func startHub(t *testing.T) *testHub {
 	h := &testHub{east: startCluster(t, "192.0.2.1"), west: startCluster(t, "192.0.2.2"), clusters: cachetesting.NewFakeControllerSource()}
 	h.setCluster("east")
 	h.setCluster("west")
-	h.clusters.Add(&v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "without-crds"}})
+	h.clusters.Add(&v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "without-crds", Labels: map[string]string{labelParticipation: "enabled"}}})
 	run, err := Component.NewController(component.Member{
 		Catalog: h, Metrics: prometheus.NewRegistry(), Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		Feed: func(client.Object) (cache.ListerWatcher, error) { return h.clusters, nil },
@@ -223,7 +223,7 @@ func startHub(t *testing.T) *testHub {
 }
 
 func (h *testHub) setCluster(name string, falseConditions ...string) {
-	cluster := &v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	cluster := &v1alpha1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{labelParticipation: "enabled"}}}
 	cluster.Status.Kubernetes = &v1alpha1.KubernetesStatus{CustomKinds: []string{"ServiceExport.multicluster.x-k8s.io", "ServiceImport.multicluster.x-k8s.io"}}
 	for _, condition := range falseConditions {
 		cluster.Status.Conditions = append(cluster.Status.Conditions, metav1.Condition{Type: condition, Status: metav1.ConditionFalse})

@@ -43,6 +43,7 @@ func mcsFleet(t *testing.T, config lab.Config) *Fleet {
 	plugin := regexp.MustCompile("(?s)```corefile\n(.*?)```").FindSubmatch(page)[1]
 	for _, c := range f.Lab.Centers() {
 		t.Setenv("CONTEXT", lab.DirectContext(c.Name))
+		t.Setenv("CLUSTER", c.Name)
 		f.follows(t, "multi-cluster-services", "Prepare each cluster")
 		corefile := f.kubectlIn(t, c.Name, "", "-n", "kube-system", "get", "configmap", "coredns", "-o", "jsonpath={.data.Corefile}")
 		corefile = regexp.MustCompile(`(?s)kubernetes .*?}\n`).ReplaceAllLiteralString(corefile, string(plugin))
