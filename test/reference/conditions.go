@@ -9,7 +9,10 @@ import (
 	"strings"
 )
 
-const apiDirectory = "hub/api/v1alpha1"
+const (
+	apiDirectory     = "hub/api/v1alpha1"
+	routingDirectory = "member-agent/internal/routing"
+)
 
 var camelCase = regexp.MustCompile(`^[A-Z][A-Za-z]*[a-z][A-Za-z]*$`)
 
@@ -69,6 +72,9 @@ func findReasons(code *source) map[string]reason {
 	for _, file := range code.files {
 		visible := maps.Clone(functions[file.directory])
 		maps.Copy(visible, functionsOf(file.File))
+		if strings.HasPrefix(file.directory, routingDirectory) { // The traffic drivers report through a shared package.
+			maps.Copy(visible, functions[routingDirectory+"/reconcile"])
+		}
 		for node := range ast.Preorder(file.File) {
 			for name, value := range assignments(node, visible) {
 				if strings.EqualFold(name, "reason") {

@@ -75,6 +75,7 @@ reasons:
   AbortedByPerson: An operator aborted the run.
   Aborting: The plan's run was aborted. It starts no new runs, and waits for those in progress.
   AcknowledgedEarly: Writes were acknowledged or readable before the sync set had them, because their wait was cancelled.
+  Active: The traffic goes to the application's active cluster.
   AgentCannotObserve: The agent cannot observe the state that it reports.
   AgentUnreachable: The primary's agent cannot reach the agent of a cluster whose pledge it would need during a hub outage.
   AllMembers: Every hub member is connected to the cluster.
@@ -82,15 +83,21 @@ reasons:
   Answering: Every endpoint of the active clusters responds.
   ApiServerUnreachable: The agent cannot reach its cluster's API server.
   Applied: The placement's objects are applied in the selected clusters.
+  ApplyFailed: The cluster's API server did not accept an object of the route. The agent retries.
   ApprovalNeeded: The run waits for an approval, or a failover of the application would.
   AsDeclared: The datasets or backups are as their specs declare.
   Available: No workload of the placement is known to be without a ready pod.
+  BackendInvalid: The backend Service cannot be routed to, for example because it has the type ExternalName.
+  BackendMissing: The cluster lacks the backend Service or its port.
   BackupExpired: A backup has expired and will be deleted from its store.
   BackupFailed: A backup or its check has failed.
   BackupGood: A backup was restored and has passed its check.
   BackupRetained: A backup is kept although it has expired.
   BackupTooOld: The application fails the preflight check BackupAge.
   BreakerOpen: The circuit breaker is open, so no failover starts automatically.
+  CRDMissing: The cluster lacks a CRD that the traffic driver needs.
+  CertificateInvalid: A gateway's certificate is malformed, has expired or is for another name.
+  CertificateMissing: The Secret with a gateway's certificate does not exist.
   CheckFailed: A preflight check of the application fails.
   ClusterLost: A cluster in which the application is placed is lost.
   ClustersLost: All clusters of the placement are lost.
@@ -110,29 +117,40 @@ reasons:
   Expired: The cluster's lease has expired.
   Failed: A ServiceExport is invalid, or the cluster rejected an object of a multi-cluster Service.
   FenceCoverage: The hub could not prove automatically that the primary has stopped.
+  Forbidden: The agent is not allowed to write an object of the route.
   ForeignServiceImport: Tripod ignores the ServiceExport, because someone else created the ServiceImport of that name.
   Forming: A dataset is being initialized and has no primary yet.
+  GatewayMissing: The cluster lacks the Gateway that the GlobalService names.
+  GatewayPodsMissing: The agent finds no ready pod of the gateway.
   GivesWay: The run ended early to make way for an outage or another run.
   HeadlessLocalOnly: The exported Service is headless, so its name resolves only to the pods of the client's own cluster.
   Healthy: The placement's objects are healthy in the selected clusters.
   Held: The target cluster is on hold, or has not been connected for the hold time.
   HomeNotCaughtUp: The failback's target is not in the committed sync set yet.
   HomeNotHealthy: The failback's target cluster is not healthy.
+  HostConflict: Another route in the cluster claims the same host.
   HostTaken: An older GlobalService has the same host.
   InsufficientCapacity: The eligible clusters lack the capacity for the placement.
   Invalid: The placement's spec is invalid, for example one of its label selectors.
   InvalidSchedule: The schedule in `spec.drills.schedule` cannot be parsed.
+  InvalidSelector: The annotation with a Service's original selector is malformed.
   KindNotPlaceable: The placement selects a kind that cannot be placed.
   KindUnknown: The placement selects a kind that the hub does not know.
+  LagUnknown: No replica is known to be within the lag limit, so reads go to the primary.
   LeaderStarted: The new hub leader has not renewed the lease yet. A lease from an earlier leader may still be valid.
+  ListenerMissing: The Gateway has no listener for the host.
+  LocalTrafficPolicy: The Service's traffic policy keeps it from reaching another cluster.
   Manual: The failover policy is Manual, so an outage would wait for `tripodctl failover`.
   MovedAlready: The application has already left the site that the run evacuates.
   Moving: A run is moving the application.
-  NameTaken: Another run has the name that the plan's run needs for this application.
+  NameTaken: Another run has the name that the plan's run needs for this application, or an existing object in a cluster has a name that a route needs.
+  NamespaceMissing: The cluster lacks the GlobalService's namespace.
   NamespaceNotOptedIn: The cluster's namespace is not opted in to the hub, or is a system namespace.
+  Nearest: The traffic goes to the nearest healthy cluster.
   NeedsApproval: A replica has writes that the primary lacks. Re-cloning it requires an approval.
   NoAgentAddress: An agent whose pledge the primary would need during a hub outage has no address.
   NoCluster: No cluster is eligible for the placement. `status.rejected` has the reason for each.
+  NoDestination: No cluster that may serve the traffic has a known address.
   NoEndpoint: The GlobalService has no endpoint to resolve to.
   NoGoodBackup: No backup outside the application's center has passed its check and is readable.
   NoHome: The application's datasets have different homes, so a failback has no single target.
@@ -143,29 +161,37 @@ reasons:
   NoReadyNode: None of the cluster's nodes is ready.
   NoReadyPod: No reachable cluster has a ready pod of one of the placement's workloads.
   NoSelector: A Service without a selector cannot be exported.
-  NotAccepted: The cluster has not been admitted to the fleet, so it gets no lease.
   NoTarget: No cluster can take over, or the approved one is no longer the target.
   NoTargetReady: No cluster is ready to take over the application.
+  NotAccepted: The cluster has not been admitted to the fleet, so it gets no lease.
   NotAsWritten: The placement has a notice, for example that a cluster is not evacuated yet.
   NotClosed: The source of a switchover did not shut down cleanly.
   NotEnforced: A client that cancels a commit or lowers its settings can get an acknowledgement for a write that the sync set lacks.
-  NothingPlaced: The placement has not placed anything.
-  NothingSelected: The selector matches no object.
-  NothingToDo: The run has nothing to move.
   NotJoined: The cluster is registered, but its agent has not joined yet.
   NotKnown: The guard or driver does not report whether writes were acknowledged before the sync set had them.
   NotProbed: The application's probe has no result yet, or was skipped.
   NotProtected: The application's Protected condition is False.
   NotReported: The agent has not reported the cluster's nodes yet.
   NotRunning: The hub no longer reports this reason.
+  NotServed: A gateway pod does not serve the current route yet.
   NotTripods: Clusters already have objects of the same names that Tripod does not manage.
   NotVerified: A replica has no conclusive verification result.
+  NothingPlaced: The placement has not placed anything.
+  NothingSelected: The selector matches no object.
+  NothingToDo: The run has nothing to move.
   Observed: The agent can observe the state that it reports.
   OnSchedule: No scheduled drill is overdue.
   Overtaken: Another role change has taken over the run's dataset, or the dataset was deleted.
   ParentPaused: The plan's run that created this run is paused.
   Partial: Only some hub members are connected to the cluster.
   PauseLimit: The switchover paused writes for longer than its limit.
+  PeerAddressInvalid: The Gateway's annotation with its addresses for other clusters is malformed.
+  PeerAddressMissing: The Gateway has no IP address at which other clusters can reach it.
+  PeerIdentityMissing: The Istio Gateway does not list the identities of the other clusters' gateways.
+  PeerListenerInsecure: The listener for other clusters accepts clients without a certificate.
+  PeerListenerInvalid: The listener for other clusters is misconfigured.
+  PeerListenerMissing: The Gateway has no listener for other clusters.
+  PeerStarting: The gateway is still loading the backend for another cluster.
   Pending: The run has not started yet.
   PlacementMissing: A Placement that the application names does not exist.
   PlanMissing: The run's plan does not exist.
@@ -173,9 +199,11 @@ reasons:
   PlanWouldStop: After the loss of a center, the automatic plan would wait for an operator.
   PledgerDisconnected: A cluster whose pledge the primary would need during a hub outage is disconnected.
   PledgesNotEnabled: Failsafe mode is not enabled for the dataset yet.
+  PortMissing: The Service lacks the port that should follow the application.
   ProbeFailed: The application's probe fails.
   ProbePartlyFailed: The application's probe fails at some of its addresses.
   ProbeSucceeded: Every address of the application's GlobalService passes the probe.
+  ReadingCertificate: The agent has not read the gateway's certificate yet.
   Ready: Every other cluster has the standby application's objects and what they require.
   RecoveryBlocked: The application's Ready condition is False, so a recovery would not succeed automatically.
   RecoveryNotReady: An application or plan is no longer ready for a recovery.
@@ -189,11 +217,15 @@ reasons:
   Returns: The switchover is being rolled back to its source.
   RollingOut: A placement of the application is still being rolled out.
   Rollout: The dataset's replicas are being restarted with a new configuration.
-  Routed: The name resolves to the addresses in `status.answers`.
+  RouteNotAccepted: The gateway's controller has rejected the route.
+  RouteNotAllowed: The Gateway does not allow routes from the GlobalService's namespace.
   RouteNotApplied: The route of the application's GlobalService has not been applied.
+  Routed: The name resolves to the addresses in `status.answers`.
+  Rule: A header or cookie rule selects the destination.
   RunWaits: A run of the application waits for an operator.
   Scheduled: Clusters have been selected for the placement.
   SelectedTwice: Another application selects some of the same objects.
+  ServiceIsBackend: The Service exposes the local replica to other clusters, so it cannot follow the primary.
   ServiceMissing: A GlobalService that the application names does not exist.
   Serving: The cluster's API server works, and it has ready nodes.
   SettingsLetOff: A database setting exempts some writes from waiting for the sync set.
@@ -206,15 +238,17 @@ reasons:
   SpreadUnsatisfiable: The eligible clusters cannot satisfy the placement's spread constraints.
   Starting: The standby application is starting in the active cluster.
   Stuck: A placed object keeps failing in a cluster.
+  Suspended: The primary is moving, so new clients are refused.
   Switched: Every traffic driver has applied the route.
   TemplateConflict: An older placement already manages some of the selected templates.
   TooFewVantages: Too few hub members in other centers could confirm the loss of the primary's center.
   TooLateToAbort: An abort was requested after the target had become the primary.
   TooOld: The newest good backup outside the application's center is older than the policy allows.
-  TripodctlApproved: A certificate request was approved with `tripodctl user-certificate --approve`.
   TripodRefused: The hub refused a certificate request.
   TripodSigned: The hub approved a certificate request.
+  TripodctlApproved: A certificate request was approved with `tripodctl user-certificate --approve`.
   Turning: The standby application has just become active in another cluster.
+  UnknownAddress: An endpoint's address belongs to no node or load balancer of its cluster.
   UnknownCluster: The GlobalService names a cluster that does not exist.
   UnknownDriver: The GlobalService names a traffic driver that does not exist.
   Unservable: A traffic driver cannot serve the GlobalService as it is written.
@@ -226,4 +260,6 @@ reasons:
   WaitsForOtherRun: The run waits until the run that it replaces can be replaced.
   WaitsForTurn: The application waits for its wave, or for the plan's parallelism limit.
   WaveOrder: The hub no longer reports this reason.
+  Weighted: The traffic is divided among the healthy clusters by weight.
+  WithinLag: Reads go to the nearest replica within the lag limit.
   WorkloadsNotRunning: The application's Running condition is False.

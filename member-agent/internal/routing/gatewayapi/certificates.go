@@ -139,7 +139,7 @@ func (u *update) checkCertificates(listeners []listener) (problem error) {
 		}
 	}
 	for _, l := range listeners {
-		problem = mostSevere(problem, u.checkListenerCertificate(l))
+		problem = reconcile.MostSevere(problem, u.checkListenerCertificate(l))
 	}
 	return problem
 }

@@ -6,13 +6,11 @@ package gatewayapi
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/routing/peerhealth"
 	"tripod.dev/tripod/member-agent/internal/routing/poll"
 	"tripod.dev/tripod/member-agent/internal/routing/proof"
@@ -96,7 +94,7 @@ func (d *Driver) Apply(ctx context.Context, p *reconcile.Pass) (err error) {
 	if listenerErr == nil {
 		entryErr = u.applyEntryRoute(ctx, listeners, peers)
 	}
-	if err := mostSevere(certificateErr, u.backend.problem, peersErr, entryErr, u.applyPeerRoute(ctx)); err != nil {
+	if err := reconcile.MostSevere(certificateErr, u.backend.problem, peersErr, entryErr, u.applyPeerRoute(ctx)); err != nil {
 		return err
 	}
 	return cmp.Or(pruneRoutes(ctx, p), pruneBackends(ctx, p))
@@ -130,21 +128,4 @@ func (d *Driver) Forget(key string) {
 
 func pruneRoutes(ctx context.Context, p *reconcile.Pass) error {
 	return p.Prune(ctx, empty(httpRouteKind), empty(grpcRouteKind))
-}
-
-// mostSevere prefers an unexpected error, which is retried at once, to Failed, and Failed to Pending.
-func mostSevere(errs ...error) error {
-	var failed, pending error
-	for _, err := range errs {
-		switch problem, ok := errors.AsType[*reconcile.Problem](err); {
-		case err == nil:
-		case !ok:
-			return err
-		case problem.State == v1alpha1.RouteFailed:
-			failed = cmp.Or(failed, err)
-		default:
-			pending = cmp.Or(pending, err)
-		}
-	}
-	return cmp.Or(failed, pending)
 }

@@ -40,7 +40,7 @@ func (u *update) applyEntryRoute(ctx context.Context, listeners []listener, peer
 	if proofErr == nil && u.state.markLoaded() {
 		u.Requeue(0)
 	}
-	return mostSevere(proofErr, destinationErr, u.checkConflicts(ctx, r, listeners...))
+	return reconcile.MostSevere(proofErr, destinationErr, u.checkConflicts(ctx, r, listeners...))
 }
 
 // entryRules renders Status.Targets. The gateway answers a rule without backends with an error.
@@ -83,7 +83,7 @@ func (u *update) proveEntry(ctx context.Context, r *route, listeners []listener)
 	var probes []proof.Probe
 	for _, l := range listeners {
 		pods, _, err := u.gateway.pods(ctx, u.Pass, l)
-		problem = mostSevere(problem, err)
+		problem = reconcile.MostSevere(problem, err)
 		for _, pod := range pods {
 			for _, probe := range r.probes {
 				if probe.Pod, probe.Address = pod.ID, pod.Address; l.Protocol == protocolHTTPS {
@@ -95,7 +95,7 @@ func (u *update) proveEntry(ctx context.Context, r *route, listeners []listener)
 	}
 	result, err := u.prove(r, probes)
 	u.Status.GatewayPods, u.Status.ProvenPods = result.Pods, result.Proven
-	return mostSevere(problem, err)
+	return reconcile.MostSevere(problem, err)
 }
 
 func (u *update) prove(r *route, probes []proof.Probe) (proof.Result, error) {

@@ -57,7 +57,7 @@ func (u *update) applyPeerBackends(ctx context.Context) (peers []peer, problem e
 	for i := range peers {
 		addresses, health := u.healthiestAddresses(peers[i].cluster)
 		err := u.applyPeerBackend(ctx, peers[i].name, addresses)
-		peers[i].health, peers[i].applied, problem = health, err == nil, mostSevere(problem, err)
+		peers[i].health, peers[i].applied, problem = health, err == nil, reconcile.MostSevere(problem, err)
 	}
 	return peers, problem
 }

@@ -5,6 +5,7 @@ import (
 
 	"tripod.dev/tripod/member-agent/internal/routing/gatewaypods"
 	"tripod.dev/tripod/member-agent/internal/routing/proof"
+	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 )
 
 // applyPeerRoute returns nil once every gateway pod serves the route for other gateways. The route has only the local
@@ -37,7 +38,7 @@ func (u *update) applyPeerRoute(ctx context.Context) error {
 	}
 	pods, port, podsErr := u.gateway.pods(ctx, u.Pass, l)
 	addresses, addressErr := gatewaypods.PeerAddresses(u.gateway.object, hosts, port)
-	err = mostSevere(podsErr, addressErr, u.provePeer(r, pods), u.checkConflicts(ctx, r, l))
+	err = reconcile.MostSevere(podsErr, addressErr, u.provePeer(r, pods), u.checkConflicts(ctx, r, l))
 	if err == nil && u.backend.ref != nil {
 		u.state.addresses, u.Status.Addresses = addresses, addresses
 	}
@@ -57,5 +58,5 @@ func (u *update) provePeer(r *route, pods []gatewaypods.Pod) error {
 		}
 	}
 	_, err = u.prove(r, probes)
-	return mostSevere(err, u.checkMutualTLS(pods))
+	return reconcile.MostSevere(err, u.checkMutualTLS(pods))
 }

@@ -89,7 +89,7 @@ func (r *route) apply(ctx context.Context, p *reconcile.Pass) error {
 			if c.Reason == "BackendNotFound" { // The controller has seen the route before its backend.
 				report = reconcile.Pending
 			}
-			problem = mostSevere(problem, report("RouteNotAccepted", "%s %s/%s has the condition %s=False (%s): check the Gateway's status and its controller's log",
+			problem = reconcile.MostSevere(problem, report("RouteNotAccepted", "%s %s/%s has the condition %s=False (%s): check the Gateway's status and its controller's log",
 				r.kind.Kind, p.Service.Namespace, r.name, c.Type, cmp.Or(c.Message, c.Reason)))
 		}
 	}
