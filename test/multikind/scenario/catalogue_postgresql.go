@@ -25,7 +25,7 @@ func takeovers() []Scenario {
 			Proofs: []Proof{sometimes("TestS65AtASize")}},
 		{ID: "S100", Disaster: "An unchanged application uses its database's Services through a switchover, the loss of its center and the removal of protection",
 			Passes: "The application moves with the primary, and writes by both Service names after each event.",
-			Proofs: []Proof{sometimes("TestS100AnUnchangedApplicationFollowsItsDatabase")}},
+			Proofs: []Proof{always("TestS100AnUnchangedApplicationFollowsItsDatabase")}},
 		{ID: "S101", Disaster: "The Services of a protected database are converted after a switchover; then a replica lags, and the hub goes down",
 			Passes: "Every cluster writes to the primary, also without the hub. Reads use the local replica only while it is within the lag limit.",
 			Proofs: []Proof{sometimes("TestS101ServicesReachTheDatabaseFromEveryCluster")}},
