@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/google/cel-go/cel"
@@ -13,12 +14,16 @@ import (
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/condition"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/trafficshift"
 )
 
 // wait evaluates the condition until it is true. One that cannot be evaluated yet,
 // because a field is not there, is not true; its last error is told in the end.
 func (r *Runner) wait(ctx context.Context, c failover.HookCall) (string, error) {
-	program, err := condition.Compile(c.Hook.Wait.Condition)
+	var routes routeProofs
+	program, err := condition.CompileWithRoutes(c.Hook.Wait.Condition, func(service string) (bool, error) {
+		return routes.proven(ctx, r.cfg.Hub, c.Application.Namespace, service)
+	})
 	if err != nil {
 		return "", err
 	}
@@ -28,13 +33,14 @@ func (r *Runner) wait(ctx context.Context, c failover.HookCall) (string, error) 
 	ticker := time.NewTicker(r.cfg.Pace)
 	defer ticker.Stop()
 	for {
+		routes.read = map[client.ObjectKey]*v1alpha1.GlobalService{}
 		met, err := r.evaluate(ctx, program, c.Run)
 		if met {
 			return "the condition is true", nil
 		}
 		select {
 		case <-ctx.Done():
-			return "", errors.Join(fmt.Errorf("the wait hook's condition %q is not true", c.Hook.Wait.Condition), err)
+			return "", errors.Join(fmt.Errorf("the wait hook's condition %q is not true", c.Hook.Wait.Condition), routes.reason, err)
 		case <-ticker.C:
 		}
 	}
@@ -69,4 +75,33 @@ func (r *Runner) evaluate(ctx context.Context, program cel.Program, begun *v1alp
 		return false, fmt.Errorf("the wait hook cannot be evaluated: the condition is a %s, want a bool", value.Type().TypeName())
 	}
 	return met, nil
+}
+
+// routeProofs implements the CEL function routeProven. It reads from the API server, because the cached view may
+// still show the proof of the route that the run has just replaced.
+type routeProofs struct {
+	// read holds the GlobalServices of the current evaluation.
+	read map[client.ObjectKey]*v1alpha1.GlobalService
+	// reason says why the last route that was checked is not proven.
+	reason error
+}
+
+// proven accepts NAMESPACE/NAME, or a NAME in the given namespace.
+func (p *routeProofs) proven(ctx context.Context, hub client.Reader, namespace, service string) (bool, error) {
+	key := client.ObjectKey{Namespace: namespace, Name: service}
+	if namespace, name, ok := strings.Cut(service, "/"); ok {
+		key = client.ObjectKey{Namespace: namespace, Name: name}
+	}
+	if key.Namespace == "" || key.Name == "" {
+		return false, fmt.Errorf("routeProven needs the NAMESPACE/NAME of a GlobalService, not %q", service)
+	}
+	if p.read[key] == nil {
+		g := &v1alpha1.GlobalService{}
+		if err := hub.Get(ctx, key, g); err != nil {
+			return false, fmt.Errorf("read GlobalService %s: %w", key, err)
+		}
+		p.read[key] = g
+	}
+	p.reason = trafficshift.Unproven(p.read[key])
+	return p.reason == nil, nil
 }

@@ -13,6 +13,9 @@ import (
 	"tripod.dev/tripod/internal/routestatus"
 )
 
+// writeTimeout outlasts an election in the hub.
+const writeTimeout = 30 * time.Second
+
 // ErrEdited stops a shift, so that it does not overwrite another writer's change.
 var ErrEdited = errors.New("someone else changed the GlobalService's weights, endpoints or mode during the shift")
 
@@ -25,7 +28,7 @@ type Runner struct {
 	Client client.Client
 	// Interval is the pause between the proof of one step and the next step.
 	Interval time.Duration
-	// Timeout limits each write and each wait for a proof.
+	// Timeout limits each wait for a proof.
 	Timeout time.Duration
 	// Proven, if set, is called when a step has been proven.
 	Proven func(g *v1alpha1.GlobalService, took time.Duration)
@@ -61,7 +64,7 @@ func (r Runner) Run(ctx context.Context, s *Shift) error {
 // WriteStep writes all weights of the next step atomically, and does not wait for the proof.
 func (r Runner) WriteStep(ctx context.Context, s *Shift) error {
 	unconfirmed := false
-	err := poll(ctx, r.Client, client.ObjectKeyFromObject(s.service), r.Timeout, func(ctx context.Context, g *v1alpha1.GlobalService) (bool, error) {
+	err := poll(ctx, r.Client, client.ObjectKeyFromObject(s.service), writeTimeout, func(ctx context.Context, g *v1alpha1.GlobalService) (bool, error) {
 		if unconfirmed && s.isAt(g, s.Step+1) {
 			return true, nil
 		}

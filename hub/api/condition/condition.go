@@ -7,6 +7,8 @@ import (
 	"fmt"
 
 	"github.com/google/cel-go/cel"
+	"github.com/google/cel-go/common/types"
+	"github.com/google/cel-go/common/types/ref"
 )
 
 // costLimit bounds one evaluation, in CEL's units: some thousand objects with a
@@ -19,9 +21,22 @@ const Run = "run"
 // Lists are the variables that hold the hub's objects, as the API shows them.
 var Lists = []string{"clusters", "applications", "datasets", "services"}
 
-// Compile reads a condition; its value must be a truth value.
+// Compile reads a condition; its value must be a truth value. In its program, routeProven is always false.
 func Compile(text string) (cel.Program, error) {
-	options := []cel.EnvOption{cel.OptionalTypes(), cel.Variable(Run, cel.DynType)}
+	return CompileWithRoutes(text, func(string) (bool, error) { return false, nil })
+}
+
+// CompileWithRoutes is like Compile, but the CEL function routeProven("NAMESPACE/NAME") calls proven.
+func CompileWithRoutes(text string, proven func(service string) (bool, error)) (cel.Program, error) {
+	binding := cel.UnaryBinding(func(service ref.Val) ref.Val {
+		ok, err := proven(fmt.Sprint(service.Value()))
+		if err != nil {
+			return types.WrapErr(err)
+		}
+		return types.Bool(ok)
+	})
+	options := []cel.EnvOption{cel.OptionalTypes(), cel.Variable(Run, cel.DynType),
+		cel.Function("routeProven", cel.Overload("routeProven_string", []*cel.Type{cel.StringType}, cel.BoolType, binding))}
 	for _, name := range Lists {
 		options = append(options, cel.Variable(name, cel.ListType(cel.DynType)))
 	}

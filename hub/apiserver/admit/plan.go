@@ -2,6 +2,7 @@ package admit
 
 import (
 	"context"
+	"fmt"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -55,6 +56,7 @@ func (c *planCheck) Validate(_ context.Context, a admission.Attributes, _ admiss
 				"a hook can call another plan only at BeforePlan, BeforeWave, AfterWave or AfterPlan, "+
 					"and only from a plan that sets spec.use to Ordered (run only on request)"))
 		}
+		faults = append(faults, validateShift(field.NewPath("spec", "hooks").Index(i), h)...)
 		if h.Wait == nil || present[h.Wait.Condition] {
 			continue
 		}
@@ -66,4 +68,22 @@ func (c *planCheck) Validate(_ context.Context, a admission.Attributes, _ admiss
 		return nil
 	}
 	return apierrors.NewInvalid(a.GetKind().GroupKind(), a.GetName(), faults)
+}
+
+// validateShift rejects a gradual weights hook that cannot finish within its timeout.
+func validateShift(path *field.Path, h v1alpha1.PlanHook) field.ErrorList {
+	const proofSeconds = 2
+	w := h.Weights
+	if w == nil {
+		return nil
+	}
+	if w.Steps <= 1 && w.IntervalSeconds > 0 {
+		return field.ErrorList{field.Invalid(path.Child("weights", "intervalSeconds"), w.IntervalSeconds, "an interval has no effect unless steps is 2 or more")}
+	}
+	if needed := (w.Steps-1)*w.IntervalSeconds + w.Steps*proofSeconds; w.Steps > 1 && h.TimeoutSeconds < needed {
+		return field.ErrorList{field.Invalid(path.Child("timeoutSeconds"), h.TimeoutSeconds, fmt.Sprintf(
+			"the shift needs at least %d seconds, including %d for the proof of each step: raise timeoutSeconds (up to 3600), or lower steps or intervalSeconds",
+			needed, proofSeconds))}
+	}
+	return nil
 }

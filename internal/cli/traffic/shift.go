@@ -159,7 +159,7 @@ func (o shiftOptions) printLimits(w io.Writer, g *v1alpha1.GlobalService) {
 func (o shiftOptions) run(ctx context.Context, w io.Writer, api client.Client, s *trafficshift.Shift) error {
 	shares := func(step int) string { return output.OneLine(s.SharesAt(step).String()) }
 	trial := *s
-	if err := (trafficshift.Runner{Client: client.NewDryRunClient(api), Timeout: o.timeout}).WriteStep(ctx, &trial); err != nil {
+	if err := (trafficshift.Runner{Client: client.NewDryRunClient(api)}).WriteStep(ctx, &trial); err != nil {
 		return notStarted(err)
 	}
 	fmt.Fprintf(w, "now:      %s\n", shares(0))
