@@ -19,6 +19,7 @@ import { Report } from "./pages/report";
 import { RunPage, Runs } from "./pages/run";
 import { SessionPage } from "./pages/sessions";
 import { SignIn } from "./pages/signin";
+import { TrafficList, TrafficPage } from "./pages/traffic";
 import { Page } from "./parts/layout";
 import { Mark, Problem } from "./parts/state";
 import { route } from "./route";
@@ -33,6 +34,8 @@ function pageOf([section = "", first, second]: string[]) {
       return first ? <ClusterPage name={first} /> : <Clusters />;
     case "applications":
       return second ? <ApplicationPage name={`${first}/${second}`} /> : <Applications />;
+    case "traffic":
+      return second ? <TrafficPage name={`${first}/${second}`} /> : <TrafficList />;
     case "runs":
       return !first ? <Runs /> : second === "report" ? <Report name={first} /> : <RunPage name={first} />;
     case "plans":
@@ -93,6 +96,7 @@ function Sections({ current }: { current: string }) {
   const sections = {
     "": t("Map", "总览"),
     applications: t("Applications", "应用"),
+    traffic: t("Traffic", "流量"),
     runs: t("Runs", "任务"),
     plans: t("Plans", "预案"),
     clusters: t("Clusters", "集群"),

@@ -1,12 +1,16 @@
-import type { Application, Cluster, Placement, RecoveryPlan, RecoveryRun, TerminalSession } from "api-types";
+import type { Application, Cluster, GlobalService, Placement, RecoveryPlan, RecoveryRun, TerminalSession } from "api-types";
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { parse } from "yaml";
 import { duration, language } from "../src/language";
 import { csvOf } from "../src/model/csv";
+import { runHealth } from "../src/model/health";
 import { levelReached } from "../src/model/levels";
 import { rpoOf, rtoOf } from "../src/model/measured";
 import { survey, type Facts } from "../src/model/survey";
 import { timelineOf } from "../src/model/timeline";
+import { trafficOf } from "../src/model/traffic";
 import { columnsOf, wavesOf } from "../src/model/waves";
 
 /** Conditions as "Ready=False:Reason". */
@@ -163,4 +167,29 @@ test("durations in both languages", () => {
   language.value = "zh-CN";
   assert.equal(said(), "0.46 秒|59.9 秒|5 分钟 12 秒|2 小时 1 分钟|7 天");
   language.value = "en";
+});
+
+test("the console explains traffic as tripodctl does", () => {
+  const cases = parse(readFileSync("../../../internal/routestatus/testdata/cases.yaml", "utf8")) as Record<string, { want: string[] }>;
+  for (const [name, { want, ...service }] of Object.entries(cases)) {
+    const { state, problems, flows } = trafficOf({ metadata: {}, ...service } as GlobalService);
+    const lines = flows.map((f) =>
+      [
+        f.entry,
+        f.match,
+        f.outdated ? "outdated" : [],
+        f.destinations.map((d) => `${d.cluster}=${d.percent}`),
+        f.excluded.map((e) => `${e.cluster}:${e.reason}`),
+      ]
+        .flat()
+        .join(" "),
+    );
+    assert.deepEqual([`${state} ${problems.length}`, ...lines], want, name);
+  }
+});
+
+test("a run that completed without the proof of its route does not look good", () => {
+  language.value = "en";
+  const { tone, label } = runHealth({ status: { phase: "Completed", reason: "RouteUnproven" } } as RecoveryRun);
+  assert.deepEqual([tone, label], ["warn", "Completed · The route is not proven"]);
 });

@@ -53,6 +53,8 @@ export function runHealth(run: RecoveryRun): Health {
   if (waitsForPerson(run)) return { tone: "ask", label: t("Waiting for an operator", "等待人工处理"), message };
   if (phase === "Drained" && failed(run, "SafeToPowerOff")) return { tone: "warn", label: t("Not safe to switch off", "暂不可断电"), message };
   if (phase === "Drained") return { tone: "held", label: phaseName(phase), message };
+  if (run.status?.reason === "RouteUnproven")
+    return { tone: isOpen(run) ? "busy" : "warn", label: `${phaseName(phase)} · ${reasonText("RouteUnproven")}`, message: run.status.message };
   return { tone: phase === "Completed" ? "good" : phase === "Aborted" || phase === "Paused" ? "warn" : "busy", label: phaseName(phase), message };
 }
 

@@ -93,6 +93,7 @@ export const checkName = dictionary({
   CustomKinds: ["Custom kinds", "自定义资源"],
   Images: ["Images", "镜像"],
   DNS: ["DNS names", "域名解析"],
+  Routes: ["Services and gateway routes", "Service 与网关路由"],
   BackupAge: ["Backup age", "备份时效"],
   BackupStores: ["Backup stores", "备份存储"],
   Vacant: ["Restore namespace", "恢复位置"],
@@ -124,6 +125,7 @@ export const reasonText = dictionary({
   DependencyNotReady: ["A dependency is not ready", "依赖的应用未就绪"],
   RunInProgress: ["A run is in progress", "正在切换"],
   Application: ["An application is not ready", "有应用未就绪"],
+  RouteUnproven: ["The route is not proven", "路由尚未验证"],
   NotActing: ["An outage is not being handled", "故障尚未处置"],
 });
 
@@ -217,6 +219,47 @@ export const conditionName = dictionary({
   DrillOnSchedule: ["Drills on schedule", "按期演练"],
   StandbyReady: ["Standby ready", "备用端就绪"],
   Running: ["Running", "运行中"],
+});
+
+export const routeStateName = dictionary({
+  Proven: ["Proven", "已验证"],
+  Pending: ["Pending", "待验证"],
+  Failed: ["Failed", "失败"],
+  Suspended: ["Suspended", "已暂停"],
+  Lost: ["Lost", "已失联"],
+});
+
+export const serviceModeName = dictionary({
+  ActiveOnly: ["Active cluster only", "仅活动集群"],
+  AllHealthy: ["All healthy clusters", "所有健康集群"],
+  Nearest: ["Nearest cluster", "就近访问"],
+});
+
+export const matchName = dictionary({ default: ["Default", "默认"], read: ["Read-only", "只读"] });
+
+export const targetReasonText = dictionary({
+  Active: ["Active cluster", "活动集群"],
+  Weighted: ["By weight", "按权重"],
+  Nearest: ["Nearest healthy cluster", "最近的健康集群"],
+  Rule: ["Routing rule", "路由规则"],
+  WithinLag: ["Nearest within the lag limit", "延迟未超限的最近副本"],
+  LagUnknown: ["Primary, because the lag is unknown", "延迟未知，使用主库"],
+  Suspended: ["The primary is moving", "主库正在切换"],
+  NoDestination: ["No cluster can serve", "没有可用的集群"],
+});
+
+export const exclusionText = dictionary({
+  Lost: ["lost", "已失联"],
+  Standby: ["standby", "备用"],
+  OutOfService: ["lost, in maintenance or not joined", "已失联、维护中或尚未加入"],
+  NoReadyBackend: ["no ready backend", "没有就绪的后端"],
+  NoAddress: ["no address for other clusters", "没有供其他集群访问的地址"],
+  ProbeFailed: ["TCP probe fails", "TCP 探测失败"],
+  Drained: ["drained", "已排空"],
+  ZeroWeight: ["weight 0", "权重为 0"],
+  Lagging: ["lag too high or unknown", "复制延迟过高或未知"],
+  Farther: ["farther away", "距离较远"],
+  Unreachable: ["unreachable from here", "从该入口不可达"],
 });
 
 export const placeName = (place: { cluster?: string; center?: string; region?: string } | undefined): string =>

@@ -20,6 +20,7 @@ import { ObjectivesDialog } from "./edit";
 import { History } from "./history";
 import { CopyChip } from "./map";
 import { OrderDialog, type Action } from "./order";
+import { trafficColumns } from "./traffic";
 import { discardSubject, isVerifiable, Verification } from "./verification";
 
 export function ApplicationPage({ name }: { name: string }) {
@@ -46,6 +47,7 @@ export function ApplicationPage({ name }: { name: string }) {
       )}
     </>
   );
+  const routes = (row.app.spec.services ?? []).flatMap((service) => services.items?.get(`${row.app.metadata.namespace}/${service}`) ?? []);
   const problems = row.app.status?.health?.problems?.filter((problem) => problem.kind !== "RecoveryRun") ?? [];
   return (
     <Page title={name} up={[t("Applications", "应用"), "#/applications"]} state={row} actions={actions}>
@@ -70,6 +72,11 @@ export function ApplicationPage({ name }: { name: string }) {
         <Protection row={row} />
         <Readiness title={t("Recovery readiness", "现在能否切换？")} of={row.app} />
       </div>
+      {routes.length > 0 && (
+        <Card title={t("Traffic", "流量")}>
+          <Table rows={routes} columns={trafficColumns()} />
+        </Card>
+      )}
       {row.datasets.length > 0 && <History row={row} runs={history} />}
       {row.datasets.filter(isVerifiable).map((dataset) => (
         <Verification key={dataset.metadata.uid} dataset={dataset} />
@@ -139,7 +146,6 @@ function Protection({ row: { app, datasets } }: { row: ApplicationRow }) {
   const failoverText = (mode: string | undefined) =>
     datasets.length > 0 && modeText(mode === "Automatic" && datasets.some(movesByRestore) ? "Approval" : mode);
   const own = (name: string) => `${app.metadata.namespace}/${name}`;
-  const names = (app.spec.services ?? []).flatMap((name) => services.items?.get(own(name)) ?? []);
   return (
     <Card title={t("Protection", "保护方式")}>
       {datasets.length === 0 && <p>{t("It has no dataset, so Tripod protects none of its data.", "该应用没有数据集，Tripod 不保护其任何数据。")}</p>}
@@ -151,7 +157,6 @@ function Protection({ row: { app, datasets } }: { row: ApplicationRow }) {
           [t("Failover inside the region", "同城故障切换"), failoverText(failover?.withinRegion)],
           [t("Failover to another region", "异地故障切换"), failoverText(failover?.acrossRegions)],
           [t("Failback", "回切"), datasets.length > 0 && modeText(failover?.failback ?? "Manual")],
-          [t("DNS names", "访问域名"), names.map((s) => `${s.spec.host} → ${s.status?.active?.join(", ") ?? "–"}`).join("; ")],
           [t("Probe", "探测"), app.spec.probe && <Said text={condition(app, "Reachable")?.message} />],
           [t("Depends on", "依赖"), dependsOn && <Links page="applications" names={dependsOn.map((d) => `${d.namespace}/${d.name}`)} />],
           [t("Placements", "分发策略"), placements && <Links page="placements" names={placements.map(own)} />],
