@@ -292,6 +292,14 @@ groups:
     annotations:
       summary: The {{ $labels.condition }} condition of GlobalService {{ $labels.namespace }}/{{ $labels.service }} is not True.
       runbook: kubectl -n {{ $labels.namespace }} describe gsvc {{ $labels.service }}
+  - alert: TripodRouteUnproven
+    expr: max by (namespace, service, cluster) (tripod_service_route_state unless tripod_service_route_state{state=~"Proven|Lost"})
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: Cluster {{ $labels.cluster }} has not proven the current route of GlobalService {{ $labels.namespace }}/{{ $labels.service }}.
+      description: Clients that enter this cluster may get errors or reach the previous destination.
+      runbook: docs/traffic-shifting.md#fix-a-route-that-is-not-proven
 - name: tripod-backups
   rules:
   - alert: TripodBackupTooOld

@@ -272,6 +272,18 @@ tests:
     exp_samples: [{labels: '{namespace="pay",service="web",condition="Answering"}', value: 1}]
 - interval: 1m
   input_series:
+  - {series: 'tripod_service_route_state{namespace="pay",service="web",cluster="a",state="Pending"}', values: '1 1 stale'}
+  - {series: 'tripod_service_route_state{namespace="pay",service="web",cluster="a",state="Failed"}', values: '_ _ 1 1'}
+  - {series: 'tripod_service_route_state{namespace="pay",service="web",cluster="b",state="Pending"}', values: '1 stale'}
+  - {series: 'tripod_service_route_state{namespace="pay",service="web",cluster="b",state="Proven"}', values: '_ 1 1 1'}
+  - {series: 'tripod_service_route_state{namespace="pay",service="web",cluster="c",state="Lost"}', values: '1 1 1 1'}
+  promql_expr_test:
+  - {eval_time: 1m, expr: 'ALERTS{alertname="TripodRouteUnproven", alertstate="firing"}', exp_samples: []}
+  - eval_time: 3m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodRouteUnproven", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="pay",service="web",cluster="a"}', value: 1}]
+- interval: 1m
+  input_series:
   - {series: 'tripod_backup_age_seconds{namespace="pay",application="ledger",policy="daily"}', values: '80000+0x9 90000+0x15'}
   - {series: 'tripod_backup_max_age_seconds{namespace="pay",application="ledger",policy="daily"}', values: '86400+0x9 86400+0x15'}
   promql_expr_test:

@@ -46,6 +46,14 @@ Datasets:
 Services:
 - metadata: {namespace: pay, name: web}
   status: {conditions: [{type: Answering, status: "False"}]}
+- metadata: {namespace: pay, name: api}
+  spec: {drivers: [Gateway], endpoints: [{cluster: a}, {cluster: b}, {cluster: c}]}
+  status:
+    sites: [{cluster: c, lost: true}]
+    clusters:
+    - {cluster: a, state: Proven, gatewayPods: 2, provenPods: 2, targets: [{match: default, destinations: [{cluster: a, weight: 3}, {cluster: b, weight: 1}]}, {match: default}]}
+    - {cluster: b, state: Proven, epoch: 7, gatewayPods: 1, provenPods: 1}
+    - {cluster: c, state: Proven, gatewayPods: 2, provenPods: 2, targets: [{match: default, destinations: [{cluster: c, weight: 1}]}]}
 Runs:
 - {metadata: {name: old}, spec: {action: Drill}, status: {phase: Completed}}
 - {metadata: {name: older}, spec: {action: Drill}, status: {phase: Completed}}
@@ -85,6 +93,15 @@ tripod_runs Drill Completed 2
 tripod_runs Failover AwaitingApproval 1
 tripod_runs Failover Completed 1
 tripod_service_condition Answering pay web 0
+tripod_service_gateway_pods a pay false api 0
+tripod_service_gateway_pods a pay true api 2
+tripod_service_gateway_pods b pay false api 1
+tripod_service_gateway_pods b pay true api 0
+tripod_service_route_state a pay api Proven 1
+tripod_service_route_state b pay api Pending 1
+tripod_service_route_state c pay api Lost 1
+tripod_service_traffic_ratio a a pay api 0.75
+tripod_service_traffic_ratio b a pay api 0.25
 `
 
 // scraped has a line for each series, with its labels' values in the order of their names.

@@ -163,6 +163,7 @@ func (s scrape) verification(d *v1alpha1.Dataset) {
 
 func (s scrape) service(g *v1alpha1.GlobalService) {
 	s.conditions(serviceCondition, g.Status.Conditions, g.Namespace, g.Name)
+	s.route(g)
 }
 
 // runs gives series of their own only to the runs that have not ended.

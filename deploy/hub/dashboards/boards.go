@@ -85,6 +85,9 @@ var databases = board{"Databases", []number{
 	{title: "Primaries", query: `count by (cluster) (max by (namespace, dataset, cluster) (tripod_dataset_copy{role="Primary", state="Running"}))`,
 		unit: count, legend: "{{cluster}}"},
 	{title: "GlobalServices", query: "min by (namespace, service, condition) (tripod_service_condition)", unit: yesNo, column: "true"},
+	{title: "Routes by cluster", query: "max by (namespace, service, cluster, state) (tripod_service_route_state)"},
+	{title: "Routed share of traffic, top 20", query: "topk(20, max by (namespace, service, entry, destination) (tripod_service_traffic_ratio))",
+		unit: share, legend: "{{namespace}}/{{service}} from {{entry}} to {{destination}}"},
 }}
 
 const ofPolicy = "namespace, application, policy"
