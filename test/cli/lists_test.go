@@ -1,4 +1,4 @@
-// Package cli_test runs tripodctl's list commands against a real hub of one member.
+// Package cli_test runs tripodctl's list and traffic commands against a real hub.
 package cli_test
 
 import (
@@ -29,9 +29,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestListCommands(t *testing.T) {
-	member, err := hubprocess.Alone(t.TempDir())
-	must(t, err)
+// startHub starts a hub member, and points tripodctl to it.
+func startHub(t *testing.T, member *hubprocess.Member) {
+	t.Helper()
 	must(t, member.Start())
 	t.Cleanup(member.Stop)
 	hubprocess.Eventually(t, 3*time.Minute, "the hub is ready", func(ctx context.Context) error {
@@ -40,6 +40,12 @@ func TestListCommands(t *testing.T) {
 	})
 	t.Setenv("KUBECONFIG", filepath.Join(member.Data, "admin.kubeconfig"))
 	t.Setenv("TRIPOD_HUB", member.Address)
+}
+
+func TestListCommands(t *testing.T) {
+	member, err := hubprocess.Alone(t.TempDir())
+	must(t, err)
+	startHub(t, member)
 	createSession(t, "first")
 	t.Run("output formats", testFormats)
 	t.Run("a watch starts after the existing objects", testWatchEvents)

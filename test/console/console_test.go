@@ -41,18 +41,22 @@ type hub struct {
 	api    client.Client
 }
 
-func startHub(t *testing.T) *hub {
+// startHub calls prepare before the member starts.
+func startHub(t *testing.T, prepare ...func(*hubprocess.Member)) *hub {
 	t.Helper()
 	h, dir := &hub{people: directory.New(t)}, t.TempDir()
 	authentication := filepath.Join(dir, "authentication.yaml")
 	err := os.WriteFile(authentication, h.people.Authentication("tripod"), 0o600)
 	if err == nil {
-		h.Member, err = hubprocess.Alone(dir, "authenticationConfigFile: "+authentication, "drivers: [register]")
+		h.Member, err = hubprocess.Alone(dir, "authenticationConfigFile: "+authentication, "drivers: [register]", `dns: {listen: "127.0.0.1:0", zones: [example.test]}`)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	h.Program = filepath.Join(programs, "tripod-hub")
+	for _, f := range prepare {
+		f(h.Member)
+	}
 	h.register()
 	t.Cleanup(h.Stop)
 	h.start(t)
