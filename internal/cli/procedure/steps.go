@@ -91,7 +91,7 @@ func Edit(ctx context.Context, api client.Client, object client.Object, change f
 		if err := change(); err != nil {
 			return err
 		}
-		return api.Patch(ctx, object, patch)
+		return api.Patch(ctx, object, explicitWeights{patch})
 	})
 }
 
