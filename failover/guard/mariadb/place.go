@@ -19,6 +19,7 @@ import (
 
 	"tripod.dev/tripod/failover/driver/mariadb/server"
 	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/failover/guard/internal/dirmode"
 	"tripod.dev/tripod/failover/guard/process"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
@@ -40,6 +41,11 @@ func newPlace(at guard.Place) (*place, error) {
 		return nil, fmt.Errorf("the guard's user needs a name in /etc/passwd to log in to MariaDB: %w", err)
 	}
 	p := &place{Place: at, admin: self.Username}
+	if p.User != nil {
+		if err := dirmode.AllowTraversal(p.Volume.Path()); err != nil {
+			return nil, fmt.Errorf("give the database's user access to the volume: %w", err)
+		}
+	}
 	return p, p.makeFolder(p.Volume.Path("run"))
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/failover/guard/internal/dirmode"
 )
 
 // claim makes the volume fit for the database's user. A storage class may hand out a volume that
@@ -26,7 +27,7 @@ func (p *place) claim() error {
 		return errors.Join(errs...)
 	}
 	for _, directory := range append(p.parentsOnClaim(), p.volume.Path(), p.volume.Path("tripod")) {
-		errs = append(errs, allowTraversal(directory))
+		errs = append(errs, dirmode.AllowTraversal(directory))
 	}
 	return errors.Join(append(errs, nameUser(p.cfg.User.Uid, p.cfg.User.Gid))...)
 }
@@ -43,14 +44,6 @@ func (p *place) parentsOnClaim() (parents []string) {
 		parents = append(parents, directory)
 	}
 	return parents
-}
-
-// allowTraversal lets the database's user pass through a directory, without permission to list it.
-func allowTraversal(directory string) error {
-	if info, err := os.Stat(directory); err == nil && info.Mode()&0o011 != 0o011 {
-		return os.Chmod(directory, info.Mode()|0o011)
-	}
-	return nil
 }
 
 // nameUser enters a user that the image does not know, as Bitnami's 1001: PostgreSQL's programs

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/failover/guard/internal/dirmode"
 	"tripod.dev/tripod/internal/durable"
 )
 
@@ -24,7 +25,7 @@ func walVolume() string { return os.Getenv(parameters.WALVolumeVariable) }
 
 // createWALDirectory creates an empty directory on the WAL volume for a new base backup.
 func (p *place) createWALDirectory() (string, error) {
-	if err := allowTraversal(walVolume()); err != nil {
+	if err := dirmode.AllowTraversal(walVolume()); err != nil {
 		return "", err
 	}
 	directory, err := os.MkdirTemp(walVolume(), walDirectoryPrefix)
