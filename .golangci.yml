@@ -212,6 +212,7 @@ linters:
             - tripod.dev/tripod/test/browser
             - tripod.dev/tripod/test/directory
             - tripod.dev/tripod/test/freeport
+            - tripod.dev/tripod/test/manual$
             - tripod.dev/tripod/test/multikind
             - tripod.dev/tripod/test/toolbox
           deny:

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -26,6 +27,11 @@ func TestEveryCommandHasAGroupAndValidExamples(t *testing.T) {
 				t.Errorf("example of %s: %v: %v", c.CommandPath(), call.Arguments, err)
 			}
 		}
+		c.Flags().VisitAll(func(flag *pflag.Flag) {
+			if value, _ := pflag.UnquoteUsage(flag); strings.Contains(value, " ") {
+				t.Errorf("%s --%s: pflag prints %q as the name of the value, because it is in backticks", c.CommandPath(), flag.Name, value)
+			}
+		})
 		for _, sub := range c.Commands() {
 			check(sub)
 		}

@@ -122,7 +122,7 @@ A running or killed member normally has a few seconds of records after its last 
 			return err
 		},
 	}
-	c.Flags().StringVar(&from, "heads", "", "use this output of `tripodctl audit heads` instead of contacting the hub")
+	c.Flags().StringVar(&from, "heads", "", "use this output of 'tripodctl audit heads' instead of contacting the hub")
 	output.Flag(c, &format, "table", "json")
 	return c
 }

@@ -107,7 +107,7 @@ func newRestoreApproveCommand(conn *hubconn.Connection) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().Uint64Var(&incarnation, "incarnation", 0, "the incarnation that `tripodctl hub restore diff` showed (required)")
+	c.Flags().Uint64Var(&incarnation, "incarnation", 0, "the incarnation that 'tripodctl hub restore diff' showed (required)")
 	_ = c.MarkFlagRequired("incarnation") // the flag exists
 	return c
 }

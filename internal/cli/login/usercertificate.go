@@ -46,8 +46,8 @@ The hub signs the certificate after someone approves the request with "kubectl c
 NAME". If you have permission to approve it yourself, use --approve. The certificate only identifies
 the user. To grant permissions, bind roles to the user or to a group.
 
-The private key is stored only in KUBECONFIG. A certificate cannot be revoked. To lock a user out
-before it expires, remove the user's permissions.`,
+The private key is stored only in KUBECONFIG. To lock a user out before the certificate expires,
+remove the user's permissions, or add the user to the hub's deny list (see docs/access.md).`,
 		Example: "  tripodctl user-certificate alice --group sre --out alice.kubeconfig --approve",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -67,8 +67,8 @@ Exit code 2 means that the signatures do not cover the whole session, or do not 
 			return err
 		},
 	}
-	c.Flags().StringVar(&heads, "heads", "", "use this output of `tripodctl audit heads` instead of contacting the hub")
-	c.Flags().StringVar(&saved, "recording", "", "use this output of `tripodctl terminal play -o cast` instead of contacting the hub")
+	c.Flags().StringVar(&heads, "heads", "", "use this output of 'tripodctl audit heads' instead of contacting the hub")
+	c.Flags().StringVar(&saved, "recording", "", "use this output of 'tripodctl terminal play -o cast' instead of contacting the hub")
 	return c
 }
 
