@@ -35,6 +35,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/deploy/traefik"
+	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 	"tripod.dev/tripod/test/multikind/gatewaycrds"
 	"tripod.dev/tripod/test/multikind/kubeapi"
 )
@@ -169,7 +170,7 @@ endpoints: [`+strings.Join(endpoints, ",")+"]")
 
 func (c *cluster) patchGateway(t *testing.T, operations string) {
 	t.Helper()
-	object := newObject(gatewayKind, "public", nil)
+	object := reconcile.NewObject(gatewayKind, "public", nil)
 	object.SetNamespace("edge")
 	patch, err := yaml.ToJSON([]byte(operations))
 	must(t, err)
@@ -224,7 +225,7 @@ func (c *cluster) exposeBackend(t *testing.T, name string) {
 	c.apply(t, fmt.Sprintf(`apiVersion: v1
 kind: Service
 metadata: {namespace: pay, name: %[1]s}
-spec: {ports: [{name: http, port: 80}, {name: grpc, port: 81, appProtocol: kubernetes.io/h2c}]}
+spec: {selector: {app: %[1]s}, ports: [{name: http, port: 80}, {name: grpc, port: 81, appProtocol: kubernetes.io/h2c}]}
 ---
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice

@@ -55,10 +55,7 @@ func (u *update) chooseDestinations(peers []peer, current storedRoute) (usable [
 
 func (u *update) targets(unreachable []string) []v1alpha1.RouteTarget {
 	view := targets.View{Service: u.Service, Cluster: u.Cluster.Name, BackendReady: u.backend.ready, Unreachable: unreachable}
-	all := []v1alpha1.RouteTarget{view.Default()}
-	for _, rule := range u.Service.Spec.HTTP.Rules {
-		all = append(all, view.Rule(rule))
-	}
+	all := view.HTTP()
 	for i := range all {
 		destinations := slices.DeleteFunc(all[i].Destinations, func(d v1alpha1.RouteDestination) bool {
 			return d.Cluster == u.Cluster.Name && u.backend.ref == nil

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"tripod.dev/tripod/member-agent/internal/routing/certificates"
 	"tripod.dev/tripod/member-agent/internal/routing/peerhealth"
 	"tripod.dev/tripod/member-agent/internal/routing/poll"
 	"tripod.dev/tripod/member-agent/internal/routing/proof"
@@ -23,7 +24,7 @@ const removalTimeout = 30 * time.Second
 // Driver implements reconcile.Driver.
 type Driver struct {
 	prover       *proof.Prover
-	certificates *poll.Group[secretKey, *certificate]
+	certificates certificates.Poller
 	health       *poll.Group[peerTarget, peerhealth.Health]
 	mutualTLS    *poll.Group[peerTarget, listenerCheck]
 	// states maps a route's key to its *routeState.
@@ -50,7 +51,7 @@ type update struct {
 
 // New returns a Driver. The caller must call Run.
 func New() *Driver {
-	d := &Driver{prover: proof.New(), certificates: poll.New(secretInterval, readCertificate)}
+	d := &Driver{prover: proof.New(), certificates: certificates.NewPoller("create it, as docs/gateway-api.md describes")}
 	d.health, d.mutualTLS = peerhealth.New(d.checkPeer), poll.New(time.Second, d.newListenerCheck)
 	return d
 }
@@ -127,5 +128,5 @@ func (d *Driver) Forget(key string) {
 }
 
 func pruneRoutes(ctx context.Context, p *reconcile.Pass) error {
-	return p.Prune(ctx, empty(httpRouteKind), empty(grpcRouteKind))
+	return p.Prune(ctx, reconcile.Empty(httpRouteKind), reconcile.Empty(grpcRouteKind))
 }

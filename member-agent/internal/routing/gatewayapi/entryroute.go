@@ -19,11 +19,11 @@ const epochHeader = "Tripod-Epoch"
 // applyEntryRoute returns nil once every gateway pod serves the route for clients on all its listeners.
 func (u *update) applyEntryRoute(ctx context.Context, listeners []listener, peers []peer) error {
 	r := u.newRoute(entryRole, listeners...)
-	object, current := empty(r.kind), storedRoute{}
+	object, current := reconcile.Empty(r.kind), storedRoute{}
 	if err := u.Get(ctx, u.Service.Namespace, r.name, object); client.IgnoreNotFound(err) != nil {
 		return explainMissingCRD(r.kind, err)
 	}
-	if err := decode(object, &current); err != nil {
+	if err := reconcile.Decode(object, &current); err != nil {
 		return err
 	}
 	peers, destinationErr := u.chooseDestinations(peers, current)

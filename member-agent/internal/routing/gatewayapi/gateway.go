@@ -2,7 +2,6 @@ package gatewayapi
 
 import (
 	"context"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -42,17 +41,17 @@ func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
 	if p.Service.Spec.HTTP == nil {
 		return nil, reconcile.Failed("GatewayMissing", "the GlobalService names no Gateway: set spec.http")
 	}
-	ref, g := p.Service.Spec.HTTP.Gateway, &gateway{object: empty(gatewayKind)}
+	ref, g := p.Service.Spec.HTTP.Gateway, &gateway{object: reconcile.Empty(gatewayKind)}
 	switch err := p.Get(ctx, ref.Namespace, ref.Name, g.object); {
 	case apierrors.IsNotFound(err):
 		return nil, reconcile.Failed("GatewayMissing", "Gateway %s/%s does not exist: create it, or correct spec.http.gateway", ref.Namespace, ref.Name)
 	case err != nil:
 		return nil, explainMissingCRD(gatewayKind, err)
 	}
-	if err := decode(g.object, g); err != nil {
+	if err := reconcile.Decode(g.object, g); err != nil {
 		return nil, err
 	}
-	class, namespace := empty(gatewayClassKind), &corev1.Namespace{}
+	class, namespace := reconcile.Empty(gatewayClassKind), &corev1.Namespace{}
 	switch err := p.Get(ctx, "", g.Spec.GatewayClassName, class); {
 	case apierrors.IsNotFound(err):
 		return nil, reconcile.Failed("GatewayMissing", "GatewayClass %s of Gateway %s does not exist: install the gateway's controller", g.Spec.GatewayClassName, g)
@@ -74,38 +73,8 @@ func (g *gateway) routeKind(service *v1alpha1.GlobalService, role string) schema
 	return httpRouteKind
 }
 
-func (g *gateway) service(ctx context.Context, p *reconcile.Pass) (*corev1.Service, error) {
-	namespace, names := g.Metadata.Namespace, []string{g.Metadata.Name, g.Metadata.Name + "-" + g.Spec.GatewayClassName}
-	if before, after, qualified := strings.Cut(g.object.GetAnnotations()[gatewaypods.AnnotationService], "/"); qualified {
-		namespace, names = before, []string{after}
-	} else if before != "" {
-		names = []string{before}
-	}
-	for _, name := range names {
-		service := &corev1.Service{}
-		if err := p.Get(ctx, namespace, name, service); !apierrors.IsNotFound(err) {
-			return service, err
-		}
-	}
-	return nil, reconcile.Failed("GatewayPodsMissing",
-		"Service %s/%s does not exist, so the agent cannot find the pods of Gateway %s: annotate the Gateway with %s=NAMESPACE/NAME",
-		namespace, names[0], g, gatewaypods.AnnotationService)
-}
-
 // pods returns at least one ready pod of a listener, and the listener's port number in the gateway's Service.
 func (g *gateway) pods(ctx context.Context, p *reconcile.Pass, l listener) ([]gatewaypods.Pod, int32, error) {
-	service, err := g.service(ctx, p)
-	if err != nil {
-		return nil, 0, err
-	}
-	port, found := gatewaypods.ServicePort(service, l.Name, l.Port)
-	if !found {
-		return nil, 0, reconcile.Failed("GatewayPodsMissing", "Service %s/%s does not expose listener %s of Gateway %s: add port %d to the Service",
-			service.Namespace, service.Name, l.Name, g, l.Port)
-	}
-	pods, err := gatewaypods.Ready(ctx, p, service, port.Name)
-	if err == nil && len(pods) == 0 {
-		err = reconcile.Failed("GatewayPodsMissing", "Gateway %s has no ready pod: check the pods of Service %s/%s", g, service.Namespace, service.Name)
-	}
-	return pods, port.Port, err
+	finder := gatewaypods.Finder{Gateway: g.object, FallbackService: g.Metadata.Name + "-" + g.Spec.GatewayClassName, ListenerTerm: "listener"}
+	return finder.Pods(ctx, p, l.Name, l.Port)
 }

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 )
 
@@ -34,10 +35,6 @@ type listener struct {
 
 type allowedKind struct{ Kind string }
 
-func hostOf(service *v1alpha1.GlobalService) string {
-	return strings.ToLower(strings.TrimSuffix(service.Spec.Host, "."))
-}
-
 func (l listener) acceptsHost(host string) bool {
 	suffix, wildcard := strings.CutPrefix(l.Hostname, "*")
 	return l.Hostname == "" || l.Hostname == host || wildcard && strings.HasSuffix(host, suffix)
@@ -53,7 +50,7 @@ func (l listener) shadows(other listener) bool {
 func (g *gateway) clientListeners(service *v1alpha1.GlobalService) (allowed []listener, refusal error) {
 	peer, only := g.listener(peerListenerName), service.Spec.HTTP.Gateway.Listener
 	matching := slices.DeleteFunc(slices.Clone(g.Spec.Listeners), func(l listener) bool {
-		return l.Port == peer.Port || l.Protocol != protocolHTTP && l.Protocol != protocolHTTPS || !l.acceptsHost(hostOf(service))
+		return l.Port == peer.Port || l.Protocol != protocolHTTP && l.Protocol != protocolHTTPS || !l.acceptsHost(httproute.Host(service))
 	})
 	for _, l := range matching {
 		if only != "" && l.Name != only || slices.ContainsFunc(matching, func(other listener) bool { return other.shadows(l) }) {
@@ -72,7 +69,7 @@ func (g *gateway) clientListeners(service *v1alpha1.GlobalService) (allowed []li
 		only = fmt.Sprintf(" named %q", only)
 	}
 	return nil, cmp.Or(refusal, reconcile.Failed("ListenerMissing",
-		"Gateway %s has no HTTP or HTTPS listener%s for clients of the host %s: add one, or correct spec.http.gateway", g, only, hostOf(service)))
+		"Gateway %s has no HTTP or HTTPS listener%s for clients of the host %s: add one, or correct spec.http.gateway", g, only, httproute.Host(service)))
 }
 
 func (g *gateway) peerListener(service *v1alpha1.GlobalService) (listener, error) {

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"time"
 
+	"tripod.dev/tripod/member-agent/internal/routing/certificates"
 	"tripod.dev/tripod/member-agent/internal/routing/gatewaypods"
 	"tripod.dev/tripod/member-agent/internal/routing/proof"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
@@ -25,7 +26,7 @@ const (
 // peerTarget is a peer listener, and the credentials with which this cluster connects to it.
 type peerTarget struct {
 	address netip.AddrPort
-	secret  secretKey
+	secret  certificates.Secret
 	// pod is set for a pod of the local gateway.
 	pod string
 }
@@ -38,11 +39,11 @@ type listenerCheck struct {
 
 // checkPeer connects as the gateway would. Any HTTP response shows that both sides accept each other's certificate.
 func (d *Driver) checkPeer(ctx context.Context, target peerTarget) error {
-	c, err := d.validCertificate(target.secret)
+	c, err := d.certificates.Valid(target.secret)
 	if err != nil {
 		return err
 	}
-	return requestHealth(ctx, target.address, &tls.Config{ServerName: peerServerName, RootCAs: c.roots, Certificates: []tls.Certificate{c.pair}})
+	return requestHealth(ctx, target.address, &tls.Config{ServerName: peerServerName, RootCAs: c.Roots, Certificates: []tls.Certificate{c.Pair}})
 }
 
 // requestHealth sends a request because, in TLS 1.3, a client learns only after the handshake that the server has refused it.
@@ -109,7 +110,7 @@ func (u *update) checkMutualTLS(pods []gatewaypods.Pod) (problem error) {
 		case check.handshakeError != "":
 			return reconcile.Failed("PeerListenerInvalid",
 				"mutual TLS with listener peer of Gateway %s fails at %s: %s. Configure the listener with the certificate and the CA in Secret %s",
-				u.gateway, target.address, check.handshakeError, target.secret.name)
+				u.gateway, target.address, check.handshakeError, target.secret.Name)
 		case !check.secure:
 			problem = reconcile.Pending("NotServed", "listener peer of Gateway %s has not completed a TLS handshake at %s yet", u.gateway, target.address)
 		}

@@ -11,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"tripod.dev/tripod/member-agent/internal/routing/certificates"
+	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/peerhealth"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 )
@@ -37,7 +39,7 @@ func (u *update) applyPeerBackends(ctx context.Context) (peers []peer, problem e
 	var targets []peerTarget
 	for _, cluster := range u.Service.RoutedClusters() {
 		addresses := u.PeerAddresses(cluster)
-		if cluster == u.Cluster.Name || len(addresses) == 0 || !hasEndpoints(u.Service, cluster) {
+		if cluster == u.Cluster.Name || len(addresses) == 0 || !httproute.HasEndpoint(u.Service, cluster) {
 			continue
 		}
 		// Traefik joins namespace and name with a hyphen. With the namespace in the hash, two teams' names cannot collide.
@@ -93,35 +95,35 @@ func (u *update) applyPeerBackend(ctx context.Context, name string, addresses []
 	if !u.gateway.traefik {
 		return u.applyTLSPolicy(ctx, name)
 	}
-	return explainMissingCRD(traefikServiceKind, u.Apply(ctx, newObject(traefikServiceKind, name, fields{"weighted": fields{"services": []any{
+	return explainMissingCRD(traefikServiceKind, u.Apply(ctx, reconcile.NewObject(traefikServiceKind, name, fields{"weighted": fields{"services": []any{
 		fields{"name": name, "port": peerServicePort, "scheme": "https", "serversTransport": traefikTransport, "nativeLB": false},
 	}}})))
 }
 
 // applyTLSPolicy copies the CA certificate, because a BackendTLSPolicy can refer only to its own namespace.
 func (u *update) applyTLSPolicy(ctx context.Context, name string) error {
-	c, err := u.driver.validCertificate(u.peerSecret())
+	c, err := u.driver.certificates.Valid(u.peerSecret())
 	if err != nil {
 		return err
 	}
-	policy := newObject(tlsPolicyKind, name, fields{
+	policy := reconcile.NewObject(tlsPolicyKind, name, fields{
 		"targetRefs": []any{fields{"group": "", "kind": "Service", "name": name}},
 		"validation": fields{"hostname": peerServerName, "caCertificateRefs": []any{fields{"group": "", "kind": "ConfigMap", "name": name}}},
 	})
 	if err := u.Apply(ctx, policy); err != nil {
 		return explainMissingCRD(tlsPolicyKind, err)
 	}
-	return u.Apply(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}, Data: map[string]string{caKey: string(c.ca)}})
+	return u.Apply(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}, Data: map[string]string{certificates.CAKey: string(c.CA)}})
 }
 
 func pruneBackends(ctx context.Context, p *reconcile.Pass) error {
 	// Pruning a kind caches all its objects. A route has ConfigMaps only while it has BackendTLSPolicies.
-	policies, err := reconcile.List(ctx, p, empty(tlsPolicyKind), p.Service.Namespace, reconcile.OfRoute(p.Service.Name))
+	policies, err := reconcile.List(ctx, p, reconcile.Empty(tlsPolicyKind), p.Service.Namespace, reconcile.OfRoute(p.Service.Name))
 	if len(policies) > 0 {
-		err = p.Prune(ctx, &corev1.ConfigMap{}, empty(tlsPolicyKind))
+		err = p.Prune(ctx, &corev1.ConfigMap{}, reconcile.Empty(tlsPolicyKind))
 	}
 	if err != nil && !meta.IsNoMatchError(err) {
 		return err
 	}
-	return p.Prune(ctx, empty(traefikServiceKind), &discoveryv1.EndpointSlice{}, &corev1.Service{})
+	return p.Prune(ctx, reconcile.Empty(traefikServiceKind), &discoveryv1.EndpointSlice{}, &corev1.Service{})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"tripod.dev/tripod/member-agent/internal/routing/gatewaypods"
+	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/proof"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 )
@@ -12,7 +13,7 @@ import (
 // backend, so two clusters that disagree about the destination cannot form a loop. The cluster's addresses are
 // reported after the first proof, and a later problem does not withdraw them.
 func (u *update) applyPeerRoute(ctx context.Context) error {
-	if !hasEndpoints(u.Service, u.Cluster.Name) || len(u.Service.RoutedClusters()) == 1 {
+	if !httproute.HasEndpoint(u.Service, u.Cluster.Name) || len(u.Service.RoutedClusters()) == 1 {
 		u.driver.prover.Forget(u.Key + "/" + peerRole)
 		u.driver.mutualTLS.Forget(u.Key)
 		u.state.addresses, u.Status.Addresses = nil, nil
@@ -46,14 +47,14 @@ func (u *update) applyPeerRoute(ctx context.Context) error {
 }
 
 func (u *update) provePeer(r *route, pods []gatewaypods.Pod) error {
-	c, err := u.driver.validCertificate(u.peerSecret())
+	c, err := u.driver.certificates.Valid(u.peerSecret())
 	if err != nil {
 		return err
 	}
 	var probes []proof.Probe
 	for _, pod := range pods {
 		for _, probe := range r.probes {
-			probe.Pod, probe.Address, probe.ServerName, probe.ClientCertificate = pod.ID, pod.Address, peerServerName, &c.pair
+			probe.Pod, probe.Address, probe.ServerName, probe.ClientCertificate = pod.ID, pod.Address, peerServerName, &c.Pair
 			probes = append(probes, probe)
 		}
 	}

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/certificates"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 	"tripod.dev/tripod/test/manual"
 )
@@ -36,6 +36,7 @@ func (f *fleet) testHTTPS(t *testing.T) {
 }
 
 func (f *fleet) testWrongSpec(t *testing.T) {
+	f.north.apply(t, "apiVersion: v1\nkind: Service\nmetadata: {namespace: pay, name: no-selector}\nspec: {ports: [{port: 80}]}")
 	f.north.apply(t, "apiVersion: v1\nkind: Service\nmetadata: {namespace: pay, name: alias}\nspec: {type: ExternalName, externalName: a.invalid, ports: [{port: 80}]}")
 	for _, c := range []struct {
 		reason string
@@ -45,6 +46,7 @@ func (f *fleet) testWrongSpec(t *testing.T) {
 		{"ListenerMissing", func(g *v1alpha1.GlobalService) { g.Spec.HTTP.Gateway.Listener = "peer" }},
 		{"BackendMissing", withBackend("absent")},
 		{"BackendInvalid", withBackend("alias")},
+		{"BackendInvalid", withBackend("no-selector")},
 		{"BackendInvalid", func(g *v1alpha1.GlobalService) { g.Spec.HTTP.Backend.Port = 1 }},
 		{"BackendInvalid", func(g *v1alpha1.GlobalService) { g.Spec.HTTP.Protocol = v1alpha1.RouteGRPC }},
 	} {
@@ -125,7 +127,7 @@ func (f *fleet) testPortable(t *testing.T) {
 		return equal(f.north.objects(t, "portable"), "GRPCRoute GRPCRoute BackendTLSPolicy ConfigMap Service EndpointSlice")
 	})
 
-	route := newObject(grpcRouteKind, reconcile.ObjectName("portable", peerRole), nil)
+	route := reconcile.NewObject(grpcRouteKind, reconcile.ObjectName("portable", peerRole), nil)
 	route.SetNamespace("pay")
 	must(t, f.north.api.Status().Patch(t.Context(), route, client.RawPatch(types.MergePatchType, []byte(`{"status":{"parents":[{
 "parentRef":{"name":"standard"},"controllerName":"example.test/gateway","conditions":[{"type":"Accepted","status":"False",
@@ -135,10 +137,14 @@ func (f *fleet) testPortable(t *testing.T) {
 	eventually(t, func() error { return equal(f.north.objects(t, "portable"), "") })
 }
 
+func checkPeerSecret(data map[string][]byte) error {
+	return certificates.Secret{PeerName: peerServerName}.Parse(data).Check(peerServerName)
+}
+
 func TestAnUnusablePeerCertificateIsRejected(t *testing.T) {
 	withCA := func(ca []byte) map[string][]byte {
 		data := selfSigned(t, peerServerName, time.Hour)
-		data[caKey] = ca
+		data[certificates.CAKey] = ca
 		return data
 	}
 	for want, data := range map[string]map[string][]byte{
@@ -147,9 +153,9 @@ func TestAnUnusablePeerCertificateIsRejected(t *testing.T) {
 		"not peer.tripod.internal": selfSigned(t, "other.test", time.Hour),
 		"clientAuth":               selfSigned(t, peerServerName, time.Hour, x509.ExtKeyUsageServerAuth),
 		"no CA":                    withCA(nil),
-		"unknown authority":        withCA(selfSigned(t, "other.test", time.Hour)[caKey]),
+		"unknown authority":        withCA(selfSigned(t, "other.test", time.Hour)[certificates.CAKey]),
 	} {
-		if err := new(certificate).load(&corev1.Secret{Data: data}, true); !strings.Contains(fmt.Sprint(err), want) {
+		if err := checkPeerSecret(data); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

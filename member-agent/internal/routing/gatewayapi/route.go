@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/proof"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 )
@@ -61,7 +62,7 @@ type storedRule struct {
 
 func (u *update) newRoute(role string, listeners ...listener) *route {
 	r := &route{
-		kind: u.gateway.routeKind(u.Service, role), name: reconcile.ObjectName(u.Service.Name, role), role: role, hostnames: []string{hostOf(u.Service)},
+		kind: u.gateway.routeKind(u.Service, role), name: reconcile.ObjectName(u.Service.Name, role), role: role, hostnames: []string{httproute.Host(u.Service)},
 	}
 	for _, l := range listeners {
 		r.parents = append(r.parents, fields{"namespace": u.gateway.Metadata.Namespace, "name": u.gateway.Metadata.Name, "sectionName": l.Name})
@@ -75,11 +76,11 @@ func (r *route) spec() fields {
 
 // apply writes the route, and returns what the gateway's controller has objected to.
 func (r *route) apply(ctx context.Context, p *reconcile.Pass) error {
-	object, stored := newObject(r.kind, r.name, r.spec()), storedRoute{}
+	object, stored := reconcile.NewObject(r.kind, r.name, r.spec()), storedRoute{}
 	if err := p.Apply(ctx, object); err != nil {
 		return explainMissingCRD(r.kind, err)
 	}
-	problem := cmp.Or(r.deleteOtherKind(ctx, p), decode(object, &stored))
+	problem := cmp.Or(r.deleteOtherKind(ctx, p), reconcile.Decode(object, &stored))
 	for _, parent := range stored.Status.Parents {
 		for _, c := range parent.Conditions {
 			if c.Status != metav1.ConditionFalse || c.ObservedGeneration != object.GetGeneration() || c.Type != "Accepted" && c.Type != "ResolvedRefs" {
@@ -99,9 +100,9 @@ func (r *route) apply(ctx context.Context, p *reconcile.Pass) error {
 // deleteOtherKind completes a change of protocol. It cannot wait for the proof, because a gateway
 // may accept only the older of an HTTPRoute and a GRPCRoute for one host.
 func (r *route) deleteOtherKind(ctx context.Context, p *reconcile.Pass) error {
-	other := empty(grpcRouteKind)
+	other := reconcile.Empty(grpcRouteKind)
 	if r.kind == grpcRouteKind {
-		other = empty(httpRouteKind)
+		other = reconcile.Empty(httpRouteKind)
 	}
 	if p.Get(ctx, p.Service.Namespace, r.name, other) != nil || !p.Created(other) {
 		return nil
@@ -112,13 +113,13 @@ func (r *route) deleteOtherKind(ctx context.Context, p *reconcile.Pass) error {
 // checkConflicts finds another route that also claims all requests for the host. It could take the traffic while the
 // probes, which use a reserved path, succeed.
 func (u *update) checkConflicts(ctx context.Context, r *route, listeners ...listener) error {
-	others, err := reconcile.List(ctx, u.Pass, empty(r.kind), metav1.NamespaceAll, reconcile.WithHostname(hostOf(u.Service)))
+	others, err := reconcile.List(ctx, u.Pass, reconcile.Empty(r.kind), metav1.NamespaceAll, reconcile.WithHostname(httproute.Host(u.Service)))
 	for _, other := range others {
 		if other.GetNamespace() == u.Service.Namespace && u.Created(other) {
 			continue
 		}
 		var stored storedRoute
-		if err := decode(other, &stored); err != nil {
+		if err := reconcile.Decode(other, &stored); err != nil {
 			return err
 		}
 		attached := slices.ContainsFunc(stored.Spec.ParentRefs, func(ref parentRef) bool {
@@ -126,7 +127,7 @@ func (u *update) checkConflicts(ctx context.Context, r *route, listeners ...list
 		})
 		if attached && stored.accepted() && slices.ContainsFunc(stored.Spec.Rules, storedRule.matchesEverything) {
 			return reconcile.Failed("HostConflict", "%s %s also routes all requests for %s on Gateway %s: delete it, or attach it to another listener",
-				r.kind.Kind, client.ObjectKeyFromObject(other), hostOf(u.Service), u.gateway)
+				r.kind.Kind, client.ObjectKeyFromObject(other), httproute.Host(u.Service), u.gateway)
 		}
 	}
 	return explainMissingCRD(r.kind, err)

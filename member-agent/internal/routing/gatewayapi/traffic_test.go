@@ -19,7 +19,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health/grpc_health_v1"
-	corev1 "k8s.io/api/core/v1"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/workloop"
@@ -279,7 +278,7 @@ func (f *fleet) testRotation(t *testing.T) {
 	eventually(t, func() error { return equal(f.south.get(1).outcome[0], '5') })
 	f.north.mountSecret(t, secret)
 	eventually(t, func() error { return equal(f.south.get(1).outcome, "north") })
-	must(t, new(certificate).load(&corev1.Secret{Data: secret}, true))
+	must(t, checkPeerSecret(secret))
 }
 
 func (f *fleet) testRemove(t *testing.T) {

@@ -2,14 +2,14 @@
 package gatewaypods
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
-	"k8s.io/utils/ptr"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
@@ -24,15 +24,58 @@ const (
 )
 
 // Pod is one port of a gateway pod.
-type Pod struct {
-	// ID is the pod's UID, or its IP address if the EndpointSlice has no UID.
-	ID      string
-	Address netip.AddrPort
+type Pod = reconcile.Endpoint
+
+// Finder finds the Service and the pods of one Gateway.
+type Finder struct {
+	Gateway client.Object
+	// FallbackService is optional. Without AnnotationService, it is tried after the Service with the Gateway's name.
+	FallbackService string
+	// ListenerTerm is what the Gateway's API calls a listener. Messages use it.
+	ListenerTerm string
 }
 
-// ServicePort returns the port that leads to a listener. A listener's number is the Service's port in most
+func (f Finder) serviceNames() (namespace string, names []string) {
+	switch before, after, qualified := strings.Cut(f.Gateway.GetAnnotations()[AnnotationService], "/"); {
+	case qualified:
+		return before, []string{after}
+	case before == "" && f.FallbackService != "":
+		return f.Gateway.GetNamespace(), []string{f.Gateway.GetName(), f.FallbackService}
+	default:
+		return f.Gateway.GetNamespace(), []string{cmp.Or(before, f.Gateway.GetName())}
+	}
+}
+
+// ServiceNamespace returns the namespace of the Service and its pods.
+func (f Finder) ServiceNamespace() string {
+	namespace, _ := f.serviceNames()
+	return namespace
+}
+
+// Service returns the Service of the gateway pods, and its port that leads to a listener.
+func (f Finder) Service(ctx context.Context, p *reconcile.Pass, listener string, number int32) (*corev1.Service, corev1.ServicePort, error) {
+	namespace, names := f.serviceNames()
+	for _, name := range names {
+		service := &corev1.Service{}
+		err := p.Get(ctx, namespace, name, service)
+		if apierrors.IsNotFound(err) {
+			continue
+		}
+		port, found := servicePort(service, listener, number)
+		if err == nil && !found {
+			err = reconcile.Failed("GatewayPodsMissing", "Service %s/%s does not expose %s %s of Gateway %s: add port %d to the Service",
+				namespace, name, f.ListenerTerm, listener, client.ObjectKeyFromObject(f.Gateway), number)
+		}
+		return service, port, err
+	}
+	return nil, corev1.ServicePort{}, reconcile.Failed("GatewayPodsMissing",
+		"Service %s/%s does not exist, so the agent cannot find the pods of Gateway %s: annotate the Gateway with %s=NAMESPACE/NAME",
+		namespace, names[0], client.ObjectKeyFromObject(f.Gateway), AnnotationService)
+}
+
+// servicePort returns the port that leads to a listener. A listener's number is the Service's port in most
 // implementations, and the container's port in Traefik. A named target port is matched by the listener's name.
-func ServicePort(service *corev1.Service, listener string, number int32) (corev1.ServicePort, bool) {
+func servicePort(service *corev1.Service, listener string, number int32) (corev1.ServicePort, bool) {
 	for _, matches := range []func(corev1.ServicePort) bool{
 		func(port corev1.ServicePort) bool { return port.Port == number },
 		func(port corev1.ServicePort) bool { return port.TargetPort.IntVal == number },
@@ -47,29 +90,21 @@ func ServicePort(service *corev1.Service, listener string, number int32) (corev1
 	return corev1.ServicePort{}, false
 }
 
-// Ready returns the ready pods behind a port of a Service, in the Service's primary IP family.
-func Ready(ctx context.Context, p *reconcile.Pass, service *corev1.Service, portName string) (pods []Pod, _ error) {
-	all, err := reconcile.List(ctx, p, &discoveryv1.EndpointSlice{}, service.Namespace, reconcile.OfService(service.Name))
-	for _, slice := range all {
-		i := slices.IndexFunc(slice.Ports, func(port discoveryv1.EndpointPort) bool {
-			return ptr.Deref(port.Name, "") == portName && port.Port != nil
-		})
-		if families := service.Spec.IPFamilies; i < 0 || len(families) > 1 && string(families[0]) != string(slice.AddressType) {
-			continue
-		}
-		for _, endpoint := range slice.Endpoints {
-			ip, err := netip.ParseAddr(endpoint.Addresses[0])
-			if err != nil || !ptr.Deref(endpoint.Conditions.Ready, true) {
-				continue
-			}
-			pod := Pod{ID: ip.String(), Address: netip.AddrPortFrom(ip, uint16(*slice.Ports[i].Port))}
-			if endpoint.TargetRef != nil && endpoint.TargetRef.UID != "" {
-				pod.ID = string(endpoint.TargetRef.UID)
-			}
-			pods = append(pods, pod)
-		}
+// Pods returns at least one ready pod of a listener, in the Service's primary IP family, and the listener's port number in the Service.
+func (f Finder) Pods(ctx context.Context, p *reconcile.Pass, listener string, number int32) ([]Pod, int32, error) {
+	service, port, err := f.Service(ctx, p, listener, number)
+	if err != nil {
+		return nil, 0, err
 	}
-	return pods, err
+	pods, err := p.ReadyEndpoints(ctx, service, port.Name)
+	if families := service.Spec.IPFamilies; len(families) > 1 {
+		pods = slices.DeleteFunc(pods, func(pod Pod) bool { return pod.Address.Addr().Is6() != (families[0] == corev1.IPv6Protocol) })
+	}
+	if err == nil && len(pods) == 0 {
+		err = reconcile.Failed("GatewayPodsMissing", "Gateway %s has no ready pod: check the pods of Service %s",
+			client.ObjectKeyFromObject(f.Gateway), client.ObjectKeyFromObject(service))
+	}
+	return pods, port.Port, err
 }
 
 // PeerAddresses returns the addresses in a Gateway's annotation or, without one, those hosts that are IP addresses, with port.

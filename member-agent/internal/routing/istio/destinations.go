@@ -2,15 +2,14 @@ package istio
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 )
 
@@ -37,7 +36,7 @@ type destination struct {
 
 // loadDestinations reads what an earlier run of the agent has written.
 func loadDestinations(ctx context.Context, p *reconcile.Pass) (*destinations, error) {
-	d, entry := &destinations{clusters: map[string]*destination{}}, emptyObject(kindServiceEntry)
+	d, entry := &destinations{clusters: map[string]*destination{}}, reconcile.Empty(kindServiceEntry)
 	if err := p.Get(ctx, p.Service.Namespace, peersName(p.Service), entry); err != nil || !p.Created(entry) {
 		return d, client.IgnoreNotFound(err)
 	}
@@ -51,11 +50,11 @@ func loadDestinations(ctx context.Context, p *reconcile.Pass) (*destinations, er
 			} `json:"endpoints"`
 		} `json:"spec"`
 	}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(entry.Object, &stored); err != nil {
-		return nil, fmt.Errorf("decode ServiceEntry %s: %w", entry.GetName(), err)
+	if err := reconcile.Decode(entry, &stored); err != nil {
+		return nil, err
 	}
 	peers := peerAddresses{}
-	if hasEndpoint(p) {
+	if httproute.HasEndpoint(p.Service, p.Cluster.Name) {
 		peers[p.Cluster.Name] = nil
 	}
 	for _, e := range stored.Spec.Endpoints {

@@ -18,6 +18,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/certificates"
+	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/peerhealth"
 	"tripod.dev/tripod/member-agent/internal/routing/poll"
 	"tripod.dev/tripod/member-agent/internal/routing/proof"
@@ -32,14 +34,14 @@ const propagationRecheck = propagationDelay / 4
 type Driver struct {
 	prover       *proof.Prover
 	health       *poll.Group[netip.AddrPort, peerhealth.Health]
-	certificates *poll.Group[secretKey, certificate]
+	certificates certificates.Poller
 	// destinations maps a route's key to its *destinations.
 	destinations sync.Map
 }
 
 // New returns a Driver. The caller must call Run.
 func New() *Driver {
-	return &Driver{prover: proof.New(), health: peerhealth.New(checkPeer), certificates: poll.New(secretInterval, readCertificate)}
+	return &Driver{prover: proof.New(), health: peerhealth.New(checkPeer), certificates: certificates.NewPoller("create it, or correct tls.credentialName")}
 }
 
 // Run runs probes and health checks until ctx ends.
@@ -86,7 +88,7 @@ func (d *Driver) apply(ctx context.Context, p *reconcile.Pass) error {
 	if known.clusters[p.Cluster.Name] != nil {
 		backendErr = applyBackend(ctx, p)
 	}
-	p.Status.BackendReady = p.Status.BackendReady && hasEndpoint(p)
+	p.Status.BackendReady = p.Status.BackendReady && httproute.HasEndpoint(p.Service, p.Cluster.Name)
 	propagating := known.propagating(time.Now())
 	r := d.chooseRoute(p, g, wanted, propagating)
 	peersErr := applyPeers(ctx, p, r.view, declared, known.identities)
@@ -99,9 +101,9 @@ func (d *Driver) apply(ctx context.Context, p *reconcile.Pass) error {
 	if err := p.Apply(ctx, virtualService); err != nil {
 		return err
 	}
-	p.Status.Targets = r.targets()
+	p.Status.Targets = r.view.HTTP()
 	// This ServiceEntry has no endpoints. It only makes the host known to clients in the mesh.
-	meshErr := p.Apply(ctx, serviceEntry(p.Service, routeName(p.Service), hostOf(p.Service), fields{}))
+	meshErr := p.Apply(ctx, serviceEntry(p.Service, routeName(p.Service), httproute.Host(p.Service), fields{}))
 	err = reconcile.MostSevere(g.problem, addressErr, backendErr, peersErr, meshErr, checkHostConflict(ctx, p, g), d.checkCertificates(p, g),
 		d.prove(ctx, p, g, virtualService, token), d.checkPeerServer(ctx, p, g), checkDestinations(p, r.view, propagating))
 	if err != nil {
@@ -117,7 +119,7 @@ func (d *Driver) apply(ctx context.Context, p *reconcile.Pass) error {
 // agents' reports, because the author of a GlobalService could put any address into spec.endpoints.
 func wantedDestinations(p *reconcile.Pass, identities []string) peerAddresses {
 	wanted := peerAddresses{}
-	if hasEndpoint(p) {
+	if httproute.HasEndpoint(p.Service, p.Cluster.Name) {
 		wanted[p.Cluster.Name] = nil
 	}
 	if len(identities) == 0 { // Proxies would accept any workload of the mesh as a gateway.
@@ -181,7 +183,7 @@ func checkDestinations(p *reconcile.Pass, view targets.View, propagating []strin
 
 // Remove implements reconcile.Driver. It deletes the destinations propagationDelay after the VirtualService.
 func (d *Driver) Remove(ctx context.Context, p *reconcile.Pass) error {
-	if err := p.Prune(ctx, emptyObject(kindVirtualService)); err != nil {
+	if err := p.Prune(ctx, reconcile.Empty(kindVirtualService)); err != nil {
 		return err
 	}
 	switch known, err := d.destinationsOf(ctx, p); {
@@ -217,5 +219,5 @@ func (d *Driver) destinationsOf(ctx context.Context, p *reconcile.Pass) (*destin
 }
 
 func pruneDestinations(ctx context.Context, p *reconcile.Pass) error {
-	return p.Prune(ctx, emptyObject(kindServiceEntry), emptyObject(kindDestinationRule), &corev1.Service{})
+	return p.Prune(ctx, reconcile.Empty(kindServiceEntry), reconcile.Empty(kindDestinationRule), &corev1.Service{})
 }

@@ -13,9 +13,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/certificates"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 	"tripod.dev/tripod/test/hubprocess"
 )
@@ -116,6 +118,7 @@ func (f *fixture) testMisconfiguration() {
 		{f.gateway, "ISTIO_MUTUAL", "SIMPLE", "PeerListenerInsecure"},
 		{f.gateway, `["*"]`, `["cards/*"]`, "PeerListenerInvalid"},
 		{f.gateway, "spiffe://", "", "PeerIdentityMissing"},
+		{backendService, "name: ledger-api", "name: ledger-api, labels: {" + v1alpha1.LabelTrafficDriver + ": Service}", "BackendInvalid"},
 		{backendService, "8080", "8081", "BackendInvalid"},
 		{backendService, "selector: {app: ledger-api},", "", "BackendInvalid"},
 	} {
@@ -188,10 +191,10 @@ func (f *fixture) testRemoval() {
 		var services corev1.ServiceList
 		must(f.t, f.api.List(f.t.Context(), &services, client.InNamespace("pay")))
 		counts := fmt.Sprint("Service=", len(services.Items))
-		for _, kind := range []string{kindVirtualService, kindServiceEntry, kindDestinationRule} {
-			list := &unstructured.UnstructuredList{Object: emptyObject(kind + "List").Object}
+		for _, kind := range []schema.GroupVersionKind{kindVirtualService, kindServiceEntry, kindDestinationRule} {
+			list := &unstructured.UnstructuredList{Object: reconcile.Empty(apiVersion.WithKind(kind.Kind + "List")).Object}
 			must(f.t, f.api.List(f.t.Context(), list, client.InNamespace("pay")))
-			counts += fmt.Sprint(" ", kind, "=", len(list.Items))
+			counts += fmt.Sprint(" ", kind.Kind, "=", len(list.Items))
 		}
 		return counts
 	}
@@ -224,7 +227,7 @@ func TestACertificateMustBeCurrentAndCoverTheHost(t *testing.T) {
 		"valid": newKeyPair(t, "*.pay.example.test", time.Hour), "expired": newKeyPair(t, testHost, -time.Minute),
 		"for another host": newKeyPair(t, "cards.example.test", time.Hour), "empty": {},
 	} {
-		err := parseCertificate(map[string][]byte{"cert": pair.certPEM, "key": pair.keyPEM}).check(client.ObjectKey{}, testHost)
+		err := certificates.Secret{IstioKeys: true}.Parse(map[string][]byte{"cert": pair.certPEM, "key": pair.keyPEM}).Check(testHost)
 		if problem, ok := errors.AsType[*reconcile.Problem](err); ok == (name == "valid") || ok && problem.Reason != "CertificateInvalid" {
 			t.Errorf("a certificate that is %s: got %v", name, err)
 		}

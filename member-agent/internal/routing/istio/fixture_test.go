@@ -17,6 +17,7 @@ import (
 
 	"google.golang.org/grpc"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/jsonpath"
@@ -196,8 +197,8 @@ func (f *fixture) await(want string) {
 }
 
 // stored evaluates a JSONPath template on an object of the route.
-func (f *fixture) stored(kind, name, template string) string {
-	object := emptyObject(kind)
+func (f *fixture) stored(kind schema.GroupVersionKind, name, template string) string {
+	object := reconcile.Empty(kind)
 	if err := f.api.Get(f.t.Context(), client.ObjectKey{Namespace: "pay", Name: name}, object); err != nil {
 		return err.Error()
 	}

@@ -3,18 +3,15 @@ package istio
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/routing/gatewaypods"
+	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 )
 
@@ -70,7 +67,7 @@ func (s server) refusesProbes() bool {
 
 func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
 	ref := p.Service.Spec.HTTP.Gateway
-	g := &gateway{key: ref.Namespace + "/" + ref.Name, object: emptyObject(kindGateway)}
+	g := &gateway{key: ref.Namespace + "/" + ref.Name, object: reconcile.Empty(kindGateway)}
 	if err := p.Get(ctx, ref.Namespace, ref.Name, g.object); err != nil {
 		g.problem = reconcile.Failed("GatewayMissing", "Gateway %s of networking.istio.io does not exist: create it, or correct spec.http.gateway", g.key)
 		return g, client.IgnoreNotFound(err)
@@ -80,12 +77,12 @@ func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
 			Servers []server `json:"servers"`
 		} `json:"spec"`
 	}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(g.object.Object, &stored); err != nil {
-		return nil, fmt.Errorf("decode Gateway %s: %w", g.key, err)
+	if err := reconcile.Decode(g.object, &stored); err != nil {
+		return nil, err
 	}
 	g.problem = g.selectClientServers(stored.Spec.Servers, p.Service)
 	if len(p.Service.RoutedClusters()) > 1 {
-		if hasEndpoint(p) {
+		if httproute.HasEndpoint(p.Service, p.Cluster.Name) {
 			g.problem = cmp.Or(g.problem, g.selectPeerServer(stored.Spec.Servers, p.Service.Namespace))
 		}
 		g.problem = cmp.Or(g.problem, g.readIdentities())
@@ -111,7 +108,7 @@ func (g *gateway) admits(s server, namespace, host string) bool {
 }
 
 func (g *gateway) selectClientServers(all []server, service *v1alpha1.GlobalService) error {
-	host, listener := hostOf(service), service.Spec.HTTP.Gateway.Listener
+	host, listener := httproute.Host(service), service.Spec.HTTP.Gateway.Listener
 	usable := slices.DeleteFunc(slices.Clone(all), func(s server) bool {
 		routesHTTP := s.plaintext() || s.terminatesTLS("SIMPLE", "OPTIONAL_MUTUAL", "MUTUAL", "ISTIO_MUTUAL")
 		onPeerPort := slices.ContainsFunc(all, func(peer server) bool { return peer.Port.Name == peerPortName && peer.Port.Number == s.Port.Number })
@@ -172,47 +169,13 @@ func (g *gateway) clientPorts() (ports []int32) {
 	return slices.Compact(ports)
 }
 
-// serviceKey names the Service of the gateway pods.
-func (g *gateway) serviceKey() client.ObjectKey {
-	text := g.object.GetAnnotations()[gatewaypods.AnnotationService]
-	if namespace, name, qualified := strings.Cut(text, "/"); qualified {
-		return client.ObjectKey{Namespace: namespace, Name: name}
-	}
-	return client.ObjectKey{Namespace: g.object.GetNamespace(), Name: cmp.Or(text, g.object.GetName())}
-}
-
-// exposedPort returns the Service of the gateway pods, and its port that leads to a server.
-func (g *gateway) exposedPort(ctx context.Context, p *reconcile.Pass, name string, number int32) (*corev1.Service, corev1.ServicePort, error) {
-	key, service := g.serviceKey(), &corev1.Service{}
-	err := p.Get(ctx, key.Namespace, key.Name, service)
-	port, found := gatewaypods.ServicePort(service, name, number)
-	switch {
-	case apierrors.IsNotFound(err):
-		err = reconcile.Failed("GatewayPodsMissing",
-			"Service %s does not exist, so the agent cannot find the pods of Gateway %s: annotate the Gateway with %s=NAMESPACE/NAME",
-			key, g.key, gatewaypods.AnnotationService)
-	case err == nil && !found:
-		err = reconcile.Failed("GatewayPodsMissing", "Service %s does not expose server %s of Gateway %s: add port %d to the Service", key, name, g.key, number)
-	}
-	return service, port, err
-}
-
-// pods returns at least one ready pod of a server.
-func (g *gateway) pods(ctx context.Context, p *reconcile.Pass, name string, number int32) ([]gatewaypods.Pod, error) {
-	service, port, err := g.exposedPort(ctx, p, name, number)
-	if err != nil {
-		return nil, err
-	}
-	pods, err := gatewaypods.Ready(ctx, p, service, port.Name)
-	if err == nil && len(pods) == 0 {
-		err = reconcile.Failed("GatewayPodsMissing", "Gateway %s has no ready pod: check the pods of Service %s", g.key, g.serviceKey())
-	}
-	return pods, err
+func (g *gateway) finder() gatewaypods.Finder {
+	return gatewaypods.Finder{Gateway: g.object, ListenerTerm: "server"}
 }
 
 // peerAddresses returns the addresses at which other clusters reach the peer server.
 func (g *gateway) peerAddresses(ctx context.Context, p *reconcile.Pass) ([]string, error) {
-	service, port, err := g.exposedPort(ctx, p, peerPortName, g.peerPort)
+	service, port, err := g.finder().Service(ctx, p, peerPortName, g.peerPort)
 	if err != nil {
 		return nil, err
 	}

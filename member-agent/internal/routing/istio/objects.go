@@ -1,22 +1,23 @@
 package istio
 
 import (
-	"strings"
-
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 )
 
+var (
+	apiVersion = schema.GroupVersion{Group: "networking.istio.io", Version: "v1"}
+
+	kindGateway         = apiVersion.WithKind("Gateway")
+	kindVirtualService  = apiVersion.WithKind("VirtualService")
+	kindDestinationRule = apiVersion.WithKind("DestinationRule")
+	kindServiceEntry    = apiVersion.WithKind("ServiceEntry")
+)
+
 const (
-	apiVersion = "networking.istio.io/v1"
-
-	kindGateway         = "Gateway"
-	kindVirtualService  = "VirtualService"
-	kindDestinationRule = "DestinationRule"
-	kindServiceEntry    = "ServiceEntry"
-
 	// servicePort is the port of every destination, and the port at which clients in the mesh call the host.
 	servicePort     = 80
 	servicePortName = "http"
@@ -25,21 +26,10 @@ const (
 // fields is a JSON object. Istio's Go types would add its modules and their dependencies to the agent.
 type fields = map[string]any
 
-func emptyObject(kind string) *unstructured.Unstructured {
-	return &unstructured.Unstructured{Object: fields{"apiVersion": apiVersion, "kind": kind}}
-}
-
 // newObject exports the object explicitly, because the mesh's default may hide it from the gateway's namespace.
-func newObject(kind, name string, spec fields) *unstructured.Unstructured {
-	object := emptyObject(kind)
-	object.SetName(name)
+func newObject(kind schema.GroupVersionKind, name string, spec fields) *unstructured.Unstructured {
 	spec["exportTo"] = []string{"*"}
-	object.Object["spec"] = spec
-	return object
-}
-
-func hostOf(g *v1alpha1.GlobalService) string {
-	return strings.ToLower(strings.TrimSuffix(g.Spec.Host, "."))
+	return reconcile.NewObject(kind, name, spec)
 }
 
 func routeName(g *v1alpha1.GlobalService) string { return reconcile.ObjectName(g.Name) }

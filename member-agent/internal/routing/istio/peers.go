@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/targets"
 )
 
@@ -86,6 +87,6 @@ func peersRule(g *v1alpha1.GlobalService, peers peerAddresses) *unstructured.Uns
 		subsets = append(subsets, fields{"name": subsetName(cluster), "labels": fields{labelCluster: cluster}})
 	}
 	policy := trafficPolicy()
-	policy["tls"] = fields{"mode": "ISTIO_MUTUAL", "sni": hostOf(g)}
+	policy["tls"] = fields{"mode": "ISTIO_MUTUAL", "sni": httproute.Host(g)}
 	return newObject(kindDestinationRule, peersName(g), fields{"host": peersHost(g), "trafficPolicy": policy, "subsets": subsets})
 }

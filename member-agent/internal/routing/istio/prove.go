@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/proof"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 )
@@ -24,12 +25,12 @@ func (d *Driver) prove(ctx context.Context, p *reconcile.Pass, g *gateway, store
 	version := fmt.Sprint(stored.GetUID(), stored.GetGeneration(), g.object.GetUID(), g.object.GetGeneration())
 	var probes []proof.Probe
 	for _, s := range g.probed {
-		pods, err := g.pods(ctx, p, s.Port.Name, s.Port.Number)
+		pods, _, err := g.finder().Pods(ctx, p, s.Port.Name, s.Port.Number)
 		if err != nil {
 			d.prover.Forget(p.Key)
 			return err
 		}
-		probe := proof.Probe{Host: hostOf(p.Service), Path: proofPath, Header: proofHeader, Token: token, Status: http.StatusOK}
+		probe := proof.Probe{Host: httproute.Host(p.Service), Path: proofPath, Header: proofHeader, Token: token, Status: http.StatusOK}
 		if !s.plaintext() {
 			probe.ServerName = probe.Host
 		}
@@ -52,7 +53,7 @@ func (d *Driver) checkPeerServer(ctx context.Context, p *reconcile.Pass, g *gate
 		d.health.Forget(p.Key + peerPodsSuffix)
 		return nil
 	}
-	pods, err := g.pods(ctx, p, peerPortName, g.peerPort)
+	pods, _, err := g.finder().Pods(ctx, p, peerPortName, g.peerPort)
 	var addresses []netip.AddrPort
 	for _, pod := range pods {
 		addresses = append(addresses, pod.Address)
@@ -74,7 +75,7 @@ func (d *Driver) checkPeerServer(ctx context.Context, p *reconcile.Pass, g *gate
 // checkHostConflict looks for another VirtualService with the same host. A gateway merges the two and a sidecar uses
 // only one, so that the proof could succeed while the requests go elsewhere.
 func checkHostConflict(ctx context.Context, p *reconcile.Pass, g *gateway) error {
-	all, err := reconcile.List(ctx, p, emptyObject(kindVirtualService), "", reconcile.WithHostname(hostOf(p.Service)))
+	all, err := reconcile.List(ctx, p, reconcile.Empty(kindVirtualService), "", reconcile.WithHostname(httproute.Host(p.Service)))
 	for _, other := range all {
 		bound, _, _ := unstructured.NestedStringSlice(other.Object, "spec", "gateways")
 		overlaps := len(bound) == 0 || slices.ContainsFunc(bound, func(name string) bool {
@@ -82,7 +83,7 @@ func checkHostConflict(ctx context.Context, p *reconcile.Pass, g *gateway) error
 		})
 		if own := other.GetNamespace() == p.Service.Namespace && p.Created(other); overlaps && !own {
 			return reconcile.Failed("HostConflict", "VirtualService %s also routes %s on Gateway %s or in the mesh: delete it, or remove that host from it",
-				client.ObjectKeyFromObject(other), hostOf(p.Service), g.key)
+				client.ObjectKeyFromObject(other), httproute.Host(p.Service), g.key)
 		}
 	}
 	return err

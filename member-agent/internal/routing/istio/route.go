@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/targets"
 )
 
@@ -32,15 +33,6 @@ type route struct {
 	localityFailover bool
 }
 
-// targets returns the default target, followed by that of each rule.
-func (r route) targets() []v1alpha1.RouteTarget {
-	all := []v1alpha1.RouteTarget{r.view.Default()}
-	for _, rule := range r.view.Service.Spec.HTTP.Rules {
-		all = append(all, r.view.Rule(rule))
-	}
-	return all
-}
-
 // virtualService holds the routes of clients, peers and the mesh, so that one write changes all of them.
 // A gateway that has loaded it returns token at proofPath.
 func (r route) virtualService() (object *unstructured.Unstructured, token string) {
@@ -59,7 +51,7 @@ func (r route) virtualService() (object *unstructured.Unstructured, token string
 		"name": "proof", "match": []fields{{"gateways": []string{r.gateway.key}, "uri": fields{"exact": proofPath}}},
 		"directResponse": fields{"status": http.StatusOK}, "headers": responseHeader(proofHeader, token),
 	})
-	spec := fields{"hosts": []string{hostOf(g)}, "gateways": []string{r.gateway.key, meshGateway}, "http": routes}
+	spec := fields{"hosts": []string{httproute.Host(g)}, "gateways": []string{r.gateway.key, meshGateway}, "http": routes}
 	return newObject(kindVirtualService, routeName(g), spec), token
 }
 

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -15,19 +16,40 @@ import (
 // SliceManager is the value of the label endpointslice.kubernetes.io/managed-by on the EndpointSlices of routes.
 const SliceManager = "traffic.tripod.dev"
 
-// ReadyAddresses returns the sorted addresses of the ready endpoints behind one port of a Service.
-func (p *Pass) ReadyAddresses(ctx context.Context, service *corev1.Service, portName string) ([]netip.AddrPort, error) {
+// Endpoint is one port of a pod.
+type Endpoint struct {
+	// ID is the pod's UID, or its IP address if the EndpointSlice has no UID.
+	ID      string
+	Address netip.AddrPort
+}
+
+// ReadyEndpoints returns the ready endpoints behind one port of a Service, in all IP families.
+func (p *Pass) ReadyEndpoints(ctx context.Context, service *corev1.Service, portName string) (ready []Endpoint, _ error) {
 	all, err := List(ctx, p, &discoveryv1.EndpointSlice{}, service.Namespace, OfService(service.Name))
-	var ready []netip.AddrPort
 	for _, slice := range all {
-		i := slices.IndexFunc(slice.Ports, func(port discoveryv1.EndpointPort) bool {
-			return ptr.Deref(port.Name, "") == portName && port.Port != nil
-		})
+		i := portIndex(slice, portName)
 		for _, endpoint := range slice.Endpoints {
-			if ip, err := netip.ParseAddr(endpoint.Addresses[0]); i >= 0 && err == nil && ptr.Deref(endpoint.Conditions.Ready, true) {
-				ready = append(ready, netip.AddrPortFrom(ip, uint16(*slice.Ports[i].Port)))
+			if i < 0 || len(endpoint.Addresses) == 0 || !ptr.Deref(endpoint.Conditions.Ready, true) {
+				continue
+			}
+			if ip, err := netip.ParseAddr(endpoint.Addresses[0]); err == nil {
+				uid := ptr.Deref(endpoint.TargetRef, corev1.ObjectReference{}).UID
+				ready = append(ready, Endpoint{ID: cmp.Or(string(uid), ip.String()), Address: netip.AddrPortFrom(ip, uint16(*slice.Ports[i].Port))})
 			}
 		}
+	}
+	return ready, err
+}
+
+func portIndex(slice *discoveryv1.EndpointSlice, name string) int {
+	return slices.IndexFunc(slice.Ports, func(port discoveryv1.EndpointPort) bool { return ptr.Deref(port.Name, "") == name && port.Port != nil })
+}
+
+// ReadyAddresses returns the sorted, distinct addresses of ReadyEndpoints.
+func (p *Pass) ReadyAddresses(ctx context.Context, service *corev1.Service, portName string) (ready []netip.AddrPort, _ error) {
+	endpoints, err := p.ReadyEndpoints(ctx, service, portName)
+	for _, endpoint := range endpoints {
+		ready = append(ready, endpoint.Address)
 	}
 	slices.SortFunc(ready, netip.AddrPort.Compare)
 	return slices.Compact(ready), err

@@ -71,9 +71,7 @@ func (c *Cluster) empty(kind schema.GroupVersionKind) client.Object {
 	if typed, err := c.Client.Scheme().New(kind); err == nil {
 		return typed.(client.Object)
 	}
-	object := &unstructured.Unstructured{}
-	object.SetGroupVersionKind(kind)
-	return object
+	return Empty(kind)
 }
 
 func (c *Cluster) emptyList(kind schema.GroupVersionKind) client.ObjectList {

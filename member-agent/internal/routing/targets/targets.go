@@ -56,6 +56,15 @@ func (v View) Rule(rule v1alpha1.RoutingRule) v1alpha1.RouteTarget {
 	return target
 }
 
+// HTTP returns the default target, followed by that of each rule. It requires spec.http.
+func (v View) HTTP() []v1alpha1.RouteTarget {
+	all := []v1alpha1.RouteTarget{v.Default()}
+	for _, rule := range v.Service.Spec.HTTP.Rules {
+		all = append(all, v.Rule(rule))
+	}
+	return all
+}
+
 // Read returns the target of read-only connections. Only the hub compares lags with the limit, so
 // without current information from the hub, reads go to the primary.
 func (v View) Read(lagKnown bool) v1alpha1.RouteTarget {

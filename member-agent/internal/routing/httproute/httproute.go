@@ -1,0 +1,62 @@
+// Package httproute interprets a GlobalService for the traffic drivers that route HTTP requests.
+package httproute
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
+)
+
+// Host returns spec.host in the form that gateways match.
+func Host(service *v1alpha1.GlobalService) string {
+	return strings.ToLower(strings.TrimSuffix(service.Spec.Host, "."))
+}
+
+// HasEndpoint reports whether spec.endpoints lists a cluster.
+func HasEndpoint(service *v1alpha1.GlobalService, cluster string) bool {
+	return len(service.EndpointsIn([]string{cluster})) > 0
+}
+
+// Backend is the Service and the port that spec.http.backend names.
+type Backend struct {
+	// Service is nil if there is a Problem, or if the cluster only forwards requests.
+	Service *corev1.Service
+	Port    corev1.ServicePort
+	Problem error
+}
+
+// ReadBackend accepts only a Service that selects pods. It returns an error if the Service could not be read.
+func ReadBackend(ctx context.Context, p *reconcile.Pass) (b Backend, _ error) {
+	spec, service := p.Service.Spec.HTTP, &corev1.Service{}
+	name := p.Service.Namespace + "/" + spec.Backend.Name
+	err := p.Get(ctx, p.Service.Namespace, spec.Backend.Name, service)
+	i := slices.IndexFunc(service.Spec.Ports, func(port corev1.ServicePort) bool {
+		return port.Port == spec.Backend.Port && port.Protocol == corev1.ProtocolTCP
+	})
+	switch {
+	case apierrors.IsNotFound(err) && (p.Service.Spec.Mode.ServesEverywhere() || !HasEndpoint(p.Service, p.Cluster.Name)):
+		// The cluster only forwards requests.
+	case apierrors.IsNotFound(err):
+		b.Problem = reconcile.Failed("BackendMissing", "Service %s does not exist: deploy it to this cluster, or correct spec.http.backend", name)
+	case err != nil:
+		return b, err
+	case service.Spec.Type == corev1.ServiceTypeExternalName:
+		b.Problem = reconcile.Failed("BackendInvalid",
+			"Service %s has the type ExternalName, which can point outside its namespace: use a Service that selects pods", name)
+	case service.Labels[v1alpha1.LabelTrafficDriver] != "":
+		b.Problem = reconcile.Failed("BackendInvalid", "Service %s is managed by a traffic driver: use the application's own Service", name)
+	case len(service.Spec.Selector) == 0:
+		b.Problem = reconcile.Failed("BackendInvalid", "Service %s has no selector, so it can point outside its namespace: use a Service that selects pods", name)
+	case i < 0:
+		b.Problem = reconcile.Failed("BackendInvalid", "Service %s has no TCP port %d: correct spec.http.backend.port", name, spec.Backend.Port)
+	default:
+		b.Service, b.Port = service, service.Spec.Ports[i]
+	}
+	return b, nil
+}
