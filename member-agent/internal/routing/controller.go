@@ -3,6 +3,7 @@ package routing
 import (
 	"context"
 	"errors"
+	"runtime/debug"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -119,7 +120,7 @@ func (c *controller) apply(ctx context.Context, r *route, pass *reconcile.Pass) 
 		return err
 	}
 	pass.HubCurrent = c.config.HubCurrent()
-	return driver.Apply(ctx, pass)
+	return c.callDriver(ctx, driver.Apply, pass)
 }
 
 // remove leaves the objects alone if the namespace is not opted in any more.
@@ -130,7 +131,7 @@ func (c *controller) remove(ctx context.Context, r *route) error {
 		return err
 	}
 	if driver != nil {
-		if err := driver.Remove(ctx, pass); err != nil {
+		if err := c.callDriver(ctx, driver.Remove, pass); err != nil {
 			return err
 		}
 	}
@@ -139,6 +140,18 @@ func (c *controller) remove(ctx context.Context, r *route) error {
 	}
 	c.cluster.Forget(r.key())
 	return c.store.delete(ctx, r)
+}
+
+// callDriver turns a panic into a failure of one route. The route is stored, so the agent would otherwise
+// crash again after each restart, and the cluster's primaries would lose their leases.
+func (c *controller) callDriver(ctx context.Context, method func(context.Context, *reconcile.Pass) error, pass *reconcile.Pass) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			c.config.Log.Error("a traffic driver has panicked", "service", pass.Key, "panic", cause, "stack", string(debug.Stack()))
+			err = reconcile.Failed("ApplyFailed", "the traffic driver has panicked: %v. Report this bug with the agent's log", cause)
+		}
+	}()
+	return method(ctx, pass)
 }
 
 // driverFor returns the route's driver, if the hub may write to the route's namespace.

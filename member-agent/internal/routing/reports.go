@@ -3,6 +3,7 @@ package routing
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -26,6 +27,8 @@ func newReports() *reports {
 }
 
 func (r *reports) set(about *route, status v1alpha1.ClusterRoute) {
+	// A message can quote a cluster object of any size, and the hub ends a stream that carries an oversized report.
+	status.Message = fmt.Sprintf("%.1000s", status.Message)
 	encoded, _ := json.Marshal(status) // The type has no field that can fail.
 	report := &agentv1.RouteReport{Service: about.key(), Uid: string(about.service.UID), Status: encoded}
 	r.mu.Lock()
@@ -36,6 +39,15 @@ func (r *reports) set(about *route, status v1alpha1.ClusterRoute) {
 	r.latest[about.key()] = report
 	for dirty := range r.streams {
 		dirty.Add(about.key())
+	}
+}
+
+// resend sends a route's latest report again.
+func (r *reports) resend(key string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for dirty := range r.streams {
+		dirty.Add(key)
 	}
 }
 

@@ -22,13 +22,15 @@ import (
 )
 
 // storedRoute is the stored format. The primary is far from the client's cluster, and a replica is near.
+// The replica needs two EndpointSlices, and one of them must go although the Service "taken" keeps the route failing.
 const storedRoute = `{"version":{"incarnation":1,"revision":50},"namespaceUID":"u","service":{
 "metadata":{"namespace":"pay","name":"db"},
 "spec":{"drivers":["Service"],"clientClusters":["client"],"endpoints":[{"cluster":"far"},{"cluster":"near"}],
-  "clusterServices":[{"name":"db","port":5432},{"name":"db-read","port":5432,"role":"Read"}]},
+  "clusterServices":[{"name":"db","port":5432},{"name":"db-read","port":5432,"role":"Read"},
+    {"name":"headless","port":5432,"hostname":"db-0"},{"name":"taken","port":5432}]},
 "status":{"active":["far"],"epoch":3,
   "sites":[{"cluster":"client","region":"a"},{"cluster":"near","region":"a","readable":true},{"cluster":"far","region":"b","readable":true}],
-  "clusters":[{"cluster":"far","addresses":["192.0.2.1:30001"]},{"cluster":"near","addresses":["192.0.2.2:30002"]}]}}}`
+  "clusters":[{"cluster":"far","addresses":["192.0.2.1:30001"]},{"cluster":"near","addresses":["192.0.2.2:30002","192.0.2.2:30003"]}]}}}`
 
 func TestAnAgentWithoutAHubMaintainsItsStoredRoutes(t *testing.T) {
 	must := func(err error) {
@@ -42,6 +44,8 @@ func TestAnAgentWithoutAHubMaintainsItsStoredRoutes(t *testing.T) {
 	must(err)
 	must(api.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "pay", Labels: map[string]string{v1alpha1.LabelHubNamespace: "u"}}}))
 	must(api.Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "corrupt", Labels: maps.Clone(storeLabels)}}))
+	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "pay", Name: "taken"}, Spec: corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone}}
+	must(api.Create(ctx, service))
 	stored, err := decodeStored(&corev1.ConfigMap{Data: map[string]string{routeKey: storedRoute}})
 	must(err)
 	must((&store{client: api, namespace: "pay"}).save(ctx, stored))
@@ -77,9 +81,13 @@ func TestAnAgentWithoutAHubMaintainsItsStoredRoutes(t *testing.T) {
 	leadsTo("db", "192.0.2.1:30001")
 	leadsTo("db-read", "192.0.2.1:30001")
 	leased.Store(true)
-	leadsTo("db-read", "192.0.2.2:30002")
+	leadsTo("db-read", "192.0.2.2:30002"+"192.0.2.2:30003")
 	leased.Store(false)
 	leadsTo("db-read", "192.0.2.1:30001")
+	must(api.Get(ctx, client.ObjectKey{Namespace: "pay", Name: "headless"}, service))
+	if policy := *service.Spec.IPFamilyPolicy; policy != corev1.IPFamilyPolicySingleStack {
+		t.Errorf("the headless Service has the IP family policy %s", policy)
+	}
 
 	router.SetActive(false)
 	router.SetActive(true)

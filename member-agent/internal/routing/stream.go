@@ -27,7 +27,7 @@ func (c *controller) follow(ctx context.Context, member agentv1.RoutesClient) er
 			if err != nil {
 				return err
 			}
-			c.enqueue(c.table.merge(b))
+			c.accept(b)
 		}
 	})
 	group.Go(func() error {
@@ -39,6 +39,17 @@ func (c *controller) follow(ctx context.Context, member agentv1.RoutesClient) er
 		}
 	})
 	return group.Wait()
+}
+
+// accept merges a batch. A hub member drops a route's report when it sends the route's removal. If the member lags,
+// that report can already be about the re-created route, so the member needs it again.
+func (c *controller) accept(b batch) {
+	c.enqueue(c.table.merge(b))
+	for key, r := range b.routes {
+		if r == nil && c.table.get(key) != nil {
+			c.reports.resend(key)
+		}
+	}
 }
 
 func receiveBatch(receive func() (*agentv1.RouteChange, error)) (batch, error) {

@@ -99,6 +99,10 @@ func (u *update) proveEntry(ctx context.Context, r *route, listeners []listener)
 }
 
 func (u *update) prove(r *route, probes []proof.Probe) (proof.Result, error) {
+	// An earlier result does not hold after someone has edited or deleted the route, or re-created the Gateway.
+	for i := range probes {
+		probes[i].Pod += "/" + r.version + "/" + string(u.gateway.object.GetUID())
+	}
 	result := u.driver.prover.Check(u.Key+"/"+r.role, probes, u.requeue())
 	if result.Err != nil {
 		return result, reconcile.Pending("NotServed", "%d of %d gateway pods have applied the last change of %s %s/%s; %v",

@@ -55,6 +55,8 @@ func (u *update) applyPeerBackends(ctx context.Context) (peers []peer, problem e
 	}
 	if u.driver.certificates.Get(u.peerSecret()) != nil {
 		u.driver.health.Subscribe(u.Key, targets, u.requeue())
+	} else {
+		u.driver.health.Forget(u.Key)
 	}
 	for i := range peers {
 		addresses, health := u.healthiestAddresses(peers[i].cluster)

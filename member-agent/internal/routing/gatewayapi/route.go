@@ -3,6 +3,7 @@ package gatewayapi
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -31,6 +32,8 @@ type route struct {
 	rules     []fields
 	// probes prove the route. They do not name a pod yet.
 	probes []proof.Probe
+	// version identifies the stored object after apply.
+	version string
 }
 
 // storedRoute has the fields of a route that the driver reads.
@@ -80,6 +83,7 @@ func (r *route) apply(ctx context.Context, p *reconcile.Pass) error {
 	if err := p.Apply(ctx, object); err != nil {
 		return explainMissingCRD(r.kind, err)
 	}
+	r.version = fmt.Sprint(object.GetUID(), "/", object.GetGeneration())
 	problem := cmp.Or(r.deleteOtherKind(ctx, p), reconcile.Decode(object, &stored))
 	for _, parent := range stored.Status.Parents {
 		for _, c := range parent.Conditions {
@@ -90,7 +94,8 @@ func (r *route) apply(ctx context.Context, p *reconcile.Pass) error {
 			if c.Reason == "BackendNotFound" { // The controller has seen the route before its backend.
 				report = reconcile.Pending
 			}
-			problem = reconcile.MostSevere(problem, report("RouteNotAccepted", "%s %s/%s has the condition %s=False (%s): check the Gateway's status and its controller's log",
+			problem = reconcile.MostSevere(problem, report("RouteNotAccepted",
+				"%s %s/%s has the condition %s=False (%s): check the Gateway's status and its controller's log",
 				r.kind.Kind, p.Service.Namespace, r.name, c.Type, cmp.Or(c.Message, c.Reason)))
 		}
 	}

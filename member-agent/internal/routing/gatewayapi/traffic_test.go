@@ -210,6 +210,10 @@ func (f *fleet) testEveryPod(t *testing.T) {
 	must(t, equal(f.await(t, "api", f.north, proven).ProvenPods, 3))
 
 	must(t, f.north.pods[3].Signal(syscall.SIGSTOP))
+	entry := reconcile.NewObject(httpRouteKind, reconcile.ObjectName("api", entryRole), nil)
+	entry.SetNamespace("pay")
+	must(t, f.north.api.Delete(t.Context(), entry))
+	f.await(t, "api", f.north, "Pending NotServed") // The re-created route needs a new proof.
 	f.commit("api", activeInSouth)
 	eventually(t, func() error { return equal(f.north.get(1).outcome, "south") })
 	f.await(t, "api", f.north, "Pending NotServed")

@@ -65,8 +65,8 @@ func (p *Pass) PeerAddresses(cluster string) (addresses []netip.AddrPort) {
 	return addresses
 }
 
-// ApplyEndpoints points one port of a Service without a selector at addresses. A later Prune of EndpointSlices
-// completes the change. The names of the slices do not depend on the addresses, so that a move from one cluster to
+// ApplyEndpoints points one port of a Service without a selector at addresses.
+// The names of the slices do not depend on the addresses, so that a move from one cluster to
 // another is a single write. hostname may be empty.
 func (p *Pass) ApplyEndpoints(ctx context.Context, service string, port corev1.ServicePort, hostname string, addresses []netip.AddrPort) error {
 	var wanted []*discoveryv1.EndpointSlice
@@ -96,7 +96,20 @@ func (p *Pass) ApplyEndpoints(ctx context.Context, service string, port corev1.S
 			return err
 		}
 	}
-	return nil
+	return p.pruneEndpoints(ctx, service, port.Name)
+}
+
+// pruneEndpoints deletes the slices of a port that this pass has not applied. They may point at a former primary,
+// so they cannot wait for Prune, which a driver skips while any part of the route has a problem.
+func (p *Pass) pruneEndpoints(ctx context.Context, service, portName string) error {
+	all, err := List(ctx, p, &discoveryv1.EndpointSlice{}, p.Service.Namespace, OfService(service))
+	for _, slice := range all {
+		if p.Created(slice) && portIndex(slice, portName) >= 0 {
+			id := dependency{discoveryv1.SchemeGroupVersion.WithKind("EndpointSlice"), slice.Namespace, slice.Name}
+			err = cmp.Or(err, p.deleteUnlessKept(ctx, id, slice.UID))
+		}
+	}
+	return err
 }
 
 // maxSliceEndpoints is the API server's limit.

@@ -131,7 +131,8 @@ func ensureService(ctx context.Context, p *reconcile.Pass, spec v1alpha1.Cluster
 		}},
 	}
 	if spec.Hostname != "" {
-		service.Spec.ClusterIP = corev1.ClusterIPNone
+		// A headless Service without a selector defaults to RequireDualStack, so a single-stack cluster would refuse to add a selector later.
+		service.Spec.ClusterIP, service.Spec.IPFamilyPolicy = corev1.ClusterIPNone, new(corev1.IPFamilyPolicySingleStack)
 	}
 	return service, p.Apply(ctx, service)
 }
