@@ -28,7 +28,11 @@ spec:
   - {apiVersion: v1, kind: Service, name: ledger-api}
   - {apiVersion: apps/v1, kind: Deployment, name: ledger-api}
   clusters:
+{{- if .Gateways}}
+    names: [{{range $i, $c := .Clusters}}{{if $i}}, {{end}}{{$c.Name}}{{end}}]
+{{- else}}
     regions: [{{(index .Clusters 0).Region}}]
+{{- end}}
   replicas: {strategy: Divide, survive: {{.Survive}}}
   whenLost: Keep
 ---
@@ -62,6 +66,27 @@ spec:
   - {cluster: {{.Name}}, address: {{.Address}}, port: {{$.Port}}}
 {{- end}}
   drivers: [DNS]
+{{- if .Gateways}}
+---
+# With the gateways of deploy/traefik, every center accepts API requests and forwards them to the active cluster.
+apiVersion: tripod.dev/v1alpha1
+kind: GlobalService
+metadata:
+  name: ledger-api
+  namespace: pay
+  labels: {app: ledger-api-route}
+spec:
+  host: {{.APIHost}}
+  mode: ActiveOnly
+  drivers: [DNS, Gateway]
+  http:
+    gateway: {namespace: edge, name: public}
+    backend: {name: ledger-api, port: 80}
+  endpoints:
+{{- range .Clusters}}
+  - {cluster: {{.Name}}, address: {{.Address}}, port: {{$.GatewayPort}}}
+{{- end}}
+{{- end}}
 ---
 apiVersion: tripod.dev/v1alpha1
 kind: Application
@@ -72,6 +97,6 @@ metadata:
 spec:
   placements: [ledger, ledger-db]
   datasets: [ledger-db]
-  services: [ledger]
+  services: [ledger{{if .Gateways}}, ledger-api{{end}}]
   objectives: {rtoSeconds: 8, rpoSeconds: 0}
   failover: {withinRegion: Automatic, acrossRegions: Approval, holdSeconds: {{.HoldSeconds}}}

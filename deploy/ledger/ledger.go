@@ -24,6 +24,10 @@ const (
 	CredentialsSecret = "ledger-db-credentials"
 	ClientUser        = "ledger"
 	ClientPasswordKey = "client-password"
+	// APIService is the GlobalService that routes APIHost, and GatewayPort the node port of each cluster's gateway.
+	APIService  = "ledger-api"
+	APIHost     = "api.pay.example.test"
+	GatewayPort = "30082"
 )
 
 // Cluster is one cluster that holds a copy.
@@ -45,7 +49,15 @@ type Params struct {
 	// HoldSeconds is how long a center that lost the primary role is no
 	// automatic target.
 	HoldSeconds int
+	// Gateways runs the API in every cluster and routes APIHost to it. The clusters need the manifests of deploy/traefik.
+	Gateways bool
 }
+
+// APIHost is the host name of the API.
+func (Params) APIHost() string { return APIHost }
+
+// GatewayPort is the node port of every cluster's gateway.
+func (Params) GatewayPort() string { return GatewayPort }
 
 // Host is the global service's name.
 func (Params) Host() string { return Host }

@@ -128,9 +128,9 @@ func inject(which *selection) *cobra.Command {
   repair-volume NODE                undo both; containers that use a failed volume are restarted
   heal                              undo every cut, isolation and slow disk
   kill|stop|cont PROCESS@CENTER     SIGKILL, SIGSTOP or SIGCONT: hub, agent, apiserver, etcd,
-                                    controller-manager, scheduler, kubelet, proxy, containerd, guard, postgres
+                                    controller-manager, scheduler, kubelet, proxy, containerd, guard, postgres, traefik
 
-A center's first node has the center's name. agent, guard and postgres are signalled on all nodes
+A center's first node has the center's name. agent, guard, postgres and traefik are signalled on all nodes
 of the center, other processes on its first node; PROCESS@WORKER selects one worker.
 A killed process of a pod is restarted by its kubelet, any other by multikind up.`,
 		Args: cobra.MinimumNArgs(1),

@@ -28,6 +28,7 @@ var containerPrograms = map[string]string{
 	"guard":    "tripod-guard",
 	"mariadb":  "mariadbd",
 	"postgres": "postgres",
+	"traefik":  "traefik",
 }
 
 // ensure starts those of the processes that do not run.

@@ -46,7 +46,7 @@ func InSlice(test string) bool {
 func disasters() []Scenario {
 	return slices.Concat(losses(), singleFailures(), nodeFailures(), operations(), runbooks(), backups(), databases(), adoption(), volumes(),
 		standbys(), takeovers(), viewing(), monitoring(), mariadbs(), verifications(), maintenances(), console(), hubOutages(),
-		multiClusterServices())
+		multiClusterServices(), gatewayRoutes())
 }
 
 func losses() []Scenario {

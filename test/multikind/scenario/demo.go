@@ -12,7 +12,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/test/multikind/fault"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/validate"
@@ -40,6 +39,8 @@ type DemoResult struct {
 	Rounds           []Result `json:"rounds"`
 	// Failures are those of single components, which follow the rounds.
 	Failures []FailureResult `json:"failures"`
+	// API has one entry for each round and failure. It is empty if the demo ran without gateways.
+	API []APIResult `json:"api,omitempty"`
 }
 
 // rtoObjective is what the demo promises with the default profile.
@@ -62,9 +63,11 @@ func Demo(ctx context.Context, config DemoConfig) error {
 		return err
 	}
 	chapter("A ledger: an unchanged Deployment and a PostgreSQL, placed by policy")
-	if err := fleet.deploy(ctx, ledger.Params{HoldSeconds: demoHoldSeconds}); err != nil {
+	api, err := fleet.deployDemo(ctx, config.Out)
+	if err != nil {
 		return err
 	}
+	defer api.stop()
 	fleet.show(ctx, config.Out, "apps")
 	chapter("Clients make transfers")
 	journals, err := fleet.journalsIn(ctx, config.Folder)
@@ -81,23 +84,25 @@ func Demo(ctx context.Context, config DemoConfig) error {
 	var result DemoResult
 	for round := 1; round <= config.Rounds; round++ {
 		chapter(fmt.Sprintf("Round %d of %d: the primary's center loses power, with the hub's leader in it", round, config.Rounds))
-		r, err := fleet.demoRound(ctx, business, round, config.Out)
+		r, err := fleet.demoRound(ctx, business, api, round, config.Out)
 		if err != nil {
 			return err
 		}
 		result.add(r)
 	}
-	if result.Failures, err = fleet.demoFailures(ctx, business, result.Rounds[len(result.Rounds)-1], chapter); err != nil {
+	if result.Failures, err = fleet.demoFailures(ctx, business, api, result.Rounds[len(result.Rounds)-1], chapter); err != nil {
 		return err
 	}
 	chapter("The audit: clients' journals against every copy of the database")
 	if result.Report, err = business.AwaitCopies(ctx, time.Minute); err != nil {
 		return err
 	}
+	result.API = api.results
 	if err := result.save(filepath.Join(config.Folder, "result.json")); err != nil {
 		return err
 	}
 	result.print(config.Out)
+	api.print(config.Out)
 	fmt.Fprint(config.Out, next)
 	return errors.Join(fleet.offerConsole(ctx, config.Out), result.judge())
 }
@@ -111,7 +116,8 @@ func (f *Fleet) offerConsole(ctx context.Context, out io.Writer) error {
 	return err
 }
 
-func (f *Fleet) demoRound(ctx context.Context, business *Business, round int, out io.Writer) (Result, error) {
+func (f *Fleet) demoRound(ctx context.Context, business *Business, api *demoAPI, round int, out io.Writer) (Result, error) {
+	api.start(ctx)
 	r, err := business.LosePrimary(ctx, true)
 	r.Round = round
 	if err != nil {
@@ -122,32 +128,39 @@ func (f *Fleet) demoRound(ctx context.Context, business *Business, round int, ou
 		return r, err
 	}
 	f.tell("power returns to " + r.Lost)
-	return r, business.Restore(ctx, r)
+	if err := business.Restore(ctx, r); err != nil {
+		return r, err
+	}
+	return r, api.finish(ctx, "The primary's center loses power", r.Lost)
 }
 
 // demoFailures loses the standby's center, and then kills the primary's database. The standby is in
 // the center that the last round lost, so that the breaker stays closed.
-func (f *Fleet) demoFailures(ctx context.Context, business *Business, last Result, chapter func(string)) ([]FailureResult, error) {
+func (f *Fleet) demoFailures(ctx context.Context, business *Business, api *demoAPI, last Result, chapter func(string)) ([]FailureResult, error) {
 	primary, standby := last.Promoted, last.Lost
 	var results []FailureResult
 	for _, failure := range []struct {
-		name, center string
-		inject       func() (fault.Effect, error)
-		repair       func() error
+		name, center, poweredOff string
+		inject                   func() (fault.Effect, error)
+		repair                   func() error
 	}{
-		{"The standby's center loses power", standby,
+		{"The standby's center loses power", standby, standby,
 			func() (fault.Effect, error) { return f.Inject(ctx, fault.Fault{Kind: fault.PowerOff, Center: standby}) },
 			func() error { return f.Repair(ctx) }},
-		{"The primary's database is killed and cannot start", primary,
+		{"The primary's database is killed and cannot start", primary, "",
 			func() (fault.Effect, error) { return f.damageDatabase(ctx, primary) },
 			func() error { return f.repairDatabase(ctx, primary) }},
 	} {
 		chapter(failure.name)
+		api.start(ctx)
 		r, err := business.surviveFailure(ctx, failure.center, failure.inject)
 		if err := errors.Join(err, failure.repair()); err != nil {
 			return nil, err
 		}
 		if err := f.awaitStandInGone(ctx, primary, standby); err != nil {
+			return nil, err
+		}
+		if err := api.finish(ctx, failure.name, failure.poweredOff); err != nil {
 			return nil, err
 		}
 		r.Failure = failure.name

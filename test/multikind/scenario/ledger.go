@@ -36,6 +36,17 @@ type Business struct {
 func (f *Fleet) Deploy(ctx context.Context) error { return f.deploy(ctx, ledger.Params{}) }
 
 func (f *Fleet) deploy(ctx context.Context, params ledger.Params) error {
+	if err := f.applyLedger(ctx, params, ""); err != nil {
+		return err
+	}
+	if err := f.AwaitPlacements(ctx, 3*time.Minute); err != nil {
+		return err
+	}
+	return f.AwaitApplication(ctx, 3*time.Minute)
+}
+
+// applyLedger applies the manifests that match a label selector, which may be empty.
+func (f *Fleet) applyLedger(ctx context.Context, params ledger.Params, selector string) error {
 	for _, c := range f.Lab.Centers() {
 		params.Clusters = append(params.Clusters, ledger.Cluster{Name: c.Name, Region: c.Region, Address: c.Address.String()})
 	}
@@ -45,13 +56,11 @@ func (f *Fleet) deploy(ctx context.Context, params ledger.Params) error {
 	}
 	// The same command as a person would use; kinds and namespace come first in
 	// the file, so one apply is enough.
-	if _, err := f.Kubectl(ctx, strings.NewReader(string(manifests)), "--context", "hub", "apply", "--server-side", "-f", "-"); err != nil {
+	_, err = f.Kubectl(ctx, strings.NewReader(string(manifests)), "--context", "hub", "apply", "--server-side", "--selector="+selector, "-f", "-")
+	if err != nil {
 		return fmt.Errorf("apply the ledger: %w", err)
 	}
-	if err := f.AwaitPlacements(ctx, 3*time.Minute); err != nil {
-		return err
-	}
-	return f.AwaitApplication(ctx, 3*time.Minute)
+	return nil
 }
 
 // journalsIn returns the directory of the clients' journals below folder, for the deployed ledger.

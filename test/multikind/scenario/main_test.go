@@ -41,6 +41,12 @@ func labName() string {
 	return cmp.Or(os.Getenv("TRIPOD_LAB_NAME"), "scenario")
 }
 
+// binDir is the directory of the binaries under test.
+func binDir(t *testing.T) string {
+	t.Helper()
+	return must(t)(filepath.Abs(cmp.Or(os.Getenv("TRIPOD_PROGRAMS"), "../../../bin")))
+}
+
 func TestMain(m *testing.M) {
 	flag.Parse()
 	shared.recorder.Folder = *results
@@ -106,12 +112,7 @@ func fleetOf(t *testing.T, config lab.Config) *Fleet {
 		discardLab(t)
 	}
 	shared.once.Do(func() {
-		bin, err := filepath.Abs(cmp.Or(os.Getenv("TRIPOD_PROGRAMS"), "../../../bin"))
-		if err != nil {
-			shared.err = err
-			return
-		}
-		config.Name, config.BinDir, config.Nodes = labName(), bin, lab.NodesReal
+		config.Name, config.BinDir, config.Nodes = labName(), binDir(t), lab.NodesReal
 		shared.fleet, shared.err = Boot(t.Context(), config, tell)
 		if shared.err == nil {
 			shared.err = shared.fleet.Deploy(t.Context())

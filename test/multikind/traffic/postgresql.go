@@ -19,6 +19,7 @@ func (p postgres) furnish(ctx context.Context, accounts int, balance int64) erro
 	_, err := p.conn.Exec(ctx, `
 		CREATE TABLE IF NOT EXISTS accounts (id int PRIMARY KEY, balance bigint NOT NULL);
 		CREATE TABLE IF NOT EXISTS requests (id text PRIMARY KEY);
+		CREATE TABLE IF NOT EXISTS receipts (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), at timestamptz NOT NULL DEFAULT now());
 		CREATE TABLE IF NOT EXISTS transfers (
 			id text NOT NULL, source int NOT NULL, target int NOT NULL, amount bigint NOT NULL,
 			timeline bigint NOT NULL, at timestamptz NOT NULL DEFAULT now());

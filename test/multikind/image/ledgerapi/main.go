@@ -5,6 +5,9 @@
 //	GET /readyz    200 while the database answers; without DATABASE_URL always
 //	GET /          who answers: pod, node and since when, as JSON
 //	GET /balance   the number of accounts and the sum of all balances, as JSON
+//	POST /receipts writes a row and answers like GET /; with ?connection=new it bypasses the connection pool
+//	GET /stream    an endless stream of server-sent events
+//	GET /echo      a WebSocket that returns every message
 package main
 
 import (
@@ -19,6 +22,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/net/websocket"
 )
 
 func main() {
@@ -69,6 +73,9 @@ func (a *api) routes() http.Handler {
 	mux.HandleFunc("GET /readyz", a.ready)
 	mux.HandleFunc("GET /balance", a.balance)
 	mux.HandleFunc("GET /{$}", a.identity)
+	mux.HandleFunc("POST /receipts", a.receipt)
+	mux.HandleFunc("GET /stream", stream)
+	mux.Handle("GET /echo", websocket.Handler(echo))
 	return mux
 }
 
