@@ -44,7 +44,7 @@ ON_LINUX = $(filter linux/%,$(NATIVE))
 test test-unit shell scenarios console-pictures bench-verify bench-size bench-state: SETS = tests
 test-oldest-kubernetes test-fault-injection test-overload test-stalled-transfers: SETS = tests
 test-mariadb test-mcs test-postgresql test-verify test-workload: SETS = tests
-bench-failover bench-peers patroni: SETS = peers
+bench-failover bench-peers bench-traffic patroni: SETS = peers
 test-machines: SETS = emulator
 
 DURATION ?= 10m
@@ -386,6 +386,10 @@ bench-state: toolbox build velero ## Volumes, backups and standby applications b
 bench-store: build ## Measure the hub's store beside etcd, a JSON line a row; BENCH="--only 'put/3'" chooses
 	$(GO) build -o bin/bench ./test/bench
 	@bin/bench store $(BENCH)
+
+.PHONY: bench-traffic
+bench-traffic: toolbox build traefik ## Route changes and a lost center beside HAProxy and Traefik, a JSON line a row; ONLY='proof|scale' chooses; BENCH="--rounds 10"
+	@$(MULTIKIND) --name traffic bench-traffic --only '$(ONLY)' $(BENCH); code=$$?; $(MULTIKIND) --name traffic down >/dev/null; exit $$code
 
 .PHONY: bench-verify
 bench-verify: toolbox module ## Find one changed row while clients write, in both database families, a JSON line a row; MB=1024

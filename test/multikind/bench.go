@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/test/multikind/internal/trafficbench"
 	"tripod.dev/tripod/test/multikind/peers"
 	"tripod.dev/tripod/test/multikind/scenario"
 )
@@ -72,5 +73,30 @@ func benchPeers(which *selection) *cobra.Command {
 	}
 	command.Flags().StringVar(&only, "only", "",
 		"regular expression over DISASTER/SYSTEM, as 'cut/(tripod|patroni)'; commits/postgresql is pgbench beside plain PostgreSQL")
+	return command
+}
+
+func benchTraffic(which *selection) *cobra.Command {
+	var only string
+	var config trafficbench.Config
+	command := &cobra.Command{
+		Use:   "bench-traffic",
+		Short: "Measure route changes and a lost center beside HAProxy and Traefik; one JSON object a line",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if config.Only, err = regexp.Compile(only); err != nil {
+				return fmt.Errorf("--only: %w", err)
+			}
+			if config.Lab, err = which.realLab(); err != nil {
+				return err
+			}
+			config.Out, config.Progress = cmd.OutOrStdout(), cmd.ErrOrStderr()
+			return trafficbench.Run(cmd.Context(), config)
+		},
+	}
+	command.Flags().StringVar(&only, "only", "", "regular expression that selects among the rows proof, weights, lost-center, service and scale")
+	command.Flags().IntVar(&config.Rounds, "rounds", 3, "number of failovers in the rows lost-center and service")
+	command.Flags().IntVar(&config.Changes, "changes", 1000, "number of weight changes in the row weights")
+	command.Flags().IntVar(&config.Routes, "routes", 1000, "number of other routes in the row scale")
 	return command
 }

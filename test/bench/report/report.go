@@ -32,6 +32,8 @@ type Row struct {
 	// Goal is the worst value of Ours that an issue accepts, or zero. Print computes Met from it.
 	Goal float64 `json:"goal,omitempty"`
 	Met  *bool   `json:"met,omitempty"`
+	// GoalIsZero tells a goal of zero from the absence of a goal.
+	GoalIsZero bool `json:"-"`
 }
 
 // Print writes the row with three significant digits.
@@ -39,11 +41,18 @@ func (r Row) Print(out io.Writer) error {
 	if r.Theirs != 0 {
 		r.Ratio = round(r.Ours / r.Theirs)
 	}
-	if r.Goal != 0 {
+	if r.Goal != 0 || r.GoalIsZero {
 		r.Met = new(r.Ours == r.Goal || (r.Ours < r.Goal) == (r.Better == Lower))
 	}
 	r.Ours, r.Theirs, r.Goal = round(r.Ours), round(r.Theirs), round(r.Goal)
-	line, err := json.Marshal(r)
+	var fields any = r
+	if r.GoalIsZero {
+		fields = struct {
+			Row
+			Goal float64 `json:"goal"`
+		}{Row: r}
+	}
+	line, err := json.Marshal(fields)
 	if err != nil {
 		return fmt.Errorf("encode row %s: %w", r.Bench, err)
 	}

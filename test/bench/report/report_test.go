@@ -26,3 +26,12 @@ func TestAPeerThatDidNothingHasNoRatio(t *testing.T) {
 		t.Errorf("printed %s", out.String())
 	}
 }
+
+func TestAGoalOfZeroIsPrintedAndChecked(t *testing.T) {
+	for ours, want := range map[float64]string{0: `"met":true,"goal":0}`, 1: `"met":false,"goal":0}`} {
+		var out strings.Builder
+		if err := (Row{Ours: ours, Better: Lower, GoalIsZero: true}).Print(&out); err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("printed %s (error: %v), want %s", out.String(), err, want)
+		}
+	}
+}

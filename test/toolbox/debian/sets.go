@@ -63,7 +63,7 @@ var recipes = map[Set]recipe{
 	Compiler: {release: debian12, packages: "gcc libc6-dev"},
 	Tests: {release: debian12, packages: "bsdutils gcc git libc6-dev make mariadb-client mariadb-server-core openssl " +
 		"patchelf pgbackrest postgresql-15 unbound-host xz-utils"},
-	Peers: {release: debian12, packages: "etcd-server openssl patroni pg-auto-failover-cli postgresql-15 " +
+	Peers: {release: debian12, packages: "etcd-server haproxy openssl patroni pg-auto-failover-cli postgresql-15 " +
 		"postgresql-15-auto-failover postgresql-15-repmgr python3-etcd"},
 
 	// initdb, archive commands and people need a shell, and kubectl cp needs tar. The pooler runs from the
