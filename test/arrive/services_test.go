@@ -74,6 +74,10 @@ func (f *fleet) servicesFollowTheActiveCluster(t *testing.T) {
 	f.north.shows(t, kubectl+"get service db -o jsonpath=[{.spec.selector}]", "[]")
 	f.north.serviceLeadsTo(t, namespace, "db", "10.0.0.1:9187", "192.0.2.2:30055")
 
+	// A Service that the agent has created can become headless.
+	f.hub.applies(t, namespace, strings.Replace(followingServices, "db, port: 5432", "db, port: 5432, hostname: db-0", 1))
+	f.south.shows(t, kubectl+"get service db -o jsonpath={.spec.clusterIP}", "None")
+
 	// A node port that the namespace does not own is never published.
 	f.hub.applies(t, namespace, strings.Replace(followingServices, "30055", "30056", 1))
 	f.hub.shows(t, status, "BackendMissing")

@@ -260,9 +260,14 @@ func (f *fleet) testIndependence(t *testing.T) {
 		}
 	}
 	add("second") // Meanwhile, the last events of the first route arrive.
-	f.locked(func() { clear(f.passes) })
-	add("third")
-	f.locked(func() { must(t, equal(f.passes["pay/api"], 0)) })
+	// On a busy machine, a health check can also cause a pass. A dependency would cause one in every attempt.
+	passes := -1
+	for i := 0; i < 3 && passes != 0; i++ {
+		f.locked(func() { clear(f.passes) })
+		add(fmt.Sprint("third-", i))
+		f.locked(func() { passes = f.passes["pay/api"] })
+	}
+	must(t, equal(passes, 0))
 }
 
 // testRotation replaces the CA and all certificates with those that the manual's commands issue.

@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
@@ -118,11 +119,15 @@ func route(ctx context.Context, p *reconcile.Pass, spec v1alpha1.ClusterService,
 func ensureService(ctx context.Context, p *reconcile.Pass, spec v1alpha1.ClusterService) (*corev1.Service, error) {
 	existing := &corev1.Service{}
 	switch err := p.Get(ctx, p.Service.Namespace, spec.Name, existing); {
-	case apierrors.IsNotFound(err), err == nil && p.Created(existing):
+	case apierrors.IsNotFound(err):
 	case err != nil:
 		return nil, err
-	default:
+	case !p.Created(existing):
 		return existing, checkConvertible(ctx, p, existing)
+	case (existing.Spec.ClusterIP == corev1.ClusterIPNone) != (spec.Hostname != ""): // The field clusterIP is immutable.
+		if err := p.Cluster.Client.Delete(ctx, existing, client.Preconditions{UID: &existing.UID}); client.IgnoreNotFound(err) != nil {
+			return nil, err
+		}
 	}
 	service := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Name: spec.Name},
