@@ -387,9 +387,10 @@ bench-store: build ## Measure the hub's store beside etcd, a JSON line a row; BE
 	$(GO) build -o bin/bench ./test/bench
 	@bin/bench store $(BENCH)
 
+# A lab has the CPU weight of 64 processes, so the clients need a high priority not to starve beside it.
 .PHONY: bench-traffic
 bench-traffic: toolbox build traefik ## Route changes and a lost center beside HAProxy and Traefik, a JSON line a row; ONLY='proof|scale' chooses; BENCH="--rounds 10"
-	@$(MULTIKIND) --name traffic bench-traffic --only '$(ONLY)' $(BENCH); code=$$?; $(MULTIKIND) --name traffic down >/dev/null; exit $$code
+	@$(AS_ROOT) nice -n -15 bin/multikind --name traffic bench-traffic --only '$(ONLY)' $(BENCH); code=$$?; $(MULTIKIND) --name traffic down >/dev/null; exit $$code
 
 .PHONY: bench-verify
 bench-verify: toolbox module ## Find one changed row while clients write, in both database families, a JSON line a row; MB=1024

@@ -2,6 +2,7 @@ package trafficbench
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -84,13 +85,14 @@ func (b *bench) measureWeights(ctx context.Context) error {
 	var failed []float64
 	for _, balancer := range b.balancers {
 		results, err := b.changeUnderLoad(ctx, balancer)
-		if err != nil {
-			return err
-		}
 		slow := results.Where(func(r httpload.Result) bool { return r.Status != 0 && r.Done.Sub(r.Sent) > time.Second })
 		b.logf("%s: %d requests and streams, of which %d failed and %d took over 1 s", balancer.name, len(results), len(results.Failed()), len(slow))
-		if err := results.Err(); err != nil {
-			b.logf("%v", err)
+		if failure := results.Err(); failure != nil {
+			timedOut := results.Where(func(r httpload.Result) bool { return errors.Is(r.Err, context.DeadlineExceeded) })
+			b.logf("%v; %d of the failures were client timeouts", failure, len(timedOut))
+		}
+		if err != nil {
+			return err
 		}
 		failed = append(failed, float64(len(results.Failed())))
 	}
