@@ -19,7 +19,8 @@ SETS = lab
 AS_ROOT := test/host/as-root.sh
 IN_TOOLBOX = $(AS_ROOT) bin/toolbox run $(SETS)
 MULTIKIND := $(AS_ROOT) bin/multikind
-GO_TEST = $(IN_TOOLBOX) go test
+# make lint runs vet. Here it would analyze all of Kubernetes again on a new machine.
+GO_TEST = $(IN_TOOLBOX) go test -vet=off
 
 # The next release. Other builds are called by their commit.
 RELEASE_VERSION ?= 0.1.0

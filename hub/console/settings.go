@@ -67,7 +67,7 @@ func readLevels(path string) (all levels, err error) {
 	}
 	for _, s := range all.Standards {
 		if s.Name == "" || len(s.Levels) == 0 {
-			return all, fmt.Errorf("console.recoveryLevelsFile %s: the entry %q under standards needs a name and at least one level", path, s.Name)
+			return all, fmt.Errorf("console.recoveryLevelsFile %s: the entry %q under standards needs a name and a list of levels", path, s.Name)
 		}
 	}
 	return all, nil
