@@ -109,10 +109,18 @@ func (c *cluster) mountSecret(t *testing.T, secret map[string][]byte) {
 	}
 }
 
+// writeSecret replaces all files with one rename, as the kubelet does. Traefik 3.7.1 can crash if it reads half of a key pair.
 func (c *cluster) writeSecret(t *testing.T, dir string) {
+	version, err := os.MkdirTemp(filepath.Dir(dir), "secret")
+	must(t, err)
 	for name, content := range c.secret {
-		must(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+		must(t, os.WriteFile(filepath.Join(version, name), content, 0o600))
+		if err := os.Symlink("..data/"+name, filepath.Join(dir, name)); !os.IsExist(err) {
+			must(t, err)
+		}
 	}
+	must(t, os.Symlink(version, version+".link"))
+	must(t, os.Rename(version+".link", filepath.Join(dir, "..data")))
 }
 
 func (c *cluster) setSecret(t *testing.T, name string, data map[string][]byte) {
