@@ -168,9 +168,9 @@ func (h *running) tryGateway(t *testing.T, agent tls.Certificate) (attempts int)
 	return attempts
 }
 
-// open are an agent's own session, its own directory (the request names no cluster), and the
+// open are an agent's own session, its own directory and routes (the requests name no cluster), and the
 // certificates of the hub's CAs, which are no secret and which every identity must be able to renew.
-var open = []string{"/tripod.agent.v1.Sessions/Session", "/tripod.agent.v1.Directories/GetDirectory", "/tripod.hub.v1.Admin/Authorities"}
+var open = []string{"/tripod.agent.v1.Sessions/Session", "/tripod.agent.v1.Directories/GetDirectory", "/tripod.agent.v1.Routes/FollowRoutes", "/tripod.hub.v1.Admin/Authorities"}
 
 // tryRPCs tries every other method of every service that the hub's protocols have, on
 // both ports that speak gRPC.

@@ -40,7 +40,7 @@ func TestWatchRefreshSchedule(t *testing.T) {
 			openError: apierrors.NewForbidden(schema.GroupResource{}, "", nil), wantSeconds: "[0 2 4 6 8 10 12 14]", wantOpens: 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 15500*time.Millisecond)
+			ctx, cancel := context.WithTimeout(t.Context(), 15250*time.Millisecond)
 			defer cancel()
 			start, opens := time.Now(), 0
 			var seconds []float64

@@ -17,13 +17,15 @@ type Steps = procedure.Steps
 type Hub struct {
 	api    client.Client
 	config *rest.Config
-	// cluster returns a client for one cluster.
-	cluster func(name string) (client.Client, error)
 }
 
 // NewHub asks nothing yet.
 func NewHub(config *rest.Config) (*Hub, error) {
 	api, err := procedure.NewClient(config)
-	cluster := func(name string) (client.Client, error) { return procedure.NewClient(procedure.Gateway(config, name)) }
-	return &Hub{api, config, cluster}, err
+	return &Hub{api, config}, err
+}
+
+// cluster returns a client for one cluster.
+func (h *Hub) cluster(name string) (client.Client, error) {
+	return procedure.NewClient(procedure.Gateway(h.config, name))
 }

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -55,7 +56,8 @@ func TestThePrimarysClusterKeepsOrdinaryServices(t *testing.T) {
 		Endpoints:       []v1alpha1.ServiceEndpoint{{Cluster: "a", Port: 30432}, {Cluster: "b"}},
 		ClusterServices: []v1alpha1.ClusterService{{Name: "db"}, {Name: "db-read"}}}}
 	app := &v1alpha1.Application{ObjectMeta: g.ObjectMeta, Spec: v1alpha1.ApplicationSpec{Datasets: []string{"ledger-db"}, Services: []string{"db"}}}
-	hub := &Hub{api: serving(g, app), cluster: func(string) (client.Client, error) { return nil, io.EOF }}
+	unreachable := &rest.Config{Host: "https://127.0.0.1", TLSClientConfig: rest.TLSClientConfig{CAFile: t.TempDir() + "/missing"}}
+	hub := &Hub{api: serving(g, app), config: unreachable}
 	db, steps := &database{hub: hub, dataset: *ledgerDataset(), primary: "a", there: serving(converted, created, backend)}, &Steps{}
 	refused(t, db.pinRoutes(t.Context(), steps), "")
 	for range 2 {
