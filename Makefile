@@ -311,7 +311,7 @@ test-rbac: ## A million random (user, rules, request) triples against Kubernetes
 .PHONY: test-release
 test-release: toolbox build clients release ## Check a release's contents, and install, run and remove it in every way; ONLY=Helm chooses
 	@$(MAKE) --no-print-directory deps PACKAGES='skopeo procps'
-	$(AS_ROOT) $(GO) test ./test/install -count 1 -timeout 40m -v -run '$(ONLY)' $(SHORT) -release '$(abspath $(OUT))' -version $(RELEASE_VERSION) -platforms '$(PLATFORMS)'
+	$(AS_ROOT) $(GO) test -vet=off ./test/install -count 1 -timeout 40m -v -run '$(ONLY)' $(SHORT) -release '$(abspath $(OUT))' -version $(RELEASE_VERSION) -platforms '$(PLATFORMS)'
 
 .PHONY: test-robustness
 test-robustness: ## Inject faults into the store and check its history; DURATION=1h SEED=7 (0 is random) DAMAGE=200

@@ -31,15 +31,18 @@ func TestReleasedHubStartsWithEverything(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := unpack(t, folder)
 			log := filepath.Join(dir, "data", "apiserver", "audit", "audit.log")
-			before := filepath.Join(dir, "released.log")
-			write(t, before, string(read(t, log)))
+			before := string(read(t, log))
+			// A copy would look truncated as soon as the hub publishes its next checkpoint.
+			if err := os.Symlink(log, filepath.Join(dir, "released.log")); err != nil {
+				t.Fatal(err)
+			}
 
 			config := start(t, member(t, dir))
 			wantEverything(t, config, folder, dir)
-			// The log as it was, and with what today's hub has added to it.
-			for _, file := range []string{before, log} {
-				run(t, program(t, "tripodctl"), "--kubeconfig", filepath.Join(dir, "data", "admin.kubeconfig"), "audit", "verify", file)
+			if !strings.HasPrefix(string(read(t, log)), before) {
+				t.Error("the hub has changed the audit records of the release")
 			}
+			run(t, program(t, "tripodctl"), "--kubeconfig", filepath.Join(dir, "data", "admin.kubeconfig"), "audit", "verify", log)
 			released.Hold(t, "routes.tsv", routes(t, config))
 			released.Hold(t, "exitcodes.tsv", exitCodes(t, dir))
 			if name == "d24bb2a" {
