@@ -118,5 +118,5 @@ func (f *Fleet) hasNoTrace(t *testing.T, cluster string) {
 	if traces := regexp.MustCompile(`.*\btripod.*`).FindAllString(all, -1); len(traces) > 0 {
 		t.Errorf("%s still has\n%s", cluster, strings.Join(traces, "\n"))
 	}
-	says(t, must(t)(f.Tripodctl(t.Context(), "remove", "agent", there, "--yes")), "nothing of Tripod")
+	says(t, must(t)(f.Tripodctl(t.Context(), "remove", "agent", there, "--yes")), "there is nothing to remove")
 }
