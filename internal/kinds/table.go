@@ -27,6 +27,8 @@ var Table = []Kind{
 		Namespaced: true, Writers: Teams, Access: Reviewed},
 	{Resource: "globalservices", Object: &v1alpha1.GlobalService{}, List: &v1alpha1.GlobalServiceList{},
 		Namespaced: true, Writers: Teams, Access: Reviewed},
+	{Resource: "keyspaces", Object: &v1alpha1.KeySpace{}, List: &v1alpha1.KeySpaceList{},
+		Namespaced: true, Writers: Teams, Access: Reviewed},
 	{Resource: "backuppolicies", Object: &v1alpha1.BackupPolicy{}, List: &v1alpha1.BackupPolicyList{},
 		Namespaced: true, Writers: Teams, Access: Reviewed},
 	{Resource: "recoveryplans", Object: &v1alpha1.RecoveryPlan{}, List: &v1alpha1.RecoveryPlanList{},

@@ -367,6 +367,11 @@ spec:
                         receive requests.
                       format: int32
                       type: integer
+                    keysVersion:
+                      description: KeysVersion is the status.keys.version that this
+                        report is about.
+                      format: int64
+                      type: integer
                     message:
                       description: Message says what is wrong and how to fix it.
                       type: string
@@ -389,6 +394,10 @@ spec:
                         State is Proven when every gateway pod was seen to serve the route, or the Services have their endpoints. It is
                         Failed if the cluster lacks something that the route needs, and Pending otherwise.
                       type: string
+                    suspended:
+                      description: Suspended is the status.suspended that this report
+                        is about.
+                      type: boolean
                     targets:
                       description: Targets says where the traffic that enters this
                         cluster goes now.
@@ -507,6 +516,70 @@ spec:
                   epoch is rejected.
                 format: int64
                 type: integer
+              keys:
+                description: Keys is set for the GlobalService of a cell. It selects
+                  the requests that the cell receives from its KeySpace's host.
+                properties:
+                  cell:
+                    description: Cell is the cell's name. A request with this name
+                      in its Tripod-Cell header goes to the cell, whatever its key.
+                    type: string
+                  cookie:
+                    description: Cookie is the name of the cookie that contains the
+                      key.
+                    maxLength: 128
+                    pattern: ^[-A-Za-z0-9_.]+$
+                    type: string
+                  excludedKeys:
+                    description: ExcludedKeys are the pinned keys that would fall
+                      into the cell's slots, but belong to another cell.
+                    items:
+                      type: string
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  header:
+                    description: Header is the name of the request header that contains
+                      the key.
+                    maxLength: 128
+                    pattern: ^[-A-Za-z0-9_.]+$
+                    type: string
+                  host:
+                    description: Host is the host that all cells share.
+                    type: string
+                  keySpace:
+                    description: KeySpace is the name of the KeySpace.
+                    type: string
+                  modulus:
+                    description: Modulus is the number of slots. It is 0 if gateways
+                      cannot compute a key's slot.
+                    format: int32
+                    type: integer
+                  pathPrefix:
+                    description: PathPrefix, such as /accounts/, precedes the path
+                      segment that contains the key.
+                    maxLength: 128
+                    pattern: ^/([-A-Za-z0-9_.]+/)*$
+                    type: string
+                  pinnedKeys:
+                    description: PinnedKeys are the pinned keys that the cell owns.
+                    items:
+                      type: string
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  slots:
+                    description: Slots are the cell's slots, without those of pinned
+                      keys.
+                    type: string
+                  version:
+                    description: Version increases whenever another of these fields
+                      changes.
+                    format: int64
+                    type: integer
+                required:
+                - cell
+                - host
+                - keySpace
+                type: object
               observedGeneration:
                 description: ObservedGeneration is the metadata.generation that this
                   status reflects.

@@ -46,7 +46,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          RecoveryRun is one failover, switchover, failback, drill or maintenance. A run for a whole site or plan creates a
+          RecoveryRun is one failover, switchover, failback, drill, maintenance or move of slots. A run for a whole site or plan creates a
           child run for each application. Its spec is immutable.
         properties:
           apiVersion:
@@ -70,13 +70,15 @@ spec:
             description: Spec is the request. It is immutable.
             properties:
               action:
-                description: Action is Failover, Switchover, Failback, Drill or Maintenance.
+                description: Action is Failover, Switchover, Failback, Drill, Maintenance
+                  or MoveSlots.
                 enum:
                 - Failover
                 - Switchover
                 - Failback
                 - Drill
                 - Maintenance
+                - MoveSlots
                 type: string
               application:
                 description: |-
@@ -154,7 +156,7 @@ spec:
                 type: string
               pauseLimitSeconds:
                 description: |-
-                  PauseLimitSeconds is how long a switchover may block writes before it automatically rolls back to the source. The
+                  PauseLimitSeconds is how long a switchover or a move of slots may block writes before it automatically rolls back to the source. The
                   default is 10.
                 format: int32
                 maximum: 3600
@@ -175,6 +177,50 @@ spec:
                   run. It is empty if the hub started the run automatically.
                 maxLength: 253
                 type: string
+              slots:
+                description: |-
+                  Slots lists the moves of the action MoveSlots. The application is the source cell of the first move. The fields from
+                  and to must name the same cluster, so that an older hub member that does not know this action moves nothing.
+                properties:
+                  keySpace:
+                    description: KeySpace is the name of a KeySpace in the namespace
+                      of the run's application.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  moves:
+                    description: Moves are executed one after another. If one is rolled
+                      back, the run ends, and the earlier ones stay in effect.
+                    items:
+                      description: SlotMove transfers slots from one cell to another.
+                      properties:
+                        from:
+                          description: From is the cell that owns the slots before
+                            the move.
+                          maxLength: 40
+                          type: string
+                        slots:
+                          description: Slots lists slots and ranges, such as "300-399,512".
+                          maxLength: 1024
+                          minLength: 1
+                          type: string
+                        to:
+                          description: To is the cell that owns them afterwards.
+                          maxLength: 40
+                          type: string
+                      required:
+                      - from
+                      - slots
+                      - to
+                      type: object
+                    maxItems: 128
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
+                required:
+                - keySpace
+                - moves
+                type: object
               to:
                 description: |-
                   To is the site that takes over. If it is empty, the hub chooses. In a Maintenance it must equal from, so that an
@@ -205,10 +251,10 @@ spec:
                 has(self.from.center), has(self.from.region)].exists(x, x) || has(self.plan)
                 && size(self.plan) > 0 && self.action in ['Drill', 'Failback'] ||
                 has(self.parent)
-            - message: 'pauseLimitSeconds limits the write pause of a Switchover or
-                Failback: remove it for other actions'
+            - message: 'pauseLimitSeconds limits the write pause of a Switchover,
+                Failback or MoveSlots: remove it for other actions'
               rule: '!has(self.pauseLimitSeconds) || self.action in [''Switchover'',
-                ''Failback'', ''Maintenance'']'
+                ''Failback'', ''Maintenance'', ''MoveSlots'']'
             - message: 'insteadOf is only allowed for the Failover of one application:
                 set both, or remove insteadOf'
               rule: '!has(self.insteadOf) || self.action == ''Failover'' && has(self.application)
@@ -225,6 +271,12 @@ spec:
                 && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster)
                 && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster)
                 && has(self.to.cluster) && self.to.cluster == self.from.cluster)'
+            - message: 'slots is only allowed for the action MoveSlots, which also
+                needs a cell as its application and the same cluster in from and to:
+                use tripodctl cells move'
+              rule: 'self.action == ''MoveSlots'' ? has(self.slots) && has(self.application)
+                && has(self.from.cluster) && has(self.to.cluster) && self.from.cluster
+                == self.to.cluster : !has(self.slots)'
             - message: a break-glass request needs a reason
               rule: '!has(self.override) || has(self.reason) && size(self.reason.trim())
                 > 0'
@@ -881,6 +933,119 @@ spec:
               resumePhase:
                 description: ResumePhase is the phase in which a paused run will resume.
                 type: string
+              slotMoves:
+                description: SlotMoves holds the state of each move of a run with
+                  the action MoveSlots.
+                items:
+                  description: SlotMoveStatus is the state of one move.
+                  properties:
+                    attempt:
+                      description: Attempt counts the copies that were started. A
+                        change of either cell's primary restarts the copy.
+                      format: int32
+                      type: integer
+                    closedAt:
+                      description: ClosedAt is when the hub decided to block writes
+                        to the slots.
+                      format: date-time
+                      type: string
+                    copiedRows:
+                      description: CopiedRows estimates how many rows the target has
+                        received.
+                      format: int64
+                      type: integer
+                    digest:
+                      description: Digest is the checksum of the rows that was equal
+                        in both cells.
+                      type: string
+                    epoch:
+                      description: Epoch is the KeySpace's epoch at the start of this
+                        attempt. It names the publication and the subscription.
+                      format: int64
+                      type: integer
+                    from:
+                      description: From is the cell that owns the slots before the
+                        move.
+                      maxLength: 40
+                      type: string
+                    index:
+                      description: Index is the move's position in the run's list
+                        of moves.
+                      format: int32
+                      type: integer
+                    lagBytes:
+                      description: LagBytes is the amount of the source's WAL that
+                        the target has not confirmed.
+                      format: int64
+                      type: integer
+                    message:
+                      description: Message says what the move is waiting for, or why
+                        it was rolled back.
+                      type: string
+                    openedAt:
+                      description: OpenedAt is when a cell confirmed that it accepts
+                        them again.
+                      format: date-time
+                      type: string
+                    phase:
+                      description: |-
+                        Phase is Pending, Checking, Preparing, Copying, Comparing, Following, Closing, Opening or Moved, and in a rollback
+                        Returning or Returned. Writes to the slots are blocked from Closing until Moved or Returned.
+                      type: string
+                    reason:
+                      description: Reason is a CamelCase identifier that explains
+                        why the move is waiting or was rolled back.
+                      type: string
+                    rows:
+                      description: Rows is the number of rows to move. It is an estimate
+                        until the comparison has counted them.
+                      format: int64
+                      type: integer
+                    run:
+                      description: Run is the RecoveryRun that requested the move.
+                      type: string
+                    runUID:
+                      description: RunUID distinguishes that run from later runs of
+                        the same name.
+                      type: string
+                    since:
+                      description: Since is when the phase began.
+                      format: date-time
+                      type: string
+                    slots:
+                      description: Slots lists slots and ranges, such as "300-399,512".
+                      maxLength: 1024
+                      minLength: 1
+                      type: string
+                    sourceEpoch:
+                      description: SourceEpoch is the epoch of the source's Dataset
+                        at the start of this attempt.
+                      format: int64
+                      type: integer
+                    sourcePosition:
+                      description: SourcePosition is the WAL position of the close,
+                        which every replica of the source has.
+                      type: string
+                    targetEpoch:
+                      description: TargetEpoch is the epoch of the target's Dataset
+                        at the start of this attempt.
+                      format: int64
+                      type: integer
+                    targetPosition:
+                      description: TargetPosition is the WAL position after the last
+                        copied write, which every replica of the target has.
+                      type: string
+                    to:
+                      description: To is the cell that owns them afterwards.
+                      maxLength: 40
+                      type: string
+                  required:
+                  - from
+                  - slots
+                  - to
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               steps:
                 description: Steps lists the run's commands and hooks, in the order
                   in which they started.

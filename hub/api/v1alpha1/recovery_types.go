@@ -142,7 +142,7 @@ type RecoveryPlanStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
 
-// RecoveryRun is one failover, switchover, failback, drill or maintenance. A run for a whole site or plan creates a
+// RecoveryRun is one failover, switchover, failback, drill, maintenance or move of slots. A run for a whole site or plan creates a
 // child run for each application. Its spec is immutable.
 //
 // +kubebuilder:object:root=true
@@ -179,7 +179,7 @@ type RecoveryRunList struct {
 func init() { register(&RecoveryRun{}, &RecoveryRunList{}) }
 
 // Action is what a run does.
-// +kubebuilder:validation:Enum=Failover;Switchover;Failback;Drill;Maintenance
+// +kubebuilder:validation:Enum=Failover;Switchover;Failback;Drill;Maintenance;MoveSlots
 type Action string
 
 // Actions of a run.
@@ -213,10 +213,11 @@ func (p Place) Name() string { return cmp.Or(p.Cluster, p.Center, p.Region) }
 // RecoveryRunSpec is the request for one run. It is immutable.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.application) && size(self.application.name) > 0 || [has(self.from.cluster), has(self.from.center), has(self.from.region)].exists(x, x) || has(self.plan) && size(self.plan) > 0 && self.action in ['Drill', 'Failback'] || has(self.parent)",message="a run requires an application, or a cluster, center or region in from; a Drill or Failback may name only a plan instead"
-// +kubebuilder:validation:XValidation:rule="!has(self.pauseLimitSeconds) || self.action in ['Switchover', 'Failback', 'Maintenance']",message="pauseLimitSeconds limits the write pause of a Switchover or Failback: remove it for other actions"
+// +kubebuilder:validation:XValidation:rule="!has(self.pauseLimitSeconds) || self.action in ['Switchover', 'Failback', 'Maintenance', 'MoveSlots']",message="pauseLimitSeconds limits the write pause of a Switchover, Failback or MoveSlots: remove it for other actions"
 // +kubebuilder:validation:XValidation:rule="!has(self.insteadOf) || self.action == 'Failover' && has(self.application) && size(self.application.name) > 0",message="insteadOf is only allowed for the Failover of one application: set both, or remove insteadOf"
 // +kubebuilder:validation:XValidation:rule="!has(self.backup) || self.action in ['Failover', 'Drill'] && has(self.application) && !has(self.insteadOf) && has(self.to.cluster) && has(self.from.cluster) && self.from.cluster == self.to.cluster && !has(self.from.center) && !has(self.from.region)",message="backup is only allowed for the Failover or Drill of one application, with the restoring cluster in both from and to: use tripodctl restore"
 // +kubebuilder:validation:XValidation:rule="self.action != 'Maintenance' || !has(self.application) && !has(self.from.region) && (has(self.from.center) ? !has(self.from.cluster) && !has(self.to.cluster) && has(self.to.center) && self.to.center == self.from.center : has(self.from.cluster) && has(self.to.cluster) && self.to.cluster == self.from.cluster)",message="a Maintenance must name one center or one cluster in both from and to, and no application: use tripodctl maintenance start"
+// +kubebuilder:validation:XValidation:rule="self.action == 'MoveSlots' ? has(self.slots) && has(self.application) && has(self.from.cluster) && has(self.to.cluster) && self.from.cluster == self.to.cluster : !has(self.slots)",message="slots is only allowed for the action MoveSlots, which also needs a cell as its application and the same cluster in from and to: use tripodctl cells move"
 // +kubebuilder:validation:XValidation:rule="!has(self.override) || has(self.reason) && size(self.reason.trim()) > 0",message="a break-glass request needs a reason"
 // +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a run's spec is immutable: start another run"
 type RecoveryRunSpec struct {
@@ -234,7 +235,7 @@ type RecoveryRunSpec struct {
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=63
 	ParentUID types.UID `json:"parentUID,omitempty"`
-	// Action is Failover, Switchover, Failback, Drill or Maintenance.
+	// Action is Failover, Switchover, Failback, Drill, Maintenance or MoveSlots.
 	Action Action `json:"action"`
 	// From is the site to move away from. It is empty in a drill or failback of a whole plan.
 	From Place `json:"from"`
@@ -246,7 +247,10 @@ type RecoveryRunSpec struct {
 	// equal, so that an older hub member that does not know this field moves nothing.
 	// +kubebuilder:validation:MaxLength=63
 	Backup string `json:"backup,omitempty"`
-	// PauseLimitSeconds is how long a switchover may block writes before it automatically rolls back to the source. The
+	// Slots lists the moves of the action MoveSlots. The application is the source cell of the first move. The fields from
+	// and to must name the same cluster, so that an older hub member that does not know this action moves nothing.
+	Slots *SlotMoves `json:"slots,omitempty"`
+	// PauseLimitSeconds is how long a switchover or a move of slots may block writes before it automatically rolls back to the source. The
 	// default is 10.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=3600

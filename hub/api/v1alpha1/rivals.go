@@ -3,6 +3,7 @@ package v1alpha1
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -47,8 +48,11 @@ func (s *RecoveryRunStatus) Stands() RunPhase {
 // write behind: a Dataset that names the run in status.run counts, too.
 func (r *RecoveryRun) Changed() bool {
 	switch r.Status.Stands() {
-	case RunPending, RunPreflight, RunAwaitingApproval:
+	case RunPending, RunPreflight:
 		return false
+	case RunAwaitingApproval:
+		// A move of slots copies its rows before it asks.
+		return len(r.Status.SlotMoves) > 0
 	case RunWaves:
 		return slices.ContainsFunc(r.Status.Applications, func(a RunApplication) bool { return a.Run != "" })
 	}
@@ -64,11 +68,13 @@ func (r *RecoveryRun) UnderWay() bool {
 
 // Rivals is true when s cannot run concurrently with first, because both are for the same application, plan or site. A
 // drill blocks only a repetition of itself and another drill of its plan. A maintenance conflicts with every other
-// maintenance, and with nothing else.
+// maintenance, and with nothing else. A move of slots conflicts only with another one in its KeySpace.
 func (s *RecoveryRunSpec) Rivals(first *RecoveryRunSpec) bool {
 	switch {
 	case s.Action == ActionMaintenance || first.Action == ActionMaintenance:
 		return s.Action == first.Action
+	case s.Slots != nil || first.Slots != nil:
+		return s.Slots != nil && first.Slots != nil && s.Slots.KeySpace == first.Slots.KeySpace && s.Application.Namespace == first.Application.Namespace
 	case s.Application != first.Application:
 		return false
 	case !s.ForPlan():
@@ -87,6 +93,9 @@ func (s *RecoveryRunSpec) Repeats(first *RecoveryRunSpec) bool {
 	again.Reason, again.ChangeNumber = first.Reason, first.ChangeNumber
 	if s.PauseLimit() == first.PauseLimit() {
 		again.PauseLimitSeconds = first.PauseLimitSeconds
+	}
+	if reflect.DeepEqual(s.Slots, first.Slots) {
+		again.Slots = first.Slots
 	}
 	if !s.ForPlan() && s.To != (Place{}) {
 		again.From = first.From
@@ -117,7 +126,7 @@ func (s *RecoveryRunSpec) RefusedFor(first *RecoveryRun) (reason, message string
 		first.Name, first.Spec.Action)
 	canReturn := first.Spec.Action.Planned() && first.Status.Stands() != RunRouting && first.Status.Stands() != RunVerifying
 	switch {
-	case s.ForPlan() || !first.Changed() || canReturn:
+	case s.ForPlan() || s.Slots != nil || !first.Changed() || canReturn:
 		message += ", or abort it with tripodctl run abort " + first.Name
 	case s.Action == ActionFailover:
 		message += fmt.Sprintf(", or replace it with tripodctl failover %s/%s --instead-of %s", s.Application.Namespace, s.Application.Name, first.Name)
@@ -130,7 +139,7 @@ func (r *RecoveryRun) Destination() Place {
 	if len(r.Status.Datasets) > 0 {
 		return Place{Cluster: r.Status.Datasets[0].Target}
 	}
-	if r.Spec.Action == ActionMaintenance {
+	if r.Spec.Action == ActionMaintenance || r.Spec.Action == ActionMoveSlots {
 		return Place{}
 	}
 	return r.Spec.To

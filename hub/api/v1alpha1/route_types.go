@@ -163,6 +163,10 @@ type ClusterRoute struct {
 	Epoch int64 `json:"epoch,omitempty"`
 	// ObservedGeneration is the metadata.generation that this report is about.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+	// KeysVersion is the status.keys.version that this report is about.
+	KeysVersion int64 `json:"keysVersion,omitempty"`
+	// Suspended is the status.suspended that this report is about.
+	Suspended bool `json:"suspended,omitempty"`
 	// State is Proven when every gateway pod was seen to serve the route, or the Services have their endpoints. It is
 	// Failed if the cluster lacks something that the route needs, and Pending otherwise.
 	State RouteState `json:"state,omitempty"`

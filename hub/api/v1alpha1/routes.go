@@ -50,10 +50,23 @@ func (g *GlobalService) RouteIn(cluster string) ClusterRoute {
 	return ClusterRoute{}
 }
 
-// UnprovenClusters returns the clusters that are not lost and have not proven the current epoch and generation.
+// UnprovenClusters returns the clusters that are not lost and have not proven the present route.
 func (g *GlobalService) UnprovenClusters() []string {
 	return slices.DeleteFunc(g.RoutedClusters(), func(cluster string) bool {
 		r := g.RouteIn(cluster)
-		return g.Site(cluster).Lost || r.State == RouteProven && r.Epoch == g.Status.Epoch && r.ObservedGeneration == g.Generation
+		return g.Site(cluster).Lost || r.State == RouteProven && g.IsCurrent(r)
 	})
+}
+
+// IsCurrent reports whether a cluster's report is about the present route.
+func (g *GlobalService) IsCurrent(r ClusterRoute) bool {
+	return r.Epoch == g.Status.Epoch && r.ObservedGeneration == g.Generation && r.KeysVersion == g.KeysVersion() && r.Suspended == g.Status.Suspended
+}
+
+// KeysVersion returns status.keys.version, or 0 if the GlobalService belongs to no cell.
+func (g *GlobalService) KeysVersion() int64 {
+	if g.Status.Keys == nil {
+		return 0
+	}
+	return g.Status.Keys.Version
 }

@@ -70,6 +70,9 @@ type RecoveryRunStatus struct {
 	Progress *RunProgress `json:"progress,omitempty"`
 	// Maintenance is present in a maintenance run that has begun.
 	Maintenance *MaintenanceStatus `json:"maintenance,omitempty"`
+	// SlotMoves holds the state of each move of a run with the action MoveSlots.
+	// +listType=atomic
+	SlotMoves []SlotMoveStatus `json:"slotMoves,omitempty"`
 	// Orders lists the actions and approvals that the run applied while it was in progress.
 	Orders []RunOrder `json:"orders,omitempty"`
 	// Datasets lists the change of primary for each Dataset.

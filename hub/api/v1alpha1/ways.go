@@ -196,6 +196,8 @@ func (r *RecoveryRun) unpausable() string {
 		return "is paused already"
 	case r.Spec.Action == ActionMaintenance:
 		return "is a maintenance, which cannot be paused: pause its switchover run instead"
+	case r.Spec.Action == ActionMoveSlots:
+		return "is a move of slots, which cannot be paused: abort it instead, which keeps the moves that are complete"
 	case r.Spec.ForPlan():
 	case r.Spec.Action == ActionDrill:
 		return "is the drill of one application, which cannot be paused"
@@ -211,7 +213,7 @@ func (r *RecoveryRun) unabortable() string {
 		from = st.Datasets[0].PreviousPrimary
 	}
 	back := "to go back: tripodctl switchover " + app.Namespace + "/" + app.Name + " --to " + from
-	switch moves := !r.Spec.ForPlan() && r.Spec.Action != ActionDrill; {
+	switch moves := !r.Spec.ForPlan() && r.Spec.Action != ActionDrill && r.Spec.Action != ActionMoveSlots; {
 	case st.Phase == RunCompleted && moves:
 		return "is completed; " + back
 	case st.Phase.Finished():

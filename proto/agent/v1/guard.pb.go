@@ -643,6 +643,8 @@ type GuardStatus struct {
 	// verifying is true while the guard holds a snapshot for a verification. A replica may then
 	// pause its replay briefly.
 	Verifying bool `protobuf:"varint,42,opt,name=verifying,proto3" json:"verifying,omitempty"`
+	// can_own_slots is true when the guard answers cell commands.
+	CanOwnSlots bool `protobuf:"varint,46,opt,name=can_own_slots,json=canOwnSlots,proto3" json:"can_own_slots,omitempty"`
 	// health is absent from a guard of release 7db1377 or older.
 	Health *DatabaseHealth `protobuf:"bytes,43,opt,name=health,proto3" json:"health,omitempty"`
 	// quorum names standbys of which at least one has each write that was acknowledged at held_epoch.
@@ -891,6 +893,13 @@ func (x *GuardStatus) GetCanVerify() bool {
 func (x *GuardStatus) GetVerifying() bool {
 	if x != nil {
 		return x.Verifying
+	}
+	return false
+}
+
+func (x *GuardStatus) GetCanOwnSlots() bool {
+	if x != nil {
+		return x.CanOwnSlots
 	}
 	return false
 }
@@ -1322,6 +1331,7 @@ type GuardCommand struct {
 	//	*GuardCommand_Close
 	//	*GuardCommand_SetOptions
 	//	*GuardCommand_Verify
+	//	*GuardCommand_Cell
 	Work isGuardCommand_Work `protobuf_oneof:"work"`
 	// revision of the committed Dataset that justified the directive behind the
 	// command; 0 when there is none. At one epoch a lower one than was carried
@@ -1504,6 +1514,15 @@ func (x *GuardCommand) GetVerify() *VerifyRequest {
 	return nil
 }
 
+func (x *GuardCommand) GetCell() []byte {
+	if x != nil {
+		if x, ok := x.Work.(*GuardCommand_Cell); ok {
+			return x.Cell
+		}
+	}
+	return nil
+}
+
 func (x *GuardCommand) GetRevision() int64 {
 	if x != nil {
 		return x.Revision
@@ -1564,6 +1583,11 @@ type GuardCommand_Verify struct {
 	Verify *VerifyRequest `protobuf:"bytes,30,opt,name=verify,proto3,oneof"`
 }
 
+type GuardCommand_Cell struct {
+	// cell is a JSON request of internal/slots/cellcommand. It never delays the other commands.
+	Cell []byte `protobuf:"bytes,31,opt,name=cell,proto3,oneof"`
+}
+
 func (*GuardCommand_StartPrimary) isGuardCommand_Work() {}
 
 func (*GuardCommand_StartReplica) isGuardCommand_Work() {}
@@ -1587,6 +1611,8 @@ func (*GuardCommand_Close) isGuardCommand_Work() {}
 func (*GuardCommand_SetOptions) isGuardCommand_Work() {}
 
 func (*GuardCommand_Verify) isGuardCommand_Work() {}
+
+func (*GuardCommand_Cell) isGuardCommand_Work() {}
 
 // StartPrimary needs a fresh proof of the primary role at the command's epoch.
 type StartPrimary struct {
@@ -2392,13 +2418,15 @@ func (x *DatabaseSettings) GetAlternates() []string {
 }
 
 type GuardResult struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Outcome       Outcome                `protobuf:"varint,2,opt,name=outcome,proto3,enum=tripod.agent.v1.Outcome" json:"outcome,omitempty"`
-	Message       string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
-	Status        *GuardStatus           `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`
-	Divergence    *Divergence            `protobuf:"bytes,5,opt,name=divergence,proto3" json:"divergence,omitempty"`
-	Verify        *VerifyResponse        `protobuf:"bytes,6,opt,name=verify,proto3" json:"verify,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Id         string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Outcome    Outcome                `protobuf:"varint,2,opt,name=outcome,proto3,enum=tripod.agent.v1.Outcome" json:"outcome,omitempty"`
+	Message    string                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	Status     *GuardStatus           `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`
+	Divergence *Divergence            `protobuf:"bytes,5,opt,name=divergence,proto3" json:"divergence,omitempty"`
+	Verify     *VerifyResponse        `protobuf:"bytes,6,opt,name=verify,proto3" json:"verify,omitempty"`
+	// cell is the JSON response to a cell command.
+	Cell          []byte `protobuf:"bytes,7,opt,name=cell,proto3" json:"cell,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2471,6 +2499,13 @@ func (x *GuardResult) GetDivergence() *Divergence {
 func (x *GuardResult) GetVerify() *VerifyResponse {
 	if x != nil {
 		return x.Verify
+	}
+	return nil
+}
+
+func (x *GuardResult) GetCell() []byte {
+	if x != nil {
+		return x.Cell
 	}
 	return nil
 }
@@ -2664,7 +2699,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x12.\n" +
 	"\x04role\x18\x05 \x01(\v2\x1a.tripod.agent.v1.RoleGrantR\x04role\x12)\n" +
-	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xac\t\n" +
+	"\x04pace\x18\x06 \x01(\v2\x15.tripod.agent.v1.PaceR\x04pace\"\xd0\t\n" +
 	"\vGuardStatus\x121\n" +
 	"\x04mode\x18\x01 \x01(\x0e2\x1d.tripod.agent.v1.DatabaseModeR\x04mode\x12\x16\n" +
 	"\x06formed\x18\x02 \x01(\bR\x06formed\x12\x12\n" +
@@ -2699,7 +2734,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\acopy_id\x18( \x01(\tR\x06copyId\x12\x1d\n" +
 	"\n" +
 	"can_verify\x18) \x01(\bR\tcanVerify\x12\x1c\n" +
-	"\tverifying\x18* \x01(\bR\tverifying\x127\n" +
+	"\tverifying\x18* \x01(\bR\tverifying\x12\"\n" +
+	"\rcan_own_slots\x18. \x01(\bR\vcanOwnSlots\x127\n" +
 	"\x06health\x18+ \x01(\v2\x1f.tripod.agent.v1.DatabaseHealthR\x06health\x12\x16\n" +
 	"\x06quorum\x18, \x03(\tR\x06quorum\x12'\n" +
 	"\x0fsupports_quorum\x18- \x01(\bR\x0esupportsQuorum\x1a:\n" +
@@ -2740,7 +2776,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\bsync_set\x18\x03 \x03(\tR\asyncSet\x12;\n" +
 	"\n" +
 	"protection\x18\x04 \x01(\x0e2\x1b.tripod.agent.v1.ProtectionR\n" +
-	"protection\"\xeb\x06\n" +
+	"protection\"\x81\a\n" +
 	"\fGuardCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -2759,7 +2795,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\x05close\x18\x0f \x01(\v2\x1e.tripod.agent.v1.CloseDatabaseH\x00R\x05close\x12>\n" +
 	"\vset_options\x18\x10 \x01(\v2\x1b.tripod.agent.v1.SetOptionsH\x00R\n" +
 	"setOptions\x128\n" +
-	"\x06verify\x18\x1e \x01(\v2\x1e.tripod.agent.v1.VerifyRequestH\x00R\x06verify\x12\x1a\n" +
+	"\x06verify\x18\x1e \x01(\v2\x1e.tripod.agent.v1.VerifyRequestH\x00R\x06verify\x12\x14\n" +
+	"\x04cell\x18\x1f \x01(\fH\x00R\x04cell\x12\x1a\n" +
 	"\brevision\x18\x0e \x01(\x03R\brevisionB\x06\n" +
 	"\x04work\"a\n" +
 	"\fStartPrimary\x12\x12\n" +
@@ -2828,7 +2865,7 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"alternates\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x97\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x02\n" +
 	"\vGuardResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.tripod.agent.v1.OutcomeR\aoutcome\x12\x18\n" +
@@ -2837,7 +2874,8 @@ const file_agent_v1_guard_proto_rawDesc = "" +
 	"\n" +
 	"divergence\x18\x05 \x01(\v2\x1b.tripod.agent.v1.DivergenceR\n" +
 	"divergence\x127\n" +
-	"\x06verify\x18\x06 \x01(\v2\x1f.tripod.agent.v1.VerifyResponseR\x06verify\"\x95\x03\n" +
+	"\x06verify\x18\x06 \x01(\v2\x1f.tripod.agent.v1.VerifyResponseR\x06verify\x12\x12\n" +
+	"\x04cell\x18\a \x01(\fR\x04cell\"\x95\x03\n" +
 	"\n" +
 	"Divergence\x12\x1a\n" +
 	"\bmeasured\x18\x01 \x01(\bR\bmeasured\x12#\n" +
@@ -3007,6 +3045,7 @@ func file_agent_v1_guard_proto_init() {
 		(*GuardCommand_Close)(nil),
 		(*GuardCommand_SetOptions)(nil),
 		(*GuardCommand_Verify)(nil),
+		(*GuardCommand_Cell)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -172,6 +172,8 @@ const (
 	Verb_VERB_DETACH Verb = 24
 	// FETCH: receive the log up to position_bytes from the replica that the role names as primary.
 	Verb_VERB_FETCH Verb = 25
+	// CELL: forward a command about key slots to the guard of the primary.
+	Verb_VERB_CELL Verb = 26
 )
 
 // Enum value maps for Verb.
@@ -194,6 +196,7 @@ var (
 		23: "VERB_RECLONE",
 		24: "VERB_DETACH",
 		25: "VERB_FETCH",
+		26: "VERB_CELL",
 	}
 	Verb_value = map[string]int32{
 		"VERB_UNSPECIFIED":  0,
@@ -213,6 +216,7 @@ var (
 		"VERB_RECLONE":      23,
 		"VERB_DETACH":       24,
 		"VERB_FETCH":        25,
+		"VERB_CELL":         26,
 	}
 )
 
@@ -2497,7 +2501,9 @@ type Directive struct {
 	// verify is the request of VERIFY.
 	Verify *VerifyRequest `protobuf:"bytes,14,opt,name=verify,proto3" json:"verify,omitempty"`
 	// copy_id names the copy that RECLONE replaces.
-	CopyId        string `protobuf:"bytes,15,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
+	CopyId string `protobuf:"bytes,15,opt,name=copy_id,json=copyId,proto3" json:"copy_id,omitempty"`
+	// cell is the request of CELL, as JSON (internal/slots/cellcommand).
+	Cell          []byte `protobuf:"bytes,16,opt,name=cell,proto3" json:"cell,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2637,6 +2643,13 @@ func (x *Directive) GetCopyId() string {
 	return ""
 }
 
+func (x *Directive) GetCell() []byte {
+	if x != nil {
+		return x.Cell
+	}
+	return nil
+}
+
 type DirectiveResult struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Id      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -2654,8 +2667,10 @@ type DirectiveResult struct {
 	Verify *VerifyResponse `protobuf:"bytes,9,opt,name=verify,proto3" json:"verify,omitempty"`
 	// promotion_millis is the part of a DRILL_START that promoted the copy; 0 if it is not known.
 	PromotionMillis int64 `protobuf:"varint,10,opt,name=promotion_millis,json=promotionMillis,proto3" json:"promotion_millis,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// cell is the response to a CELL that is done, as JSON.
+	Cell          []byte `protobuf:"bytes,11,opt,name=cell,proto3" json:"cell,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DirectiveResult) Reset() {
@@ -2756,6 +2771,13 @@ func (x *DirectiveResult) GetPromotionMillis() int64 {
 		return x.PromotionMillis
 	}
 	return 0
+}
+
+func (x *DirectiveResult) GetCell() []byte {
+	if x != nil {
+		return x.Cell
+	}
+	return nil
 }
 
 // DesiredState carries rendered objects and tombstones, never an instruction by
@@ -4528,7 +4550,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\tCopyCheck\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aproblem\x18\x02 \x01(\tR\aproblem\x12\x1a\n" +
-	"\badvisory\x18\x03 \x01(\bR\badvisory\"\xf6\x03\n" +
+	"\badvisory\x18\x03 \x01(\bR\badvisory\"\x8a\x04\n" +
 	"\tDirective\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\tR\x03run\x12\x12\n" +
@@ -4545,7 +4567,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\brevision\x18\f \x01(\x03R\brevision\x12%\n" +
 	"\x0eposition_bytes\x18\r \x01(\x03R\rpositionBytes\x126\n" +
 	"\x06verify\x18\x0e \x01(\v2\x1e.tripod.agent.v1.VerifyRequestR\x06verify\x12\x17\n" +
-	"\acopy_id\x18\x0f \x01(\tR\x06copyId\"\x8f\x03\n" +
+	"\acopy_id\x18\x0f \x01(\tR\x06copyId\x12\x12\n" +
+	"\x04cell\x18\x10 \x01(\fR\x04cell\"\xa3\x03\n" +
 	"\x0fDirectiveResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.tripod.agent.v1.OutcomeR\aoutcome\x12\x18\n" +
@@ -4557,7 +4580,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x05proof\x18\b \x01(\tR\x05proof\x127\n" +
 	"\x06verify\x18\t \x01(\v2\x1f.tripod.agent.v1.VerifyResponseR\x06verify\x12)\n" +
 	"\x10promotion_millis\x18\n" +
-	" \x01(\x03R\x0fpromotionMillis\"\x9d\x02\n" +
+	" \x01(\x03R\x0fpromotionMillis\x12\x12\n" +
+	"\x04cell\x18\v \x01(\fR\x04cell\"\x9d\x02\n" +
 	"\fDesiredState\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x128\n" +
@@ -4705,7 +4729,7 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\x16PROTECTION_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14PROTECTION_ZERO_LOSS\x10\x01\x12\x1f\n" +
 	"\x1bPROTECTION_MAX_AVAILABILITY\x10\x02\x12\x1b\n" +
-	"\x17PROTECTION_ASYNCHRONOUS\x10\x03*\xbf\x02\n" +
+	"\x17PROTECTION_ASYNCHRONOUS\x10\x03*\xce\x02\n" +
 	"\x04Verb\x12\x14\n" +
 	"\x10VERB_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -4728,7 +4752,8 @@ const file_agent_v1_session_proto_rawDesc = "" +
 	"\fVERB_RECLONE\x10\x17\x12\x0f\n" +
 	"\vVERB_DETACH\x10\x18\x12\x0e\n" +
 	"\n" +
-	"VERB_FETCH\x10\x19*v\n" +
+	"VERB_FETCH\x10\x19\x12\r\n" +
+	"\tVERB_CELL\x10\x1a*v\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_DONE\x10\x01\x12\x13\n" +
