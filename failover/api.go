@@ -128,6 +128,7 @@ const (
 	Refused                  = snapshot.Refused
 	Unreachable              = snapshot.Unreachable
 	VerbCatchUp              = snapshot.VerbCatchUp
+	VerbCell                 = snapshot.VerbCell
 	VerbClose                = snapshot.VerbClose
 	VerbDetach               = snapshot.VerbDetach
 	VerbDiscard              = snapshot.VerbDiscard

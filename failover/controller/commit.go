@@ -44,6 +44,9 @@ func (c *Controller) commit(ctx context.Context, e failover.Effects, updates []c
 	for _, s := range e.Services {
 		write(s, c.status(s), false)
 	}
+	for _, k := range e.KeySpaces {
+		write(k, c.status(k), false)
+	}
 	noted := byRun(e.Notes)
 	for _, r := range e.Runs {
 		if err := c.recorder.seal(r, noted[r.Name]); err != nil {

@@ -153,7 +153,7 @@ func (c *Controller) Wake() {
 // Warm keeps the caches filled on every member, leader or not, until ctx ends.
 func (c *Controller) Warm(ctx context.Context) error {
 	for _, obj := range []client.Object{&v1alpha1.Cluster{}, &v1alpha1.Application{}, &v1alpha1.Dataset{}, &v1alpha1.GlobalService{},
-		&v1alpha1.RecoveryRun{}, &v1alpha1.RecoveryPlan{}, &v1alpha1.Approval{}, &v1alpha1.Placement{}, &v1alpha1.BackupPolicy{}} {
+		&v1alpha1.RecoveryRun{}, &v1alpha1.RecoveryPlan{}, &v1alpha1.Approval{}, &v1alpha1.Placement{}, &v1alpha1.BackupPolicy{}, &v1alpha1.KeySpace{}} {
 		if err := c.watch(ctx, obj); err != nil {
 			return err
 		}

@@ -19,7 +19,7 @@ import (
 // snapshot gathers everything that one turn is decided from.
 func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	s := &failover.Snapshot{Config: c.cfg.Engine, Now: time.Now(), Uptime: c.uptime(), Previous: c.detection, Brief: c.uptime() < c.nextFullTurn,
-		Traits: c.cfg.Traits, Fence: c.fence, ProofsOver: c.proofsOver, Results: c.sender.results()}
+		Traits: c.cfg.Traits, Fence: c.fence, ProofsOver: c.proofsOver, Results: c.sender.results(), Incarnation: int64(c.cfg.Incarnation())}
 	var clusters []*v1alpha1.Cluster
 	var err error
 	read := func(f func() error) {
@@ -36,6 +36,7 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	var vl v1alpha1.ApprovalList
 	var ml v1alpha1.PlacementList
 	var bl v1alpha1.BackupPolicyList
+	var kl v1alpha1.KeySpaceList
 	read(func() (e error) { clusters, e = list(ctx, c.objects, &cl, pointers(&cl.Items)); return })
 	read(func() (e error) { s.Applications, e = list(ctx, c.objects, &al, pointers(&al.Items)); return })
 	read(func() (e error) { s.Datasets, e = list(ctx, c.objects, &dl, pointers(&dl.Items)); return })
@@ -45,6 +46,7 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	read(func() (e error) { s.Approvals, e = list(ctx, c.objects, &vl, pointers(&vl.Items)); return })
 	read(func() (e error) { s.Placements, e = list(ctx, c.objects, &ml, pointers(&ml.Items)); return })
 	read(func() (e error) { s.Policies, e = list(ctx, c.objects, &bl, pointers(&bl.Items)); return })
+	read(func() (e error) { s.KeySpaces, e = list(ctx, c.objects, &kl, pointers(&kl.Items)); return })
 	if err != nil {
 		return nil, fmt.Errorf("gather the engine's snapshot: %w", err)
 	}
@@ -57,6 +59,7 @@ func (c *Controller) snapshot(ctx context.Context) (*failover.Snapshot, error) {
 	byName(s.Placements)
 	byName(s.Plans)
 	byName(s.Policies)
+	byName(s.KeySpaces)
 	c.prober.addTo(s)
 	if !s.Brief {
 		s.Probes = c.clients.Sync(s.Applications, s.Services)

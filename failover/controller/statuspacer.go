@@ -85,7 +85,7 @@ func updatesOf(e failover.Effects) (all []client.Object, decisions bool) {
 	for _, p := range e.Plans {
 		all = append(all, p)
 	}
-	return all, len(e.Reported) < len(e.Datasets) || len(e.Create)+len(e.Runs)+len(e.Services) > 0
+	return all, len(e.Reported) < len(e.Datasets) || len(e.Create)+len(e.Runs)+len(e.Services)+len(e.KeySpaces) > 0
 }
 
 // updateKey sorts by name first, so that a dataset and its application are usually updated together.

@@ -8,6 +8,7 @@ import (
 
 	"tripod.dev/tripod/failover/internal/detection"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/slots/cellcommand"
 )
 
 // Beside asks the leader to restore a backup into a separate namespace. The request may be repeated.
@@ -65,6 +66,8 @@ const (
 	VerbDetach Verb = "DETACH"
 	// VerbFetch receives the WAL up to PositionBytes from the replica that Primary names.
 	VerbFetch Verb = "FETCH"
+	// VerbCell carries Command.Cell to the primary of a cell.
+	VerbCell Verb = "CELL"
 )
 
 // Command is an instruction for one agent. It is idempotent, and an effector that has seen a higher epoch
@@ -96,6 +99,8 @@ type Command struct {
 	Parameters map[string]string
 	// CopyID names the replica that a RECLONE replaces.
 	CopyID string
+	// Cell is the request of a CELL. It may contain a password.
+	Cell *cellcommand.Request `json:",omitempty"`
 }
 
 // Outcome of a command.
@@ -123,6 +128,8 @@ type Result struct {
 	// Proof describes what a driver without a test write has observed of a primary. It is empty after a
 	// test write.
 	Proof string
+	// Cell is the response to a CELL whose outcome is Done.
+	Cell *cellcommand.Response
 	// At is when the result arrived, on the leader's monotonic clock.
 	At time.Duration
 }
@@ -172,6 +179,7 @@ type Effects struct {
 	Services     []*v1alpha1.GlobalService
 	Applications []*v1alpha1.Application
 	Plans        []*v1alpha1.RecoveryPlan
+	KeySpaces    []*v1alpha1.KeySpace
 	// Reported marks the Datasets in which only observations have changed.
 	Reported  map[types.NamespacedName]bool
 	Commands  []Command

@@ -23,6 +23,8 @@ type index struct {
 	PlanRuns []*v1alpha1.RecoveryRun
 	// Maintenances are the maintenance runs that have not ended.
 	Maintenances []*v1alpha1.RecoveryRun
+	// SlotRuns are the unfinished runs that move slots. They move no primary, so RunsOf omits them.
+	SlotRuns []*v1alpha1.RecoveryRun
 	// Referenced holds the runs that a dataset names, or that have created an application's run.
 	Referenced map[*v1alpha1.RecoveryRun]bool
 	// Calling holds the runs that have created the run of another plan.
@@ -120,6 +122,12 @@ func (ix *index) addRuns(s *Snapshot) {
 			}
 			continue
 		}
+		if r.Spec.Slots != nil {
+			if !Finished(r.Status.Phase) {
+				ix.SlotRuns = append(ix.SlotRuns, r)
+			}
+			continue
+		}
 		if r.Spec.ForPlan() {
 			ix.PlanRuns = append(ix.PlanRuns, r)
 			continue
@@ -176,6 +184,16 @@ func (s *Snapshot) FindPlacement(namespace, name string) *v1alpha1.Placement {
 }
 
 func (s *Snapshot) FindRun(name string) *v1alpha1.RecoveryRun { return s.Index().runs[name] }
+
+// KeySpaceOf returns the KeySpace whose slots a run moves, or nil.
+func (s *Snapshot) KeySpaceOf(run *v1alpha1.RecoveryRun) *v1alpha1.KeySpace {
+	for _, k := range s.KeySpaces {
+		if run.Spec.Slots != nil && k.Name == run.Spec.Slots.KeySpace && k.Namespace == run.Spec.Application.Namespace {
+			return k
+		}
+	}
+	return nil
+}
 
 func (s *Snapshot) ApplicationOf(d *v1alpha1.Dataset) *v1alpha1.Application {
 	return s.Index().owner[Key(d)]

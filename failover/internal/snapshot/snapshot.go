@@ -27,6 +27,8 @@ type Snapshot struct {
 	// Uptime is the leader's monotonic clock.
 	Uptime time.Duration
 	Fleet  detection.Fleet
+	// Incarnation is the hub's recovery counter.
+	Incarnation int64
 	// Previous is the Detection of the turn before.
 	Previous detection.Detection
 	// Brief skips the work that can wait and that dominates in a large fleet: reconciling datasets that no
@@ -41,6 +43,7 @@ type Snapshot struct {
 	Approvals    []*v1alpha1.Approval
 	Placements   []*v1alpha1.Placement
 	Policies     []*v1alpha1.BackupPolicy
+	KeySpaces    []*v1alpha1.KeySpace
 	// Kubernetes holds each cluster's last reported status.
 	Kubernetes map[string]*v1alpha1.KubernetesStatus
 	// StorageClasses is each cluster's mapping of the fleet's classes.
