@@ -41,6 +41,8 @@ const (
 	Run_RESTORE Run_Action = 5
 	// Drains a center or a cluster, and restores it after ApproveRun with the step "end".
 	Run_MAINTENANCE Run_Action = 6
+	// Moves slots, with their rows, between the cells of a KeySpace. No primary changes.
+	Run_MOVE_SLOTS Run_Action = 7
 )
 
 // Enum value maps for Run_Action.
@@ -53,6 +55,7 @@ var (
 		4: "DRILL",
 		5: "RESTORE",
 		6: "MAINTENANCE",
+		7: "MOVE_SLOTS",
 	}
 	Run_Action_value = map[string]int32{
 		"ACTION_UNSPECIFIED": 0,
@@ -62,6 +65,7 @@ var (
 		"DRILL":              4,
 		"RESTORE":            5,
 		"MAINTENANCE":        6,
+		"MOVE_SLOTS":         7,
 	}
 )
 
@@ -938,7 +942,7 @@ func (x *GetPlanRequest) GetView() View {
 
 type PreflightRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The resource name of an application or a plan.
+	// The resource name of an application or a plan, or namespaces/NAMESPACE/keySpaces/NAME.
 	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -990,9 +994,13 @@ type PreflightResponse struct {
 	// The result of each check.
 	Checks []*PreflightResponse_Check `protobuf:"bytes,3,rep,name=checks,proto3" json:"checks,omitempty"`
 	// The durations of a plan's parts in earlier runs. It is empty for an application.
-	Estimates     []*PreflightResponse_Estimate `protobuf:"bytes,4,rep,name=estimates,proto3" json:"estimates,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Estimates []*PreflightResponse_Estimate `protobuf:"bytes,4,rep,name=estimates,proto3" json:"estimates,omitempty"`
+	// For an application that is a cell, its KeySpace, as namespaces/NAMESPACE/keySpaces/NAME.
+	KeySpace string `protobuf:"bytes,5,opt,name=key_space,json=keySpace,proto3" json:"key_space,omitempty"`
+	// The checks of that KeySpace. They concern all cells together, and do not affect passed.
+	KeySpaceChecks []*PreflightResponse_Check `protobuf:"bytes,6,rep,name=key_space_checks,json=keySpaceChecks,proto3" json:"key_space_checks,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *PreflightResponse) Reset() {
@@ -1053,6 +1061,20 @@ func (x *PreflightResponse) GetEstimates() []*PreflightResponse_Estimate {
 	return nil
 }
 
+func (x *PreflightResponse) GetKeySpace() string {
+	if x != nil {
+		return x.KeySpace
+	}
+	return ""
+}
+
+func (x *PreflightResponse) GetKeySpaceChecks() []*PreflightResponse_Check {
+	if x != nil {
+		return x.KeySpaceChecks
+	}
+	return nil
+}
+
 type Run struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// runs/NAME
@@ -1067,6 +1089,7 @@ type Run struct {
 	// The recovery plan that the run uses, as plans/NAME.
 	Plan string `protobuf:"bytes,5,opt,name=plan,proto3" json:"plan,omitempty"`
 	// The cluster, data center or region that the run moves away from. For a RESTORE, it is the backup.
+	// For MOVE_SLOTS, source and target are comma-separated lists of cells.
 	Source string `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`
 	// The cluster, data center or region that the run moves to.
 	Target string `protobuf:"bytes,7,opt,name=target,proto3" json:"target,omitempty"`
@@ -1110,8 +1133,12 @@ type Run struct {
 	EstimatedRto *durationpb.Duration `protobuf:"bytes,26,opt,name=estimated_rto,json=estimatedRto,proto3" json:"estimated_rto,omitempty"`
 	// runs/NAME: the run because of which this one ended with the reason SameOrder or OtherRun.
 	ConflictingRun string `protobuf:"bytes,27,opt,name=conflicting_run,json=conflictingRun,proto3" json:"conflicting_run,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The KeySpace of MOVE_SLOTS, as namespaces/NAMESPACE/keySpaces/NAME.
+	KeySpace string `protobuf:"bytes,28,opt,name=key_space,json=keySpace,proto3" json:"key_space,omitempty"`
+	// The moves of MOVE_SLOTS, in the order of their execution. With validate_only, they are the plan.
+	SlotMoves     []*Run_SlotMove `protobuf:"bytes,29,rep,name=slot_moves,json=slotMoves,proto3" json:"slot_moves,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Run) Reset() {
@@ -1333,6 +1360,20 @@ func (x *Run) GetConflictingRun() string {
 	return ""
 }
 
+func (x *Run) GetKeySpace() string {
+	if x != nil {
+		return x.KeySpace
+	}
+	return ""
+}
+
+func (x *Run) GetSlotMoves() []*Run_SlotMove {
+	if x != nil {
+		return x.SlotMoves
+	}
+	return nil
+}
+
 // Loss is a possible data loss, in seconds of acknowledged writes.
 type Loss struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1389,7 +1430,7 @@ func (x *Loss) GetUnknown() bool {
 }
 
 // StartRunRequest names an application or a site (cluster, center or region). A DRILL or FAILBACK may name
-// only a plan.
+// only a plan. MOVE_SLOTS uses move_slots instead.
 type StartRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An idempotency key of up to 128 bytes. While the run exists, repeating the request returns the same run.
@@ -1408,12 +1449,13 @@ type StartRunRequest struct {
 	// The cluster that takes over or is drilled. For a move of several applications, it may also be a center or
 	// a region. If it is empty, the hub chooses.
 	To string `protobuf:"bytes,7,opt,name=to,proto3" json:"to,omitempty"`
-	// The longest write pause of a SWITCHOVER, FAILBACK or MAINTENANCE, in whole seconds up to one hour. The
-	// default is 10 s.
+	// The longest write pause of a SWITCHOVER, FAILBACK, MAINTENANCE or MOVE_SLOTS, in whole seconds up to one
+	// hour. The default is 10 s.
 	PauseLimit *durationpb.Duration `protobuf:"bytes,8,opt,name=pause_limit,json=pauseLimit,proto3" json:"pause_limit,omitempty"`
 	// runs/NAME: the failover that this FAILOVER replaces.
 	InsteadOf string `protobuf:"bytes,9,opt,name=instead_of,json=insteadOf,proto3" json:"instead_of,omitempty"`
-	// runs/NAME: an aborted run whose request is repeated. Use it instead of fields 2 to 9.
+	// runs/NAME: an aborted run whose request is repeated. Use it instead of fields 2 to 9. For MOVE_SLOTS, only
+	// the moves that remain are repeated.
 	Repeat string `protobuf:"bytes,10,opt,name=repeat,proto3" json:"repeat,omitempty"`
 	// Checks the request and the caller's permissions, and starts nothing. The returned run has no name, UID or state.
 	ValidateOnly bool `protobuf:"varint,11,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -1426,7 +1468,9 @@ type StartRunRequest struct {
 	// The change or incident ticket, for the evidence. Up to 128 characters.
 	ChangeNumber string `protobuf:"bytes,15,opt,name=change_number,json=changeNumber,proto3" json:"change_number,omitempty"`
 	// Moves applications without their mandatory plan. It requires a reason and the verb break-glass.
-	BreakGlass    bool `protobuf:"varint,16,opt,name=break_glass,json=breakGlass,proto3" json:"break_glass,omitempty"`
+	BreakGlass bool `protobuf:"varint,16,opt,name=break_glass,json=breakGlass,proto3" json:"break_glass,omitempty"`
+	// Selects the slots of the action MOVE_SLOTS.
+	MoveSlots     *MoveSlots `protobuf:"bytes,17,opt,name=move_slots,json=moveSlots,proto3" json:"move_slots,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1573,6 +1617,135 @@ func (x *StartRunRequest) GetBreakGlass() bool {
 	return false
 }
 
+func (x *StartRunRequest) GetMoveSlots() *MoveSlots {
+	if x != nil {
+		return x.MoveSlots
+	}
+	return nil
+}
+
+// MoveSlots describes the desired owners of slots. The hub computes the moves from the current slot map. If no slot
+// has to move, StartRun fails with FAILED_PRECONDITION and the reason NOTHING_TO_DO.
+type MoveSlots struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// namespaces/NAMESPACE/keySpaces/NAME
+	KeySpace string `protobuf:"bytes,1,opt,name=key_space,json=keySpace,proto3" json:"key_space,omitempty"`
+	// Types that are valid to be assigned to Selection:
+	//
+	//	*MoveSlots_Slots
+	//	*MoveSlots_DrainCell
+	//	*MoveSlots_Rebalance
+	Selection isMoveSlots_Selection `protobuf_oneof:"selection"`
+	// The cell that receives the slots. It is required with slots, and optional with drain_cell.
+	ToCell        string `protobuf:"bytes,5,opt,name=to_cell,json=toCell,proto3" json:"to_cell,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MoveSlots) Reset() {
+	*x = MoveSlots{}
+	mi := &file_hub_v1_recovery_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveSlots) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveSlots) ProtoMessage() {}
+
+func (x *MoveSlots) ProtoReflect() protoreflect.Message {
+	mi := &file_hub_v1_recovery_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveSlots.ProtoReflect.Descriptor instead.
+func (*MoveSlots) Descriptor() ([]byte, []int) {
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *MoveSlots) GetKeySpace() string {
+	if x != nil {
+		return x.KeySpace
+	}
+	return ""
+}
+
+func (x *MoveSlots) GetSelection() isMoveSlots_Selection {
+	if x != nil {
+		return x.Selection
+	}
+	return nil
+}
+
+func (x *MoveSlots) GetSlots() string {
+	if x != nil {
+		if x, ok := x.Selection.(*MoveSlots_Slots); ok {
+			return x.Slots
+		}
+	}
+	return ""
+}
+
+func (x *MoveSlots) GetDrainCell() string {
+	if x != nil {
+		if x, ok := x.Selection.(*MoveSlots_DrainCell); ok {
+			return x.DrainCell
+		}
+	}
+	return ""
+}
+
+func (x *MoveSlots) GetRebalance() bool {
+	if x != nil {
+		if x, ok := x.Selection.(*MoveSlots_Rebalance); ok {
+			return x.Rebalance
+		}
+	}
+	return false
+}
+
+func (x *MoveSlots) GetToCell() string {
+	if x != nil {
+		return x.ToCell
+	}
+	return ""
+}
+
+type isMoveSlots_Selection interface {
+	isMoveSlots_Selection()
+}
+
+type MoveSlots_Slots struct {
+	// Moves these slots, such as "300-399,512", to to_cell.
+	Slots string `protobuf:"bytes,2,opt,name=slots,proto3,oneof"`
+}
+
+type MoveSlots_DrainCell struct {
+	// Gives this cell the role Draining, and moves all of its slots and pinned keys to the other cells. The caller
+	// also needs permission to patch the KeySpace.
+	DrainCell string `protobuf:"bytes,3,opt,name=drain_cell,json=drainCell,proto3,oneof"`
+}
+
+type MoveSlots_Rebalance struct {
+	// Gives each cell the share of the slots that corresponds to its weight. Pinned keys do not move.
+	Rebalance bool `protobuf:"varint,4,opt,name=rebalance,proto3,oneof"`
+}
+
+func (*MoveSlots_Slots) isMoveSlots_Selection() {}
+
+func (*MoveSlots_DrainCell) isMoveSlots_Selection() {}
+
+func (*MoveSlots_Rebalance) isMoveSlots_Selection() {}
+
 type ListRunsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The default is 100 and the maximum is 1000. A page may have fewer items.
@@ -1591,7 +1764,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[15]
+	mi := &file_hub_v1_recovery_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1603,7 +1776,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[15]
+	mi := &file_hub_v1_recovery_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1616,7 +1789,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{15}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListRunsRequest) GetPageSize() int32 {
@@ -1666,7 +1839,7 @@ type ListRunsResponse struct {
 
 func (x *ListRunsResponse) Reset() {
 	*x = ListRunsResponse{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[16]
+	mi := &file_hub_v1_recovery_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1678,7 +1851,7 @@ func (x *ListRunsResponse) String() string {
 func (*ListRunsResponse) ProtoMessage() {}
 
 func (x *ListRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[16]
+	mi := &file_hub_v1_recovery_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1691,7 +1864,7 @@ func (x *ListRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsResponse.ProtoReflect.Descriptor instead.
 func (*ListRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{16}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListRunsResponse) GetRuns() []*Run {
@@ -1720,7 +1893,7 @@ type GetRunRequest struct {
 
 func (x *GetRunRequest) Reset() {
 	*x = GetRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[17]
+	mi := &file_hub_v1_recovery_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1732,7 +1905,7 @@ func (x *GetRunRequest) String() string {
 func (*GetRunRequest) ProtoMessage() {}
 
 func (x *GetRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[17]
+	mi := &file_hub_v1_recovery_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1745,7 +1918,7 @@ func (x *GetRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRunRequest.ProtoReflect.Descriptor instead.
 func (*GetRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{17}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GetRunRequest) GetName() string {
@@ -1776,7 +1949,7 @@ type WatchRunRequest struct {
 
 func (x *WatchRunRequest) Reset() {
 	*x = WatchRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[18]
+	mi := &file_hub_v1_recovery_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1788,7 +1961,7 @@ func (x *WatchRunRequest) String() string {
 func (*WatchRunRequest) ProtoMessage() {}
 
 func (x *WatchRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[18]
+	mi := &file_hub_v1_recovery_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1801,7 +1974,7 @@ func (x *WatchRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRunRequest.ProtoReflect.Descriptor instead.
 func (*WatchRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{18}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WatchRunRequest) GetName() string {
@@ -1837,7 +2010,7 @@ type WatchRunResponse struct {
 
 func (x *WatchRunResponse) Reset() {
 	*x = WatchRunResponse{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[19]
+	mi := &file_hub_v1_recovery_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1849,7 +2022,7 @@ func (x *WatchRunResponse) String() string {
 func (*WatchRunResponse) ProtoMessage() {}
 
 func (x *WatchRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[19]
+	mi := &file_hub_v1_recovery_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1862,7 +2035,7 @@ func (x *WatchRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRunResponse.ProtoReflect.Descriptor instead.
 func (*WatchRunResponse) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{19}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WatchRunResponse) GetRun() *Run {
@@ -1891,7 +2064,7 @@ type WaitRunRequest struct {
 
 func (x *WaitRunRequest) Reset() {
 	*x = WaitRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[20]
+	mi := &file_hub_v1_recovery_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1903,7 +2076,7 @@ func (x *WaitRunRequest) String() string {
 func (*WaitRunRequest) ProtoMessage() {}
 
 func (x *WaitRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[20]
+	mi := &file_hub_v1_recovery_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1916,7 +2089,7 @@ func (x *WaitRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitRunRequest.ProtoReflect.Descriptor instead.
 func (*WaitRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{20}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WaitRunRequest) GetName() string {
@@ -1955,7 +2128,7 @@ type AnswerRunRequest struct {
 
 func (x *AnswerRunRequest) Reset() {
 	*x = AnswerRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[21]
+	mi := &file_hub_v1_recovery_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1967,7 +2140,7 @@ func (x *AnswerRunRequest) String() string {
 func (*AnswerRunRequest) ProtoMessage() {}
 
 func (x *AnswerRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[21]
+	mi := &file_hub_v1_recovery_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1980,7 +2153,7 @@ func (x *AnswerRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerRunRequest.ProtoReflect.Descriptor instead.
 func (*AnswerRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{21}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AnswerRunRequest) GetName() string {
@@ -2048,7 +2221,7 @@ type SteerRunRequest struct {
 
 func (x *SteerRunRequest) Reset() {
 	*x = SteerRunRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[22]
+	mi := &file_hub_v1_recovery_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2060,7 +2233,7 @@ func (x *SteerRunRequest) String() string {
 func (*SteerRunRequest) ProtoMessage() {}
 
 func (x *SteerRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[22]
+	mi := &file_hub_v1_recovery_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2073,7 +2246,7 @@ func (x *SteerRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SteerRunRequest.ProtoReflect.Descriptor instead.
 func (*SteerRunRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{22}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SteerRunRequest) GetName() string {
@@ -2121,7 +2294,7 @@ type Word struct {
 
 func (x *Word) Reset() {
 	*x = Word{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[23]
+	mi := &file_hub_v1_recovery_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2133,7 +2306,7 @@ func (x *Word) String() string {
 func (*Word) ProtoMessage() {}
 
 func (x *Word) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[23]
+	mi := &file_hub_v1_recovery_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2146,7 +2319,7 @@ func (x *Word) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Word.ProtoReflect.Descriptor instead.
 func (*Word) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{23}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Word) GetApproval() string {
@@ -2182,7 +2355,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[24]
+	mi := &file_hub_v1_recovery_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2367,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[24]
+	mi := &file_hub_v1_recovery_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2380,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{24}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetReportRequest) GetName() string {
@@ -2254,7 +2427,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[25]
+	mi := &file_hub_v1_recovery_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2266,7 +2439,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[25]
+	mi := &file_hub_v1_recovery_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2279,7 +2452,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{25}
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Report) GetName() string {
@@ -2377,7 +2550,7 @@ type Health_Problem struct {
 
 func (x *Health_Problem) Reset() {
 	*x = Health_Problem{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[27]
+	mi := &file_hub_v1_recovery_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2389,7 +2562,7 @@ func (x *Health_Problem) String() string {
 func (*Health_Problem) ProtoMessage() {}
 
 func (x *Health_Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[27]
+	mi := &file_hub_v1_recovery_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2456,7 +2629,7 @@ type PreflightResponse_Check struct {
 
 func (x *PreflightResponse_Check) Reset() {
 	*x = PreflightResponse_Check{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[28]
+	mi := &file_hub_v1_recovery_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2468,7 +2641,7 @@ func (x *PreflightResponse_Check) String() string {
 func (*PreflightResponse_Check) ProtoMessage() {}
 
 func (x *PreflightResponse_Check) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[28]
+	mi := &file_hub_v1_recovery_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2531,7 +2704,7 @@ type PreflightResponse_Estimate struct {
 
 func (x *PreflightResponse_Estimate) Reset() {
 	*x = PreflightResponse_Estimate{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[29]
+	mi := &file_hub_v1_recovery_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2543,7 +2716,7 @@ func (x *PreflightResponse_Estimate) String() string {
 func (*PreflightResponse_Estimate) ProtoMessage() {}
 
 func (x *PreflightResponse_Estimate) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[29]
+	mi := &file_hub_v1_recovery_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2622,7 +2795,7 @@ type Run_Step struct {
 
 func (x *Run_Step) Reset() {
 	*x = Run_Step{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[30]
+	mi := &file_hub_v1_recovery_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2634,7 +2807,7 @@ func (x *Run_Step) String() string {
 func (*Run_Step) ProtoMessage() {}
 
 func (x *Run_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[30]
+	mi := &file_hub_v1_recovery_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2740,7 +2913,7 @@ type Run_Question struct {
 
 func (x *Run_Question) Reset() {
 	*x = Run_Question{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[31]
+	mi := &file_hub_v1_recovery_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2752,7 +2925,7 @@ func (x *Run_Question) String() string {
 func (*Run_Question) ProtoMessage() {}
 
 func (x *Run_Question) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[31]
+	mi := &file_hub_v1_recovery_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +2998,7 @@ type Run_Way struct {
 
 func (x *Run_Way) Reset() {
 	*x = Run_Way{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[32]
+	mi := &file_hub_v1_recovery_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2837,7 +3010,7 @@ func (x *Run_Way) String() string {
 func (*Run_Way) ProtoMessage() {}
 
 func (x *Run_Way) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[32]
+	mi := &file_hub_v1_recovery_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2893,7 +3066,7 @@ type Run_Part struct {
 
 func (x *Run_Part) Reset() {
 	*x = Run_Part{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[33]
+	mi := &file_hub_v1_recovery_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2905,7 +3078,7 @@ func (x *Run_Part) String() string {
 func (*Run_Part) ProtoMessage() {}
 
 func (x *Run_Part) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[33]
+	mi := &file_hub_v1_recovery_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2970,7 +3143,7 @@ type Run_Maintenance struct {
 
 func (x *Run_Maintenance) Reset() {
 	*x = Run_Maintenance{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[34]
+	mi := &file_hub_v1_recovery_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2982,7 +3155,7 @@ func (x *Run_Maintenance) String() string {
 func (*Run_Maintenance) ProtoMessage() {}
 
 func (x *Run_Maintenance) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[34]
+	mi := &file_hub_v1_recovery_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,6 +3192,133 @@ func (x *Run_Maintenance) GetWarnings() []*Run_Maintenance_Finding {
 	return nil
 }
 
+// SlotMove transfers slots from one cell to another.
+type Run_SlotMove struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Slots and ranges, such as "300-399,512".
+	Slots string `protobuf:"bytes,1,opt,name=slots,proto3" json:"slots,omitempty"`
+	// The cell that owns the slots before the move.
+	Source string `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
+	// The cell that owns the slots after the move.
+	Target string `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"`
+	// Pending, Checking, Preparing, Copying, Comparing, Following, Closing, Opening, Moved, Returning or Returned.
+	Phase string `protobuf:"bytes,4,opt,name=phase,proto3" json:"phase,omitempty"`
+	// A machine-readable cause of a wait or a rollback.
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Says what the move is waiting for, or why it was rolled back.
+	Message string `protobuf:"bytes,6,opt,name=message,proto3" json:"message,omitempty"`
+	// The number of rows to move. It is an estimate until the comparison has counted them.
+	RowCount int64 `protobuf:"varint,7,opt,name=row_count,json=rowCount,proto3" json:"row_count,omitempty"`
+	// An estimate of the number of rows that the target has received.
+	CopiedRowCount int64 `protobuf:"varint,8,opt,name=copied_row_count,json=copiedRowCount,proto3" json:"copied_row_count,omitempty"`
+	// The amount of the source's WAL that the target has not confirmed.
+	LagBytes int64 `protobuf:"varint,9,opt,name=lag_bytes,json=lagBytes,proto3" json:"lag_bytes,omitempty"`
+	// How long the slots were closed. It is absent until a cell accepts their transactions again.
+	Pause         *durationpb.Duration `protobuf:"bytes,10,opt,name=pause,proto3" json:"pause,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Run_SlotMove) Reset() {
+	*x = Run_SlotMove{}
+	mi := &file_hub_v1_recovery_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Run_SlotMove) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Run_SlotMove) ProtoMessage() {}
+
+func (x *Run_SlotMove) ProtoReflect() protoreflect.Message {
+	mi := &file_hub_v1_recovery_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Run_SlotMove.ProtoReflect.Descriptor instead.
+func (*Run_SlotMove) Descriptor() ([]byte, []int) {
+	return file_hub_v1_recovery_proto_rawDescGZIP(), []int{12, 5}
+}
+
+func (x *Run_SlotMove) GetSlots() string {
+	if x != nil {
+		return x.Slots
+	}
+	return ""
+}
+
+func (x *Run_SlotMove) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *Run_SlotMove) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
+func (x *Run_SlotMove) GetPhase() string {
+	if x != nil {
+		return x.Phase
+	}
+	return ""
+}
+
+func (x *Run_SlotMove) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Run_SlotMove) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *Run_SlotMove) GetRowCount() int64 {
+	if x != nil {
+		return x.RowCount
+	}
+	return 0
+}
+
+func (x *Run_SlotMove) GetCopiedRowCount() int64 {
+	if x != nil {
+		return x.CopiedRowCount
+	}
+	return 0
+}
+
+func (x *Run_SlotMove) GetLagBytes() int64 {
+	if x != nil {
+		return x.LagBytes
+	}
+	return 0
+}
+
+func (x *Run_SlotMove) GetPause() *durationpb.Duration {
+	if x != nil {
+		return x.Pause
+	}
+	return nil
+}
+
 type Run_Maintenance_Finding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The kind and the name, such as "Dataset pay/ledger-db".
@@ -3033,7 +3333,7 @@ type Run_Maintenance_Finding struct {
 
 func (x *Run_Maintenance_Finding) Reset() {
 	*x = Run_Maintenance_Finding{}
-	mi := &file_hub_v1_recovery_proto_msgTypes[35]
+	mi := &file_hub_v1_recovery_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3045,7 +3345,7 @@ func (x *Run_Maintenance_Finding) String() string {
 func (*Run_Maintenance_Finding) ProtoMessage() {}
 
 func (x *Run_Maintenance_Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_hub_v1_recovery_proto_msgTypes[35]
+	mi := &file_hub_v1_recovery_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3164,12 +3464,14 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12'\n" +
 	"\x04view\x18\x02 \x01(\x0e2\x13.tripod.hub.v1.ViewR\x04view\"&\n" +
 	"\x10PreflightRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xa6\x04\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x95\x05\n" +
 	"\x11PreflightResponse\x12\x16\n" +
 	"\x06passed\x18\x01 \x01(\bR\x06passed\x12.\n" +
 	"\x05ready\x18\x02 \x01(\v2\x18.tripod.hub.v1.ConditionR\x05ready\x12>\n" +
 	"\x06checks\x18\x03 \x03(\v2&.tripod.hub.v1.PreflightResponse.CheckR\x06checks\x12G\n" +
-	"\testimates\x18\x04 \x03(\v2).tripod.hub.v1.PreflightResponse.EstimateR\testimates\x1ag\n" +
+	"\testimates\x18\x04 \x03(\v2).tripod.hub.v1.PreflightResponse.EstimateR\testimates\x12\x1b\n" +
+	"\tkey_space\x18\x05 \x01(\tR\bkeySpace\x12P\n" +
+	"\x10key_space_checks\x18\x06 \x03(\v2&.tripod.hub.v1.PreflightResponse.CheckR\x0ekeySpaceChecks\x1ag\n" +
 	"\x05Check\x12\x14\n" +
 	"\x05check\x18\x01 \x01(\tR\x05check\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\tR\x06target\x12\x16\n" +
@@ -3180,7 +3482,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x06action\x18\x02 \x01(\x0e2\x19.tripod.hub.v1.Run.ActionR\x06action\x12\x1b\n" +
 	"\trun_count\x18\x03 \x01(\x05R\brunCount\x121\n" +
 	"\x06median\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x06median\x123\n" +
-	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\xe0\x11\n" +
+	"\alongest\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\alongest\"\xfa\x14\n" +
 	"\x03Run\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\tR\x03uid\x121\n" +
@@ -3211,7 +3513,10 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"breakGlass\x12+\n" +
 	"\x03rto\x18\x19 \x01(\v2\x19.google.protobuf.DurationR\x03rto\x12>\n" +
 	"\restimated_rto\x18\x1a \x01(\v2\x19.google.protobuf.DurationR\festimatedRto\x12'\n" +
-	"\x0fconflicting_run\x18\x1b \x01(\tR\x0econflictingRun\x1a\xc5\x02\n" +
+	"\x0fconflicting_run\x18\x1b \x01(\tR\x0econflictingRun\x12\x1b\n" +
+	"\tkey_space\x18\x1c \x01(\tR\bkeySpace\x12:\n" +
+	"\n" +
+	"slot_moves\x18\x1d \x03(\v2\x1b.tripod.hub.v1.Run.SlotMoveR\tslotMoves\x1a\xc5\x02\n" +
 	"\x04Step\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x18\n" +
@@ -3249,7 +3554,19 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\aFinding\x12\x16\n" +
 	"\x06object\x18\x01 \x01(\tR\x06object\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x18\n" +
-	"\acommand\x18\x03 \x01(\tR\acommand\"u\n" +
+	"\acommand\x18\x03 \x01(\tR\acommand\x1a\xad\x02\n" +
+	"\bSlotMove\x12\x14\n" +
+	"\x05slots\x18\x01 \x01(\tR\x05slots\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
+	"\x06target\x18\x03 \x01(\tR\x06target\x12\x14\n" +
+	"\x05phase\x18\x04 \x01(\tR\x05phase\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x18\n" +
+	"\amessage\x18\x06 \x01(\tR\amessage\x12\x1b\n" +
+	"\trow_count\x18\a \x01(\x03R\browCount\x12(\n" +
+	"\x10copied_row_count\x18\b \x01(\x03R\x0ecopiedRowCount\x12\x1b\n" +
+	"\tlag_bytes\x18\t \x01(\x03R\blagBytes\x12/\n" +
+	"\x05pause\x18\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\x05pause\"\x85\x01\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -3258,7 +3575,9 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\bFAILBACK\x10\x03\x12\t\n" +
 	"\x05DRILL\x10\x04\x12\v\n" +
 	"\aRESTORE\x10\x05\x12\x0f\n" +
-	"\vMAINTENANCE\x10\x06\"_\n" +
+	"\vMAINTENANCE\x10\x06\x12\x0e\n" +
+	"\n" +
+	"MOVE_SLOTS\x10\a\"_\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aRUNNING\x10\x01\x12\x16\n" +
@@ -3267,7 +3586,7 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\aABORTED\x10\x04\":\n" +
 	"\x04Loss\x12\x18\n" +
 	"\aseconds\x18\x01 \x01(\x03R\aseconds\x12\x18\n" +
-	"\aunknown\x18\x02 \x01(\bR\aunknown\"\x9c\x04\n" +
+	"\aunknown\x18\x02 \x01(\bR\aunknown\"\xd5\x04\n" +
 	"\x0fStartRunRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x121\n" +
@@ -3291,7 +3610,17 @@ const file_hub_v1_recovery_proto_rawDesc = "" +
 	"\x06reason\x18\x0e \x01(\tR\x06reason\x12#\n" +
 	"\rchange_number\x18\x0f \x01(\tR\fchangeNumber\x12\x1f\n" +
 	"\vbreak_glass\x18\x10 \x01(\bR\n" +
-	"breakGlass\"\xbb\x01\n" +
+	"breakGlass\x127\n" +
+	"\n" +
+	"move_slots\x18\x11 \x01(\v2\x18.tripod.hub.v1.MoveSlotsR\tmoveSlots\"\xa7\x01\n" +
+	"\tMoveSlots\x12\x1b\n" +
+	"\tkey_space\x18\x01 \x01(\tR\bkeySpace\x12\x16\n" +
+	"\x05slots\x18\x02 \x01(\tH\x00R\x05slots\x12\x1f\n" +
+	"\n" +
+	"drain_cell\x18\x03 \x01(\tH\x00R\tdrainCell\x12\x1e\n" +
+	"\trebalance\x18\x04 \x01(\bH\x00R\trebalance\x12\x17\n" +
+	"\ato_cell\x18\x05 \x01(\tR\x06toCellB\v\n" +
+	"\tselection\"\xbb\x01\n" +
 	"\x0fListRunsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -3386,7 +3715,7 @@ func file_hub_v1_recovery_proto_rawDescGZIP() []byte {
 }
 
 var file_hub_v1_recovery_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_hub_v1_recovery_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_hub_v1_recovery_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_hub_v1_recovery_proto_goTypes = []any{
 	(Run_Action)(0),                    // 0: tripod.hub.v1.Run.Action
 	(Run_State)(0),                     // 1: tripod.hub.v1.Run.State
@@ -3405,125 +3734,131 @@ var file_hub_v1_recovery_proto_goTypes = []any{
 	(*Run)(nil),                        // 14: tripod.hub.v1.Run
 	(*Loss)(nil),                       // 15: tripod.hub.v1.Loss
 	(*StartRunRequest)(nil),            // 16: tripod.hub.v1.StartRunRequest
-	(*ListRunsRequest)(nil),            // 17: tripod.hub.v1.ListRunsRequest
-	(*ListRunsResponse)(nil),           // 18: tripod.hub.v1.ListRunsResponse
-	(*GetRunRequest)(nil),              // 19: tripod.hub.v1.GetRunRequest
-	(*WatchRunRequest)(nil),            // 20: tripod.hub.v1.WatchRunRequest
-	(*WatchRunResponse)(nil),           // 21: tripod.hub.v1.WatchRunResponse
-	(*WaitRunRequest)(nil),             // 22: tripod.hub.v1.WaitRunRequest
-	(*AnswerRunRequest)(nil),           // 23: tripod.hub.v1.AnswerRunRequest
-	(*SteerRunRequest)(nil),            // 24: tripod.hub.v1.SteerRunRequest
-	(*Word)(nil),                       // 25: tripod.hub.v1.Word
-	(*GetReportRequest)(nil),           // 26: tripod.hub.v1.GetReportRequest
-	(*Report)(nil),                     // 27: tripod.hub.v1.Report
-	nil,                                // 28: tripod.hub.v1.Application.LabelsEntry
-	(*Health_Problem)(nil),             // 29: tripod.hub.v1.Health.Problem
-	(*PreflightResponse_Check)(nil),    // 30: tripod.hub.v1.PreflightResponse.Check
-	(*PreflightResponse_Estimate)(nil), // 31: tripod.hub.v1.PreflightResponse.Estimate
-	(*Run_Step)(nil),                   // 32: tripod.hub.v1.Run.Step
-	(*Run_Question)(nil),               // 33: tripod.hub.v1.Run.Question
-	(*Run_Way)(nil),                    // 34: tripod.hub.v1.Run.Way
-	(*Run_Part)(nil),                   // 35: tripod.hub.v1.Run.Part
-	(*Run_Maintenance)(nil),            // 36: tripod.hub.v1.Run.Maintenance
-	(*Run_Maintenance_Finding)(nil),    // 37: tripod.hub.v1.Run.Maintenance.Finding
-	(*Condition)(nil),                  // 38: tripod.hub.v1.Condition
-	(*structpb.Struct)(nil),            // 39: google.protobuf.Struct
-	(*timestamppb.Timestamp)(nil),      // 40: google.protobuf.Timestamp
-	(View)(0),                          // 41: tripod.hub.v1.View
-	(*durationpb.Duration)(nil),        // 42: google.protobuf.Duration
+	(*MoveSlots)(nil),                  // 17: tripod.hub.v1.MoveSlots
+	(*ListRunsRequest)(nil),            // 18: tripod.hub.v1.ListRunsRequest
+	(*ListRunsResponse)(nil),           // 19: tripod.hub.v1.ListRunsResponse
+	(*GetRunRequest)(nil),              // 20: tripod.hub.v1.GetRunRequest
+	(*WatchRunRequest)(nil),            // 21: tripod.hub.v1.WatchRunRequest
+	(*WatchRunResponse)(nil),           // 22: tripod.hub.v1.WatchRunResponse
+	(*WaitRunRequest)(nil),             // 23: tripod.hub.v1.WaitRunRequest
+	(*AnswerRunRequest)(nil),           // 24: tripod.hub.v1.AnswerRunRequest
+	(*SteerRunRequest)(nil),            // 25: tripod.hub.v1.SteerRunRequest
+	(*Word)(nil),                       // 26: tripod.hub.v1.Word
+	(*GetReportRequest)(nil),           // 27: tripod.hub.v1.GetReportRequest
+	(*Report)(nil),                     // 28: tripod.hub.v1.Report
+	nil,                                // 29: tripod.hub.v1.Application.LabelsEntry
+	(*Health_Problem)(nil),             // 30: tripod.hub.v1.Health.Problem
+	(*PreflightResponse_Check)(nil),    // 31: tripod.hub.v1.PreflightResponse.Check
+	(*PreflightResponse_Estimate)(nil), // 32: tripod.hub.v1.PreflightResponse.Estimate
+	(*Run_Step)(nil),                   // 33: tripod.hub.v1.Run.Step
+	(*Run_Question)(nil),               // 34: tripod.hub.v1.Run.Question
+	(*Run_Way)(nil),                    // 35: tripod.hub.v1.Run.Way
+	(*Run_Part)(nil),                   // 36: tripod.hub.v1.Run.Part
+	(*Run_Maintenance)(nil),            // 37: tripod.hub.v1.Run.Maintenance
+	(*Run_SlotMove)(nil),               // 38: tripod.hub.v1.Run.SlotMove
+	(*Run_Maintenance_Finding)(nil),    // 39: tripod.hub.v1.Run.Maintenance.Finding
+	(*Condition)(nil),                  // 40: tripod.hub.v1.Condition
+	(*structpb.Struct)(nil),            // 41: google.protobuf.Struct
+	(*timestamppb.Timestamp)(nil),      // 42: google.protobuf.Timestamp
+	(View)(0),                          // 43: tripod.hub.v1.View
+	(*durationpb.Duration)(nil),        // 44: google.protobuf.Duration
 }
 var file_hub_v1_recovery_proto_depIdxs = []int32{
-	28, // 0: tripod.hub.v1.Application.labels:type_name -> tripod.hub.v1.Application.LabelsEntry
-	38, // 1: tripod.hub.v1.Application.conditions:type_name -> tripod.hub.v1.Condition
+	29, // 0: tripod.hub.v1.Application.labels:type_name -> tripod.hub.v1.Application.LabelsEntry
+	40, // 1: tripod.hub.v1.Application.conditions:type_name -> tripod.hub.v1.Condition
 	4,  // 2: tripod.hub.v1.Application.datasets:type_name -> tripod.hub.v1.Dataset
-	39, // 3: tripod.hub.v1.Application.object:type_name -> google.protobuf.Struct
+	41, // 3: tripod.hub.v1.Application.object:type_name -> google.protobuf.Struct
 	3,  // 4: tripod.hub.v1.Application.health:type_name -> tripod.hub.v1.Health
-	40, // 5: tripod.hub.v1.Health.change_time:type_name -> google.protobuf.Timestamp
-	29, // 6: tripod.hub.v1.Health.problems:type_name -> tripod.hub.v1.Health.Problem
-	41, // 7: tripod.hub.v1.ListApplicationsRequest.view:type_name -> tripod.hub.v1.View
+	42, // 5: tripod.hub.v1.Health.change_time:type_name -> google.protobuf.Timestamp
+	30, // 6: tripod.hub.v1.Health.problems:type_name -> tripod.hub.v1.Health.Problem
+	43, // 7: tripod.hub.v1.ListApplicationsRequest.view:type_name -> tripod.hub.v1.View
 	2,  // 8: tripod.hub.v1.ListApplicationsResponse.applications:type_name -> tripod.hub.v1.Application
-	41, // 9: tripod.hub.v1.GetApplicationRequest.view:type_name -> tripod.hub.v1.View
-	38, // 10: tripod.hub.v1.Plan.conditions:type_name -> tripod.hub.v1.Condition
-	39, // 11: tripod.hub.v1.Plan.object:type_name -> google.protobuf.Struct
-	41, // 12: tripod.hub.v1.ListPlansRequest.view:type_name -> tripod.hub.v1.View
+	43, // 9: tripod.hub.v1.GetApplicationRequest.view:type_name -> tripod.hub.v1.View
+	40, // 10: tripod.hub.v1.Plan.conditions:type_name -> tripod.hub.v1.Condition
+	41, // 11: tripod.hub.v1.Plan.object:type_name -> google.protobuf.Struct
+	43, // 12: tripod.hub.v1.ListPlansRequest.view:type_name -> tripod.hub.v1.View
 	8,  // 13: tripod.hub.v1.ListPlansResponse.plans:type_name -> tripod.hub.v1.Plan
-	41, // 14: tripod.hub.v1.GetPlanRequest.view:type_name -> tripod.hub.v1.View
-	38, // 15: tripod.hub.v1.PreflightResponse.ready:type_name -> tripod.hub.v1.Condition
-	30, // 16: tripod.hub.v1.PreflightResponse.checks:type_name -> tripod.hub.v1.PreflightResponse.Check
-	31, // 17: tripod.hub.v1.PreflightResponse.estimates:type_name -> tripod.hub.v1.PreflightResponse.Estimate
-	0,  // 18: tripod.hub.v1.Run.action:type_name -> tripod.hub.v1.Run.Action
-	1,  // 19: tripod.hub.v1.Run.state:type_name -> tripod.hub.v1.Run.State
-	32, // 20: tripod.hub.v1.Run.steps:type_name -> tripod.hub.v1.Run.Step
-	33, // 21: tripod.hub.v1.Run.questions:type_name -> tripod.hub.v1.Run.Question
-	34, // 22: tripod.hub.v1.Run.ways:type_name -> tripod.hub.v1.Run.Way
-	35, // 23: tripod.hub.v1.Run.parts:type_name -> tripod.hub.v1.Run.Part
-	40, // 24: tripod.hub.v1.Run.create_time:type_name -> google.protobuf.Timestamp
-	40, // 25: tripod.hub.v1.Run.end_time:type_name -> google.protobuf.Timestamp
-	39, // 26: tripod.hub.v1.Run.object:type_name -> google.protobuf.Struct
-	36, // 27: tripod.hub.v1.Run.maintenance:type_name -> tripod.hub.v1.Run.Maintenance
-	42, // 28: tripod.hub.v1.Run.rto:type_name -> google.protobuf.Duration
-	42, // 29: tripod.hub.v1.Run.estimated_rto:type_name -> google.protobuf.Duration
-	0,  // 30: tripod.hub.v1.StartRunRequest.action:type_name -> tripod.hub.v1.Run.Action
-	42, // 31: tripod.hub.v1.StartRunRequest.pause_limit:type_name -> google.protobuf.Duration
-	41, // 32: tripod.hub.v1.ListRunsRequest.view:type_name -> tripod.hub.v1.View
-	14, // 33: tripod.hub.v1.ListRunsResponse.runs:type_name -> tripod.hub.v1.Run
-	41, // 34: tripod.hub.v1.GetRunRequest.view:type_name -> tripod.hub.v1.View
-	41, // 35: tripod.hub.v1.WatchRunRequest.view:type_name -> tripod.hub.v1.View
-	14, // 36: tripod.hub.v1.WatchRunResponse.run:type_name -> tripod.hub.v1.Run
-	32, // 37: tripod.hub.v1.WatchRunResponse.changed_steps:type_name -> tripod.hub.v1.Run.Step
-	42, // 38: tripod.hub.v1.WaitRunRequest.timeout:type_name -> google.protobuf.Duration
-	15, // 39: tripod.hub.v1.AnswerRunRequest.accept_loss:type_name -> tripod.hub.v1.Loss
-	14, // 40: tripod.hub.v1.Word.run:type_name -> tripod.hub.v1.Run
-	14, // 41: tripod.hub.v1.Report.run:type_name -> tripod.hub.v1.Run
-	42, // 42: tripod.hub.v1.Report.rto:type_name -> google.protobuf.Duration
-	42, // 43: tripod.hub.v1.Report.rpo_bound:type_name -> google.protobuf.Duration
-	0,  // 44: tripod.hub.v1.PreflightResponse.Estimate.action:type_name -> tripod.hub.v1.Run.Action
-	42, // 45: tripod.hub.v1.PreflightResponse.Estimate.median:type_name -> google.protobuf.Duration
-	42, // 46: tripod.hub.v1.PreflightResponse.Estimate.longest:type_name -> google.protobuf.Duration
-	40, // 47: tripod.hub.v1.Run.Step.start_time:type_name -> google.protobuf.Timestamp
-	40, // 48: tripod.hub.v1.Run.Step.end_time:type_name -> google.protobuf.Timestamp
-	15, // 49: tripod.hub.v1.Run.Question.loss:type_name -> tripod.hub.v1.Loss
-	37, // 50: tripod.hub.v1.Run.Maintenance.blockers:type_name -> tripod.hub.v1.Run.Maintenance.Finding
-	37, // 51: tripod.hub.v1.Run.Maintenance.warnings:type_name -> tripod.hub.v1.Run.Maintenance.Finding
-	5,  // 52: tripod.hub.v1.Recovery.ListApplications:input_type -> tripod.hub.v1.ListApplicationsRequest
-	7,  // 53: tripod.hub.v1.Recovery.GetApplication:input_type -> tripod.hub.v1.GetApplicationRequest
-	9,  // 54: tripod.hub.v1.Recovery.ListPlans:input_type -> tripod.hub.v1.ListPlansRequest
-	11, // 55: tripod.hub.v1.Recovery.GetPlan:input_type -> tripod.hub.v1.GetPlanRequest
-	12, // 56: tripod.hub.v1.Recovery.Preflight:input_type -> tripod.hub.v1.PreflightRequest
-	16, // 57: tripod.hub.v1.Recovery.StartRun:input_type -> tripod.hub.v1.StartRunRequest
-	17, // 58: tripod.hub.v1.Recovery.ListRuns:input_type -> tripod.hub.v1.ListRunsRequest
-	19, // 59: tripod.hub.v1.Recovery.GetRun:input_type -> tripod.hub.v1.GetRunRequest
-	20, // 60: tripod.hub.v1.Recovery.WatchRun:input_type -> tripod.hub.v1.WatchRunRequest
-	22, // 61: tripod.hub.v1.Recovery.WaitRun:input_type -> tripod.hub.v1.WaitRunRequest
-	23, // 62: tripod.hub.v1.Recovery.ApproveRun:input_type -> tripod.hub.v1.AnswerRunRequest
-	23, // 63: tripod.hub.v1.Recovery.RejectRun:input_type -> tripod.hub.v1.AnswerRunRequest
-	24, // 64: tripod.hub.v1.Recovery.PauseRun:input_type -> tripod.hub.v1.SteerRunRequest
-	24, // 65: tripod.hub.v1.Recovery.ResumeRun:input_type -> tripod.hub.v1.SteerRunRequest
-	24, // 66: tripod.hub.v1.Recovery.RetryRun:input_type -> tripod.hub.v1.SteerRunRequest
-	24, // 67: tripod.hub.v1.Recovery.AbortRun:input_type -> tripod.hub.v1.SteerRunRequest
-	26, // 68: tripod.hub.v1.Recovery.GetReport:input_type -> tripod.hub.v1.GetReportRequest
-	6,  // 69: tripod.hub.v1.Recovery.ListApplications:output_type -> tripod.hub.v1.ListApplicationsResponse
-	2,  // 70: tripod.hub.v1.Recovery.GetApplication:output_type -> tripod.hub.v1.Application
-	10, // 71: tripod.hub.v1.Recovery.ListPlans:output_type -> tripod.hub.v1.ListPlansResponse
-	8,  // 72: tripod.hub.v1.Recovery.GetPlan:output_type -> tripod.hub.v1.Plan
-	13, // 73: tripod.hub.v1.Recovery.Preflight:output_type -> tripod.hub.v1.PreflightResponse
-	14, // 74: tripod.hub.v1.Recovery.StartRun:output_type -> tripod.hub.v1.Run
-	18, // 75: tripod.hub.v1.Recovery.ListRuns:output_type -> tripod.hub.v1.ListRunsResponse
-	14, // 76: tripod.hub.v1.Recovery.GetRun:output_type -> tripod.hub.v1.Run
-	21, // 77: tripod.hub.v1.Recovery.WatchRun:output_type -> tripod.hub.v1.WatchRunResponse
-	14, // 78: tripod.hub.v1.Recovery.WaitRun:output_type -> tripod.hub.v1.Run
-	25, // 79: tripod.hub.v1.Recovery.ApproveRun:output_type -> tripod.hub.v1.Word
-	25, // 80: tripod.hub.v1.Recovery.RejectRun:output_type -> tripod.hub.v1.Word
-	25, // 81: tripod.hub.v1.Recovery.PauseRun:output_type -> tripod.hub.v1.Word
-	25, // 82: tripod.hub.v1.Recovery.ResumeRun:output_type -> tripod.hub.v1.Word
-	25, // 83: tripod.hub.v1.Recovery.RetryRun:output_type -> tripod.hub.v1.Word
-	25, // 84: tripod.hub.v1.Recovery.AbortRun:output_type -> tripod.hub.v1.Word
-	27, // 85: tripod.hub.v1.Recovery.GetReport:output_type -> tripod.hub.v1.Report
-	69, // [69:86] is the sub-list for method output_type
-	52, // [52:69] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	43, // 14: tripod.hub.v1.GetPlanRequest.view:type_name -> tripod.hub.v1.View
+	40, // 15: tripod.hub.v1.PreflightResponse.ready:type_name -> tripod.hub.v1.Condition
+	31, // 16: tripod.hub.v1.PreflightResponse.checks:type_name -> tripod.hub.v1.PreflightResponse.Check
+	32, // 17: tripod.hub.v1.PreflightResponse.estimates:type_name -> tripod.hub.v1.PreflightResponse.Estimate
+	31, // 18: tripod.hub.v1.PreflightResponse.key_space_checks:type_name -> tripod.hub.v1.PreflightResponse.Check
+	0,  // 19: tripod.hub.v1.Run.action:type_name -> tripod.hub.v1.Run.Action
+	1,  // 20: tripod.hub.v1.Run.state:type_name -> tripod.hub.v1.Run.State
+	33, // 21: tripod.hub.v1.Run.steps:type_name -> tripod.hub.v1.Run.Step
+	34, // 22: tripod.hub.v1.Run.questions:type_name -> tripod.hub.v1.Run.Question
+	35, // 23: tripod.hub.v1.Run.ways:type_name -> tripod.hub.v1.Run.Way
+	36, // 24: tripod.hub.v1.Run.parts:type_name -> tripod.hub.v1.Run.Part
+	42, // 25: tripod.hub.v1.Run.create_time:type_name -> google.protobuf.Timestamp
+	42, // 26: tripod.hub.v1.Run.end_time:type_name -> google.protobuf.Timestamp
+	41, // 27: tripod.hub.v1.Run.object:type_name -> google.protobuf.Struct
+	37, // 28: tripod.hub.v1.Run.maintenance:type_name -> tripod.hub.v1.Run.Maintenance
+	44, // 29: tripod.hub.v1.Run.rto:type_name -> google.protobuf.Duration
+	44, // 30: tripod.hub.v1.Run.estimated_rto:type_name -> google.protobuf.Duration
+	38, // 31: tripod.hub.v1.Run.slot_moves:type_name -> tripod.hub.v1.Run.SlotMove
+	0,  // 32: tripod.hub.v1.StartRunRequest.action:type_name -> tripod.hub.v1.Run.Action
+	44, // 33: tripod.hub.v1.StartRunRequest.pause_limit:type_name -> google.protobuf.Duration
+	17, // 34: tripod.hub.v1.StartRunRequest.move_slots:type_name -> tripod.hub.v1.MoveSlots
+	43, // 35: tripod.hub.v1.ListRunsRequest.view:type_name -> tripod.hub.v1.View
+	14, // 36: tripod.hub.v1.ListRunsResponse.runs:type_name -> tripod.hub.v1.Run
+	43, // 37: tripod.hub.v1.GetRunRequest.view:type_name -> tripod.hub.v1.View
+	43, // 38: tripod.hub.v1.WatchRunRequest.view:type_name -> tripod.hub.v1.View
+	14, // 39: tripod.hub.v1.WatchRunResponse.run:type_name -> tripod.hub.v1.Run
+	33, // 40: tripod.hub.v1.WatchRunResponse.changed_steps:type_name -> tripod.hub.v1.Run.Step
+	44, // 41: tripod.hub.v1.WaitRunRequest.timeout:type_name -> google.protobuf.Duration
+	15, // 42: tripod.hub.v1.AnswerRunRequest.accept_loss:type_name -> tripod.hub.v1.Loss
+	14, // 43: tripod.hub.v1.Word.run:type_name -> tripod.hub.v1.Run
+	14, // 44: tripod.hub.v1.Report.run:type_name -> tripod.hub.v1.Run
+	44, // 45: tripod.hub.v1.Report.rto:type_name -> google.protobuf.Duration
+	44, // 46: tripod.hub.v1.Report.rpo_bound:type_name -> google.protobuf.Duration
+	0,  // 47: tripod.hub.v1.PreflightResponse.Estimate.action:type_name -> tripod.hub.v1.Run.Action
+	44, // 48: tripod.hub.v1.PreflightResponse.Estimate.median:type_name -> google.protobuf.Duration
+	44, // 49: tripod.hub.v1.PreflightResponse.Estimate.longest:type_name -> google.protobuf.Duration
+	42, // 50: tripod.hub.v1.Run.Step.start_time:type_name -> google.protobuf.Timestamp
+	42, // 51: tripod.hub.v1.Run.Step.end_time:type_name -> google.protobuf.Timestamp
+	15, // 52: tripod.hub.v1.Run.Question.loss:type_name -> tripod.hub.v1.Loss
+	39, // 53: tripod.hub.v1.Run.Maintenance.blockers:type_name -> tripod.hub.v1.Run.Maintenance.Finding
+	39, // 54: tripod.hub.v1.Run.Maintenance.warnings:type_name -> tripod.hub.v1.Run.Maintenance.Finding
+	44, // 55: tripod.hub.v1.Run.SlotMove.pause:type_name -> google.protobuf.Duration
+	5,  // 56: tripod.hub.v1.Recovery.ListApplications:input_type -> tripod.hub.v1.ListApplicationsRequest
+	7,  // 57: tripod.hub.v1.Recovery.GetApplication:input_type -> tripod.hub.v1.GetApplicationRequest
+	9,  // 58: tripod.hub.v1.Recovery.ListPlans:input_type -> tripod.hub.v1.ListPlansRequest
+	11, // 59: tripod.hub.v1.Recovery.GetPlan:input_type -> tripod.hub.v1.GetPlanRequest
+	12, // 60: tripod.hub.v1.Recovery.Preflight:input_type -> tripod.hub.v1.PreflightRequest
+	16, // 61: tripod.hub.v1.Recovery.StartRun:input_type -> tripod.hub.v1.StartRunRequest
+	18, // 62: tripod.hub.v1.Recovery.ListRuns:input_type -> tripod.hub.v1.ListRunsRequest
+	20, // 63: tripod.hub.v1.Recovery.GetRun:input_type -> tripod.hub.v1.GetRunRequest
+	21, // 64: tripod.hub.v1.Recovery.WatchRun:input_type -> tripod.hub.v1.WatchRunRequest
+	23, // 65: tripod.hub.v1.Recovery.WaitRun:input_type -> tripod.hub.v1.WaitRunRequest
+	24, // 66: tripod.hub.v1.Recovery.ApproveRun:input_type -> tripod.hub.v1.AnswerRunRequest
+	24, // 67: tripod.hub.v1.Recovery.RejectRun:input_type -> tripod.hub.v1.AnswerRunRequest
+	25, // 68: tripod.hub.v1.Recovery.PauseRun:input_type -> tripod.hub.v1.SteerRunRequest
+	25, // 69: tripod.hub.v1.Recovery.ResumeRun:input_type -> tripod.hub.v1.SteerRunRequest
+	25, // 70: tripod.hub.v1.Recovery.RetryRun:input_type -> tripod.hub.v1.SteerRunRequest
+	25, // 71: tripod.hub.v1.Recovery.AbortRun:input_type -> tripod.hub.v1.SteerRunRequest
+	27, // 72: tripod.hub.v1.Recovery.GetReport:input_type -> tripod.hub.v1.GetReportRequest
+	6,  // 73: tripod.hub.v1.Recovery.ListApplications:output_type -> tripod.hub.v1.ListApplicationsResponse
+	2,  // 74: tripod.hub.v1.Recovery.GetApplication:output_type -> tripod.hub.v1.Application
+	10, // 75: tripod.hub.v1.Recovery.ListPlans:output_type -> tripod.hub.v1.ListPlansResponse
+	8,  // 76: tripod.hub.v1.Recovery.GetPlan:output_type -> tripod.hub.v1.Plan
+	13, // 77: tripod.hub.v1.Recovery.Preflight:output_type -> tripod.hub.v1.PreflightResponse
+	14, // 78: tripod.hub.v1.Recovery.StartRun:output_type -> tripod.hub.v1.Run
+	19, // 79: tripod.hub.v1.Recovery.ListRuns:output_type -> tripod.hub.v1.ListRunsResponse
+	14, // 80: tripod.hub.v1.Recovery.GetRun:output_type -> tripod.hub.v1.Run
+	22, // 81: tripod.hub.v1.Recovery.WatchRun:output_type -> tripod.hub.v1.WatchRunResponse
+	14, // 82: tripod.hub.v1.Recovery.WaitRun:output_type -> tripod.hub.v1.Run
+	26, // 83: tripod.hub.v1.Recovery.ApproveRun:output_type -> tripod.hub.v1.Word
+	26, // 84: tripod.hub.v1.Recovery.RejectRun:output_type -> tripod.hub.v1.Word
+	26, // 85: tripod.hub.v1.Recovery.PauseRun:output_type -> tripod.hub.v1.Word
+	26, // 86: tripod.hub.v1.Recovery.ResumeRun:output_type -> tripod.hub.v1.Word
+	26, // 87: tripod.hub.v1.Recovery.RetryRun:output_type -> tripod.hub.v1.Word
+	26, // 88: tripod.hub.v1.Recovery.AbortRun:output_type -> tripod.hub.v1.Word
+	28, // 89: tripod.hub.v1.Recovery.GetReport:output_type -> tripod.hub.v1.Report
+	73, // [73:90] is the sub-list for method output_type
+	56, // [56:73] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_hub_v1_recovery_proto_init() }
@@ -3532,13 +3867,18 @@ func file_hub_v1_recovery_proto_init() {
 		return
 	}
 	file_hub_v1_fleet_proto_init()
+	file_hub_v1_recovery_proto_msgTypes[15].OneofWrappers = []any{
+		(*MoveSlots_Slots)(nil),
+		(*MoveSlots_DrainCell)(nil),
+		(*MoveSlots_Rebalance)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hub_v1_recovery_proto_rawDesc), len(file_hub_v1_recovery_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   36,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

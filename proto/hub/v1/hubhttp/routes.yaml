@@ -12,7 +12,7 @@ http:
   - {selector: tripod.hub.v1.Recovery.GetApplication, get: "/v1/{name=namespaces/*/applications/*}"}
   - {selector: tripod.hub.v1.Recovery.ListPlans, get: "/v1/plans"}
   - {selector: tripod.hub.v1.Recovery.GetPlan, get: "/v1/{name=plans/*}"}
-  - {selector: tripod.hub.v1.Recovery.Preflight, get: "/v1/{name=plans/*}:preflight", additional_bindings: [{get: "/v1/{name=namespaces/*/applications/*}:preflight"}]}
+  - {selector: tripod.hub.v1.Recovery.Preflight, get: "/v1/{name=plans/*}:preflight", additional_bindings: [{get: "/v1/{name=namespaces/*/applications/*}:preflight"}, {get: "/v1/{name=namespaces/*/keySpaces/*}:preflight"}]}
   - {selector: tripod.hub.v1.Recovery.StartRun, post: "/v1/runs:start", body: "*"}
   - {selector: tripod.hub.v1.Recovery.ListRuns, get: "/v1/runs"}
   - {selector: tripod.hub.v1.Recovery.GetRun, get: "/v1/{name=runs/*}"}
