@@ -32,14 +32,10 @@ func ClusterState(g *v1alpha1.GlobalService, cluster string) State {
 		return Lost
 	case report.State == v1alpha1.RouteFailed:
 		return Failed
-	case report.State == v1alpha1.RouteProven && isCurrent(g, report):
+	case report.State == v1alpha1.RouteProven && g.IsCurrent(report):
 		return Proven
 	}
 	return Pending
-}
-
-func isCurrent(g *v1alpha1.GlobalService, report v1alpha1.ClusterRoute) bool {
-	return report.Epoch == g.Status.Epoch && report.ObservedGeneration == g.Generation
 }
 
 // Proof returns Proven if the hub's drivers and all clusters that are not lost serve the current spec and epoch.

@@ -98,7 +98,7 @@ func Summarize(g *v1alpha1.GlobalService) Summary {
 	}
 	for _, cluster := range g.RoutedClusters() {
 		report := g.RouteIn(cluster)
-		outdated := report.Cluster != "" && (g.Site(cluster).Lost || !isCurrent(g, report))
+		outdated := report.Cluster != "" && (g.Site(cluster).Lost || !g.IsCurrent(report))
 		s.Clusters = append(s.Clusters, ClusterProof{cluster, ClusterState(g, cluster), outdated, report.Epoch, report.GatewayPods, report.ProvenPods})
 		for _, target := range report.Targets {
 			s.Flows = append(s.Flows, clusterFlow(g, cluster, target, outdated))

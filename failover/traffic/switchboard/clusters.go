@@ -11,8 +11,8 @@ import (
 
 // unproven records when the leader first saw that a version of a route was not proven everywhere.
 type unproven struct {
-	epoch, generation int64
-	since             time.Time
+	version v1alpha1.ClusterRoute
+	since   time.Time
 }
 
 // clusterReports returns status.clusters. A cluster that has not reported to this member keeps its entry.
@@ -41,8 +41,9 @@ func (r *reporter) clusterProgress(g *v1alpha1.GlobalService) (failed, slow []st
 	}
 	value, _ := r.unproven.Load(keyOf(g))
 	first, ok := value.(unproven)
-	if !ok || first.epoch != g.Status.Epoch || first.generation != g.Generation {
-		first = unproven{g.Status.Epoch, g.Generation, time.Now()}
+	if !ok || !g.IsCurrent(first.version) {
+		version := v1alpha1.ClusterRoute{Epoch: g.Status.Epoch, ObservedGeneration: g.Generation, KeysVersion: g.KeysVersion(), Suspended: g.Status.Suspended}
+		first = unproven{version, time.Now()}
 		r.unproven.Store(keyOf(g), first)
 	}
 	for _, cluster := range clusters {

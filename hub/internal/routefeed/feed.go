@@ -126,7 +126,7 @@ func forAgents(g *v1alpha1.GlobalService) *v1alpha1.GlobalService {
 	out := &v1alpha1.GlobalService{
 		ObjectMeta: metav1.ObjectMeta{Namespace: g.Namespace, Name: g.Name, UID: g.UID, Generation: g.Generation},
 		Spec:       g.Spec,
-		Status:     v1alpha1.GlobalServiceStatus{Active: st.Active, Silent: st.Silent, Epoch: st.Epoch, Suspended: st.Suspended, Sites: st.Sites},
+		Status:     v1alpha1.GlobalServiceStatus{Active: st.Active, Silent: st.Silent, Epoch: st.Epoch, Suspended: st.Suspended, Keys: st.Keys, Sites: st.Sites},
 	}
 	for _, c := range st.Clusters {
 		out.Status.Clusters = append(out.Status.Clusters, v1alpha1.ClusterRoute{Cluster: c.Cluster, Addresses: c.Addresses, BackendReady: c.BackendReady})

@@ -60,7 +60,7 @@ reads depend on lag and distance, and the proof of an old epoch does not count:
   want: [Pending 2, a read a=100 b:Farther c:Lagging d:NoAddress]
 a suspended route is not proven:
   spec: {drivers: [Service], endpoints: [{cluster: a}]}
-  status: {epoch: 1, suspended: true, conditions: *switched, clusters: [{cluster: a, epoch: 1, state: Proven, targets: [{match: default, reason: Suspended}]}]}
+  status: {epoch: 1, suspended: true, conditions: *switched, clusters: [{cluster: a, epoch: 1, suspended: true, state: Proven, targets: [{match: default, reason: Suspended}]}]}
   want: [Suspended 1, a default]
 a route without any surviving cluster is not proven:
   spec: {drivers: [Service], endpoints: [{cluster: a}]}

@@ -101,7 +101,9 @@ func (a *Agent) followRoutes(ctx context.Context, conn *grpc.ClientConn) {
 
 // report supports the mode AllHealthy with one endpoint in each cluster.
 func (a *Agent) report(g *v1alpha1.GlobalService) v1alpha1.ClusterRoute {
-	r := v1alpha1.ClusterRoute{Cluster: a.cluster, Epoch: g.Status.Epoch, ObservedGeneration: g.Generation}
+	r := v1alpha1.ClusterRoute{
+		Cluster: a.cluster, Epoch: g.Status.Epoch, ObservedGeneration: g.Generation, KeysVersion: g.KeysVersion(), Suspended: g.Status.Suspended,
+	}
 	if a.NoGateway.Load() {
 		r.State, r.Message = v1alpha1.RouteFailed, "Gateway edge/public does not exist"
 		return r

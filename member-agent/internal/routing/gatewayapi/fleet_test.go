@@ -143,12 +143,12 @@ func (f *fleet) commit(name string, edits ...edit) {
 	})
 }
 
-// await waits for a cluster to report "STATE" or "STATE REASON" about the current generation.
+// await waits for a cluster to report "STATE" or "STATE REASON" about the current route.
 func (f *fleet) await(t *testing.T, name string, c *cluster, want string) (r v1alpha1.ClusterRoute) {
 	t.Helper()
 	eventually(t, func() error {
 		g := f.service("pay/" + name)
-		if r = g.RouteIn(c.name); r.ObservedGeneration != g.Generation || strings.TrimSpace(string(r.State)+" "+r.Reason) != want {
+		if r = g.RouteIn(c.name); !g.IsCurrent(r) || strings.TrimSpace(string(r.State)+" "+r.Reason) != want {
 			return fmt.Errorf("got %+v, want %s", r, want)
 		}
 		return nil

@@ -95,7 +95,8 @@ func (c *Cluster) NewPass(g *v1alpha1.GlobalService) *Pass {
 	return &Pass{
 		Cluster: c, Service: g, Key: key, written: c.written[key], kept: map[dependency]bool{},
 		Status: v1alpha1.ClusterRoute{
-			Cluster: c.Name, Epoch: g.Status.Epoch, ObservedGeneration: g.Generation, Addresses: last.Addresses, BackendReady: last.BackendReady,
+			Cluster: c.Name, Epoch: g.Status.Epoch, ObservedGeneration: g.Generation, KeysVersion: g.KeysVersion(), Suspended: g.Status.Suspended,
+			Addresses: last.Addresses, BackendReady: last.BackendReady,
 		},
 	}
 }
