@@ -3,21 +3,26 @@ package service
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"tripod.dev/tripod/automation/forecast"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
+const assessmentTimeout = 3 * time.Second
+
 func (r *recovery) Preflight(ctx context.Context, asked *hubv1.PreflightRequest) (*hubv1.PreflightResponse, error) {
 	if strings.HasPrefix(asked.GetName(), "namespaces/") {
-		app, err := r.application(ctx, "name", asked.GetName())
+		app, err := r.assessedApplication(ctx, asked.GetName())
 		if err != nil {
 			return nil, err
 		}
@@ -45,6 +50,28 @@ func (r *recovery) Preflight(ctx context.Context, asked *hubv1.PreflightRequest)
 			Median: durationpb.New(e.Median), Longest: durationpb.New(e.Longest)})
 	}
 	return answer, nil
+}
+
+// assessedApplication waits briefly until an application's checks reflect its latest change. A script that has just seen
+// StandbyReady would otherwise get the failed checks from before.
+func (r *recovery) assessedApplication(ctx context.Context, name string) (app *v1alpha1.Application, err error) {
+	deadline := time.Now().Add(assessmentTimeout)
+	err = wait.PollUntilContextCancel(ctx, 100*time.Millisecond, true, func(ctx context.Context) (done bool, err error) {
+		app, err = r.application(ctx, "name", name)
+		return err == nil && (isAssessed(app) || time.Now().After(deadline)), err
+	})
+	return app, err
+}
+
+func isAssessed(app *v1alpha1.Application) bool {
+	if app.Spec.Standby != nil && app.Status.Standby != nil {
+		for _, cluster := range app.Status.Standby.Clusters {
+			if slices.ContainsFunc(cluster.Checks, func(c v1alpha1.PreflightCheck) bool { return !slices.Contains(app.Status.Preflight, c) }) {
+				return false
+			}
+		}
+	}
+	return app.Status.ObservedGeneration == app.Generation
 }
 
 // showChecks has passed when there are checks and none has failed.

@@ -1,13 +1,16 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/exit"
@@ -52,5 +55,24 @@ func TestPreflightSaysNotReadyThoughEveryCheckPasses(t *testing.T) {
 	}
 	if _, notes, err := h.enter(t, "preflight", "pay/shop"); err != nil || notes != "application pay/shop is not Ready: the policy is Manual\n" {
 		t.Errorf("%q, %v", notes, err)
+	}
+}
+
+func TestPreflightWaitsUntilTheStandbyChecksAreAssessed(t *testing.T) {
+	h := newLedgerHub(t, v1alpha1.RunCompleted)
+	current := []v1alpha1.PreflightCheck{{Check: "StandbyObjects", Result: v1alpha1.PreflightPassed}}
+	assessed := []v1alpha1.PreflightCheck{{Check: "StandbyObjects", Result: v1alpha1.PreflightFailed}}
+	h.WithWatch = interceptor.NewClient(h.WithWatch, interceptor.Funcs{
+		Get: func(_ context.Context, _ client.WithWatch, _ client.ObjectKey, o client.Object, _ ...client.GetOption) error {
+			if app, ok := o.(*v1alpha1.Application); ok {
+				app.Spec.Standby = &v1alpha1.Standby{}
+				app.Status.Standby = &v1alpha1.StandbyStatus{Clusters: []v1alpha1.StandbyClusterStatus{{Checks: current}}}
+				app.Status.Preflight, assessed = assessed, current
+			}
+			return nil
+		},
+	})
+	if out, _, err := h.enter(t, "preflight", "pay/ledger"); err != nil {
+		t.Errorf("%v:\n%s", err, out)
 	}
 }

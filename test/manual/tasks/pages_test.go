@@ -83,7 +83,12 @@ func (s shell) standbyApplications(t *testing.T) {
 		"kubectl --context north-1 -n shop label configmap storefront app.kubernetes.io/instance=storefront")
 	// The clusters do not have the Prometheus operator's CRDs.
 	s.with("include:", "# include:").write(t, "storefront.yaml", manual.Manifests(t, "standby-applications", "Protect a release")[0])
-	awaitSwitchover := s.start(t, manual.Commands(t, "standby-applications", "")...)
+	steps := manual.Commands(t, "standby-applications", "")
+	checks, switchover, _ := strings.Cut(steps[1], "tripodctl switchover")
+	s.run(t, steps[0])
+	// The preflight also needs the agents' first reports, for which StandbyReady does not wait.
+	s.eventually(t, checks)
+	awaitSwitchover := s.start(t, append([]string{"tripodctl switchover" + switchover}, steps[2:]...)...)
 	s.run(t, "tripodctl user-certificate bob --out bob.kubeconfig --approve",
 		"kubectl --context hub create clusterrolebinding bob --clusterrole tripod:approver --user bob")
 	s.eventually(t, "tripodctl --kubeconfig bob.kubeconfig approve $(kubectl --context hub get recoveryruns -o jsonpath='{.items[0].metadata.name}')")
