@@ -151,8 +151,8 @@ release-surface: programs ## Record this commit's public interfaces in test/rele
 
 ##@ Test, as CI does
 
-# The effector's tests take longest, so they start first.
-UNIT = $(GO_TEST) ./member-agent/effector $$($(GO) list ./... | grep -v -e '/member-agent/effector$$' -e /test/multikind/scenario -e /test/released/stored) -timeout 40m
+# The effector's tests take longest, so they start first. They mostly wait, so one more package runs than there are cores.
+UNIT = $(GO_TEST) -p $$(($$(nproc) + 1)) ./member-agent/effector $$($(GO) list ./... | grep -v -e '/member-agent/effector$$' -e /test/multikind/scenario -e /test/released/stored) -timeout 40m
 # What releases have stored is opened with the programs in bin, which Go's cache of results does not see.
 STORED = TRIPOD_PROGRAMS=$(CURDIR)/bin $(GO_TEST) ./test/released/stored -count 1
 

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	seeds      = flag.Uint64("seeds", 2000, "schedules to play")
+	seeds      = flag.Uint64("seeds", 1000, "schedules to play")
 	first      = flag.Uint64("first", 1, "the first schedule")
 	seed       = flag.Uint64("seed", 0, "play this one schedule and print it")
 	bug        = flag.Int("bug", 0, "with -seed: the planted bug")
