@@ -145,7 +145,8 @@ func (t turn) beginCheck(store *v1alpha1.BackupStore) {
 			return
 		}
 		b.Message = fmt.Sprintf(
-			"the backup's test restore waits for a cluster in spec.check.clusters, other than the source cluster %s, that can reach the backup store", b.Cluster)
+			"the backup's test restore waits for a cluster to run in. Apart from the source cluster %s, no cluster in spec.check.clusters can reach the "+
+				"backup store", b.Cluster)
 	}
 }
 

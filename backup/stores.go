@@ -134,7 +134,7 @@ func (t turn) misstored() (reason, message string) {
 			return "NotLocked",
 				fmt.Sprintf("backups are kept for %d hours, but the object lock of store %s protects them for %d days (%s): "+
 					"give its bucket a default retention in COMPLIANCE mode of %d days",
-					longest, name, store.LockedDays, cmp.Or(t.Locations[t.Source.Cluster][name].LockNote, "no agent has checked it yet"), (longest+23)/24)
+					longest, name, store.LockedDays, cmp.Or(t.Locations[t.Source.Cluster][name].LockNote, "no agent has checked the bucket yet"), (longest+23)/24)
 		}
 		centers[store.Center] = true
 	}

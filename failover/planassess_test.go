@@ -97,7 +97,7 @@ func TestWhatWouldStopAPlanIsNamedBeforehand(t *testing.T) {
 		"a Job at a target that is not known": {both(job(v1alpha1.JobHook{In: v1alpha1.HookTarget}), at("BeforeFence", "")),
 			"PlanReady", "request the run with --to"},
 		"groups of machines": {func(_ *world, p *v1alpha1.RecoveryPlan) { p.Spec.Approvals.Groups = []string{"tripod:agents"} },
-			"Approvals", "groups of users"},
+			"Approvals", "groups of people"},
 		"a right that nobody has":            {people(1), "Approvals", "bind the ClusterRole tripod:approver"},
 		"more than there are":                {people(2, "ann"), "Approvals", "2 users must approve a run, but the number with permission is 1 (ann)"},
 		"as many as there are":               {people(2, "ann", "ben"), "PlanReady", "one more"},

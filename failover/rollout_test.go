@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -112,6 +113,9 @@ func TestARollout(t *testing.T) {
 					t.Errorf("%q in %d runs, want %q", got, len(r.s.Runs), tc.deeds)
 				}
 				r.lacks(v1alpha1.ConditionUpToDate, tc.says)
+				if text := fmt.Sprint(r.db().Status.Conditions); strings.Contains(name, "guard fails") && strings.Contains(text, "tripodctl switchover") {
+					t.Errorf("the conditions suggest an unsafe switchover: %s", text)
+				}
 				if st := r.db().Status; tc.says == "" && (st.Rollout != nil || len(st.SyncSet) != 2 || slices.Contains(st.SyncSet, "south-1")) {
 					t.Errorf("left are %+v and the sync set %v", st.Rollout, st.SyncSet)
 				}

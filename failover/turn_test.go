@@ -101,7 +101,7 @@ func TestASilenceThatNobodyCanConfirmIsSaid(t *testing.T) {
 		t.Fatalf("the primary is %s with runs %+v, on the word of one center", st.Primary, w.s.Runs)
 	}
 	ready := meta.FindStatusCondition(w.app().Status.Conditions, v1alpha1.ConditionReady)
-	if ready.Reason != "NotActing" || !strings.Contains(ready.Message, "only 1 of the required 2 centers other than north-1") {
+	if ready.Reason != "NotActing" || !strings.Contains(ready.Message, "only 1 of the required 2 centers (not counting its own, north-1)") {
 		t.Errorf("the application says %s: %s", ready.Reason, ready.Message)
 	}
 	w.s.Fleet.Members[2].Reported = 0

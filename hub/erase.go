@@ -31,7 +31,8 @@ func Erase(_ context.Context, config Config, confirmed bool, out io.Writer) erro
 		}
 		if len(names) > 0 {
 			return fmt.Errorf(
-				"the hub still has %d %s (%s): start its members, and run `tripodctl remove hub` first. To erase only this member while the hub keeps running, "+
+				"the hub still has %d %s (%s): start the hub members again, and run `tripodctl remove hub` first. To erase only this member while the hub keeps "+
+					"running, "+
 					"empty directory %s manually",
 				len(names), resource, strings.Join(names[:min(5, len(names))], ", "), config.DataDir)
 		}

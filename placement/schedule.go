@@ -109,7 +109,8 @@ func (w *work) filter() error {
 			continue
 		}
 		if slices.Contains(w.previous.Left, c.Name) {
-			reasons = append(reasons, "the cluster still has the workloads from before it was lost: taint it with effect Evacuate to delete them")
+			reasons = append(reasons, "the cluster still has the workloads from before it was lost: to delete them, "+
+				"give the Cluster a taint with effect Evacuate")
 		}
 		w.rejected = append(w.rejected, v1alpha1.RejectedCluster{Cluster: c.Name, Reasons: reasons})
 	}

@@ -219,7 +219,8 @@ func (p planner) copy(key Key, wanted *unstructured.Unstructured) {
 		return
 	}
 	if release := releaseRecorded(source); release != "" && p.hasOwnRecords(release) {
-		p.findings.add(checkLeftovers, fmt.Sprintf("the cluster has a Helm release %s of its own, so the history of that release is not copied", release))
+		p.findings.add(checkLeftovers, fmt.Sprintf("the cluster has a Helm release %s of its own, so the release history from the active cluster is "+
+			"not copied", release))
 		return
 	}
 	if facts := p.facts(key); ownership.Decide(ownership.Place, facts).Act == ownership.Refuse {

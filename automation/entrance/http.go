@@ -85,7 +85,7 @@ func readBody(w http.ResponseWriter, r *http.Request) error {
 	case r.URL.RawQuery != "":
 		return errors.New("a POST request must have its fields in the body: remove them from the URL")
 	case bytes.IndexByte(body, 0) >= 0:
-		return errors.New("the body is not UTF-8: it may be UTF-16")
+		return errors.New("the body is not UTF-8: it may be UTF-16, so convert it to UTF-8 and send it again")
 	}
 	return nil
 }

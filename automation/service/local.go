@@ -48,7 +48,7 @@ func (l local) Invoke(ctx context.Context, method string, request, answer any, _
 
 func (l local) NewStream(ctx context.Context, _ *grpc.StreamDesc, method string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
 	if l[method] == nil {
-		return nil, Failure(codes.Unimplemented, "", "the hub's API has no method %s", method)
+		return nil, Failure(codes.Unimplemented, "", "this version of the hub's API has no method %s", method)
 	}
 	return &localCall{ctx: ctx, handle: l[method], answers: make(chan proto.Message)}, nil
 }

@@ -73,7 +73,8 @@ func (c Config) run(ctx context.Context, name, uid string) (*v1alpha1.RecoveryRu
 }
 
 func deleted(run *v1alpha1.RecoveryRun) error {
-	return Failure(codes.NotFound, "", "the run %s was deleted, and the current run with that name is a different one; `tripodctl runs` lists the current runs",
+	return Failure(codes.NotFound, "", "the run %s was deleted, and a new run has since been created with the same name; "+
+		"`tripodctl runs` lists the current runs",
 		run.Name)
 }
 

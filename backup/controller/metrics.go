@@ -22,7 +22,7 @@ var (
 	stored   = describe("tripod_backup_stored", "1 while the policy's stores are in different centers, available and locked.")
 	failures = describe("tripod_backup_store_failures", "Backups to a store that have failed since the last good one.", "store")
 	retained = describe("tripod_backup_retained",
-		"Expired backups that a store retains, because no newer backup is verified or a restore needs them.", "store")
+		"Expired backups that are kept because a restore needs them, or because no newer backup is verified.", "store")
 	backups = describe("tripod_backups", "Number of backups listed in the BackupPolicy's status, by phase.", "phase")
 )
 

@@ -133,7 +133,7 @@ func (r *retentionRound) apply(ctx context.Context, cluster velero.Cluster, reco
 	err = cluster.SetRetention(ctx, record, want)
 	if err != nil && !apierrors.IsConflict(err) && owner != nil && record.Released && !want.Expendable {
 		r.faults[owner.UID] = cmp.Or(r.faults[owner.UID], fmt.Sprintf(
-			"Velero in cluster %s will delete backup %s at %s even if no newer backup is verified, because the hub could not extend its expiry: "+
+			"Velero in cluster %s will delete backup %s at %s even if no newer backup is verified, because the hub could not extend its expiry. To allow that, "+
 				"apply the agent's current manifest there, with the \"backups\" feature enabled (%v)",
 			r.cluster, record.Name, record.ExpiresAt.UTC().Format(time.RFC3339), err))
 	}

@@ -24,7 +24,7 @@ func (c Cluster) Take(ctx context.Context, policy *v1alpha1.BackupPolicy, b v1al
 		return backup.Report{}, fmt.Errorf("request the backup from Velero: %w", err)
 	}
 	if found.Labels[LabelNamespace] != policy.Namespace {
-		return failed("Velero already has a backup with this name, which does not belong to this namespace's policies"), nil
+		return failed("Velero already has a backup with this name, which no BackupPolicy of this namespace created"), nil
 	}
 	switch st := found.Status; st.Phase {
 	case velerov1.BackupPhaseCompleted:

@@ -95,7 +95,8 @@ const annotationVolumes = "tripod.dev/volumes"
 // restored distrusts Completed: Velero passes over a claim that exists, with its old data.
 func restored(r *velerov1.Restore) backup.Report {
 	if want, got := r.Annotations[annotationVolumes], strconv.Itoa(r.Status.RestoreItemOperationsCompleted); want != got {
-		return failed("Velero's restore %s has restored the data of only %s of %s volumes, because Velero skips a PersistentVolumeClaim that already exists",
+		return failed("Velero's restore %s has restored the data of only %s of %s volumes, because Velero does not restore into a PersistentVolumeClaim that "+
+			"already exists",
 			r.Name, got, want)
 	}
 	return backup.Report{Outcome: backup.Succeeded}

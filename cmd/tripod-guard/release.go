@@ -25,7 +25,7 @@ func releaseCommand() *cobra.Command {
 			case err != nil:
 				return err
 			case kind.Unguarded == nil:
-				return fmt.Errorf("the guard cannot release a database of driver %s: dump it, and restore the dump elsewhere", kind.Name)
+				return fmt.Errorf("the guard cannot be removed from a database of driver %s: dump it, and restore the dump elsewhere", kind.Name)
 			case check:
 				return checkRelease(f, kind, epoch, c.OutOrStdout())
 			}

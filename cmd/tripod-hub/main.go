@@ -125,7 +125,7 @@ func run(path, level string) error {
 	}
 	err = member.Run(ctx)
 	if errors.Is(err, hub.ErrStartAgain) {
-		logger.Error("starting again", "error", err)
+		logger.Error("this hub member is restarting itself", "error", err)
 		return startAgain()
 	}
 	if err != nil && !errors.Is(err, context.Canceled) {

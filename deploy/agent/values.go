@@ -135,7 +135,7 @@ func (v Values) Validate() error {
 		bad("registry is %q: give HOST/PATH, as in registry.example.test/tripod", t.Registry)
 	}
 	if t.Direct && slices.Contains(t.Without, "gateway") {
-		bad("mode Direct requires the gateway feature, which is left out: remove one of the two settings")
+		bad("mode Direct requires the gateway feature, which is left out: enable that feature, or do not use mode Direct")
 	}
 	for _, feature := range t.Without {
 		if !slices.Contains(Features, feature) {

@@ -192,8 +192,7 @@ func (c *Core) admitQuorum(w *agentv1.WaitFor) error {
 		c.narrowed = standbys
 		return nil
 	case len(alternates) == 0 && slices.ContainsFunc(standbys, func(s string) bool { return !slices.Contains(c.narrowed, s) }):
-		return fmt.Errorf("the guard cannot confirm %v as the synchronous standbys: since the database started, "+
-			"it has not been configured to wait for them on commit", standbys)
+		return fmt.Errorf("the guard cannot confirm %v as the synchronous standbys: the running database is not configured to wait for them on commit", standbys)
 	}
 	c.memory.WaitsFor, c.memory.Alternates, c.narrowed = standbys, alternates, nil
 	return nil

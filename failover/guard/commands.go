@@ -49,7 +49,7 @@ func enqueue(queue chan<- job, j job) {
 	select {
 	case queue <- j:
 	default:
-		j.reply(failed(j.command, errors.New("the guard has too many commands waiting")))
+		j.reply(failed(j.command, errors.New("the guard has too many commands waiting, and has refused this one")))
 	}
 }
 

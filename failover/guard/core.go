@@ -19,7 +19,7 @@ func (i Instant) Add(d time.Duration) Instant { return i + Instant(d) }
 // Errors of Core. ErrOlder is final; ErrNoProof may be tried again after the
 // next proof.
 var (
-	ErrOlder   = errors.New("the request is stale: the guard has already recorded a newer decision of the hub on this volume")
+	ErrOlder   = errors.New("the request is stale: the guard has already received a newer command from the hub")
 	ErrNoProof = errors.New("the guard has no valid lease for the primary role")
 	ErrRefused = errors.New("not allowed")
 )

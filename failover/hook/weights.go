@@ -39,7 +39,7 @@ func (r *Runner) weights(ctx context.Context, c failover.HookCall) (string, erro
 	case !g.Spec.Mode.ServesEverywhere():
 		// The run may be holding this route back, so waiting for its proof could block the run.
 		if err = runner.WriteStep(ctx, shift); h.Steps > 1 {
-			message += "; it made one step, because weights do not move the traffic of an ActiveOnly name"
+			message += "; the change was made in one step, because the GlobalService's mode is ActiveOnly, which sends all traffic to the active cluster"
 		}
 	case g.ClusterDriver() == "" && h.Steps <= 1:
 		err = runner.WriteStep(ctx, shift)

@@ -99,7 +99,7 @@ func (c Config) Validate() error {
 	case math.IsNaN(c.Drift) || c.Drift <= 0 || c.Drift > 0.2:
 		return fmt.Errorf("the tolerated clock drift is %v: it must be above 0 and at most 0.2, for instance 0.02", c.Drift)
 	case c.Short.TTL > c.TTL:
-		return fmt.Errorf("the short lease is %v: it must not exceed the TTL of the regular lease, %v", c.Short.TTL, c.TTL)
+		return fmt.Errorf("the short lease, which the Fast profile uses, is %v: it must not exceed the TTL of the regular lease, %v", c.Short.TTL, c.TTL)
 	case c.Short != Short{}:
 		return c.Shortest().Validate()
 	}

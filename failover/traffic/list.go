@@ -50,7 +50,8 @@ func (l List) Unknown(g *v1alpha1.GlobalService) []string {
 	for _, named := range g.Spec.Drivers {
 		if !slices.ContainsFunc(l, func(e Entry) bool { return strings.EqualFold(e.Name, named) }) {
 			faults = append(faults,
-				fmt.Sprintf("spec.drivers has %.63q, which is not a traffic driver of this hub: use %s, and switch other routes with a hook in a plan", named, l.names()))
+				fmt.Sprintf("spec.drivers has %.63q, which is not a traffic driver of this hub: use %s, or update other load balancers with a hook in a "+
+					"RecoveryPlan", named, l.names()))
 		}
 	}
 	return faults

@@ -18,7 +18,7 @@ var (
 	// (invariant I5).
 	ErrOlderEpoch = errors.New("the route update is stale: a newer route is already in effect")
 	// ErrOff is returned by Switch of a driver that the member's configuration does not turn on.
-	ErrOff = errors.New("the driver is not enabled")
+	ErrOff = errors.New("the driver is not enabled in the hub's configuration")
 )
 
 // Driver makes routes effective. It is safe for concurrent use, and its calls end with their

@@ -172,6 +172,7 @@ func selects(p *v1alpha1.Placement, template *unstructured.Unstructured) bool {
 
 func warnAboutSecrets(c *check, p *v1alpha1.Placement) {
 	if p.Overrides("Secret") {
-		c.warn("this placement overrides a Secret, and viewers and operators can read placements: keep secret values in a separate Secret for each cluster")
+		c.warn("this placement overrides a Secret, so everyone who can read placements can see those values: " +
+			"keep secret values in a separate Secret for each cluster")
 	}
 }

@@ -78,7 +78,7 @@ func checkApproval(ctx context.Context, c *check, before, approval *v1alpha1.App
 		namespace, name, err := serviceaccount.SplitUsername(requester)
 		administrator := slices.Contains(c.user.GetGroups(), user.SystemPrivilegedGroup) // an administrator can impersonate anybody
 		if err == nil && !administrator && c.may(ctx, permission{Verb: "create", Resource: "serviceaccounts/token", Namespace: namespace, Name: name}) {
-			c.refuse(fmt.Sprintf("user %q counts as the requester, because they can create tokens for service account %s/%s, which requested run %s: "+
+			c.refuse(fmt.Sprintf("user %q counts as the requester, because they can act as service account %s/%s, which requested run %s: "+
 				"a different user must approve it",
 				c.user.GetName(), namespace, name, run.Name))
 		}

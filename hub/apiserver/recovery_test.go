@@ -219,7 +219,7 @@ func testWordsAreBound(t *testing.T, h *hub) {
 	succeeds(t, api.Delete(t.Context(), first))
 	h.standing(t, testRun("monthly"), "")
 	_, err = say(said)
-	forbiddenFor(t, "a word for the deleted run", err, "does not match the current run")
+	forbiddenFor(t, "a word for the deleted run", err, "belongs to another run")
 }
 
 // comesTo replaces the status of a stored run.

@@ -46,7 +46,7 @@ func withRules(rbac authorizer.Authorizer, rules func() Rules) authorizer.Author
 		}
 		decision, reason, err := rbac.Authorize(ctx, asked)
 		if decision == authorizer.DecisionNoOpinion && rules != nil && rules().Allows(ctx, asked) {
-			return authorizer.DecisionAllow, "allowed because the user has a permission on applications or their runs that implies this one", nil
+			return authorizer.DecisionAllow, "allowed by the user's permissions on applications or their runs", nil
 		}
 		return decision, reason, err
 	})

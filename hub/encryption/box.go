@@ -62,7 +62,8 @@ func checkBelowAPI(path string) error {
 			}
 			if slices.ContainsFunc(entry.Providers, func(p apiserverv1.ProviderConfiguration) bool { return p.KMS != nil }) {
 				return fmt.Errorf("the encryption configuration %s encrypts resource %s with a KMS, "+
-					"but the hub must read that resource to fence primaries even when the KMS is down: list it first with a local key or the identity provider",
+					"but the hub must read that resource to fence primaries even when the KMS is down: list it first, in an entry of its own that uses a local key or "+
+					"the identity provider",
 					path, resource)
 			}
 			break // the first entry that matches counts

@@ -106,7 +106,7 @@ func locateByServices(s ApplicationState) (location, error) {
 		}
 	}
 	if len(active) == 0 {
-		return location{}, errors.New("the application has no dataset, and none of its services has a target yet, so its active cluster is unknown")
+		return location{}, errors.New("the application has no dataset, and none of its GlobalServices routes to a cluster yet, so its active cluster is unknown")
 	}
 	at := location{cluster: active[0]}
 	if len(active) > 1 {

@@ -135,7 +135,7 @@ func rewrite(pr *httputil.ProxyRequest) {
 
 var (
 	errRedirected  = errors.New("the cluster's API server returned a redirect, which the gateway does not forward")
-	errUnauthentic = errors.New("the cluster's API server refused the credentials of its own agent, or of this hub: see the agent's log")
+	errUnauthentic = errors.New("the cluster's API server refused the credentials with which Tripod forwarded your request: see the agent's log")
 )
 
 // setHere are headers that are the hub's to set, in their canonical form.

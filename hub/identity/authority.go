@@ -116,7 +116,7 @@ func (a *Authority) issue(l leaf, public crypto.PublicKey, now time.Time) ([]byt
 		notAfter = a.cert.NotAfter
 	}
 	if !notAfter.After(now) {
-		return nil, fmt.Errorf("issue a certificate for %q: the hub's CA expired at %s: make a new hub CA", l.commonName, a.cert.NotAfter)
+		return nil, fmt.Errorf("no certificate can be issued for %q, because the hub's CA expired at %s: make a new hub CA", l.commonName, a.cert.NotAfter)
 	}
 	template := &x509.Certificate{
 		SerialNumber:          serial,

@@ -169,7 +169,7 @@ type bundleFile struct {
 }
 
 // errNoBundle: the directory holds none, or one whose writing was cut short.
-var errNoBundle = errors.New("identity: the data directory does not contain the hub's CA and keys")
+var errNoBundle = errors.New("the data directory does not contain the hub's CA and keys")
 
 func readBundle(directory string) (*Bundle, error) {
 	if _, err := os.Stat(filepath.Join(directory, fileCACertificate)); errors.Is(err, fs.ErrNotExist) {

@@ -47,7 +47,7 @@ func (p CASet) Validate() error {
 	case p.Present == nil:
 		return errors.New("internal error: the hub's CA record has no current CA")
 	case p.Stage < StageSettled || p.Stage > StageServe:
-		return fmt.Errorf("identity: the hub's CA rotation is in %s, which this binary does not support: install the version that the other hub members run", p.Stage)
+		return fmt.Errorf("the hub's CA rotation is in %s, which this binary does not support: install the version that the other hub members run", p.Stage)
 	case (p.Stage == StageSettled) != (p.Next == nil):
 		return fmt.Errorf("internal error: the hub's CA record is inconsistent (rotation stage: %s, has a next CA: %t)", p.Stage, p.Next != nil)
 	}
@@ -58,7 +58,7 @@ func (p CASet) Validate() error {
 // been issued by the one that was next so far, and it may be replaced.
 func (p CASet) Begin(next *x509.Certificate) (CASet, error) {
 	if p.Stage > StageTrust {
-		return CASet{}, fmt.Errorf("identity: a CA rotation is already in stage %s: finish it first with `tripodctl hub certificates rotate-ca`", p.Stage)
+		return CASet{}, fmt.Errorf("a CA rotation is already in stage %s: finish it first with `tripodctl hub certificates rotate-ca`", p.Stage)
 	}
 	return CASet{Generation: p.Generation + 1, Stage: StageTrust, Present: p.Present, Next: next}, nil
 }

@@ -133,7 +133,7 @@ func (i *Identity) forgetCandidate() error {
 
 // fetchKeys asks the peers, in turn, for the keys that a lacks.
 func (i *Identity) fetchKeys(ctx context.Context, a *authorities, peers []PeerAddress) (*authorities, error) {
-	missing := fmt.Errorf("identity: no other hub member provided the private key of CA %s", Fingerprint(a.lacking()[0]))
+	missing := fmt.Errorf("this hub member lacks the private key of CA %s, and no other hub member provided it", Fingerprint(a.lacking()[0]))
 	for _, peer := range peers {
 		bundle, err := fetchFrom(ctx, i.config, peer)
 		if err != nil {

@@ -19,7 +19,7 @@ import (
 func AllowFounding(dataDir string) error {
 	directory := filepath.Join(dataDir, "pki")
 	if _, err := readBundle(directory); !errors.Is(err, errNoBundle) {
-		return errors.Join(err, fmt.Errorf("identity: directory %s already contains a hub's CA, so no new hub is needed: start the hub member normally", directory))
+		return errors.Join(err, fmt.Errorf("directory %s already contains a hub's CA, so no new hub is needed: start the hub member normally", directory))
 	}
 	if err := os.MkdirAll(directory, 0o700); err != nil {
 		return fmt.Errorf("identity: %w", err)

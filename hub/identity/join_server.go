@@ -83,7 +83,7 @@ func (i *Identity) refuse(hello joinHello) string {
 	case hello.Purpose != purposeFetch && hello.Purpose != purposeCompare:
 		return fmt.Sprintf("the join request's purpose %q is unknown: the joining hub member uses another version of protocol %s", hello.Purpose, ProtocolJoin)
 	case hello.Member == i.config.Name:
-		return fmt.Sprintf("member name %q is taken by the member that was contacted: give each hub member a unique name", hello.Member)
+		return fmt.Sprintf("member name %q is taken by the hub member that received the join request: give each hub member a unique name", hello.Member)
 	case !i.knows(hello.Member):
 		return fmt.Sprintf("the hub does not expect a member %q: add it first with tripodctl hub add %s or tripodctl hub replace", hello.Member, hello.Member)
 	}

@@ -70,7 +70,7 @@ func (p *peerCheck) verdict(own string) error {
 	if len(p.others) <= p.same || !decided || (members == 2 && config.Bootstrap) {
 		return nil
 	}
-	return fmt.Errorf("identity: hub member %q has a CA that its peers do not have: CA %s is in directory %s, but %s: "+
+	return fmt.Errorf("hub member %q has a CA that its peers do not have: CA %s is in directory %s, but %s: "+
 		"this data directory belongs to another hub; stop the member, move the directory away and start it with an empty one, so that it joins its peers",
 		config.Name, own, p.identity.directory, strings.Join(p.others, ", "))
 }

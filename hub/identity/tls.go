@@ -64,7 +64,7 @@ func (i *Identity) PeerTLS(kinds ...Kind) *tls.Config {
 // verifyPeer is the check of PeerTLS.
 func (i *Identity) verifyPeer(state tls.ConnectionState, kinds []Kind) error {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("identity: the peer presented no certificate: it needs one issued by the hub's CA")
+		return errors.New("the peer presented no certificate: it needs one issued by the hub's CA")
 	}
 	cert := state.PeerCertificates[0]
 	if _, err := cert.Verify(x509.VerifyOptions{
@@ -79,7 +79,7 @@ func (i *Identity) verifyPeer(state tls.ConnectionState, kinds []Kind) error {
 		return err
 	}
 	if !slices.Contains(kinds, peer.Kind) {
-		return fmt.Errorf("identity: the peer's certificate is for %q, but only the certificate types %q are accepted", cert.Subject.CommonName, kinds)
+		return fmt.Errorf("the peer's certificate is for %q, but only the certificate types %q are accepted", cert.Subject.CommonName, kinds)
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func (i *Identity) explain(chain []*x509.Certificate, err error) error {
 	if last := chain[len(chain)-1]; last.IsCA {
 		theirs = Fingerprint(last)
 	}
-	return fmt.Errorf("identity: the certificate of %q is from another hub's CA (%s; this hub's is %s): "+
+	return fmt.Errorf("the certificate of %q is from another hub's CA (%s; this hub's is %s): "+
 		"if it is a member of this hub, stop it, empty its data directory and start it again",
 		chain[0].Subject.CommonName, theirs, strings.Join(i.trust.Load().fingerprints(), ", "))
 }

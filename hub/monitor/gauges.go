@@ -34,14 +34,16 @@ var (
 	nextDrill         = gauge("tripod_application_next_drill_timestamp_seconds", "When the application's next scheduled drill is due.", "namespace", "application")
 	applicationActive = gauge("tripod_application_active", "1 for each cluster where the application is active.", "namespace", "application", "cluster")
 	rtoObjective      = gauge("tripod_application_rto_objective_seconds", "The RTO that the application declares.", "namespace", "application")
-	lastRTO           = gauge("tripod_application_last_rto_seconds", "The RTO that was measured in the application's last move.", "namespace", "application")
-	lastDrill         = gauge("tripod_application_last_drill_timestamp_seconds", "When the application's last drill ended, by the drill's final phase.",
+	lastRTO           = gauge("tripod_application_last_rto_seconds", "The RTO that was measured in the application's last failover or "+
+		"switchover.", "namespace", "application")
+	lastDrill = gauge("tripod_application_last_drill_timestamp_seconds", "When the application's last drill ended, by the drill's final phase.",
 		"namespace", "application", "phase")
 
 	datasetCondition = gauge("tripod_dataset_condition", ofCondition, "namespace", "dataset", "condition")
-	datasetEpoch     = gauge("tripod_dataset_epoch", "The dataset's epoch, which counts its role changes.", "namespace", "dataset")
-	datasetCopy      = gauge("tripod_dataset_copy", "1 for the role and the state of each replica.", "namespace", "dataset", "cluster", "role", "state")
-	datasetFault     = gauge("tripod_dataset_fault", "1 for each replica whose database does not work, by reason.",
+	datasetEpoch     = gauge("tripod_dataset_epoch", "The dataset's epoch, which increases with every change of primary.", "namespace", "dataset")
+	datasetCopy      = gauge("tripod_dataset_copy", "Always 1; the labels give the role and the state of each "+
+		"replica.", "namespace", "dataset", "cluster", "role", "state")
+	datasetFault = gauge("tripod_dataset_fault", "1 for each replica whose database does not work, by reason.",
 		"namespace", "dataset", "cluster", "role", "reason")
 	datasetStandIn = gauge("tripod_dataset_stand_in", "1 for each asynchronous replica that stands in for a synchronous standby.",
 		"namespace", "dataset", "cluster")

@@ -6,11 +6,13 @@ import (
 )
 
 var (
-	routeState = gauge("tripod_service_route_state", "1 for the state of a GlobalService's current route in each cluster: Proven, Pending, Failed or Lost.",
+	routeState = gauge("tripod_service_route_state", "Always 1; the label state says whether a cluster serves a GlobalService's current route: Proven, "+
+		"Pending, Failed or Lost.",
 		"namespace", "service", "cluster", "state")
-	gatewayPods = gauge("tripod_service_gateway_pods", "Gateway pods of a cluster that is not lost, by whether they were seen to serve the current route.",
+	gatewayPods = gauge("tripod_service_gateway_pods", "Gateway pods, by whether they were seen to serve the current route. Lost clusters are omitted.",
 		"namespace", "service", "cluster", "proven")
-	trafficRatio = gauge("tripod_service_traffic_ratio", "Share of the default traffic that an entry (a cluster, or DNS) routes to a destination cluster.",
+	trafficRatio = gauge("tripod_service_traffic_ratio", "Share of the traffic that each entry point (a cluster's gateway, or DNS) sends to each cluster. "+
+		"Header and cookie rules are not counted.",
 		"namespace", "service", "entry", "destination")
 )
 

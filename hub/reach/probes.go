@@ -28,7 +28,7 @@ func (l Limits) Probe(allowed []Probeable, cluster string, target netip.AddrPort
 	case !named || address != target.Addr().Unmap():
 		return errors.New("the hub may not probe this address and port: they are not listed for the cluster under probes in the hub's configuration")
 	case slices.Contains(l.OwnPorts, port) && l.own(address):
-		return errors.New("the probe's target is the hub itself, which is not allowed")
+		return errors.New("the probe's target is the hub itself, which is not allowed: use the application's address")
 	}
 	return nil
 }

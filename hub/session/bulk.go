@@ -9,7 +9,7 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
-var errTellAnew = status.Error(codes.Aborted, "another replica of the agent has reported for this cluster in the meantime, so this replica must reconnect")
+var errTellAnew = status.Error(codes.Aborted, "another replica of the agent has taken over reporting for this cluster, so this replica must reconnect")
 
 // Bulk implements agentv1.SessionsServer. The stream and its session end together.
 func (s *Server) Bulk(stream agentv1.Sessions_BulkServer) error {

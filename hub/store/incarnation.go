@@ -46,7 +46,7 @@ func (i *Incarnations) Approve(ctx context.Context, incarnation uint64, by strin
 		return errors.New("this hub is not waiting for the approval of a restore: there is nothing to approve")
 	}
 	if current := i.store.Incarnation(); current != incarnation {
-		return fmt.Errorf("the hub's recovery counter is at incarnation %d, not %d: run `tripodctl hub restore diff` again, "+
+		return fmt.Errorf("the approval is for another restore (the hub is at incarnation %d, not %d): run `tripodctl hub restore diff` again, "+
 			"and approve the incarnation that it shows", current, incarnation)
 	}
 	record := i.Begun()

@@ -83,7 +83,7 @@ func (m *Membership) Add(ctx context.Context, member Member, replaces string) er
 func (m *Membership) Promote(ctx context.Context, name string) error {
 	member, ok := m.store.book.Lookup(name)
 	if !ok {
-		return fmt.Errorf("store: the hub has no address for member %q: add it first with tripodctl hub add", name)
+		return fmt.Errorf("the hub has no address for member %q: add it first with tripodctl hub add", name)
 	}
 	return m.change(func() error {
 		return m.store.configure(ctx, func(timeout time.Duration) raft.Future {
@@ -96,7 +96,7 @@ func (m *Membership) Promote(ctx context.Context, name string) error {
 // book. Leader only, and not the leader itself: hand the leadership over first.
 func (m *Membership) Remove(ctx context.Context, name string) error {
 	if name == m.Self() {
-		return fmt.Errorf("store: hub member %q is the leader and cannot remove itself: transfer the leadership first", name)
+		return fmt.Errorf("hub member %q is the leader and cannot remove itself: transfer the leadership first", name)
 	}
 	return m.change(func() error {
 		if err := m.store.configure(ctx, func(timeout time.Duration) raft.Future {

@@ -125,7 +125,7 @@ func (m *Membership) Transfer(ctx context.Context, to string) error {
 	all := m.List()
 	i := slices.IndexFunc(all, func(info MemberInfo) bool { return info.Name == to })
 	if to != "" && i < 0 {
-		return fmt.Errorf("store: the hub has no member %q: `tripodctl hub members` lists them", to)
+		return fmt.Errorf("the hub has no member %q: `tripodctl hub members` lists them", to)
 	}
 	if !m.store.IsLeader() {
 		return ErrNotLeader

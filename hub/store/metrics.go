@@ -19,15 +19,15 @@ func registerMetrics(m *fsm.Metrics, r prometheus.Registerer, s *Store) error {
 	}
 	var errs []error
 	for _, c := range append(m.Collectors(),
-		gauge("leader", "1 if this member leads.", func() float64 {
+		gauge("leader", "1 if this hub member is the Raft leader.", func() float64 {
 			if s.IsLeader() {
 				return 1
 			}
 			return 0
 		}),
 		gauge("term", "Raft term.", func() float64 { return float64(s.raft.CurrentTerm()) }),
-		gauge("applied_index", "Index of the last applied entry.", func() float64 { return float64(s.AppliedIndex()) }),
-		gauge("commit_index", "Index of the last entry known to be committed.", func() float64 { return float64(s.raft.CommitIndex()) }),
+		gauge("applied_index", "Index of the last applied Raft entry.", func() float64 { return float64(s.AppliedIndex()) }),
+		gauge("commit_index", "Index of the last Raft entry known to be committed.", func() float64 { return float64(s.raft.CommitIndex()) }),
 		gauge("revision", "Revision of the key-value state.", func() float64 { return float64(s.Revision()) }),
 		gauge("command_level", "Replication format version (Raft command set level) in use on this member.", func() float64 { return float64(s.Level()) }),
 		gauge("command_level_understood", "Highest replication format version that this member's binary supports.", func() float64 {
@@ -49,7 +49,8 @@ func registerMetrics(m *fsm.Metrics, r prometheus.Registerer, s *Store) error {
 			}
 			return 0
 		}),
-		gauge("relayed_peers", "Members that this member reaches only through another member.", func() float64 { return float64(len(s.Relays())) }),
+		gauge("relayed_peers", "Hub members that this member cannot reach directly, "+
+			"so that a third member relays their Raft traffic.", func() float64 { return float64(len(s.Relays())) }),
 		gauge("disk_free_bytes", "Free space under the data directory.", func() float64 { return float64(s.space.Free.Load()) }),
 	) {
 		errs = append(errs, r.Register(c))

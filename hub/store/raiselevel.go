@@ -76,7 +76,7 @@ func (r *raiser) step(ctx context.Context) bool {
 func (r *raiser) note(waits string) {
 	before := r.waits.Swap(&waits)
 	if waits != "" && (before == nil || *before != waits) {
-		r.log.Info("cannot raise the command set level yet", "level", r.store.Level(), "for", waits)
+		r.log.Info("the hub keeps its current replication format for now, and will upgrade it automatically", "currentLevel", r.store.Level(), "reason", waits)
 	}
 }
 

@@ -72,7 +72,7 @@ func (s *session) begin(ctx context.Context) error {
 	err := t.store(ctx, s.object)
 	if s.stored.Store(err == nil); err != nil && s.claimed {
 		t.leave(s.object.Name)
-		return forbidden("the approval of terminal session %s cannot be used: %v; run the command again", s.object.Name, err)
+		return forbidden("terminal session %s is approved, but the hub could not record its start (%v): run the command again", s.object.Name, err)
 	}
 	if err = s.missed("the hub cannot store the TerminalSession", err); err == nil {
 		s.recording, err = t.recordings.create(ctx, s.object)

@@ -67,7 +67,7 @@ func (v *View) span(p *parameters) (from, to time.Time, err error) {
 		return from, to, err
 	}
 	if from.IsZero() || from.After(v.orNow(to)) {
-		err = badParameter("from", p.values.Get("from"), "the comparison needs a start time that precedes its end, such as from=10m")
+		err = badParameter("from", p.values.Get("from"), "the comparison needs a start time that precedes its end, such as from=10m for ten minutes ago")
 	}
 	return from, to, err
 }

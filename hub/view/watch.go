@@ -43,7 +43,7 @@ func (h *Handler) watch(w http.ResponseWriter, r *http.Request, q *query) error 
 	case initial && watching.begin(ctx) != nil: // the client is gone
 	case !initial && h.lentAfter(q, from):
 		watching.fail(apierrors.NewResourceExpired(
-			"the watch has expired, because this namespace may have become visible in more clusters since that resourceVersion: list again"))
+			"the watch has expired, because the set of clusters in which you may see this namespace may have changed: list again"))
 	default:
 		watching.run(ctx)
 	}

@@ -152,7 +152,8 @@ func (p *placing) update(ctx context.Context, live *unstructured.Unstructured, f
 	p.outdated = live
 	at := believedStamp(live, p.key)
 	if p.order.before(at) {
-		return nil, fmt.Errorf("a newer revision %d is already applied to this object; the agent ignores the hub's older revision %d until the hub catches up",
+		return nil, fmt.Errorf("a newer revision %d is already applied to this object; the agent ignores the older revision %d, "+
+			"which came from a hub member that is behind",
 			at.newest(), p.order.newest())
 	}
 	if p.order.replaces && at.version != 0 && templateUID(live) != templateUID(p.wanted) {

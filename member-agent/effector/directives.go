@@ -115,7 +115,7 @@ func (e *Effector) execute(ctx context.Context, d *agentv1.Directive) (*driver.O
 		}
 	case agentv1.Verb_VERB_WITHHOLD:
 		err := e.cfg.Pledges.Yield(ctx, d.GetIncarnation(), d.GetDataset(), d.GetEpoch())
-		return nil, "the former primary can no longer rely on this standby to keep running without the hub (failsafe mode)", err
+		return nil, "this standby has withdrawn its permission for the former primary to keep running without the hub (failsafe mode)", err
 	case agentv1.Verb_VERB_CLOSE, agentv1.Verb_VERB_FETCH:
 		s.preempt()
 	case agentv1.Verb_VERB_DRILL_START:
@@ -249,7 +249,8 @@ func (e *Effector) compare(ctx context.Context, drv driver.Driver, d *agentv1.Di
 		return nil, "", fmt.Errorf("driver %s does not support quorum commit: %w", drv.Identity().Name, driver.ErrRefused)
 	case d.GetVerb() == agentv1.Verb_VERB_DETACH:
 		o, err := replica.Detach(ctx, c)
-		return seen(o, err), "the standby is detached from the primary, which can no longer rely on it to keep running without the hub (failsafe mode)", err
+		return seen(o, err), "the standby is detached from the primary, and has withdrawn its permission for that primary to keep running without the hub " +
+			"(failsafe mode)", err
 	}
 	if err := replica.Fetch(ctx, c); err != nil {
 		return nil, "", err

@@ -145,7 +145,7 @@ func (p *podState) addTo(o *driver.Observation) {
 	check := driver.Check{Name: "Rollout", Advisory: true}
 	if p.Unordered {
 		check.Problem = fmt.Sprintf(
-			`a new pod template would restart all replicas at once; to prevent that, run: kubectl -n %s patch `+
+			`a change of the StatefulSet's pod template would restart all replicas at once; to prevent that, run: kubectl -n %s patch `+
 				`statefulset %s --type merge -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'`,
 			p.set.Namespace, p.set.Name)
 	}

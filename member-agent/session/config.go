@@ -130,7 +130,7 @@ func (c Config) WithDefaults() Config {
 func (c Config) Validate() error {
 	var errs []error
 	if len(c.Members) == 0 {
-		errs = append(errs, errors.New("sessions: no hub member is configured: specify host:6444 for each hub member"))
+		errs = append(errs, errors.New("no hub member is configured: specify host:6444 for each hub member"))
 	}
 	seen := map[string]bool{}
 	for _, address := range c.Members {
@@ -138,12 +138,12 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("sessions: hub member %q is not host:port: %w", address, err))
 		}
 		if seen[address] {
-			errs = append(errs, fmt.Errorf("sessions: hub member %q is given twice: name every member once", address))
+			errs = append(errs, fmt.Errorf("hub member %q is given twice: name every member once", address))
 		}
 		seen[address] = true
 	}
 	if c.Replica == "" {
-		errs = append(errs, errors.New("sessions: the agent has no replica name: set --replica to the pod's name"))
+		errs = append(errs, errors.New("the agent has no replica name: set --replica to the pod's name"))
 	}
 	if c.TLS == nil || c.Receiver == nil {
 		errs = append(errs, errors.New("internal error: sessions: TLS and Receiver must be set"))

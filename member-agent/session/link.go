@@ -65,7 +65,7 @@ func (l *link) leadsTo() string {
 	return ""
 }
 
-var errHeld = errors.New("another configured address leads to the same hub member")
+var errHeld = errors.New("another address in --hub leads to the same hub member")
 
 // post is the outbox of the open session, nil while there is none.
 func (l *link) post() *outbox { return l.out.Load() }

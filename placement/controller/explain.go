@@ -54,7 +54,7 @@ func (c *Controller) Explain(namespace, name string) *explanation.Placement {
 
 func placementReason(p *v1alpha1.Placement, share v1alpha1.PlacementDecision) string {
 	if !meta.IsStatusConditionTrue(p.Status.Conditions, v1alpha1.ConditionScheduled) {
-		return "the placement cannot be rescheduled, so an earlier scheduling decision still applies, see condition Scheduled"
+		return "the placement cannot be rescheduled, so an earlier scheduling decision still applies: see condition Scheduled"
 	}
 	selector, _ := json.Marshal(p.Spec.Clusters) // it was read from JSON
 	reasons := []string{fmt.Sprintf("spec.clusters %s selects this cluster", selector)}

@@ -57,7 +57,7 @@ func (f *fleet) approvalsArePeople(t *testing.T) {
 	refused(t, f.root.as(user.APIServerUser).create(ctx, manifest("RecoveryRun nameless", ordering("ci", ""))), "reserved for the hub")
 
 	orders.creates(t, manifest("RecoveryRun token", ordering("ci", "robots")))
-	refused(t, eve.create(ctx, yes("token")), "can create tokens for service account ci/orders")
+	refused(t, eve.create(ctx, yes("token")), "can act as service account ci/orders")
 	f.root.awaits(t, "RecoveryRun token", "Aborted")
 	contains(t, fmt.Sprint(approves.create(ctx, yes("token"))), "is not waiting for an approval of step") // the right is there
 

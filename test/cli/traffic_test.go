@@ -72,7 +72,7 @@ func (f trafficFleet) testRefusals(t *testing.T) {
 		shift + "--to east":                     "only in north-1, north-2, south-1",
 		shift + "--to north-1 --percent 101":    "from 0 to 100",
 		shift + "--weights north-1=-1":          "not CLUSTER=WEIGHT",
-		shift + "--weights north-1=0,north-2=0": "does not stop traffic",
+		shift + "--weights north-1=0,north-2=0": "cannot be used to stop all traffic",
 	} {
 		expect(t, line, 1, pattern)
 	}

@@ -37,7 +37,7 @@ func (v volumes) keepAside(ctx context.Context, r *replication) error {
 				return "", nil
 			}
 			if why, failed, _ := unstructured.NestedString(snapshot.Object, "status", "error", "message"); failed {
-				return "", fmt.Errorf("dataset %s: diverged data is not discarded until VolumeSnapshot %s is ready: %s", v.Key(), name, why)
+				return "", fmt.Errorf("dataset %s: diverged data is not discarded until its safety copy, VolumeSnapshot %s, is ready: %s", v.Key(), name, why)
 			}
 			return "VolumeSnapshot " + name + " is not ready", nil
 		})

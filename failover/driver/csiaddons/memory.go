@@ -51,7 +51,7 @@ func (m memory) promote(c driver.Call, now time.Time) (memory, error) {
 	case err != nil:
 		return m, err
 	case m.Mode == modeClosed && mark == m.Mark:
-		return m, refuse(c, "this replica was demoted, and only a newer request from the hub can promote it again")
+		return m, refuse(c, "the promotion request is outdated, because this replica was demoted after the hub sent it")
 	case (m.Mode == modeFenced || m.Mode == modeReplica) && c.Epoch == m.Epoch:
 		return m, refuse(c, "this replica cannot be promoted, because another cluster has the primary role (epoch %d)", c.Epoch)
 	case !m.Whole && c.Epoch > 1:
@@ -90,7 +90,7 @@ func (m memory) follow(c driver.Call) (memory, error) {
 	switch {
 	case err != nil:
 	case c.Primary == "" || c.Primary == c.Dataset.Cluster:
-		err = refuse(c, "the request does not name another cluster as the primary")
+		err = refuse(c, "this replica cannot become a standby, because the hub's request names no other cluster as the primary")
 	case m.HeldEpoch == c.Epoch:
 		err = refuse(c, "this replica is the current primary (epoch %d), but the request names cluster %s as the primary", c.Epoch, c.Primary)
 	}

@@ -153,7 +153,8 @@ func (v volumes) checkClaims(ctx context.Context) string {
 		case err != nil:
 			return err.Error()
 		case claim.Status.Phase != corev1.ClaimBound:
-			return fmt.Sprintf("PersistentVolumeClaim %s is not bound: no pod uses it in a standby cluster, so it must bind without waiting for a consumer", name)
+			return fmt.Sprintf("PersistentVolumeClaim %s is not bound: no pod uses it in a standby cluster, so set its volumeName, "+
+				"or use a StorageClass with volumeBindingMode Immediate", name)
 		case claim.Labels[labelDataset] != "" && claim.Labels[labelDataset] != v.Name:
 			return fmt.Sprintf("PersistentVolumeClaim %s already belongs to dataset %s, according to its label %s", name, claim.Labels[labelDataset], labelDataset)
 		}

@@ -69,7 +69,7 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 		}
 		if names, err := claims.Parse(m.Parameters[claims.Parameter]); err == nil && len(names) == 0 && m.Address == "" {
 			errs = append(errs,
-				field.Required(member.Child("address"), "the agent must be able to confirm, independently of the hook, that the replica has stopped: "+
+				field.Required(member.Child("address"), "the agent has no way to check that the hook has really stopped this replica: "+
 					"set an address that the agent can probe, or list the replica's PersistentVolumeClaims in the parameter claims"))
 		}
 	}

@@ -154,7 +154,8 @@ func schemaChecks(ctx context.Context, c *server.Client, options map[string]stri
 			"new tables in these databases do not use the collation in the parameter collation_server: %s. Run ALTER DATABASE ... COLLATE on the primary",
 			[]any{options["collation_server"] != ""}},
 		{"Events", "SELECT concat(db, '.', name) AS name FROM mysql.event WHERE ? AND status = 'SLAVESIDE_DISABLED'",
-			"these scheduled MariaDB events do not run, because their status on the former primary is not known: %s. Run ALTER EVENT ... ENABLE or DISABLE",
+			"these scheduled MariaDB events do not run, because Tripod cannot tell whether they were enabled on the former primary: %s. Run ALTER EVENT ... " +
+				"ENABLE or DISABLE",
 			[]any{primary}},
 	} {
 		// A statement that waits for the standby keeps its locks, and sessions must not pile up behind it.

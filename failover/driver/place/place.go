@@ -79,7 +79,7 @@ func (place) Resync(_ context.Context, c driver.Call, _ bool) (driver.Resynced, 
 }
 
 func (place) StartDrill(context.Context, driver.Drill) (string, error) {
-	return "the dataset holds no data, so there was nothing to test", nil
+	return "the dataset holds no data, so the drill had nothing to test", nil
 }
 
 func (place) StopDrill(context.Context, driver.Drill) error { return nil }

@@ -105,7 +105,7 @@ func (d *Driver) Demote(ctx context.Context, c driver.Call) (driver.Observation,
 	d.sessions.drop(c.Dataset.Key())
 	o := fromStatus(g.Status)
 	if o.State != driver.StateClosed || o.Position.Bytes <= 0 {
-		return o, fmt.Errorf("dataset %s: the demotion is not confirmed: the guard reports state %s and final WAL position %q",
+		return o, fmt.Errorf("dataset %s: the primary's clean shutdown is not confirmed: the guard reports state %s and final WAL position %q",
 			c.Dataset.Key(), o.State, o.Position.Text)
 	}
 	return o, nil
@@ -140,7 +140,8 @@ func (d *Driver) Fence(ctx context.Context, c driver.Call) (driver.Observation, 
 	}
 	if probed.Listening {
 		return driver.Observation{},
-			fmt.Errorf("dataset %s: the guard reports the database as fenced, but its address %s still responds: %s", c.Dataset.Key(), g.Address, probed.Message)
+			fmt.Errorf("dataset %s: fencing is not proven. The guard reports the database as fenced, "+
+				"but its address %s still responds: %s", c.Dataset.Key(), g.Address, probed.Message)
 	}
 	return d.Observe(ctx, c.Dataset), nil
 }

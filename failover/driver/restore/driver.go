@@ -46,7 +46,8 @@ func check(d *v1alpha1.Dataset) field.ErrorList {
 	})
 	if d.Spec.Protection != v1alpha1.Asynchronous {
 		faults = append(faults,
-			field.Invalid(field.NewPath("spec", "protection"), d.Spec.Protection, "a restore loses what was written after its backup: use Asynchronous"))
+			field.Invalid(field.NewPath("spec", "protection"), d.Spec.Protection, "a restore loses what was written after its backup, "+
+				"so the protection must be Asynchronous"))
 	}
 	return faults
 }

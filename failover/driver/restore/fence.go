@@ -59,7 +59,7 @@ func (s *stopper) step(ctx context.Context) (waits string, _ error) {
 	// Admission goes by the quota's status, and learns of it a moment later.
 	most, counted := fence.Status.Hard[podCount]
 	if err := s.tryPod(ctx, s.namespace); !counted || !most.IsZero() || !apierrors.IsForbidden(err) && !apierrors.IsInvalid(err) {
-		return fmt.Sprintf("the ResourceQuota %s/%s does not block new pods yet", s.namespace, fenceName), nil
+		return fmt.Sprintf("the ResourceQuota %s/%s does not block new pods yet, so fencing is not complete", s.namespace, fenceName), nil
 	}
 	var pods corev1.PodList
 	if err := s.cluster.List(ctx, &pods, client.InNamespace(s.namespace)); err != nil {

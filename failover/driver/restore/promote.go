@@ -246,7 +246,7 @@ func (p *promotion) open(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("allow pods again: %w", err)
 	}
 	if err := p.tryPod(ctx, namespace); err != nil && strings.Contains(err.Error(), "quota: "+fenceName) {
-		return "the API server still rejects new pods", nil
+		return "the API server still rejects new pods in the namespace, because it has not noticed that the fence was removed", nil
 	}
 	return "", nil
 }

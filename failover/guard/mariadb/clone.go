@@ -78,7 +78,7 @@ func (c clone) fill(ctx context.Context) error {
 		return err
 	}
 	if before.renames != after.renames || !slices.Equal(before.views, after.views) || !maps.EqualFunc(before.floats, after.floats, slices.Equal) {
-		return errors.New("a table was renamed, or a view or a FLOAT column was changed during the dump, so the clone is repeated")
+		return errors.New("the clone is repeated, because the schema changed during the dump (a renamed table, or a changed view or FLOAT column)")
 	}
 	if err := c.createViews(ctx, before.views); err != nil {
 		return err
@@ -220,7 +220,8 @@ func (c clone) inherit(ctx context.Context) error {
 	}
 	dumped, err := gtid.Parse(row["dumped"])
 	if err != nil || !state.History.Holds(dumped.End()) {
-		return fmt.Errorf("the dump ends at GTID %q, which is not in the source database's GTID history %s", row["dumped"], state.History)
+		return fmt.Errorf("the clone cannot be used, because its dump ends at GTID %q, "+
+			"which is not in the source database's GTID history %s", row["dumped"], state.History)
 	}
 	return c.fresh.Exec(ctx, "SET GLOBAL gtid_binlog_state = ?", state.History.Until(dumped.End()).String())
 }

@@ -100,7 +100,7 @@ func (v verifier) Export(ctx context.Context, database string) (guard.Snapshot, 
 	}
 	if s.position.GTID = row["gtid"]; err != nil || s.position.GTID == "" {
 		s.Close()
-		return nil, nil, errors.Join(errors.New("the snapshot's GTID position is not known"), err)
+		return nil, nil, errors.Join(errors.New("the GTID position of the verification's snapshot is not known"), err)
 	}
 	position, _ := json.Marshal(s.position) // strings and a number
 	return s, position, nil
@@ -168,7 +168,8 @@ func (s *snapshot) Import(ctx context.Context, position []byte) error {
 		return err
 	}
 	if reached, err := s.isAt(ctx, wanted); err != nil || !reached {
-		return errors.Join(errors.New("the replica has already applied transactions beyond the primary's snapshot"), err)
+		return errors.Join(errors.New("the replica has already applied transactions beyond the primary's snapshot, "+
+			"so the two cannot be compared at that point"), err)
 	}
 	if err := s.begin(ctx); err != nil {
 		return err

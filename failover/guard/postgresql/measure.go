@@ -181,7 +181,7 @@ func (p *place) sum(ctx context.Context, from wal.LSN, first, last string, more 
 	}
 	stats, err := parseStats(text)
 	if err == nil && stats == nil {
-		err = errors.New("pg_waldump has printed no statistics")
+		err = errors.New("the transactions in the WAL cannot be counted, because pg_waldump printed no statistics")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the WAL in %s from %v: %w", first, from, err)
@@ -202,7 +202,7 @@ func (p *place) dump(ctx context.Context, from wal.LSN, first, last string, more
 	case err != nil:
 		return "", fmt.Errorf("read the WAL in %s from %v: %w", first, from, err)
 	}
-	return "", fmt.Errorf("read the WAL in %s from %v: pg_waldump printed nothing", first, from)
+	return "", fmt.Errorf("the WAL in %s cannot be read from position %v, because pg_waldump printed nothing", first, from)
 }
 
 // endsThere is true when pg_waldump says that no record is where it was told to begin;

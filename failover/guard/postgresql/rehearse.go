@@ -87,7 +87,7 @@ func (r *Rehearsal) count(ctx context.Context, e *Engine) error {
 	for line := range strings.FieldsSeq(string(out)) {
 		n, err := strconv.ParseInt(line, 10, 64)
 		if err != nil {
-			return fmt.Errorf("read from the drill's database: psql returned %q", line)
+			return fmt.Errorf("the test query on the drill's database returned the unexpected result %q", line)
 		}
 		r.Tables++
 		r.Rows += n

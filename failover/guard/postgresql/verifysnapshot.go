@@ -149,7 +149,7 @@ func (s *snapshot) Import(ctx context.Context, position []byte) error {
 		return fmt.Errorf("read the primary's snapshot: %w", err)
 	}
 	if slices.Sort(wanted.Running); slices.ContainsFunc(append(wanted.Running, wanted.Xmax), func(xid uint32) bool { return xidBefore(xid, wanted.Xmin) }) {
-		return errors.New("the primary's snapshot is inconsistent")
+		return errors.New("the snapshot that the primary exported for the verification is inconsistent")
 	}
 	if _, err := s.beginWhen(ctx, func(own xidSnapshot) bool { return own.covers(wanted) }); err != nil {
 		return fmt.Errorf("wait for the replica to replay the WAL up to the primary's snapshot: %w", err)

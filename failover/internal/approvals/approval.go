@@ -92,7 +92,7 @@ func (q request) whyIgnored(s *snapshot.Snapshot, a *v1alpha1.Approval) string {
 	case s.Now.Sub(made) > expire:
 		return "the approval has expired"
 	case made.Before(q.since.Truncate(time.Second)):
-		return "the approval was created before the run requested it"
+		return "the approval was created before the run asked for an approval"
 	case len(q.policy.Groups) > 0 && !intersects(q.policy.Groups, a.Spec.ApproverGroups) && !q.spec.OrderedBy(a.Spec.Approver):
 		return fmt.Sprintf("user %s is in none of the groups that may approve: %v", a.Spec.Approver, q.policy.Groups)
 	case a.Spec.Decision == v1alpha1.DecisionApprove && !q.loss.AcceptedBy(a.Spec.AcceptLoss):

@@ -83,8 +83,8 @@ func whyUnconfirmed(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1
 			continue
 		}
 		return fmt.Sprintf(
-			"cluster %s, which runs the primary of dataset %s, is disconnected: %s. Until the outage is confirmed, the application fails over only on request. "+
-				"See: tripodctl hub status. To move it: tripodctl failover %s/%s",
+			"cluster %s, which runs the primary of dataset %s, is disconnected: %s. The hub does not fail over until it has confirmed the outage. See: "+
+				"tripodctl hub status. To move it: tripodctl failover %s/%s",
 			primary, d.Name, det.Reasons[primary], app.Namespace, app.Name)
 	}
 	return ""

@@ -44,7 +44,7 @@ func rolloutSwitchover(s *snapshot.Snapshot, det detection.Detection, app *v1alp
 // automatically.
 func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.Application, from string) (to, how string) {
 	if app == nil {
-		return "", "a switchover needs an Application that lists this dataset; to restart the primary in place, delete its pod"
+		return "", "the hub cannot switch the primary over first, because no Application lists this dataset; to restart the primary in place, delete its pod"
 	}
 	manual := func(why string) (string, string) {
 		return "", fmt.Sprintf("%s. To move the primary by hand: tripodctl switchover %s", why, snapshot.Key(app))
@@ -64,7 +64,7 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 	for _, d := range moving {
 		for _, c := range s.Observed[snapshot.Copy{Dataset: snapshot.Key(d), Cluster: from}].Checks {
 			if c.Name == traits.GuardCheck && c.Problem != "" {
-				return manual(c.Problem)
+				return "", c.Problem // A manual switchover would be unsafe too, so it is not suggested.
 			}
 		}
 	}
@@ -77,7 +77,7 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 		return manual(snapshot.MaintenanceHold(target.Cluster))
 	}
 	if why != "" || target.NeedsApproval != "" || !det.Automatic() {
-		return manual("no standby can currently take over without an approval")
+		return manual("it is the primary, and the hub has not switched it over, because no standby can currently take over without an approval")
 	}
 	for _, d := range moving {
 		if replicas.WhyPauseTooLong(s, det, d, target.Cluster, rolloutPause) != "" {
@@ -90,5 +90,5 @@ func RolloutTarget(s *snapshot.Snapshot, det detection.Detection, app *v1alpha1.
 			return manual(fmt.Sprintf("the switchover waits until preflight check %s passes for cluster %s (%s)", c.Check, c.Target, c.Message))
 		}
 	}
-	return target.Cluster, fmt.Sprintf("a switchover to cluster %s must happen first", target.Cluster)
+	return target.Cluster, fmt.Sprintf("it is the primary, so a switchover to cluster %s must happen first", target.Cluster)
 }

@@ -106,11 +106,11 @@ func classify(c Config, f Fleet, cl Cluster) (Class, string) {
 	}
 	if !f.observedLongEnough(c) {
 		return Silent,
-			"the cluster's lease has expired, but it is not declared lost yet: the hub leader needs more time to rule out an outage of the hub or of other clusters"
+			"the cluster's lease has expired, but it is not declared lost yet: the hub leader first waits to see whether the outage affects other centers too"
 	}
 	if len(missing) < c.VantageCenters {
 		return Silent, fmt.Sprintf("the cluster's lease has expired, but it is not declared lost: "+
-			"hub members in only %d of the required %d centers other than %s can confirm that it is unreachable",
+			"hub members in only %d of the required %d centers (not counting its own, %s) can confirm that it is unreachable",
 			len(missing), c.VantageCenters, cl.Center)
 	}
 	return Lost, fmt.Sprintf("the cluster's lease has expired and hub members in centers %s receive no heartbeat from it",

@@ -43,8 +43,8 @@ func stopPledges(c *runstate.Case, d *v1alpha1.Dataset, cluster, name string) Re
 			fmt.Sprintf("the old primary may still accept writes: its cluster %s and the standby's cluster %s are both disconnected from the hub, "+
 				"but may still reach each other (failsafe mode). To continue the run, reconnect one of them%s", cluster, strings.Join(lost, ", "), attestHint(c, cluster))
 	case len(missing) > 0:
-		f.Text = fmt.Sprintf("the run is waiting for cluster %s to acknowledge the failover; until then, "+
-			"the old primary in cluster %s may keep running without the hub (failsafe mode)",
+		f.Text = fmt.Sprintf("the run is waiting for cluster %s to acknowledge the failover; until then, the old primary in cluster %s may keep running, "+
+			"because it needs only that cluster and not the hub (failsafe mode)",
 			strings.Join(missing, ", "), cluster)
 	}
 	return f

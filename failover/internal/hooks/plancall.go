@@ -33,7 +33,7 @@ func callResult(c *runstate.Case, h *v1alpha1.PlanHook, s *v1alpha1.RunStep) (sn
 	run, callers := c.FindRun(calledName(c, s)), c.Ancestors()
 	switch {
 	case c.IsAutomatic() || !c.Committed.Run.Spec.ForPlan():
-		return failed("the hook cannot call another plan from an automatic run or a run of one application: that requires a manually requested run of a whole plan")
+		return failed("the hook cannot call another plan in this run. That is possible only when a user has requested a run of the whole plan")
 	case len(callers) >= planning.MaxCallDepth || slices.ContainsFunc(callers, func(r *v1alpha1.RecoveryRun) bool { return r.Spec.Plan == h.Plan.Name }):
 		return failed("plan %s is called in a cycle, or nested more than %d levels deep", h.Plan.Name, planning.MaxCallDepth)
 	case run == nil:

@@ -31,7 +31,7 @@ func (x *Run) drainSteps() []task {
 			result: "the DNS records point to other clusters"},
 		{name: snapshot.StepExpireNames, after: []string{snapshot.StepDrainNames}, check: x.namesCached, result: "the TTLs of the old DNS answers have expired"},
 		{name: snapshot.StepStopWorkloads, after: []string{snapshot.StepExpireNames}, check: x.workloadsLeft,
-			result: "workloads whose replicas are spread over clusters are scaled to zero at the site under maintenance"},
+			result: "the workloads that moved to other clusters are scaled to zero at the site under maintenance"},
 	}
 }
 

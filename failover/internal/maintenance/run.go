@@ -140,7 +140,7 @@ func (x *Run) drain() {
 	case done:
 		x.report(nil, true, fmt.Sprintf("%s may be switched off. When it is back: %s", name, x.Committed.Run.EndCommand()))
 	case m.DrainedAt != nil:
-		x.report(blockers, false, fmt.Sprintf("%s was drained, but is not safe to switch off now", name))
+		x.report(blockers, false, fmt.Sprintf("%s was drained, but is needed again, and is not safe to switch off now", name))
 		x.Status().Reason = reasonBlocked
 	default:
 		x.report(blockers, false, fmt.Sprintf("%s is being drained: do not switch it off yet", name))

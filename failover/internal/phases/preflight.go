@@ -108,6 +108,7 @@ func (x preflight) requestApproval(target targets.Target) {
 // approvedWith records the approval of the parent run as this run's approval.
 func (x preflight) approvedWith(parent string, accepted *v1alpha1.LossEstimate) {
 	x.Status().Loss, x.Status().Timeline.ApprovedAt = accepted, x.Timestamp()
-	x.Finish(snapshot.StepApprove, "", "", "this run was approved with run "+parent)
-	x.Note(snapshot.NoteApproval, parent, fmt.Sprintf("this run was approved with run %s; %s", parent, approvals.DescribeAcceptance(accepted)), 0)
+	x.Finish(snapshot.StepApprove, "", "", "this run was approved together with its parent run "+parent)
+	x.Note(snapshot.NoteApproval, parent, fmt.Sprintf("this run was approved together with its parent "+
+		"run %s; %s", parent, approvals.DescribeAcceptance(accepted)), 0)
 }

@@ -84,7 +84,7 @@ func (x fencing) fetch(d *v1alpha1.Dataset, ends map[string]snapshot.Result) (wa
 		x.Finish(snapshot.StepFetch, target, d.Name, fmt.Sprintf("the target fetched %d bytes of WAL from cluster %s",
 			end.PositionBytes-ends[target].PositionBytes, ahead))
 	}
-	text := fmt.Sprintf("cluster %s has WAL up to position %s, and no standby of the quorum has more", target, end.Position)
+	text := fmt.Sprintf("cluster %s has WAL up to position %s, and no other synchronous standby has more", target, end.Position)
 	for _, step := range []string{snapshot.StepCompare, snapshot.StepFetch, snapshot.StepLoss} {
 		if step == snapshot.StepCompare || snapshot.FindStep(x.Status(), step, d.Name) != nil {
 			x.Finish(step, target, d.Name, text)

@@ -38,7 +38,7 @@ func (x progressTracker) progress() v1alpha1.RunProgress {
 func (x progressTracker) summary() string {
 	p := x.progress()
 	if p.Applications == 0 {
-		return "the run moves no application directly, and only calls other plans"
+		return "the run moves no application directly, because its plan only calls other plans"
 	}
 	done := "moved"
 	if x.Committed.Run.Spec.Action == v1alpha1.ActionDrill {

@@ -108,7 +108,8 @@ func betterTarget(c *runstate.Case, moving []*v1alpha1.Dataset) *runstate.Blocke
 		return nil
 	}
 	return &runstate.Blocker{Action: runstate.Abort, Reason: snapshot.ReasonNoTarget,
-		Message: fmt.Sprintf("cluster %s is a better target than cluster %s now: nothing was changed, and the hub will evaluate a failover again",
+		Message: fmt.Sprintf("cluster %s is a better target than cluster %s now: nothing was changed, and the hub will now consider a failover to the "+
+			"better target",
 			answer.Cluster, chosen)}
 }
 

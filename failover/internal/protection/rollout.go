@@ -48,7 +48,7 @@ func (p rollout) begin(next string) string {
 		return why
 	}
 	if p.Now.Sub(r.Since.Time).Abs() < replicas.RolloutSettleTime {
-		return "the restart begins when the change has reached every cluster"
+		return "the restart begins when every cluster has received the new configuration"
 	}
 	if next == p.committed.Status.Primary {
 		_, how := automatic.RolloutTarget(p.Snapshot, p.detection, p.app, next)

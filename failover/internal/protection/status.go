@@ -143,7 +143,7 @@ func (p *reconciler) available() (bool, string, string) {
 		if p.refusal != "" {
 			return false, "FormationRefused",
 				fmt.Sprintf(
-					"cluster %s cannot initialize the dataset's primary: %s; if an earlier dataset with this name existed in that cluster, give this dataset another name",
+					"cluster %s cannot initialize the dataset's primary: %s; if that cluster once had a dataset of the same name, give this dataset another name",
 					st.Primary, p.refusal)
 		}
 		if ms := snapshot.MemberStatus(p.next, st.Primary); ms != nil && ms.Waits != "" {

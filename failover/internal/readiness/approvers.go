@@ -23,7 +23,8 @@ func approversCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) v1alpha1.
 	who := s.Approvers
 	switch {
 	case len(policy.Groups) > 0 && len(machines) == len(policy.Groups):
-		targetchecks.Fail(&c, fmt.Sprintf("no user who could approve is in the plan's approver groups (%s): specify groups of users", strings.Join(machines, ", ")))
+		targetchecks.Fail(&c, fmt.Sprintf("the plan's approver groups (%s) contain no user who could approve: "+
+			"list groups of people in spec.approvals.groups", strings.Join(machines, ", ")))
 	case who == nil:
 	case len(who.People) == 0 && len(who.Groups) == 0:
 		targetchecks.Fail(&c, "no user has permission to approve runs: bind the ClusterRole tripod:approver to a group or to users")
@@ -34,7 +35,8 @@ func approversCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan) v1alpha1.
 	case len(who.Groups) == 0 && len(who.People) == need:
 		c.Result = v1alpha1.PreflightWarning
 		c.Message = fmt.Sprintf(
-			"a run needs %d approvals, and only that many users may approve, so a run that one of them requests can never be approved: "+
+			"a run needs %d approvals, and only that many users may approve. Nobody may approve their own request, "+
+				"so a run that one of them requests can never be approved: "+
 				"grant the permission to one more user", need)
 	}
 	return c

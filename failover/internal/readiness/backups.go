@@ -45,7 +45,8 @@ func restoreReadiness(checks []v1alpha1.PreflightCheck, d *v1alpha1.Dataset) (re
 		switch {
 		case m.Cluster == d.Status.Primary:
 		case i < 0:
-			return snapshot.ReasonApproval, fmt.Sprintf("cluster %s could restore a verified backup, after an approval that accepts the data loss", m.Cluster)
+			return snapshot.ReasonApproval, fmt.Sprintf("cluster %s could restore a verified backup if the primary's cluster were lost. "+
+				"That would need an approval, because newer writes would be lost", m.Cluster)
 		default:
 			faults = append(faults, fmt.Sprintf("%s %s: %s", m.Cluster, checks[i].Check, checks[i].Message))
 		}

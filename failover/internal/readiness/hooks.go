@@ -35,7 +35,7 @@ func hookCheck(s *snapshot.Snapshot, plan *v1alpha1.RecoveryPlan, runbook snapsh
 				"or run it in another cluster", site.Object))
 	case (site.In == v1alpha1.HookTarget || h.Weights != nil && h.Weights.Target != nil) &&
 		slices.Contains([]v1alpha1.HookPoint{"BeforeRun", "BeforeClose", "BeforeFence"}, h.At):
-		warn("at stage %s the target cluster is known only if the request specifies it or a user has approved it: run the hook later, or request the run with --to",
+		warn("at stage %s the run may not have chosen the target cluster that the hook needs: run the hook later, or request the run with --to",
 			h.At)
 	case h.Wait != nil && strings.Contains(h.Wait.Condition, string(v1alpha1.DatasetSteady)) && (h.At == "AfterPromote" || h.At == "BeforeRoute"):
 		warn("the hook waits for the dataset phase Steady at stage %s, but a switchover reaches that phase only later: move the hook to stage AfterRoute",

@@ -81,7 +81,7 @@ func readyCondition(det detection.Detection, g *v1alpha1.GlobalService, decided 
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: "UnknownCluster", Message: unknown}
 	case len(answers) == 0:
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: "NoEndpoint",
-			Message: "the host name has no address: add the cluster in status.active to spec.endpoints"}
+			Message: "the host name has no address: spec.endpoints lacks the active cluster (status.active), so add an endpoint for it"}
 	case switched != nil && switched.Status == metav1.ConditionFalse:
 		return metav1.Condition{Status: metav1.ConditionFalse, Reason: switched.Reason, Message: switched.Message}
 	case unknown != "":

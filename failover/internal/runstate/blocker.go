@@ -93,7 +93,7 @@ func NothingToMove(c *Case, moving []*v1alpha1.Dataset) *Blocker {
 		message = fmt.Sprintf("application %s/%s has no initialized dataset that is recovered from backups, so there is nothing to restore: nothing was changed",
 			spec.Application.Namespace, spec.Application.Name)
 	case spec.InsteadOf != "":
-		message = fmt.Sprintf("application %s/%s has no unfinished promotion in run %s, so that run cannot be replaced: nothing was changed",
+		message = fmt.Sprintf("application %s/%s has no unfinished promotion in run %s, so --instead-of cannot replace that run: nothing was changed",
 			spec.Application.Namespace,
 			spec.Application.Name, spec.InsteadOf)
 	case spec.Action == v1alpha1.ActionFailback:

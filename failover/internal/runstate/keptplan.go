@@ -50,7 +50,8 @@ func (x *Step) keepPlan() {
 	}
 	if text, err := json.Marshal(kept); err != nil || len(text) > maxPlanCopyBytes {
 		x.Note(snapshot.NoteObservation, plan.Name,
-			fmt.Sprintf("plan %s is larger than %d KiB, so the run keeps no copy of it and uses every later edit", plan.Name, maxPlanCopyBytes>>10), 0)
+			fmt.Sprintf("plan %s is larger than %d KiB, so the run keeps no copy of it, "+
+				"and edits of the plan take effect during the run", plan.Name, maxPlanCopyBytes>>10), 0)
 		return
 	}
 	x.Status().Plan = kept

@@ -65,7 +65,7 @@ func ReplacementBlocker(c *Case) *Blocker {
 		return &Blocker{pause, snapshot.ReasonReplaced,
 			fmt.Sprintf("run %s was requested to replace this run, which is now paused. To continue this run instead: tripodctl run abort %s", next.Name, next.Name)}
 	case resting && st.Phase == v1alpha1.RunPaused:
-		return &Blocker{Action: resume, Message: "the run that was requested to replace this run has ended without changing anything"}
+		return &Blocker{Action: resume, Message: "the run that was to replace this one has ended without changing anything, so this run continues"}
 	}
 	return nil
 }
@@ -82,7 +82,8 @@ func awaitReplacedRun(c *Case) *Blocker {
 	case spec.InsteadOf == "":
 		return nil
 	case slices.ContainsFunc(c.Committed.Datasets, func(d *v1alpha1.Dataset) bool { return Inherits(c, d) && d.Status.UnsettledAfter == 0 }):
-		return ending("run %s cannot be replaced safely, because it was started by an older hub version: bring its target cluster back. Nothing was changed",
+		return ending("run %s cannot be replaced safely, because it was started by an older hub version: bring its target cluster back, "+
+			"so that it can finish. Nothing was changed",
 			spec.InsteadOf)
 	case old == nil:
 		return nil

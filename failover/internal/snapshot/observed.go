@@ -39,8 +39,8 @@ func (a *Answers) Condition(primary string) (status metav1.ConditionStatus, reas
 	switch {
 	case a == nil:
 		return metav1.ConditionUnknown, reasonNotKnown,
-			fmt.Sprintf("cluster %s does not report whether every commit waits for the synchronous standbys: its guard or driver does not track this, "+
-				"or has not tracked it since the primary was promoted; update the guard or driver", primary)
+			fmt.Sprintf("cluster %s does not report whether every commit waits for the synchronous standbys: its guard or driver has not been tracking this; "+
+				"update the guard or driver", primary)
 	case a.Enforced:
 		return metav1.ConditionTrue, reasonEnforced, "no write is acknowledged or visible to readers before it has reached the synchronous standbys"
 	case len(a.Lowered) > 0:

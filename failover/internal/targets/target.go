@@ -142,7 +142,7 @@ func NeedsApproval(app *v1alpha1.Application, c Candidate, to detection.Cluster)
 		return fmt.Sprintf("an unfinished failover to cluster %s may have let that cluster accept writes: they may be lost if cluster %s takes over",
 			c.unresolved, c.Cluster)
 	case !c.Sync && c.absent != "":
-		return fmt.Sprintf("cluster %s is unavailable, and may have acknowledged writes that cluster %s lacks: they may be lost", c.absent, c.Cluster)
+		return fmt.Sprintf("cluster %s is unavailable, and may hold acknowledged writes that cluster %s lacks: they may be lost", c.absent, c.Cluster)
 	case !c.Sync:
 		return fmt.Sprintf("cluster %s is not a synchronous standby: acknowledged writes may be lost", c.Cluster)
 	case !c.SameRegion && policy.AcrossRegions != v1alpha1.FailoverAutomatic:

@@ -87,7 +87,8 @@ func (w *walk) settle(torn string) {
 	case odd != nil && w.hashed != torn:
 		w.trail.add(odd.file, odd.line, "the line is not a valid audit record: %s", w.reason)
 	case odd == nil && torn != "":
-		w.trail.add(w.at.file, w.at.line, "a line was removed after this record: the log says that a crash left an incomplete line here, but that line is missing")
+		w.trail.add(w.at.file, w.at.line, "a line was removed after this record: the log records that a crash left an incomplete line here, "+
+			"and that line is no longer in the file")
 	}
 }
 

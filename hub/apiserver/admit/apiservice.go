@@ -28,7 +28,8 @@ func (apiServiceMark) Admit(_ context.Context, a admission.Attributes, _ admissi
 		return nil
 	}
 	if old, ok := a.GetOldObject().(*apiregistration.APIService); ok && old.Spec.Service == nil {
-		return admission.NewForbidden(a, errors.New("the hub serves this API itself, so this APIService cannot be stored in the hub for distribution to clusters"))
+		return admission.NewForbidden(a, errors.New("the hub serves this API itself, and this APIService would replace it, "+
+			"so apply it directly to the clusters instead"))
 	}
 	api.Labels = labels.Merge(api.Labels, labels.Set{v1alpha1.LabelTemplateOnly: "true"})
 	return nil

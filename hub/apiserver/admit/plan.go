@@ -82,7 +82,8 @@ func validateShift(path *field.Path, h v1alpha1.PlanHook) field.ErrorList {
 	}
 	if needed := (w.Steps-1)*w.IntervalSeconds + w.Steps*proofSeconds; w.Steps > 1 && h.TimeoutSeconds < needed {
 		return field.ErrorList{field.Invalid(path.Child("timeoutSeconds"), h.TimeoutSeconds, fmt.Sprintf(
-			"the shift needs at least %d seconds, including %d for the proof of each step: raise timeoutSeconds (up to 3600), or lower steps or intervalSeconds",
+			"the shift needs at least %d seconds, including %d per step for the gateways to confirm it: raise timeoutSeconds (up to 3600), "+
+				"or lower steps or intervalSeconds",
 			needed, proofSeconds))}
 	}
 	return nil

@@ -93,7 +93,8 @@ func (c *rightsCheck) validateRole(ctx context.Context, a admission.Attributes, 
 	}
 	if _, set := role.Labels[v1alpha1.LabelAggregateToAgent]; set {
 		return admission.NewForbidden(a,
-			fmt.Errorf("label %s grants permissions to the cluster's agent, which can only be done in the cluster, not from the hub", v1alpha1.LabelAggregateToAgent))
+			fmt.Errorf("label %s grants permissions to the cluster's agent, which the hub may not do: "+
+				"apply this object directly in the cluster", v1alpha1.LabelAggregateToAgent))
 	}
 	return c.mayPlace(ctx, a, roleResource, role.Name)
 }

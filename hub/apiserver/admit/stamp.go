@@ -167,7 +167,7 @@ func (s *stamp) Validate(ctx context.Context, a admission.Attributes, _ admissio
 	}
 	if uid != string(run.GetUID()) {
 		return admission.NewForbidden(a,
-			fmt.Errorf("spec.runUID %q does not match the current run named %s: review `tripodctl run %[2]s` and decide again", uid, name))
+			fmt.Errorf("spec.runUID %q belongs to another run than the one that is now named %s: review `tripodctl run %[2]s` and decide again", uid, name))
 	}
 	ordered, err := typedObject[v1alpha1.RecoveryRun](run)
 	if err != nil {
@@ -237,7 +237,7 @@ func (s *stamp) validateDiscard(ctx context.Context, a admission.Attributes, dis
 	if epoch != discard.Epoch || primary == discard.Cluster {
 		return admission.NewForbidden(a,
 			fmt.Errorf("the replica's data cannot be discarded, because the approval is outdated or targets the primary. "+
-				"Dataset %s/%s is at epoch %d with its primary in cluster %q. Its condition Diverged or ReplicasEqual shows the current approval command",
+				"Dataset %s/%s is at epoch %d with its primary in cluster %q. For the right approval command, see the Dataset's condition Diverged or ReplicasEqual",
 				discard.Namespace, discard.Dataset, epoch, primary))
 	}
 	return nil

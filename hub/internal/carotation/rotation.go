@@ -140,7 +140,7 @@ func (r *Rotation) caSet() (identity.CASet, error) {
 		if own := r.Identity.CASet(); own.Generation == 0 {
 			return own, nil
 		}
-		return identity.CASet{}, errors.New("the hub has not yet committed its CA state: try again")
+		return identity.CASet{}, errors.New("the hub is still starting, and has not stored its CA state yet: try again shortly")
 	}
 	return caSetOf(record)
 }

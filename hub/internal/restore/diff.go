@@ -87,7 +87,7 @@ func objectDifferences(cluster string, wanted *agentv1.DesiredState, applied *ag
 		switch {
 		case has == nil:
 			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id, Hub: "placed here", InCluster: "not applied by this agent",
-				Consequence: "the object will be applied; an existing object of that name is updated only if Tripod manages it"})
+				Consequence: "the object will be applied; if the cluster already has an object of that name that Tripod does not manage, that object is left unchanged"})
 		case has.GetRevision() != o.GetRevision() || has.GetContent() != o.GetContent():
 			out = append(out, difference{Cluster: cluster, Subject: "Object", Name: id,
 				Hub: fmt.Sprintf("revision %d", max(o.GetRevision(), o.GetVersion())), InCluster: fmt.Sprintf("revision %d", max(has.GetRevision(), has.GetVersion())),

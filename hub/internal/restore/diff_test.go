@@ -79,8 +79,9 @@ func TestObjectDifferencesNeverDeleteWhatTheHubDoesNotKnow(t *testing.T) {
 		got[d.Name] = d.Consequence
 	}
 	want := map[string]string{
-		"ConfigMap/shop/older":   "the object will be reverted to the version in the backup",
-		"ConfigMap/shop/missing": "the object will be applied; an existing object of that name is updated only if Tripod manages it",
+		"ConfigMap/shop/older": "the object will be reverted to the version in the backup",
+		"ConfigMap/shop/missing": "the object will be applied; " +
+			"if the cluster already has an object of that name that Tripod does not manage, that object is left unchanged",
 		"ConfigMap/shop/buried":  "the object will be DELETED; to keep it, first delete the hub's deletion record: kubectl delete tombstones.tripod.dev",
 		"ConfigMap/shop/unknown": "the object stays in the cluster, and the hub does not manage it until a placement selects it again",
 	}

@@ -38,7 +38,8 @@ func (f *Feed) accept(s *stream, message *agentv1.RouteReport) error {
 	excessive := len(s.reports) > len(f.routes)+maxUnknownReports
 	f.mu.Unlock()
 	if excessive {
-		return status.Error(codes.ResourceExhausted, "the agent reports on too many GlobalServices that this hub member does not know")
+		return status.Error(codes.ResourceExhausted, "the agent's route reports were refused, because too many of them name GlobalServices that this hub "+
+			"member does not know")
 	}
 	f.config.Reported(message.GetService())
 	return nil

@@ -99,7 +99,7 @@ func (j *job) compare(term, ctx context.Context, d *v1alpha1.Dataset, cluster st
 	case !d.Verifiable():
 		return verify.Report{Err: fmt.Errorf("verification is not supported by driver %q", d.Spec.Driver)}
 	case d.Status.Phase != v1alpha1.DatasetSteady:
-		return verify.Report{Err: errors.New("the dataset has no stable primary; verify again after the role change")}
+		return verify.Report{Err: errors.New("the dataset has no stable primary; verify again when the failover or switchover has finished")}
 	}
 	options := verify.Options{Progress: j.progressWriter(ctx, cluster)}
 	if policy := d.Spec.Verification; policy != nil {

@@ -45,7 +45,7 @@ func (a Record) Contradiction(k Known) string {
 	oldest, newest := a.Starts[0].Number, a.Starts[len(a.Starts)-1].Number
 	switch {
 	case k.Disk > a.Index:
-		return "the hub member's data is stale: it was restored from a copy of a disk that has since been replaced"
+		return "the hub member's data is stale: it was restored from a copy of an earlier disk"
 	case k.Start < oldest:
 		return ""
 	case k.Start > newest, a.Starts[k.Start-oldest].Mark != k.Mark:

@@ -84,7 +84,7 @@ func (a Record) Refusal(command any) error {
 
 // errFirstAlone is what a leader hears that sends the first configuration alone, as it may
 // when it has just been elected. It sends more at once.
-var errFirstAlone = errors.New("this hub member accepts the first Raft configuration entry only together with later entries; the leader retries automatically")
+var errFirstAlone = errors.New("this new hub member is waiting for more of the Raft log; the leader retries automatically, and no action is needed")
 
 // endsWithFirst keeps it a sign of the founding that a log ends with the first entry: only
 // who wrote that entry, and never led, has such a log.

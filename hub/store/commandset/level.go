@@ -75,6 +75,6 @@ func versionsOf(members []*raftlogv1.Announcement, level uint32) []string {
 }
 
 func AboveLevel(wanted, level uint32) error {
-	return fmt.Errorf("store: this operation requires a newer replication format (Raft command set level %d), but the hub is at level %d: "+
+	return fmt.Errorf("this operation requires a newer replication format (Raft command set level %d), but the hub is at level %d: "+
 		"upgrade every member of the hub first (tripodctl hub members shows their versions)", wanted, level)
 }

@@ -135,7 +135,7 @@ func claimName(dir, name string) error {
 		// A crash between creating and writing it.
 		return os.WriteFile(path, []byte(name+"\n"), 0o600)
 	case strings.TrimSpace(string(have)) != name:
-		return fmt.Errorf("store: data directory %s belongs to member %q, not to %q: start it with that name, or give %q an empty directory",
+		return fmt.Errorf("data directory %s belongs to member %q, not to %q: start it with that name, or give %q an empty directory",
 			dir, strings.TrimSpace(string(have)), name, name)
 	}
 	return nil
@@ -211,7 +211,7 @@ func (d *Dir) continuous(snapshots []*raft.SnapshotMeta) error {
 		end = snapshots[0].Index
 	}
 	if first > end+1 {
-		return fmt.Errorf("store: the Raft log in %s begins at entry %d and the newest snapshot ends at %d, so the entries in between are lost: %s",
+		return fmt.Errorf("the Raft log in %s begins at entry %d and the newest snapshot ends at %d, so the entries in between are lost: %s",
 			d.dir, first, end, storeerr.StartAfresh)
 	}
 	return nil

@@ -342,7 +342,7 @@ func (b *base) begin(sealed bool, s statement.Statement, text []byte, signatures
 		b.last++
 		result, ok := b.machine.Apply(&raft.Log{Index: b.last, Term: b.term, Type: raft.LogCommand, Data: data}).(*fsm.Result)
 		if !ok || result == nil {
-			return fmt.Errorf("store: the hub's recovery (incarnation %d) cannot be recorded, because the database has stopped applying Raft entries: see the log",
+			return fmt.Errorf("the hub's recovery (incarnation %d) cannot be recorded, because the database has stopped applying Raft entries: see the log",
 				s.Incarnation)
 		}
 		if result.Err != nil {

@@ -226,7 +226,7 @@ func (a *Auditor) stop(own, theirs held, members []string) {
 	slices.Sort(members)
 	levels := ""
 	if theirs.levelsDiffer {
-		levels = fmt.Sprintf(", and the members upgraded their replication format (level %d here) at different Raft entries", a.machine.Level())
+		levels = fmt.Sprintf(", and the members disagree about when the replication format was upgraded to level %d", a.machine.Level())
 	}
 	a.machine.Forget(fmt.Sprintf(
 		"the data of hub member %q in directory %s differs from that of members %s and is treated as corrupt: its hash is %08x at revision %d instead of %08x%s",

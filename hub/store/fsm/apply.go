@@ -213,7 +213,7 @@ func (s *Machine) header() *pb.ResponseHeader { return &pb.ResponseHeader{Revisi
 
 func (s *Machine) renew(r *raftlogv1.LeaseRenewal, result *Result) {
 	if current := s.Incarnation.Load(); r.GetIncarnation() != current {
-		result.Err = fmt.Errorf("the lease renewal was refused because its incarnation (the hub's recovery counter) is %d, but the hub is in incarnation %d",
+		result.Err = fmt.Errorf("the lease renewal was refused because it does not come from the hub's latest recovery or restore (incarnation %d instead of %d)",
 			r.GetIncarnation(), current)
 		return
 	}

@@ -107,7 +107,8 @@ func (s *Machine) understood(l levels, where string) error {
 func (s *Machine) raiseLevel(index uint64, r *raftlogv1.RaiseLevel) error {
 	now := s.Raised()
 	if r.GetLevel() != now.top()+1 {
-		return fmt.Errorf("the Raft command set cannot be raised to level %d: the hub is at level %d, so the next level must be %d",
+		return fmt.Errorf("the request to upgrade the hub's replication format to level %d was ignored, because the hub is at level %d and can only go to "+
+			"level %d next",
 			r.GetLevel(), now.top(), now.top()+1)
 	}
 	next := append(slices.Clone(now), &raftlogv1.RaisedLevel{Level: r.GetLevel(), Index: index, Members: r.GetMembers()})

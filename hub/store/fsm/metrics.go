@@ -30,16 +30,16 @@ func NewMetrics() *Metrics {
 	}
 	seconds := prometheus.ExponentialBuckets(0.0001, 2, 18)
 	return &Metrics{
-		Proposals: prometheus.NewCounterVec(prometheus.CounterOpts(opts("proposals_total", "Commands proposed by this member, by outcome.")),
+		Proposals: prometheus.NewCounterVec(prometheus.CounterOpts(opts("proposals_total", "Raft proposals of this hub member, by outcome.")),
 			[]string{"outcome"}),
-		Latency: histogram("proposal_seconds", "Time from proposing a command to its result.", seconds),
-		apply:   histogram("apply_seconds", "Time to apply one batch of entries.", seconds),
-		batch:   histogram("apply_batch_entries", "Entries per applied batch.", prometheus.ExponentialBuckets(1, 2, 11)),
+		Latency: histogram("proposal_seconds", "Time from a Raft proposal to its result.", seconds),
+		apply:   histogram("apply_seconds", "Time to apply one batch of Raft entries.", seconds),
+		batch:   histogram("apply_batch_entries", "Raft entries per applied batch.", prometheus.ExponentialBuckets(1, 2, 11)),
 		Reads:   histogram("read_batch_size", "Linearizable reads per leadership check.", prometheus.ExponentialBuckets(1, 2, 11)),
 		Confirmations: prometheus.NewCounterVec(prometheus.CounterOpts(opts("read_confirmations_total",
-			"Leadership checks for linearizable reads, by who confirmed the leader: the followers, or the requesting member.")), []string{"by"}),
-		applies: counter("entries_applied_total", "Commands whose effects were applied."),
-		skipped: counter("entries_skipped_total", "Commands replayed after a restart whose effects were already on disk."),
+			"Leadership checks for linearizable reads. The label says whether the followers or the requesting member confirmed the leader.")), []string{"by"}),
+		applies: counter("entries_applied_total", "Raft entries that were applied to the hub's database."),
+		skipped: counter("entries_skipped_total", "Raft entries that were skipped after a restart, because the database already contained them."),
 		Defragmentations: histogram("defragmentation_seconds", "Time spent defragmenting the database, during which this member's clients waited.",
 			seconds),
 		restores: counter("snapshots_restored_total", "Snapshots restored into the state machine."),

@@ -87,7 +87,7 @@ func checkPromote(peers []Peer, name string, policy Policy) error {
 	}
 	if SurvivesCenter(voters) && !SurvivesCenter(after) {
 		return fmt.Errorf("with hub member %q as a voter, the loss of center %s would break quorum: "+
-			"let it replace a member of its center (tripodctl hub replace), or add members in other centers and let the hub promote them together",
+			"let it replace a member of its center (tripodctl hub replace), or add members in other centers first",
 			name, strings.Join(fatalCenters(after), " or "))
 	}
 	return nil
@@ -128,7 +128,7 @@ func checkRemove(peers []Peer, name string, force bool) error {
 
 func twoCenters(name, center string, other Peer) error {
 	return fmt.Errorf(
-		"hub member %q in center %s is unreachable, so member %q in center %s cannot be changed, because that would affect two centers at once: "+
+		"hub member %q in center %s is unreachable, so member %q in center %s cannot be changed now, because the hub would be weakened in two centers at once: "+
 			"bring %q back or remove it first",
 		other.Name, other.Center, name, center, other.Name)
 }

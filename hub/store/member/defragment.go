@@ -224,7 +224,8 @@ func (d *Defragmenter) alone(files []File) {
 	}
 	files[0].Quiet = before > 0 && now-before <= policy.Quiet
 	if f := files[0]; f.Answers && policy.worth(f) && f.Used > policy.Alone {
-		why := fmt.Sprintf("the database file has %d MiB, of which %d MiB are in use, which is too much for automatic defragmentation on a single-member hub. "+
+		why := fmt.Sprintf("the database file has %d MiB, of which %d MiB are in use, and a single-member hub does not defragment a file of that size "+
+			"automatically. "+
 			"Defragment it at a quiet time, because that blocks all clients for about %d s (tripodctl hub defragment %s)",
 			f.Bytes>>20, f.Used>>20, max(f.Used>>30, 1), f.Name)
 		d.waiting.Store(&why)

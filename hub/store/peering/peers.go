@@ -96,7 +96,7 @@ func (p *Peers) conn(name string) (*grpc.ClientConn, error) {
 		return conn, nil
 	}
 	if !known {
-		return nil, fmt.Errorf("store: the hub has no address for member %q: add it with tripodctl hub add", name)
+		return nil, fmt.Errorf("the hub has no address for member %q: add it with tripodctl hub add", name)
 	}
 	if ok {
 		// A member of that name has joined at another address.

@@ -225,39 +225,39 @@ func (c Config) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if _, ok := c.Member(c.Name); !ok {
-		bad("store: hub member %q is not in the list of members: add it with its addresses", c.Name)
+		bad("hub member %q is not in the list of members: add it with its addresses", c.Name)
 	}
 	if c.DataDir == "" {
-		bad("store: no data directory is configured: set one that only this hub member uses")
+		bad("no data directory is configured: set one that only this hub member uses")
 	}
 	if c.Understands > commandset.CommandVersion {
-		bad("store: the configured Raft command set level %d is above %d, the highest that this binary supports: lower it, or omit it",
+		bad("the configured Raft command set level %d is above %d, the highest that this binary supports: lower it, or omit it",
 			c.Understands, commandset.CommandVersion)
 	}
 	if c.TLS == nil {
-		bad("store: no TLS configuration is set, but hub members communicate only over TLS")
+		bad("no TLS configuration is set, but hub members communicate only over TLS")
 	}
 	seen := map[string]bool{}
 	for _, m := range c.Members {
 		if m.Name == "" || seen[m.Name] {
-			bad("store: hub member name %q is empty or used twice: every member needs a name of its own", m.Name)
+			bad("hub member name %q is empty or used twice: every member needs a name of its own", m.Name)
 		}
 		seen[m.Name] = true
 		for _, address := range []string{m.RaftAddress, m.PeerAddress} {
 			if _, _, err := net.SplitHostPort(address); err != nil {
-				bad("store: member %q: address %q is not host:port: %v", m.Name, address, err)
+				bad("member %q: address %q is not host:port: %v", m.Name, address, err)
 			}
 		}
 	}
 	errs = append(errs, c.Timing.validate())
 	if c.HistoryRevisions < 0 {
-		bad("store: the number of old revisions to keep is %d, but it must not be negative: use 0 for no limit", c.HistoryRevisions)
+		bad("the number of old revisions to keep is %d, but it must not be negative: use 0 for no limit", c.HistoryRevisions)
 	}
 	if c.Quota < 0 {
-		bad("store: the quota of the database is %d bytes, but it must be positive: omit it for the default of %d bytes", c.Quota, int64(DefaultQuota))
+		bad("the quota of the database is %d bytes, but it must be positive: omit it for the default of %d bytes", c.Quota, int64(DefaultQuota))
 	}
 	if c.SpaceReserve/2 < 2*uint64(c.SegmentBytes) {
-		bad("store: half the space reserve (%d bytes) is less than two log segments (%d bytes each): raise SpaceReserve or lower SegmentBytes",
+		bad("half the space reserve (%d bytes) is less than two log segments (%d bytes each): raise SpaceReserve or lower SegmentBytes",
 			c.SpaceReserve, c.SegmentBytes)
 	}
 	return errors.Join(errs...)
@@ -265,7 +265,7 @@ func (c Config) Validate() error {
 
 func (t Timing) validate() error {
 	if t.Commit <= 0 || t.LeaderLease < 5*time.Millisecond || t.LeaderLease > t.Heartbeat || t.Heartbeat > t.Election {
-		return fmt.Errorf("store: the Raft timing %+v is invalid: the timeouts must satisfy 0 < commit and 5ms <= leader lease <= heartbeat <= election", t)
+		return fmt.Errorf("the Raft timing %+v is invalid: the timeouts must satisfy 0 < commit and 5ms <= leader lease <= heartbeat <= election", t)
 	}
 	return nil
 }

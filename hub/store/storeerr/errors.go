@@ -119,4 +119,4 @@ func OfContext(ctx context.Context) error {
 // ErrStartAgain is matched by the error of Run when a new Store is to be made at once on
 // the same Config: this member's data are not to be used any more, and the other members
 // fill it again.
-var ErrStartAgain = errors.New("store: this hub member starts again without its data and will resynchronize from the other members")
+var ErrStartAgain = errors.New("this hub member starts again without its data, and will resynchronize from the other members automatically")

@@ -72,7 +72,7 @@ func printReport(w io.Writer, run *v1alpha1.RecoveryRun, e report.Evidence) erro
 		fmt.Fprintf(w, "          verified; recomputed: detect %.3fs, fence %.3fs, promote %.3fs, route %.3fs, RTO %.3fs, RPO %s\n",
 			e.Measured.Detect, e.Measured.Fence, e.Measured.Promote, e.Measured.Route, e.Measured.RTO, e.Measured.RPO)
 	default:
-		fmt.Fprintln(w, "          verified; this run did not move a primary itself, so it has no timings")
+		fmt.Fprintln(w, "          verified; this run did not move a primary itself, so it has no RTO or RPO")
 	}
 	var rows [][]string
 	for _, r := range e.Chain {

@@ -35,7 +35,7 @@ func (j *joinRequest) flags(f *pflag.FlagSet) {
 	f.StringVar(&j.address, "agent-address", "",
 		"HOST:PORT where the agents of other clusters reach this cluster's agent; default: discovered from its Service and the nodes")
 	f.DurationVar(&j.ttl, "ttl", time.Hour, "how long the token is valid")
-	f.BoolVar(&j.rejoin, "rejoin", false, "let a cluster that has joined join again, with a new key")
+	f.BoolVar(&j.rejoin, "rejoin", false, "allow a cluster that has already joined to join again, for example after its agent lost its key")
 }
 
 func NewJoinTokenCommand(conn *hubconn.Connection) *cobra.Command {

@@ -25,10 +25,10 @@ import (
 func valueFlags(f *pflag.FlagSet, version string) func() (agent.Values, error) {
 	files := f.StringArrayP("values", "f", nil, "a values file; later files and flags override earlier ones")
 	registry := f.String("registry", agent.DefaultRegistry, "the registry from which nodes pull REGISTRY/agent:VERSION")
-	image := f.String("image", agent.DefaultRegistry+"/agent:"+version, "the full image reference, which upgrades do not change")
+	image := f.String("image", agent.DefaultRegistry+"/agent:"+version, "the agent's full image reference; --upgrade keeps it")
 	replicas := f.Int("replicas", 2, "number of agent replicas; 2 tolerate the failure of one")
 	without := f.StringSlice("without", nil, "features for which the agent gets no permissions: "+strings.Join(agent.Features, ", "))
-	direct := f.Bool("direct", false, "also allow hub members to impersonate users directly, for gateway mode Direct")
+	direct := f.Bool("direct", false, "allow hub members to call the cluster's API server on behalf of users, which spec.access.mode Direct requires")
 	level := f.String("log-level", "info", "debug, info, warn or error")
 	return func() (agent.Values, error) {
 		values := agent.Values{}

@@ -129,7 +129,8 @@ func checkUnused(ctx context.Context, rig conformance.Rig) error {
 			`no conformance test was run, because the driver's Observe call returned no state: ` +
 				`for a new replica it must return {"role": "ROLE_NONE", "state": "Stopped"}`)
 	case o.Epoch != 0:
-		return fmt.Errorf("no conformance test was run, because dataset %s is already in use (it has epoch %d): the suite stops the replica, so use a new one",
+		return fmt.Errorf("no conformance test was run, because dataset %s is already in use (it has epoch %d): the tests would stop its replica, "+
+			"so use a new dataset",
 			rig.Dataset.Key(), o.Epoch)
 	}
 	return nil

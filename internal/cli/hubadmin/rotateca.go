@@ -70,9 +70,9 @@ You can repeat any step to resume it, even after a change of leader. See docs/hu
 func printRotation(w io.Writer, answer *hubv1.RotateAuthorityResponse) error {
 	next := map[string]string{
 		"settled": "no rotation is in progress; --begin starts one",
-		"trust":   "the new CA is being distributed; run --begin again to continue",
+		"trust":   "the new CA is being distributed, and issues no certificates yet; to continue, run this command with --begin again",
 		"issue":   "the new CA issues certificates, and both CAs are trusted; --finish removes the old CA when nothing uses it",
-		"serve":   "the hub members present certificates of the new CA, and both CAs are trusted; run --finish again to continue",
+		"serve":   "the hub members present certificates of the new CA, and both CAs are trusted; to remove the old CA, run this command with --finish again",
 	}[answer.GetStage()]
 	fmt.Fprintf(w, "stage %s: %s\npresent CA  %s\n", answer.GetStage(), next, answer.GetPresent())
 	if answer.GetNext() != "" {

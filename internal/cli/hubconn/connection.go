@@ -191,7 +191,8 @@ func (c *Connection) SingleMemberConfig(ctx context.Context) (*rest.Config, erro
 // ClusterConfig returns the context that --context names, as a cluster's own API server.
 func (c *Connection) ClusterConfig() (*rest.Config, error) {
 	if c.context == "" {
-		return nil, errors.New("select the cluster with --context, using the kubeconfig with which its agent was installed")
+		return nil, errors.New("this command needs direct access to a cluster: select the cluster with --context, " +
+			"in the kubeconfig that you used to install its agent")
 	}
 	raw, name, err := c.load()
 	if err != nil {

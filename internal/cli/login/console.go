@@ -40,7 +40,8 @@ From another machine: ssh -L 8443:127.0.0.1:8443 HOST tripodctl console --port 8
 				return err
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), server.Address())
-			fmt.Fprintln(cmd.ErrOrStderr(), "The console is at this address until you press Ctrl-C. Keep the address to yourself.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "The console is at this address until you press Ctrl-C. Do not share the address, "+
+				"because it gives access with your permissions.")
 			if !noBrowser {
 				defer openBrowser(cmd.Context(), server.Address())()
 			}

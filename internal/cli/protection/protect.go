@@ -80,7 +80,8 @@ func NewProtectCommand(conn *hubconn.Connection) *cobra.Command {
 	fs := c.Flags()
 	addTakeoverFlags(fs, &r)
 	fs.BoolVar(&convert, "convert-services", true,
-		"make the database's Services connect to the primary from every cluster; if set explicitly, a Service that cannot be converted is an error")
+		"make the database's Services connect to the primary from every cluster; by default, a Service that cannot be converted is skipped, "+
+			"but with this flag it is an error")
 	fs.StringVarP(&output, "output", "o", "", "set to yaml to print the manifests for the hub without applying them")
 	fs.BoolVar(&confirmed, "yes", false, "perform the steps; without this flag they are only printed")
 	fs.DurationVar(&limit, "timeout", 5*time.Minute, "timeout for each step")
@@ -103,7 +104,7 @@ func addTakeoverFlags(fs *pflag.FlagSet, r *takeover.Request) {
 		"how long the database may take to restart before the takeover is rolled back; defaults to --timeout if you set that flag")
 	fs.DurationVar(&r.RTO, "rto", 30*time.Second, "the application's recovery time objective; 0 declares none")
 	fs.DurationVar(&r.RPO, "rpo", time.Minute, "the application's recovery point objective if no standby is synchronous; otherwise the RPO is 0")
-	fs.StringSliceVar(&r.Workloads, "standby-workloads", nil, "the workloads that move with the primary: all (every client of the database's Services), "+
-		"auto (the clients that can move without further setup; the default), none, or names such as deployment/api")
+	fs.StringSliceVar(&r.Workloads, "standby-workloads", nil, "which of the database's client workloads fail over with it: "+
+		"auto (those that need no further setup; the default), all, none, or names such as deployment/api")
 	fs.BoolVar(&r.Rollback, "rollback", false, "abandon an unfinished takeover, and restore the original StatefulSet")
 }

@@ -52,7 +52,8 @@ func (db *database) releaseServices(ctx context.Context, s *Steps, g *v1alpha1.G
 		return takeover.RemoveServiceDriver(ctx, db.hub.api, route)
 	}, "turn %s into ordinary Services with selectors in cluster %s, and stop routing them between clusters", names, db.primary)
 	if len(others) > 0 {
-		s.Note("In %s, these Services no longer reach the database: your own get their selectors back, and those that Tripod created are deleted.",
+		s.Note("In %s, these Services no longer reach the database: the Services that you created get their selectors back, "+
+			"and those that Tripod created are deleted.",
 			strings.Join(others, " and "))
 	}
 	for _, cluster := range others {
@@ -132,7 +133,7 @@ func (a *agent) releaseServices(ctx context.Context, s *Steps) error {
 		switch key := client.ObjectKeyFromObject(&service); {
 		case service.Labels[v1alpha1.LabelTrafficDriver] == v1alpha1.TrafficService:
 			s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, &service) },
-				"delete Service %s, which the agent created to follow a primary", key)
+				"delete Service %s, which the agent created to route clients to a database's primary", key)
 		case metav1.HasAnnotation(service.ObjectMeta, v1alpha1.AnnotationOriginalSelector):
 			s.Add(func(ctx context.Context) error {
 				return procedure.Edit(ctx, a.api, &service, func() error { takeover.RestoreSelector(&service); return nil })
@@ -144,7 +145,8 @@ func (a *agent) releaseServices(ctx context.Context, s *Steps) error {
 		stale = append(stale, &slice)
 	}
 	if len(stale) > 0 {
-		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, stale...) }, "delete the EndpointSlices that followed a primary")
+		s.Add(func(ctx context.Context) error { return procedure.DeleteAndAwait(ctx, a.api, stale...) }, "delete the EndpointSlices that the agent created "+
+			"to route Services to database primaries")
 	}
 	return err
 }

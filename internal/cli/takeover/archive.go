@@ -37,7 +37,8 @@ func (s survey) checkPaths(l layout, f *findings) {
 		switch {
 		case !namesData.MatchString(value) || slices.Contains(parameters.Owned(), name) || name == "log_directory":
 		case name == "archive_command" && strings.Contains(value, "pgbackrest"):
-			f.miss("archive_command names the data directory %s, which moves to %s: move --pg1-path into pgBackRest's configuration file, which the takeover overrides",
+			f.miss("archive_command names the data directory %s, which moves to %s: remove --pg1-path from the command and set it in pgBackRest's configuration "+
+				"file, so that the takeover can override it",
 				l.data, l.guardedData())
 		default:
 			f.miss("%s names the data directory %s, which moves to %s: use a path relative to the data directory, such as %%p, or one outside of it",
@@ -56,7 +57,7 @@ func (s survey) noteArchiving(l layout, f *findings) {
 		f.note("After a failover the new primary runs the same archive_command, so every cluster must reach the same archive.")
 	}
 	if s.ArchiverFailing {
-		f.note("WAL archiving is failing already (see pg_stat_archiver), so the last step will report that too.")
+		f.note("WAL archiving is failing already (see pg_stat_archiver), so the takeover's final check of archiving will fail too.")
 	}
 }
 

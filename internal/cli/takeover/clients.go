@@ -46,7 +46,7 @@ func (t *Takeover) addClientSteps(s *procedure.Steps) {
 	failed := false
 	optional := func(required bool, consequence string, do func(context.Context) error) func(context.Context) error {
 		return func(ctx context.Context) error {
-			err := errors.New("the Services were not converted")
+			err := errors.New("the database's Services could not be set up to route to the primary (see the warning above)")
 			if !failed {
 				err = do(ctx)
 			}
@@ -59,11 +59,11 @@ func (t *Takeover) addClientSteps(s *procedure.Steps) {
 		}
 	}
 	if len(t.services.entries) > 0 {
-		s.Add(optional(t.RequireServices, "its Services may not follow the primary", t.services.apply),
+		s.Add(optional(t.RequireServices, "its clients may be unable to write after a failover", t.services.apply),
 			"route these Services in every cluster, and wait until the agents confirm the route:%s", t.services.describe())
 	}
 	if len(t.workloads.objects) > 0 {
-		s.Add(optional(!t.workloads.automatic(), "its workloads are not ready to move with it", t.workloads.apply),
+		s.Add(optional(!t.workloads.automatic(), "the workloads that use it would not be started in another cluster after a failover", t.workloads.apply),
 			"keep stopped copies of %s in %s; a failover or switchover starts the workloads next to the new primary and stops them elsewhere",
 			t.workloads.describe(), strings.Join(t.To, " and "))
 	}

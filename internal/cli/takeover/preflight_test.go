@@ -165,7 +165,7 @@ func TestPreflightRefusesWhatTheNextStartWouldRefuse(t *testing.T) {
 	for _, tc := range []struct{ change, undo, want string }{
 		{"ALTER SYSTEM SET shared_preload_libraries = 'missing'", "", "pending a restart: shared_preload_libraries in " + data + "/postgresql.auto.conf"},
 		{"ALTER SYSTEM SET ssl_ca_file = '/missing'", "", "ssl_ca_file names a file that does not exist"},
-		{"ALTER SYSTEM SET archive_command = 'pgbackrest --pg1-path=" + data + " archive-push %p'", "", "move --pg1-path into"},
+		{"ALTER SYSTEM SET archive_command = 'pgbackrest --pg1-path=" + data + " archive-push %p'", "", "remove --pg1-path"},
 		{"ALTER SYSTEM SET archive_command = 'cp $PGDATA/%p /archive'", "", "moves to /mnt/claim/data"},
 		{"ALTER SYSTEM SET archive_command = 'cp %p " + data + "-archive/'", "", ""},
 		{"CREATE SCHEMA tripod", "DROP SCHEMA tripod", "one of these names is taken"},

@@ -56,7 +56,8 @@ func (t *Takeover) Run(ctx context.Context, out io.Writer, limit time.Duration) 
 	defer stop()
 	switch err := t.rollbackSteps().Run(ctx, out, limit); {
 	case errors.Is(err, errInService):
-		return errors.New("the database has come up under the guard after all, and nothing was rolled back: run the command again to complete the takeover")
+		return errors.New("the database was slow to start, but is now running under the guard, so nothing was rolled back: " +
+			"run the command again to complete the takeover")
 	case err != nil:
 		return fmt.Errorf("the takeover failed, and its rollback is incomplete, so the database may be down: %w", err)
 	}

@@ -120,7 +120,8 @@ func (c *serviceConversion) checkProven(ctx context.Context) error {
 		return err
 	}
 	if len(g.Spec.ClusterServices) == 0 {
-		return fmt.Errorf("spec.clusterServices was removed from GlobalService %s: if it is synced from Git, add the Services there", c.Set)
+		return fmt.Errorf("something has removed spec.clusterServices from GlobalService %s. If you sync that object from Git, "+
+			"add the field to the manifest in Git", c.Set)
 	}
 	var problems []error
 	for _, cluster := range g.UnprovenClusters() {

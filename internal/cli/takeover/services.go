@@ -44,7 +44,8 @@ func (c *serviceConversion) plan(ctx context.Context, hubOutdated bool) {
 	if c.Host != "" {
 		target = fmt.Sprintf("connect to %s, port %d", c.Host, c.Port)
 	}
-	c.note("This command converts no Service. An unconverted Service reaches its own cluster's replica, which is read-only after a failover. Clients should %s.",
+	c.note("This command converts no Service to route to the primary. Each Service reaches only its own cluster's replica, "+
+		"which may be read-only after a failover. Clients should %s.",
 		target)
 }
 

@@ -144,7 +144,8 @@ func (t *Takeover) resume(ctx context.Context) (bool, error) {
 	case err != nil:
 		return false, err
 	case noDataset == nil && (d.Home() != t.Cluster || d.Member(t.Cluster).Parameters["credentialsSecret"] != t.credentials()):
-		return false, fmt.Errorf("the hub already has a Dataset %s, which `tripodctl protect --cluster %s` did not create: check --cluster", t.Set, t.Cluster)
+		return false, fmt.Errorf("the hub already has a Dataset %s, which `tripodctl protect --cluster %s` did not create: "+
+			"check that --cluster names the cluster in which the database runs", t.Set, t.Cluster)
 	case t.Rollback && !canRollBack:
 		return false, fmt.Errorf("the hub has no unfinished takeover of %s to roll back", t.Set)
 	case noSet != nil, TookOver(&set) && noDataset != nil && !t.rollingBack:
@@ -237,7 +238,7 @@ func (t *Takeover) members(ctx context.Context) (members []v1alpha1.DatasetMembe
 	near := slices.ContainsFunc(members[1:], func(m v1alpha1.DatasetMember) bool { return m.Link == v1alpha1.LinkSynchronous })
 	switch {
 	case len(t.To) == 0:
-		t.miss("name the clusters that get a standby with --to: `tripodctl clusters` lists them")
+		t.miss("--to is missing. Use it to name the clusters that get a standby: `tripodctl clusters` lists them")
 	case !slices.Contains([]v1alpha1.Protection{v1alpha1.ZeroLoss, v1alpha1.MaxAvailability, v1alpha1.Asynchronous}, t.Protection):
 		t.miss("--protection must be ZeroLoss, MaxAvailability or Asynchronous")
 	case !near && t.Protection != v1alpha1.Asynchronous:

@@ -74,8 +74,8 @@ func newShiftCommand(conn *hubconn.Connection) *cobra.Command {
 	f.IntVar(&o.percent, "percent", 100, "the final share of the cluster in --to, from 0 to 100")
 	f.StringSliceVar(&o.weights, "weights", nil, "the final weights as `CLUSTER=WEIGHT,...`; CLUSTER=3:1 gives each endpoint of a cluster its own weight")
 	f.IntVar(&o.steps, "steps", 5, "the number of equal steps, from 1 to 100")
-	f.DurationVar(&o.interval, "interval", 10*time.Second, "the pause between the proof of one step and the next step")
-	f.DurationVar(&o.timeout, "timeout", defaultTimeout, "how long to wait for the proof of each step")
+	f.DurationVar(&o.interval, "interval", 10*time.Second, "the pause after the clusters have confirmed a step")
+	f.DurationVar(&o.timeout, "timeout", defaultTimeout, "how long to wait for the clusters to confirm each step")
 	f.BoolVar(&o.dryRun, "dry-run", false, "check your permissions and print the steps, but change nothing")
 	f.BoolVar(&o.force, "force", false, "set --weights even if a receiving cluster is unhealthy")
 	completion.Flag(f, "to", completion.Cluster)
@@ -89,7 +89,7 @@ func (o shiftOptions) validate(hasPercent bool) error {
 	case hasPercent && o.to == "":
 		return errors.New("--percent requires --to")
 	case o.force && o.to != "":
-		return errors.New("--force requires --weights, because percentages count only healthy clusters")
+		return errors.New("--force requires --weights, because --to and --percent never give traffic to an unhealthy cluster")
 	case o.percent < 0 || o.percent > 100:
 		return errors.New("--percent must be from 0 to 100")
 	case o.steps < 1 || o.steps > 100:
@@ -135,7 +135,7 @@ func (o shiftOptions) plan(g *v1alpha1.GlobalService) (*trafficshift.Shift, erro
 	case o.force:
 		shift.Receivers = nil
 	case !shift.LeavesDestination():
-		return nil, errors.New("every healthy cluster would have weight 0, which does not stop traffic: give one of them a positive weight")
+		return nil, errors.New("every healthy cluster would have weight 0, and weights cannot be used to stop all traffic: give one of them a positive weight")
 	}
 	return shift, nil
 }
@@ -144,7 +144,7 @@ func (o shiftOptions) plan(g *v1alpha1.GlobalService) (*trafficshift.Shift, erro
 func (o shiftOptions) printLimits(w io.Writer, g *v1alpha1.GlobalService) {
 	if g.ClusterDriver() != "" {
 		if g.Spec.Mode == v1alpha1.Nearest {
-			fmt.Fprintln(w, "warning: in the mode Nearest, a cluster keeps the traffic that enters it until its weight is 0")
+			fmt.Fprintln(w, "warning: in the mode Nearest, only a weight of 0 has an effect: at any other weight, a cluster keeps the traffic that enters it")
 		}
 		return
 	}

@@ -33,15 +33,15 @@ var objectFlags = []searchFlag{
 	{"node", "", "node", "names of nodes"},
 	{"owner", "", "owner", "NAME or Kind/NAME of an owner"},
 	{"status", "", "status", "value of the STATUS column to match, such as CrashLoopBackOff or 0/*"},
-	{"condition", "", "condition", "conditions that all hold, such as Ready=False"},
+	{"condition", "", "condition", "conditions that must all match, such as Ready=False"},
 	{"older-than", "", "olderThan", "minimum age, such as 7d"},
 	{"younger-than", "", "youngerThan", "maximum age, such as 10m"},
-	{"sort", "", "sort", "name, namespace, cluster, kind, node, status or age; -age reverses"},
+	{"sort", "", "sort", "name, namespace, cluster, kind, node, status or age; a leading - reverses the order"},
 	{"group-by", "", "groupBy", "count by cluster, region, center, namespace, kind, node, image, owner, status or label:KEY"},
 	{"limit", "", "limit", "objects to show, at most 1000 (default 100)"},
 	{"offset", "", "offset", "number of objects to skip"},
 	{"as-of", "", "asOf", "a past moment: 2026-11-21T08:30:00+08:00, or how long ago, such as 5m"},
-	{"changed-since", "", "from", "show the difference between this moment and --as-of, or now"},
+	{"changed-since", "", "from", "show what has changed from this time until now, or until --as-of"},
 }
 
 // parameterFlags declares flags, and returns a function that reads them as a query.

@@ -47,8 +47,8 @@ func (p *Plan) exportReadiness(failure error) metav1.Condition {
 	return condition(ready, false, "NoReadyEndpoints", "the Service has no ready pod in this cluster, so other clusters send it no traffic")
 }
 
-const headlessLocalOnly = "a headless Service resolves only to the pods of the client's own cluster, because reaching other pods " +
-	"requires routed pod networks: export a Service with a cluster IP instead"
+const headlessLocalOnly = "a headless Service resolves only to the pods of the client's own cluster, " +
+	"because pod IPs may not be reachable between clusters: export a Service with a cluster IP instead"
 
 // ImportStatus updates the ServiceImport's status. failure is the error of ImportWrites or of applying them.
 func (p *Plan) ImportStatus(failure error, now time.Time) []Write {

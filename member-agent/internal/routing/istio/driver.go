@@ -176,7 +176,8 @@ func checkDestinations(p *reconcile.Pass, view targets.View, propagating []strin
 		return reconcile.Pending("PeerStarting", "the route waits for the proxies to load the destinations of the clusters %q", propagating)
 	}
 	if view.Default().Reason == v1alpha1.TargetNoDestination && len(p.Service.Status.Active) > 0 {
-		return reconcile.Pending("NoDestination", "the gateway refuses requests, because no cluster that may serve has reported an address")
+		return reconcile.Pending("NoDestination", "the gateway refuses requests, because none of the route's destination clusters has reported its "+
+			"gateway's address")
 	}
 	return nil
 }
@@ -193,7 +194,8 @@ func (d *Driver) Remove(ctx context.Context, p *reconcile.Pass) error {
 	case !propagated(known.routeDeleted, time.Now()):
 		known.routeDeleted = cmp.Or(known.routeDeleted, time.Now())
 		p.Requeue(propagationRecheck)
-		return reconcile.Pending("NotServed", "the agent waits for the proxies to drop VirtualService %s", routeName(p.Service))
+		return reconcile.Pending("NotServed", "the route is being removed, and the agent is waiting for Istio's proxies to stop using "+
+			"VirtualService %s", routeName(p.Service))
 	}
 	return pruneDestinations(ctx, p)
 }

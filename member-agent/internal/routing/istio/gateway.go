@@ -125,7 +125,8 @@ func (g *gateway) selectClientServers(all []server, service *v1alpha1.GlobalServ
 	case len(g.clients) == 0:
 		return reconcile.Failed("ListenerMissing", "Gateway %s has no server for %s with the port name %s: correct spec.http.gateway.listener", g.key, host, listener)
 	case len(g.probed) == 0:
-		return reconcile.Failed("ListenerMissing", "the agent cannot prove the route, because every server of Gateway %s for %s redirects or requires a "+
+		return reconcile.Failed("ListenerMissing", "the agent cannot send a test request through the route, "+
+			"because every server of Gateway %s for %s redirects or requires a "+
 			"client certificate: set spec.http.gateway.listener to the clients' server, and add an HTTP server on another port", g.key, host)
 	}
 	return nil

@@ -37,7 +37,8 @@ func checkConvertible(ctx context.Context, p *reconcile.Pass, service *corev1.Se
 			return err
 		}
 		return reconcile.Failed("NameTaken",
-			"Service %s already exists. To let it follow the application, run in that cluster: `kubectl -n %s label service %[1]s %[3]s=%[4]s`",
+			"Service %s already exists. To let Tripod route it to the application's active cluster, run in that cluster: "+
+				"`kubectl -n %s label service %[1]s %[3]s=%[4]s`",
 			service.Name, service.Namespace, v1alpha1.LabelGlobalService, p.Service.Name)
 	case service.Spec.Type == corev1.ServiceTypeExternalName:
 		return reconcile.Failed("NameTaken", "Service %s has the type ExternalName, which cannot have endpoints: delete it, or change its type", service.Name)

@@ -48,7 +48,7 @@ func (Driver) Apply(ctx context.Context, p *reconcile.Pass) error {
 		}
 		if slices.Contains(local.services, spec.Name) {
 			failed = reconcile.Failed("ServiceIsBackend",
-				"Service %s exposes the local replica to other clusters, so it cannot also follow the primary: use another name in spec.clusterServices", spec.Name)
+				"Service %s exposes the local replica to other clusters, so it cannot also route to the primary: use another name in spec.clusterServices", spec.Name)
 			continue
 		}
 		failed = cmp.Or(failed, route(ctx, p, spec, addresses))
