@@ -2,24 +2,33 @@ package scenario
 
 func backups() []Scenario {
 	return []Scenario{
-		{ID: "S56", Disaster: "A center is destroyed with three applications and the store of the newest backup",
-			Passes: "One plan recovers them in order by database replication, volume replication and restore. Each stays within its RPO.",
+		{ID: "S56", Disaster: "A center is destroyed with a database, a replicated volume, and an application that has only backups",
+			Passes: "One plan recovers all three within their RPOs, although the newest backup was also destroyed.",
 			Proofs: []Proof{sometimes("TestS56ThreeWaysInOnePlan")}},
-		{ID: "S57", Disaster: "One of two backup stores is full, then rejects its credentials, then stalls",
-			Passes: "The policy names the store and ignores its backups. The other store continues, and missed backups are made up automatically.",
+		{ID: "S57", Disaster: "One of two backup buckets is full, rejects its credentials, or stalls",
+			Passes: "The status names the bucket, and backups to the other bucket continue. Missed backups are retried automatically.",
 			Proofs: []Proof{sometimes("TestS57AStoreIsFullRefusesOrIsSlow")}},
-		{ID: "S58", Disaster: "Velero dies during a backup, and the hub leader during its check; then corrupt data is backed up",
-			Passes: "Only a restored and checked backup counts as good, and it cannot be deleted. The user's own Velero is untouched.",
+		{ID: "S58", Disaster: "Velero dies during a backup",
+			Passes: "The incomplete backup is never marked as verified, and Tripod takes another.",
+			variants: []variant{
+				{"The hub leader dies while a backup is being verified", "The next leader completes the verification."},
+				{"A backup contains corrupt data", "The backup fails its test restore, and is not marked as verified."},
+				{"A user deletes a verified backup", "The deletion is refused."},
+			},
 			Proofs: []Proof{sometimes("TestS58ABackupIsCutShort")}},
-		{ID: "S58", Disaster: "The last good backup reaches the end of its short TTL",
-			Passes: "It stays in its store and in every cluster until a newer backup is good.",
+		{ID: "S58", Disaster: "The last verified backup expires",
+			Passes: "The backup is kept until a newer one is verified.",
 			Proofs: []Proof{sometimes("TestS58TheLastGoodBackupOutlivesItsExpiry")}},
-		{ID: "S59", Disaster: "A backup is restored onto an unrelated claim, onto the running application, and elsewhere while the hub leader dies",
-			Passes: "The first restore waits and stops nothing. The others restore the exact data after approval and fencing, and keep the old " +
-				"volume.",
+		{ID: "S59", Disaster: "A restore would overwrite an unrelated PersistentVolumeClaim of the same name",
+			Passes: "The restore waits, and the application keeps running.",
+			variants: []variant{
+				{"A backup is restored over the running application",
+					"After an approval, Tripod stops the application and restores the data. The old volume is kept."},
+				{"The hub leader dies during a restore to another cluster", "The restore completes, and the old pods stop before the new ones start."},
+			},
 			Proofs: []Proof{sometimes("TestS59ARestoreOntoWhatIsThere")}},
-		{ID: "S59", Disaster: "Replication copies a mistake to every replica of a volume",
-			Passes: "A run restores the backup next to the running application, where its team can read it.",
+		{ID: "S59", Disaster: "Replication copies a user's mistake to every replica of a volume",
+			Passes: "The user can restore a backup next to the running application, and read the earlier data.",
 			Proofs: []Proof{sometimes("TestS59ARestoreBesideAReplicatedVolume")}},
 	}
 }

@@ -2,13 +2,11 @@ package scenario
 
 func console() []Scenario {
 	return []Scenario{
-		{ID: "S62", Disaster: "Two users watch the console while a center and the hub member that serves them lose power",
-			Passes: "Both pages update. One user signs in with OIDC and accepts the data loss. The report has verified evidence, and the " +
-				"axe-core accessibility check passes.",
+		{ID: "S62", Disaster: "The center that serves the web console loses power",
+			Passes: "Open pages keep updating, and a user can approve the failover in the console.",
 			Proofs: []Proof{sometimes("TestS62TheConsoleThroughTheLossOfACenter")}},
-		{ID: "S62", Disaster: "A console user moves a standby application, then starts, aborts and restarts a restore",
-			Passes: "The application runs in the other center, the restore brings back the earlier data, and the axe-core accessibility " +
-				"check passes.",
+		{ID: "S62", Disaster: "A user moves an application and restores a backup in the console",
+			Passes: "Both operations succeed, and the pages pass the axe-core accessibility check.",
 			Proofs: []Proof{sometimes("TestS62TheConsoleRestoresABackup")}},
 	}
 }

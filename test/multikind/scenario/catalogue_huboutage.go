@@ -2,15 +2,17 @@ package scenario
 
 func hubOutages() []Scenario {
 	return []Scenario{
-		{ID: "S83", Disaster: "All hub members die in a fleet that joined without `--agent-address`",
-			Passes: "The status warns of missing or wrong addresses in advance. With discovered addresses, the primary keeps accepting writes and " +
-				"loses nothing.",
+		{ID: "S83", Disaster: "All hub members die, and the agents use automatically discovered addresses to reach each other",
+			Passes: "The primary keeps accepting writes, and no data is lost.",
+			variants: []variant{
+				{"An agent's address is missing or wrong", "The status warns that the primary would stop during a hub outage."},
+			},
 			Proofs: []Proof{sometimes("TestS83AFleetWithoutConfiguredAddressesSurvivesTheHub")}},
-		{ID: "S84", Disaster: "All hub members hang after a switchover; then a cluster's CoreDNS and agents restart",
-			Passes: "With the documented Corefile, a pod that never resolved the name connects to the new primary.",
+		{ID: "S84", Disaster: "A cluster's CoreDNS and agents restart while all hub members hang",
+			Passes: "Pods still resolve the database's DNS name to the current primary.",
 			Proofs: []Proof{sometimes("TestS84NamesResolveWithoutTheHub")}},
 		{ID: "S85", Disaster: "A hub member is cut off from the leader, but reaches the third member",
-			Passes: "It serves current reads, writes and watches, and later returns to the direct path.",
+			Passes: "The member keeps serving requests by relaying them through the third member.",
 			Proofs: []Proof{sometimes("TestS85AHubMemberIsCutOffFromTheLeaderOnly")}},
 	}
 }

@@ -2,9 +2,8 @@ package scenario
 
 func maintenances() []Scenario {
 	return []Scenario{
-		{ID: "S86", Disaster: "The center with the primary and the hub leader is drained for maintenance, power-cycled and restored",
-			Passes: "Two switchovers and no failover occur. Writes continue, nothing is lost, and the evidence verifies. The console can do the " +
-				"same.",
+		{ID: "S86", Disaster: "The primary's center is drained for maintenance, powered off, and brought back",
+			Passes: "The primary switches away and back. No failover occurs, and no data is lost.",
 			Proofs: []Proof{sometimes("TestS86ACenterIsSwitchedOffForMaintenance"), sometimes("TestS86TheConsoleStartsAndEndsAMaintenance")}},
 	}
 }

@@ -2,16 +2,17 @@ package scenario
 
 func mariadbs() []Scenario {
 	return []Scenario{
-		{ID: "S70", Disaster: "MariaDB: the primary's center loses power",
-			Passes: "Failover is automatic and loses nothing. The old primary discards unacknowledged commits and rejoins the sync set " +
-				"automatically.",
+		{ID: "S70", Disaster: "The primary's center loses power",
+			Passes: "Failover is automatic, and no data is lost. The old primary later rejoins as a standby.",
 			Proofs: []Proof{sometimes("TestS70MariaDBLosesPower")}},
-		{ID: "S71", Disaster: "MariaDB: the standby is cut off while clients cancel; then the primary's center is isolated",
-			Passes: "The Dataset's status counts commits whose wait for the standby was ended by KILL. There is one writer, and clients " +
-				"that do not cancel lose nothing.",
+		{ID: "S71", Disaster: "Clients use KILL on commits that are waiting for an unreachable standby",
+			Passes: "The status counts those commits, because a failover could lose them.",
+			variants: []variant{
+				{"The primary's center is then cut off", "There are never two primaries, and clients that did not use KILL lose no data."},
+			},
 			Proofs: []Proof{sometimes("TestS71MariaDBIsCutOff")}},
-		{ID: "S72", Disaster: "MariaDB: a switchover, a drill and a password rollout run under load",
-			Passes: "Nothing is lost or duplicated. The drill moves no role and cleans up. The rollout has one switchover.",
+		{ID: "S72", Disaster: "A switchover, a drill and a password change run under load",
+			Passes: "No transfer is lost or duplicated.",
 			Proofs: []Proof{sometimes("TestS72MariaDBSwitchesOverAndIsDrilled"), sometimes("TestS72MariaDBRollsOutASettingAndNewPasswords")}},
 	}
 }

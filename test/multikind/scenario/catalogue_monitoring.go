@@ -2,15 +2,22 @@ package scenario
 
 func monitoring() []Scenario {
 	return []Scenario{
-		{ID: "S68", Disaster: "Endpoints of a DNS name, including the primary's, are drained or stop responding; the hub leader changes",
-			Passes: "The name resolves to responding endpoints or its last address, never to a standby. Only configured networks are probed.",
+		{ID: "S68", Disaster: "An endpoint of a DNS name is drained or stops responding",
+			Passes: "DNS omits that endpoint, also after the hub leader changes.",
+			variants: []variant{
+				{"All endpoints of the primary stop responding", "DNS keeps returning the primary's addresses, and never returns a standby's."},
+			},
 			Proofs: []Proof{sometimes("TestS68EndpointsAreDrainedAndFallSilent")}},
-		{ID: "S69", Disaster: "Prometheus and a trace receiver watch a drill, a center's loss and a leader change during a run",
-			Passes: "Every dashboard query has data. Alerts fire only after the loss. Each request and each run is one trace.",
+		{ID: "S69", Disaster: "A center fails while Prometheus and tracing are enabled",
+			Passes: "Alerts fire only after the failure, every dashboard query has data, and the failover is one trace.",
 			Proofs: []Proof{sometimes("TestS69OthersToolsWatchADisaster")}},
-		{ID: "S93", Disaster: "A release has no ready pod, a probe fails, a drill is due, and a center loses power",
-			Passes: "Health names each fault, drills estimate the RTO, and the compliance table shows the measured RTO. The support bundle has " +
-				"logs but no password.",
+		{ID: "S93", Disaster: "An application has no ready pod, or fails its health probe",
+			Passes: "The application's health status names the fault.",
+			variants: []variant{
+				{"A scheduled drill is due", "The drill runs and estimates the RTO."},
+				{"A user requests the compliance report after a failover", "The report shows the measured RTO."},
+				{"A user collects a support bundle", "The bundle has logs, but no password."},
+			},
 			Proofs: []Proof{sometimes("TestS93StatusAndReportsTellTheTruth")}},
 	}
 }

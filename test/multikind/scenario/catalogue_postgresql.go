@@ -2,32 +2,35 @@ package scenario
 
 func takeovers() []Scenario {
 	return []Scenario{
-		{ID: "S63", Disaster: "A new user follows the manual to protect a plain PostgreSQL, loses its cluster and fails back",
+		{ID: "S63", Disaster: "A new user follows the manual to [protect an existing PostgreSQL](protect-a-database.md), and then loses its cluster",
 			Passes: "Every command succeeds, and no row is lost.",
 			Proofs: []Proof{sometimes("TestS63APlainDatabaseIsProtected")}},
-		{ID: "S63", Disaster: "A database to be taken over keeps its data in the image's VOLUME instead of its PersistentVolumeClaim, and archives " +
-			"WAL with pgBackRest",
-			Passes: "`tripodctl protect` refuses, because a restart would lose the data, and prints a fix. After the fix, the takeover " +
-				"succeeds and a pgBackRest restore has every row.",
+		{ID: "S63", Disaster: "An existing database keeps its data outside its PersistentVolumeClaim",
+			Passes: "`tripodctl protect` refuses, because a restart would lose the data, and prints a fix.",
+			variants: []variant{
+				{"An existing database archives WAL with pgBackRest", "After `tripodctl protect`, a pgBackRest restore has every row."},
+			},
 			Proofs: []Proof{sometimes("TestS63ADatabaseInTheImagesVolumeIsRescuedAndProtected")}},
-		{ID: "S63", Disaster: "During a takeover the database does not start; `tripodctl protect` times out, is interrupted, or is killed while it " +
-			"rolls back",
-			Passes: "The original StatefulSet is restored and serves every row. A later takeover succeeds, with WAL on a separate volume.",
+		{ID: "S63", Disaster: "The database does not start during `tripodctl protect`",
+			Passes: "The original StatefulSet is restored with all its data. A later attempt succeeds.",
 			Proofs: []Proof{sometimes("TestS63AFailedTakeoverIsRolledBack")}},
-		{ID: "S63", Disaster: "A database from Bitnami's chart is taken over while its cluster cannot pull the guard's image",
-			Passes: "The takeover rolls back. A second takeover, a switchover and `tripodctl remove protection` lose nothing.",
+		{ID: "S63", Disaster: "The cluster cannot pull Tripod's image while a Bitnami database is being protected",
+			Passes: "`tripodctl protect` rolls back. A later attempt succeeds, and no data is lost.",
 			Proofs: []Proof{sometimes("TestS63BitnamisChartIsProtected")}},
-		{ID: "S64", Disaster: "The takeover of a database with Bitnami's layout is killed at every step",
-			Passes: "The command reports what is missing and restarts the database once. Nothing is lost, and settings survive a switchover.",
+		{ID: "S64", Disaster: "`tripodctl protect` is killed at each step and run again",
+			Passes: "The database restarts only once, and keeps its data and settings.",
 			Proofs: []Proof{sometimes("TestS64ATakeoverIsKilledAtEveryStep")}},
-		{ID: "S65", Disaster: "A busy database is taken over, cloned, drilled, switched over and failed over (`make bench-size` uses a large one)",
-			Passes: "Nothing is lost, and every client writes again.",
+		{ID: "S65", Disaster: "A database is protected and then moved under heavy load",
+			Passes: "No data is lost, and every client can write again.",
 			Proofs: []Proof{sometimes("TestS65AtASize")}},
-		{ID: "S100", Disaster: "An unchanged application uses its database's Services through a switchover, the loss of its center and the removal of protection",
-			Passes: "The application moves with the primary, and writes by both Service names after each event.",
+		{ID: "S100", Disaster: "A database moves while an unmodified application uses its Services",
+			Passes: "The application moves with the primary, and keeps writing through the same Service names.",
 			Proofs: []Proof{always("TestS100AnUnchangedApplicationFollowsItsDatabase")}},
-		{ID: "S101", Disaster: "The Services of a protected database are converted after a switchover; then a replica lags, and the hub goes down",
-			Passes: "Every cluster writes to the primary, also without the hub. Reads use the local replica only while it is within the lag limit.",
+		{ID: "S101", Disaster: "A replica's lag exceeds the limit of a [read Service](services.md#read-from-the-nearest-replica)",
+			Passes: "The Service stops sending reads to that replica.",
+			variants: []variant{
+				{"The hub goes down while clients use the primary's Service", "Clients in every cluster still reach the primary."},
+			},
 			Proofs: []Proof{sometimes("TestS101ServicesReachTheDatabaseFromEveryCluster")}},
 	}
 }

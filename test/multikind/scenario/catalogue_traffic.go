@@ -2,15 +2,23 @@ package scenario
 
 func gatewayRoutes() []Scenario {
 	return []Scenario{
-		{ID: "S104", Disaster: "Traefik routes the ledger's API through a switchover, and then in every mode",
-			Passes: "The run waits until every gateway pod serves the route. Weights, headers and cookies select the clusters, and a traffic shift fails " +
-				"no request. Gateways forward at most once, and only with mutual TLS.",
+		{ID: "S104", Disaster: "An application behind [Traefik gateways](gateway-api.md) switches over",
+			Passes: "The switchover waits until every gateway pod serves the new route.",
+			variants: []variant{
+				{"An operator shifts traffic between clusters", "No request fails."},
+			},
 			Proofs: []Proof{always("TestS104GatewaysRouteTheAPI")}},
-		{ID: "S105", Disaster: "A gateway pod freezes; the standby's cluster lacks its Gateway, listener or certificate",
-			Passes: "The route stays unproven until the pod serves it. Preflight fails and names what is missing.",
+		{ID: "S105", Disaster: "A gateway pod freezes during a route change",
+			Passes: "Tripod does not report the change as complete until that pod serves the new route.",
+			variants: []variant{
+				{"A standby cluster lacks its Gateway, listener or certificate", "`tripodctl preflight` fails and names what is missing."},
+			},
 			Proofs: []Proof{sometimes("TestS105BrokenGatewaysAreReported")}},
-		{ID: "S106", Disaster: "The active center of a gateway route loses power; later, the hub hangs while an agent and a gateway restart",
-			Passes: "The failover does not wait for the lost gateway. Without the hub, the last route stays and is repaired.",
+		{ID: "S106", Disaster: "The primary's center loses power together with its gateway",
+			Passes: "The failover does not wait for the lost gateway.",
+			variants: []variant{
+				{"An agent and a gateway restart while the hub hangs", "The last route stays in effect."},
+			},
 			Proofs: []Proof{sometimes("TestS106RoutesSurviveACenterAndTheHub")}},
 	}
 }

@@ -2,13 +2,14 @@ package scenario
 
 func viewing() []Scenario {
 	return []Scenario{
-		{ID: "S60", Disaster: "A center loses power, and the hub member that is queried about it is killed",
-			Passes: "After restarting, the member shows what the lost cluster ran, the age of that data, and where those workloads run now." +
-				" Search results later become current.",
+		{ID: "S60", Disaster: "A center loses power, and a surviving hub member restarts",
+			Passes: "That member still shows what the lost cluster ran, and where those workloads run now.",
 			Proofs: []Proof{sometimes("TestS60TheViewKnowsWhatALostCenterRan")}},
-		{ID: "S61", Disaster: "A user opens a shell in the database's pod, and the serving hub member is killed",
-			Passes: "Unlisted commands require approval. Another member can watch and end the session. The signed recording survives and contains " +
-				"no password.",
+		{ID: "S61", Disaster: "A user types a command that the [terminal policy](terminal.md) does not list",
+			Passes: "The command requires an approval.",
+			variants: []variant{
+				{"The hub member that serves a terminal is killed", "The signed recording survives, and contains no password."},
+			},
 			Proofs: []Proof{sometimes("TestS61ATerminalUnderAPolicy")}},
 	}
 }

@@ -2,11 +2,14 @@ package scenario
 
 func volumes() []Scenario {
 	return []Scenario{
-		{ID: "S50", Disaster: "An application with a volume switches over and back; its storage stalls once",
-			Passes: "Nothing is lost, and there is one writer. The switchover that cannot finish rolls back.",
+		{ID: "S50", Disaster: "An application with a replicated volume switches over and back",
+			Passes: "No data is lost, and only one cluster writes at a time.",
+			variants: []variant{
+				{"The storage stalls during a switchover", "The switchover rolls back."},
+			},
 			Proofs: []Proof{sometimes("TestS50AVolumeMovesByPlan")}},
-		{ID: "S51", Disaster: "A volume's center loses power and returns with its old pods",
-			Passes: "The loss is within what was approved, is measured and is kept in a snapshot. The old pods write nothing.",
+		{ID: "S51", Disaster: "A volume's center loses power, and returns with its old pods after the failover",
+			Passes: "The old pods write nothing. The unreplicated data is kept in a snapshot, and is no more than the approver accepted.",
 			Proofs: []Proof{sometimes("TestS51AVolumesCenterLosesPowerAndReturns")}},
 		{ID: "S52", Disaster: "A consistency group of two volumes fails over",
 			Passes: "Both volumes in the other center always reflect the same instant.",

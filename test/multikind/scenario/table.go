@@ -1,10 +1,13 @@
 package scenario
 
 import (
+	"cmp"
 	"encoding/csv"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -21,29 +24,77 @@ func withCatalogue(page string) (string, error) {
 	if !ok || !found {
 		return "", errNoMarks
 	}
-	return before + tableBegin + "\n" + table() + tableEnd + after, nil
+	return before + tableBegin + "\n" + table(Catalogue()) + tableEnd + after, nil
 }
 
-func table() string {
-	var covered, missing strings.Builder
-	covered.WriteString("| # | Scenario | Expected result | Tests in `make test` |\n|---|---|---|---|\n")
-	for _, s := range Catalogue() {
-		if s.Missing != "" {
+// topics are the sections of the catalogue. A scenario is listed by its ID, or by its first test if it has no ID.
+var topics = []struct{ title, scenarios string }{
+	{"A data center loses power", "S1 S2 S3 S20 S28 S29 S91"},
+	{"The network is partitioned", "S4 S5 S6 S7 S8 S12 S13 S85"},
+	{"A database, node, disk or agent fails", "S14 S80 S81 S88 S89 S90 S92 TestAnyProcessKilled TestAClaimStaysOnItsNode"},
+	{"Split brain is prevented", "S15 S16 TestOrderedFailover"},
+	{"The hub fails", "S9 S10 S11 S21 S36 S83 S84 TestFullDiskUnderTheHubsLeader TestEmptiedDiskUnderAHubMember TestOldCopyUnderAHubMember"},
+	{"Switchovers, drills and maintenance", "S17 S18 S19 S23 S40 S41 S86"},
+	{"Approvals, plans and automation", "S22 S26 S27 S30 S31 S32 S33 S34 S35 S42 S43 S44 TestATeamMovesItsOwnApplication"},
+	{"Volumes and standby applications", "S50 S51 S52 S53 S54 S55"},
+	{"Backups", "S56 S57 S58 S59"},
+	{"Adopting, upgrading and removing Tripod", "S47 S48 S49 S63 S64 S65"},
+	{"MariaDB", "S70 S71 S72 S79"},
+	{"DNS, Services and gateways", "S68 S100 S101 S102 S103 S104 S105 S106"},
+	{"Console, search, terminals and monitoring", "S60 S61 S62 S69 S93 TestGateway"},
+	{title: "Other scenarios"},
+}
+
+// topicOf returns an index into topics. A scenario that no topic lists belongs to the last one.
+func topicOf(s Scenario) int {
+	for i, topic := range topics {
+		if slices.Contains(strings.Fields(topic.scenarios), cmp.Or(s.ID, s.Proofs[0].Test)) {
+			return i
+		}
+	}
+	return len(topics) - 1
+}
+
+// sortKey orders scenarios by number, and puts those without a number last.
+func sortKey(s Scenario) int {
+	number, err := strconv.Atoi(strings.TrimPrefix(s.ID, "S"))
+	if err != nil {
+		return math.MaxInt
+	}
+	return number
+}
+
+func tableRows(s Scenario) string {
+	id := cmp.Or(s.ID, "–")
+	if slices.ContainsFunc(s.Proofs, func(p Proof) bool { return p.Slice }) {
+		id += " †"
+	}
+	var rows strings.Builder
+	for _, v := range append([]variant{{s.Disaster, s.Passes}}, s.variants...) {
+		fmt.Fprintf(&rows, "| %s | %s | %s |\n", id, v.disaster, v.passes)
+	}
+	return rows.String()
+}
+
+func table(scenarios []Scenario) string {
+	var text, missing strings.Builder
+	rows := make([]string, len(topics))
+	for _, s := range slices.SortedStableFunc(slices.Values(scenarios), func(a, b Scenario) int { return cmp.Compare(sortKey(a), sortKey(b)) }) {
+		if len(s.Proofs) == 0 {
 			fmt.Fprintf(&missing, "| %s | %s | %s |\n", s.ID, s.Disaster, s.Missing)
 			continue
 		}
-		inSlice := 0
-		for _, p := range s.Proofs {
-			if p.Slice {
-				inSlice++
-			}
+		rows[topicOf(s)] += tableRows(s)
+	}
+	for i, topic := range topics {
+		if rows[i] != "" {
+			fmt.Fprintf(&text, "\n### %s\n\n| # | Situation | Expected result |\n|---|---|---|\n%s", topic.title, rows[i])
 		}
-		fmt.Fprintf(&covered, "| %s | %s | %s | %d of %d |\n", s.ID, s.Disaster, s.Passes, inSlice, len(s.Proofs))
 	}
-	if missing.Len() == 0 {
-		return covered.String()
+	if missing.Len() > 0 {
+		text.WriteString("\n### Not tested in the lab\n\n| # | Situation | Reason |\n|---|---|---|\n" + missing.String())
 	}
-	return covered.String() + "\nThe lab does not cover these scenarios:\n\n| # | Scenario | Reason |\n|---|---|---|\n" + missing.String()
+	return text.String()
 }
 
 // document merges outcomes into the text of docs/data/scenarios.csv. Tests that did not run keep their last result.

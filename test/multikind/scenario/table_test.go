@@ -130,6 +130,25 @@ func TestThePageIsOfThisCatalogue(t *testing.T) {
 	}
 }
 
+func TestScenariosWithoutATopicAreListedInNumericOrder(t *testing.T) {
+	got := table([]Scenario{
+		{ID: "S1000", Disaster: "c", Passes: "d", variants: []variant{{"e", "f"}}, Proofs: []Proof{sometimes("TestS1000")}},
+		{ID: "S999", Disaster: "a", Passes: "b", Proofs: []Proof{always("TestS999")}},
+	})
+	const want = `
+### Other scenarios
+
+| # | Situation | Expected result |
+|---|---|---|
+| S999 † | a | b |
+| S1000 | c | d |
+| S1000 | e | f |
+`
+	if got != want {
+		t.Errorf("the catalogue is\n%s\nwant\n%s", got, want)
+	}
+}
+
 func TestFiguresOfTestsThatWereNotPlayedStay(t *testing.T) {
 	outcome := func(test string, rto time.Duration, lost int) Outcome {
 		o := Outcome{Test: test, Passed: lost == 0, Duration: 31.4}
