@@ -23,10 +23,9 @@ func Resources(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v1al
 	}
 	capacity := NewCheck("Capacity", target)
 	storage, kinds, images := NewCheck("StorageClass", target), NewCheck("CustomKinds", target), NewCheck("Images", target)
-	free := v1alpha1.Resources{CPU: k.Allocatable.CPU.DeepCopy(), Memory: k.Allocatable.Memory.DeepCopy()}
-	free.CPU.Sub(k.Requested.CPU)
-	free.Memory.Sub(k.Requested.Memory)
-	for _, p := range PlacementsOf(s, app) {
+	placements := PlacementsOf(s, app)
+	free := FreeAfterMove(s, target, placements, func(cluster string) bool { return cluster == active })
+	for _, p := range placements {
 		n := p.Status.Needs
 		if n == nil {
 			continue
@@ -40,15 +39,6 @@ func Resources(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v1al
 				Fail(&images, fmt.Sprintf("pods cannot pull image %s, which placement %s uses", image, p.Name))
 			}
 		}
-		if p.Spec.WhenLost != v1alpha1.WhenLostMove {
-			continue // the workloads already run in the target
-		}
-		for _, share := range n.Shares {
-			if share.Cluster == active {
-				free.CPU.Sub(share.Requests.CPU)
-				free.Memory.Sub(share.Requests.Memory)
-			}
-		}
 	}
 	switch {
 	case slices.Contains(k.Crowded, app.Namespace):
@@ -58,6 +48,27 @@ func Resources(s *snapshot.Snapshot, app *v1alpha1.Application, services []*v1al
 			active, Shortage(free)))
 	}
 	return append(checks, capacity, storage, kinds, images)
+}
+
+// FreeAfterMove returns the capacity that a target has left once it also runs the placements' shares of the lost clusters.
+// The target's agent must have reported.
+func FreeAfterMove(s *snapshot.Snapshot, target string, placements []*v1alpha1.Placement, lost func(cluster string) bool) v1alpha1.Resources {
+	k := s.Kubernetes[target]
+	free := v1alpha1.Resources{CPU: k.Allocatable.CPU.DeepCopy(), Memory: k.Allocatable.Memory.DeepCopy()}
+	free.CPU.Sub(k.Requested.CPU)
+	free.Memory.Sub(k.Requested.Memory)
+	for _, p := range placements {
+		if p.Status.Needs == nil || p.Spec.WhenLost != v1alpha1.WhenLostMove {
+			continue // the workloads already run in the target
+		}
+		for _, share := range p.Status.Needs.Shares {
+			if lost(share.Cluster) {
+				free.CPU.Sub(share.Requests.CPU)
+				free.Memory.Sub(share.Requests.Memory)
+			}
+		}
+	}
+	return free
 }
 
 // PlacementsOf returns the existing placements of an application.
