@@ -13,7 +13,7 @@ func backups() []Scenario {
 			variants: []variant{
 				{"The hub leader dies while a backup is being verified", "The next leader completes the verification."},
 				{"A backup contains corrupt data", "The backup fails its test restore, and is not marked as verified."},
-				{"A user deletes a verified backup", "The deletion is refused."},
+				{"A user tries to destroy a verified backup in its bucket", "S3 object lock preserves the backup."},
 			},
 			Proofs: []Proof{sometimes("TestS58ABackupIsCutShort")}},
 		{ID: "S58", Disaster: "The last verified backup expires",
