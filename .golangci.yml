@@ -117,6 +117,8 @@ linters:
             - "!**/failover/internal/{clientprobe,egress,pginspection}/**"
             - "**/backup/*.go"
             - "!**/hub/api/backup/*.go"
+            - "**/internal/cellrules/*.go"
+            - "**/internal/celltemplate/render/*.go"
             - "**/internal/mcs/plan/*.go"
             - "**/internal/ownership/*.go"
             - "!$test"
@@ -127,6 +129,7 @@ linters:
             - tripod.dev/tripod/failover/internal/
             - tripod.dev/tripod/failover/lease$
             - tripod.dev/tripod/internal/backoff$
+            - tripod.dev/tripod/internal/celltemplate/render$
             - tripod.dev/tripod/internal/crontab$
             - github.com/evanphx/json-patch/v5
             - k8s.io/api/

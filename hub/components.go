@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"tripod.dev/tripod/hub/term"
+	"tripod.dev/tripod/internal/celltemplate"
 	"tripod.dev/tripod/internal/component"
 	"tripod.dev/tripod/internal/mcs"
 )
@@ -14,6 +15,7 @@ var components = []component.Component{
 	{Name: "standby", NewController: newStandbyController},
 	{Name: "backups", NewController: newBackupController},
 	mcs.Component,
+	celltemplate.Component,
 }
 
 func (m *Member) componentMember() component.Member {

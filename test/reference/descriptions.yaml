@@ -82,8 +82,8 @@ reasons:
   Alone: No other application selects any of this application's objects.
   Answering: Every endpoint of the active clusters responds.
   ApiServerUnreachable: The agent cannot reach its cluster's API server.
-  Applied: The placement's objects are applied in the selected clusters.
-  ApplyFailed: The cluster's API server did not accept an object of the route. The agent retries.
+  Applied: The placement's objects are applied in the selected clusters, or a KeySpace's template is applied to its cells.
+  ApplyFailed: The cluster's API server did not accept an object of the route, or the hub did not accept an object of a cell template. The write is retried.
   ApprovalNeeded: The run waits for an approval, or a failover of the application would.
   AsDeclared: The datasets or backups are as their specs declare.
   Available: No workload of the placement is known to be without a ready pod.
@@ -117,7 +117,7 @@ reasons:
   Expired: The cluster's lease has expired.
   Failed: A ServiceExport is invalid, or the cluster rejected an object of a multi-cluster Service.
   FenceCoverage: The hub could not prove automatically that the primary has stopped.
-  Forbidden: The agent is not allowed to write an object of the route.
+  Forbidden: The agent is not allowed to write an object of the route, or a cell template's author is not allowed to write one of its objects.
   ForeignServiceImport: Tripod ignores the ServiceExport, because someone else created the ServiceImport of that name.
   Forming: A dataset is being initialized and has no primary yet.
   GatewayMissing: The cluster lacks the Gateway that the GlobalService names.
@@ -130,10 +130,11 @@ reasons:
   HomeNotHealthy: The failback's target cluster is not healthy.
   HostConflict: Another route in the cluster claims the same host.
   HostTaken: An older GlobalService has the same host.
-  InsufficientCapacity: The eligible clusters lack the capacity for the placement.
+  InsufficientCapacity: The eligible clusters lack the capacity for the placement, or for the cells of a lost center.
   Invalid: The placement's spec is invalid, for example one of its label selectors.
   InvalidSchedule: The schedule in `spec.drills.schedule` cannot be parsed.
   InvalidSelector: The annotation with a Service's original selector is malformed.
+  InvalidTemplate: The KeySpace's template cannot be rendered, or lists a cluster that is not registered.
   KindNotPlaceable: The placement selects a kind that cannot be placed.
   KindUnknown: The placement selects a kind that the hub does not know.
   LagUnknown: No replica is known to be within the lag limit, so reads go to the primary.
@@ -143,6 +144,7 @@ reasons:
   Manual: The failover policy is Manual, so an outage would wait for `tripodctl failover`.
   MovedAlready: The application has already left the site that the run evacuates.
   Moving: A run is moving the application.
+  NameConflict: An object that was not created for the cell has a name that the KeySpace's template needs.
   NameTaken: Another run has the name that the plan's run needs for this application, or an existing object in a cluster has a name that a route needs.
   NamespaceMissing: The cluster lacks the GlobalService's namespace.
   NamespaceNotOptedIn: The cluster's namespace is not opted in to the hub, or is a system namespace.
