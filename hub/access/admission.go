@@ -118,6 +118,7 @@ var kindRules = map[string]func(ctx context.Context, c *check, before, after run
 	"datasets":       decoded(checkDataset),
 	"applications":   decoded(checkApplication),
 	"globalservices": decoded(checkService),
+	"keyspaces":      decoded(checkKeySpace),
 	"backuppolicies": decoded(checkBackupPolicy),
 	"clusters":       decoded(checkCluster),
 	"recoveryplans":  decoded(checkPlan),

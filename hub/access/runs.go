@@ -52,6 +52,13 @@ func checkTeamRun(ctx context.Context, c *check, run *v1alpha1.RecoveryRun, app 
 		c.refuse(fmt.Sprintf("you may only request runs for your own namespace, so the run's name must begin with that namespace: call it %s.%s",
 			app.Namespace, run.Name))
 	}
+	if run.Spec.Slots != nil {
+		return checkSlotMoves(ctx, c, run)
+	}
+	return requireDatasetClusters(ctx, c, app)
+}
+
+func requireDatasetClusters(ctx context.Context, c *check, app *v1alpha1.Application) error {
 	for _, name := range app.DatasetNames() {
 		dataset, err := get[v1alpha1.Dataset](ctx, c.rules, tripod("datasets"), app.Namespace, name)
 		if err != nil {

@@ -33,13 +33,13 @@ import (
 // attempt is a real request about a namespace that changes nothing.
 type attempt func(ctx context.Context, a *actor, namespace string) error
 
-// sample is an object of a kind; NS stands for the namespace.
+// sample is an object of a kind; NS stands for the namespace, and SUFFIX for what is appended to the name.
 type sample struct{ name, body string }
 
 // in is the name and the manifest in a namespace.
 func (s sample) in(namespace, suffix string) (name, text string) {
 	name = strings.ReplaceAll(s.name, "NS", namespace) + suffix
-	return name, manifest(name, strings.ReplaceAll(s.body, "NS", namespace))
+	return name, manifest(name, strings.NewReplacer("NS", namespace, "SUFFIX", suffix).Replace(s.body))
 }
 
 func (s sample) kind() string { return strings.Fields(s.name)[0] }
@@ -58,6 +58,7 @@ var (
 		sample{"GlobalService NS/app", serving("app.NS.example.test")},
 		sample{"Application NS/app", "spec: {services: [app]}"},
 		sample{"BackupPolicy NS/app", backingUp},
+		sample{"KeySpace NS/app", "spec: {database: app, tables: [{name: users, key: id}], cells: [{name: cellSUFFIX}]}"},
 		sample{"Tombstone NS/app", "spec: {object: {apiVersion: v1, kind: ConfigMap, name: none}, clusters: [NS]}"},
 		sample{"PlacementSlice NS/app", "spec: {placement: NS/none, placementUID: none}"},
 		sample{"RecoveryPlan NS", "spec: {applications: {}}"},

@@ -76,8 +76,8 @@ func Install(o *genericoptions.AdmissionOptions, c Config) {
 		add(admissionWord, newWordCheck()),
 		add("TripodDatabase", newDatabaseCheck(c.Runs)),
 		add("TripodAPIService", newAPIServiceMark()))
-	// After them: their changes count as declared.
-	o.RecommendedPluginOrder = append(o.RecommendedPluginOrder, add("TripodFilledIn", newFilledInNote()))
+	// After them: their changes count as declared, and are part of the template that a KeySpace's author signs.
+	o.RecommendedPluginOrder = append(o.RecommendedPluginOrder, add("TripodFilledIn", newFilledInNote()), add("TripodKeySpace", newKeySpaceCheck(c.Runs)))
 }
 
 func typedObject[T any](object runtime.Object) (*T, error) {

@@ -97,6 +97,8 @@ func (c *mandateCheck) Validate(ctx context.Context, a admission.Attributes, _ a
 		return c.validatePlan(ctx, a)
 	case resource == applicationResource && a.GetOperation() != admission.Create:
 		return c.validateApplication(ctx, a)
+	case resource == keySpaceResource.GroupResource():
+		return c.validateKeySpace(ctx, a)
 	case resource == runResource.GroupResource() && a.GetOperation() == admission.Create:
 		return c.validateRun(ctx, a)
 	}
@@ -118,6 +120,16 @@ func (c *mandateCheck) validatePlan(ctx context.Context, a admission.Attributes)
 		name = old.Name
 	}
 	return c.require(ctx, a, v1alpha1.VerbMandate, planResource, name, "create, change or delete the mandatory plan "+name, "tripod:plan-owner")
+}
+
+// validateKeySpace keeps a requester from weakening spec.approvals, or from re-creating the KeySpace without it.
+func (c *mandateCheck) validateKeySpace(ctx context.Context, a admission.Attributes) error {
+	old, next, err := versions[v1alpha1.KeySpace](a)
+	if old == nil || old.Spec.Approvals == nil || next != nil && reflect.DeepEqual(old.Spec.Approvals, next.Spec.Approvals) && !gainsOwner(old, next) {
+		return err
+	}
+	what := fmt.Sprintf("change spec.approvals of KeySpace %s/%s, or delete it while it requires approvals", old.Namespace, old.Name)
+	return c.require(ctx, a, v1alpha1.VerbMandate, keySpaceResource, old.Name, what, "tripod:plan-owner")
 }
 
 // validateApplication keeps an application and its datasets under their mandatory plans.
@@ -151,7 +163,7 @@ func (c *mandateCheck) validateRun(ctx context.Context, a admission.Attributes) 
 	case run.Spec.Override == v1alpha1.OverrideBreakGlass:
 		audit.AddAuditAnnotation(ctx, annotationBreakGlass, run.Spec.Reason)
 		return c.require(ctx, a, v1alpha1.VerbBreakGlass, runResource, run.Name, "bypass mandatory plans", "tripod:break-glass")
-	case run.Spec.ForPlan():
+	case run.Spec.ForPlan(), run.Spec.Action == v1alpha1.ActionMoveSlots: // A move of slots changes no primary.
 		return nil
 	}
 	ref := run.Spec.Application

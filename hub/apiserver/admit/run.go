@@ -148,7 +148,7 @@ func (c *runCheck) keepsApplication(ctx context.Context, app v1alpha1.Applicatio
 // keepsKind says why a CRD is not deleted, or is empty. Upstream deletes the objects of a
 // deleted CRD below admission.
 func (c *runCheck) keepsKind(ctx context.Context, crd string) (string, error) {
-	if crd != runResource.GroupResource().String() && crd != applicationResource.String() {
+	if crd != runResource.GroupResource().String() && crd != applicationResource.String() && crd != keySpaceResource.GroupResource().String() {
 		return "", nil
 	}
 	unfinished, err := c.runs.Unfinished(ctx)

@@ -156,6 +156,16 @@ kind: Namespace
 metadata: {name: shop}
 ---
 apiVersion: tripod.dev/v1alpha1
+kind: KeySpace
+metadata: {name: carts, namespace: shop}
+spec:
+  database: carts
+  tables: [{name: carts, key: customer}]
+  pinnedKeys: [{key: "42", initialCell: carts-a}]
+  cells: [{name: carts-a, initialSlots: 0-999}]
+  routing: {service: carts, header: Customer}
+---
+apiVersion: tripod.dev/v1alpha1
 kind: Dataset
 metadata: {name: orders-db, namespace: shop}
 spec:

@@ -1,0 +1,147 @@
+// Package cellrules validates KeySpaces, the runs that move their slots, and changes to their cells. It is pure.
+package cellrules
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/celltemplate/render"
+	"tripod.dev/tripod/internal/slots"
+	"tripod.dev/tripod/internal/slots/keyspaces"
+)
+
+var (
+	specPath  = field.NewPath("spec")
+	cellsPath = specPath.Child("cells")
+	pinsPath  = specPath.Child("pinnedKeys")
+)
+
+// Namespace holds the stored objects of one namespace.
+type Namespace struct {
+	render.Fleet
+	KeySpaces []v1alpha1.KeySpace
+	// Runs are the unfinished runs of all namespaces.
+	Runs []*v1alpha1.RecoveryRun
+}
+
+// ValidateKeySpace validates a KeySpace that has passed its schema. before is nil for a new one.
+func (n Namespace) ValidateKeySpace(before, k *v1alpha1.KeySpace) field.ErrorList {
+	errs := slices.Concat(validateTables(k), validatePins(k), validateRouting(k), n.validateCells(k))
+	if len(k.Name) > validation.LabelValueMaxLength {
+		errs = append(errs, field.TooLong(field.NewPath("metadata", "name"), k.Name, validation.LabelValueMaxLength))
+	}
+	if len(k.Status.Ranges) == 0 {
+		errs = append(errs, validateInitialSlots(k)...)
+	}
+	cells, _, err := render.Cells(k, n.Fleet)
+	if err != nil {
+		errs = append(errs, field.Invalid(specPath.Child("template"), field.OmitValueType{}, err.Error()))
+	}
+	if before != nil {
+		errs = slices.Concat(errs, n.validateUpdate(before, k), validateCellUpdates(before, k), n.validateStorageIsKept(before, cells))
+	}
+	return errs
+}
+
+func validateTables(k *v1alpha1.KeySpace) (errs field.ErrorList) {
+	for i, table := range k.Spec.Tables {
+		if slices.ContainsFunc(k.Spec.Tables[:i], sameTable(table)) {
+			errs = append(errs, field.Duplicate(specPath.Child("tables").Index(i), table.Schema+"."+table.Name))
+		}
+	}
+	return errs
+}
+
+func sameTable(a v1alpha1.KeyedTable) func(v1alpha1.KeyedTable) bool {
+	return func(b v1alpha1.KeyedTable) bool { return a.Schema == b.Schema && a.Name == b.Name }
+}
+
+func validatePins(k *v1alpha1.KeySpace) (errs field.ErrorList) {
+	for i, pin := range k.Spec.PinnedKeys {
+		path := pinsPath.Index(i)
+		if number, _ := strconv.ParseInt(pin.Key, 10, 64); k.Spec.KeyType != v1alpha1.KeyHashed && strconv.FormatInt(number, 10) != pin.Key {
+			errs = append(errs, field.Invalid(path.Child("key"), pin.Key, "write a numeric key as a 64-bit integer without a plus sign or leading zeros"))
+		}
+		if slices.ContainsFunc(k.Spec.PinnedKeys[:i], func(earlier v1alpha1.PinnedKey) bool { return earlier.Key == pin.Key }) {
+			errs = append(errs, field.Duplicate(path.Child("key"), pin.Key))
+		}
+		if pin.InitialCell != "" && len(k.Status.Ranges) == 0 && !mayOwnSlots(k.Cell(pin.InitialCell)) {
+			errs = append(errs, field.Invalid(path.Child("initialCell"), pin.InitialCell, "name a cell of spec.cells whose role is not Global"))
+		}
+	}
+	return errs
+}
+
+func mayOwnSlots(cell *v1alpha1.Cell) bool { return cell != nil && cell.Role != v1alpha1.CellGlobal }
+
+func validateRouting(k *v1alpha1.KeySpace) field.ErrorList {
+	r := k.Spec.Routing
+	if r == nil || len(slices.DeleteFunc([]string{r.Header, r.Cookie, r.PathPrefix}, func(s string) bool { return s == "" })) == 1 {
+		return nil
+	}
+	return field.ErrorList{field.Invalid(specPath.Child("routing"), field.OmitValueType{}, "set exactly one of header, cookie and pathPrefix")}
+}
+
+func (n Namespace) validateCells(k *v1alpha1.KeySpace) (errs field.ErrorList) {
+	if !slices.ContainsFunc(k.Spec.Cells, func(cell v1alpha1.Cell) bool { return cell.Role == v1alpha1.CellKeyed }) {
+		errs = append(errs, field.Required(cellsPath, "at least one cell must have the role Keyed, so that it can receive slots"))
+	}
+	// A database holds one slot map, so two cells can share neither an Application nor a Dataset.
+	owners := map[string]string{}
+	claim := func(keySpace, cell string) (object, owner string) {
+		if object = "Application " + cell; n.DatasetOf(cell) != nil {
+			object = "Dataset " + n.DatasetOf(cell).Name
+		}
+		owner, owners[object] = owners[object], fmt.Sprintf("cell %s of KeySpace %s", cell, keySpace)
+		return object, owner
+	}
+	for _, other := range n.KeySpaces {
+		for _, cell := range other.Spec.Cells {
+			if other.Name != k.Name {
+				claim(other.Name, cell.Name)
+			}
+		}
+	}
+	for i, cell := range k.Spec.Cells {
+		if object, owner := claim(k.Name, cell.Name); owner != "" {
+			errs = append(errs, field.Invalid(cellsPath.Index(i).Child("name"), cell.Name,
+				fmt.Sprintf("%s already belongs to %s. Remove that cell first, or use another Application", object, owner)))
+		}
+		if cell.Origin == v1alpha1.CellFromTemplate && k.Spec.Template == nil {
+			errs = append(errs, field.Invalid(cellsPath.Index(i).Child("origin"), cell.Origin, "add spec.template, or set the origin to Existing"))
+		}
+	}
+	return errs
+}
+
+func validateInitialSlots(k *v1alpha1.KeySpace) (errs field.ErrorList) {
+	all := keyspaces.Scheme(k).Ordinary()
+	unassigned := all
+	for i, cell := range k.Spec.Cells {
+		var problem string
+		switch set, err := slots.Parse(cell.InitialSlots); {
+		case err != nil:
+			problem = err.Error()
+		case len(set) > 0 && !mayOwnSlots(&cell):
+			problem = "a Global cell owns no slots. Remove this field, or change the cell's role"
+		case len(set.Without(all)) > 0:
+			problem = fmt.Sprintf("the KeySpace has only the slots %s. Remove %s", all, set.Without(all))
+		case len(set.Without(unassigned)) > 0:
+			problem = fmt.Sprintf("an earlier cell already lists the slots %s. Give each slot to one cell", set.Without(unassigned))
+		default:
+			unassigned = unassigned.Without(set)
+			continue
+		}
+		errs = append(errs, field.Invalid(cellsPath.Index(i).Child("initialSlots"), cell.InitialSlots, problem))
+	}
+	if len(errs) == 0 && len(unassigned) > 0 && unassigned.Len() < all.Len() {
+		errs = append(errs, field.Required(cellsPath,
+			fmt.Sprintf("no cell owns the slots %s. Add them to one cell's initialSlots, or omit that field in every cell", unassigned)))
+	}
+	return errs
+}
