@@ -30,6 +30,10 @@ func (g worker) command(cmd *agentv1.GuardCommand, reply func(*agentv1.GuardResu
 		enqueue(g.verifyJobs, job{cmd, reply})
 		return
 	}
+	if _, isCell := cmd.GetWork().(*agentv1.GuardCommand_Cell); isCell {
+		enqueue(g.cellJobs, job{cmd, reply})
+		return
+	}
 	g.parts.Dialect.Hear(cmd)
 	g.mu.Lock()
 	done := g.results[cmd.GetId()]

@@ -21,7 +21,7 @@ const watchInterval = 25 * time.Millisecond
 // stopTimeout bounds the orderly stop when the container is told to end.
 const stopTimeout = 20 * time.Second
 
-// Parts are what a guard acts through. Waits, Gate, Gauge, Tuner, Dialect and Verifier may be nil.
+// Parts are what a guard acts through. Waits, Gate, Gauge, Tuner, Dialect, Verifier and Cell may be nil.
 type Parts struct {
 	Engine    Engine
 	Copier    Copier
@@ -38,6 +38,8 @@ type Parts struct {
 	Dialect Dialect
 	// Verifier reads the table contents for a comparison with another copy.
 	Verifier Verifier
+	// Cell executes the commands of a KeySpace.
+	Cell Cell
 }
 
 // Guard runs one database. Its methods other than Run are called by the
@@ -46,8 +48,8 @@ type Guard struct {
 	cfg   Config
 	parts Parts
 	work  chan job
-	// verifyJobs are done beside work, so that they never delay it.
-	verifyJobs chan job
+	// verifyJobs and cellJobs are done beside work, so that they never delay it.
+	verifyJobs, cellJobs chan job
 
 	// saving orders writes of the memory; it is never held with mu.
 	saving sync.Mutex
@@ -92,7 +94,7 @@ func New(cfg Config, parts Parts) (*Guard, error) {
 	}
 	memory.Driver = cfg.Driver
 	return &Guard{
-		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16), verifyJobs: make(chan job, 4),
+		cfg: cfg, parts: parts.withDefaults(), work: make(chan job, 16), verifyJobs: make(chan job, 4), cellJobs: make(chan job, 16),
 		core: NewCore(memory, cfg.Margin), askEvery: cfg.Tick, results: map[string]*agentv1.GuardResult{},
 		lastStop: "the guard has just started", changed: make(chan struct{}), ended: make(chan struct{}, 1),
 	}, nil
@@ -119,6 +121,7 @@ func (g *Guard) Run(ctx context.Context) error {
 	})
 	group.Go(func() error { return caller{g}.attach(ctx) })
 	group.Go(func() error { (&verification{Guard: g}).serve(ctx); return nil })
+	group.Go(func() error { cellServer{g}.serve(ctx); return nil })
 	group.Go(func() error { g.countCancelled(watching); return nil })
 	group.Go(func() error { meter{g}.watchRoom(ctx); return nil })
 	group.Go(func() error { monitor{g}.watchStorage(ctx); return nil })
@@ -296,7 +299,7 @@ func (g *Guard) Status() *agentv1.GuardStatus {
 		Commits:      m.Commits.facts(reason),
 		ClientsAwait: awaits, Progress: g.progress, Settings: settings, VolumeBytes: g.size, FreeBytes: g.free,
 		CopyId: m.CopyID, CanVerify: g.parts.Verifier != nil, Verifying: g.cancelVerify != nil,
-		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick), SupportsQuorum: true,
+		Health: g.health.report(g.cfg.Clock(), g.cfg.Tick), SupportsQuorum: true, CanOwnSlots: g.parts.Cell != nil,
 	}
 	if len(m.Alternates) > 0 {
 		status.WaitsFor, status.Quorum = nil, slices.Concat(m.WaitsFor, m.Alternates)

@@ -37,18 +37,16 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	if d.GetVerb() == agentv1.Verb_VERB_VERIFY {
 		return verifyForwarder{e}.forward(ctx, d)
 	}
+	if d.GetVerb() == agentv1.Verb_VERB_CELL {
+		return cellForwarder{e}.forward(ctx, d)
+	}
 	o, message, err := e.execute(ctx, d)
-	r := &agentv1.DirectiveResult{Id: d.GetId(), Outcome: agentv1.Outcome_OUTCOME_DONE, Message: message}
-	switch {
-	case err == nil:
-		r.Proof = e.proofInsteadOfWrite(d)
+	r := resultOf(d, err)
+	if err == nil {
+		r.Message, r.Proof = message, e.proofInsteadOfWrite(d)
 		if m, measured := drill.ParseMeasurement(message); measured {
 			r.Message, r.PromotionMillis = m.String(), m.Promotion().Milliseconds()
 		}
-	case errors.Is(err, driver.ErrOlder), errors.Is(err, driver.ErrRefused):
-		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_REFUSED, err.Error()
-	default:
-		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_FAILED, err.Error()
 	}
 	if o != nil {
 		r.Observation = e.keep(e.replica(keyOf(d.GetDataset())), *o)
@@ -59,6 +57,17 @@ func (e *Effector) Carry(ctx context.Context, d *agentv1.Directive) *agentv1.Dir
 	e.cfg.Log.Info("directive carried out", "run", d.GetRun(), "step", d.GetStep(), "dataset", keyOf(d.GetDataset()).String(),
 		"verb", d.GetVerb().String(), "epoch", d.GetEpoch(), "outcome", r.GetOutcome().String(),
 		"elapsed", time.Since(started), "error", r.GetMessage())
+	return r
+}
+
+func resultOf(d *agentv1.Directive, err error) *agentv1.DirectiveResult {
+	r := &agentv1.DirectiveResult{Id: d.GetId(), Outcome: agentv1.Outcome_OUTCOME_DONE}
+	switch {
+	case errors.Is(err, driver.ErrOlder), errors.Is(err, driver.ErrRefused):
+		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_REFUSED, err.Error()
+	case err != nil:
+		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_FAILED, err.Error()
+	}
 	return r
 }
 

@@ -2,7 +2,6 @@ package effector
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"tripod.dev/tripod/failover/driver"
@@ -17,13 +16,8 @@ type verifyForwarder struct{ *Effector }
 
 func (e verifyForwarder) forward(ctx context.Context, d *agentv1.Directive) *agentv1.DirectiveResult {
 	response, err := e.ask(ctx, d)
-	r := &agentv1.DirectiveResult{Id: d.GetId(), Outcome: agentv1.Outcome_OUTCOME_DONE, Verify: response}
-	switch {
-	case errors.Is(err, driver.ErrOlder), errors.Is(err, driver.ErrRefused):
-		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_REFUSED, err.Error()
-	case err != nil:
-		r.Outcome, r.Message = agentv1.Outcome_OUTCOME_FAILED, err.Error()
-	}
+	r := resultOf(d, err)
+	r.Verify = response
 	return r
 }
 

@@ -202,7 +202,7 @@ func (s standby) holds(marker wal.LSN) bool { return s.sent >= marker && s.flush
 func (s *session) standbys(ctx context.Context) ([]standby, error) {
 	rows, err := s.conn.Query(ctx,
 		`SELECT application_name, state = 'streaming', replay_lsn IS NOT NULL, coalesce(sent_lsn, '0/0')::text, coalesce(flush_lsn, '0/0')::text
-		FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' AND state <> 'backup' ORDER BY 1`)
+		FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' AND state <> 'backup' AND usename IS DISTINCT FROM 'tripod_move' ORDER BY 1`)
 	if err != nil {
 		return nil, err
 	}

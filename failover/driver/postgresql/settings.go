@@ -46,7 +46,7 @@ func settingsChecks(ctx context.Context, conn *pgx.Conn, set driver.Dataset) ([]
 	var everySetting bool
 	var slots string
 	err := conn.QueryRow(ctx, `SELECT current_setting('tripod_guard.takes', true) IS NOT NULL, coalesce(string_agg(slot_name, ', ' ORDER BY slot_name), '')
-		FROM pg_replication_slots s WHERE slot_type = 'logical' AND NOT temporary AND NOT pg_is_in_recovery()
+		FROM pg_replication_slots s WHERE slot_type = 'logical' AND NOT temporary AND NOT pg_is_in_recovery() AND slot_name !~ '^(tripod_move|pg_[0-9]+_sync)_'
 		AND NOT coalesce((to_jsonb(s)->'failover')::boolean AND current_setting('sync_replication_slots', true)::boolean, false)`).Scan(&everySetting, &slots)
 	if err != nil {
 		return nil, err

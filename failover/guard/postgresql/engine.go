@@ -76,6 +76,7 @@ type Engine struct {
 	waiting sync.WaitGroup
 	// recovering is true once the running replica was seen in recovery.
 	recovering atomic.Bool
+	cells      cellService
 }
 
 // Copies makes, measures and replaces the copy while it is stopped. Its methods
@@ -89,7 +90,7 @@ func New(cfg Config, v *volume.Volume, p *process.Supervisor) (*Engine, *Copies,
 	if err := errors.Join(at.claim(), copies.recoverSwap()); err != nil {
 		return nil, nil, fmt.Errorf("recover the volume: %w", err)
 	}
-	return &Engine{place: at, waits: newWaits(), settings: &agentv1.DatabaseSettings{}}, copies, nil
+	return &Engine{place: at, waits: newWaits(), settings: &agentv1.DatabaseSettings{}, cells: newCellService(at)}, copies, nil
 }
 
 // Wait returns when no callback of a database's end is under way.
@@ -124,6 +125,7 @@ func (e *Engine) Start(ctx context.Context, mode agentv1.DatabaseMode, s *agentv
 	e.waiting.Go(func() {
 		<-child.Done()
 		exited(child.Err())
+		e.cells.Close()
 	})
 	if err := e.await(ctx, "accept connections", func() (bool, error) {
 		status, err := e.postmasterStatus(child.Pid)
@@ -280,6 +282,9 @@ func (e *Engine) Configure(_ context.Context, s *agentv1.DatabaseSettings) error
 // to the standbys that receive it.
 func (e *Engine) Stop(ctx context.Context) error {
 	if e.child != nil {
+		if err := e.cells.DisconnectTarget(ctx); err != nil {
+			fmt.Fprintln(os.Stderr, "tripod-guard: the shutdown may wait for the target of a slot move, which could not be disconnected:", err)
+		}
 		e.stopping.Store(true)
 		e.child.Signal(syscall.SIGINT)
 		select {

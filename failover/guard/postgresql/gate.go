@@ -27,7 +27,7 @@ const (
 hostssl   postgres     ` + ReplicationUser + `             all  scram-sha-256
 hostssl   postgres     ` + MonitorUser + `                 all  scram-sha-256
 host      all,replication ` + ReplicationUser + `,` + MonitorUser + ` all reject
-`
+` + cellRules
 	superuser = "local     all          postgres                            trust\n"
 	open      = `hostssl   all          all                                 all  scram-sha-256
 hostnossl all          all                                 all  reject

@@ -205,7 +205,16 @@ is_exempt(void)
 		return false;
 	/* The agent has taken that role when clients hold every connection of its own. */
 	user = GetUserNameFromId(GetUserId(), true);
-	return user != NULL && strcmp(user, exempt_role) == 0;
+	if (user == NULL)
+		return false;
+
+	/*
+	 * The apply worker of a slot move commits one transaction at a time, and would fall
+	 * behind if each waited. Its slots open only after every replica has their rows.
+	 */
+	if (MyBackendType == B_BG_WORKER && strcmp(user, "tripod_cell") == 0)
+		return true;
+	return strcmp(user, exempt_role) == 0;
 }
 
 /*

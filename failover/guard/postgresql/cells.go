@@ -1,0 +1,42 @@
+package postgresql
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"tripod.dev/tripod/failover/guard"
+	"tripod.dev/tripod/failover/guard/postgresql/internal/cell"
+	"tripod.dev/tripod/internal/slots/cellcommand"
+)
+
+// cellRules precede a dataset's own rules in pg_hba.conf. The database "all" does not match physical replication.
+const cellRules = "local     all          " + cell.RowsUser + "  trust\n" +
+	"hostssl   all          " + cell.MoveUser + "  all  scram-sha-256\n" +
+	"host      all,replication " + cell.RowsUser + "," + cell.MoveUser + " all reject\n"
+
+// cellService implements guard.Cell.
+type cellService struct{ *cell.Service }
+
+func newCellService(p *place) cellService {
+	return cellService{cell.New(cell.Config{
+		SocketDirectory: p.volume.Path("run"), Port: p.cfg.Port, SSLMode: "require", Passfile: p.volume.Path("tripod", "move-passfile"),
+		WriteFile: func(path string, content []byte) error { return p.writeOwned(path, content, 0o600) },
+		FreeBytes: func() int64 {
+			_, free := diskSpace(p.data())
+			return free
+		},
+	})}
+}
+
+func (s cellService) Do(ctx context.Context, encoded []byte) ([]byte, error) {
+	var request cellcommand.Request
+	if err := json.Unmarshal(encoded, &request); err != nil {
+		return nil, fmt.Errorf("decode the cell command: %w: %w", err, guard.ErrRefused)
+	}
+	response, err := s.Service.Do(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(response)
+}

@@ -1,0 +1,159 @@
+package cell
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"tripod.dev/tripod/internal/slots/cellcommand"
+)
+
+const (
+	beginSnapshot      = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; "
+	markerPollInterval = 25 * time.Millisecond
+)
+
+// comparer has the steps that compute checksums of the moving rows at the same point of the stream in both cells.
+type comparer struct{ *command }
+
+func (c comparer) key() string { return strconv.FormatInt(c.Comparison, 10) }
+
+func (c comparer) lost() error {
+	return refused("the snapshot of cell %s for the comparison was lost in a restart or replaced by a newer one", c.Cell)
+}
+
+// checkUnused refuses a comparison whose snapshot can no longer be taken.
+func (c comparer) checkUnused(ctx context.Context) error {
+	if c.Comparison <= 0 {
+		return refused("internal error: the hub's command does not identify the comparison")
+	}
+	passed, err := c.hasMarker(ctx, c.Comparison)
+	if passed || slices.Contains(c.compared, c.Comparison) {
+		return c.lost()
+	}
+	return err
+}
+
+func (c comparer) hold(ctx context.Context) error {
+	if _, err := target(c).sealed(); err != nil {
+		return err
+	}
+	s, err := target(c).subscription(ctx)
+	if err != nil || c.comparison.is(c.key()) {
+		return err
+	}
+	if !s.Copied {
+		return s.waiting()
+	}
+	all, err := c.openRows(ctx)
+	if err != nil {
+		return err
+	}
+	if err := c.rows.exec(ctx, "SELECT pg_advisory_lock($1, hashtext($2))", snapshotLock, c.key()); err != nil {
+		return err
+	}
+	if err := c.checkUnused(ctx); err != nil {
+		return err
+	}
+	c.start(all, snapshotAtMarker)
+	return nil
+}
+
+// snapshotAtMarker waits until the apply worker is blocked by this connection's lock. The statement that releases the
+// lock takes the snapshot before it runs.
+func snapshotAtMarker(ctx context.Context, rows conn) error {
+	for {
+		arrived, err := value[bool](ctx, rows, `SELECT EXISTS (SELECT FROM pg_locks
+			WHERE CASE WHEN locktype = 'advisory' AND NOT granted THEN pg_backend_pid() = ANY (pg_blocking_pids(pid)) END)`)
+		if err != nil {
+			return err
+		}
+		if arrived {
+			return rows.exec(ctx, beginSnapshot+"SELECT pg_advisory_unlock_all()")
+		}
+		select {
+		case <-time.After(markerPollInterval):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func (c comparer) digest(ctx context.Context) error {
+	var waiting error = errWorking
+	if c.Move != nil && c.Move.To == c.Cell {
+		s, err := target(c).subscription(ctx)
+		if err != nil {
+			return err
+		}
+		waiting = s.waiting()
+	} else if err := c.markSource(ctx); err != nil {
+		return err
+	}
+	switch t := c.comparison; {
+	case !t.is(c.key()):
+		return c.lost()
+	case !t.finished():
+		return waiting
+	case t.err != nil:
+		return refused("cell %s could not compute the checksums of the moving rows (%v)", c.Cell, t.err)
+	}
+	c.response.Tables = c.comparison.value
+	return nil
+}
+
+// markSource takes the snapshot and commits the marker while no transaction uses the moving slots. New transactions of
+// those slots queue behind the lock, so it is requested only after the known long transactions have ended.
+func (c comparer) markSource(ctx context.Context) error {
+	if err := source(c).streaming(ctx); err != nil || c.comparison.is(c.key()) {
+		return err
+	}
+	if err := c.checkUnused(ctx); err != nil {
+		return err
+	}
+	if err := c.awaitHolders(ctx, &c.beforeMarker, moveLock); err != nil {
+		return err
+	}
+	c.beforeMarker = waitList{}
+	all, err := c.openRows(ctx)
+	if err != nil {
+		return err
+	}
+	err = c.db.transaction(ctx, func() error {
+		if err := c.db.exec(ctx, "SELECT pg_advisory_xact_lock($1, 0)", moveLock); err != nil {
+			return err
+		}
+		if err := c.writeMarker(ctx, c.Comparison); err != nil {
+			return err
+		}
+		return c.rows.exec(ctx, beginSnapshot+"SELECT")
+	})
+	if err == nil {
+		c.start(all, func(context.Context, conn) error { return nil })
+	}
+	return err
+}
+
+// start replaces the running comparison. A checksum depends neither on the order of rows nor on that of columns.
+func (c comparer) start(all tables, awaitSnapshot func(context.Context, conn) error) {
+	c.comparison.stop()
+	c.compared = append(c.compared, c.Comparison)
+	rows, scheme, moving := c.takeRows(), c.state.Scheme, c.Move.Slots
+	c.comparison = startTask(c.key(), rows, func(ctx context.Context) ([]cellcommand.TableFacts, error) {
+		if err := awaitSnapshot(ctx, rows); err != nil {
+			return nil, err
+		}
+		facts := make([]cellcommand.TableFacts, len(all))
+		for i, t := range all {
+			query := fmt.Sprintf(`SELECT count(*), encode(sha256(numeric_send(coalesce(sum(hashtextextended(ROW(%s)::text COLLATE "C", 0)), 0))), 'hex')
+				FROM %s WHERE %s`, strings.Join(t.Columns, ", "), t.Name, t.filter(scheme, moving))
+			if err := rows.QueryRow(ctx, query).Scan(&facts[i].Rows, &facts[i].Digest); err != nil {
+				return nil, fmt.Errorf("read table %s: %w", t.Name, err)
+			}
+		}
+		return facts, nil
+	})
+}

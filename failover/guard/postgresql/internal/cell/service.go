@@ -1,0 +1,196 @@
+// Package cell executes the commands of internal/slots/cellcommand in a PostgreSQL primary. DESIGN.md explains the
+// ownership check and the steps of a move.
+package cell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"tripod.dev/tripod/internal/slots/cellcommand"
+)
+
+// Roles that the server's pg_hba.conf must admit.
+const (
+	// RowsUser reads, applies and deletes the rows of keyed tables. It connects only over the local socket.
+	RowsUser = "tripod_cell"
+	// MoveUser exists on the source during a move. The target connects as this role, with a password.
+	MoveUser = "tripod_move"
+)
+
+const (
+	// longPoll is how long a command waits for its step before it answers Pending.
+	longPoll         = 500 * time.Millisecond
+	interruptTimeout = 200 * time.Millisecond
+)
+
+// Config describes the local server.
+type Config struct {
+	SocketDirectory string
+	Port            int
+	// SSLMode applies to the connections from the target of a move to its source.
+	SSLMode string
+	// Passfile holds the password of the current move. It must be outside the data directory, so that the subscription
+	// cannot connect from a replica, a clone or a restored backup.
+	Passfile string
+	// WriteFile durably writes a file that only the server's user can read.
+	WriteFile func(path string, content []byte) error
+	FreeBytes func() int64
+}
+
+// Service executes commands. Its methods may be called concurrently.
+type Service struct {
+	cfg Config
+	// idle holds the session while no command uses it. A command returns it whenever its step has to wait.
+	idle chan *session
+	// publishing is true while this server is the source of a move.
+	publishing atomic.Bool
+}
+
+// New returns a service that connects at its first command.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, idle: make(chan *session, 1)}
+	s.idle <- &session{cfg: cfg}
+	return s
+}
+
+// Close ends the service's connections and background tasks. A later command connects again.
+func (s *Service) Close() {
+	session := <-s.idle
+	session.reset()
+	s.idle <- session
+}
+
+// DisconnectTarget ends the walsenders of a move. A clean shutdown would otherwise wait until the target has caught up.
+func (s *Service) DisconnectTarget(ctx context.Context) error {
+	if !s.publishing.Load() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, interruptTimeout)
+	defer cancel()
+	c, err := s.cfg.connect(ctx, superuser, "postgres")
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	return c.exec(ctx, terminateTarget)
+}
+
+// Do executes one command. After an error, the command may be repeated.
+func (s *Service) Do(ctx context.Context, request cellcommand.Request) (cellcommand.Response, error) {
+	c := &command{Request: request}
+	defer func() { c.rows.close() }()
+	for began := time.Now(); ; {
+		select {
+		case c.session = <-s.idle:
+		case <-ctx.Done():
+			return cellcommand.Response{}, fmt.Errorf("wait for an earlier command, whose commit may be waiting for a standby: %w", ctx.Err())
+		}
+		err := c.conclude(c.attempt(ctx))
+		s.publishing.Store(c.state.Replication != nil && c.state.Replication.Move.From == c.state.Cell)
+		s.idle <- c.session
+		waited := time.Since(began)
+		if err != nil || c.response.Outcome != cellcommand.Pending || waited > longPoll {
+			return c.response, err
+		}
+		select {
+		case <-time.After(pollInterval(request.Step, waited)):
+		case <-ctx.Done():
+			return c.response, nil
+		}
+	}
+}
+
+// pollInterval is short for the steps during which writes are paused.
+func pollInterval(step cellcommand.Step, waited time.Duration) time.Duration {
+	if step == cellcommand.Close || step == cellcommand.Seal || step == cellcommand.Sync {
+		return 3*time.Millisecond + waited/20
+	}
+	return 10*time.Millisecond + waited/4
+}
+
+// command is one request in progress. It may use the session only during an attempt.
+type command struct {
+	cellcommand.Request
+	*session
+	response cellcommand.Response
+	// loaded and merged are set once an attempt has read the state and has applied the request's ranges.
+	loaded, merged bool
+	// rows is the connection of RowsUser, if the command has needed one.
+	rows conn
+}
+
+func (c *command) attempt(ctx context.Context) error {
+	c.response.Problems = nil
+	step := map[cellcommand.Step]func(context.Context) error{
+		cellcommand.Read: inspector{c}.read, cellcommand.Inspect: inspector{c}.inspect,
+		cellcommand.Sync: c.sync, cellcommand.Delete: c.delete,
+		cellcommand.Publish: source{c}.publish, cellcommand.Close: source{c}.close,
+		cellcommand.Subscribe: target{c}.subscribe, cellcommand.Seal: target{c}.seal,
+		cellcommand.Hold: comparer{c}.hold, cellcommand.Digest: comparer{c}.digest,
+	}[c.Step]
+	if step == nil {
+		return refused("this version of tripod-guard does not support the step %q; update the guard image in the StatefulSet", c.Step)
+	}
+	if c.KeySpace == "" || c.Cell == "" || c.Database == "" || c.Scheme.Slots < 1 {
+		return refused("internal error: the hub's command lacks the KeySpace, the cell, the database or the number of slots")
+	}
+	if !c.loaded || !c.connectedTo(c.Database) {
+		if err := c.load(ctx, c.Database); err != nil {
+			return err
+		}
+		c.loaded = true
+	}
+	if s := c.state; s.Epoch > 0 && (s.KeySpace != c.KeySpace || s.Cell != c.Cell) {
+		return refused("database %s is already cell %s of KeySpace %s, so it cannot be cell %s of KeySpace %s", c.Database, s.Cell, s.KeySpace, c.Cell, c.KeySpace)
+	}
+	if c.Step != cellcommand.Read && c.Step != cellcommand.Inspect {
+		if err := c.applyMap(ctx); err != nil {
+			return err
+		}
+	}
+	return step(ctx)
+}
+
+// conclude turns the result of an attempt into the response, or returns it if it is a failure.
+func (c *command) conclude(err error) error {
+	c.response.Outcome, c.response.Epoch = cellcommand.Done, c.state.Epoch
+	if isBusy(err) {
+		err = pending("another session holds a lock that the step needs; look for long transactions in pg_stat_activity")
+	}
+	if u, ok := errors.AsType[unfinished](err); ok {
+		c.response.Outcome, c.response.Problems = u.outcome, u.problems
+		return nil
+	}
+	return err
+}
+
+// unfinished ends an attempt with an outcome other than Done.
+type unfinished struct {
+	outcome  cellcommand.Outcome
+	problems []string
+}
+
+func (u unfinished) Error() string { return string(u.outcome) + ": " + strings.Join(u.problems, "; ") }
+
+// errWorking means that the step is making progress.
+var errWorking = unfinished{outcome: cellcommand.Pending}
+
+func pending(format string, args ...any) error {
+	return unfinished{cellcommand.Pending, []string{fmt.Sprintf(format, args...)}}
+}
+
+func refused(format string, args ...any) error {
+	return unfinished{cellcommand.Refused, []string{fmt.Sprintf(format, args...)}}
+}
+
+func isBusy(err error) bool {
+	const lockNotAvailable, objectInUse, deadlockDetected = "55P03", "55006", "40P01"
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && (e.Code == lockNotAvailable || e.Code == objectInUse || e.Code == deadlockDetected)
+}

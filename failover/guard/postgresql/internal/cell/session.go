@@ -1,0 +1,172 @@
+package cell
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+
+	"tripod.dev/tripod/failover/driver/postgresql/parameters"
+	"tripod.dev/tripod/internal/slots"
+)
+
+const superuser = "postgres"
+
+// commonSettings override those of the database's owner, and make every cell print a value in the same way.
+var commonSettings = map[string]string{
+	"application_name": "tripod-cell", "role": "none", "synchronous_commit": "on", "row_security": "off", "jit": "off",
+	"timezone": "UTC", "intervalstyle": "postgres", "extra_float_digits": "3", "bytea_output": "hex", "lc_monetary": "C",
+	"quote_all_identifiers": "off", "max_parallel_workers_per_gather": "0", "enable_tidscan": "on",
+	"lock_timeout": "300ms", "client_connection_check_interval": "200ms",
+}
+
+var superuserSettings = map[string]string{
+	// The guard's own DDL does not fire the event trigger of a move.
+	"session_replication_role": "replica",
+	// The deadlock check also cancels an autovacuum that holds a lock, so it must run before the lock timeout.
+	"deadlock_timeout": "20ms",
+	// One statement contains a password.
+	"log_statement": "none", "log_min_error_statement": "panic", "log_min_duration_statement": "-1", "log_min_duration_sample": "-1",
+	"log_transaction_sample_rate": "0", "pgaudit.log": "none", "pg_stat_statements.track": "none",
+}
+
+func (cfg Config) connect(ctx context.Context, user, database string) (conn, error) {
+	config, err := pgx.ParseConfig("host=/ user=" + user + " sslmode=disable target_session_attrs=any")
+	if err != nil {
+		return conn{}, err
+	}
+	config.Host, config.Port, config.Database = cfg.SocketDirectory, uint16(cfg.Port), database
+	config.RuntimeParams = parameters.Session()
+	maps.Copy(config.RuntimeParams, commonSettings)
+	if user == superuser {
+		maps.Copy(config.RuntimeParams, superuserSettings)
+	}
+	c, err := pgx.ConnectConfig(ctx, config)
+	return conn{c}, err
+}
+
+// session is the superuser's connection, and the progress that is valid only as long as that connection lasts. The
+// superuser never queries a keyed table, because even planning a query can run functions of the table's owner.
+type session struct {
+	cfg      Config
+	db       conn
+	database string
+	state    state
+
+	// earlier are the transactions that may have entered a leaving slot without taking the move lock.
+	earlier waitList
+	// deleted is the next page to scan for each Delete of this epoch.
+	deleted map[deletion]int64
+	// tablesMayBeRemoved is set by a new epoch. Within an epoch, a shorter list of tables may be a late command.
+	tablesMayBeRemoved bool
+	// position is the WAL position for which Close or Seal waits in this epoch.
+	position string
+	// scan looks for rows of other cells before the first Sync.
+	scan *task[[]string]
+	moveProgress
+}
+
+func (s *session) reset() {
+	s.scan.stop()
+	s.forgetMove()
+	s.db.close()
+	*s = session{cfg: s.cfg}
+}
+
+func (s *session) connectedTo(database string) bool {
+	return s.database == database && !s.db.IsClosed()
+}
+
+// load reads the state, after connecting if necessary.
+func (s *session) load(ctx context.Context, database string) (err error) {
+	if s.connectedTo(database) {
+		if err := s.readState(ctx); err == nil || !s.db.IsClosed() {
+			return err
+		}
+	}
+	s.reset()
+	if s.db, err = s.cfg.connect(ctx, superuser, database); err != nil {
+		return err
+	}
+	if err := s.db.exec(ctx, "SELECT pg_advisory_lock($1, 0)", sessionLock); err != nil {
+		return err
+	}
+	if err := s.readState(ctx); err != nil {
+		return err
+	}
+	s.database, s.deleted = database, map[deletion]int64{}
+	return nil
+}
+
+// checkSchemaOwners keeps the superuser from using objects that an application has created under Tripod's names.
+func (s *session) checkSchemaOwners(ctx context.Context) error {
+	foreign, err := column[string](ctx, s.db, `SELECT nspname::text FROM pg_namespace JOIN pg_roles r ON r.oid = nspowner
+		WHERE NOT rolsuper AND (nspname = 'tripod_cell' OR nspname = 'tripod' AND rolname <> 'tripod_monitor')`)
+	if len(foreign) > 0 {
+		return refused("the database has a schema %s that Tripod did not create, so the ownership check cannot be installed; rename or drop the schema", foreign[0])
+	}
+	return err
+}
+
+func (s *session) readState(ctx context.Context) error {
+	installed, err := value[bool](ctx, s.db, "SELECT to_regclass('tripod_cell.state') IS NOT NULL")
+	if err := errors.Join(err, s.checkSchemaOwners(ctx)); err != nil {
+		return err
+	}
+	var stored state
+	var complete string
+	if installed {
+		err := s.db.QueryRow(ctx, "SELECT document, complete FROM tripod_cell.state").Scan(&stored, &complete)
+		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
+			return err
+		}
+	}
+	if stored.Complete, err = slots.Parse(complete); err != nil {
+		return fmt.Errorf("read column complete of table tripod_cell.state: %w", err)
+	}
+	s.adopt(stored)
+	return nil
+}
+
+// save commits a new state in one transaction with the changes that prepare makes.
+func (s *session) save(ctx context.Context, next state, prepare func() error) error {
+	next.Version++
+	document, err := json.Marshal(next)
+	if err != nil {
+		return err
+	}
+	err = s.db.transaction(ctx, func() error {
+		if err := prepare(); err != nil {
+			return err
+		}
+		transaction, err := value[string](ctx, s.db, "SELECT pg_current_xact_id()::text")
+		if err != nil {
+			return err
+		}
+		return s.db.exec(ctx, render("access.sql", struct {
+			state
+			Unrestricted          slots.Set
+			Document, Transaction string
+		}{next, next.unrestricted(), string(document), transaction}))
+	})
+	if err == nil {
+		s.adopt(next)
+	}
+	return err
+}
+
+// adopt discards the progress that a new state invalidates.
+func (s *session) adopt(next state) {
+	if !slices.Equal(next.Leaving, s.state.Leaving) {
+		s.earlier = waitList{}
+	}
+	if next.Epoch != s.state.Epoch {
+		clear(s.deleted)
+		s.position = ""
+	}
+	s.state = next
+}

@@ -1,0 +1,151 @@
+-- The ownership check. Schema tripod is for applications, and tripod_cell is internal. Every function runs with the
+-- permissions of its caller. The guard runs this file again whenever its text changes.
+
+-- The columns document and complete are the guard's state. The other columns and the table ranges are derived from them.
+CREATE TABLE IF NOT EXISTS tripod_cell.state (
+    singleton boolean PRIMARY KEY DEFAULT true CHECK (singleton),
+    open int4multirange NOT NULL,
+    pins text[] NOT NULL,
+    complete text NOT NULL,
+    document jsonb NOT NULL
+);
+CREATE TABLE IF NOT EXISTS tripod_cell.ranges (
+    first integer PRIMARY KEY,
+    last integer NOT NULL,
+    cell text NOT NULL,
+    epoch bigint NOT NULL,
+    moving_to text
+);
+-- A positive id is a comparison. A negative id is the epoch of a close.
+CREATE TABLE IF NOT EXISTS tripod_cell.markers (move bigint, id bigint, PRIMARY KEY (move, id));
+-- The target of a move registers here, so that the source can recognize the replication slots of its table copies.
+CREATE TABLE IF NOT EXISTS tripod_cell.subscribers (subscription bigint, system bigint, PRIMARY KEY (subscription, system));
+-- No transaction keeps a lock on this table, so locking it always makes a session process catalog invalidations.
+CREATE TABLE IF NOT EXISTS tripod_cell.unlocked ();
+-- The oldest version of access.sql that a transaction may trust. Sequences are read without a snapshot. A crash may reset
+-- the value, because it also ends every session that has cached an older version.
+CREATE UNLOGGED SEQUENCE IF NOT EXISTS tripod_cell.version;
+
+CREATE OR REPLACE VIEW tripod.slots AS
+    SELECT slot, cell, epoch, moving_to FROM tripod_cell.ranges, generate_series(first, last) AS slot;
+
+CREATE OR REPLACE FUNCTION tripod.cell() RETURNS text LANGUAGE sql STABLE PARALLEL SAFE RETURN {{literal .Cell}};
+
+CREATE OR REPLACE FUNCTION tripod_cell.range_of(slot integer) RETURNS tripod_cell.ranges LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN (SELECT r FROM tripod_cell.ranges r WHERE slot BETWEEN first AND last ORDER BY first DESC LIMIT 1);
+
+CREATE OR REPLACE FUNCTION tripod_cell.refuse(slot integer, reason text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    entry tripod_cell.ranges := tripod_cell.range_of(slot);
+    detail text := format('{"slot":%s,"cell":%s,"epoch":%s}', slot, to_json(coalesce(entry.cell, '')), coalesce(entry.epoch, 0));
+BEGIN
+    IF entry.moving_to IS NOT NULL THEN
+        reason := format('is moving from cell %s to cell %s', entry.cell, entry.moving_to);
+    ELSIF entry.cell <> tripod.cell() THEN
+        RAISE 'key slot % belongs to cell %, but this database is cell %', slot, entry.cell, tripod.cell()
+            USING ERRCODE = 'TC421', DETAIL = detail, HINT = format('Send the request to cell %s.', entry.cell);
+    END IF;
+    RAISE 'key slot % %', slot, reason USING ERRCODE = 'TC503', DETAIL = detail, HINT = 'Retry the transaction.';
+END $$;
+
+-- The moving slots that this transaction has entered. A rollback to a savepoint undoes the setting together with the move lock.
+CREATE OR REPLACE FUNCTION tripod_cell.entered() RETURNS int4multirange LANGUAGE sql
+    RETURN coalesce(nullif(current_setting('tripod_cell.entered', true), ''), '{}')::int4multirange;
+
+-- The full check, for the keys that tripod_cell.unrestricted does not admit.
+CREATE OR REPLACE FUNCTION tripod_cell.admit(key text, ordinary_slot integer) RETURNS integer LANGUAGE plpgsql AS $$
+DECLARE
+    latest record;
+    slot integer;
+    is_current boolean;
+BEGIN
+    IF key IS NULL THEN
+        RAISE 'the key is null, so it belongs to no cell' USING ERRCODE = 'null_value_not_allowed';
+    END IF;
+    FOR attempt IN 1..5 LOOP
+        latest := tripod_cell.latest();
+        slot := coalesce(array_position(latest.pins, key) + {{.Slots}} - 1, ordinary_slot);
+        -- The lock comes before the version check. Either the guard sees the lock, or this transaction sees the close.
+        IF slot <@ latest.open AND slot <@ latest.leaving THEN
+            PERFORM pg_advisory_xact_lock_shared({{.MoveLock}}, 0);
+        END IF;
+        is_current := coalesce(pg_sequence_last_value('tripod_cell.version'), 0) <= latest.version;
+        EXIT WHEN is_current;
+        PERFORM pg_relation_size('tripod_cell.unlocked');
+    END LOOP;
+    IF is_current AND slot <@ tripod_cell.entered() THEN
+        RETURN slot;
+    END IF;
+    -- The slot must also be open in the transaction's snapshot, which otherwise lacks rows that were moved here.
+    IF NOT (is_current AND slot <@ latest.open AND EXISTS (
+        SELECT FROM tripod_cell.state s WHERE coalesce(array_position(s.pins, key) + {{.Slots}} - 1, ordinary_slot) <@ s.open)) THEN
+        PERFORM tripod_cell.refuse(slot, 'is not open in cell ' || tripod.cell());
+    END IF;
+    IF slot <@ latest.leaving THEN
+        PERFORM set_config('tripod_cell.entered', (tripod_cell.entered() + int4multirange(int4range(slot, slot + 1)))::text, true);
+    END IF;
+    RETURN slot;
+END $$;
+
+-- Logical replication turns an update that enters its row filter into an insert, and omits unchanged TOAST values from it.
+CREATE OR REPLACE FUNCTION tripod_cell.change_slot(old_slot integer, new_slot integer) RETURNS integer LANGUAGE plpgsql AS $$
+BEGIN
+    IF new_slot <@ tripod_cell.entered() AND old_slot <> new_slot THEN
+        PERFORM tripod_cell.refuse(new_slot, 'is being copied to another cell, so an UPDATE cannot move a row into the slot');
+    END IF;
+    RETURN new_slot;
+END $$;
+
+{{range .Keys}}
+CREATE OR REPLACE FUNCTION tripod.enter(key {{.Type}}) RETURNS integer LANGUAGE plpgsql AS $$
+DECLARE
+    slot integer := {{.Slot}};
+BEGIN
+    IF tripod_cell.unrestricted(slot) THEN
+        RETURN slot;
+    END IF;
+    RETURN tripod_cell.admit({{.Text}}, slot);
+END $$;
+
+CREATE OR REPLACE FUNCTION tripod_cell.enter_both(old_key {{.Type}}, key {{.Type}}) RETURNS integer LANGUAGE plpgsql AS $$
+BEGIN
+    IF old_key = key THEN
+        RETURN tripod.enter(key);
+    END IF;
+    RETURN tripod_cell.change_slot(tripod.enter(old_key), tripod.enter(key));
+END $$;
+
+CREATE OR REPLACE FUNCTION tripod.slot(key {{.Type}}) RETURNS integer LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    RETURN (SELECT coalesce(array_position(pins, {{.Text}}) + {{$.Slots}} - 1, {{.Slot}}) FROM tripod_cell.state);
+
+CREATE OR REPLACE FUNCTION tripod.owns(key {{.Type}}) RETURNS boolean LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    RETURN (SELECT coalesce(array_position(pins, {{.Text}}) + {{$.Slots}} - 1, {{.Slot}}) <@ open FROM tripod_cell.state);
+
+CREATE OR REPLACE FUNCTION tripod.owner(key {{.Type}}) RETURNS text LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    RETURN (tripod_cell.range_of(tripod.slot(key))).cell;
+{{end}}
+
+-- Only TRUNCATE reaches this function. The row triggers do their check in their WHEN clause.
+CREATE OR REPLACE FUNCTION tripod_cell.check_write() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    IF to_regproc('tripod_cell.refuse_ddl') IS NOT NULL THEN
+        RAISE 'table % cannot be truncated while key slots are moving', TG_RELID::regclass
+            USING ERRCODE = 'object_in_use', HINT = 'Wait until tripodctl cells shows no move.';
+    END IF;
+    RETURN NULL;
+END $$;
+
+-- The apply worker stops at the marker of a comparison until the guard has taken its snapshot.
+CREATE OR REPLACE FUNCTION tripod_cell.await_snapshot() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    PERFORM pg_advisory_xact_lock_shared({{.SnapshotLock}}, hashtext(NEW.id::text));
+    RETURN NEW;
+END $$;
+CREATE OR REPLACE TRIGGER await_snapshot BEFORE INSERT ON tripod_cell.markers
+    FOR EACH ROW WHEN (NEW.id > 0) EXECUTE FUNCTION tripod_cell.await_snapshot();
+ALTER TABLE tripod_cell.markers ENABLE REPLICA TRIGGER await_snapshot;
+
+GRANT USAGE ON SCHEMA tripod, tripod_cell TO PUBLIC;
+GRANT SELECT ON ALL TABLES IN SCHEMA tripod_cell TO PUBLIC;
+GRANT SELECT ON tripod.slots, tripod_cell.version TO PUBLIC;
+GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA tripod, tripod_cell TO PUBLIC;

@@ -1,0 +1,126 @@
+package cell
+
+import (
+	"fmt"
+	"slices"
+
+	"tripod.dev/tripod/internal/slots"
+	"tripod.dev/tripod/internal/slots/cellcommand"
+)
+
+// state is stored in the table tripod_cell.state. Fields may be added, but never renamed.
+type state struct {
+	KeySpace string       `json:"keySpace"`
+	Cell     string       `json:"cell"`
+	Scheme   slots.Scheme `json:"scheme"`
+	Epoch    int64        `json:"epoch"`
+	Ranges   slots.Map    `json:"ranges,omitempty"`
+	// Complete are the slots of which this database has every row. It has its own column, which an operator may correct.
+	Complete slots.Set `json:"-"`
+	// Open are the slots that accept transactions. Transactions of Leaving slots take the move lock.
+	Open    slots.Set `json:"open,omitempty"`
+	Leaving slots.Set `json:"leaving,omitempty"`
+	// Replication is set while the database has the objects of a move.
+	Replication *replication `json:"replication,omitempty"`
+	// Version increases with every change.
+	Version int64 `json:"version"`
+	// Schema is the checksum of the installed schema.sql.
+	Schema string `json:"schema"`
+}
+
+// replication records the conditions under which the publication or subscription of a move was created.
+type replication struct {
+	Move     cellcommand.Move    `json:"move"`
+	Tables   []cellcommand.Table `json:"tables"`
+	Pins     int                 `json:"pins"`
+	Timeline string              `json:"timeline"`
+}
+
+// objectName names the publication, the replication slot and the subscription of a move.
+func objectName(move *cellcommand.Move) string { return fmt.Sprintf("tripod_move_%d", uint64(move.ID)) }
+
+// admit returns an error unless a request's ranges may be merged.
+func (s state) admit(r cellcommand.Request) error {
+	pins := min(len(s.Scheme.Pinned), len(r.Scheme.Pinned))
+	switch {
+	case r.Epoch < s.Epoch:
+		return unfinished{outcome: cellcommand.Stale}
+	case r.Since > s.Epoch:
+		return unfinished{outcome: cellcommand.Behind}
+	case r.Epoch < cellcommand.FirstEpoch:
+		return refused("internal error: the hub's command has no epoch")
+	case s.Epoch > 0 && (s.Scheme.Hashed != r.Scheme.Hashed || s.Scheme.Slots != r.Scheme.Slots):
+		return refused("the database was set up with another keyType or number of slots (%d); create the KeySpace with the original values", s.Scheme.Slots)
+	case !slices.Equal(s.Scheme.Pinned[:pins], r.Scheme.Pinned[:pins]):
+		return refused("the database has the pinned keys %q; list them first in spec.pinnedKeys, in this order", s.Scheme.Pinned)
+	}
+	return nil
+}
+
+// merge returns the state after an admitted request.
+func (s state) merge(r cellcommand.Request) state {
+	next := s
+	next.KeySpace, next.Cell, next.Epoch, next.Ranges = r.KeySpace, r.Cell, r.Epoch, s.Ranges.Merge(r.Ranges)
+	if s.Epoch == 0 || len(r.Scheme.Pinned) > len(s.Scheme.Pinned) {
+		next.Scheme = r.Scheme
+	}
+	owned := next.Ranges.OwnedBy(r.Cell)
+	initial := next.slotsWhere(func(e slots.Range) bool { return e.Cell == r.Cell && e.Epoch == cellcommand.FirstEpoch })
+	complete := union(s.Complete, initial)
+	for i, key := range next.Scheme.Pinned {
+		slot := next.Scheme.Slots + int32(i)
+		_, known := s.Ranges.Find(slot)
+		if ordinary, err := next.Scheme.Unpinned().Slot(key); err == nil && !known && complete.Has(ordinary) {
+			complete = union(complete, slots.Set{{First: slot, Last: slot}})
+		}
+	}
+	// A seal is valid only for the close at which it was made. The source may have accepted writes before a later one.
+	sealed := next.slotsWhere(func(e slots.Range) bool { return e.MovingTo == r.Cell && slices.Contains(s.Ranges, e) })
+	next.Complete = complete.Intersect(union(owned, sealed))
+	next.Leaving = next.closed()
+	next.Open = owned.Intersect(next.Complete).Without(next.Leaving)
+	if r.Move != nil && r.Move.From == r.Cell {
+		next.Leaving = union(next.Leaving, r.Move.Slots.Intersect(owned))
+	}
+	return next
+}
+
+func (s state) slotsWhere(matches func(slots.Range) bool) slots.Set {
+	var spans []slots.Span
+	for _, r := range s.Ranges {
+		if matches(r) {
+			spans = append(spans, slots.Span{First: r.First, Last: r.Last})
+		}
+	}
+	return slots.NewSet(spans...)
+}
+
+// closed returns the cell's own slots that are closed for a move.
+func (s state) closed() slots.Set {
+	return s.slotsWhere(func(r slots.Range) bool { return r.Cell == s.Cell && r.MovingTo != "" })
+}
+
+// unrestricted returns the ordinary slots that are open, are staying in the cell, and contain no pinned key.
+func (s state) unrestricted() slots.Set {
+	set := s.Open.Without(s.Leaving)
+	for _, key := range s.Scheme.Pinned {
+		if slot, err := s.Scheme.Unpinned().Slot(key); err == nil {
+			set = set.Without(slots.Set{{First: slot, Last: slot}})
+		}
+	}
+	return set
+}
+
+// finalMarker returns the ID of the marker that follows the last write to the slots of a move.
+func (s state) finalMarker(move *cellcommand.Move) (id int64, err error) {
+	for slot := range move.Slots.All() {
+		r, _ := s.Ranges.Find(slot)
+		if r.Cell != move.From || r.MovingTo != move.To {
+			return 0, refused("slot %d is not closed for a move from cell %s to cell %s", slot, move.From, move.To)
+		}
+		id = min(id, -r.Epoch)
+	}
+	return id, nil
+}
+
+func union(a, b slots.Set) slots.Set { return slots.NewSet(slices.Concat(a, b)...) }

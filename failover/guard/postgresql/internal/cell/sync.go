@@ -1,0 +1,103 @@
+package cell
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"reflect"
+)
+
+// applyMap has the effects that all changing steps share.
+func (c *command) applyMap(ctx context.Context) error {
+	if err := c.state.admit(c.Request); err != nil {
+		return err
+	}
+	if !c.merged {
+		if err := c.mergeRanges(ctx); err != nil {
+			return err
+		}
+		c.merged = true
+	}
+	if r := c.state.Replication; r != nil && (c.Move == nil || !reflect.DeepEqual(*c.Move, r.Move)) {
+		return c.dropReplication(ctx)
+	}
+	return nil
+}
+
+func (c *command) mergeRanges(ctx context.Context) error {
+	next := c.state.merge(c.Request)
+	schema := schemaFor(next)
+	next.Schema = fmt.Sprintf("%x", sha256.Sum256([]byte(schema)))
+	if reflect.DeepEqual(next, c.state) {
+		return nil
+	}
+	c.tablesMayBeRemoved = c.tablesMayBeRemoved || next.Epoch > c.state.Epoch
+	err := c.save(ctx, next, func() error {
+		if next.Schema == c.state.Schema {
+			return nil
+		}
+		if err := c.db.exec(ctx, "CREATE SCHEMA IF NOT EXISTS tripod; CREATE SCHEMA IF NOT EXISTS tripod_cell"); err != nil {
+			return err
+		}
+		if err := c.checkSchemaOwners(ctx); err != nil {
+			return err
+		}
+		return c.db.exec(ctx, schema)
+	})
+	if err != nil {
+		return err
+	}
+	return c.expireOlderVersions(ctx)
+}
+
+func schemaFor(s state) string {
+	var keys []keyExpressions
+	for _, keyType := range []string{"bigint", "text", "uuid"} {
+		keys = append(keys, expressionsFor(s.Scheme, keyType, "key"))
+	}
+	return render("schema.sql", map[string]any{"Cell": s.Cell, "Slots": s.Scheme.Slots, "Keys": keys, "MoveLock": moveLock, "SnapshotLock": snapshotLock})
+}
+
+func (c *command) sync(ctx context.Context) error {
+	if err := c.awaitClosed(ctx); err != nil {
+		return err
+	}
+	if missing := c.state.Ranges.OwnedBy(c.Cell).Without(c.state.Complete); len(missing) > 0 {
+		c.report("slots %s stay closed because the database has no record of receiving their rows; "+
+			"see \"Slots that stay closed\" in docs/cell-applications.md", missing)
+	}
+	return c.protectTables(ctx)
+}
+
+func (c *command) report(format string, args ...any) {
+	c.response.Problems = append(c.response.Problems, fmt.Sprintf(format, args...))
+}
+
+// protectTables uses a transaction for each table, so that it never blocks one table while it waits for another.
+func (c *command) protectTables(ctx context.Context) error {
+	all, err := c.describeTables(ctx)
+	if err != nil {
+		return err
+	}
+	for _, t := range all {
+		if t.Problem != "" {
+			c.report("table %s %s", t.Name, t.Problem)
+		} else if !t.Protected {
+			if err := c.db.exec(ctx, render("protect.sql", t)); isBusy(err) {
+				c.report("table %s has no ownership check yet because a transaction has locked the table; look for long transactions in pg_stat_activity", t.Name)
+				return nil
+			} else if err != nil {
+				return fmt.Errorf("install the ownership check on table %s: %w", t.Name, err)
+			}
+		}
+	}
+	// A missing table may have been renamed, and keeps its triggers until the list is corrected.
+	if !c.tablesMayBeRemoved || len(c.response.Problems) > 0 || c.state.Replication != nil {
+		return nil
+	}
+	err = c.db.execGenerated(ctx, render("unprotect.sql", nil), all.oids())
+	if c.tablesMayBeRemoved = err != nil; isBusy(err) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,189 @@
+package cell
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// maxCopyErrors ends a move whose table copies keep failing. PostgreSQL would retry forever, and each try leaves dead rows.
+const maxCopyErrors = 20
+
+// sourceOptions override the settings of the source's database that would end a long copy or change values.
+const sourceOptions = "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 -c idle_session_timeout=0 " +
+	"-c default_transaction_read_only=off -c row_security=off -c role=none -c search_path=pg_catalog"
+
+// target has the steps of the cell that receives slots.
+type target struct{ *command }
+
+// subscription is a row of subscription.sql.
+type subscription struct {
+	Connection              string
+	Copied, Connected       bool
+	CopyErrors, ApplyErrors int64
+	// CopyingRows counts the rows of the table copies that are under way.
+	CopyingRows int64
+}
+
+// waiting returns Pending, with the reason if replication is failing.
+func (s subscription) waiting() error {
+	switch {
+	case !s.Copied && s.CopyErrors >= maxCopyErrors:
+		return refused("copying the tables failed %d times; the PostgreSQL log of the target's primary has the error", s.CopyErrors)
+	case !s.Copied && s.CopyErrors > 0, !s.Connected && s.ApplyErrors > 0:
+		return pending("logical replication has failed and is being retried; the PostgreSQL log of the target's primary has the error")
+	case !s.Connected:
+		return pending("the target's primary is not connected to the source's primary")
+	}
+	return errWorking
+}
+
+// sealed reports whether the database already has all rows of the move.
+func (c target) sealed() (bool, error) {
+	if c.Move == nil || c.Move.To != c.Cell {
+		return false, refused("cell %s is not the target of a move", c.Cell)
+	}
+	return len(c.Move.Slots.Without(c.state.Complete)) == 0, nil
+}
+
+func (c target) subscription(ctx context.Context) (subscription, error) {
+	if err := c.checkReplication(ctx); err != nil {
+		return subscription{}, err
+	}
+	found, err := records[subscription](ctx, c.db, render("subscription.sql", nil), objectName(c.Move))
+	if err != nil {
+		return subscription{}, err
+	}
+	if len(found) == 0 {
+		return subscription{}, refused("subscription %s was dropped, so the move must start again", objectName(c.Move))
+	}
+	return found[0], nil
+}
+
+func (c target) subscribe(ctx context.Context) error {
+	if sealed, err := c.sealed(); sealed || err != nil {
+		return err
+	}
+	if foreign := c.Move.Slots.Without(c.state.Ranges.OwnedBy(c.Move.From)); len(foreign) > 0 {
+		return refused("slots %s cannot be copied from cell %s, which does not own them", foreign, c.Move.From)
+	}
+	connection, err := c.connectionString()
+	if err != nil {
+		return err
+	}
+	if c.state.Replication == nil {
+		if err := c.createSubscription(ctx, connection); err != nil {
+			return err
+		}
+	}
+	s, err := c.subscription(ctx)
+	if err != nil {
+		return err
+	}
+	if password, err := c.cfg.storedPassword(); err != nil {
+		return err
+	} else if password != c.Password || s.Connection != connection+keepalives {
+		return refused("the primary of cell %s changed during the copy, so the move must start again", c.Move.From)
+	}
+	if err := c.estimateRows(ctx, s); err != nil || s.Copied {
+		return err
+	}
+	return s.waiting()
+}
+
+// estimateRows uses PostgreSQL's statistics, which also count the cell's own inserts.
+func (c target) estimateRows(ctx context.Context, s subscription) error {
+	inserted, err := value[int64](ctx, c.db, `SELECT coalesce(sum(pg_stat_get_tuples_inserted(tgrelid)), 0)::bigint
+		FROM pg_trigger WHERE tgname = 'tripod_cell_insert'`)
+	if err != nil {
+		return err
+	}
+	if c.insertedBefore == nil {
+		c.insertedBefore = &inserted
+	}
+	c.response.Rows = max(0, inserted-*c.insertedBefore) + s.CopyingRows
+	return nil
+}
+
+// keepalives are understood by libpq, but not by pgx.
+const keepalives = " keepalives_idle=5 keepalives_interval=2 keepalives_count=3 tcp_user_timeout=10000"
+
+// connectionString has an application name that no cluster can have, so the source never counts the target as a standby.
+func (c target) connectionString() (string, error) {
+	host, port, err := net.SplitHostPort(c.SourceAddress)
+	if err != nil || host == "" || strings.ContainsAny(host, "/@,") || c.Password == "" {
+		return "", refused("internal error: the hub's command lacks the source's password, or the address %q is not HOST:PORT", c.SourceAddress)
+	}
+	quote := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace
+	return fmt.Sprintf("host='%s' port='%s' dbname='%s' passfile='%s' user=%s sslmode=%s application_name=%s connect_timeout=3 options='%s'",
+		quote(host), quote(port), quote(c.Database), quote(c.cfg.Passfile), MoveUser, c.cfg.SSLMode, objectName(c.Move), sourceOptions), nil
+}
+
+func (c target) createSubscription(ctx context.Context, connection string) error {
+	config, err := pgx.ParseConfig(connection)
+	if err != nil {
+		return err
+	}
+	config.Password = c.Password
+	var remote conn
+	if remote.Conn, err = pgx.ConnectConfig(ctx, config); err != nil {
+		return pending("the primary of cell %s cannot connect to the primary of cell %s at %s (%v)", c.Cell, c.Move.From, c.SourceAddress, err)
+	}
+	defer remote.close()
+	if err := c.cfg.storePassword(c.Password); err != nil {
+		return err
+	}
+	return c.beginReplication(ctx, func(all tables) error {
+		if err := c.grantRows(ctx, all); err != nil {
+			return err
+		}
+		version, err := value[int](ctx, c.db, "SELECT current_setting('server_version_num')::integer")
+		if err != nil {
+			return err
+		}
+		name := objectName(c.Move)
+		if err := c.db.exec(ctx, render("subscribe.sql", map[string]any{"Name": name, "Connection": connection + keepalives, "Version": version})); err != nil {
+			return err
+		}
+		var oid, system int64
+		if err := c.db.QueryRow(ctx, "SELECT oid::bigint, system_identifier FROM pg_subscription, pg_control_system() WHERE subname = $1", name).
+			Scan(&oid, &system); err != nil {
+			return err
+		}
+		return remote.exec(ctx, "INSERT INTO tripod_cell.subscribers VALUES ($1, $2) ON CONFLICT DO NOTHING", oid, system)
+	})
+}
+
+func (c target) seal(ctx context.Context) error {
+	sealed, err := c.sealed()
+	if err == nil && !sealed {
+		err = c.recordSeal(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return c.awaitReplicas(ctx)
+}
+
+// recordSeal drops the subscription in the same transaction, so no replica has both the seal and the subscription.
+func (c target) recordSeal(ctx context.Context) error {
+	marker, err := c.state.finalMarker(c.Move)
+	if err != nil {
+		return err
+	}
+	s, err := c.subscription(ctx)
+	if err != nil {
+		return err
+	}
+	if arrived, err := c.hasMarker(ctx, marker); err != nil {
+		return err
+	} else if !s.Copied || !arrived {
+		return s.waiting()
+	}
+	next := c.state
+	next.Complete = union(next.Complete, c.Move.Slots)
+	return c.save(ctx, next, func() error { return c.db.exec(ctx, render("unsubscribe.sql", objectName(c.Move))) })
+}
