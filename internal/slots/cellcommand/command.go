@@ -16,6 +16,8 @@ const (
 	// Read returns the database's epoch, scheme and whole slot map. If the database has no map, it reports the problems
 	// that would prevent the cell from starting with the slots in Request.Slots, such as rows of other slots.
 	Read Step = "Read"
+	// Fence only raises the epoch of a database that has a map, and then answers like Read. It has no effects of Sync.
+	Fence Step = "Fence"
 	// Inspect returns the tables' definitions, the estimated size of Request.Slots, and the problems that prevent a move.
 	Inspect Step = "Inspect"
 	// Sync installs the ownership check and merges Request.Ranges into the database's map. It waits for the open

@@ -39,6 +39,19 @@ func (c inspector) read(ctx context.Context) error {
 	return scan.err
 }
 
+func (c inspector) fence(ctx context.Context) error {
+	if c.Epoch < c.state.Epoch {
+		return unfinished{outcome: cellcommand.Stale}
+	}
+	if next := c.state; next.Epoch > 0 && next.Epoch < c.Epoch {
+		next.Epoch = c.Epoch
+		if err := c.save(ctx, next, func() error { return nil }); err != nil {
+			return err
+		}
+	}
+	return c.read(ctx)
+}
+
 func findForeignRows(ctx context.Context, rows conn, all tables, scheme slots.Scheme, foreign slots.Set) (problems []string, err error) {
 	for _, t := range all.usable() {
 		found, err := value[bool](ctx, rows, "SELECT EXISTS (SELECT FROM "+t.Name+" WHERE "+t.filter(scheme, foreign)+")")

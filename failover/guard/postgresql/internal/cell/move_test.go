@@ -7,11 +7,26 @@ import (
 	"sync/atomic"
 	"time"
 
+	"tripod.dev/tripod/internal/slots"
 	"tripod.dev/tripod/internal/slots/cellcommand"
 )
 
 var cases = map[string]func(*rig){
-	"slots move there and back under load": moveUnderLoad,
+	"slots move there and back under load":                       moveUnderLoad,
+	"every kind of write to a foreign slot is refused":           refuseForeignWrites,
+	"a close refuses older transactions that have not entered":   closeRefusesOlderTransactions,
+	"a close waits for entered transactions and blocks no other": closeWaitsForTransactions,
+	"a move waits for a transaction that is older than a pin":    pinWaitsForOlderTransaction,
+	"a batch job needs no lock for each slot":                    batchJob,
+	"numeric keys have the slots of the Go function":             func(r *rig) { keyFunction(r, false) },
+	"hashed keys have the slots of the Go function":              func(r *rig) { keyFunction(r, true) },
+	"late and repeated commands do no harm":                      lateCommands,
+	"a gap in the copy is never sealed":                          damagedCopy,
+	"a comparison waits for a long transaction":                  comparisonWaits,
+	"a failing copy is refused and cleaned up":                   failingCopy,
+	"unusual tables move without superuser permissions":          unusualTables,
+	"Inspect names what prevents a move":                         inspectProblems,
+	"Sync follows changes of the tables":                         syncFollowsTables,
 }
 
 var isolationLevels = []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"}
@@ -73,4 +88,133 @@ func moveUnderLoad(r *rig) {
 	r.client("a").returns(deposits, "SELECT sum(balance)::bigint FROM accounts")
 	r.client("a").returns(deposits, "SELECT count(*) FROM entries")
 	r.client("b").returns(0, "SELECT (SELECT count(*) FROM accounts) + (SELECT count(*) FROM entries)")
+}
+
+func lateCommands(r *rig) {
+	r.createLedger()
+	r.beginMove(0, 4, "a", "b")
+	r.copyRows()
+	subscribe := r.request("b", cellcommand.Subscribe)
+	r.servers["a"].RestartGuard()
+	r.servers["b"].RestartGuard()
+	r.publish()
+	r.finish("b", cellcommand.Subscribe)
+	r.expect(r.request("b", cellcommand.Delete), cellcommand.Refused)
+	r.expect(r.request("a", cellcommand.Delete), cellcommand.Refused)
+	r.expect(r.request("a", cellcommand.Close), cellcommand.Refused, "not closed")
+	r.client("a").fails("55006", "TRUNCATE entries_low", "ALTER TABLE accounts ADD note text", "DROP TABLE entries_high",
+		"CREATE TABLE entries_rest PARTITION OF entries DEFAULT")
+	r.client("b").run("CREATE TABLE unrelated (id integer)").fails("55006", "TRUNCATE entries", "DROP TABLE entries")
+	r.client("a").fails("TC503", "UPDATE accounts SET id = 101 WHERE id = 9")
+
+	early := r.client("b").run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT")
+	r.seal()
+	r.finish("a", cellcommand.Close)
+	r.finish("b", cellcommand.Seal)
+	r.expect(subscribe, cellcommand.Stale)
+	r.expect(r.request("b", cellcommand.Delete), cellcommand.Refused)
+	r.client("b").fails("TC503", "SELECT tripod.enter(1)")
+
+	r.assign(r.Slots, "b", "")
+	opening := r.request("b", cellcommand.Sync)
+	opening.Since = r.Epoch
+	r.expect(opening, cellcommand.Behind)
+	r.Epoch += 1000
+	if fenced := r.finish("b", cellcommand.Fence); fenced.Epoch != r.Epoch || fenced.Ranges[0].MovingTo != "b" {
+		r.Errorf("Fence answered %+v, want the new epoch and the old map", fenced)
+	}
+	r.expect(opening, cellcommand.Stale)
+	r.expect(r.request("a", cellcommand.Delete), cellcommand.Refused)
+	r.endMove()
+	early.fails("TC421", "SELECT tripod.enter(1)")
+	if deleted := r.finish("a", cellcommand.Delete).Rows; deleted > 50 {
+		r.Errorf("Delete removed %d rows, want at most 50", deleted)
+	}
+	r.client("a").run("TRUNCATE entries").returns(50, "SELECT count(*) FROM accounts")
+	r.client("b").returns(50, "SELECT count(tripod.enter(id)) FROM accounts")
+	r.KeySpace = "pay/other"
+	r.expect(r.request("a", cellcommand.Sync), cellcommand.Refused, "already cell a")
+}
+
+func damagedCopy(r *rig) {
+	r.createLedger()
+	r.beginMove(0, 4, "a", "b")
+	r.copyRows()
+	r.superuser("b").run("SET session_replication_role = replica; UPDATE accounts SET balance = 1 WHERE id = 1")
+	if r.compare() == "" {
+		r.Error("the digests are equal although a row differs")
+	}
+	r.servers["b"].RestartGuard()
+	r.expect(r.request("b", cellcommand.Hold), cellcommand.Refused, "lost")
+	r.superuser("a").run("ALTER ROLE tripod_move NOLOGIN").
+		run("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_replication").run("SELECT pg_drop_replication_slot('tripod_move_2')")
+	r.expect(r.request("a", cellcommand.Publish), cellcommand.Refused, "was dropped")
+	r.closeSlots()
+	r.expect(r.request("a", cellcommand.Close), cellcommand.Refused, "was dropped")
+	r.expect(r.request("b", cellcommand.Seal), cellcommand.Pending)
+	r.openIn("b")
+	r.mentions(r.finish("b", cellcommand.Sync), "slots 0-4 stay closed")
+	r.client("b").fails("TC503", "SELECT tripod.enter(1)")
+
+	r.superuser("b").run("UPDATE tripod_cell.state SET complete = concat_ws(',', nullif(complete, ''), '0-4')")
+	r.finish("b", cellcommand.Sync)
+	r.client("b").run("SELECT tripod.enter(1)")
+}
+
+func comparisonWaits(r *rig) {
+	r.createLedger()
+	r.beginMove(0, 4, "a", "b")
+	r.copyRows()
+	long := r.client("a").run("BEGIN; INSERT INTO entries VALUES (1)")
+	r.Comparison = 1
+	r.finish("b", cellcommand.Hold)
+	r.expect(r.request("a", cellcommand.Digest), cellcommand.Pending, "open transaction")
+	r.client("a").run("SET lock_timeout = 1; INSERT INTO entries VALUES (2)")
+	long.run("COMMIT")
+	r.finish("a", cellcommand.Digest)
+	long.run("INSERT INTO entries VALUES (3)")
+	if rows := r.finish("b", cellcommand.Digest).Tables[1].Rows; rows != 2 {
+		r.Errorf("the target's snapshot has %d entries, want the 2 before the marker", rows)
+	}
+}
+
+func failingCopy(r *rig) {
+	if !*slow {
+		r.Skip("`make test-cells` runs it")
+	}
+	r.createLedger()
+	r.client("b").run("ALTER TABLE accounts ADD CHECK (id < 0)")
+	r.beginMove(0, 4, "a", "b")
+	r.publish()
+	var response cellcommand.Response
+	for began := time.Now(); response.Outcome != cellcommand.Refused && time.Since(began) < time.Minute; {
+		response = r.servers["b"].In(r.T).Do(r.request("b", cellcommand.Subscribe))
+	}
+	r.mentions(response, "copying the tables failed")
+}
+
+func unusualTables(r *rig) {
+	const table = `"it's ""$$"" %s"`
+	r.Scheme = slots.Scheme{Hashed: true, Slots: 10, Pinned: []string{`o'$$\`}}
+	r.create(`CREATE FUNCTION unprivileged() RETURNS boolean LANGUAGE plpgsql IMMUTABLE AS
+			'BEGIN ASSERT NOT (SELECT rolsuper FROM pg_roles WHERE rolname = session_user); RETURN true; END';
+		CREATE TABLE `+table+` ("The Key" varchar(40) PRIMARY KEY CHECK (unprivileged()), at timestamptz DEFAULT now(), ratio float8 DEFAULT random(),
+			twice float8 GENERATED ALWAYS AS (2 * ratio) STORED, padding text DEFAULT repeat('x', 1500));
+		CREATE INDEX ON `+table+` (at) WHERE unprivileged();
+		ALTER TABLE `+table+` ENABLE ROW LEVEL SECURITY;
+		CREATE TABLE devices (id uuid PRIMARY KEY)`, `it's "$$" %s/The Key`, "devices/id")
+	a := r.client("a").run("INSERT INTO " + table + ` SELECT '账\' || generate_series(1, 2000)`)
+	r.beginMove(5, 10, "a", "b")
+	estimate := r.finish("a", cellcommand.Inspect).Tables[0].Rows
+	r.copyRows()
+	a.run("INSERT INTO "+table+" VALUES ($1)", r.Scheme.Pinned[0]).run("INSERT INTO devices SELECT gen_random_uuid() FROM generate_series(1, 50)")
+	if diff := r.compare(); diff != "" {
+		r.Fatal(diff)
+	}
+	r.seal()
+	r.openIn("b")
+	r.endMove()
+	r.finish("a", cellcommand.Delete)
+	a.returns(2000-estimate, `SELECT count(tripod.enter("The Key")) FROM `+table)
+	r.client("b").returns(estimate+1, `SELECT count(tripod.enter("The Key")) FROM `+table)
 }

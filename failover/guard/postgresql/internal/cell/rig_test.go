@@ -3,6 +3,7 @@ package cell_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"strings"
 	"testing"
@@ -16,6 +17,8 @@ import (
 	"tripod.dev/tripod/internal/slots"
 	"tripod.dev/tripod/internal/slots/cellcommand"
 )
+
+var slow = flag.Bool("cells", false, "also run the slow cases, as `make test-cells` does")
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 

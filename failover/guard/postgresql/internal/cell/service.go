@@ -128,7 +128,7 @@ type command struct {
 func (c *command) attempt(ctx context.Context) error {
 	c.response.Problems = nil
 	step := map[cellcommand.Step]func(context.Context) error{
-		cellcommand.Read: inspector{c}.read, cellcommand.Inspect: inspector{c}.inspect,
+		cellcommand.Read: inspector{c}.read, cellcommand.Fence: inspector{c}.fence, cellcommand.Inspect: inspector{c}.inspect,
 		cellcommand.Sync: c.sync, cellcommand.Delete: c.delete,
 		cellcommand.Publish: source{c}.publish, cellcommand.Close: source{c}.close,
 		cellcommand.Subscribe: target{c}.subscribe, cellcommand.Seal: target{c}.seal,
@@ -149,7 +149,7 @@ func (c *command) attempt(ctx context.Context) error {
 	if s := c.state; s.Epoch > 0 && (s.KeySpace != c.KeySpace || s.Cell != c.Cell) {
 		return refused("database %s is already cell %s of KeySpace %s, so it cannot be cell %s of KeySpace %s", c.Database, s.Cell, s.KeySpace, c.Cell, c.KeySpace)
 	}
-	if c.Step != cellcommand.Read && c.Step != cellcommand.Inspect {
+	if c.Step != cellcommand.Read && c.Step != cellcommand.Fence && c.Step != cellcommand.Inspect {
 		if err := c.applyMap(ctx); err != nil {
 			return err
 		}

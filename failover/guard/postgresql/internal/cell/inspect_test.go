@@ -1,0 +1,64 @@
+package cell_test
+
+import (
+	"github.com/google/go-cmp/cmp"
+
+	"tripod.dev/tripod/internal/slots"
+	"tripod.dev/tripod/internal/slots/cellcommand"
+)
+
+func inspectProblems(r *rig) {
+	r.create(`CREATE TABLE users (id bigint PRIMARY KEY, email text UNIQUE, parent bigint REFERENCES users);
+		CREATE TABLE orders (id integer GENERATED ALWAYS AS IDENTITY (INCREMENT 16) PRIMARY KEY, buyer bigint);
+		ALTER TABLE orders ALTER id RESTART 3;
+		CREATE TABLE notes (author bigint REFERENCES users);
+		CREATE UNLOGGED TABLE carts (id bigint PRIMARY KEY);
+		CREATE TABLE prices (id numeric PRIMARY KEY)`, "orders/buyer", "users/id", "carts/id", "prices/id", "absent/id", "notes/typo")
+	r.client("a").run("ALTER TABLE users DISABLE TRIGGER USER")
+	r.beginMove(0, 4, "a", "b")
+	got := r.finish("a", cellcommand.Inspect)
+	r.mentions(got, "public.absent does not exist", "no column typo", "type numeric", "public.carts is unlogged", "buyer of table public.orders allows nulls",
+		"replica identity of table public.orders", "users_email_key", "users_parent_fkey", "notes_author_fkey", "public.users are missing or disabled")
+	if len(got.Problems) != 10 {
+		r.Errorf("got the problems %q, want 10", got.Problems)
+	}
+	if diff := cmp.Diff(cellcommand.TableFacts{
+		Definition: []string{"column buyer bigint", "column id integer not null", "constraint PRIMARY KEY (id)"},
+		Sequences:  []cellcommand.Sequence{{Name: "public.orders_id_seq", Column: "id", Next: 3, Increment: 16, Min: 1, Max: 1<<31 - 1}},
+	}, got.Tables[0]); diff != "" {
+		r.Error(diff)
+	}
+	// A publication would make every UPDATE of this table fail.
+	r.expect(r.request("a", cellcommand.Publish), cellcommand.Refused, "replica identity")
+	r.client("a").run("UPDATE orders SET buyer = 1")
+}
+
+func syncFollowsTables(r *rig) {
+	b := r.client("b").run("CREATE TABLE old (id bigint); INSERT INTO old VALUES (7); CREATE SCHEMA tripod")
+	r.list("old/id")
+	r.expect(r.request("b", cellcommand.Read), cellcommand.Refused, "schema tripod")
+	b.run("DROP SCHEMA tripod")
+	r.mentions(r.finish("b", cellcommand.Read), "public.old has rows")
+	r.Slots = slots.Set{{First: 7, Last: 7}}
+	if problems := r.finish("b", cellcommand.Read).Problems; len(problems) > 0 {
+		r.Error(problems)
+	}
+
+	const write = "INSERT INTO late VALUES (1)"
+	r.create("", "late/id")
+	r.mentions(r.finish("b", cellcommand.Sync), "does not exist")
+	b.run("CREATE TABLE late (id bigint) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF late DEFAULT").run("BEGIN; " + write)
+	r.mentions(r.finish("b", cellcommand.Sync), "locked the table")
+	for _, change := range []string{"ROLLBACK", "ALTER TABLE part DISABLE TRIGGER USER", "DROP TRIGGER tripod_cell_insert ON late"} {
+		b.run(change)
+		r.finish("b", cellcommand.Sync)
+		b.fails("TC421", write)
+	}
+	r.list()
+	r.finish("b", cellcommand.Sync)
+	b.fails("TC421", write)
+	b.returns(1, "SELECT version FROM tripod_cell.latest()")
+	r.Epoch++
+	r.finish("b", cellcommand.Sync)
+	b.run(write)
+}
