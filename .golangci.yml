@@ -209,6 +209,7 @@ linters:
           files: ["**/test/multikind/**"]
           list-mode: lax
           allow:
+            - tripod.dev/tripod/cells$
             - tripod.dev/tripod/deploy
             - tripod.dev/tripod/hub/api/
             - tripod.dev/tripod/test/bench/report

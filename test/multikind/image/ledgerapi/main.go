@@ -8,6 +8,8 @@
 //	POST /receipts writes a row and answers like GET /; with ?connection=new it bypasses the connection pool
 //	GET /stream    an endless stream of server-sent events
 //	GET /echo      a WebSocket that returns every message
+//
+// If the variable CELL is set, it also serves the routes of package cellapi.
 package main
 
 import (
@@ -44,11 +46,19 @@ func run() error {
 		defer pool.Close()
 		api.database = pool
 	}
+	routes := api.routes()
+	if os.Getenv("CELL") != "" {
+		stopCell, err := startCell(ctx, routes, api.database)
+		if err != nil {
+			return err
+		}
+		defer stopCell()
+	}
 	address := os.Getenv("LISTEN")
 	if address == "" {
 		address = ":8080"
 	}
-	server := &http.Server{Addr: address, Handler: api.routes(), ReadHeaderTimeout: 5 * time.Second}
+	server := &http.Server{Addr: address, Handler: routes, ReadHeaderTimeout: 5 * time.Second}
 	go func() {
 		<-ctx.Done()
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
@@ -67,7 +77,7 @@ type api struct {
 	since    time.Time
 }
 
-func (a *api) routes() http.Handler {
+func (a *api) routes() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
 	mux.HandleFunc("GET /readyz", a.ready)
