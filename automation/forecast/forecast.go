@@ -85,7 +85,7 @@ func measure(plan string, runs []v1alpha1.RecoveryRun) history {
 	}
 	for _, run := range runs {
 		action, app := run.Spec.Action, run.Spec.Application
-		if !run.Spec.ForPlan() && (run.Spec.Plan == plan || run.Spec.Plan == "") {
+		if !run.Spec.ForPlan() && action != v1alpha1.ActionMoveSlots && (run.Spec.Plan == plan || run.Spec.Plan == "") {
 			took.add("application "+app.Namespace+"/"+app.Name, action, spans[run.Name])
 		}
 		if run.Spec.Plan != plan || run.Status.Phase != v1alpha1.RunCompleted {

@@ -97,6 +97,7 @@ func (h *history) addRuns(runs []v1alpha1.RecoveryRun) {
 		run := &runs[i]
 		switch app, at := run.Spec.Application, endOf(run); {
 		case at.IsZero() || at.Before(h.start) || !at.Before(h.end):
+		case run.Spec.Action == v1alpha1.ActionMoveSlots: // Its pause is not an outage of the application.
 		case run.Spec.Action == v1alpha1.ActionDrill && run.Spec.Backup == "":
 			h.drills[app] = append(h.drills[app], run)
 		case run.Status.Measured.RTO() != "":

@@ -20,6 +20,9 @@ const (
 	runs     = "runs"
 )
 
+// keySpaces is the collection of KeySpaces within a namespace.
+const keySpaces = "keySpaces"
+
 // named is COLLECTION/NAME, or empty without a name.
 func named(collection, name string) string {
 	if name == "" {
@@ -31,6 +34,11 @@ func named(collection, name string) string {
 // ApplicationName is namespaces/NAMESPACE/applications/NAME, or empty without a name.
 func ApplicationName(namespace, name string) string {
 	return named("namespaces/"+namespace+"/applications", name)
+}
+
+// KeySpaceName is namespaces/NAMESPACE/keySpaces/NAME, or empty without a name.
+func KeySpaceName(namespace, name string) string {
+	return named("namespaces/"+namespace+"/"+keySpaces, name)
 }
 
 func nameIn(collection, field, text string) (string, error) {
@@ -51,10 +59,14 @@ func checkNamespace(field, namespace string) error {
 }
 
 func applicationKey(field, text string) (client.ObjectKey, error) {
-	namespace, name, _ := strings.Cut(strings.TrimPrefix(text, "namespaces/"), "/applications/")
-	if text != ApplicationName(namespace, name) || len(validation.IsDNS1123Label(namespace))+len(validation.IsDNS1123Subdomain(name)) > 0 {
+	return namespacedKey("applications", field, text)
+}
+
+func namespacedKey(collection, field, text string) (client.ObjectKey, error) {
+	namespace, name, _ := strings.Cut(strings.TrimPrefix(text, "namespaces/"), "/"+collection+"/")
+	if text != named("namespaces/"+namespace+"/"+collection, name) || len(validation.IsDNS1123Label(namespace))+len(validation.IsDNS1123Subdomain(name)) > 0 {
 		return client.ObjectKey{}, invalid(field,
-			"the resource name %q is not of the form namespaces/NAMESPACE/applications/NAME, with names of lower-case letters, digits and '-'", text)
+			"the resource name %q is not of the form namespaces/NAMESPACE/%s/NAME, with names of lower-case letters, digits and '-'", text, collection)
 	}
 	return client.ObjectKey{Namespace: namespace, Name: name}, nil
 }

@@ -18,7 +18,9 @@ import (
 type order struct {
 	Config
 	asked *hubv1.StartRunRequest
-	spec  *v1alpha1.RecoveryRunSpec
+	// run is the draft that StartRun creates, and spec points into it.
+	run  *v1alpha1.RecoveryRun
+	spec *v1alpha1.RecoveryRunSpec
 	// needless says that the datasets are where the order would bring them.
 	needless error
 }
@@ -26,6 +28,9 @@ type order struct {
 func (o *order) complete(ctx context.Context) error {
 	if o.asked.GetRepeat() != "" {
 		return o.repeat(ctx)
+	}
+	if o.spec.Action == v1alpha1.ActionMoveSlots {
+		return o.planSlotMoves(ctx)
 	}
 	if o.spec.Plan != "" {
 		// A team may use a plan that it may not read. The engine then refuses a misspelt one.
@@ -56,6 +61,9 @@ func (o *order) repeat(ctx context.Context) error {
 	*o.spec = run.Spec
 	o.spec.Requester, o.spec.Impersonator, o.spec.Parent, o.spec.ParentUID = "", "", "", ""
 	justify(o.spec, o.asked)
+	if run.Spec.Slots != nil {
+		return o.planRemainingMoves(ctx, run)
+	}
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/automation/forecast"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -21,12 +22,11 @@ import (
 const assessmentTimeout = 3 * time.Second
 
 func (r *recovery) Preflight(ctx context.Context, asked *hubv1.PreflightRequest) (*hubv1.PreflightResponse, error) {
+	if strings.Contains(asked.GetName(), "/"+keySpaces+"/") {
+		return r.preflightKeySpace(ctx, asked.GetName())
+	}
 	if strings.HasPrefix(asked.GetName(), "namespaces/") {
-		app, err := r.assessedApplication(ctx, asked.GetName())
-		if err != nil {
-			return nil, err
-		}
-		return showChecks(app.Status.Preflight, app.Status.Conditions), nil
+		return r.preflightApplication(ctx, asked.GetName())
 	}
 	plan := &v1alpha1.RecoveryPlan{}
 	if err := r.get(ctx, plans, "name", asked.GetName(), plan); err != nil {
@@ -72,6 +72,35 @@ func isAssessed(app *v1alpha1.Application) bool {
 		}
 	}
 	return app.Status.ObservedGeneration == app.Generation
+}
+
+func (r *recovery) preflightKeySpace(ctx context.Context, name string) (*hubv1.PreflightResponse, error) {
+	k, err := r.keySpace(ctx, "name", name)
+	if err != nil {
+		return nil, err
+	}
+	answer := showChecks(k.Status.Preflight, k.Status.Conditions)
+	answer.Passed = answer.Passed && meta.IsStatusConditionTrue(k.Status.Conditions, v1alpha1.ConditionReady)
+	return answer, nil
+}
+
+func (r *recovery) preflightApplication(ctx context.Context, name string) (*hubv1.PreflightResponse, error) {
+	app, err := r.assessedApplication(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	answer := showChecks(app.Status.Preflight, app.Status.Conditions)
+	// An older hub has no KeySpaces, and the caller may lack the permission to list them.
+	var spaces v1alpha1.KeySpaceList
+	if err := r.Objects.List(ctx, &spaces, client.InNamespace(app.Namespace)); client.IgnoreNotFound(err) != nil && !apierrors.IsForbidden(err) {
+		return nil, err
+	}
+	for _, k := range spaces.Items {
+		if k.Cell(app.Name) != nil {
+			answer.KeySpace, answer.KeySpaceChecks = KeySpaceName(k.Namespace, k.Name), showChecks(k.Status.Preflight, nil).GetChecks()
+		}
+	}
+	return answer, nil
 }
 
 // showChecks has passed when there are checks and none has failed.

@@ -14,6 +14,9 @@ import (
 )
 
 func showAction(a v1alpha1.Action) hubv1.Run_Action {
+	if a == v1alpha1.ActionMoveSlots {
+		return hubv1.Run_MOVE_SLOTS
+	}
 	return hubv1.Run_Action(hubv1.Run_Action_value[strings.ToUpper(string(a))])
 }
 
@@ -69,6 +72,9 @@ func showRun(run *v1alpha1.RecoveryRun, view hubv1.View) *hubv1.Run {
 		Rto: showSeconds(st.Measured.RTO()), EstimatedRto: estimatedRTO(run), ConflictingRun: named(runs, st.ConflictingRun)}
 	if spec.Backup != "" {
 		shown.Source = spec.Backup
+	}
+	if spec.Slots != nil {
+		showSlotMoves(run, shown)
 	}
 	for _, s := range st.Steps {
 		shown.Steps = append(shown.Steps, &hubv1.Run_Step{Name: s.Name, Cluster: s.Cluster, Dataset: s.Dataset, State: string(s.State), Attempt: s.Attempt,

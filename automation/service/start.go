@@ -34,7 +34,7 @@ func (r *recovery) StartRun(ctx context.Context, asked *hubv1.StartRunRequest) (
 	if earlier, err := r.started(ctx, run); !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
 		return earlier, err
 	}
-	o := order{Config: r.Config, asked: asked, spec: &run.Spec}
+	o := order{Config: r.Config, asked: asked, run: run, spec: &run.Spec}
 	if err := o.complete(ctx); err != nil {
 		return nil, err
 	}
@@ -45,6 +45,8 @@ func (r *recovery) StartRun(ctx context.Context, asked *hubv1.StartRunRequest) (
 	switch err := r.Objects.Create(ctx, run, options...); {
 	case apierrors.IsAlreadyExists(err):
 		return r.started(ctx, run)
+	case err != nil && run.Spec.Slots != nil:
+		return nil, ofWrite(fmt.Errorf("request the move of slots: %w", err))
 	case err != nil:
 		return nil, ofWrite(fmt.Errorf("request the %s: %w", strings.ToLower(string(run.Spec.Action)), err))
 	}
@@ -70,6 +72,9 @@ func (c Config) started(ctx context.Context, wanted *v1alpha1.RecoveryRun) (*hub
 
 // draft is the run of a request, as far as the request alone says it.
 func draft(asked *hubv1.StartRunRequest) (run *v1alpha1.RecoveryRun, err error) {
+	if asked.GetAction() == hubv1.Run_MOVE_SLOTS || asked.GetMoveSlots() != nil {
+		return draftSlotMoves(asked)
+	}
 	optional := func(collection, field, text string) (name string) {
 		if text != "" && err == nil {
 			name, err = nameIn(collection, field, text)
@@ -122,7 +127,7 @@ func nameOfPlace(p v1alpha1.Place) string {
 }
 
 func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) error {
-	limit, place := asked.GetPauseLimit().AsDuration(), spec.From.Name() != ""
+	limitErr, place := validatePauseLimit(asked), spec.From.Name() != ""
 	switch {
 	case asked.GetBreakGlass() && strings.TrimSpace(asked.GetReason()) == "":
 		return invalid("reason", "a break-glass request, which bypasses mandatory plans, needs a reason")
@@ -130,15 +135,15 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 		return invalid("repeat", "the \"repeat\" field resubmits an earlier run's request, so it cannot be combined with a new request: omit the other fields")
 	case asked.GetRepeat() != "":
 	case spec.Action == "":
-		return invalid("action", "the request has no action: specify SWITCHOVER, FAILOVER, FAILBACK, DRILL, RESTORE or MAINTENANCE")
+		return invalid("action", "the request has no action: specify SWITCHOVER, FAILOVER, FAILBACK, DRILL, RESTORE, MAINTENANCE or MOVE_SLOTS")
 	case spec.Action != v1alpha1.ActionMaintenance && spec.From.Cluster != "":
 		return invalid("from_cluster", "from_cluster is valid only for the action MAINTENANCE: specify an application, a center or a region instead")
 	case spec.Action == v1alpha1.ActionMaintenance && ((spec.From.Center == "") == (spec.From.Cluster == "") || spec.From.Region+asked.GetTo() != ""):
 		return invalid("from_center", "a maintenance request must specify either a center or a cluster, and must not specify a region or a target")
 	case (asked.GetAction() == hubv1.Run_RESTORE) != (spec.Backup != ""), spec.Backup != "" && (spec.ForPlan() || asked.GetTo() == "" || spec.InsteadOf != ""):
 		return invalid("backup", "a restore requires an application, a backup (--from) and a target cluster (--to); other actions do not accept a backup")
-	case asked.GetPauseLimit() != nil && (limit < time.Second || limit > time.Hour || limit%time.Second != 0):
-		return invalid("pause_limit", "the pause limit %s is invalid: specify whole seconds from 1s to 1h", limit)
+	case limitErr != nil:
+		return limitErr
 	case spec.From.Center != "" && spec.From.Region != "":
 		return invalid("from_region", "both a center and a region were given: specify only the one to move applications out of")
 	case place && !spec.ForPlan():
@@ -148,6 +153,13 @@ func contradiction(asked *hubv1.StartRunRequest, spec v1alpha1.RecoveryRunSpec) 
 			"a drill or a failback may name only a plan")
 	case spec.Action == v1alpha1.ActionFailback && asked.GetTo() != "":
 		return invalid("to", "a failback always returns to the home cluster: omit the target, or request a switchover")
+	}
+	return nil
+}
+
+func validatePauseLimit(request *hubv1.StartRunRequest) error {
+	if limit := request.GetPauseLimit().AsDuration(); request.GetPauseLimit() != nil && (limit < time.Second || limit > time.Hour || limit%time.Second != 0) {
+		return invalid("pause_limit", "the pause limit %s is invalid: specify whole seconds from 1s to 1h", limit)
 	}
 	return nil
 }
