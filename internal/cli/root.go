@@ -9,6 +9,7 @@ import (
 	"tripod.dev/tripod/internal/cli/access"
 	"tripod.dev/tripod/internal/cli/apps"
 	"tripod.dev/tripod/internal/cli/audit"
+	"tripod.dev/tripod/internal/cli/cells"
 	"tripod.dev/tripod/internal/cli/clusters"
 	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/drivers"
@@ -76,7 +77,7 @@ func addCommands(root *cobra.Command, conn *hubconn.Connection, version string) 
 	group("recovery", "Failover and Maintenance Commands:",
 		runs.NewSwitchoverCommand(conn), runs.NewFailoverCommand(conn), runs.NewFailbackCommand(conn), runs.NewDrillCommand(conn),
 		runs.NewRunsCommand(conn), runs.NewRunCommand(conn), runs.NewApproveCommand(conn), runs.NewAttestCommand(conn),
-		clusters.NewHoldCommand(conn), runs.NewMaintenanceCommand(conn), traffic.NewCommand(conn))
+		clusters.NewHoldCommand(conn), runs.NewMaintenanceCommand(conn), traffic.NewCommand(conn), cells.NewCommand(conn))
 	group("data", "Data Protection Commands:",
 		newProtectCommand(conn), apps.NewVerifyCommand(conn),
 		apps.NewBackupsCommand(conn), apps.NewBackupCommand(conn), runs.NewRestoreCommand(conn))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
 
+	"tripod.dev/tripod/automation/service"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/exit"
@@ -23,27 +25,36 @@ import (
 )
 
 func NewPreflightCommand(conn *hubconn.Connection) *cobra.Command {
-	var plan, format string
+	var plan, keySpace, format string
 	c := &cobra.Command{
-		Use:   "preflight NAMESPACE/APP | --plan PLAN",
+		Use:   "preflight NAMESPACE/APP | --plan PLAN | --key-space NAMESPACE/KEYSPACE",
 		Short: "Check whether a failover of an application or a plan would succeed now",
 		Long: `Check whether a failover of an application or a plan would succeed now.
 
 Failed checks are listed first, then warnings, then passed checks. Nothing is changed.
-Exit code 2 means that the preflight did not pass.`,
+Exit code 2 means that the preflight did not pass. For an application that is a cell, a second
+table has the checks of its KeySpace, which affect the exit code only with --key-space.`,
 		Example: `  tripodctl preflight pay/ledger
-  tripodctl preflight --plan city`,
+  tripodctl preflight --plan city
+  tripodctl preflight --key-space bank/accounts`,
 		Args: func(_ *cobra.Command, args []string) error {
-			if (plan == "") == (len(args) != 1) {
-				return fmt.Errorf("name one application as NAMESPACE/NAME, or a plan with --plan")
+			if len(args)+len(strings.Fields(plan+" "+keySpace)) != 1 {
+				return fmt.Errorf("name one application as NAMESPACE/NAME, a plan with --plan, or a KeySpace with --key-space")
 			}
 			return nil
 		},
 		Annotations: completion.FirstArg(completion.Application),
 		RunE: conn.WithAPI(func(cmd *cobra.Command, api hubconn.API, args []string) error {
+			kind := "application"
+			if keySpace != "" {
+				kind, args = "KeySpace", []string{keySpace}
+			}
 			name, err := hubconn.ApplicationName(args)
 			if err != nil {
 				return err
+			}
+			if namespace, space, found := strings.Cut(keySpace, "/"); found {
+				name = service.KeySpaceName(namespace, space)
 			}
 			answer, err := api.Preflight(cmd.Context(), &hubv1.PreflightRequest{Name: cmp.Or(name, "plans/"+plan)})
 			switch {
@@ -52,12 +63,9 @@ Exit code 2 means that the preflight did not pass.`,
 			case format == "json":
 				err = output.Message(cmd.OutOrStdout(), answer)
 			case plan != "":
-				err = cmp.Or(printChecks(cmd.OutOrStdout(), cmd.ErrOrStderr(), answer), printForecast(cmd.OutOrStdout(), answer))
+				err = cmp.Or(printChecks(cmd.OutOrStdout(), cmd.ErrOrStderr(), answer.GetChecks()), printForecast(cmd.OutOrStdout(), answer))
 			default:
-				err = printChecks(cmd.OutOrStdout(), cmd.ErrOrStderr(), answer)
-				if ready := answer.GetReady(); ready != nil && ready.GetStatus() != string(metav1.ConditionTrue) {
-					fmt.Fprintf(cmd.ErrOrStderr(), "application %s is not Ready: %s\n", args[0], ready.GetMessage())
-				}
+				err = printReadiness(cmd.OutOrStdout(), cmd.ErrOrStderr(), kind+" "+args[0], answer)
 			}
 			if !answer.GetPassed() {
 				return cmp.Or(err, exit.ErrNotReady)
@@ -67,14 +75,29 @@ Exit code 2 means that the preflight did not pass.`,
 	}
 	c.Flags().StringVar(&plan, "plan", "", "check this RecoveryPlan instead of an application, and show how long its steps took in earlier runs")
 	completion.Flag(c.Flags(), "plan", completion.Plan)
+	c.Flags().StringVar(&keySpace, "key-space", "", "check whether the cells of this KeySpace would survive the loss of each center")
+	completion.Flag(c.Flags(), "key-space", completion.KeySpace)
 	output.Flag(c, &format, "table", "json")
 	return c
 }
 
+// printReadiness prints the checks of an application or a KeySpace.
+func printReadiness(w, notes io.Writer, subject string, answer *hubv1.PreflightResponse) error {
+	err := printChecks(w, notes, answer.GetChecks())
+	if ready := answer.GetReady(); ready != nil && ready.GetStatus() != string(metav1.ConditionTrue) {
+		fmt.Fprintf(notes, "%s is not Ready: %s\n", subject, ready.GetMessage())
+	}
+	if err != nil || len(answer.GetKeySpaceChecks()) == 0 {
+		return err
+	}
+	fmt.Fprintf(w, "\nThe application is a cell of KeySpace %s. These checks concern all its cells:\n", path.Base(answer.GetKeySpace()))
+	return printChecks(w, notes, answer.GetKeySpaceChecks())
+}
+
 // printChecks prints failed checks first, then warnings. The summary goes to notes, because scripts read the table.
-func printChecks(w, notes io.Writer, answer *hubv1.PreflightResponse) error {
+func printChecks(w, notes io.Writer, checks []*hubv1.PreflightResponse_Check) error {
 	var failed, warnings, others []*hubv1.PreflightResponse_Check
-	for _, c := range answer.GetChecks() {
+	for _, c := range checks {
 		switch v1alpha1.PreflightResult(c.GetResult()) {
 		case v1alpha1.PreflightFailed:
 			failed = append(failed, c)
@@ -85,7 +108,7 @@ func printChecks(w, notes io.Writer, answer *hubv1.PreflightResponse) error {
 		}
 	}
 	if len(failed) > 0 {
-		fmt.Fprintf(notes, "%d of %d preflight checks failed. The failed checks are listed first.\n", len(failed), len(answer.GetChecks()))
+		fmt.Fprintf(notes, "%d of %d preflight checks failed. The failed checks are listed first.\n", len(failed), len(checks))
 	}
 	var rows [][]string
 	for _, c := range slices.Concat(failed, warnings, others) {

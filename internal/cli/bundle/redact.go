@@ -11,8 +11,9 @@ const (
 )
 
 var (
-	// freeFormFields hold whatever a user has put there: a hook's headers, a command, the value of a patch.
-	freeFormFields = []string{"headers", "env", "command", "args", "before", "value"}
+	// freeFormFields hold whatever a user has put there: a hook's headers, a command, the value of a patch, or
+	// the template of a KeySpace.
+	freeFormFields = []string{"headers", "env", "command", "args", "before", "value", "template"}
 	// droppedFields repeat other fields, or only describe them.
 	droppedFields = []string{"managedFields", "kubectl.kubernetes.io/last-applied-configuration"}
 	secretField   = regexp.MustCompile(`(?i)` + secretWords)
@@ -52,10 +53,11 @@ func redactValue(value any) any {
 		_, isBackupHook := v["pods"]
 		for name, field := range v {
 			_, isText := field.(string)
+			_, isMap := field.(map[string]any) // The values of a cell are a map, and those of a label selector are a list.
 			switch {
 			case slices.Contains(droppedFields, name):
 				delete(v, name)
-			case slices.Contains(freeFormFields, name), name == "after" && isBackupHook, isText && secretField.MatchString(name):
+			case slices.Contains(freeFormFields, name), name == "after" && isBackupHook, name == "values" && isMap, isText && secretField.MatchString(name):
 				v[name] = redacted
 			default:
 				v[name] = redactValue(field)

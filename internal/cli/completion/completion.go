@@ -2,6 +2,8 @@
 package completion
 
 import (
+	"strings"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -17,17 +19,26 @@ const (
 	Cluster       Kind = "Cluster"
 	Dataset       Kind = "Dataset"
 	GlobalService Kind = "GlobalService"
+	KeySpace      Kind = "KeySpace"
 	Placement     Kind = "Placement"
 	Plan          Kind = "RecoveryPlan"
 	Run           Kind = "RecoveryRun"
 	Session       Kind = "TerminalSession"
 )
 
+// Cell is a cell of the KeySpace that the command's first argument names.
+const Cell Kind = "Cell"
+
 // annotation holds the declared Kind of a command or a flag.
 const annotation = "tripod.dev/completion"
 
 // FirstArg returns the Annotations of a command whose first argument names an object.
 func FirstArg(kind Kind) map[string]string { return map[string]string{annotation: string(kind)} }
+
+// Args returns the Annotations of a command whose first two arguments name objects.
+func Args(first, second Kind) map[string]string {
+	return map[string]string{annotation: string(first + " " + second)}
+}
 
 // Flag declares that a flag's value names an object. It panics if the flag is not defined.
 func Flag(flags *pflag.FlagSet, name string, kind Kind) {
@@ -41,12 +52,12 @@ func Register(c *cobra.Command, conn *hubconn.Connection) {
 	for _, sub := range c.Commands() {
 		Register(sub, conn)
 	}
-	if kind, ok := c.Annotations[annotation]; ok {
+	if kinds := strings.Fields(c.Annotations[annotation]); len(kinds) > 0 {
 		c.ValidArgsFunction = func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-			if len(args) > 0 {
+			if len(args) >= len(kinds) {
 				return nil, cobra.ShellCompDirectiveDefault
 			}
-			return complete(conn, Kind(kind))(cmd, args, prefix)
+			return complete(conn, Kind(kinds[len(args)]))(cmd, args, prefix)
 		}
 	}
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {

@@ -21,12 +21,14 @@ const completionTimeout = 3 * time.Second
 // nameLister returns the names that the shell may offer.
 type nameLister func(context.Context, *hubconn.Connection) ([]string, error)
 
-func listerOf(kind Kind) nameLister {
+func listerOf(kind Kind, args []string) nameLister {
 	return map[Kind]nameLister{
 		Application:   applicationNames,
+		Cell:          cellNames(args),
 		Cluster:       objectNames(&v1alpha1.ClusterList{}),
 		Dataset:       objectNames(&v1alpha1.DatasetList{}),
 		GlobalService: serviceNames,
+		KeySpace:      keySpaceNames,
 		Placement:     objectNames(&v1alpha1.PlacementList{}),
 		Plan:          objectNames(&v1alpha1.RecoveryPlanList{}),
 		Run:           runNames,
@@ -35,10 +37,10 @@ func listerOf(kind Kind) nameLister {
 }
 
 func complete(conn *hubconn.Connection, kind Kind) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 		defer cancel()
-		names, err := listerOf(kind)(ctx, conn)
+		names, err := listerOf(kind, args)(ctx, conn)
 		if err != nil {
 			cobra.CompDebugln(err.Error(), false)
 		}
@@ -46,7 +48,7 @@ func complete(conn *hubconn.Connection, kind Kind) cobra.CompletionFunc {
 	}
 }
 
-// applicationNames, serviceNames and runNames also work for a user who may read only some namespaces.
+// applicationNames, serviceNames, keySpaceNames and runNames also work for a user who may read only some namespaces.
 func applicationNames(ctx context.Context, conn *hubconn.Connection) ([]string, error) {
 	all, err := conn.Applications(ctx, "")
 	var names []string
@@ -63,6 +65,30 @@ func serviceNames(ctx context.Context, conn *hubconn.Connection) ([]string, erro
 		names = append(names, all[i].Namespace+"/"+all[i].Name)
 	}
 	return names, err
+}
+
+func keySpaceNames(ctx context.Context, conn *hubconn.Connection) ([]string, error) {
+	all, err := conn.KeySpaces(ctx, "")
+	var names []string
+	for i := range all {
+		names = append(names, all[i].Namespace+"/"+all[i].Name)
+	}
+	return names, err
+}
+
+func cellNames(args []string) nameLister {
+	return func(ctx context.Context, conn *hubconn.Connection) ([]string, error) {
+		all, err := conn.KeySpaces(ctx, "")
+		var names []string
+		for _, k := range all {
+			if len(args) == 0 || args[0] == k.Namespace+"/"+k.Name {
+				for _, cell := range k.Spec.Cells {
+					names = append(names, cell.Name)
+				}
+			}
+		}
+		return names, err
+	}
 }
 
 func runNames(ctx context.Context, conn *hubconn.Connection) ([]string, error) {

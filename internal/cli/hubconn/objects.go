@@ -24,6 +24,14 @@ func NamespaceFlag(c *cobra.Command, namespace *string) {
 	c.Flags().StringVarP(namespace, "namespace", "n", "", "show only this namespace (default: all that you may read)")
 }
 
+// Qualified returns NAMESPACE/NAME. It also accepts kubectl's form, -n NAMESPACE NAME.
+func Qualified(namespace, name string) string {
+	if namespace == "" || strings.Contains(name, "/") {
+		return name
+	}
+	return namespace + "/" + name
+}
+
 // Applications returns the applications of a namespace or, if it is empty, all that the user may see.
 func (c *Connection) Applications(ctx context.Context, namespace string) ([]v1alpha1.Application, error) {
 	return InOwnNamespaces(ctx, c, namespace, func(api API, namespace string) ([]v1alpha1.Application, error) {

@@ -40,6 +40,9 @@ type database struct {
 
 // Protection lets a dataset's primary go on without Tripod, at the cost of one restart.
 func (h *Hub) Protection(ctx context.Context, key client.ObjectKey) (*Steps, error) {
+	if err := h.refuseCell(ctx, key); err != nil {
+		return nil, err
+	}
 	db := &database{hub: h}
 	if err := db.read(ctx, key); err != nil {
 		return nil, err

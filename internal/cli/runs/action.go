@@ -72,7 +72,7 @@ func newRetryCommand(conn *hubconn.Connection) *cobra.Command {
 
 For a plan's run, the command retries the failed applications, and then those that they blocked.
 A paused run of one application continues, as with "resume". An aborted run is requested again as
-a new run.`,
+a new run. If that run moved slots, only the moves that remain are requested.`,
 		Example:     "  tripodctl run retry pay.ledger.7",
 		Args:        cobra.ExactArgs(1),
 		Annotations: completion.FirstArg(completion.Run),
@@ -121,6 +121,8 @@ The effect depends on the run:
     until the lost cluster reconnects. Tripod then handles the next failure normally.
   - A plan's run starts nothing new, aborts its applications' runs where possible, and waits
     for the others. Applications that have already moved stay where they are.
+  - A move of slots returns them to their source cell, unless the target cell already owns them.
+    The run's completed moves stay in effect.
 
 The requester of a run may abort it. Other users need permission to approve runs.
 

@@ -78,8 +78,10 @@ func (f *follower) print(cmd *cobra.Command, run *hubv1.Run) error {
 	switch object, err := hubconn.ObjectOf[v1alpha1.RecoveryRun](run); {
 	case f.output == "json":
 		return output.Message(cmd.OutOrStdout(), run)
-	case err != nil || run.GetObject() == nil:
+	case err != nil:
 		return err
+	case run.GetObject() == nil:
+		return printSlotPlan(cmd.OutOrStdout(), run.GetSlotMoves())
 	default:
 		return PrintRun(cmd.OutOrStdout(), object)
 	}
@@ -151,7 +153,7 @@ func failedWithin(ctx context.Context, api hubconn.API, run *hubv1.Run) bool {
 }
 
 func progressLine(run *hubv1.Run) string {
-	line := strings.TrimSpace(output.OneLine(fmt.Sprintf("%s %s %s", run.GetPhase(), run.GetReason(), run.GetMessage())))
+	line := strings.TrimSpace(output.OneLine(fmt.Sprintf("%s %s %s", run.GetPhase(), run.GetReason(), run.GetMessage()))) + copyProgress(run)
 	for _, b := range run.GetMaintenance().GetBlockers() {
 		if b.GetCommand() != "" {
 			line += fmt.Sprintf("\n              %s   # %s %s", output.OneLine(b.GetCommand()), b.GetObject(), output.OneLine(b.GetMessage()))

@@ -9,13 +9,17 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/cli/output"
+	"tripod.dev/tripod/internal/slots/moves"
 )
 
 func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	s := run.Status
-	if run.Spec.Action == v1alpha1.ActionMaintenance {
+	switch {
+	case run.Spec.Action == v1alpha1.ActionMaintenance:
 		fmt.Fprintf(w, "%s: Maintenance of %s\n", run.Name, run.Spec.From.Name())
-	} else {
+	case run.Spec.Slots != nil:
+		fmt.Fprintf(w, "%s: MoveSlots in KeySpace %s\n", run.Name, subject(run))
+	default:
 		fmt.Fprintf(w, "%s: %s of %s from %s to %s\n", run.Name, run.Spec.Deed(), subject(run),
 			cmp.Or(run.Spec.Backup, run.Spec.From.Name(), "anywhere"), cmp.Or(run.Destination().Name(), "the best target"))
 	}
@@ -31,7 +35,7 @@ func PrintRun(w io.Writer, run *v1alpha1.RecoveryRun) error {
 	if s.Loss != nil {
 		fmt.Fprintf(w, "loss      %s\n", s.Loss.Message)
 	}
-	if err := printApplications(w, s); err != nil {
+	if err := cmp.Or(printApplications(w, s), PrintSlotMoves(w, moves.Progress(run)...)); err != nil {
 		return err
 	}
 	printMeasured(w, s.Measured)
@@ -88,6 +92,9 @@ func printMeasured(w io.Writer, m *v1alpha1.Measured) {
 
 // subject describes what a run moves.
 func subject(run *v1alpha1.RecoveryRun) string {
+	if run.Spec.Slots != nil {
+		return run.Spec.Application.Namespace + "/" + run.Spec.Slots.KeySpace
+	}
 	if run.Spec.ForPlan() {
 		if run.Spec.Plan != "" {
 			return "plan " + run.Spec.Plan

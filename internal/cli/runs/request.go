@@ -63,6 +63,9 @@ func (o *request) waitFlags(c *cobra.Command) {
 func (o *request) reasonFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.spec.Reason, "reason", "", "why you request this run, for the evidence")
 	c.Flags().StringVar(&o.spec.ChangeNumber, "change", "", "the number of the change or incident ticket, for the evidence")
+	if o.spec.GetAction() == hubv1.Run_MOVE_SLOTS { // Mandatory plans do not apply to slots.
+		return
+	}
 	c.Flags().BoolVar(&o.spec.BreakGlass, "break-glass", false,
 		"move applications without their mandatory plan; requires --reason and the role tripod:break-glass")
 }
@@ -101,6 +104,9 @@ func (o *request) run(cmd *cobra.Command, api hubconn.API, args []string) (err e
 	case cause.GetReason() == hubv1.ReasonSameOrder, cause.GetReason() == hubv1.ReasonOtherRun:
 		fmt.Fprintln(cmd.ErrOrStderr(), "tripodctl:", err)
 		return o.failed(cmd, err, exit.ErrNotReady)
+	case cause.GetReason() == hubv1.ReasonNothingToDo && (o.spec.GetMoveSlots() != nil || o.spec.GetRepeat() != ""):
+		fmt.Fprintln(o.progress(cmd), err)
+		return o.print(cmd, &hubv1.Run{Action: hubv1.Run_MOVE_SLOTS, KeySpace: o.spec.GetMoveSlots().GetKeySpace(), Reason: reasonNothingToDo, Message: err.Error()})
 	case api.MayHaveCommitted(err):
 		return o.failed(cmd, err,
 			fmt.Errorf("%w whether the hub has accepted the request: %w; you can safely repeat it with --key %s", exit.ErrUnknown, err, o.spec.GetRequestId()))
@@ -127,7 +133,7 @@ func (o *request) await(cmd *cobra.Command, api hubconn.API, run *hubv1.Run) (er
 		run = awaitProcessed(cmd.Context(), api, run)
 	} else {
 		fmt.Fprintf(o.progress(cmd), "run %s\n", name)
-		if run.GetAction() == hubv1.Run_SWITCHOVER && run.GetEndTime() == nil {
+		if (run.GetAction() == hubv1.Run_SWITCHOVER || run.GetAction() == hubv1.Run_MOVE_SLOTS) && run.GetEndTime() == nil {
 			fmt.Fprintf(o.progress(cmd), "to abort the run while it is in progress: tripodctl run abort %s\n", name)
 		}
 		if run.GetAction() == hubv1.Run_MAINTENANCE {

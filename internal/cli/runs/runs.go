@@ -13,6 +13,7 @@ import (
 	"tripod.dev/tripod/internal/cli/completion"
 	"tripod.dev/tripod/internal/cli/hubconn"
 	"tripod.dev/tripod/internal/cli/output"
+	"tripod.dev/tripod/internal/slots/moves"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
 )
 
@@ -42,8 +43,12 @@ func NewRunsCommand(conn *hubconn.Connection) *cobra.Command {
 			}
 			var rows [][]string
 			for _, r := range runs {
+				from, to := r.Spec.Leaves().Name(), r.Destination().Name()
+				if r.Spec.Slots != nil {
+					from, to = moves.Cells(r.Spec.Slots)
+				}
 				rows = append(rows, []string{
-					r.Name, r.Spec.Deed(), subject(&r), r.Spec.Leaves().Name(), r.Destination().Name(), string(r.Status.Phase),
+					r.Name, r.Spec.Deed(), subject(&r), from, to, string(r.Status.Phase),
 					r.Status.Reason, r.Status.Measured.RTO(), output.Age(r.CreationTimestamp.Time), output.OneLine(r.Spec.Requester),
 				}[:len(header)])
 			}

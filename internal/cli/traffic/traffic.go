@@ -44,7 +44,7 @@ Problems are printed on standard error. Exit code 2 means that there is one.`,
 			if len(args) == 0 {
 				return list(cmd, conn, namespace, format)
 			}
-			_, g, err := get(cmd.Context(), conn, qualified(namespace, args[0]))
+			_, g, err := get(cmd.Context(), conn, hubconn.Qualified(namespace, args[0]))
 			if err != nil {
 				return err
 			}
@@ -60,7 +60,7 @@ Problems are printed on standard error. Exit code 2 means that there is one.`,
 	output.WatchedListFlags(c, &format, func(ctx context.Context, args []string) (watch.Interface, error) {
 		watched := namespace
 		if len(args) > 0 {
-			watched, _, _ = strings.Cut(qualified(namespace, args[0]), "/")
+			watched, _, _ = strings.Cut(hubconn.Qualified(namespace, args[0]), "/")
 		}
 		return conn.Watch(ctx, &v1alpha1.GlobalServiceList{}, client.InNamespace(watched))
 	}, "table", "wide", "json")
@@ -93,14 +93,6 @@ func checkHealthy(all ...routestatus.Summary) error {
 		return exit.ErrNotReady
 	}
 	return nil
-}
-
-// qualified also accepts kubectl's form, -n NAMESPACE NAME.
-func qualified(namespace, name string) string {
-	if namespace == "" || strings.Contains(name, "/") {
-		return name
-	}
-	return namespace + "/" + name
 }
 
 // get returns the GlobalService NAMESPACE/NAME, and the client that read it.
