@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,13 +27,12 @@ func checkService(ctx context.Context, c *check, before, after *v1alpha1.GlobalS
 	if after == nil || before != nil && before.Spec.Host == after.Spec.Host && (before.Spec.HTTP != nil || after.Spec.HTTP == nil) {
 		return nil
 	}
-	if err := c.hosts.read(ctx, c.rules); err != nil {
+	wanted := claimOf(after.Spec.Host, after.Namespace)
+	if err := c.hosts.read(ctx, c.rules, wanted); err != nil {
 		return err
 	}
-	wanted := claimOf(after.Spec.Host, after.Namespace)
 	// A shared gateway also serves hosts that the hub does not know, so the first claim proves nothing there.
-	if after.Spec.HTTP != nil && !slices.ContainsFunc(c.hosts.reserved, func(r claim) bool { return r.covers(wanted) }) &&
-		!c.may(ctx, permission{Verb: "patch", Resource: namespaces.Resource}) {
+	if _, reserved := c.hosts.reservation(wanted); after.Spec.HTTP != nil && !reserved && !c.may(ctx, permission{Verb: "patch", Resource: namespaces.Resource}) {
 		c.refuse(fmt.Sprintf("a host must be reserved for a namespace before a gateway can route it: "+
 			"have the hub's administrator add %s to the annotation %s of namespace %s",
 			after.Spec.Host, v1alpha1.AnnotationHosts, after.Namespace))
@@ -59,41 +57,47 @@ func (c claim) covers(other claim) bool {
 	return ok && (below == "" || strings.HasSuffix(below, "."))
 }
 
-// hostOwners holds the claims of GlobalServices, and the reservations of administrators.
-type hostOwners struct {
-	known          bool
-	used, reserved []claim
-}
+// hostOwners holds the claims of GlobalServices, and the reservations of administrators. Each list is nil until
+// it has been read from the store. A stale cache would admit a second claim.
+type hostOwners struct{ used, reserved []claim }
 
-// read reads the store once, because a stale cache would admit a second claim.
-func (h *hostOwners) read(ctx context.Context, r *Rules) error {
-	if h.known {
+// read reads what conflict needs. A reservation decides alone, so a reserved host costs no list of all GlobalServices.
+func (h *hostOwners) read(ctx context.Context, r *Rules, wanted claim) error {
+	if h.reserved == nil {
+		all, err := list[metav1.PartialObjectMetadata](ctx, r, namespaces)
+		if err != nil {
+			return err
+		}
+		h.reserved = []claim{}
+		for _, namespace := range all {
+			for _, host := range strings.Fields(strings.ReplaceAll(namespace.Annotations[v1alpha1.AnnotationHosts], ",", " ")) {
+				h.reserved = append(h.reserved, claimOf(host, namespace.Name))
+			}
+		}
+	}
+	if _, reserved := h.reservation(wanted); reserved || h.used != nil {
 		return nil
 	}
-	services, err1 := list[v1alpha1.GlobalService](ctx, r, tripod("globalservices"))
-	all, err2 := list[metav1.PartialObjectMetadata](ctx, r, namespaces)
+	services, err := list[v1alpha1.GlobalService](ctx, r, tripod("globalservices"))
 	for _, service := range services {
 		h.used = append(h.used, claimOf(service.Spec.Host, service.Namespace))
 	}
-	for _, namespace := range all {
-		for _, host := range strings.Fields(strings.ReplaceAll(namespace.Annotations[v1alpha1.AnnotationHosts], ",", " ")) {
-			h.reserved = append(h.reserved, claimOf(host, namespace.Name))
-		}
-	}
-	h.known = true
-	return errors.Join(err1, err2)
+	return err
 }
 
-// conflict returns another namespace's conflicting claim. The nearest reservation above a host decides.
-// Without one, the first claim wins.
-func (h *hostOwners) conflict(wanted claim) (claim, bool) {
-	var nearest claim
+// reservation returns the nearest reservation at or above a host.
+func (h *hostOwners) reservation(wanted claim) (nearest claim, found bool) {
 	for _, c := range h.reserved {
 		if c.covers(wanted) && len(c.host) > len(nearest.host) {
 			nearest = c
 		}
 	}
-	if nearest.host != "" {
+	return nearest, nearest.host != ""
+}
+
+// conflict returns another namespace's conflicting claim. Without a reservation, the first claim wins.
+func (h *hostOwners) conflict(wanted claim) (claim, bool) {
+	if nearest, reserved := h.reservation(wanted); reserved {
 		return nearest, nearest.namespace != wanted.namespace
 	}
 	for _, c := range slices.Concat(h.used, h.reserved) {
