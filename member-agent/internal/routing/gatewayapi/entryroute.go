@@ -27,6 +27,7 @@ func (u *update) applyEntryRoute(ctx context.Context, listeners []listener, peer
 		return err
 	}
 	peers, destinationErr := u.chooseDestinations(peers, current)
+	u.dropLostPeers()
 	r.rules = u.entryRules(peers)
 	if u.gateway.traefik && len(peers) > 0 {
 		r.addBackendsToken(peers)

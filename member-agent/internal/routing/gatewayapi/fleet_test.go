@@ -46,6 +46,7 @@ type fleet struct {
 	requests map[string]int
 	// generation increases across all GlobalServices.
 	generation atomic.Int64
+	hubCurrent atomic.Bool
 }
 
 type roundTripper func(*http.Request) (*http.Response, error)
@@ -81,6 +82,7 @@ func (f *fleet) startAgent(t *testing.T, c *cluster) {
 
 func (f *fleet) reconcile(ctx context.Context, c *reconcile.Cluster, driver *Driver, key string) (err error) {
 	p := c.NewPass(f.service(key))
+	p.HubCurrent = f.hubCurrent.Load()
 	if p.Service.DeletionTimestamp == nil {
 		err = driver.Apply(ctx, p)
 	} else if err = driver.Remove(ctx, p); err == nil {

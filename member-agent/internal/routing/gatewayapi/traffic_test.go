@@ -233,6 +233,12 @@ func (f *fleet) testHealth(t *testing.T) {
 	f.route(t, activeInSouth)
 	must(t, equal(fmt.Sprint(f.await(t, "api", f.north, proven).Targets), "[{default Active [{south 1}]}]"))
 
+	// An agent that holds a lease trusts its own checks, and refuses the requests for a lost active cluster.
+	f.hubCurrent.Store(true)
+	defer f.hubCurrent.Store(false)
+	f.route(t, activeInSouth)
+	must(t, equal(f.north.get(1).outcome, "503"))
+
 	// A restarted agent must not assume that the cluster is healthy again.
 	f.route(t, weights(0, 1))
 	f.stop["north"]()

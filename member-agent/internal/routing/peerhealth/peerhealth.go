@@ -4,6 +4,9 @@ package peerhealth
 
 import (
 	"context"
+	"errors"
+	"os"
+	"syscall"
 	"time"
 
 	"tripod.dev/tripod/member-agent/internal/routing/poll"
@@ -20,6 +23,9 @@ const (
 // Health is the state of one target. The zero value means that the checks have not decided yet.
 type Health struct {
 	Up, Down bool
+	// Lost is true for a target that is down because it has stopped responding. A target that has never been up, or
+	// that rejects the check, may instead point at a network policy or a certificate that affects only the agent.
+	Lost bool
 	// Cause is the error of the check that marked the target as down.
 	Cause string
 }
@@ -34,7 +40,7 @@ func New[Target comparable](check func(context.Context, Target) error) *poll.Gro
 			defer cancel()
 			if err := check(ctx, target); err != nil {
 				if failures, successes = failures+1, 0; failures >= failureThreshold && !health.Down {
-					health = Health{Down: true, Cause: err.Error()}
+					health = Health{Down: true, Lost: health.Up && unresponsive(err), Cause: err.Error()}
 				}
 			} else if failures, successes = 0, successes+1; successes >= successThreshold || !health.Down {
 				health = Health{Up: true}
@@ -42,4 +48,8 @@ func New[Target comparable](check func(context.Context, Target) error) *poll.Gro
 			return health
 		}
 	})
+}
+
+func unresponsive(err error) bool {
+	return os.IsTimeout(err) || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
 }
