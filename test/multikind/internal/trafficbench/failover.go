@@ -7,7 +7,11 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
+
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/deploy/ledger"
 	"tripod.dev/tripod/hub/api/v1alpha1"
@@ -30,6 +34,8 @@ type failovers struct {
 	lastSent [][]float64
 	// afterFailover and afterSwitchover are the times from the promotion to the first write.
 	afterFailover, afterSwitchover []float64
+	// endpointsWritten is Tripod's part of those times. It excludes kube-proxy, the connection and the commit.
+	endpointsWritten []float64
 }
 
 func (b *bench) measureFailovers(ctx context.Context) (err error) {
@@ -53,7 +59,8 @@ func (b *bench) measureFailovers(ctx context.Context) (err error) {
 	}
 	if b.Only.MatchString(rowService) {
 		err = errors.Join(err, b.print(report.Row{Bench: rowService + "/failover/max", Ours: slices.Max(m.afterFailover), Unit: "s", Goal: 1},
-			report.Row{Bench: rowService + "/switchover/max", Ours: slices.Max(m.afterSwitchover), Unit: "s", Goal: 1}))
+			report.Row{Bench: rowService + "/switchover/max", Ours: slices.Max(m.afterSwitchover), Unit: "s", Goal: 1},
+			report.Row{Bench: rowService + "/endpointslice-written/max", Ours: slices.Max(m.endpointsWritten), Unit: "s", Goal: 1}))
 	}
 	return err
 }
@@ -151,12 +158,17 @@ func (m *failovers) firstWrite(ctx context.Context, write httpload.Request, move
 	if err := retry(ctx, 100*time.Millisecond, time.Minute, func() error { return write.Send(ctx, 1).Err() }); err != nil {
 		return 0, fmt.Errorf("write through the Service: %w", err)
 	}
+	lastChange, err := m.watchEndpoints(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer lastChange()
 	start, load := time.Now(), httpload.Start(ctx, writeRate, write)
 	defer load.Stop()
 	if err := move(); err != nil {
 		return 0, err
 	}
-	err := retry(ctx, time.Second, time.Minute, func() error {
+	err = retry(ctx, time.Second, time.Minute, func() error {
 		timeline, err := completedRun(ctx, m.fleet, start, lost)
 		if err != nil {
 			return err
@@ -166,11 +178,40 @@ func (m *failovers) firstWrite(ctx context.Context, write httpload.Request, move
 			return errors.Join(errors.New("no write has succeeded since the promotion"), load.Results().Err())
 		}
 		delay = written[0].Done.Sub(timeline.PromotedAt.Time)
-		m.logf("the hub routed %s after the promotion; the first write began after %s and ended after %s",
-			timeline.RoutedAt.Sub(timeline.PromotedAt.Time), written[0].Sent.Sub(timeline.PromotedAt.Time), delay)
+		toEndpoints := lastChange().Sub(timeline.PromotedAt.Time)
+		m.endpointsWritten = append(m.endpointsWritten, toEndpoints.Seconds())
+		m.logf("promotion at %s: routedAt after %s, EndpointSlice written after %s; the first write began after %s and ended after %s",
+			timeline.PromotedAt.Format(time.StampMilli), timeline.RoutedAt.Sub(timeline.PromotedAt.Time), toEndpoints,
+			written[0].Sent.Sub(timeline.PromotedAt.Time), delay)
 		return nil
 	})
 	return delay, err
+}
+
+// watchEndpoints watches the writer's database Service. stop returns the time of the last change, and may be called again.
+func (m *failovers) watchEndpoints(ctx context.Context) (stop func() time.Time, _ error) {
+	endpointSlices, err := m.remoteResource(discoveryv1.SchemeGroupVersion.WithResource("endpointslices"))
+	if err != nil {
+		return nil, err
+	}
+	watch, err := endpointSlices.Watch(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=ledger-primary"})
+	if err != nil {
+		return nil, err
+	}
+	var last time.Time
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for event := range watch.ResultChan() {
+			if _, isObject := event.Object.(metav1.Object); isObject {
+				last = time.Now()
+			}
+		}
+	})
+	return func() time.Time {
+		watch.Stop()
+		watching.Wait()
+		return last
+	}, nil
 }
 
 func completedRun(ctx context.Context, f *scenario.Fleet, since time.Time, lost []string) (*v1alpha1.RunTimeline, error) {

@@ -17,7 +17,7 @@ import (
 )
 
 // addRoutes creates GlobalServices until count of them exist, and waits until all are proven.
-func (s scale) addRoutes(ctx context.Context, count int) error {
+func (s scale) addRoutes(ctx context.Context, existing, count int) error {
 	hub, err := s.fleet.API()
 	if err != nil {
 		return err
@@ -29,14 +29,17 @@ func (s scale) addRoutes(ctx context.Context, count int) error {
 	model.Spec.Endpoints = model.EndpointsIn([]string{remoteCenter})
 	var creating errgroup.Group
 	creating.SetLimit(4)
-	for n := range count {
+	for n := existing; n < count; n++ {
 		g := &v1alpha1.GlobalService{ObjectMeta: metav1.ObjectMeta{Namespace: ledger.Namespace, Name: fmt.Sprint("other-", n)}, Spec: *model.Spec.DeepCopy()}
-		g.Spec.Host = g.Name + ".pay.example.test"
+		g.Spec.Host = g.Name + "." + scaleDomain
 		creating.Go(func() error {
 			return retry(ctx, time.Second, time.Minute, func() error { return client.IgnoreAlreadyExists(hub.Create(ctx, g)) })
 		})
-		if (n+1)%250 == 0 {
+		if (n+1)%100 == 0 {
 			s.logf("%d of %d routes are created", n+1, count)
+			if err := s.acceptRoutes(ctx); err != nil {
+				return err
+			}
 		}
 	}
 	if err := creating.Wait(); err != nil {
