@@ -41,6 +41,7 @@ func Turn(s *Snapshot) Effects {
 		t.application(app, services)
 	}
 	t.orphans()
+	t.keySpaces()
 	if !s.Brief {
 		t.fullTurn()
 	}
@@ -203,7 +204,7 @@ func (t *turn) collect(x *runstate.Step) {
 func (t *turn) orphans() {
 	for _, run := range t.Runs {
 		ref := run.Spec.Application
-		if run.Spec.ForPlan() || Finished(run.Status.Phase) || t.Snapshot.FindApplication(snapshot.ApplicationKey(ref)) != nil {
+		if run.Spec.ForPlan() || run.Spec.Slots != nil || Finished(run.Status.Phase) || t.Snapshot.FindApplication(snapshot.ApplicationKey(ref)) != nil {
 			continue
 		}
 		x := runstate.NewStep(t.caseOf(State{}, run))

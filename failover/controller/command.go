@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"fmt"
+	"log/slog"
 
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -34,7 +35,11 @@ func (c *Controller) direct(ctx context.Context, cmd failover.Command, d *agentv
 	if !c.sender.send(ctx, cmd, d) {
 		return
 	}
-	c.log.Info("directive sent", "cluster", cmd.Cluster, "dataset", cmd.Dataset.String(), "verb", string(cmd.Verb),
+	level := slog.LevelInfo
+	if cmd.Verb == failover.VerbCell {
+		level = slog.LevelDebug // these commands poll
+	}
+	c.log.Log(ctx, level, "directive sent", "cluster", cmd.Cluster, "dataset", cmd.Dataset.String(), "verb", string(cmd.Verb),
 		"epoch", cmd.Epoch, "run", cmd.Run, "step", cmd.Step)
 	if cmd.Every == 0 {
 		c.recorder.note(failover.Note{Run: cmd.Run, Kind: failover.NoteCommand, Subject: cmd.Cluster,
@@ -78,6 +83,7 @@ var verbs = map[failover.Verb]agentv1.Verb{
 	failover.VerbReclone:    agentv1.Verb_VERB_RECLONE,
 	failover.VerbDetach:     agentv1.Verb_VERB_DETACH,
 	failover.VerbFetch:      agentv1.Verb_VERB_FETCH,
+	failover.VerbCell:       agentv1.Verb_VERB_CELL,
 }
 
 var verbRoles = map[failover.Verb]agentv1.Role{
@@ -96,6 +102,7 @@ var verbRoles = map[failover.Verb]agentv1.Role{
 	failover.VerbReclone:    agentv1.Role_ROLE_REPLICA,
 	failover.VerbDetach:     agentv1.Role_ROLE_REPLICA,
 	failover.VerbFetch:      agentv1.Role_ROLE_REPLICA,
+	failover.VerbCell:       agentv1.Role_ROLE_PRIMARY,
 }
 
 var protections = map[v1alpha1.Protection]agentv1.Protection{

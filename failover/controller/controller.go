@@ -42,6 +42,7 @@ type Controller struct {
 	recorder    recorder
 	archive     *archive
 	readiness   *readiness
+	keySpaces   *keySpaceReporter
 	pacer       statusPacer
 	concurrency *concurrency
 	announced   map[string]v1alpha1.RunPhase // the last phase of each run that was published as an Event
@@ -109,6 +110,8 @@ func newController(cfg Config, cl client.Client, cached client.Reader) *Controll
 		woken: make(chan struct{}, 1), events: make(chan struct{}, maxConcurrentEvents), metrics: newMetrics()}
 	c.sender = newSender(cfg.Directives, c.uptime, c.Wake, c.metrics)
 	c.readiness = &readiness{metrics: c.metrics, announce: c.recordAbout, known: map[types.NamespacedName]published{}, plans: map[string]string{}}
+	c.keySpaces = newKeySpaceReporter()
+	c.keySpaces.announce = c.recordAbout
 	c.hooks = newHooks(cl, cached, cfg)
 	c.prober = &prober{hooks: c.hooks, client: cl}
 	c.clients.Authorize = cfg.AuthorizeProbe
@@ -137,7 +140,9 @@ func source(feeds Feeds, obj runtime.Object) toolscache.ListerWatcher {
 }
 
 // Collectors returns the controller's metrics for the member's registry.
-func (c *Controller) Collectors() []prometheus.Collector { return c.metrics.all() }
+func (c *Controller) Collectors() []prometheus.Collector {
+	return append(c.metrics.all(), c.keySpaces.collectors()...)
+}
 
 // uptime is this process's monotonic clock.
 func (c *Controller) uptime() time.Duration { return time.Since(c.started) }
@@ -196,6 +201,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	c.prober.reset()
 	c.readiness.begin()
 	defer c.readiness.begin() // a follower reports no readiness
+	defer c.keySpaces.publish(ctx, nil)
 	c.metrics.begin()
 	defer c.metrics.begin()
 	c.detection, c.since, c.afterOutage = failover.Detection{}, c.uptime(), nil
@@ -284,6 +290,7 @@ func (c *Controller) turn(ctx context.Context) (again bool, err error) {
 	updates := c.pacer.choose(e, c.uptime())
 	c.readiness.publish(ctx, s.Applications, ofKind[*v1alpha1.Application](updates))
 	c.readiness.publishPlans(ctx, s.Plans, ofKind[*v1alpha1.RecoveryPlan](updates))
+	c.keySpaces.publish(ctx, s.KeySpaces)
 	if round, due := c.prober.due(s); due {
 		c.sender.running.Go(func() { c.prober.round(ctx, round) })
 	}

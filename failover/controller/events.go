@@ -41,6 +41,11 @@ func (c *Controller) announce(ctx context.Context, run *v1alpha1.RecoveryRun) {
 	if run.Spec.ForPlan() {
 		about = corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "RecoveryRun", Name: run.Name}
 	}
+	if run.Spec.Slots != nil {
+		about.Kind, about.Name = "KeySpace", run.Spec.Slots.KeySpace
+		c.record(ctx, about, kind, "SlotMove"+string(phase), strings.TrimSuffix(fmt.Sprintf("run %s is %s; %s", run.Name, phase, run.Status.Message), "; "))
+		return
+	}
 	if run.Spec.Action == v1alpha1.ActionMaintenance {
 		c.record(ctx, about, kind, "Maintenance"+string(phase), run.Status.Message)
 		return

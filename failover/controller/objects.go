@@ -107,6 +107,13 @@ func (o *objects) refreshAll(ctx context.Context) error {
 	if err := o.direct.List(ctx, &runs); err != nil {
 		return fmt.Errorf("list recovery runs: %w", err)
 	}
+	var keySpaces v1alpha1.KeySpaceList
+	if err := o.direct.List(ctx, &keySpaces); err != nil {
+		return fmt.Errorf("list key spaces: %w", err)
+	}
+	for i := range keySpaces.Items {
+		o.remember(&keySpaces.Items[i], true)
+	}
 	for i := range datasets.Items {
 		o.remember(&datasets.Items[i], false)
 	}

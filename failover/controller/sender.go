@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"strings"
@@ -105,20 +106,38 @@ func (s *sender) answered(ctx context.Context, id string, r failover.Result) {
 	s.wake()
 }
 
-func (s *sender) deliver(ctx context.Context, c failover.Command, d *agentv1.Directive) {
-	start := s.uptime()
+// exchange sends a directive and waits for its result.
+func (s *sender) exchange(ctx context.Context, c failover.Command, d *agentv1.Directive) (result failover.Result, err error) {
 	bounded, cancel := context.WithTimeout(ctx, c.Bound)
 	defer cancel()
-	r, err := s.direct.Direct(bounded, c.Cluster, d)
-	result := failover.Result{Outcome: failover.Unreachable, At: s.uptime()}
-	if err != nil {
-		result.Message = err.Error()
-	} else {
-		result = failover.Result{Outcome: outcomes[r.GetOutcome()], Message: r.GetMessage(), Position: r.GetPosition(),
-			PositionBytes: r.GetObservation().GetPositionBytes(),
-			Timeline:      r.GetTimeline(), Proof: r.GetProof(), Elapsed: time.Duration(r.GetElapsedMillis()) * time.Millisecond, At: s.uptime(),
-			Promotion: time.Duration(r.GetPromotionMillis()) * time.Millisecond}
+	if c.Cell != nil {
+		if d.Cell, err = json.Marshal(c.Cell); err != nil {
+			return result, fmt.Errorf("encode the cell command: %w", err)
+		}
 	}
+	r, err := s.direct.Direct(bounded, c.Cluster, d)
+	if err != nil {
+		return result, err
+	}
+	result = failover.Result{Outcome: outcomes[r.GetOutcome()], Message: r.GetMessage(), Position: r.GetPosition(),
+		PositionBytes: r.GetObservation().GetPositionBytes(),
+		Timeline:      r.GetTimeline(), Proof: r.GetProof(), Elapsed: time.Duration(r.GetElapsedMillis()) * time.Millisecond,
+		Promotion: time.Duration(r.GetPromotionMillis()) * time.Millisecond}
+	if c.Cell != nil && result.Outcome == failover.Done {
+		if err := json.Unmarshal(r.GetCell(), &result.Cell); err != nil {
+			return result, fmt.Errorf("decode the response to the cell command: %w", err)
+		}
+	}
+	return result, nil
+}
+
+func (s *sender) deliver(ctx context.Context, c failover.Command, d *agentv1.Directive) {
+	start := s.uptime()
+	result, err := s.exchange(ctx, c, d)
+	if err != nil {
+		result = failover.Result{Outcome: failover.Unreachable, Message: err.Error()}
+	}
+	result.At = s.uptime()
 	s.metrics.directives.WithLabelValues(string(c.Verb), string(result.Outcome)).Observe((s.uptime() - start).Seconds())
 	s.mu.Lock()
 	delete(s.inFlight, c.ID)

@@ -12,6 +12,9 @@ import (
 
 // ApprovalPolicy returns the policy by which a run's approvals are counted.
 func ApprovalPolicy(s *snapshot.Snapshot, run *v1alpha1.RecoveryRun) v1alpha1.ApprovalPolicy {
+	if k := s.KeySpaceOf(run); k != nil && k.Spec.Approvals != nil && run.Status.Approvals == nil {
+		return *k.Spec.Approvals
+	}
 	return run.ApprovalPolicy(PlanOf(s, run))
 }
 

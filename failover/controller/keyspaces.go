@@ -1,0 +1,123 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/slots"
+)
+
+// keySpaceReporter publishes the committed state of KeySpaces as metrics and Events. Only the controller's loop uses it.
+type keySpaceReporter struct {
+	announce  func(ctx context.Context, of string, name types.NamespacedName, kind, reason, message string)
+	published map[types.NamespacedName]*v1alpha1.KeySpace
+
+	ready, survives, closed, slots *prometheus.GaugeVec
+	moves                          *prometheus.CounterVec
+	pauses                         *prometheus.HistogramVec
+}
+
+func newKeySpaceReporter() *keySpaceReporter {
+	return &keySpaceReporter{
+		ready: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_keyspace_ready",
+			Help: "1 while the database of every cell enforces the slot map. Reported by the leader."}, []string{"namespace", "keyspace"}),
+		survives: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_keyspace_survives_center_loss",
+			Help: "1 while the other centers can take over the cells of any one center. Reported by the leader."}, []string{"namespace", "keyspace"}),
+		closed: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_keyspace_closed_slots",
+			Help: "Slots whose writes are blocked by a move. Reported by the leader."}, []string{"namespace", "keyspace"}),
+		slots: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "tripod_cell_slots",
+			Help: "Slots that a cell owns, with the center of its primary. Reported by the leader."}, []string{"namespace", "keyspace", "cell", "center"}),
+		moves: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "tripod_slot_moves_total",
+			Help: "Moves of slots that ended with the result Moved or Returned."}, []string{"namespace", "keyspace", "result"}),
+		pauses: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "tripod_slot_move_pause_seconds",
+			Help: "Time for which a move blocked writes to its slots.", Buckets: prometheus.ExponentialBuckets(0.125, 2, 9)}, []string{"namespace", "keyspace"}),
+	}
+}
+
+func (r *keySpaceReporter) collectors() []prometheus.Collector {
+	return []prometheus.Collector{r.ready, r.survives, r.closed, r.slots, r.moves, r.pauses}
+}
+
+// publish reports what has changed, and removes the gauges of KeySpaces that are not listed.
+func (r *keySpaceReporter) publish(ctx context.Context, keySpaces []*v1alpha1.KeySpace) {
+	previous := r.published
+	r.published = make(map[types.NamespacedName]*v1alpha1.KeySpace, len(keySpaces))
+	for _, k := range keySpaces {
+		name := client.ObjectKeyFromObject(k)
+		r.published[name] = k
+		if was := previous[name]; was == nil {
+			r.measure(&v1alpha1.KeySpace{}, k)
+		} else if was.ResourceVersion != k.ResourceVersion {
+			r.measure(was, k)
+			r.announceReady(ctx, was, k)
+			r.announceMove(ctx, name, was.Status.Move, k.Status.Move)
+		}
+		delete(previous, name)
+	}
+	for name := range previous {
+		for _, gauge := range []*prometheus.GaugeVec{r.ready, r.survives, r.closed, r.slots} {
+			gauge.DeletePartialMatch(prometheus.Labels{"namespace": name.Namespace, "keyspace": name.Name})
+		}
+	}
+}
+
+func (r *keySpaceReporter) measure(was, k *v1alpha1.KeySpace) {
+	for condition, gauge := range map[string]*prometheus.GaugeVec{v1alpha1.ConditionReady: r.ready, v1alpha1.ConditionSurvivesCenterLoss: r.survives} {
+		gauge.WithLabelValues(k.Namespace, k.Name).Set(map[bool]float64{true: 1}[meta.IsStatusConditionTrue(k.Status.Conditions, condition)])
+	}
+	var closed slots.Set
+	if m := k.Status.Move; m != nil && m.ClosedAt != nil && m.OpenedAt == nil {
+		closed, _ = slots.Parse(m.Slots) // the engine closes only valid slots
+	}
+	r.closed.WithLabelValues(k.Namespace, k.Name).Set(float64(closed.Len()))
+	current := map[[2]string]bool{}
+	for _, c := range k.Status.Cells {
+		current[[2]string{c.Name, c.Center}] = true
+		r.slots.WithLabelValues(k.Namespace, k.Name, c.Name, c.Center).Set(float64(c.Slots))
+	}
+	for _, c := range was.Status.Cells {
+		if !current[[2]string{c.Name, c.Center}] {
+			r.slots.DeleteLabelValues(k.Namespace, k.Name, c.Name, c.Center)
+		}
+	}
+}
+
+func (r *keySpaceReporter) announceReady(ctx context.Context, was, k *v1alpha1.KeySpace) {
+	ready := meta.FindStatusCondition(k.Status.Conditions, v1alpha1.ConditionReady)
+	if ready == nil || (ready.Status == metav1.ConditionTrue) == meta.IsStatusConditionTrue(was.Status.Conditions, v1alpha1.ConditionReady) {
+		return
+	}
+	kind := corev1.EventTypeWarning
+	if ready.Status == metav1.ConditionTrue {
+		kind = corev1.EventTypeNormal
+	}
+	r.announce(ctx, "KeySpace", client.ObjectKeyFromObject(k), kind, ready.Reason, ready.Message)
+}
+
+// announceMove reports the end of a move.
+func (r *keySpaceReporter) announceMove(ctx context.Context, name types.NamespacedName, was, m *v1alpha1.SlotMoveStatus) {
+	if m == nil || was != nil && was.Phase == m.Phase || m.Phase != v1alpha1.SlotsMoved && m.Phase != v1alpha1.SlotsReturned {
+		return
+	}
+	r.moves.WithLabelValues(name.Namespace, name.Name, string(m.Phase)).Inc()
+	kind, message := corev1.EventTypeNormal, fmt.Sprintf("run %s moved slots %s from cell %s to cell %s", m.Run, m.Slots, m.From, m.To)
+	if m.Phase == v1alpha1.SlotsReturned {
+		kind, message = corev1.EventTypeWarning, fmt.Sprintf("run %s did not move slots %s from cell %s to cell %s, because %s",
+			m.Run, m.Slots, m.From, m.To, m.Message)
+	}
+	if m.ClosedAt != nil && m.OpenedAt != nil {
+		pause := m.OpenedAt.Sub(m.ClosedAt.Time)
+		r.pauses.WithLabelValues(name.Namespace, name.Name).Observe(pause.Seconds())
+		message += fmt.Sprintf("; the write pause was %v", pause.Round(time.Millisecond))
+	}
+	r.announce(ctx, "KeySpace", name, kind, "Slots"+string(m.Phase), message)
+}
