@@ -131,6 +131,7 @@ linters:
             - tripod.dev/tripod/internal/backoff$
             - tripod.dev/tripod/internal/celltemplate/render$
             - tripod.dev/tripod/internal/crontab$
+            - tripod.dev/tripod/internal/slots
             - github.com/evanphx/json-patch/v5
             - k8s.io/api/
             - k8s.io/apimachinery

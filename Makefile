@@ -219,6 +219,10 @@ scenarios: toolbox build clients velero mcs-conformance ## Every disaster in the
 simulate: ## Run the failover engine's seeded simulation; SEEDS=100000 FIRST=1
 	$(GO) test ./failover/sim -run TheInvariantsHold -count 1 -timeout 0 -v -seeds $(SEEDS) -days $(SEEDS) -first $(FIRST)
 
+.PHONY: simulate-cells
+simulate-cells: ## Simulate moves of slots during faults, and a KeySpace of 100 cells; MOVES=10000 FIRST=1
+	$(GO) test ./failover/internal/cellsim -run 'Invariants|Scale' -count 1 -timeout 0 -v -moves $(or $(MOVES),10000) -first $(FIRST)
+
 .PHONY: fuzz
 fuzz: ## Fuzz the gateway's path router and header filter; DURATION=10m each
 	$(GO) test ./hub/gateway -run '^$$' -fuzz FuzzParse -fuzztime $(DURATION)

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"tripod.dev/tripod/failover/internal/cellcapacity"
 	"tripod.dev/tripod/failover/internal/cells"
 	"tripod.dev/tripod/failover/internal/snapshot"
 )
@@ -16,6 +17,9 @@ func (t *turn) keySpaces() {
 		}
 		next, commands := cells.Reconcile(t.Snapshot, t.out.Detection, k)
 		t.out.Commands = append(t.out.Commands, commands...)
+		if !t.Brief {
+			cellcapacity.Assess(t.Snapshot, t.out.Detection, next)
+		}
 		if snapshot.Differ(&next.Status, &k.Status) {
 			t.out.KeySpaces = append(t.out.KeySpaces, next.DeepCopy())
 		}

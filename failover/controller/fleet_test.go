@@ -226,7 +226,7 @@ func newHub(t *testing.T) *hub {
 			Spec: v1alpha1.GlobalServiceSpec{Host: "ledger.example.test", Mode: v1alpha1.ActiveOnly,
 				Endpoints: []v1alpha1.ServiceEndpoint{{Cluster: "north-1", Address: "10.210.0.11"}, {Cluster: "north-2", Address: "10.210.0.12"}}}})
 	cl := fake.NewClientBuilder().WithScheme(Scheme()).WithObjects(objects...).WithStatusSubresource(
-		&v1alpha1.Dataset{}, &v1alpha1.Application{}, &v1alpha1.GlobalService{}, &v1alpha1.RecoveryRun{}, &v1alpha1.Cluster{}).Build()
+		&v1alpha1.Dataset{}, &v1alpha1.Application{}, &v1alpha1.GlobalService{}, &v1alpha1.RecoveryRun{}, &v1alpha1.Cluster{}, &v1alpha1.KeySpace{}).Build()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)

@@ -96,6 +96,8 @@ reasons:
   BackupTooOld: The application fails the preflight check BackupAge.
   BreakerOpen: The circuit breaker is open, so no failover starts automatically.
   CRDMissing: The cluster lacks a CRD that the traffic driver needs.
+  CellNotReady: A cell has no primary, has a replica that is not streaming, or its database reports a problem.
+  CellsReady: The database of every cell enforces the KeySpace's slot map.
   CertificateInvalid: A gateway's certificate is malformed, has expired or is for another name.
   CertificateMissing: The Secret with a gateway's certificate does not exist.
   CheckFailed: A preflight check of the application fails.
@@ -131,7 +133,10 @@ reasons:
   HostConflict: Another route in the cluster claims the same host.
   HostTaken: An older GlobalService has the same host.
   InsufficientCapacity: The eligible clusters lack the capacity for the placement, or for the cells of a lost center.
+  IncompatibleCells: The schemas, sequences, settings or free space of two cells prevent a move of slots.
+  InsufficientCapacity: The eligible clusters lack the capacity for the placement.
   Invalid: The placement's spec is invalid, for example one of its label selectors.
+  InvalidMove: The source cell does not own the slots, or the target cell may not receive them.
   InvalidSchedule: The schedule in `spec.drills.schedule` cannot be parsed.
   InvalidSelector: The annotation with a Service's original selector is malformed.
   InvalidTemplate: The KeySpace's template cannot be rendered, or lists a cluster that is not registered.
@@ -186,7 +191,7 @@ reasons:
   Overtaken: Another role change has taken over the run's dataset, or the dataset was deleted.
   ParentPaused: The plan's run that created this run is paused.
   Partial: Only some hub members are connected to the cluster.
-  PauseLimit: The switchover paused writes for longer than its limit.
+  PauseLimit: A switchover or a move of slots paused writes for longer than its limit.
   PeerAddressInvalid: The Gateway's annotation with its addresses for other clusters is malformed.
   PeerAddressMissing: The Gateway has no IP address at which other clusters can reach it.
   PeerIdentityMissing: The Istio Gateway does not list the identities of the other clusters' gateways.
@@ -206,6 +211,7 @@ reasons:
   ProbePartlyFailed: The application's probe fails at some of its addresses.
   ProbeSucceeded: Every address of the application's GlobalService passes the probe.
   ReadingCertificate: The agent has not read the gateway's certificate yet.
+  ReadingSlotMap: The hub reads the slot map from the cells, because the KeySpace is new or the hub was restored. No slots move meanwhile.
   Ready: Every other cluster has the standby application's objects and what they require.
   RecoveryBlocked: The application's Ready condition is False, so a recovery would not succeed automatically.
   RecoveryNotReady: An application or plan is no longer ready for a recovery.
@@ -215,6 +221,7 @@ reasons:
   Renewed: The cluster's lease is being renewed.
   ReplicaDiffers: A replica's table contents differ from the primary's, so it is not a failover target.
   ReplicaDiverged: A replica has writes that the primary lacks.
+  ReplicationLag: A move of slots waits for a lower replication lag before it blocks writes.
   RetentionNotEnforced: A backup store does not enforce the retention that the policy requires.
   Returns: The switchover is being rolled back to its source.
   RollingOut: A placement of the application is still being rolled out.
@@ -223,6 +230,7 @@ reasons:
   RouteNotAllowed: The Gateway does not allow routes from the GlobalService's namespace.
   RouteNotApplied: The route of the application's GlobalService has not been applied.
   Routed: The name resolves to the addresses in `status.answers`.
+  RowsDiffer: The checksums of the copied rows differ between the two cells, so the slots were not moved.
   Rule: A header or cookie rule selects the destination.
   RunWaits: A run of the application waits for an operator.
   Scheduled: Clusters have been selected for the placement.

@@ -142,10 +142,12 @@ func (x *reconciler) adopt(stored storedMap) {
 		changed = append(changed, parse(m.Slots)...)
 		x.mover().resolve(adopted)
 	}
+	// The backup may name the slot of a pinned key that no database has received.
+	moved := slots.NewSet(changed...).Intersect(slots.Set{{Last: x.committed.Spec.Slots + int32(len(x.next.Status.PinnedKeys)) - 1}})
 	x.next.Status.Cleanups = nil
 	for _, c := range x.cells {
 		if !c.global {
-			x.scheduleCleanup(c.name, slots.NewSet(changed...).Without(adopted.OwnedBy(c.name)), retention(x.committed))
+			x.scheduleCleanup(c.name, moved.Without(adopted.OwnedBy(c.name)), retention(x.committed))
 		}
 	}
 }

@@ -67,6 +67,7 @@ type database struct {
 	// received is each replica's position in the WAL, and stalledUntil is the tick at which it streams again.
 	received, stalledUntil [len(clusters)]int
 	downUntil              int
+	overtaken              []func()
 	transactions           []transaction
 	replication            replication
 }

@@ -124,8 +124,8 @@ func (l *leader) send(c snapshot.Command) {
 		}
 	}
 	w.after(8, func() { answer(snapshot.Result{Outcome: snapshot.Unreachable, Message: "timeout"}) })
-	w.transmit(func() {
-		d := w.database(c.Dataset.Name)
+	d := w.database(c.Dataset.Name)
+	execute := func() {
 		if d.downUntil > 0 || c.Epoch != d.dataset.Status.Epoch {
 			return
 		}
@@ -135,14 +135,21 @@ func (l *leader) send(c snapshot.Command) {
 		}
 		w.log("%s %s at epoch %d: %s", d.name, c.Step, c.Cell.Epoch, response.Outcome)
 		w.transmit(func() { answer(snapshot.Result{Outcome: snapshot.Done, Cell: &response}) })
-	})
+	}
+	if w.congested {
+		d.overtaken = append(d.overtaken, execute)
+		return
+	}
+	w.transmit(execute)
+	for len(d.overtaken) > 0 && w.random.IntN(2) == 0 {
+		d.overtaken[0]()
+		d.overtaken = d.overtaken[1:]
+	}
 }
 
 // transmit loses, delays or duplicates a message.
 func (w *world) transmit(deliver func()) {
 	switch {
-	case w.now < w.congestedUntil:
-		w.after(1+w.random.IntN(7), deliver)
 	case w.fault(60):
 	case w.fault(30):
 		w.after(1+w.random.IntN(12), deliver)
@@ -165,6 +172,6 @@ func (w *world) restore(backup store) {
 	if w.bug == restoredHubTrustsItsMap {
 		w.keySpace.Status.Incarnation, w.keySpace.Status.Epoch = w.incarnation, 1000*w.incarnation
 	}
-	w.leaders, w.congestedUntil = nil, 0
+	w.leaders, w.congested = nil, false
 	w.elect()
 }

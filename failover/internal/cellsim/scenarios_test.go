@@ -223,3 +223,13 @@ func TestARestoredHubWaitsForACellThatItsBackupLacks(t *testing.T) {
 	w.editSpec(addCell)
 	w.expectSlots(t, "2-11", "0-1")
 }
+
+func TestARestoredHubDropsTheCleanupOfAPinThatNoDatabaseReceived(t *testing.T) {
+	w := readyWorld(t)
+	w.startRun(firstMove)
+	w.expectEnd(t, v1alpha1.RunCompleted, "")
+	w.editSpec(func(spec *v1alpha1.KeySpaceSpec) { spec.PinnedKeys = []v1alpha1.PinnedKey{{Key: "0"}} })
+	w.await(t, "the pin has a slot", func() bool { return len(w.keySpace.Status.PinnedKeys) == 1 })
+	w.restore(w.store)
+	w.expectSlots(t, "2-3", "0-1,4-7,12")
+}

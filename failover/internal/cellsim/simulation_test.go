@@ -91,10 +91,10 @@ func (w *world) injectFaults(failovers, restores bool) {
 		w.elect()
 	case failovers && d.downUntil == 0 && w.fault(rarity/2):
 		d.fail(1 + w.random.IntN(6))
-	case restores && w.fault(2*rarity):
+	case restores && w.fault(3*rarity/2):
 		// The last commands of the old hub are slow.
 		backup := w.backups[max(0, len(w.backups)-1-w.random.IntN(1<<w.random.IntN(9)))]
-		w.congestedUntil = w.now + 2
+		w.congested = true
 		w.after(2, func() { w.restore(backup) })
 	case restores && w.fault(6*rarity):
 		w.recreateKeySpace()

@@ -44,9 +44,10 @@ type world struct {
 	// routers holds the map of each router. The first router is frozen.
 	routers [3]*v1alpha1.KeySpace
 
-	faulty         bool
-	congestedUntil int
-	bug            bug
+	faulty bool
+	// congested holds commands back until later ones have overtaken them.
+	congested bool
+	bug       bug
 	// intercept may change the response of a database.
 	intercept func(*cellcommand.Request, *cellcommand.Response)
 
