@@ -95,7 +95,8 @@ func (d *desk) work(ctx context.Context, directive *agentv1.Directive) *agentv1.
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.working, directive.GetId())
-	if result.GetOutcome() != agentv1.Outcome_OUTCOME_FAILED {
+	// The hub polls a cell command under one ID, and its response changes.
+	if result.GetOutcome() != agentv1.Outcome_OUTCOME_FAILED && directive.GetVerb() != agentv1.Verb_VERB_CELL {
 		d.results[directive.GetId()] = result
 		d.order = append(d.order, directive.GetId())
 		if len(d.order) > resultsKept {
