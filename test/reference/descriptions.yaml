@@ -132,9 +132,8 @@ reasons:
   HomeNotHealthy: The failback's target cluster is not healthy.
   HostConflict: Another route in the cluster claims the same host.
   HostTaken: An older GlobalService has the same host.
-  InsufficientCapacity: The eligible clusters lack the capacity for the placement, or for the cells of a lost center.
   IncompatibleCells: The schemas, sequences, settings or free space of two cells prevent a move of slots.
-  InsufficientCapacity: The eligible clusters lack the capacity for the placement.
+  InsufficientCapacity: The eligible clusters lack the capacity for the placement, or for the cells of a lost center.
   Invalid: The placement's spec is invalid, for example one of its label selectors.
   InvalidMove: The source cell does not own the slots, or the target cell may not receive them.
   InvalidSchedule: The schedule in `spec.drills.schedule` cannot be parsed.
