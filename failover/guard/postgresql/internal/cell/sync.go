@@ -29,7 +29,7 @@ func (c *command) mergeRanges(ctx context.Context) error {
 	schema := schemaFor(next)
 	next.Schema = fmt.Sprintf("%x", sha256.Sum256([]byte(schema)))
 	if reflect.DeepEqual(next, c.state) {
-		return nil
+		return c.expireOlderVersions(ctx)
 	}
 	c.tablesMayBeRemoved = c.tablesMayBeRemoved || next.Epoch > c.state.Epoch
 	err := c.save(ctx, next, func() error {

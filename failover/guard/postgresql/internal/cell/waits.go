@@ -23,7 +23,7 @@ type waitList struct {
 
 // expireOlderVersions makes every later ownership check use the committed state.
 func (s *session) expireOlderVersions(ctx context.Context) error {
-	return s.db.exec(ctx, "SELECT setval('tripod_cell.version', $1)", s.state.Version)
+	return s.db.exec(ctx, "SELECT setval('tripod_cell.version', $1) FROM tripod_cell.version WHERE last_value <> $1", s.state.Version)
 }
 
 func (s *session) awaitHolders(ctx context.Context, w *waitList, lock uint32) error {

@@ -22,9 +22,9 @@ CREATE TABLE IF NOT EXISTS tripod_cell.markers (move bigint, id bigint, PRIMARY 
 CREATE TABLE IF NOT EXISTS tripod_cell.subscribers (subscription bigint, system bigint, PRIMARY KEY (subscription, system));
 -- No transaction keeps a lock on this table, so locking it always makes a session process catalog invalidations.
 CREATE TABLE IF NOT EXISTS tripod_cell.unlocked ();
--- The oldest version of access.sql that a transaction may trust. Sequences are read without a snapshot. A crash may reset
--- the value, because it also ends every session that has cached an older version.
-CREATE UNLOGGED SEQUENCE IF NOT EXISTS tripod_cell.version;
+-- The oldest version of access.sql that a transaction may trust. Sequences are read without a snapshot. This one must be
+-- logged, because a promoted standby of PostgreSQL 15.18 cannot read a recently created unlogged sequence.
+CREATE SEQUENCE IF NOT EXISTS tripod_cell.version;
 
 CREATE OR REPLACE VIEW tripod.slots AS
     SELECT slot, cell, epoch, moving_to FROM tripod_cell.ranges, generate_series(first, last) AS slot;
