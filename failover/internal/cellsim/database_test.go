@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"tripod.dev/tripod/failover/guard/postgresql/celltest"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/slots"
 	"tripod.dev/tripod/internal/slots/cellcommand"
@@ -62,6 +63,8 @@ type database struct {
 	w       *world
 	name    string
 	dataset *v1alpha1.Dataset
+	// server, if it is set, executes the commands instead of the model.
+	server  *celltest.Server
 	wal     []record
 	primary int
 	// received is each replica's position in the WAL, and stalledUntil is the tick at which it streams again.
@@ -115,6 +118,9 @@ func (d *database) writing() (set keySet) {
 }
 
 func (d *database) execute(q *cellcommand.Request) cellcommand.Response {
+	if d.server != nil {
+		return d.server.Do(*q)
+	}
 	r := cellcommand.Response{Outcome: cellcommand.Done}
 	switch now := *d.head(); {
 	case q.Step == cellcommand.Inspect:
@@ -129,6 +135,8 @@ func (d *database) execute(q *cellcommand.Request) cellcommand.Response {
 		r.Scheme, r.Ranges = now.scheme, now.ranges
 	case q.Since > now.epoch:
 		r.Outcome = cellcommand.Behind
+	case !slices.Equal(now.scheme.Pinned, q.Scheme.Pinned[:min(len(now.scheme.Pinned), len(q.Scheme.Pinned))]):
+		r.Outcome, r.Problems = cellcommand.Refused, []string{"the database has other pinned keys"}
 	case !d.sync(q):
 		r.Outcome = cellcommand.Pending
 	case q.Step == cellcommand.Sync:
@@ -197,7 +205,7 @@ func (d *database) moveStep(q *cellcommand.Request) cellcommand.Outcome {
 	switch q.Step {
 	case cellcommand.Delete:
 		next.changed = keysOf(q.Scheme, q.Slots)
-		if len(q.Slots.Intersect(next.ranges.OwnedBy(d.name))) > 0 || q.Move != nil && q.Move.To == d.name && next.changed&p.keys != 0 {
+		if len(q.Slots.Intersect(next.ranges.OwnedBy(d.name))) > 0 || next.changed&p.keys != 0 {
 			return cellcommand.Refused
 		}
 		next.rows.copyFrom(&rows{}, next.changed)

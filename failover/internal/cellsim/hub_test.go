@@ -141,9 +141,11 @@ func (l *leader) send(c snapshot.Command) {
 		return
 	}
 	w.transmit(execute)
-	for len(d.overtaken) > 0 && w.random.IntN(2) == 0 {
-		d.overtaken[0]()
-		d.overtaken = d.overtaken[1:]
+	if w.fault(4) {
+		for _, late := range d.overtaken {
+			late()
+		}
+		d.overtaken = nil
 	}
 }
 

@@ -30,7 +30,11 @@ func (w *world) checkOwnership() {
 		head := d.head()
 		here, inAnyReplica := head.open|d.writing(), keySet(0)
 		for _, position := range d.received {
-			inAnyReplica |= d.wal[position].open
+			replica := &d.wal[position]
+			inAnyReplica |= replica.open
+			if missing := head.open &^ replica.complete; replica.epoch > 0 && missing != 0 {
+				w.violate(allWrites, "cell %s has opened keys %b, but one of its replicas lacks their rows", d.name, missing)
+			}
 		}
 		switch {
 		case here&writable != 0:
@@ -100,7 +104,7 @@ var caughtBy = map[bug]string{
 	sealSkipsFinalMarker:     allWrites,
 	noOwnershipCheck:         noMisplacedRow,
 	closeSkipsReplica:        noSecondOwner,
-	sealSkipsReplica:         liveness, // the promoted replica lacks the rows, and refuses to open their slots
+	sealSkipsReplica:         allWrites,
 	restoredHubTrustsItsMap:  oneWriter,
 	fenceOnlyReads:           oneWriter,
 	rollbackKeepsSlotsClosed: liveness,

@@ -91,7 +91,7 @@ func (w *world) injectFaults(failovers, restores bool) {
 		w.elect()
 	case failovers && d.downUntil == 0 && w.fault(rarity/2):
 		d.fail(1 + w.random.IntN(6))
-	case restores && w.fault(3*rarity/2):
+	case restores && !w.congested && (w.fault(2*rarity) || w.phase() == v1alpha1.SlotsOpening && w.fault(10)):
 		// The last commands of the old hub are slow.
 		backup := w.backups[max(0, len(w.backups)-1-w.random.IntN(1<<w.random.IntN(9)))]
 		w.congested = true

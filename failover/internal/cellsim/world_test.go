@@ -194,11 +194,17 @@ func (w *world) phase() v1alpha1.SlotMovePhase {
 	return ""
 }
 
-// settled is true when nothing is left to do, every database has the hub's map, and every key accepts writes.
+// idle is true when the KeySpace is Ready and the hub has nothing left to do.
+func (w *world) idle() bool {
+	st := &w.keySpace.Status
+	return w.runEnded() && st.Move == nil && len(st.Cleanups) == 0 && meta.IsStatusConditionTrue(st.Conditions, v1alpha1.ConditionReady) &&
+		st.Incarnation == w.incarnation && st.ObservedGeneration == w.keySpace.Generation
+}
+
+// settled is true when the hub is idle, every database has its map, and every key accepts writes.
 func (w *world) settled() bool {
-	st, open := &w.keySpace.Status, keySet(0)
-	if !w.runEnded() || st.Move != nil || len(st.Cleanups) > 0 || !meta.IsStatusConditionTrue(st.Conditions, v1alpha1.ConditionReady) ||
-		st.Incarnation != w.incarnation || st.ObservedGeneration != w.keySpace.Generation {
+	var open keySet
+	if !w.idle() {
 		return false
 	}
 	for _, d := range w.databases {
