@@ -124,6 +124,8 @@ func (m *memory) List(_ context.Context, into client.ObjectList, _ ...client.Lis
 		l.Items = itemsLocked[v1alpha1.Dataset](m)
 	case *v1alpha1.BackupPolicyList:
 		l.Items = itemsLocked[v1alpha1.BackupPolicy](m)
+	case *v1alpha1.KeySpaceList:
+		l.Items = itemsLocked[v1alpha1.KeySpace](m)
 	case *v1alpha1.PlacementList:
 		l.Items = itemsLocked[v1alpha1.Placement](m)
 	case *v1alpha1.GlobalServiceList:
