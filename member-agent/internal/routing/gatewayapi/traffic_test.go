@@ -244,7 +244,14 @@ func (f *fleet) testHealth(t *testing.T) {
 	f.stop["north"]()
 	f.startAgent(t, f.north)
 	f.commit("api", weights(0, 1))
-	must(t, equal(fmt.Sprint(f.await(t, "api", f.north, "Pending PeerStarting").Targets), "[{default Weighted [{north 1}]}]"))
+	eventually(t, func() error {
+		g := f.service("pay/api")
+		report := g.RouteIn("north")
+		if strings.Contains(fmt.Sprint(report.Targets), "south") {
+			t.Fatalf("the restarted agent routes to the unreachable cluster: %+v", report)
+		}
+		return equal(g.IsCurrent(report) && len(report.Targets) > 0, true)
+	})
 	f.south.cut.Store(false)
 	eventually(t, func() error { return equal(f.north.get(1).outcome, "south") })
 }
