@@ -44,7 +44,7 @@ ON_LINUX = $(filter linux/%,$(NATIVE))
 
 test test-unit shell scenarios console-pictures bench-verify bench-size bench-state: SETS = tests
 test-oldest-kubernetes test-fault-injection test-overload test-stalled-transfers: SETS = tests
-test-mariadb test-mcs test-postgresql test-verify test-workload: SETS = tests
+bench-cell-check test-cells test-mariadb test-mcs test-postgresql test-verify test-workload: SETS = tests
 bench-failover bench-peers bench-traffic patroni: SETS = peers
 test-machines: SETS = emulator
 
@@ -333,6 +333,10 @@ test-robustness-bugs: ## Plant bugs in the store one by one: each must be found 
 test-stalled-transfers: toolbox module ## Stall a WAL replay, a base backup and a reader for 70 s under a real guard, which must kill none of them
 	$(GO_TEST) ./member-agent/effector -run Patience -count 1 -v -standstill 70s
 
+.PHONY: test-cells
+test-cells: toolbox module ## Move slots between real guards with standbys, through a switchover and failovers
+	$(GO_TEST) ./failover/guard/postgresql/internal/cell ./member-agent/effector -run '^TestCells' -count 1 -timeout 20m -v -cells
+
 .PHONY: test-verify
 test-verify: toolbox module ## Replica verification on real databases: DDL, lag, a promotion, damaged pages, missing rows; TRIPOD_OLD_GUARD=BINARY adds an upgrade
 	$(GO_TEST) ./member-agent/effector -run '^TestVerify' -count 1 -timeout 30m -v -verify
@@ -396,6 +400,10 @@ bench-store: build ## Measure the hub's store beside etcd, a JSON line a row; BE
 .PHONY: bench-traffic
 bench-traffic: toolbox build traefik ## Route changes and a lost center beside HAProxy and Traefik, a JSON line a row; ONLY='proof|scale' chooses; BENCH="--rounds 10"
 	@$(AS_ROOT) nice -n -15 bin/multikind --name traffic bench-traffic --only '$(ONLY)' $(BENCH); code=$$?; $(MULTIKIND) --name traffic down >/dev/null; exit $$code
+
+.PHONY: bench-cell-check
+bench-cell-check: toolbox ## The throughput of a transfer with and without a cell's ownership check, a JSON line a row
+	$(GO_TEST) ./failover/guard/postgresql/internal/cell -run '^TestCost' -count 1 -v -cells.rounds 20
 
 .PHONY: bench-verify
 bench-verify: toolbox module ## Find one changed row while clients write, in both database families, a JSON line a row; MB=1024

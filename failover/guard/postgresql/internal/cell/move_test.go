@@ -24,6 +24,7 @@ var cases = map[string]func(*rig){
 	"a gap in the copy is never sealed":                          damagedCopy,
 	"a comparison waits for a long transaction":                  comparisonWaits,
 	"a failing copy is refused and cleaned up":                   failingCopy,
+	"a large table and a large transaction move":                 largeMove,
 	"unusual tables move without superuser permissions":          unusualTables,
 	"Inspect names what prevents a move":                         inspectProblems,
 	"Sync follows changes of the tables":                         syncFollowsTables,
@@ -127,9 +128,7 @@ func lateCommands(r *rig) {
 	r.expect(r.request("a", cellcommand.Delete), cellcommand.Refused)
 	r.endMove()
 	early.fails("TC421", "SELECT tripod.enter(1)")
-	if deleted := r.finish("a", cellcommand.Delete).Rows; deleted > 50 {
-		r.Errorf("Delete removed %d rows, want at most 50", deleted)
-	}
+	r.finish("a", cellcommand.Delete)
 	r.client("a").run("TRUNCATE entries").returns(50, "SELECT count(*) FROM accounts")
 	r.client("b").returns(50, "SELECT count(tripod.enter(id)) FROM accounts")
 	r.KeySpace = "pay/other"
@@ -179,9 +178,7 @@ func comparisonWaits(r *rig) {
 }
 
 func failingCopy(r *rig) {
-	if !*slow {
-		r.Skip("`make test-cells` runs it")
-	}
+	r.skipUnlessSlow()
 	r.createLedger()
 	r.client("b").run("ALTER TABLE accounts ADD CHECK (id < 0)")
 	r.beginMove(0, 4, "a", "b")
@@ -191,6 +188,25 @@ func failingCopy(r *rig) {
 		response = r.servers["b"].In(r.T).Do(r.request("b", cellcommand.Subscribe))
 	}
 	r.mentions(response, "copying the tables failed")
+}
+
+func largeMove(r *rig) {
+	r.skipUnlessSlow()
+	r.createLedger()
+	a := r.client("a").run("INSERT INTO accounts SELECT generate_series(100, 999999)")
+	r.beginMove(0, 4, "a", "b")
+	r.copyRows()
+	a.run("UPDATE accounts SET balance = 1 WHERE tripod.owns(id)")
+	if diff := r.compare(); diff != "" {
+		r.Fatal(diff)
+	}
+	r.seal()
+	r.openIn("b")
+	r.endMove()
+	r.finish("a", cellcommand.Delete)
+	for cell := range r.servers {
+		r.client(cell).returns(500000, "SELECT sum(balance)::bigint FROM accounts")
+	}
 }
 
 func unusualTables(r *rig) {

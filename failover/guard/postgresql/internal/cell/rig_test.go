@@ -24,7 +24,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // TestCells shares two servers among its cases, because starting them takes longer than most cases do.
 func TestCells(t *testing.T) {
-	servers := map[string]*celltest.Server{"a": celltest.Start(t), "b": celltest.Start(t)}
+	const guardTimeouts = "wal_sender_timeout = 5s\nwal_receiver_timeout = 5s"
+	servers := map[string]*celltest.Server{"a": celltest.Start(t, guardTimeouts), "b": celltest.Start(t, guardTimeouts)}
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			r := &rig{T: t, servers: servers, Request: cellcommand.Request{KeySpace: "pay/accounts", Scheme: slots.Scheme{Slots: 10}}}
@@ -53,6 +54,12 @@ func (r *rig) create(ddl string, tables ...string) {
 	for cell, server := range r.servers {
 		server.In(r.T).Exec(ddl)
 		r.finish(cell, cellcommand.Sync)
+	}
+}
+
+func (r *rig) skipUnlessSlow() {
+	if !*slow {
+		r.Skip("`make test-cells` runs it")
 	}
 }
 

@@ -97,23 +97,20 @@ BEGIN
 END $$;
 
 {{range .Keys}}
-CREATE OR REPLACE FUNCTION tripod.enter(key {{.Type}}) RETURNS integer LANGUAGE plpgsql AS $$
+-- All triggers and tripod.enter share this function, because PL/pgSQL prepares a function's expressions in every transaction.
+CREATE OR REPLACE FUNCTION tripod_cell.enter(old_key {{.Type}}, key {{.Type}}) RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
     slot integer := {{.Slot}};
 BEGIN
-    IF tripod_cell.unrestricted(slot) THEN
+    IF old_key = key AND tripod_cell.unrestricted(slot) THEN
         RETURN slot;
+    ELSIF old_key IS DISTINCT FROM key THEN
+        RETURN tripod_cell.change_slot(tripod.enter(old_key), tripod.enter(key));
     END IF;
     RETURN tripod_cell.admit({{.Text}}, slot);
 END $$;
 
-CREATE OR REPLACE FUNCTION tripod_cell.enter_both(old_key {{.Type}}, key {{.Type}}) RETURNS integer LANGUAGE plpgsql AS $$
-BEGIN
-    IF old_key = key THEN
-        RETURN tripod.enter(key);
-    END IF;
-    RETURN tripod_cell.change_slot(tripod.enter(old_key), tripod.enter(key));
-END $$;
+CREATE OR REPLACE FUNCTION tripod.enter(key {{.Type}}) RETURNS integer LANGUAGE sql RETURN tripod_cell.enter(key, key);
 
 CREATE OR REPLACE FUNCTION tripod.slot(key {{.Type}}) RETURNS integer LANGUAGE sql STABLE STRICT PARALLEL SAFE
     RETURN (SELECT coalesce(array_position(pins, {{.Text}}) + {{$.Slots}} - 1, {{.Slot}}) FROM tripod_cell.state);
