@@ -18,6 +18,7 @@ var cases = map[string]func(*rig){
 	"a close waits for entered transactions and blocks no other": closeWaitsForTransactions,
 	"a move waits for a transaction that is older than a pin":    pinWaitsForOlderTransaction,
 	"a batch job needs no lock for each slot":                    batchJob,
+	"a transaction does not trust its cached map":                staleSession,
 	"numeric keys have the slots of the Go function":             func(r *rig) { keyFunction(r, false) },
 	"hashed keys have the slots of the Go function":              func(r *rig) { keyFunction(r, true) },
 	"late and repeated commands do no harm":                      lateCommands,

@@ -49,6 +49,20 @@ func closeRefusesOlderTransactions(r *rig) {
 	}
 }
 
+// The transaction has a cached plan in which the slot is unrestricted. Only the sequence tells it otherwise.
+func staleSession(r *rig) {
+	r.createLedger()
+	for i, level := range isolationLevels {
+		enter := fmt.Sprintf("SELECT tripod.enter(%d)", i)
+		c := r.client("a").run("BEGIN ISOLATION LEVEL " + level).run(enter).run(enter)
+		r.assign(slots.Set{{First: int32(i), Last: int32(i)}}, "b", "")
+		r.finish("a", cellcommand.Sync)
+		if _, err := c.Exec(r.Context(), enter); !strings.HasPrefix(serverError(err).Code, "TC") {
+			r.Errorf("%s: got %v, want a refusal", level, err)
+		}
+	}
+}
+
 func closeWaitsForTransactions(r *rig) {
 	r.createLedger()
 	r.beginMove(1, 1, "a", "b")
