@@ -46,7 +46,7 @@ groups:
       summary: "{{ $labels.requester }} has requested run {{ $labels.run }} with break-glass, which bypasses mandatory plans."
       runbook: tripodctl report {{ $labels.run }}
   - alert: TripodRecoveryNotReady
-    expr: max by (namespace, application) (tripod_application_ready) == 0
+    expr: max by (namespace, application) (tripod_application_ready) == 0 unless on (namespace, application) tripod_application_not_ready_by_policy == 1
     for: 5m
     labels: {severity: warning}
     annotations:
@@ -66,6 +66,7 @@ groups:
     labels: {severity: info}
     annotations:
       summary: "Preflight check {{ $labels.check }} fails for {{ $labels.namespace }}/{{ $labels.application }} in {{ $labels.target }}."
+      runbook: tripodctl preflight {{ $labels.namespace }}/{{ $labels.application }}
   - alert: TripodWALArchivingFailing
     expr: max by (namespace, application, target) (tripod_preflight_result{check="WALArchiving"}) >= 1
     for: 10m
@@ -116,6 +117,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: No hub member reports recovery readiness. Either the hub has no leader, or no Application exists.
+      runbook: tripodctl hub status
   - alert: TripodEvidenceNotArchived
     expr: max(tripod_failover_evidence_not_archived) > 0
     for: 10m
@@ -130,6 +132,7 @@ groups:
     annotations:
       summary: The circuit breaker is open because clusters were lost in several data centers.
       description: The hub takes no automatic action. An operator must decide whether to fail over.
+      runbook: docs/troubleshooting.md#a-failover-does-not-proceed
   - alert: TripodHubDataDiffer
     expr: max(tripod_store_data_differ) == 1
     for: 30s
@@ -191,6 +194,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Hub member {{ $labels.instance }} is serving requests that it cannot write to the audit log. Check its disk.
+      runbook: check the free space and the permissions of the audit log's directory on that hub member (see docs/audit.md#configure)
   - alert: TripodTerminalRecordingsFillUp
     expr: tripod_terminal_recordings_used_ratio > 0.8
     labels: {severity: warning}
@@ -300,6 +304,31 @@ groups:
       summary: Cluster {{ $labels.cluster }} has not proven the current route of GlobalService {{ $labels.namespace }}/{{ $labels.service }}.
       description: Clients that enter this cluster may get errors or reach the previous destination.
       runbook: docs/traffic-shifting.md#fix-a-route-that-is-not-proven
+- name: tripod-cells
+  rules:
+  - alert: TripodSlotsClosedTooLong
+    expr: max by (namespace, keyspace) (tripod_keyspace_closed_slots) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: A move has blocked writes to {{ $value }} slots of KeySpace {{ $labels.namespace }}/{{ $labels.keyspace }} for more than a minute.
+      description: Run tripodctl cells {{ $labels.namespace }}/{{ $labels.keyspace }} to see which cell the move is waiting for.
+      runbook: docs/cells.md#troubleshooting
+  - alert: TripodKeySpaceNotReady
+    expr: max by (namespace, keyspace) (tripod_keyspace_ready) == 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: KeySpace {{ $labels.namespace }}/{{ $labels.keyspace }} is not ready, so the requests of some users may fail.
+      description: A cell is down or does not enforce the slot map, or the routing is invalid.
+      runbook: tripodctl cells {{ $labels.namespace }}/{{ $labels.keyspace }}
+  - alert: TripodKeySpaceWouldNotSurviveCenterLoss
+    expr: max by (namespace, keyspace) (tripod_keyspace_survives_center_loss) == 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: If a data center were lost, some cells of KeySpace {{ $labels.namespace }}/{{ $labels.keyspace }} would not fail over automatically or would lack capacity.
+      runbook: tripodctl preflight --key-space {{ $labels.namespace }}/{{ $labels.keyspace }}
 - name: tripod-backups
   rules:
   - alert: TripodBackupTooOld

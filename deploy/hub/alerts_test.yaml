@@ -6,6 +6,9 @@ tests:
 - interval: 1m
   input_series:
   - {series: 'tripod_application_ready{namespace="pay",application="ledger"}', values: '1+0x9 0+0x5'}
+  - {series: 'tripod_application_not_ready_by_policy{namespace="pay",application="ledger"}', values: '0+0x15'}
+  - {series: 'tripod_application_ready{namespace="pay",application="manual"}', values: '0+0x15'}
+  - {series: 'tripod_application_not_ready_by_policy{namespace="pay",application="manual"}', values: '1+0x15'}
   promql_expr_test:
   - {eval_time: 9m, expr: 'ALERTS{alertname="TripodRecoveryNotReady"}', exp_samples: []}
   - eval_time: 15m
@@ -404,3 +407,27 @@ tests:
     expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodBreakGlassUsed", alertstate="firing"})
     exp_samples: [{labels: '{run="urgent",requester="ann"}', value: 1}]
   - {eval_time: 71m, expr: 'ALERTS{alertname="TripodBreakGlassUsed"}', exp_samples: []}
+- interval: 1m
+  input_series:
+  - {series: 'tripod_keyspace_closed_slots{namespace="bank",keyspace="accounts"}', values: '0+0x8 100 0 100+0x1'}
+  promql_expr_test:
+  - {eval_time: 11m, expr: 'ALERTS{alertname="TripodSlotsClosedTooLong", alertstate="firing"}', exp_samples: []}
+  - eval_time: 12m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodSlotsClosedTooLong", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="bank",keyspace="accounts"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_keyspace_ready{namespace="bank",keyspace="accounts"}', values: '1+0x9 0+0x10'}
+  promql_expr_test:
+  - {eval_time: 19m, expr: 'ALERTS{alertname="TripodKeySpaceNotReady", alertstate="firing"}', exp_samples: []}
+  - eval_time: 20m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodKeySpaceNotReady", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="bank",keyspace="accounts"}', value: 1}]
+- interval: 1m
+  input_series:
+  - {series: 'tripod_keyspace_survives_center_loss{namespace="bank",keyspace="accounts"}', values: '1+0x9 0+0x15'}
+  promql_expr_test:
+  - {eval_time: 24m, expr: 'ALERTS{alertname="TripodKeySpaceWouldNotSurviveCenterLoss", alertstate="firing"}', exp_samples: []}
+  - eval_time: 25m
+    expr: sum without (alertname, alertstate, severity) (ALERTS{alertname="TripodKeySpaceWouldNotSurviveCenterLoss", alertstate="firing"})
+    exp_samples: [{labels: '{namespace="bank",keyspace="accounts"}', value: 1}]

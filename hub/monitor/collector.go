@@ -87,6 +87,7 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	for _, placement := range fleet.Placements {
 		s.placement(placement)
 	}
+	s.failoverPolicies(fleet.Applications, fleet.Datasets, fleet.Clusters)
 	s.runs(fleet.Runs)
 }
 

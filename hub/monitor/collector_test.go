@@ -70,6 +70,8 @@ tripod_application_health new pay  Unknown 1
 tripod_application_last_drill_timestamp_seconds ledger pay Completed 60
 tripod_application_last_rto_seconds ledger pay 6.25
 tripod_application_next_drill_timestamp_seconds ledger pay 86400
+tripod_application_not_ready_by_policy ledger pay 0
+tripod_application_not_ready_by_policy new pay 0
 tripod_application_rto_objective_seconds ledger pay 8
 tripod_cluster_condition n1 north-1 Leased north 0
 tripod_cluster_condition n1 north-1 Ready north 1

@@ -28,7 +28,7 @@ func rate(counter, by string) string {
 	return "sum by (" + by + ") (rate(" + counter + "[$__rate_interval]))"
 }
 
-var boards = []board{hub, clusters, databases, backups, recoveries}
+var boards = []board{hub, clusters, databases, backups, recoveries, cells}
 
 var hub = board{"Hub", []number{
 	{"Members", "count(tripod_store_term)", 3, unbounded},
@@ -107,7 +107,8 @@ var backups = board{"Backups", []number{
 
 var recoveries = board{"Recoveries", []number{
 	{"Unavailable applications", zeros(`min by (namespace, application) (tripod_application_condition{condition="Available"})`), 0, 0},
-	{"Applications not ready for failover", zeros("min by (namespace, application) (tripod_application_ready)"), 0, 0},
+	{"Applications not ready for failover",
+		zeros("min by (namespace, application) (tripod_application_ready + tripod_application_not_ready_by_policy)"), 0, 0},
 	{"Runs in progress", "count(max by (run) (tripod_run_start_timestamp_seconds)) or 0 * count(tripod_failover_cluster_class)", 0, unbounded},
 	{"Runs waiting for an operator", "sum(max by (run) (tripod_run_waits_for_person)) or 0 * count(tripod_failover_cluster_class)", 0, 0},
 }, []panel{
@@ -123,4 +124,20 @@ var recoveries = board{"Recoveries", []number{
 	{title: "Failing preflight checks", query: "max by (namespace, application, check, target) (tripod_preflight_result) == 2"},
 	{title: "Stored runs", query: "max by (action, phase) (tripod_runs)", unit: count, legend: "{{action}} {{phase}}"},
 	{title: "Agent command latency, 99th percentile", query: p99("tripod_failover_directive_seconds", "verb"), unit: seconds, legend: "{{verb}}"},
+}}
+
+const slotsOfCell = "max by (namespace, keyspace, cell, center) (tripod_cell_slots)"
+
+var cells = board{"Cells", []number{
+	{"Cells", "count(" + slotsOfCell + ")", 0, unbounded},
+	{"KeySpaces not ready", zeros("min by (namespace, keyspace) (tripod_keyspace_ready)"), 0, 0},
+	{"KeySpaces that would not survive a center's loss", zeros("min by (namespace, keyspace) (tripod_keyspace_survives_center_loss)"), 0, 0},
+	{"Slots closed for a move", "sum(max by (namespace, keyspace) (tripod_keyspace_closed_slots))", 0, 0},
+}, []panel{
+	{title: "Share of slots by center", unit: share, legend: "{{namespace}}/{{keyspace}} in {{center}}",
+		query: "sum without (cell) (" + slotsOfCell + ") / ignoring (center) group_left sum without (cell, center) (" + slotsOfCell + ")"},
+	{title: "Slots by cell", query: slotsOfCell, unit: count, column: "slots"},
+	{title: "Write pause of moves, 99th percentile", query: p99("tripod_slot_move_pause_seconds", "namespace, keyspace"),
+		unit: seconds, legend: "{{namespace}}/{{keyspace}}"},
+	{title: "Moves since the hub members started", query: "sum by (namespace, keyspace, result) (tripod_slot_moves_total)", unit: count, column: "moves"},
 }}

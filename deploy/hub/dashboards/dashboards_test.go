@@ -66,3 +66,11 @@ func TestEveryAlertFiresWhenItShouldAndIsInTheManual(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryAlertHasARunbook(t *testing.T) {
+	for _, rule := range strings.Split(read(t, "../alerts.yaml"), "- alert: ")[1:] {
+		if !strings.Contains(rule, " runbook: ") {
+			t.Errorf("%s has no runbook annotation", strings.Fields(rule)[0])
+		}
+	}
+}

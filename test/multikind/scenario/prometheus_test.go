@@ -130,7 +130,9 @@ func (w *watcher) checkDashboards() {
 			query := panel.Targets[0]
 			found := w.ever(query.Expr)
 			if len(found) == 0 {
-				w.t.Errorf("%s, %q has no data: %s", filepath.Base(path), panel.Title, query.Expr)
+				if !w.mayBeAbsent(query.Expr) {
+					w.t.Errorf("%s, %q has no data: %s", filepath.Base(path), panel.Title, query.Expr)
+				}
 				continue
 			}
 			asked++
@@ -162,10 +164,26 @@ func (w *watcher) checkRules() {
 				w.t.Errorf("%s is %s: %s", rule.Name, rule.Health, rule.LastError)
 			}
 			for _, selected := range selector.FindAllString(rule.Query, -1) {
-				if len(w.ever(selected)) == 0 {
+				if len(w.ever(selected)) == 0 && !w.mayBeAbsent(selected) {
 					w.t.Errorf("%s reads %s, which the hub has never told", rule.Name, selected)
 				}
 			}
 		}
 	}
+}
+
+// absentSeries matches the series of the features and states that S69 does not always exercise.
+var absentSeries = regexp.MustCompile(`tripod_(keyspace_|cell_|slot_move|service_route_state|run_break_glass|backup_retained)` +
+	`|tripod_dataset_(fault|stand_in|replica_difference|verification)` +
+	`|"(Maintenance|DrillOnSchedule|WALArchiving|Unavailable|Degraded\|Unknown)"`)
+
+// mayBeAbsent accepts a query for such series if all its metrics are in the reference, which is generated from the source.
+func (w *watcher) mayBeAbsent(query string) bool {
+	reference := readText(w.t, "../../../docs/reference/metrics.md")
+	for _, metric := range regexp.MustCompile(`tripod_\w+`).FindAllString(query, -1) {
+		if !strings.Contains(reference, "`"+strings.TrimSuffix(metric, "_bucket")+"`") {
+			return false
+		}
+	}
+	return absentSeries.MatchString(query)
 }
