@@ -8,6 +8,7 @@ import "./style/base.css";
 import "./style/parts.css";
 import "./style/map.css";
 import "./style/chart.css";
+import "./style/slots.css";
 import "./style/print.css";
 
 language.value = (localStorage.getItem("language") ?? navigator.language).startsWith("zh") ? "zh-CN" : "en";

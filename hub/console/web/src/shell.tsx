@@ -7,6 +7,7 @@ import { language, t } from "./language";
 import { ApplicationPage } from "./pages/application";
 import { Applications } from "./pages/applications";
 import { Audit } from "./pages/audit";
+import { KeySpacePage, KeySpaces } from "./pages/cells";
 import { ClusterPage, Clusters } from "./pages/clusters";
 import { Hub } from "./pages/hub";
 import { Inventory } from "./pages/inventory";
@@ -36,6 +37,8 @@ function pageOf([section = "", first, second]: string[]) {
       return second ? <ApplicationPage name={`${first}/${second}`} /> : <Applications />;
     case "traffic":
       return second ? <TrafficPage name={`${first}/${second}`} /> : <TrafficList />;
+    case "cells":
+      return second ? <KeySpacePage name={`${first}/${second}`} /> : <KeySpaces />;
     case "runs":
       return !first ? <Runs /> : second === "report" ? <Report name={first} /> : <RunPage name={first} />;
     case "plans":
@@ -97,6 +100,7 @@ function Sections({ current }: { current: string }) {
     "": t("Map", "总览"),
     applications: t("Applications", "应用"),
     traffic: t("Traffic", "流量"),
+    cells: t("Cells", "单元"),
     runs: t("Runs", "任务"),
     plans: t("Plans", "预案"),
     clusters: t("Clusters", "集群"),

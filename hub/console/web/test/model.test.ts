@@ -1,9 +1,10 @@
-import type { Application, Cluster, GlobalService, Placement, RecoveryPlan, RecoveryRun, TerminalSession } from "api-types";
+import type { Application, Cluster, GlobalService, KeySpace, Placement, RecoveryPlan, RecoveryRun, TerminalSession } from "api-types";
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse } from "yaml";
 import { duration, language } from "../src/language";
+import { segmentsOf, spanText } from "../src/model/cells";
 import { csvOf } from "../src/model/csv";
 import { runHealth } from "../src/model/health";
 import { levelReached } from "../src/model/levels";
@@ -34,6 +35,7 @@ const well: Facts = {
     datasets: new Map(),
     runs: [],
     placements: [],
+    keySpaces: [],
     sessions: [],
     members: undefined,
   },
@@ -192,4 +194,23 @@ test("a run that completed without the proof of its route does not look good", (
   language.value = "en";
   const { tone, label } = runHealth({ status: { phase: "Completed", reason: "RouteUnproven" } } as RecoveryRun);
   assert.deepEqual([tone, label], ["warn", "Completed · The route is not proven"]);
+});
+
+test("the slot map joins ranges, omits pinned keys, and shows slots as closed until their owner has opened them", () => {
+  const shown = (phase: string, moved: object) => {
+    const ranges = [
+      { first: 0, last: 3, cell: "a" },
+      { first: 4, last: 5, ...moved },
+      { first: 6, last: 10, cell: "b" },
+    ];
+    const k = { spec: { slots: 10 }, status: { ranges, move: { slots: "4,5", from: "a", to: "b", phase } } } as KeySpace;
+    return segmentsOf(k)
+      .map((s) => [spanText(s), s.cell, s.movingTo, s.closed && "closed"].filter(Boolean).join(" "))
+      .join(", ");
+  };
+  assert.equal(shown("Copying", { cell: "a" }), "0-3 a, 4-5 a b, 6-9 b");
+  assert.equal(shown("Closing", { cell: "a", movingTo: "b" }), "0-3 a, 4-5 a b closed, 6-9 b");
+  assert.equal(shown("Opening", { cell: "b" }), "0-3 a, 4-5 b closed, 6-9 b");
+  assert.equal(shown("Moved", { cell: "b" }), "0-3 a, 4-9 b");
+  assert.equal(shown("Returned", { cell: "a" }), "0-5 a, 6-9 b");
 });

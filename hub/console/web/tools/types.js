@@ -7,7 +7,7 @@ const crds = "../../api/crds/";
 const swagger = "../../../proto/hub/v1/hubhttp/hub.swagger.json";
 
 /** Fields of the type google.protobuf.Duration that may be absent. OpenAPI describes them as plain strings. */
-const durations = new Set(["rto", "rpoBound", "estimatedRto", "rtoObjective", "rpoObjective", "longestRto", "backupAge"]);
+const durations = new Set(["rto", "rpoBound", "estimatedRto", "rtoObjective", "rpoObjective", "longestRto", "backupAge", "pause"]);
 
 /** present says whether every answer has a property. */
 function typeOf(schema, present) {

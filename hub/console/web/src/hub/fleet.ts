@@ -7,6 +7,7 @@ import type {
   Cluster,
   Dataset,
   GlobalService,
+  KeySpace,
   Placement,
   RecoveryPlan,
   RecoveryRun,
@@ -19,7 +20,7 @@ import { person } from "./login";
 import { may } from "./permissions";
 import { forbidden, request, tripod } from "./request";
 
-const namespaced = <T extends Application | Dataset | Placement | GlobalService | BackupPolicy>(resource: string) =>
+const namespaced = <T extends Application | Dataset | Placement | GlobalService | BackupPolicy | KeySpace>(resource: string) =>
   new Collection<T>(`${tripod}/${resource}?`, (namespace) => `${tripod}/namespaces/${namespace}/${resource}?`);
 
 export const clusters = new Collection<Cluster>(`${tripod}/clusters?`);
@@ -30,6 +31,7 @@ export const datasets = namespaced<Dataset>("datasets");
 export const backupPolicies = namespaced<BackupPolicy>("backuppolicies");
 export const placements = namespaced<Placement>("placements");
 export const services = namespaced<GlobalService>("globalservices");
+export const keySpaces = namespaced<KeySpace>("keyspaces");
 export const runs = new Collection<RecoveryRun>(
   `${tripod}/recoveryruns?`,
   (name) => `${tripod}/recoveryruns?fieldSelector=spec.application.namespace%3D${name}&`,
@@ -48,6 +50,7 @@ export const fleet = computed(() => {
     datasets: datasets.items ?? new Map(),
     runs: runs.all,
     placements: placements.all,
+    keySpaces: keySpaces.all,
     sessions: may({ verb: "list", resource: "terminalsessions" }) ? openSessions.all : [],
     members: members.value,
     led: led.value,

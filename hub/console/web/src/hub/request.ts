@@ -57,8 +57,9 @@ export async function send(path: string, options: Options): Promise<Response> {
 
 function refusalOf(status: number, text: string): Refusal {
   try {
-    const body = JSON.parse(text) as { message?: string; details?: { causes?: Refusal["causes"] } };
-    return new Refusal(status, body.message ?? text, body.details?.causes);
+    // The details are a list in the errors of /v1, and an object in those of the Kubernetes API.
+    const body = JSON.parse(text) as { message?: string; details?: Refusal["causes"] | { causes?: Refusal["causes"] } };
+    return new Refusal(status, body.message ?? text, Array.isArray(body.details) ? body.details : body.details?.causes);
   } catch {
     return new Refusal(status, text.trim() || `HTTP ${status}`);
   }

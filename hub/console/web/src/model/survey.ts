@@ -1,6 +1,7 @@
 // The fleet at one moment, and the verdict on it. "All is well" is said only of what is known to be current.
-import type { Application, Cluster, Dataset, Placement, RecoveryRun, TerminalSession } from "api-types";
+import type { Application, Cluster, Dataset, KeySpace, Placement, RecoveryRun, TerminalSession } from "api-types";
 import { clock, many, some, t } from "../language";
+import { keySpaceProblems } from "./cells";
 import {
   applicationHealth,
   clusterHealth,
@@ -36,6 +37,7 @@ export type Facts = {
   datasets: ReadonlyMap<string, Dataset>;
   runs: RecoveryRun[];
   placements: Placement[];
+  keySpaces: KeySpace[];
   /** The open terminal sessions, if the user may list them. */
   sessions: TerminalSession[];
   members: Members | undefined;
@@ -68,7 +70,9 @@ export type Survey = {
 export const byName = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 export const newestFirst = (a: { metadata: { creationTimestamp: string } }, b: typeof a): number =>
   byName(b.metadata.creationTimestamp, a.metadata.creationTimestamp);
-export const applicationOf = ({ spec: { application } }: RecoveryRun): string => (application ? `${application.namespace}/${application.name}` : "");
+/** A move of slots belongs to its KeySpace, and is not a recovery of the application that its spec names. */
+export const applicationOf = ({ spec: { application, slots } }: RecoveryRun): string =>
+  application && !slots ? `${application.namespace}/${application.name}` : "";
 
 export function groupBy<T>(items: Iterable<T>, key: (item: T) => string): Map<string, T[]> {
   const groups = new Map<string, T[]>();
@@ -86,6 +90,7 @@ export function survey(facts: Facts): Survey {
     ...ofPlaces(centers),
     ...ofApplications(applications),
     ...ofPlacements(facts),
+    ...ofKeySpaces(facts.keySpaces),
     ...ofSessions(facts.sessions),
     ...ofRuns(facts.runs),
     ...ofMembers(centers),
@@ -226,6 +231,27 @@ function ofPlacements({ placements, applications }: Facts): Finding[] {
       ...summary(same, (row) => row.key),
       label: t(`${many(same.length, "placement")}: ${label}`, `${same.length} 个分发策略：${label}`),
       page: ["placements"],
+    }),
+  );
+}
+
+function ofKeySpaces(keySpaces: KeySpace[]): Finding[] {
+  return together(
+    keySpaces.flatMap((k) =>
+      keySpaceProblems(k)
+        .slice(0, 1)
+        .map((problem) => ({ key: `${k.metadata.namespace}/${k.metadata.name}`, ...problem })),
+    ),
+    ({ tone, label, message, key }) => ({
+      tone,
+      message,
+      label: t(`KeySpace ${key}: ${label}`, `KeySpace ${key}：${label}`),
+      page: ["cells", ...key.split("/")],
+    }),
+    (rows, label) => ({
+      ...summary(rows, (row) => row.key),
+      label: t(`${many(rows.length, "KeySpace")}: ${label}`, `${rows.length} 个 KeySpace：${label}`),
+      page: ["cells"],
     }),
   );
 }

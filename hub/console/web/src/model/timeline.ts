@@ -1,6 +1,7 @@
 // A run's journal as one list in the order of time.
 import type { RecoveryRun } from "api-types";
 import { t } from "../language";
+import { slotMoveHealth, slotMovesOf } from "./cells";
 import { isOpen, outcome, type Health } from "./health";
 import { proofText, stepName } from "./words";
 
@@ -39,6 +40,11 @@ export function timelineOf(run: RecoveryRun, now: number): Entry[] {
       start: Date.parse(step.startedAt ?? run.metadata.creationTimestamp),
       ...(step.state !== "Skipped" && { end: end(step.finishedAt) }),
     });
+  }
+  for (const move of slotMovesOf(run)) {
+    if (!move.closedAt) continue;
+    const title = t(`Pause writes to slots ${move.slots}`, `暂停槽位 ${move.slots} 的写入`);
+    entries.push({ ...slotMoveHealth(move), title, where: `${move.from} → ${move.to}`, start: Date.parse(move.closedAt), end: end(move.openedAt) });
   }
   for (const order of orders) moment(order.at, `${stepName(order.step)} · ${order.by}`, "ask");
   moment(line.pausedAt, t("The run pauses", "任务暂停"), "held");

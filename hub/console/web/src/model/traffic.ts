@@ -48,7 +48,13 @@ export function trafficOf(g: GlobalService): Traffic {
 
 function clusterProof(g: GlobalService, cluster: string): ClusterProof {
   const [report, lost] = [reportOf(g, cluster), siteOf(g, cluster)?.lost];
-  const outdated = report !== undefined && (lost || report.epoch !== g.status?.epoch || report.observedGeneration !== g.metadata.generation);
+  const outdated =
+    report !== undefined &&
+    (lost ||
+      report.epoch !== g.status?.epoch ||
+      report.observedGeneration !== g.metadata.generation ||
+      (report.keysVersion ?? 0) !== (g.status?.keys?.version ?? 0) ||
+      !report.suspended !== !g.status?.suspended);
   const state = lost ? "Lost" : report?.state === "Failed" ? "Failed" : report?.state === "Proven" && !outdated ? "Proven" : "Pending";
   return { cluster, state, outdated, report };
 }

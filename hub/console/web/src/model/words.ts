@@ -14,6 +14,27 @@ export const actionName = dictionary({
   Drill: ["Drill", "演练"],
   Restore: ["Restore", "备份恢复"],
   Maintenance: ["Maintenance", "维护"],
+  MoveSlots: ["Slot move", "槽位迁移"],
+});
+
+export const cellRoleName = dictionary({
+  Keyed: ["Keyed", "按键分片"],
+  Draining: ["Draining", "排空"],
+  Global: ["Global", "全局"],
+});
+
+export const slotPhaseName = dictionary({
+  Pending: ["Not started", "未开始"],
+  Checking: ["Checking the databases", "正在检查数据库"],
+  Preparing: ["Deleting outdated rows", "正在删除过期数据"],
+  Copying: ["Copying rows", "正在复制数据"],
+  Comparing: ["Comparing rows", "正在比对数据"],
+  Following: ["Replicating new writes", "正在同步增量"],
+  Closing: ["Pausing writes", "正在暂停写入"],
+  Opening: ["Opening in the target", "正在目标单元开放"],
+  Moved: ["Moved", "已迁移"],
+  Returning: ["Rolling back", "正在回退"],
+  Returned: ["Rolled back", "已回退"],
 });
 
 export const phaseName = dictionary({
@@ -27,6 +48,7 @@ export const phaseName = dictionary({
   Routing: ["Routing clients", "正在切换流量"],
   Verifying: ["Verifying", "正在验证"],
   Returning: ["Rolling back", "正在回退"],
+  Moving: ["In progress", "进行中"],
   Drilling: ["Drilling", "演练中"],
   Cleaning: ["Cleaning up", "正在清理"],
   Draining: ["Draining", "正在排空"],
@@ -89,6 +111,10 @@ export const checkName = dictionary({
   Rollout: ["Planned changes", "计划变更"],
   Hold: ["Holds", "锁定"],
   Capacity: ["Capacity", "容量"],
+  Failover: ["Failover", "故障切换"],
+  Spread: ["Spread of primaries", "主库分布"],
+  CommitLatency: ["Commit latency", "提交延迟"],
+  LocalReads: ["Local reads", "本地读取"],
   StorageClass: ["Storage classes", "存储类"],
   CustomKinds: ["Custom kinds", "自定义资源"],
   Images: ["Images", "镜像"],
@@ -235,7 +261,8 @@ export const serviceModeName = dictionary({
   Nearest: ["Nearest cluster", "就近访问"],
 });
 
-export const matchName = dictionary({ default: ["Default", "默认"], read: ["Read-only", "只读"] });
+const fixedMatchName = dictionary({ default: ["Default", "默认"], read: ["Read-only", "只读"] });
+export const matchName = (match: string): string => fixedMatchName(match).replace(/^keys of (.*)/, t("Keys of $1", "$1 的键"));
 
 export const targetReasonText = dictionary({
   Active: ["Active cluster", "活动集群"],
@@ -268,7 +295,12 @@ export const placeName = (place: { cluster?: string; center?: string; region?: s
 export const targetOf = (run: RecoveryRun): string =>
   run.status?.datasets?.[0]?.target ?? (run.spec.action === "Maintenance" ? "" : placeName(run.spec.to));
 
-export function runTitle({ spec }: RecoveryRun): string {
+/** NAMESPACE/NAME for a run that moves slots, and otherwise empty. */
+export const keySpaceOf = ({ spec }: RecoveryRun): string => (spec.slots ? `${spec.application?.namespace}/${spec.slots.keySpace}` : "");
+
+export function runTitle(run: RecoveryRun): string {
+  const { spec } = run;
+  if (spec.slots) return t(`Slot move in ${keySpaceOf(run)}`, `${keySpaceOf(run)} 槽位迁移`);
   const subject = spec.application
     ? `${spec.application.namespace}/${spec.application.name}`
     : placeName(spec.from) || spec.plan || placeName(spec.to);

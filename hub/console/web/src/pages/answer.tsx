@@ -116,6 +116,10 @@ export function SteerDialog({ run, step, close }: { run: RecoveryRun; step: stri
       "The maintenance ends at once. The primaries stay where they are, and clients may return before the workloads run.",
       "维护立即结束。主库留在当前位置，流量可能在工作负载启动之前返回。",
     ),
+    abortMoveSlots: t(
+      "The current move is rolled back, unless the target cell already owns its slots. Completed moves stay in effect.",
+      "当前迁移将回退，除非目标单元已拥有这些槽位。已完成的迁移保持不变。",
+    ),
     abort: t(
       "The run ends. A switchover in progress rolls back to its source. Completed steps are not undone.",
       "任务将结束。进行中的计划切换会回退到源端；已完成的步骤不会撤销。",

@@ -1,11 +1,15 @@
 import { useEffect } from "preact/hooks";
-import { clusters, fleet, members, runs, second } from "../hub/fleet";
+import { keyOf } from "../hub/collection";
+import { clusters, fleet, keySpaces, members, runs, second } from "../hub/fleet";
 import { clock, many, moment, t } from "../language";
+import { centerShares } from "../model/cells";
 import { condition, copiesOf, isHeld, isLost, isOpen, runHealth, worstFirst, type Copy, type Tone } from "../model/health";
 import { groupBy, newestFirst, type ApplicationRow, type Center, type ClusterRow, type Finding, type Member } from "../model/survey";
 import { runTitle } from "../model/words";
 import { Card, Link } from "../parts/layout";
 import { wayOf } from "../parts/runtable";
+import { ShareBar } from "../parts/share";
+import { SlotMap } from "../parts/slots";
 import { Mark, Said, State } from "../parts/state";
 import { to } from "../route";
 
@@ -15,6 +19,7 @@ const mostFindings = 7;
 const mostFindingsBesideRuns = 3;
 const mostClusterCards = 3;
 const mostColumns = 5;
+const mostKeySpaces = 3;
 
 export function FleetMap({ on }: { on: "desk" | "wall" }) {
   const { centers, applications, findings, current } = fleet.value;
@@ -45,6 +50,7 @@ export function FleetMap({ on }: { on: "desk" | "wall" }) {
         </section>
         <div class="stack">
           <Attention />
+          <MovingSlots />
           {(on === "desk" || findings.length <= mostFindingsBesideRuns) && <Lately />}
         </div>
       </div>
@@ -150,6 +156,7 @@ function CenterCard({ center, active }: { center: Center; active: number }) {
           <span class="quiet">{t(`${active} active here`, `${active} 个应用在此`)}</span>
         )}
       </header>
+      {center.clusters.length > 0 && <CenterShares center={center.name} />}
       {center.members.map((member) => (
         <HubMember member={member} />
       ))}
@@ -160,6 +167,33 @@ function CenterCard({ center, active }: { center: Center; active: number }) {
       )}
     </div>
   );
+}
+
+function CenterShares({ center }: { center: string }) {
+  const assigned = keySpaces.all.filter((k) => k.status?.ranges).sort((a, b) => keyOf(a).localeCompare(keyOf(b)));
+  return (
+    <>
+      {assigned.slice(0, mostKeySpaces).map((k) => {
+        const percent = centerShares(k).get(center) ?? 0;
+        return (
+          <a key={keyOf(k)} class="center-share" href={to(["cells", ...keyOf(k).split("/")])}>
+            <ShareBar label={t(`${percent}% of ${keyOf(k)}`, `${keyOf(k)} 的 ${percent}%`)} percent={percent} />
+          </a>
+        );
+      })}
+      {assigned.length > mostKeySpaces && <a href="#/cells">{t(`All ${assigned.length} KeySpaces`, `全部 ${assigned.length} 个 KeySpace`)}</a>}
+    </>
+  );
+}
+
+/** Shows only the two cells of a move, so that a KeySpace of any size fits on the screen. */
+function MovingSlots() {
+  const k = keySpaces.all.find(({ status }) => status?.move);
+  return k?.status?.move ? (
+    <Card title={t("Moving slots", "正在迁移槽位")} aside={<Link page="cells" name={keyOf(k)} />}>
+      <SlotMap of={k} only={[k.status.move.from, k.status.move.to]} />
+    </Card>
+  ) : null;
 }
 
 function HubMember({ member }: { member: Member }) {

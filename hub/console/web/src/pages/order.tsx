@@ -1,11 +1,11 @@
 // An order is given in two steps: what it would do and cost, and then the order itself.
-import type { Application, Dataset, RecoveryPlan, RecoveryRun, v1PreflightResponse, v1Run, v1StartRunRequest } from "api-types";
+import type { Application, Dataset, RecoveryPlan, RecoveryRun, v1MoveSlots, v1PreflightResponse, v1Run, v1StartRunRequest } from "api-types";
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { fleet, plans, runs } from "../hub/fleet";
 import { useLoad } from "../hub/hooks";
 import { may } from "../hub/permissions";
-import { request } from "../hub/request";
+import { Refusal, request } from "../hub/request";
 import { duration, many, some, t } from "../language";
 import { copiesOf, holdsNoData, movesByRestore, type Copy } from "../model/health";
 import { outageOf } from "../model/measured";
@@ -15,17 +15,20 @@ import { actionName } from "../model/words";
 import { Checks } from "../parts/checks";
 import { Choice, Dialog, Field } from "../parts/form";
 import { Facts } from "../parts/layout";
-import { Problem, State } from "../parts/state";
+import { PlannedMoves } from "../parts/slots";
+import { Notice, Problem, Said, State } from "../parts/state";
 import { to } from "../route";
 
-export type Action = Exclude<RecoveryRun["spec"]["action"], "Maintenance">;
-type Order = Partial<Omit<v1StartRunRequest, "action">>;
+export type Action = Exclude<RecoveryRun["spec"]["action"], "Maintenance" | "MoveSlots">;
+type Order = Partial<Omit<v1StartRunRequest, "action" | "moveSlots">> & { moveSlots?: Partial<v1MoveSlots> };
 
 /** Has the hub check an order and the person's rights, and gives it under one key however often it is sent. */
 export function Ordering(props: {
   title: string;
-  action?: Action | "Restore" | "Maintenance";
+  action?: Action | "Restore" | "Maintenance" | "MoveSlots";
   order: Order;
+  /** The user has not filled in the request yet, so the hub is not asked. */
+  incomplete?: boolean;
   /** The one application that moves. Its mandatory plan is used unless the user breaks the glass. */
   app?: Application;
   close: () => void;
@@ -34,10 +37,13 @@ export function Ordering(props: {
   const [breakGlass, setBreakGlass] = useState(false);
   const mandatory = plans.all.filter(({ spec }) => spec.enforcement === "Mandatory" && (!props.app || selects(spec.applications, props.app)));
   const plan = props.app && !breakGlass ? mandatory[0]?.metadata.name : undefined;
-  const body = { ...(plan && { plan: `plans/${plan}` }), ...props.order, action: props.action?.toUpperCase(), breakGlass };
+  const action = props.action === "MoveSlots" ? "MOVE_SLOTS" : props.action?.toUpperCase();
+  const body = { ...(plan && { plan: `plans/${plan}` }), ...props.order, action, breakGlass };
   const subject = JSON.stringify(body);
   const requestId = useMemo(() => crypto.randomUUID(), [subject]);
-  const check = useLoad(subject, (signal) => request("/v1/runs:start", { body: { ...body, reason: "dry run", validateOnly: true }, signal }));
+  const check = useLoad(props.incomplete ? undefined : subject, (signal) =>
+    request<v1Run>("/v1/runs:start", { body: { ...body, reason: "dry run", validateOnly: true }, signal }),
+  );
   const act = async ({ reason, changeNumber }: Record<string, string>) => {
     const run = await request<v1Run>("/v1/runs:start", { body: { ...body, reason, changeNumber, requestId } });
     location.hash = to(run.name.split("/"));
@@ -52,6 +58,7 @@ export function Ordering(props: {
       close={props.close}
     >
       {props.children}
+      {check.value?.keySpace && <PlannedMoves run={check.value} />}
       {plan && <Facts of={[[t("Mandatory plan", "强制预案"), plan]]} />}
       <Field name={t("Change number", "变更单号")}>
         <input name="changeNumber" maxLength={128} autocomplete="off" />
@@ -59,13 +66,20 @@ export function Ordering(props: {
       <Field name={t("Reason, for the evidence", "原因（记入证据）")}>
         <input name="reason" maxLength={1024} required={breakGlass} autocomplete="off" />
       </Field>
-      {mandatory.length > 0 && props.action !== "Drill" && may({ verb: "break-glass", resource: "recoveryruns" }) && (
+      {mandatory.length > 0 && props.action !== "Drill" && props.action !== "MoveSlots" && may({ verb: "break-glass", resource: "recoveryruns" }) && (
         <label class="consent">
           <input type="checkbox" checked={breakGlass} onChange={(event) => setBreakGlass(event.currentTarget.checked)} />
           {t("Break glass: bypass mandatory plans. This is audited, and raises an alert.", "紧急越权：绕过强制预案。此操作会被审计并触发告警。")}
         </label>
       )}
-      <Problem error={check.error} />
+      {check.error instanceof Refusal && check.error.causes.some(({ reason }) => reason === "NOTHING_TO_DO") ? (
+        <Notice tone="good">
+          <strong>{t("There is nothing to move", "无需迁移")}</strong>
+          <Said text={check.error.message} />
+        </Notice>
+      ) : (
+        <Problem error={check.error} />
+      )}
     </Dialog>
   );
 }

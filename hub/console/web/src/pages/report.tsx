@@ -12,6 +12,7 @@ import { applicationOf } from "../model/survey";
 import { proofText, runTitle } from "../model/words";
 import { Card, Facts, Figure, Link, Missing, Page, Table } from "../parts/layout";
 import { justification, requesterOf, wayOf } from "../parts/runtable";
+import { SlotMoves } from "../parts/slots";
 import { Notice, Said, State, Waiting } from "../parts/state";
 import { Timeline } from "../parts/timeline";
 import { to } from "../route";
@@ -77,7 +78,7 @@ function Sheets({ run, report }: { run: RecoveryRun; report: v1Report }) {
           ]}
         />
       </Card>
-      <Measured run={run} report={report} />
+      {run.spec.slots ? <SlotMoves run={run} /> : <Measured run={run} report={report} />}
       {run.status?.applications && (
         <Card title={t("Applications", "应用")}>
           <Table

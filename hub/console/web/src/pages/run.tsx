@@ -1,6 +1,6 @@
 import type { RecoveryRun, v1Run } from "api-types";
 import { useState } from "preact/hooks";
-import { fleet, runs } from "../hub/fleet";
+import { fleet, keySpaces, runs } from "../hub/fleet";
 import { useRead } from "../hub/hooks";
 import { person } from "../hub/login";
 import { isOperator, mayApprove, mayMove } from "../hub/permissions";
@@ -9,9 +9,10 @@ import { isOpen, outcome, runHealth, worstFirst } from "../model/health";
 import { outageOf, rpoOf, secondsOf } from "../model/measured";
 import { applicationOf, newestFirst } from "../model/survey";
 import { columnsOf } from "../model/waves";
-import { runTitle, stepName } from "../model/words";
+import { keySpaceOf, runTitle, stepName } from "../model/words";
 import { Card, Facts, Figure, FilteredTable, Link, Links, Missing, Page } from "../parts/layout";
 import { justification, requesterOf, runColumns, wayOf } from "../parts/runtable";
+import { SlotMap, SlotMoves } from "../parts/slots";
 import { Notice, Problem, Said } from "../parts/state";
 import { Timeline } from "../parts/timeline";
 import { Waves } from "../parts/waves";
@@ -70,7 +71,12 @@ export function RunPage({ name }: { name: string }) {
         <Figure name={t("Requested by", "发起人")} value={requesterOf(run)}>
           {moment(run.metadata.creationTimestamp)}
         </Figure>
-        {outageOf(run) !== undefined && <Figure name={t("Write outage", "写入中断")} value={duration(outageOf(run)!)} />}
+        {outageOf(run) !== undefined && (
+          <Figure
+            name={run.spec.slots ? t("Longest write pause of a move", "单次迁移的最长写入暂停") : t("Write outage", "写入中断")}
+            value={duration(outageOf(run)!)}
+          />
+        )}
         {run.status?.measured?.rpo && <Figure name={t("Data loss", "数据损失")} value={lossText(rpoOf(run))} />}
         {estimate !== undefined && <Figure name={t("Estimated RTO", "预计 RTO")} value={duration(estimate)} />}
         {run.status?.progress && (
@@ -78,6 +84,7 @@ export function RunPage({ name }: { name: string }) {
         )}
       </div>
       <MaintenanceFindings run={run} />
+      {run.spec.slots && <Slots run={run} />}
       {run.status?.applications && <Parts run={run} />}
       <Card title={t("Steps", "步骤")}>
         <Timeline run={run} />
@@ -87,13 +94,28 @@ export function RunPage({ name }: { name: string }) {
           of={[
             [t("Run", "任务名称"), name],
             ...justification(run),
-            [t("Application", "应用"), run.spec.application && <Link page="applications" name={applicationOf(run)} />],
+            [t("Application", "应用"), applicationOf(run) && <Link page="applications" name={applicationOf(run)} />],
+            ["KeySpace", keySpaceOf(run) && <Link page="cells" name={keySpaceOf(run)} />],
             [t("Plan", "预案"), run.spec.plan && <Link page="plans" name={run.spec.plan} />],
             [t("Part of", "上级任务"), run.spec.parent && <Link page="runs" name={run.spec.parent} />],
           ]}
         />
       </Card>
     </Page>
+  );
+}
+
+function Slots({ run }: { run: RecoveryRun }) {
+  const keySpace = isOpen(run) && keySpaces.items?.get(keySpaceOf(run));
+  return (
+    <>
+      <SlotMoves run={run} />
+      {keySpace && (
+        <Card title={t("Slot map", "槽位分布")}>
+          <SlotMap of={keySpace} />
+        </Card>
+      )}
+    </>
   );
 }
 
@@ -126,7 +148,11 @@ function Steering({ run, shown }: { run: RecoveryRun; shown: v1Run | undefined }
       {word === "instead" && row && <OrderDialog action="Failover" row={row} insteadOf={name} close={close} />}
       {word === "again" && (
         <Ordering title={runTitle(run)} order={{ repeat: `runs/${name}` }} close={close}>
-          <p>{t(`The same request is submitted again in your name: ${wayOf(run)}`, `将以您的名义重新提交同一请求：${wayOf(run)}`)}</p>
+          <p>
+            {run.spec.slots
+              ? t("The moves that remain are requested in your name.", "将以您的名义请求剩余的迁移。")
+              : t(`The same request is submitted again in your name: ${wayOf(run)}`, `将以您的名义重新提交同一请求：${wayOf(run)}`)}
+          </p>
         </Ordering>
       )}
       {word === "end" && <EndDialog run={run} close={close} />}

@@ -2,18 +2,10 @@ import type { GlobalService } from "api-types";
 import { keyOf } from "../hub/collection";
 import { applications, services } from "../hub/fleet";
 import { t } from "../language";
-import {
-  destinationsText,
-  routeHealth,
-  servesEverywhere,
-  trafficHealth,
-  trafficOf,
-  type ClusterProof,
-  type Flow,
-  type Share,
-} from "../model/traffic";
+import { destinationsText, routeHealth, servesEverywhere, trafficHealth, trafficOf, type ClusterProof, type Flow } from "../model/traffic";
 import { exclusionText, matchName, serviceModeName, targetReasonText } from "../model/words";
 import { Card, Facts, FilteredTable, Link, Links, Missing, Page, Table, type Column } from "../parts/layout";
+import { ShareBar } from "../parts/share";
 import { Notice, Said, State } from "../parts/state";
 
 export const trafficColumns = (): Column<GlobalService>[] => [
@@ -89,7 +81,9 @@ const flowColumns = (): Column<Flow>[] => [
   [
     t("Destinations", "流量去向"),
     ({ destinations, outdated }) =>
-      destinations.length > 0 ? destinations.map((share) => <ShareBar {...share} outdated={outdated} />) : t("None", "无"),
+      destinations.length > 0
+        ? destinations.map(({ cluster, percent }) => <ShareBar label={`${cluster} ${percent}%`} percent={percent} outdated={outdated} />)
+        : t("None", "无"),
   ],
   [t("Why", "原因"), (flow) => (flow.outdated ? outdatedText() : targetReasonText(flow.reason))],
   [
@@ -97,17 +91,6 @@ const flowColumns = (): Column<Flow>[] => [
     ({ excluded }) => (excluded.length > 0 ? excluded.map((e) => <div>{e.cluster + t(": ", "：") + exclusionText(e.reason)}</div>) : "–"),
   ],
 ];
-
-function ShareBar({ cluster, percent, outdated }: Share & { outdated: boolean }) {
-  return (
-    <div class={outdated ? "share quiet" : "share"}>
-      <svg aria-hidden="true">
-        <rect width={`${percent}%`} height="100%" />
-      </svg>
-      {`${cluster} ${percent}%`}
-    </div>
-  );
-}
 
 const proofColumns = (): Column<ClusterProof>[] => [
   [t("Cluster", "集群"), (c) => <Link page="clusters" name={c.cluster} />],

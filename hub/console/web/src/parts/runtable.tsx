@@ -1,6 +1,6 @@
 import type { RecoveryRun } from "api-types";
 import type { ComponentChildren } from "preact";
-import { duration, moment, t } from "../language";
+import { duration, moment, some, t } from "../language";
 import { runHealth } from "../model/health";
 import { outageOf } from "../model/measured";
 import { placeName, runTitle, targetOf } from "../model/words";
@@ -10,6 +10,8 @@ import { State } from "./state";
 
 /** The arrow shows whether a single place is the source or the target. */
 export function wayOf(run: RecoveryRun): string {
+  const cells = (side: "from" | "to") => some([...new Set(run.spec.slots?.moves.map((move) => move[side]))]);
+  if (run.spec.slots) return `${cells("from")} → ${cells("to")}`;
   const [from, target] = [run.spec.backup ?? placeName(run.spec.from), targetOf(run)];
   if (run.spec.action === "Maintenance") return from;
   if (run.spec.action === "Drill") return target ? t(`on ${target}`, `在 ${target}`) : from && t(`standbys of ${from}`, `${from} 的备库`);
@@ -25,7 +27,10 @@ export const runColumns = (): Column<RecoveryRun>[] => [
   [t("Started", "开始时间"), (run) => <time>{moment(run.metadata.creationTimestamp)}</time>],
   [t("Requested by", "发起人"), requesterOf],
   [t("Change", "变更单号"), (run) => run.spec.changeNumber ?? "–"],
-  [t("Write outage", "写入中断"), (run) => (outageOf(run) === undefined ? "–" : duration(outageOf(run)!))],
+  [
+    t("Write outage", "写入中断"),
+    (run) => (outageOf(run) === undefined ? "–" : duration(outageOf(run)!) + (run.spec.slots ? t(" (moving slots only)", "（仅迁移的槽位）") : "")),
+  ],
 ];
 
 /** The facts that say why a run was requested. */
