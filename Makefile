@@ -253,6 +253,10 @@ test-istio: build ## Test the traffic driver Istio with a real istiod and gRPC's
 	cd test/istio && $(GO) build $(ISTIO_BUILD) -o ../../bin/xdsclient ./xdsclient
 	$(GO) test -vet=off ./member-agent/internal/routing/istio -run TestIstiod -count 1 -v -istio "$(CURDIR)/bin"
 
+.PHONY: test-cells-cli
+test-cells-cli: ## Run every command of docs/cells.md against a real hub with simulated databases
+	$(GO) test ./test/cli -count 1 -v -run TestTraffic/cells -cells
+
 .PHONY: test-console
 test-console: programs ## Test the console in Chromium: sign-in, permissions, and 500 clusters with 2,000 applications
 	$(GO) test ./test/console -count 1 -timeout 20m -v -browser

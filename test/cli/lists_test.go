@@ -1,4 +1,4 @@
-// Package cli_test runs tripodctl's list and traffic commands against a real hub.
+// Package cli_test runs tripodctl's list, traffic and cells commands against a real hub.
 package cli_test
 
 import (

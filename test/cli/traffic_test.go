@@ -31,6 +31,7 @@ func TestTraffic(t *testing.T) {
 	run("a weights hook resumes", f.testHookResumes)
 	run("hooks wait for the proof", f.testHooksWait)
 	run("a hook must fit its timeout", f.testHookTimeout)
+	run("cells", f.testCells)
 	run("a lost cluster", f.testLostCluster)
 }
 

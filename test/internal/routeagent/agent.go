@@ -1,5 +1,5 @@
 // Package routeagent simulates the agent of a cluster with two gateway pods, for tests that have a real hub but no
-// clusters. It sends heartbeats and reports on routes over the agents' protocol. It carries no traffic.
+// clusters. It sends heartbeats and reports on routes and databases over the agents' protocol. It carries no traffic.
 package routeagent
 
 import (
@@ -27,6 +27,7 @@ type Agent struct {
 	StalePod, NoGateway, BackendDown atomic.Bool
 	// Stop disconnects the agent, so that its cluster is lost.
 	Stop func()
+	Databases
 
 	cluster string
 }
@@ -47,7 +48,7 @@ func Start(t *testing.T, cluster string, members ...*hubprocess.Member) *Agent {
 			return err
 		})
 		context.AfterFunc(ctx, func() { _ = conn.Close() })
-		for _, stream := range []func(context.Context, *grpc.ClientConn){sendHeartbeats, a.followRoutes} {
+		for _, stream := range []func(context.Context, *grpc.ClientConn){a.runSession, a.followRoutes} {
 			running.Go(func() { wait.UntilWithContext(ctx, func(ctx context.Context) { stream(ctx, conn) }, interval) })
 		}
 	}
@@ -64,17 +65,29 @@ func exchange[Out, In any](stream grpc.BidiStreamingClient[Out, In], every time.
 	}
 }
 
-func sendHeartbeats(ctx context.Context, conn *grpc.ClientConn) {
+func (a *Agent) runSession(ctx context.Context, conn *grpc.ClientConn) {
 	stream, err := agentv1.NewSessionsClient(conn).Session(ctx)
 	if err != nil {
 		return
 	}
-	// Recv reports the errors of Send.
-	_ = stream.Send(&agentv1.AgentMessage{Kind: &agentv1.AgentMessage_Hello{Hello: &agentv1.Hello{Replica: "agent"}}})
+	var sending sync.Mutex
+	send := func(message *agentv1.AgentMessage) {
+		sending.Lock()
+		defer sending.Unlock()
+		_ = stream.Send(message) // Recv reports the errors of Send.
+	}
+	send(&agentv1.AgentMessage{Kind: &agentv1.AgentMessage_Hello{Hello: &agentv1.Hello{Replica: "agent"}}})
 	exchange(stream, 500*time.Millisecond, func() {
-		heartbeat := &agentv1.Heartbeat{Seq: uint64(time.Now().UnixMilli()), Replica: "agent", Active: true, Observable: true}
-		_ = stream.Send(&agentv1.AgentMessage{Kind: &agentv1.AgentMessage_Heartbeat{Heartbeat: heartbeat}})
-	}, func(*agentv1.HubMessage) {})
+		heartbeat := &agentv1.Heartbeat{Seq: uint64(time.Now().UnixMilli()), Replica: "agent", Active: true, Observable: true, Datasets: a.observations()}
+		send(&agentv1.AgentMessage{Kind: &agentv1.AgentMessage_Heartbeat{Heartbeat: heartbeat}})
+	}, func(message *agentv1.HubMessage) {
+		if grant := message.GetGrant(); grant != nil {
+			a.grant.Store(grant)
+		}
+		if directive := message.GetDirective(); directive != nil {
+			send(&agentv1.AgentMessage{Kind: &agentv1.AgentMessage_Result{Result: a.execute(directive)}})
+		}
+	})
 }
 
 func (a *Agent) followRoutes(ctx context.Context, conn *grpc.ClientConn) {
