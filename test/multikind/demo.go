@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -10,7 +11,7 @@ import (
 
 func demo(which *selection) *cobra.Command {
 	rounds := 1
-	folder := "_demo"
+	folder, example := "_demo", "ledger"
 	command := &cobra.Command{
 		Use:   "demo",
 		Short: "From nothing to a survived disaster: boot, deploy, lose a center under traffic, audit",
@@ -19,17 +20,22 @@ func demo(which *selection) *cobra.Command {
 			if rounds < 1 || rounds > 100 {
 				return fmt.Errorf("rounds is %d: use 1 to 100", rounds)
 			}
+			run := map[string]func(context.Context, scenario.DemoConfig) error{"cells": scenario.DemoCells, "ledger": scenario.Demo}[example]
+			if run == nil {
+				return fmt.Errorf("example is %q: use cells or ledger", example)
+			}
 			config, err := which.realLab()
 			if err != nil {
 				return err
 			}
-			return scenario.Demo(cmd.Context(), scenario.DemoConfig{
+			return run(cmd.Context(), scenario.DemoConfig{
 				Lab:    config,
 				Rounds: rounds, Folder: folder, Out: cmd.OutOrStdout(),
 			})
 		},
 	}
-	command.Flags().IntVar(&rounds, "rounds", rounds, "how many times the primary's center is lost; the centers alternate")
+	command.Flags().IntVar(&rounds, "rounds", rounds, "how many times a primary's center is lost; the centers alternate")
 	command.Flags().StringVar(&folder, "folder", folder, "where result.json and the clients' journals go")
+	command.Flags().StringVar(&example, "example", example, "cells has a primary in every center; ledger has one primary, and also shows other failures")
 	return command
 }

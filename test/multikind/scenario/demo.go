@@ -41,6 +41,9 @@ type DemoResult struct {
 	Failures []FailureResult `json:"failures"`
 	// API has one entry for each round and failure. It is empty if the demo ran without gateways.
 	API []APIResult `json:"api,omitempty"`
+	// Only the demo with cells sets Cells, which has one entry for each round and cell, and Misplaced, which counts rows in the wrong cell.
+	Cells     []CellResult `json:"cells,omitempty"`
+	Misplaced *int         `json:"misplaced,omitempty"`
 }
 
 // rtoObjective is what the demo promises with the default profile.
@@ -53,10 +56,7 @@ const demoHoldSeconds = 2
 // hub's leader in it, then the standby's center, then the primary's database, and audits.
 // It fails when anything promised is not so.
 func Demo(ctx context.Context, config DemoConfig) error {
-	start := time.Now()
-	tell := func(line string) { fmt.Fprintf(config.Out, "%6.1fs  %s\n", time.Since(start).Seconds(), line) }
-	chapter := func(title string) { fmt.Fprintf(config.Out, "\n== %s\n", title) }
-
+	tell, chapter := narrate(config.Out)
 	chapter("Three centers, a Kubernetes cluster in each, a hub across them")
 	fleet, err := Boot(ctx, config.Lab, tell)
 	if err != nil {
@@ -74,7 +74,7 @@ func Demo(ctx context.Context, config DemoConfig) error {
 	if err != nil {
 		return err
 	}
-	business, err := fleet.OpenBusiness(ctx, journals, fmt.Sprintf("demo%d", start.Unix()))
+	business, err := fleet.OpenBusiness(ctx, journals, fmt.Sprintf("demo%d", time.Now().Unix()))
 	if err != nil {
 		return err
 	}
@@ -98,13 +98,20 @@ func Demo(ctx context.Context, config DemoConfig) error {
 		return err
 	}
 	result.API = api.results
-	if err := result.save(filepath.Join(config.Folder, "result.json")); err != nil {
+	if err := saveJSON(filepath.Join(config.Folder, "result.json"), result); err != nil {
 		return err
 	}
 	result.print(config.Out)
 	api.print(config.Out)
 	fmt.Fprint(config.Out, next)
-	return errors.Join(fleet.offerConsole(ctx, config.Out), result.judge())
+	return errors.Join(fleet.offerConsole(ctx, config.Out), result.Err(), result.checkFailovers(rtoObjective))
+}
+
+// narrate returns the functions that print a line with the elapsed time, and a heading.
+func narrate(out io.Writer) (tell, chapter func(string)) {
+	start := time.Now()
+	return func(line string) { fmt.Fprintf(out, "%6.1fs  %s\n", time.Since(start).Seconds(), line) },
+		func(title string) { fmt.Fprintf(out, "\n== %s\n", title) }
 }
 
 // offerConsole leaves a console running, and prints its address.
@@ -187,8 +194,8 @@ func (d *DemoResult) add(r Result) {
 	}
 }
 
-func (d *DemoResult) save(path string) error {
-	text, err := json.MarshalIndent(d, "", "  ")
+func saveJSON(path string, value any) error {
+	text, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
 		return fmt.Errorf("encode the result: %w", err)
 	}
@@ -229,11 +236,11 @@ func (d *DemoResult) print(out io.Writer) {
 	_ = w.Flush()
 }
 
-// judge compares the result with what the demo promises.
-func (d *DemoResult) judge() error {
-	failed := []error{d.Report.Err()}
-	if d.RTOSeconds > rtoObjective {
-		failed = append(failed, fmt.Errorf("RTO was %.2f s, over the objective of %.0f s", d.RTOSeconds, rtoObjective))
+// checkFailovers returns an error if a round missed the objective, in seconds, or lacks verified evidence.
+func (d *DemoResult) checkFailovers(objective float64) error {
+	var failed []error
+	if d.RTOSeconds > objective {
+		failed = append(failed, fmt.Errorf("RTO was %.2f s, over the objective of %.0f s", d.RTOSeconds, objective))
 	}
 	if !d.EvidenceVerified {
 		failed = append(failed, errors.New("the evidence of a run could not be verified"))

@@ -67,7 +67,7 @@ func (b *Business) LosePrimary(ctx context.Context, leader bool) (Result, error)
 	}
 	result.RTOSeconds = seconds(outage)
 	f.tell(fmt.Sprintf("transfers go on: %.2f s after the power went", result.RTOSeconds))
-	return result, b.describeRun(ctx, &result)
+	return result, f.describeRun(ctx, &result)
 }
 
 // awaitAfter waits until a transfer sent after the fault is acknowledged.
@@ -84,8 +84,7 @@ func (b *Business) awaitAfter(ctx context.Context, fault time.Duration, limit ti
 
 // describeRun waits until the run that carried out the failover has ended and
 // copies what it measured.
-func (b *Business) describeRun(ctx context.Context, result *Result) error {
-	f := b.fleet
+func (f *Fleet) describeRun(ctx context.Context, result *Result) error {
 	var run v1alpha1.RecoveryRun
 	err := f.await(ctx, time.Minute, "the recovery run is Completed", func(ctx context.Context) (string, error) {
 		api, err := f.API(result.Lost)
@@ -96,7 +95,9 @@ func (b *Business) describeRun(ctx context.Context, result *Result) error {
 		if err := api.List(ctx, &runs); err != nil {
 			return "", err
 		}
-		runs.Items = slices.DeleteFunc(runs.Items, func(r v1alpha1.RecoveryRun) bool { return r.Spec.From.Cluster != result.Lost })
+		runs.Items = slices.DeleteFunc(runs.Items, func(r v1alpha1.RecoveryRun) bool {
+			return r.Spec.From.Cluster != result.Lost || r.Spec.Action == v1alpha1.ActionMoveSlots
+		})
 		if len(runs.Items) == 0 {
 			return "there is no run from " + result.Lost, nil
 		}

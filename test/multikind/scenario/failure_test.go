@@ -87,7 +87,7 @@ func (b *Business) primaryFails(t *testing.T, reason v1alpha1.FaultReason, proof
 	_, err := b.surviveFailure(t.Context(), primary, func() (fault.Effect, error) { return inject(primary) })
 	noError(t, err)
 	result := Result{Lost: primary}
-	noError(t, b.describeRun(t.Context(), &result))
+	noError(t, b.fleet.describeRun(t.Context(), &result))
 	d, err := f.Dataset(t.Context())
 	noError(t, err)
 	t.Logf("%+v", result)

@@ -29,10 +29,12 @@ func (f *Fleet) DeployBehindGateways(ctx context.Context, params ledger.Params) 
 
 // AwaitRoute waits until every cluster has a ready backend for a GlobalService in the ledger's namespace, and has proven its route.
 func (f *Fleet) AwaitRoute(ctx context.Context, name string) error {
-	return f.awaitGlobalService(ctx, name, "is proven in every cluster", func(g *v1alpha1.GlobalService) bool {
-		return g.Status.ObservedGeneration == g.Generation && !g.Status.Suspended && len(g.UnprovenClusters()) == 0 &&
-			!slices.ContainsFunc(g.Status.Clusters, func(r v1alpha1.ClusterRoute) bool { return !r.BackendReady || g.Site(r.Cluster).Lost })
-	})
+	return f.awaitGlobalService(ctx, name, "is proven in every cluster", provenEverywhere)
+}
+
+func provenEverywhere(g *v1alpha1.GlobalService) bool {
+	return g.Status.ObservedGeneration == g.Generation && !g.Status.Suspended && len(g.UnprovenClusters()) == 0 &&
+		!slices.ContainsFunc(g.Status.Clusters, func(r v1alpha1.ClusterRoute) bool { return !r.BackendReady || g.Site(r.Cluster).Lost })
 }
 
 func (f *Fleet) awaitGlobalService(ctx context.Context, name, what string, reached func(*v1alpha1.GlobalService) bool) error {

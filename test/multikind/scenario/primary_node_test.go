@@ -45,7 +45,7 @@ func failsOverAfter(t *testing.T, kind fault.Kind) {
 		}
 	}
 	result := Result{Lost: r.primary}
-	noError(t, b.describeRun(t.Context(), &result))
+	noError(t, b.fleet.describeRun(t.Context(), &result))
 	if !result.EvidenceVerified {
 		t.Errorf("the evidence of %s could not be verified", result.Run)
 	}

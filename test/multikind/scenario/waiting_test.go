@@ -55,7 +55,7 @@ func loseWaiting(t *testing.T, meanwhile func(f *Fleet, primary string)) {
 	if err := b.awaitAfter(t.Context(), effect.Monotonic, time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.describeRun(t.Context(), &result); err != nil {
+	if err := b.fleet.describeRun(t.Context(), &result); err != nil {
 		t.Fatal(err)
 	}
 	if result.Promoted != standby || !result.EvidenceVerified {
