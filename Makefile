@@ -61,7 +61,7 @@ help: ## List the targets
 
 .PHONY: demo
 demo: toolbox build traefik ## Boot a lab, destroy a center, and watch the failover; ROUNDS=5 alternates the centers
-	$(MULTIKIND) demo --rounds $(ROUNDS)
+	$(MULTIKIND) demo --rounds $(ROUNDS) $(if $(EXAMPLE),--example $(EXAMPLE))
 
 .PHONY: demo-down
 demo-down: ## Remove the lab and its images, and restore the kernel's settings
@@ -404,6 +404,11 @@ bench-store: build ## Measure the hub's store beside etcd, a JSON line a row; BE
 .PHONY: bench-traffic
 bench-traffic: toolbox build traefik ## Route changes and a lost center beside HAProxy and Traefik, a JSON line a row; ONLY='proof|scale' chooses; BENCH="--rounds 10"
 	@$(AS_ROOT) nice -n -15 bin/multikind --name traffic bench-traffic --only '$(ONLY)' $(BENCH); code=$$?; $(MULTIKIND) --name traffic down >/dev/null; exit $$code
+
+.PHONY: bench-cells
+bench-cells: toolbox build traefik ## Three cells during moves and faults, a JSON line a row; ONLY='commit|move|lost-center|faults' chooses; BENCH="--moves 5 --faults 7"
+	@$(AS_ROOT) nice -n -15 bin/multikind --name cells bench-cells --only '$(ONLY)' $(BENCH); code=$$?; $(MULTIKIND) --name cells down >/dev/null; exit $$code
+	@$(if $(ONLY),,$(MAKE) --no-print-directory bench-cell-check simulate-cells)
 
 .PHONY: bench-cell-check
 bench-cell-check: toolbox ## The throughput of a transfer with and without a cell's ownership check, a JSON line a row

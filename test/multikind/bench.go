@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"tripod.dev/tripod/test/multikind/internal/cellbench"
 	"tripod.dev/tripod/test/multikind/internal/trafficbench"
 	"tripod.dev/tripod/test/multikind/peers"
 	"tripod.dev/tripod/test/multikind/scenario"
@@ -98,5 +99,30 @@ func benchTraffic(which *selection) *cobra.Command {
 	command.Flags().IntVar(&config.Rounds, "rounds", 3, "number of failovers in the rows lost-center and service")
 	command.Flags().IntVar(&config.Changes, "changes", 1000, "number of weight changes in the row weights")
 	command.Flags().IntVar(&config.Routes, "routes", 1000, "number of other routes in the row scale")
+	return command
+}
+
+func benchCells(which *selection) *cobra.Command {
+	var only string
+	var config cellbench.Config
+	command := &cobra.Command{
+		Use:   "bench-cells",
+		Short: "Measure three cells while centers are lost and slots move; one JSON object a line",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if config.Only, err = regexp.Compile(only); err != nil {
+				return fmt.Errorf("--only: %w", err)
+			}
+			if config.Lab, err = which.realLab(); err != nil {
+				return err
+			}
+			config.Out, config.Progress = cmd.OutOrStdout(), cmd.ErrOrStderr()
+			return cellbench.Run(cmd.Context(), config)
+		},
+	}
+	command.Flags().StringVar(&only, "only", "", "regular expression that selects among the rows commit, move, lost-center and faults")
+	command.Flags().IntVar(&config.Rounds, "rounds", 3, "number of power losses in the row lost-center; the centers take turns")
+	command.Flags().IntVar(&config.Moves, "moves", 20, "number of moves by Tripod and by each script in the row move")
+	command.Flags().IntVar(&config.Faults, "faults", 50, "number of moves in the row faults, each with one fault")
 	return command
 }

@@ -18,6 +18,7 @@ import (
 
 	"tripod.dev/tripod/test/bench/report"
 	"tripod.dev/tripod/test/multikind/internal/httpload"
+	"tripod.dev/tripod/test/multikind/internal/priority"
 	"tripod.dev/tripod/test/multikind/lab"
 	"tripod.dev/tripod/test/multikind/scenario"
 )
@@ -58,7 +59,7 @@ type balancer struct {
 
 // Run boots a lab and measures the selected rows. A missed goal is not an error. The caller removes the lab.
 func Run(ctx context.Context, config Config) error {
-	defer raisePriority()()
+	defer priority.Raise()()
 	if rows := []string{rowProof, rowWeights, rowLostCenter, rowService, rowScale}; !slices.ContainsFunc(rows, config.Only.MatchString) {
 		return fmt.Errorf("%q matches none of the rows %s", config.Only, strings.Join(rows, ", "))
 	}
