@@ -11,7 +11,7 @@ import (
 
 const defaultMaxLagSeconds = 10
 
-// Refresh updates what Services and gateways need to know beside the destination: status.suspended and
+// Refresh updates what Services and gateways need to know beside the destination: status.suspended, status.keys and
 // status.sites. It returns a copy of the GlobalService, or nil if nothing changes. It never moves the route,
 // so it also applies while a run holds the route back.
 func Refresh(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1.Dataset, g *v1alpha1.GlobalService) *v1alpha1.GlobalService {
@@ -26,11 +26,12 @@ func Refresh(s *snapshot.Snapshot, det detection.Detection, datasets []*v1alpha1
 	}
 	suspended := len(sites) > 0 && !g.Spec.Mode.ServesEverywhere() && len(g.Status.Active) > 0 &&
 		slices.ContainsFunc(datasets, func(d *v1alpha1.Dataset) bool { return primaryHasLeft(d, g.Status.Active) })
-	if suspended == g.Status.Suspended && slices.Equal(sites, g.Status.Sites) {
+	keys := keysOf(s, datasets, g)
+	if suspended == g.Status.Suspended && keys == g.Status.Keys && slices.Equal(sites, g.Status.Sites) {
 		return nil
 	}
 	next := g.DeepCopy()
-	next.Status.Suspended, next.Status.Sites = suspended, sites
+	next.Status.Suspended, next.Status.Keys, next.Status.Sites = suspended, keys.DeepCopy(), sites
 	return next
 }
 

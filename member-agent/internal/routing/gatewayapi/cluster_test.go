@@ -217,6 +217,7 @@ func (c *cluster) startBackend(t *testing.T) {
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Del("X-Forwarded-Server")
 		w.Header().Set("Received", fmt.Sprint(r.Host, r.URL, r.Header))
+		w.Header().Set("Protocol", r.Proto)
 		io.WriteString(w, c.name)
 	})
 	server := &http.Server{Handler: mux, Protocols: &http.Protocols{}}

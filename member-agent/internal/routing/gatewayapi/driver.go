@@ -119,8 +119,9 @@ func (d *Driver) Remove(ctx context.Context, p *reconcile.Pass) error {
 
 // Forget stops the background work of a route that has been removed.
 func (d *Driver) Forget(key string) {
-	d.prover.Forget(key + "/" + entryRole)
-	d.prover.Forget(key + "/" + peerRole)
+	for _, role := range []string{entryRole, peerRole, keysRole, peerKeysRole} {
+		d.prover.Forget(key + "/" + role)
+	}
 	d.health.Forget(key)
 	d.mutualTLS.Forget(key)
 	d.certificates.Forget(key)

@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/proof"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
 )
@@ -29,19 +30,19 @@ func (u *update) applyEntryRoute(ctx context.Context, listeners []listener, peer
 	peers, destinationErr := u.chooseDestinations(peers, current)
 	u.dropLostPeers()
 	r.rules = u.entryRules(peers)
+	keysErr := u.applyKeyRoute(ctx, r.rules[0])
 	if u.gateway.traefik && len(peers) > 0 {
 		r.addBackendsToken(peers)
 	}
 	u.addToken(r, fmt.Sprintf("e%d-g%d-", u.Service.Status.Epoch, u.Service.Generation))
-	if err := r.apply(ctx, u.Pass); err != nil {
-		u.driver.prover.Forget(u.Key + "/" + entryRole)
+	if err := u.applyRoute(ctx, r); err != nil {
 		return err
 	}
 	proofErr := u.proveEntry(ctx, r, listeners)
 	if proofErr == nil && u.state.markLoaded() {
 		u.Requeue(0)
 	}
-	return reconcile.MostSevere(proofErr, destinationErr, u.checkConflicts(ctx, r, listeners...))
+	return reconcile.MostSevere(proofErr, keysErr, destinationErr, u.checkConflicts(ctx, r, listeners...))
 }
 
 // entryRules renders Status.Targets. The gateway answers a rule without backends with an error.
@@ -95,7 +96,9 @@ func (u *update) proveEntry(ctx context.Context, r *route, listeners []listener)
 		}
 	}
 	result, err := u.prove(r, probes)
-	u.Status.GatewayPods, u.Status.ProvenPods = result.Pods, result.Proven
+	if u.Status.GatewayPods == 0 || result.Proven < u.Status.ProvenPods { // A cell reports the slower of its two routes.
+		u.Status.GatewayPods, u.Status.ProvenPods = result.Pods, result.Proven
+	}
 	return reconcile.MostSevere(problem, err)
 }
 
@@ -112,17 +115,24 @@ func (u *update) prove(r *route, probes []proof.Probe) (proof.Result, error) {
 	return result, nil
 }
 
-// proveRemoved returns nil once no gateway pod serves any version of the entry route.
+// proveRemoved returns nil once no gateway pod serves any version of the routes for clients.
 func (u *update) proveRemoved(ctx context.Context) (err error) {
 	if u.gateway, err = readGateway(ctx, u.Pass); err == nil {
-		listeners, _ := u.gateway.clientListeners(u.Service)
-		r := u.newRoute(entryRole)
-		u.addToken(r, "")
-		r.probes[0].Token, r.probes[0].Absent = tokenDomain(u.Key, entryRole), true
-		err = u.proveEntry(ctx, r, listeners)
+		err = u.proveAbsent(ctx, entryRole, u.Service)
+	}
+	if err == nil && u.Service.Status.Keys != nil {
+		err = u.proveAbsent(ctx, keysRole, httproute.OnSharedHost(u.Service))
 	}
 	if problem, ok := errors.AsType[*reconcile.Problem](err); ok && problem.State == v1alpha1.RouteFailed {
 		return nil // Without a Gateway or its pods, nothing serves the route.
 	}
 	return err
+}
+
+func (u *update) proveAbsent(ctx context.Context, role string, service *v1alpha1.GlobalService) error {
+	listeners, _ := u.gateway.clientListeners(service)
+	r := u.newRoute(role)
+	u.addToken(r, "")
+	r.probes[0].Token, r.probes[0].Absent = tokenDomain(u.Key, role), true
+	return u.proveEntry(ctx, r, listeners)
 }

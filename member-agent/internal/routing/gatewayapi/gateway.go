@@ -64,10 +64,10 @@ func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
 	return g, err
 }
 
-// routeKind returns the kind of the entry or peer route. A GRPCRoute of Traefik cannot present a client certificate
+// routeKind returns the kind of the route with a role. A GRPCRoute of Traefik cannot present a client certificate
 // to a backend, so an HTTPRoute forwards gRPC calls to other clusters there.
 func (g *gateway) routeKind(service *v1alpha1.GlobalService, role string) schema.GroupVersionKind {
-	if service.Spec.HTTP.Protocol == v1alpha1.RouteGRPC && (role == peerRole || !g.traefik) {
+	if service.Spec.HTTP.Protocol == v1alpha1.RouteGRPC && (role == peerRole || role == peerKeysRole || !g.traefik) {
 		return grpcRouteKind
 	}
 	return httpRouteKind

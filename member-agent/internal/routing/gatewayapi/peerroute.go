@@ -12,12 +12,15 @@ import (
 // applyPeerRoute returns nil once every gateway pod serves the route for other gateways. The route has only the local
 // backend, so two clusters that disagree about the destination cannot form a loop. The cluster's addresses are
 // reported after the first proof, and a later problem does not withdraw them.
+//
+// A standby accepts the requests of a gateway whose route is outdated. If it refused them, a standby whose own route
+// is outdated would refuse the requests of all gateways after its promotion.
 func (u *update) applyPeerRoute(ctx context.Context) error {
 	if !httproute.HasEndpoint(u.Service, u.Cluster.Name) || len(u.Service.RoutedClusters()) == 1 {
 		u.driver.prover.Forget(u.Key + "/" + peerRole)
 		u.driver.mutualTLS.Forget(u.Key)
 		u.state.addresses, u.Status.Addresses = nil, nil
-		return nil
+		return u.deleteRoute(ctx, peerKeysRole)
 	}
 	l, err := u.gateway.peerListener(u.Service)
 	if err != nil {
@@ -29,8 +32,7 @@ func (u *update) applyPeerRoute(ctx context.Context) error {
 	}
 	r.rules = []fields{{"backendRefs": refs}}
 	u.addToken(r, "")
-	if err := r.apply(ctx, u.Pass); err != nil {
-		u.driver.prover.Forget(u.Key + "/" + peerRole)
+	if err := u.applyRoute(ctx, r); err != nil {
 		return err
 	}
 	var hosts []string
@@ -39,7 +41,7 @@ func (u *update) applyPeerRoute(ctx context.Context) error {
 	}
 	pods, port, podsErr := u.gateway.pods(ctx, u.Pass, l)
 	addresses, addressErr := gatewaypods.PeerAddresses(u.gateway.object, hosts, port)
-	err = reconcile.MostSevere(podsErr, addressErr, u.provePeer(r, pods), u.checkConflicts(ctx, r, l))
+	err = reconcile.MostSevere(podsErr, addressErr, u.provePeer(r, pods), u.applyPeerKeyRoute(ctx, l, refs, pods), u.checkConflicts(ctx, r, l))
 	if err == nil && u.backend.ref != nil {
 		u.state.addresses, u.Status.Addresses = addresses, addresses
 	}

@@ -116,15 +116,16 @@ func (f *fleet) testPortable(t *testing.T) {
 		"name: standard, annotations: {tripod.dev/gateway-service: edge/public, tripod.dev/peer-addresses: '10.9.1.200:9443'}", 1))
 	standard := func(g *v1alpha1.GlobalService) {
 		g.Spec.HTTP.Gateway.Name = "standard"
+		g.Status.Keys = &v1alpha1.KeyRoute{Cell: "a", Host: "shared.example.test", KeyLocation: v1alpha1.KeyLocation{Header: "x-user"}, Modulus: 10, Slots: "3"}
 		g.Spec.HTTP.Rules = []v1alpha1.RoutingRule{{Cookie: "a", Value: "b", Clusters: []string{"south"}}}
 	}
 	f.commit("portable", standard, weights(1, 1), func(g *v1alpha1.GlobalService) { g.Status.Clusters = f.service("pay/api").Status.Clusters })
 	f.await(t, "portable", f.north, "Pending NotServed")
-	must(t, equal(f.north.objects(t, "portable"), "HTTPRoute HTTPRoute BackendTLSPolicy ConfigMap Service EndpointSlice"))
+	must(t, equal(f.north.objects(t, "portable"), strings.Repeat("HTTPRoute ", 4)+"BackendTLSPolicy ConfigMap Service EndpointSlice"))
 	f.commit("portable", standard, weights(1, 1), withGRPC)
 	f.await(t, "portable", f.north, "Pending NotServed")
 	eventually(t, func() error {
-		return equal(f.north.objects(t, "portable"), "GRPCRoute GRPCRoute BackendTLSPolicy ConfigMap Service EndpointSlice")
+		return equal(f.north.objects(t, "portable"), strings.Repeat("GRPCRoute ", 4)+"BackendTLSPolicy ConfigMap Service EndpointSlice")
 	})
 
 	route := reconcile.NewObject(grpcRouteKind, reconcile.ObjectName("portable", peerRole), nil)

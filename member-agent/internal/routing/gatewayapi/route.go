@@ -20,6 +20,9 @@ import (
 const (
 	entryRole = "entry"
 	peerRole  = "peer"
+	// A cell has a second pair of routes, for its requests to the host that all cells share.
+	keysRole     = "keys"
+	peerKeysRole = "peer-keys"
 )
 
 // route is an HTTPRoute or a GRPCRoute that is being rendered.
@@ -67,14 +70,28 @@ func (u *update) newRoute(role string, listeners ...listener) *route {
 	r := &route{
 		kind: u.gateway.routeKind(u.Service, role), name: reconcile.ObjectName(u.Service.Name, role), role: role, hostnames: []string{httproute.Host(u.Service)},
 	}
+	if r.sharesHost() {
+		r.hostnames = []string{u.Service.Status.Keys.Host}
+	}
 	for _, l := range listeners {
 		r.parents = append(r.parents, fields{"namespace": u.gateway.Metadata.Namespace, "name": u.gateway.Metadata.Name, "sectionName": l.Name})
 	}
 	return r
 }
 
+func (r *route) sharesHost() bool { return r.role == keysRole || r.role == peerKeysRole }
+
 func (r *route) spec() fields {
 	return fields{"parentRefs": r.parents, "hostnames": r.hostnames, "rules": r.rules}
+}
+
+// applyRoute stops the probes of a route that could not be applied.
+func (u *update) applyRoute(ctx context.Context, r *route) error {
+	err := r.apply(ctx, u.Pass)
+	if err != nil {
+		u.driver.prover.Forget(u.Key + "/" + r.role)
+	}
+	return err
 }
 
 // apply writes the route, and returns what the gateway's controller has objected to.
@@ -105,14 +122,18 @@ func (r *route) apply(ctx context.Context, p *reconcile.Pass) error {
 // deleteOtherKind completes a change of protocol. It cannot wait for the proof, because a gateway
 // may accept only the older of an HTTPRoute and a GRPCRoute for one host.
 func (r *route) deleteOtherKind(ctx context.Context, p *reconcile.Pass) error {
-	other := reconcile.Empty(grpcRouteKind)
 	if r.kind == grpcRouteKind {
-		other = reconcile.Empty(httpRouteKind)
+		return deleteIfCreated(ctx, p, httpRouteKind, r.name)
 	}
-	if p.Get(ctx, p.Service.Namespace, r.name, other) != nil || !p.Created(other) {
+	return deleteIfCreated(ctx, p, grpcRouteKind, r.name)
+}
+
+func deleteIfCreated(ctx context.Context, p *reconcile.Pass, kind schema.GroupVersionKind, name string) error {
+	object := reconcile.Empty(kind)
+	if p.Get(ctx, p.Service.Namespace, name, object) != nil || !p.Created(object) {
 		return nil
 	}
-	return client.IgnoreNotFound(p.Cluster.Client.Delete(ctx, other))
+	return client.IgnoreNotFound(p.Cluster.Client.Delete(ctx, object))
 }
 
 // checkConflicts finds another route that also claims all requests for the host. It could take the traffic while the

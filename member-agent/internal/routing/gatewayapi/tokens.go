@@ -32,16 +32,20 @@ func tokenDomain(key, role string) string { return "." + digest(key) + "." + rol
 func (u *update) addToken(r *route, version string) {
 	domain := tokenDomain(u.Key, r.role)
 	token := version + digest(r.spec()) + domain
-	probe := proof.Probe{Host: r.hostnames[0], Path: proofPath, Header: "Location", Token: token}
+	path, method := proofPath, proofMethod
+	if r.sharesHost() {
+		path, method = path+"/"+digest(u.Key), method+digest(u.Key)
+	}
+	probe := proof.Probe{Host: r.hostnames[0], Path: path, Header: "Location", Token: token}
 	if r.kind == httpRouteKind {
 		redirect := fields{"type": "RequestRedirect", "requestRedirect": fields{"hostname": token}}
-		r.rules, r.probes = append(r.rules, fields{"matches": exactPath(proofPath), "filters": []any{redirect}}), append(r.probes, probe)
+		r.rules, r.probes = append(r.rules, fields{"matches": exactPath(path), "filters": []any{redirect}}), append(r.probes, probe)
 		return
 	}
 	// A GRPCRoute cannot redirect, so its rule has no backend and sets a header on the error response.
-	rule := fields{"matches": []any{fields{"method": fields{"service": proofService, "method": proofMethod}}}}
+	rule := fields{"matches": []any{fields{"method": fields{"service": proofService, "method": method}}}}
 	r.rules = append(r.rules, rule)
-	probe.GRPC, probe.Path, probe.Header = true, "/"+proofService+"/"+proofMethod, tokenHeader
+	probe.GRPC, probe.Path, probe.Header = true, "/"+proofService+"/"+method, tokenHeader
 	if !u.gateway.traefik {
 		rule["filters"], r.probes = setResponseHeader(tokenHeader, token), append(r.probes, probe)
 		return

@@ -59,6 +59,7 @@ func TestTraefik(t *testing.T) {
 	run("a weight change fails no request and writes one object", f.testWeightChanges)
 	run("a cluster joins and leaves under load", f.testMembership)
 	run("gRPC crosses clusters", f.testGRPC)
+	run("requests reach the cell of their key", f.testKeys)
 	run("the proof needs every pod", f.testEveryPod)
 	run("an unreachable cluster leaves the route", f.testHealth)
 	run("a cluster without a backend only forwards", f.testEntryOnly)
@@ -119,14 +120,14 @@ func (f *fleet) testSelection(t *testing.T) {
 }
 
 // load sends up to 200 requests per second until the returned function is called.
-func (f *fleet) load(t *testing.T) (stop func()) {
+func (f *fleet) load(t *testing.T, headers ...string) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	for _, c := range []*cluster{f.north, f.south} {
 		running.Go(func() {
 			sent := 0
 			for tick := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-tick {
-				if outcome := c.get(1).outcome; outcome != "north" && outcome != "south" {
+				if outcome := c.get(1, headers...).outcome; outcome != "north" && outcome != "south" {
 					t.Errorf("a request to %s failed: %s", c.name, outcome)
 				}
 				sent++

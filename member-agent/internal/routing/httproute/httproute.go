@@ -18,6 +18,13 @@ func Host(service *v1alpha1.GlobalService) string {
 	return strings.ToLower(strings.TrimSuffix(service.Spec.Host, "."))
 }
 
+// OnSharedHost returns a shallow copy of a cell's GlobalService that has the host of its KeySpace. It requires status.keys.
+func OnSharedHost(service *v1alpha1.GlobalService) *v1alpha1.GlobalService {
+	shared := *service
+	shared.Spec.Host = service.Status.Keys.Host
+	return &shared
+}
+
 // HasEndpoint reports whether spec.endpoints lists a cluster.
 func HasEndpoint(service *v1alpha1.GlobalService, cluster string) bool {
 	return len(service.EndpointsIn([]string{cluster})) > 0

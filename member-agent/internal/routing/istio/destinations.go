@@ -22,6 +22,8 @@ type destinations struct {
 	clusters map[string]*destination
 	// identities are the last known identities of the peer servers.
 	identities []string
+	// reported are the addresses of the local peer server at its last proof. The hub's copy can be older.
+	reported []string
 	// routeDeleted is when Remove deleted the VirtualService.
 	routeDeleted time.Time
 }
@@ -36,7 +38,7 @@ type destination struct {
 
 // loadDestinations reads what an earlier run of the agent has written.
 func loadDestinations(ctx context.Context, p *reconcile.Pass) (*destinations, error) {
-	d, entry := &destinations{clusters: map[string]*destination{}}, reconcile.Empty(kindServiceEntry)
+	d, entry := &destinations{clusters: map[string]*destination{}, reported: p.Status.Addresses}, reconcile.Empty(kindServiceEntry)
 	if err := p.Get(ctx, p.Service.Namespace, peersName(p.Service), entry); err != nil || !p.Created(entry) {
 		return d, client.IgnoreNotFound(err)
 	}

@@ -80,10 +80,15 @@ func (d *Driver) apply(ctx context.Context, p *reconcile.Pass) error {
 		known.identities = g.identities
 	}
 	var addressErr, backendErr error
-	if p.Status.Addresses = nil; g.peerPort != 0 {
-		p.Status.Addresses, addressErr = g.peerAddresses(ctx, p)
+	var addresses []string
+	if g.peerPort != 0 {
+		addresses, addressErr = g.peerAddresses(ctx, p)
 	}
-	wanted := wantedDestinations(p, known.identities)
+	if len(addresses) == 0 {
+		known.reported = nil
+	}
+	p.Status.Addresses = known.reported
+	wanted := wantedDestinations(p, addresses, known.identities)
 	declared := known.update(wanted, time.Now())
 	if known.clusters[p.Cluster.Name] != nil {
 		backendErr = applyBackend(ctx, p)
@@ -102,10 +107,16 @@ func (d *Driver) apply(ctx context.Context, p *reconcile.Pass) error {
 		return err
 	}
 	p.Status.Targets = r.view.HTTP()
+	applied, keysErr := applyKeyRoute(ctx, p, r)
+	applied = append(applied, appliedRoute{object: virtualService, servers: g.probed, host: httproute.Host(p.Service), path: proofPath, token: token})
+	proofErr := reconcile.MostSevere(d.prove(ctx, p, g, applied), d.checkPeerServer(ctx, p, g))
+	if proofErr == nil && len(g.probed) > 0 {
+		known.reported, p.Status.Addresses = addresses, addresses
+	}
 	// This ServiceEntry has no endpoints. It only makes the host known to clients in the mesh.
 	meshErr := p.Apply(ctx, serviceEntry(p.Service, routeName(p.Service), httproute.Host(p.Service), fields{}))
 	err = reconcile.MostSevere(g.problem, addressErr, backendErr, peersErr, meshErr, checkHostConflict(ctx, p, g), d.checkCertificates(p, g),
-		d.prove(ctx, p, g, virtualService, token), d.checkPeerServer(ctx, p, g), checkDestinations(p, r.view, propagating))
+		keysErr, proofErr, checkDestinations(p, r.view, propagating))
 	if err != nil {
 		return err
 	}
@@ -117,7 +128,7 @@ func (d *Driver) apply(ctx context.Context, p *reconcile.Pass) error {
 
 // wantedDestinations returns the clusters with an endpoint, standbys included. It takes their addresses from the
 // agents' reports, because the author of a GlobalService could put any address into spec.endpoints.
-func wantedDestinations(p *reconcile.Pass, identities []string) peerAddresses {
+func wantedDestinations(p *reconcile.Pass, localAddresses, identities []string) peerAddresses {
 	wanted := peerAddresses{}
 	if httproute.HasEndpoint(p.Service, p.Cluster.Name) {
 		wanted[p.Cluster.Name] = nil
@@ -125,7 +136,7 @@ func wantedDestinations(p *reconcile.Pass, identities []string) peerAddresses {
 	if len(identities) == 0 { // Proxies would accept any workload of the mesh as a gateway.
 		return wanted
 	}
-	for _, text := range p.Status.Addresses {
+	for _, text := range localAddresses {
 		if address, err := netip.ParseAddrPort(text); err == nil {
 			wanted[p.Cluster.Name] = append(wanted[p.Cluster.Name], address)
 		}

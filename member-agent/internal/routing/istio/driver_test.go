@@ -58,10 +58,12 @@ func TestLifecycleOfARouteWithIstiosCRDs(t *testing.T) {
 	must(t, f.driver.Remove(t.Context(), f.cluster.NewPass(f.service)))
 	f.installCRDs()
 	f.prerequisites(f.awaitFailure)
+	f.expect("the addresses before the first proof", fmt.Sprint(f.status.Addresses), "[]")
 
 	f.testWeightsAndRules()
 	f.testNearest()
 	f.testActiveOnly()
+	f.testKeys()
 	f.testMisconfiguration()
 	f.testOrderOfSubsets(func() (resume func()) {
 		staleToken.Store(new(token()))

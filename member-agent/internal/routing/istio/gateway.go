@@ -25,8 +25,9 @@ const (
 // gateway is the part of an Istio Gateway that one route can use.
 type gateway struct {
 	// key is the Gateway's NAMESPACE/NAME.
-	key    string
-	object *unstructured.Unstructured
+	key     string
+	object  *unstructured.Unstructured
+	servers []server
 	// clients carry the route. probed are the servers at which the agent proves it.
 	clients, probed []server
 	// peerPort is 0 if the route has no valid peer server here, or needs none.
@@ -80,10 +81,11 @@ func readGateway(ctx context.Context, p *reconcile.Pass) (*gateway, error) {
 	if err := reconcile.Decode(g.object, &stored); err != nil {
 		return nil, err
 	}
-	g.problem = g.selectClientServers(stored.Spec.Servers, p.Service)
+	g.servers = stored.Spec.Servers
+	g.problem = g.selectClientServers(g.servers, p.Service)
 	if len(p.Service.RoutedClusters()) > 1 {
 		if httproute.HasEndpoint(p.Service, p.Cluster.Name) {
-			g.problem = cmp.Or(g.problem, g.selectPeerServer(stored.Spec.Servers, p.Service.Namespace))
+			g.problem = cmp.Or(g.problem, g.selectPeerServer(g.servers, p.Service.Namespace))
 		}
 		g.problem = cmp.Or(g.problem, g.readIdentities())
 	}

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/proof"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
@@ -19,18 +20,20 @@ import (
 // peerPodsSuffix separates a route's health checks of the local gateway pods from those of the clusters.
 const peerPodsSuffix = "/pods"
 
-// prove returns nil once every ready gateway pod has returned the token of a stored VirtualService.
-func (d *Driver) prove(ctx context.Context, p *reconcile.Pass, g *gateway, stored client.Object, token string) error {
-	// An earlier result does not hold after someone has edited or re-created either object.
-	version := fmt.Sprint(stored.GetUID(), stored.GetGeneration(), g.object.GetUID(), g.object.GetGeneration())
-	var probes []proof.Probe
-	for _, s := range g.probed {
+// appliedRoute is a stored VirtualService. Its servers return token for a request to host and path.
+type appliedRoute struct {
+	object            client.Object
+	servers           []server
+	host, path, token string
+}
+
+func (r appliedRoute) probes(ctx context.Context, p *reconcile.Pass, g *gateway, version string) (probes []proof.Probe, _ error) {
+	for _, s := range r.servers {
 		pods, _, err := g.finder().Pods(ctx, p, s.Port.Name, s.Port.Number)
 		if err != nil {
-			d.prover.Forget(p.Key)
-			return err
+			return nil, err
 		}
-		probe := proof.Probe{Host: httproute.Host(p.Service), Path: proofPath, Header: proofHeader, Token: token, Status: http.StatusOK}
+		probe := proof.Probe{Host: r.host, Path: r.path, Header: proofHeader, Token: r.token, Status: http.StatusOK}
 		if !s.plaintext() {
 			probe.ServerName = probe.Host
 		}
@@ -39,10 +42,31 @@ func (d *Driver) prove(ctx context.Context, p *reconcile.Pass, g *gateway, store
 			probes = append(probes, probe)
 		}
 	}
+	return probes, nil
+}
+
+// prove returns nil once every ready gateway pod has returned the token of each route.
+func (d *Driver) prove(ctx context.Context, p *reconcile.Pass, g *gateway, routes []appliedRoute) error {
+	// An earlier result does not hold after someone has edited or re-created one of the objects.
+	version := fmt.Sprint(g.object.GetUID(), g.object.GetGeneration())
+	var names []string
+	for _, r := range routes {
+		version += fmt.Sprint(r.object.GetUID(), r.object.GetGeneration())
+		names = append(names, client.ObjectKeyFromObject(r.object).String())
+	}
+	var probes []proof.Probe
+	for _, r := range routes {
+		more, err := r.probes(ctx, p, g, version)
+		if err != nil {
+			d.prover.Forget(p.Key)
+			return err
+		}
+		probes = append(probes, more...)
+	}
 	result := d.prover.Check(p.Key, probes, func() { p.Requeue(0) })
 	if p.Status.GatewayPods, p.Status.ProvenPods = result.Pods, result.Proven; result.Err != nil {
 		return reconcile.Pending("NotServed", "%d of %d gateway pods have applied the last change of VirtualService %s; %v",
-			result.Proven, result.Pods, client.ObjectKeyFromObject(stored), result.Err)
+			result.Proven, result.Pods, strings.Join(names, " and "), result.Err)
 	}
 	return nil
 }
@@ -81,7 +105,8 @@ func checkHostConflict(ctx context.Context, p *reconcile.Pass, g *gateway) error
 		overlaps := len(bound) == 0 || slices.ContainsFunc(bound, func(name string) bool {
 			return name == meshGateway || name == g.key || other.GetNamespace()+"/"+strings.TrimPrefix(name, "./") == g.key
 		})
-		if own := other.GetNamespace() == p.Service.Namespace && p.Created(other); overlaps && !own {
+		ofCell := other.GetName() == keysName(other.GetLabels()[v1alpha1.LabelGlobalService])
+		if own := other.GetNamespace() == p.Service.Namespace && (p.Created(other) || ofCell); overlaps && !own {
 			return reconcile.Failed("HostConflict", "VirtualService %s also routes %s on Gateway %s or in the mesh: delete it, or remove that host from it",
 				client.ObjectKeyFromObject(other), httproute.Host(p.Service), g.key)
 		}

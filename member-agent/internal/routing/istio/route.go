@@ -45,14 +45,20 @@ func (r route) virtualService() (object *unstructured.Unstructured, token string
 		routes = append(routes, r.httpRoute(fmt.Sprint("rule-", i+1), r.clientMatches(headerMatch(rule)), r.view.Rule(rule)))
 	}
 	routes = append(routes, r.httpRoute("default", r.clientMatches(nil), r.view.Default()))
-	sum := sha256.Sum256(fmt.Append(nil, g.UID, g.Generation, routes, r.peers, eligible(r.view))) // fmt sorts maps.
-	token = fmt.Sprintf("%d-%x", g.Status.Epoch, sum[:8])
-	routes = slices.Insert(routes, 0, fields{
-		"name": "proof", "match": []fields{{"gateways": []string{r.gateway.key}, "uri": fields{"exact": proofPath}}},
-		"directResponse": fields{"status": http.StatusOK}, "headers": responseHeader(proofHeader, token),
-	})
+	routes, token = r.withProof(routes, proofPath)
 	spec := fields{"hosts": []string{httproute.Host(g)}, "gateways": []string{r.gateway.key, meshGateway}, "http": routes}
 	return newObject(kindVirtualService, routeName(g), spec), token
+}
+
+// withProof prepends a route that returns a token of the other routes at path.
+func (r route) withProof(routes []fields, path string) (all []fields, token string) {
+	g := r.view.Service
+	sum := sha256.Sum256(fmt.Append(nil, g.UID, g.Generation, routes, r.peers, eligible(r.view))) // fmt sorts maps.
+	token = fmt.Sprintf("%d-%x", g.Status.Epoch, sum[:8])
+	return slices.Insert(routes, 0, fields{
+		"name": "proof", "match": []fields{{"gateways": []string{r.gateway.key}, "uri": fields{"exact": path}}},
+		"directResponse": fields{"status": http.StatusOK}, "headers": responseHeader(proofHeader, token),
+	}), token
 }
 
 // peerRoute never forwards, so clusters that disagree about the route cannot form a loop. A standby refuses the

@@ -81,6 +81,9 @@ func (f *fixture) startGatewayPod(ip string, loadedToken func() string) {
 		if r.Host == testHost && r.TLS.ServerName == testHost && r.URL.Path == proofPath {
 			w.Header().Set(proofHeader, loadedToken())
 		}
+		if r.Host == sharedHost && r.TLS.ServerName == sharedHost && r.URL.Path == proofPath+"/a" {
+			w.Header().Set(proofHeader, f.stored(kindVirtualService, keysName("ledger-api"), `{.spec.http[0].headers.response.set.tripod-route}`))
+		}
 	})}
 	f.running.Go(func() { server.Serve(listener) })
 	f.t.Cleanup(func() { server.Close() })
