@@ -153,7 +153,7 @@ func (m *Member) Run(ctx context.Context) error {
 		{"gateway", m.routes.Run},
 		{"API server", m.apiserver.Run},
 		{"agents' directory", m.directory.Run},
-		{"agents' routes", m.services.routes.Run},
+		{"agents' routes", m.whenServed(m.services.routes.Run)},
 		{"sessions", m.sessions.Run},
 		{"terminals", m.whenServed(m.terminals.Run)},
 		{"automation API", m.whenServed(m.entrance.Run)},

@@ -100,7 +100,7 @@ func (m *Member) openTraffic() error {
 	}
 	m.directory = m.newDirectory(drivers)
 	m.services.routes = routefeed.New(routefeed.Config{
-		Services: services, Incarnation: m.store.Incarnation, NamespaceUID: m.namespaceUID,
+		Source: m.apiserver.Feeds().Of, Incarnation: m.store.Incarnation, NamespaceUID: m.namespaceUID,
 		Reported: func(service string) { m.services.traffic.Reported(service) },
 	})
 	m.services.traffic, err = switchboard.New(switchboard.Config{

@@ -63,7 +63,7 @@ func writeRoutes(x *runstate.Step) {
 		if next := routes.Route(x.Snapshot, x.Detection, x.Next.Datasets, g); next != nil {
 			x.Next.Services[i] = next
 		}
-		if next := x.Next.Services[i]; routes.Outdated(x.Snapshot, x.Detection, x.Next.Datasets, g) {
+		if next := x.Next.Services[i]; next.Status.Epoch != g.Status.Epoch {
 			x.Note(snapshot.NoteDecision, g.Name, fmt.Sprintf("host %s now routes to %s", g.Spec.Host, strings.Join(next.Status.Answers, ", ")), 0)
 		}
 	}

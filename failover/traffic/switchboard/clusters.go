@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/routereport"
 )
 
 // unproven records when the leader first saw that a version of a route was not proven everywhere.
@@ -26,6 +27,11 @@ func (r *reporter) clusterReports(g *v1alpha1.GlobalService) (reports []v1alpha1
 		}
 		if report.Cluster != "" {
 			reports = append(reports, report)
+		}
+	}
+	if !sameBackends(g.Status.Clusters, reports) { // No agent can have applied an address that is not committed yet.
+		for i, report := range reports {
+			reports[i] = routereport.Report{ClusterRoute: report, Peers: routereport.PeerDigest(g.Status.Clusters, report.Cluster)}.Against(reports)
 		}
 	}
 	return reports

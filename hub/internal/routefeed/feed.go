@@ -14,14 +14,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 )
 
 // Config of a Feed. All fields are required.
 type Config struct {
-	// Services lists and watches all GlobalServices.
-	Services    cache.ListerWatcher
+	// Source lists and watches a kind. Only Run calls it, because it blocks until the hub's store is running.
+	Source      func(kind client.Object) (cache.ListerWatcher, error)
 	Incarnation func() uint64
 	// NamespaceUID returns the UID of a namespace of the hub, or "" if there is none.
 	NamespaceUID func(ctx context.Context, name string) (types.UID, error)
@@ -55,7 +56,11 @@ func New(config Config) *Feed { return &Feed{config: config, streams: map[string
 // Run watches the GlobalServices until ctx ends. It uses a reflector, because an informer does not tell
 // which revision its cache has reached.
 func (f *Feed) Run(ctx context.Context) error {
-	cache.NewNamedReflector("routes", f.config.Services, &v1alpha1.GlobalService{}, reflectorStore{f}, 0).RunWithContext(ctx)
+	services, err := f.config.Source(&v1alpha1.GlobalService{})
+	if err != nil {
+		return fmt.Errorf("watch the GlobalServices: %w", err)
+	}
+	cache.NewNamedReflector("routes", services, &v1alpha1.GlobalService{}, reflectorStore{f}, 0).RunWithContext(ctx)
 	return ctx.Err()
 }
 

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/routereport"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -23,7 +24,7 @@ const (
 
 type report struct {
 	uid    types.UID
-	status v1alpha1.ClusterRoute
+	status routereport.Report
 }
 
 func (f *Feed) accept(s *stream, message *agentv1.RouteReport) error {
@@ -32,7 +33,7 @@ func (f *Feed) accept(s *stream, message *agentv1.RouteReport) error {
 		return status.Errorf(codes.InvalidArgument, "the agent's report on GlobalService %.320q is malformed or too large", message.GetService())
 	}
 	r.status.Cluster = s.cluster
-	sanitize(&r.status)
+	sanitize(&r.status.ClusterRoute)
 	f.mu.Lock()
 	s.reports[message.GetService()] = r
 	excessive := len(s.reports) > len(f.routes)+maxUnknownReports
@@ -64,7 +65,7 @@ func (f *Feed) Report(g *v1alpha1.GlobalService, cluster string) (v1alpha1.Clust
 	defer f.mu.Unlock()
 	for _, s := range slices.Backward(f.streams[cluster]) {
 		if r, ok := s.reports[g.Namespace+"/"+g.Name]; ok && r.uid == g.UID {
-			return r.status, true
+			return r.status.Against(g.Status.Clusters), true
 		}
 	}
 	return v1alpha1.ClusterRoute{}, false

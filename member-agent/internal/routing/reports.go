@@ -12,6 +12,7 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/dirtyset"
+	"tripod.dev/tripod/internal/routereport"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 )
 
@@ -29,7 +30,8 @@ func newReports() *reports {
 func (r *reports) set(about *route, status v1alpha1.ClusterRoute) {
 	// A message can quote a cluster object of any size, and the hub ends a stream that carries an oversized report.
 	status.Message = fmt.Sprintf("%.1000s", status.Message)
-	encoded, _ := json.Marshal(status) // The type has no field that can fail.
+	peers := routereport.PeerDigest(about.service.Status.Clusters, status.Cluster)
+	encoded, _ := json.Marshal(routereport.Report{ClusterRoute: status, Peers: peers}) // The type has no field that can fail.
 	report := &agentv1.RouteReport{Service: about.key(), Uid: string(about.service.UID), Status: encoded}
 	r.mu.Lock()
 	defer r.mu.Unlock()

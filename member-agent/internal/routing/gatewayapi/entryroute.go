@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/routereport"
 	"tripod.dev/tripod/member-agent/internal/routing/httproute"
 	"tripod.dev/tripod/member-agent/internal/routing/proof"
 	"tripod.dev/tripod/member-agent/internal/routing/reconcile"
@@ -34,7 +35,7 @@ func (u *update) applyEntryRoute(ctx context.Context, listeners []listener, peer
 	if u.gateway.traefik && len(peers) > 0 {
 		r.addBackendsToken(peers)
 	}
-	u.addToken(r, fmt.Sprintf("e%d-g%d-", u.Service.Status.Epoch, u.Service.Generation))
+	u.addToken(r, fmt.Sprintf("e%d-g%d-%s", u.Service.Status.Epoch, u.Service.Generation, routereport.PeerDigest(u.Service.Status.Clusters, u.Cluster.Name)))
 	if err := u.applyRoute(ctx, r); err != nil {
 		return err
 	}

@@ -64,6 +64,8 @@ func TestTraefik(t *testing.T) {
 	run("an unreachable cluster leaves the route", f.testHealth)
 	run("a cluster without a backend only forwards", f.testEntryOnly)
 	run("an HTTPS listener needs a certificate for the host", f.testHTTPS)
+	run("a new address of a peer needs a new proof", f.testNewPeerAddress)
+	run("a missing permission is reported at once", f.testMissingPermission)
 	run("a wrong GlobalService is explained", f.testWrongSpec)
 	run("a broken peer side does not stop a failover", f.testBrokenPeerSide)
 	run("a peer listener without client authentication is reported", f.testInsecureListener)

@@ -115,6 +115,16 @@ func (c *Cluster) watch(ctx context.Context, example client.Object) (schema.Grou
 	if err != nil {
 		return kind, err
 	}
+	c.mu.Lock()
+	watched := c.watched[kind]
+	c.mu.Unlock()
+	if watched {
+		return kind, nil
+	}
+	// An informer retries a refused list, so the pass would time out without learning that a permission is missing.
+	if err := c.Client.List(ctx, c.emptyList(kind), client.Limit(1)); err != nil {
+		return kind, fmt.Errorf("list the kind %s: %w", kind.GroupKind(), err)
+	}
 	informer, err := c.cache.GetInformer(ctx, c.empty(kind))
 	if err != nil {
 		return kind, fmt.Errorf("watch the kind %s: %w", kind.GroupKind(), err)
