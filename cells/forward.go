@@ -29,6 +29,8 @@ const (
 	defaultMaxBodyBytes = 1 << 20
 	// maxOwners limits the number of cells that are tried for one request.
 	maxOwners = 3
+	// codeReadOnly is the SQLSTATE of a write on a standby.
+	codeReadOnly = "25006"
 )
 
 var (
@@ -47,6 +49,9 @@ type Forwarder struct {
 	Gateway *url.URL
 	// Host is the host that all cells share. The default is the request's host, which the client has chosen.
 	Host string
+	// Cell is the name of this cell. Set it if the service can be connected to a standby. A request that tries to write
+	// there is then forwarded to the cell's active cluster.
+	Cell string
 	// Transport connects to the gateway. It is optional.
 	Transport http.RoundTripper
 	// MaxWait is how long a request waits in this cell for a closed slot. The default is 5 s.
@@ -69,7 +74,7 @@ func (f *Forwarder) Handler(serve func(http.ResponseWriter, *http.Request) error
 		}
 		senderEpoch := slotEpoch(r.Header)
 		err := retry(r.Context(), cmp.Or(f.MaxWait, defaultMaxWait), senderEpoch, func() error { return serve(w, withBody(r, body)) })
-		switch refusal, refused := AsRefusal(err); {
+		switch refusal, refused := f.refusal(r, err); {
 		case err == nil:
 		case !refused && f.ErrorHandler != nil:
 			f.ErrorHandler(w, r, err)
@@ -86,6 +91,17 @@ func (f *Forwarder) Handler(serve func(http.ResponseWriter, *http.Request) error
 			f.forward(w, r, body, refusal, maxOwners)
 		}
 	})
+}
+
+// refusal also recognizes a write on a standby. If a forwarded request meets one, the cell's primary is moving.
+func (f *Forwarder) refusal(r *http.Request, err error) (Refusal, bool) {
+	switch cause, ok := errors.AsType[sqlError](err); {
+	case !ok || cause.SQLState() != codeReadOnly || f.Cell == "":
+		return AsRefusal(err)
+	case r.Header.Get(HeaderForwarded) != "":
+		return Refusal{Code: CodeSlotClosed}, true
+	}
+	return Refusal{Code: CodeWrongCell, Cell: f.Cell}, true
 }
 
 // readBody responds to the client if it returns false.

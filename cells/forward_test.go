@@ -19,7 +19,7 @@ import (
 	"tripod.dev/tripod/cells"
 )
 
-var errClosed = &pgconn.PgError{Code: cells.CodeSlotClosed}
+var errClosed, errReadOnly = &pgconn.PgError{Code: cells.CodeSlotClosed}, &pgconn.PgError{Code: "25006"}
 
 func ownedBy(cell string, epoch int) error {
 	return fmt.Errorf("wrapped: %w", &pgconn.PgError{Code: cells.CodeWrongCell, Detail: fmt.Sprintf(`{"slot":7,"cell":%q,"epoch":%d}`, cell, epoch)})
@@ -36,7 +36,7 @@ type scriptedCells struct {
 }
 
 func startCells(t *testing.T, results ...error) *scriptedCells {
-	s := &scriptedCells{Forwarder: cells.Forwarder{MaxBodyBytes: 8}, results: results}
+	s := &scriptedCells{Forwarder: cells.Forwarder{Cell: "a", MaxBodyBytes: 8}, results: results}
 	server := httptest.NewServer(s.Handler(s.serve))
 	t.Cleanup(server.Close)
 	s.Gateway = &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}
@@ -84,6 +84,8 @@ func TestHandler(t *testing.T) {
 		"the newer owner can be the sender":       {[]error{ownedBy("b", 1), ownedBy("a", 3), ownedBy("b", 1)}, "200 abaa"},
 		"a misrouted request does not loop":       {[]error{ownedBy("b", 1), ownedBy("b", 1)}, "421 ab"},
 		"the number of owners is limited":         {[]error{ownedBy("b", 1), ownedBy("c", 2), ownedBy("d", 3), ownedBy("e", 4)}, "421 abcd"},
+		"a standby forwards to its primary":       {[]error{errReadOnly}, "200 aa"},
+		"a standby does not forward again":        {[]error{errReadOnly, errReadOnly}, "503 aa"},
 		"another database error is not retried":   {[]error{ownedBy("b", 1), &pgconn.PgError{Code: "40001"}}, "500 ab"},
 		"a refusal without an owner is temporary": {[]error{&pgconn.PgError{Code: cells.CodeWrongCell}}, "503 a"},
 	} {
