@@ -229,6 +229,7 @@ reasons:
   RouteNotAllowed: The Gateway does not allow routes from the GlobalService's namespace.
   RouteNotApplied: The route of the application's GlobalService has not been applied.
   Routed: The name resolves to the addresses in `status.answers`.
+  RoutingInvalid: The GlobalServices of a KeySpace do not let the gateways route every request to its cell.
   RowsDiffer: The checksums of the copied rows differ between the two cells, so the slots were not moved.
   Rule: A header or cookie rule selects the destination.
   RunWaits: A run of the application waits for an operator.

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"tripod.dev/tripod/failover/internal/detection"
+	"tripod.dev/tripod/failover/internal/routes"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/slots"
@@ -21,6 +22,7 @@ const (
 	reasonCellsReady     = "CellsReady"
 	reasonCellNotReady   = "CellNotReady"
 	reasonReadingSlotMap = "ReadingSlotMap"
+	reasonRoutingInvalid = "RoutingInvalid"
 	reasonInvalidMove    = "InvalidMove"
 	reasonIncompatible   = "IncompatibleCells"
 	reasonRowsDiffer     = "RowsDiffer"
@@ -125,6 +127,10 @@ func (x *reconciler) reportCells() {
 func (x *reconciler) reportReadiness() {
 	if problem := x.cellProblems(); problem != "" {
 		x.setReady(reasonCellNotReady, problem)
+		return
+	}
+	if problem := routes.KeyRoutingProblem(x.Snapshot, x.committed); problem != "" {
+		x.setReady(reasonRoutingInvalid, problem)
 		return
 	}
 	x.setReady(reasonCellsReady, "the database of every cell enforces the slot map")

@@ -233,3 +233,13 @@ func TestARestoredHubDropsTheCleanupOfAPinThatNoDatabaseReceived(t *testing.T) {
 	w.restore(w.store)
 	w.expectSlots(t, "2-3", "0-1,4-7,12")
 }
+
+func TestInvalidRoutingIsReportedButDoesNotBlockMoves(t *testing.T) {
+	w := readyWorld(t)
+	w.editSpec(func(spec *v1alpha1.KeySpaceSpec) { spec.Routing = &v1alpha1.KeyRouting{Service: "missing"} })
+	w.startRun(firstMove)
+	w.expectEnd(t, v1alpha1.RunCompleted, "")
+	if ready := w.keySpace.Status.Conditions[0]; ready.Reason != "RoutingInvalid" {
+		t.Errorf("the condition Ready is %+v", ready)
+	}
+}
