@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"tripod.dev/tripod/cells"
@@ -35,9 +34,6 @@ var Schema string
 
 // timeout limits each transaction and each delivery, because connections to a center without power hang.
 const timeout = 3 * time.Second
-
-// codeReadOnly is the SQLSTATE of a write on a standby.
-const codeReadOnly = "25006"
 
 var errBadRequest = errors.New("a request needs numeric accounts that differ, an id, and a positive amount")
 
@@ -58,7 +54,8 @@ type Service struct {
 
 // Register adds the service's routes.
 func (s *Service) Register(mux *http.ServeMux) {
-	forwarder := &cells.Forwarder{Gateway: &url.URL{Scheme: "http", Host: s.Host}, Host: s.Host, Transport: s.transport(), ErrorHandler: respondWithError}
+	forwarder := &cells.Forwarder{Gateway: &url.URL{Scheme: "http", Host: s.Host}, Host: s.Host, Cell: s.Cell,
+		Transport: s.transport(), ErrorHandler: respondWithError}
 	mux.Handle("GET /accounts/{account}", forwarder.Handler(s.balance))
 	mux.Handle("POST /accounts/{account}/transfers", forwarder.Handler(s.transfer))
 	mux.Handle("POST /accounts/{account}/credits", forwarder.Handler(s.credit))
@@ -74,7 +71,7 @@ func (s *Service) transact(r *http.Request, result any, query string, arguments 
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
-	err = pgx.BeginFunc(ctx, s.Database, func(tx pgx.Tx) error {
+	return pgx.BeginFunc(ctx, s.Database, func(tx pgx.Tx) error {
 		if !s.Standalone || s.joined.Load() {
 			if err := cells.Enter(ctx, tx.Exec, account); err != nil {
 				return err
@@ -82,11 +79,6 @@ func (s *Service) transact(r *http.Request, result any, query string, arguments 
 		}
 		return tx.QueryRow(ctx, query, append([]any{account}, arguments...)...).Scan(result)
 	})
-	// While a gateway's routes change, a request can reach a pod beside a standby. Forwarding it to this cell sends it to the primary.
-	if failure, ok := errors.AsType[*pgconn.PgError](err); ok && failure.Code == codeReadOnly && r.Header.Get(cells.HeaderForwarded) == "" {
-		return &pgconn.PgError{Code: cells.CodeWrongCell, Detail: fmt.Sprintf(`{"cell":%q}`, s.Cell)}
-	}
-	return err
 }
 
 func (s *Service) balance(w http.ResponseWriter, r *http.Request) error {
