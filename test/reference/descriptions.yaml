@@ -250,6 +250,7 @@ reasons:
   Stuck: A placed object keeps failing in a cluster.
   Suspended: The primary is moving, so new clients are refused.
   Switched: Every traffic driver has applied the route.
+  TargetReady: Another cluster is ready to take over the application, or each cell of the KeySpace.
   TemplateConflict: An older placement already manages some of the selected templates.
   TooFewVantages: Too few hub members in other centers could confirm the loss of the primary's center.
   TooLateToAbort: An abort was requested after the target had become the primary.
