@@ -11,7 +11,7 @@ import (
 
 func demo(which *selection) *cobra.Command {
 	rounds := 1
-	folder, example := "_demo", "ledger"
+	folder, example := "_demo", "cells"
 	command := &cobra.Command{
 		Use:   "demo",
 		Short: "From nothing to a survived disaster: boot, deploy, lose a center under traffic, audit",
