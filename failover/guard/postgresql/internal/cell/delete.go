@@ -48,6 +48,9 @@ func (c *command) delete(ctx context.Context) error {
 			if pages <= 0 {
 				continue
 			}
+			if err := c.checkCopied(ctx, t, pageRange(heap.Table, c.deleted[scan], pages)); err != nil {
+				return err
+			}
 			if err := c.deletePages(ctx, heap.Table, scan, pages); err != nil {
 				return fmt.Errorf("delete moved rows from table %s: %w", heap.Table, err)
 			}
@@ -59,12 +62,29 @@ func (c *command) delete(ctx context.Context) error {
 	return nil
 }
 
+func pageRange(table string, first, pages int64) string {
+	return fmt.Sprintf("FROM ONLY %s WHERE ctid >= '(%d,0)' AND ctid < '(%d,0)'", table, first, first+pages)
+}
+
+// checkCopied refuses to delete rows that may exist nowhere else, such as those of a table that was listed after their move.
+func (c *command) checkCopied(ctx context.Context, t table, pages string) error {
+	uncopied := c.Slots.Without(c.state.Copied[t.id()])
+	if len(uncopied) == 0 {
+		return nil
+	}
+	found, err := value[bool](ctx, c.rows, "SELECT EXISTS (SELECT "+pages+" AND "+t.filter(c.state.Scheme, uncopied)+")")
+	if found {
+		return refused("table %s in cell %s has rows of slots %s that no move has copied, so Tripod does not delete them; "+
+			"copy them to the cell that owns them, and delete them here (see docs/cell-applications.md#design-the-tables)", t.Name, c.Cell, uncopied)
+	}
+	return err
+}
+
 // deletePages commits explicitly, so that an abandoned statement cannot delete rows that a later move has copied here.
 func (c *command) deletePages(ctx context.Context, table string, scan deletion, pages int64) error {
-	first := c.deleted[scan]
 	var rows int64
 	err := c.rows.transaction(ctx, func() error {
-		tag, err := c.rows.Exec(ctx, fmt.Sprintf("DELETE FROM ONLY %s WHERE ctid >= '(%d,0)' AND ctid < '(%d,0)' AND %s", table, first, first+pages, scan.filter))
+		tag, err := c.rows.Exec(ctx, "DELETE "+pageRange(table, c.deleted[scan], pages)+" AND "+scan.filter)
 		rows = tag.RowsAffected()
 		return err
 	})

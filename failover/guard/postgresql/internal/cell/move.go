@@ -45,6 +45,7 @@ func (c *command) beginReplication(ctx context.Context, create func(tables) erro
 		return err
 	}
 	next := c.state
+	next.Copied = c.state.copiedAfter(c.Move.Slots, all)
 	next.Replication = &replication{Move: *c.Move, Tables: c.Tables, Pins: len(next.Scheme.Pinned)}
 	if next.Replication.Timeline, err = value[string](ctx, c.db, currentTimeline); err != nil {
 		return err

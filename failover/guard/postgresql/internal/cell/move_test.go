@@ -29,6 +29,7 @@ var cases = map[string]func(*rig){
 	"unusual tables move without superuser permissions":          unusualTables,
 	"Inspect names what prevents a move":                         inspectProblems,
 	"Sync follows changes of the tables":                         syncFollowsTables,
+	"a cleanup keeps rows that no move has copied":               keepUncopiedRows,
 }
 
 var isolationLevels = []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"}
@@ -234,4 +235,29 @@ func unusualTables(r *rig) {
 	r.finish("a", cellcommand.Delete)
 	a.returns(2000-estimate, `SELECT count(tripod.enter("The Key")) FROM `+table)
 	r.client("b").returns(estimate+1, `SELECT count(tripod.enter("The Key")) FROM `+table)
+}
+
+func keepUncopiedRows(r *rig) {
+	r.create("CREATE TABLE accounts (id bigint PRIMARY KEY); CREATE TABLE forgotten (id bigint PRIMARY KEY)", "accounts/id")
+	r.client("a").run("INSERT INTO accounts VALUES (1), (11), (2); INSERT INTO forgotten VALUES (1), (2)")
+	for _, slot := range []int32{1, 2} {
+		r.beginMove(slot, slot, "a", "b")
+		r.copyRows()
+		r.seal()
+		r.openIn("b")
+		r.endMove()
+		r.list("accounts/id", "forgotten/id")
+	}
+	r.finish("a", cellcommand.Delete)
+	r.Scheme.Pinned, r.Slots = []string{"11"}, slots.Set{{First: 10, Last: 10}}
+	r.assign(r.Slots, "b", "")
+	r.finish("a", cellcommand.Delete)
+	r.client("a").returns("[1]", "SELECT array_agg(id) FROM accounts")
+
+	r.Slots = slots.Set{{First: 1, Last: 1}}
+	response := r.servers["a"].In(r.T).Do(r.request("a", cellcommand.Delete))
+	r.mentions(response, "public.forgotten", "no move has copied")
+	r.client("a").returns("[1]", "SELECT array_agg(id) FROM forgotten")
+	r.superuser("a").run("SET session_replication_role = replica; DELETE FROM forgotten")
+	r.finish("a", cellcommand.Delete)
 }

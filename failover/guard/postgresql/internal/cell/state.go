@@ -2,6 +2,7 @@ package cell
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"tripod.dev/tripod/internal/slots"
@@ -22,6 +23,8 @@ type state struct {
 	Leaving slots.Set `json:"leaving,omitempty"`
 	// Replication is set while the database has the objects of a move.
 	Replication *replication `json:"replication,omitempty"`
+	// Copied holds, by table.id, the slots whose latest move to or from this cell included that table.
+	Copied map[string]slots.Set `json:"copied,omitempty"`
 	// Version increases with every change.
 	Version int64 `json:"version"`
 	// Schema is the checksum of the installed schema.sql.
@@ -67,11 +70,15 @@ func (s state) merge(r cellcommand.Request) state {
 	owned := next.Ranges.OwnedBy(r.Cell)
 	initial := next.slotsWhere(func(e slots.Range) bool { return e.Cell == r.Cell && e.Epoch == cellcommand.FirstEpoch })
 	complete := union(s.Complete, initial)
+	next.Copied = maps.Clone(s.Copied)
 	for i, key := range next.Scheme.Pinned {
 		slot := next.Scheme.Slots + int32(i)
 		_, known := s.Ranges.Find(slot)
-		if ordinary, err := next.Scheme.Unpinned().Slot(key); err == nil && !known && complete.Has(ordinary) {
-			complete = union(complete, slots.Set{{First: slot, Last: slot}})
+		if ordinary, err := next.Scheme.Unpinned().Slot(key); err == nil && !known {
+			complete = withPin(complete, ordinary, slot)
+			for id, copied := range next.Copied {
+				next.Copied[id] = withPin(copied, ordinary, slot)
+			}
 		}
 	}
 	// A seal is valid only for the close at which it was made. The source may have accepted writes before a later one.
@@ -83,6 +90,26 @@ func (s state) merge(r cellcommand.Request) state {
 		next.Leaving = union(next.Leaving, r.Move.Slots.Intersect(owned))
 	}
 	return next
+}
+
+// withPin adds the slot of a new pinned key to a set that contains the key's former slot.
+func withPin(set slots.Set, former, pinned int32) slots.Set {
+	if !set.Has(former) {
+		return set
+	}
+	return union(set, slots.Set{{First: pinned, Last: pinned}})
+}
+
+// copiedAfter returns Copied as it is once a move of these tables has begun.
+func (s state) copiedAfter(moving slots.Set, all tables) map[string]slots.Set {
+	copied := map[string]slots.Set{}
+	for id, set := range s.Copied {
+		copied[id] = set.Without(moving)
+	}
+	for _, t := range all {
+		copied[t.id()] = union(copied[t.id()], moving)
+	}
+	return copied
 }
 
 func (s state) slotsWhere(matches func(slots.Range) bool) slots.Set {

@@ -22,6 +22,9 @@ type table struct {
 	Problem string
 }
 
+// id includes the key column, because another key puts the same rows into other slots.
+func (t table) id() string { return t.Name + "." + t.Key }
+
 // filter returns the condition that selects the rows of some slots.
 func (t table) filter(scheme slots.Scheme, set slots.Set) string {
 	key := expressionsFor(scheme, t.KeyType, t.Key)
