@@ -116,7 +116,8 @@ func (s *StoredRuns) runs() (feed, error) {
 type unfinishedCodec struct{ typedCodec }
 
 // Decode implements runtime.Decoder. A search stands in for parsing: the status is the last
-// field of a stored run and has one field called phase, and quotes within strings are escaped.
+// field of a stored run and its own phase precedes those of slotMoves, which are never Completed or
+// Aborted. Quotes within strings are escaped.
 func (c unfinishedCodec) Decode(data []byte, kind *schema.GroupVersionKind, into runtime.Object) (runtime.Object, *schema.GroupVersionKind, error) {
 	_, status, _ := bytes.Cut(data, []byte(`"status":{`))
 	_, rest, _ := bytes.Cut(status, []byte(`"phase":"`))
