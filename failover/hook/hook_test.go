@@ -19,9 +19,10 @@ import (
 
 	"tripod.dev/tripod/failover"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/test/leaks"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m, leaks.IgnoreClosingHTTP) }
 
 func called(h v1alpha1.PlanHook) failover.HookCall {
 	h.Name, h.At = "tell", "BeforePromote"

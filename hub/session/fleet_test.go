@@ -20,9 +20,10 @@ import (
 	agentsession "tripod.dev/tripod/member-agent/session"
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	hubv1 "tripod.dev/tripod/proto/hub/v1"
+	"tripod.dev/tripod/test/leaks"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m, leaks.IgnoreClosingHTTP) }
 
 const patience = 20 * time.Second
 

@@ -25,9 +25,10 @@ import (
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/syncer"
 	syncview "tripod.dev/tripod/syncer/view"
+	"tripod.dev/tripod/test/leaks"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m, leaks.IgnoreClosingHTTP) }
 
 var (
 	podResource = syncer.Resource{GroupVersionResource: schema.GroupVersionResource{Version: "v1", Resource: "pods"},

@@ -14,9 +14,10 @@ import (
 
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/mcs/plan"
+	"tripod.dev/tripod/test/leaks"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m, leaks.IgnoreClosingHTTP) }
 
 func TestWithTwoAPIServers(t *testing.T) {
 	const (

@@ -21,9 +21,10 @@ import (
 
 	agentv1 "tripod.dev/tripod/proto/agent/v1"
 	"tripod.dev/tripod/syncer"
+	"tripod.dev/tripod/test/leaks"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m, leaks.IgnoreClosingHTTP) }
 
 var (
 	configMaps = schema.GroupVersionResource{Version: "v1", Resource: "configmaps"}

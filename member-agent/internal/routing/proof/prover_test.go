@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"tripod.dev/tripod/test/leaks"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m, leaks.IgnoreClosingHTTP) }
 
 func TestAPodIsProbedOnNewConnectionsUntilItServesTheToken(t *testing.T) {
 	var requests atomic.Int32

@@ -1,0 +1,8 @@
+// Package leaks has the options that tests share for finding leaked goroutines.
+package leaks
+
+import "go.uber.org/goleak"
+
+// IgnoreClosingHTTP ignores a connection that an HTTP server is closing. If the request's body was not read, net/http
+// waits 500 ms first, which is longer than goleak retries.
+var IgnoreClosingHTTP = goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait")
