@@ -148,11 +148,15 @@ func (p Plan) scheduler() machine.Process {
 	)
 }
 
+// niceValues keep the hub member on the same node from starving the components that a failover waits for.
+var niceValues = map[string]int{Etcd: -5, APIServer: -5, Proxy: -10}
+
 // kubernode gives a Kubernetes component a quarter of the host's cores and more memory than usual. With twenty of
 // them on one host, spinning threads and garbage collection would otherwise take a large part of their CPU time.
 func kubernode(name, program string, arguments ...string) machine.Process {
 	return machine.Process{
 		Name: name,
+		Nice: niceValues[name],
 		Argv: append([]string{machine.BinDir + "/kubernode", program}, arguments...),
 		Env:  []string{fmt.Sprintf("GOMAXPROCS=%d", max(1, runtime.NumCPU()/4)), "GOGC=150"},
 	}

@@ -59,11 +59,17 @@ func (t *processes) Start(p Process, reply *Status) error {
 	return child.Release()
 }
 
-// fork starts p from a thread that has its priority already, so that no thread of p
-// ever has another one.
+// timerSlack lets the kernel combine the wakeups of a node's processes, including those in pods. The monitor thread of a
+// busy Go program wakes every 20 µs, which causes almost half of a lab's context switches at the default slack.
+const timerSlack = time.Millisecond
+
+// fork starts p from a thread that already has its priority and timer slack, so that all threads of p inherit them.
 func fork(p Process, attributes *os.ProcAttr) (*os.Process, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0, 0, 0); err != nil {
+		return nil, fmt.Errorf("set timer slack: %w", err)
+	}
 	if err := unix.Setpriority(unix.PRIO_PROCESS, 0, p.Nice); err != nil {
 		return nil, fmt.Errorf("set priority: %w", err)
 	}

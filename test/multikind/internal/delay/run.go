@@ -20,6 +20,10 @@ func Run() error {
 	runtime.LockOSThread()
 	if err := useRealTimePriority(); err != nil {
 		slog.Warn("real-time priority is unavailable, so CPU load adds to the delays", "error", err)
+		// Only real-time threads are exempt from the node's timer slack.
+		if err := unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0); err != nil {
+			return err
+		}
 	}
 	q, err := openQueue()
 	if err != nil {
