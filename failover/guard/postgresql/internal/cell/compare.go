@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"tripod.dev/tripod/internal/slots/cellcommand"
 )
 
@@ -137,7 +139,7 @@ func (c comparer) markSource(ctx context.Context) error {
 	return err
 }
 
-// start replaces the running comparison. A checksum depends neither on the order of rows nor on that of columns.
+// start replaces the running comparison.
 func (c comparer) start(all tables, awaitSnapshot func(context.Context, conn) error) {
 	c.comparison.stop()
 	c.compared = append(c.compared, c.Comparison)
@@ -148,12 +150,40 @@ func (c comparer) start(all tables, awaitSnapshot func(context.Context, conn) er
 		}
 		facts := make([]cellcommand.TableFacts, len(all))
 		for i, t := range all {
-			query := fmt.Sprintf(`SELECT count(*), encode(sha256(numeric_send(coalesce(sum(hashtextextended(ROW(%s)::text COLLATE "C", 0)), 0))), 'hex')
-				FROM %s WHERE %s`, strings.Join(t.Columns, ", "), t.Name, t.filter(scheme, moving))
-			if err := rows.QueryRow(ctx, query).Scan(&facts[i].Rows, &facts[i].Digest); err != nil {
-				return nil, fmt.Errorf("read table %s: %w", t.Name, err)
+			var err error
+			if facts[i], err = checksum(ctx, rows, t, t.filter(scheme, moving)); err != nil {
+				return nil, fmt.Errorf("cannot read table %s: %w", t.Name, err)
 			}
 		}
 		return facts, nil
 	})
+}
+
+// checksum depends neither on the order of rows nor on that of columns. It reads the table in batches, and rests for as long as
+// each batch took, so that it uses at most half of one processor.
+func checksum(ctx context.Context, rows conn, t table, filter string) (facts cellcommand.TableFacts, err error) {
+	// The lock keeps VACUUM FULL from moving rows to other pages.
+	if err := rows.exec(ctx, "LOCK "+t.Name+" IN ACCESS SHARE MODE"); err != nil {
+		return facts, err
+	}
+	pages, err := value[int64](ctx, rows, "SELECT max(pg_relation_size(r)) / current_setting('block_size')::integer FROM unnest($1::oid[]) r", t.OIDs)
+	if err != nil {
+		return facts, err
+	}
+	sum := "0"
+	for first := int64(0); first < pages; first += pagesPerBatch {
+		began := time.Now()
+		query := fmt.Sprintf(`SELECT %d + count(*), (%s + coalesce(sum(hashtextextended(ROW(%s)::text COLLATE "C", 0)), 0))::text %s AND %s`,
+			facts.Rows, sum, strings.Join(t.Columns, ", "), pageRange(t.Name, first, pagesPerBatch), filter)
+		if err := rows.QueryRow(ctx, query, pgx.QueryExecModeExec).Scan(&facts.Rows, &sum); err != nil {
+			return facts, err
+		}
+		select {
+		case <-time.After(time.Since(began)):
+		case <-ctx.Done():
+			return facts, ctx.Err()
+		}
+	}
+	facts.Digest, err = value[string](ctx, rows, "SELECT encode(sha256(numeric_send($1::text::numeric)), 'hex')", sum)
+	return facts, err
 }

@@ -7,7 +7,7 @@ import (
 	"tripod.dev/tripod/internal/slots"
 )
 
-// pagesPerBatch bounds the work of one attempt of Delete.
+// pagesPerBatch bounds the work of one attempt of Delete, and of one query of a checksum.
 const pagesPerBatch = 256
 
 // deletion identifies the scan of one table file. Rows of other cells are never updated, so they stay on their pages
@@ -48,7 +48,7 @@ func (c *command) delete(ctx context.Context) error {
 			if pages <= 0 {
 				continue
 			}
-			if err := c.checkCopied(ctx, t, pageRange(heap.Table, c.deleted[scan], pages)); err != nil {
+			if err := c.checkCopied(ctx, t, pageRange("ONLY "+heap.Table, c.deleted[scan], pages)); err != nil {
 				return err
 			}
 			if err := c.deletePages(ctx, heap.Table, scan, pages); err != nil {
@@ -63,7 +63,7 @@ func (c *command) delete(ctx context.Context) error {
 }
 
 func pageRange(table string, first, pages int64) string {
-	return fmt.Sprintf("FROM ONLY %s WHERE ctid >= '(%d,0)' AND ctid < '(%d,0)'", table, first, first+pages)
+	return fmt.Sprintf("FROM %s WHERE ctid >= '(%d,0)' AND ctid < '(%d,0)'", table, first, first+pages)
 }
 
 // checkCopied refuses to delete rows that may exist nowhere else, such as those of a table that was listed after their move.
@@ -84,7 +84,7 @@ func (c *command) checkCopied(ctx context.Context, t table, pages string) error 
 func (c *command) deletePages(ctx context.Context, table string, scan deletion, pages int64) error {
 	var rows int64
 	err := c.rows.transaction(ctx, func() error {
-		tag, err := c.rows.Exec(ctx, "DELETE "+pageRange(table, c.deleted[scan], pages)+" AND "+scan.filter)
+		tag, err := c.rows.Exec(ctx, "DELETE "+pageRange("ONLY "+table, c.deleted[scan], pages)+" AND "+scan.filter)
 		rows = tag.RowsAffected()
 		return err
 	})

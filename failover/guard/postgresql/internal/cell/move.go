@@ -112,8 +112,8 @@ func (s *session) dropReplication(ctx context.Context) error {
 	return s.save(ctx, next, func() error { return s.db.exec(ctx, render("cleanup.sql", name)) })
 }
 
-func (s *session) hasMarker(ctx context.Context, id int64) (bool, error) {
-	return value[bool](ctx, s.db, "SELECT EXISTS (SELECT FROM tripod_cell.markers WHERE move = $1 AND id = $2)", s.state.Replication.Move.ID, id)
+func (c *command) hasMarker(ctx context.Context, id int64) (bool, error) {
+	return value[bool](ctx, c.db, "SELECT EXISTS (SELECT FROM tripod_cell.markers WHERE move = $1 AND id = $2)", c.Move.ID, id)
 }
 
 func (s *session) writeMarker(ctx context.Context, id int64) error {

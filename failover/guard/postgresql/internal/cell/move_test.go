@@ -112,6 +112,9 @@ func lateCommands(r *rig) {
 
 	early := r.client("b").run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT")
 	r.seal()
+	// The source has replaced its check to publish and to close. The target has had no reason to replace its check.
+	r.client("a").returns(3, "SELECT last_value FROM tripod_cell.version")
+	r.client("b").returns(1, "SELECT version FROM tripod_cell.latest()")
 	r.finish("a", cellcommand.Close)
 	r.finish("b", cellcommand.Seal)
 	r.expect(subscribe, cellcommand.Stale)
@@ -228,6 +231,9 @@ func unusualTables(r *rig) {
 	a.run("INSERT INTO "+table+" VALUES ($1)", r.Scheme.Pinned[0]).run("INSERT INTO devices SELECT gen_random_uuid() FROM generate_series(1, 50)")
 	if diff := r.compare(); diff != "" {
 		r.Fatal(diff)
+	}
+	if rows := r.finish("a", cellcommand.Digest).Tables[0].Rows; rows != estimate+1 {
+		r.Errorf("the batches of the checksum cover %d rows, want %d", rows, estimate+1)
 	}
 	r.seal()
 	r.openIn("b")

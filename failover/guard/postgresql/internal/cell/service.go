@@ -108,10 +108,14 @@ func (s *Service) Do(ctx context.Context, request cellcommand.Request) (cellcomm
 
 // pollInterval is short for the steps during which writes are paused.
 func pollInterval(step cellcommand.Step, waited time.Duration) time.Duration {
-	if step == cellcommand.Close || step == cellcommand.Seal || step == cellcommand.Sync {
-		return 3*time.Millisecond + waited/20
+	switch step {
+	case cellcommand.Close, cellcommand.Seal, cellcommand.Sync:
+		return 3*time.Millisecond + waited/50
+	case cellcommand.Subscribe:
+		return 100 * time.Millisecond
+	default:
+		return 10*time.Millisecond + waited/4
 	}
-	return 10*time.Millisecond + waited/4
 }
 
 // command is one request in progress. It may use the session only during an attempt.
@@ -121,6 +125,10 @@ type command struct {
 	response cellcommand.Response
 	// loaded and merged are set once an attempt has read the state and has applied the request's ranges.
 	loaded, merged bool
+	// polling is set once Close has passed its checks and waits only for the replicas.
+	polling bool
+	// awaitingMarker is the answer of Seal until the final marker arrives.
+	awaitingMarker error
 	// rows is the connection of RowsUser, if the command has needed one.
 	rows conn
 }

@@ -29,6 +29,8 @@ var superuserSettings = map[string]string{
 	"session_replication_role": "replica",
 	// The deadlock check also cancels an autovacuum that holds a lock, so it must run before the lock timeout.
 	"deadlock_timeout": "20ms",
+	// Planning the catalog queries takes longer than running them.
+	"plan_cache_mode": "force_generic_plan",
 	// One statement contains a password.
 	"log_statement": "none", "log_min_error_statement": "panic", "log_min_duration_statement": "-1", "log_min_duration_sample": "-1",
 	"log_transaction_sample_rate": "0", "pgaudit.log": "none", "pg_stat_statements.track": "none",
@@ -132,26 +134,32 @@ func (s *session) readState(ctx context.Context) error {
 	return nil
 }
 
-// save commits a new state in one transaction with the changes that prepare makes.
+// save commits a new state in one transaction with the changes that prepare makes. It replaces the ownership check only if
+// necessary, because that costs a second commit and makes every application session plan the check again.
 func (s *session) save(ctx context.Context, next state, prepare func() error) error {
-	next.Version++
+	if !next.hasSameCheck(s.state) {
+		next.Version++
+	}
 	document, err := json.Marshal(next)
 	if err != nil {
 		return err
 	}
+	data := struct {
+		state
+		Unrestricted          slots.Set
+		Document, Transaction string
+	}{state: next, Unrestricted: next.unrestricted(), Document: string(document)}
 	err = s.db.transaction(ctx, func() error {
 		if err := prepare(); err != nil {
 			return err
 		}
-		transaction, err := value[string](ctx, s.db, "SELECT pg_current_xact_id()::text")
-		if err != nil {
+		if err := s.db.exec(ctx, render("state.sql", data)); err != nil || next.Version == s.state.Version {
 			return err
 		}
-		return s.db.exec(ctx, render("access.sql", struct {
-			state
-			Unrestricted          slots.Set
-			Document, Transaction string
-		}{next, next.unrestricted(), string(document), transaction}))
+		if data.Transaction, err = value[string](ctx, s.db, "SELECT pg_current_xact_id()::text"); err != nil {
+			return err
+		}
+		return s.db.exec(ctx, render("access.sql", data))
 	})
 	if err == nil {
 		s.adopt(next)

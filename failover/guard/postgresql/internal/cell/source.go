@@ -123,6 +123,9 @@ func (c source) streaming(ctx context.Context) error {
 }
 
 func (c source) close(ctx context.Context) error {
+	if c.polling && c.position != "" {
+		return c.awaitReplicas(ctx)
+	}
 	if err := c.streaming(ctx); err != nil {
 		return err
 	}
@@ -131,12 +134,16 @@ func (c source) close(ctx context.Context) error {
 		return err
 	}
 	if c.position == "" {
-		if err := c.awaitClosed(ctx); err != nil {
-			return err
-		}
-		if err := c.writeMarker(ctx, marker); err != nil {
+		err := c.db.transaction(ctx, func() error {
+			if err := c.awaitClosed(ctx); err != nil {
+				return err
+			}
+			return c.writeMarker(ctx, marker)
+		})
+		if err != nil {
 			return err
 		}
 	}
+	c.polling = true
 	return c.awaitReplicas(ctx)
 }

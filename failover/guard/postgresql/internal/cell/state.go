@@ -25,7 +25,7 @@ type state struct {
 	Replication *replication `json:"replication,omitempty"`
 	// Copied holds, by table.id, the slots whose latest move to or from this cell included that table.
 	Copied map[string]slots.Set `json:"copied,omitempty"`
-	// Version increases with every change.
+	// Version increases with every change of the ownership check.
 	Version int64 `json:"version"`
 	// Schema is the checksum of the installed schema.sql.
 	Schema string `json:"schema"`
@@ -90,6 +90,12 @@ func (s state) merge(r cellcommand.Request) state {
 		next.Leaving = union(next.Leaving, r.Move.Slots.Intersect(owned))
 	}
 	return next
+}
+
+// hasSameCheck reports whether two states admit the same transactions with the same locks.
+func (s state) hasSameCheck(other state) bool {
+	return s.Schema == other.Schema && slices.Equal(s.Open, other.Open) && slices.Equal(s.Leaving, other.Leaving) &&
+		slices.Equal(s.Scheme.Pinned, other.Scheme.Pinned)
 }
 
 // withPin adds the slot of a new pinned key to a set that contains the key's former slot.

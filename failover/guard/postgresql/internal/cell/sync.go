@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"reflect"
+
+	"tripod.dev/tripod/internal/slots/cellcommand"
 )
 
 // applyMap has the effects that all changing steps share.
@@ -44,7 +46,8 @@ func (c *command) mergeRanges(ctx context.Context) error {
 		}
 		return c.db.exec(ctx, schema)
 	})
-	if err != nil {
+	// Close expires the older versions in the transaction of its marker, which saves a commit while writes are paused.
+	if err != nil || c.Step == cellcommand.Close {
 		return err
 	}
 	return c.expireOlderVersions(ctx)

@@ -174,14 +174,20 @@ func (c target) recordSeal(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	arrived, err := c.hasMarker(ctx, marker)
+	if err != nil {
+		return err
+	}
+	if !arrived && c.awaitingMarker != nil {
+		return c.awaitingMarker
+	}
 	s, err := c.subscription(ctx)
 	if err != nil {
 		return err
 	}
-	if arrived, err := c.hasMarker(ctx, marker); err != nil {
-		return err
-	} else if !s.Copied || !arrived {
-		return s.waiting()
+	if !s.Copied || !arrived {
+		c.awaitingMarker = s.waiting()
+		return c.awaitingMarker
 	}
 	next := c.state
 	next.Complete = union(next.Complete, c.Move.Slots)

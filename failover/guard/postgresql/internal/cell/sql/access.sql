@@ -12,10 +12,3 @@ BEGIN ATOMIC
     SELECT {{.Version}}::bigint, {{multirange .Open}}, {{multirange .Leaving}}, {{array .Scheme.Pinned}};
 END;
 GRANT EXECUTE ON FUNCTION tripod_cell.unrestricted, tripod_cell.latest TO PUBLIC;
-
-DELETE FROM tripod_cell.state;
-INSERT INTO tripod_cell.state (open, pins, complete, document)
-    VALUES ({{multirange .Open}}, {{array .Scheme.Pinned}}, {{literal .Complete.String}}, {{literal .Document}});
-DELETE FROM tripod_cell.ranges;
-INSERT INTO tripod_cell.ranges SELECT r.* FROM tripod_cell.state,
-    jsonb_to_recordset(document->'ranges') AS r(first integer, last integer, cell text, epoch bigint, "movingTo" text);

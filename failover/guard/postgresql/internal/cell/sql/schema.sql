@@ -31,8 +31,11 @@ CREATE OR REPLACE VIEW tripod.slots AS
 
 CREATE OR REPLACE FUNCTION tripod.cell() RETURNS text LANGUAGE sql STABLE PARALLEL SAFE RETURN {{literal .Cell}};
 
-CREATE OR REPLACE FUNCTION tripod_cell.range_of(slot integer) RETURNS tripod_cell.ranges LANGUAGE sql STABLE PARALLEL SAFE
-    RETURN (SELECT r FROM tripod_cell.ranges r WHERE slot BETWEEN first AND last ORDER BY first DESC LIMIT 1);
+-- PL/pgSQL keeps the plan of the query. A SQL function would be planned again for every refused transaction.
+CREATE OR REPLACE FUNCTION tripod_cell.range_of(slot integer) RETURNS tripod_cell.ranges LANGUAGE plpgsql STABLE PARALLEL SAFE AS $$
+BEGIN
+    RETURN (SELECT r FROM tripod_cell.ranges r WHERE slot BETWEEN r.first AND r.last ORDER BY r.first DESC LIMIT 1);
+END $$;
 
 CREATE OR REPLACE FUNCTION tripod_cell.refuse(slot integer, reason text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
