@@ -135,7 +135,7 @@ func (i *imagery) load(ctx context.Context, b *box) ([]string, error) {
 		return nil, err
 	}
 	store, socket := i.lab.nodeStore(b.plan.Name), b.root(center.ContainerdSocket)
-	err := await(ctx, b, center.Containerd, "containerd to answer", func(ctx context.Context) error { return store.ctr(ctx, socket, "version") })
+	err := await(ctx, b, center.Containerd, "containerd to answer", func(ctx context.Context) error { return checkRuntime(ctx, socket) })
 	if err != nil {
 		return nil, err
 	}
