@@ -131,7 +131,12 @@ func forAgents(g *v1alpha1.GlobalService) *v1alpha1.GlobalService {
 	out := &v1alpha1.GlobalService{
 		ObjectMeta: metav1.ObjectMeta{Namespace: g.Namespace, Name: g.Name, UID: g.UID, Generation: g.Generation},
 		Spec:       g.Spec,
-		Status:     v1alpha1.GlobalServiceStatus{Active: st.Active, Silent: st.Silent, Epoch: st.Epoch, Suspended: st.Suspended, Keys: st.Keys, Sites: st.Sites},
+		Status:     v1alpha1.GlobalServiceStatus{Active: st.Active, Silent: st.Silent, Epoch: st.Epoch, Suspended: st.Suspended, Keys: st.Keys},
+	}
+	for _, site := range st.Sites {
+		// The loss of a center must not make agents store every route again while a failover waits for their API server.
+		site.Lost = false
+		out.Status.Sites = append(out.Status.Sites, site)
 	}
 	for _, c := range st.Clusters {
 		out.Status.Clusters = append(out.Status.Clusters, v1alpha1.ClusterRoute{Cluster: c.Cluster, Addresses: c.Addresses, BackendReady: c.BackendReady})
