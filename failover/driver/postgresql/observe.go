@@ -24,6 +24,9 @@ const (
 	catchingUpBytes = 16 << 20
 )
 
+// prepared is for the queries of every observation, whose system views cost more to plan than to read.
+const prepared = pgx.QueryExecModeCacheStatement
+
 // Observe asks the guard's status and then the database itself.
 func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Observation) {
 	status, address, ok := d.hosts.Host(set.Namespace, set.Name).Status()
@@ -202,7 +205,7 @@ func (s standby) holds(marker wal.LSN) bool { return s.sent >= marker && s.flush
 func (s *session) standbys(ctx context.Context) ([]standby, error) {
 	rows, err := s.conn.Query(ctx,
 		`SELECT application_name, state = 'streaming', replay_lsn IS NOT NULL, coalesce(sent_lsn, '0/0')::text, coalesce(flush_lsn, '0/0')::text
-		FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' AND state <> 'backup' AND usename IS DISTINCT FROM 'tripod_move' ORDER BY 1`)
+		FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' AND state <> 'backup' AND usename IS DISTINCT FROM 'tripod_move' ORDER BY 1`, prepared)
 	if err != nil {
 		return nil, err
 	}

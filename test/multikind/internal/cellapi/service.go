@@ -71,14 +71,12 @@ func (s *Service) transact(r *http.Request, result any, query string, arguments 
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
-	return pgx.BeginFunc(ctx, s.Database, func(tx pgx.Tx) error {
-		if !s.Standalone || s.joined.Load() {
-			if err := cells.Enter(ctx, tx.Exec, account); err != nil {
-				return err
-			}
-		}
-		return tx.QueryRow(ctx, query, append([]any{account}, arguments...)...).Scan(result)
-	})
+	var batch pgx.Batch // A batch is one transaction and one round trip.
+	if !s.Standalone || s.joined.Load() {
+		batch.Queue(`SELECT tripod.enter($1::bigint)`, account)
+	}
+	batch.Queue(query, append([]any{account}, arguments...)...).QueryRow(func(row pgx.Row) error { return row.Scan(result) })
+	return s.Database.SendBatch(ctx, &batch).Close()
 }
 
 func (s *Service) balance(w http.ResponseWriter, r *http.Request) error {
