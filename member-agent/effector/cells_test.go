@@ -151,6 +151,9 @@ func TestCellsKeepOneOwnerAcrossChangesOfPrimary(t *testing.T) {
 	b.openAlone("north-2")
 	a.powerOff("north-1")
 	a.failOver("north-2")
+	for _, c := range []guardedCell{a, b} {
+		c.awaitTrue("north-2", "tripod_cell.confirmed()") // a promoted standby does not count as restored
+	}
 	a.comeBack("north-1")
 	b.assign("a")
 	b.until(cellcommand.Close, cellcommand.Refused, "primary of cell b changed")

@@ -20,7 +20,7 @@ type cellService struct{ *cell.Service }
 
 func newCellService(p *place) cellService {
 	return cellService{cell.New(cell.Config{
-		SocketDirectory: p.volume.Path("run"), Port: p.cfg.Port, SSLMode: "require", Passfile: p.volume.Path("tripod", "move-passfile"),
+		SocketDirectory: p.volume.Path("run"), Port: p.cfg.Port, Passfile: p.volume.Path("tripod", "move-passfile"),
 		WriteFile: func(path string, content []byte) error { return p.writeOwned(path, content, 0o600) },
 		FreeBytes: func() int64 {
 			_, free := diskSpace(p.data())

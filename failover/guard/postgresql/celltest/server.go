@@ -26,6 +26,9 @@ import (
 // Database is the name of the application's database, and of the role that owns it.
 const Database = "app"
 
+// GuardConfig is the configuration file with which a guard starts PostgreSQL, as an argument of Run.
+const GuardConfig = "tripod/postgresql.conf"
+
 const timeout = time.Minute
 
 // Server is a primary without replicas. The first Sync installs the ownership check.
@@ -35,6 +38,7 @@ type Server struct {
 	port    int
 	user    *syscall.Credential
 	service *cell.Service
+	process *exec.Cmd
 }
 
 // Binary returns the path of a binary of PostgreSQL 15, or of the version in the directory $POSTGRESQL_PROGRAMS.
@@ -63,25 +67,42 @@ func Start(t testing.TB, settings ...string) *Server {
 	if out, err := s.command("initdb", "--username=postgres", "--no-sync", "--encoding=UTF8", "--locale=C").CombinedOutput(); err != nil {
 		t.Fatalf("initdb: %v: %s", err, out)
 	}
-	s.must(s.writeFile(filepath.Join(s.dir, "data", "pg_hba.conf"),
-		[]byte("local all all trust\nhost all app 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")))
-	s.must(s.writeFile(filepath.Join(s.dir, "data", "postgresql.conf"), []byte(strings.Join(append([]string{
+	s.must(s.writeFile(s.Path("data/pg_hba.conf"),
+		[]byte("local all all trust\nhost all +app 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")))
+	s.writeCertificate(s.Path("data/tls.pem"))
+	s.must(os.Mkdir(s.Path("tripod"), 0o711))
+	s.must(s.writeFile(s.Path(GuardConfig), []byte(strings.Join(append([]string{
 		"fsync = off", "wal_level = logical", "wal_retrieve_retry_interval = 50ms", "max_prepared_transactions = 4",
+		"ssl = on", "ssl_cert_file = 'tls.pem'", "ssl_key_file = 'tls.pem'",
 	}, settings...), "\n"))))
-	s.run()
-	s.service = cell.New(cell.Config{SocketDirectory: s.dir, Port: s.port, SSLMode: "disable", Passfile: filepath.Join(s.dir, "passfile"),
+	s.Run(GuardConfig)
+	s.service = cell.New(cell.Config{SocketDirectory: s.dir, Port: s.port, Passfile: s.Path("passfile"),
 		WriteFile: s.writeFile, FreeBytes: func() int64 { return 1 << 40 }})
 	t.Cleanup(s.service.Close)
-	s.exec(s.SuperuserDSN()+" dbname=postgres", "CREATE ROLE app LOGIN", "CREATE DATABASE app OWNER app")
+	s.exec(s.SuperuserDSN()+" dbname=postgres", "CREATE ROLE tripod_monitor", "CREATE ROLE app LOGIN", "CREATE DATABASE app OWNER app")
 	return s
 }
 
-func (s *Server) run() {
+// Path returns the path of a file on the server's volume. The data directory is "data".
+func (s *Server) Path(name string) string { return filepath.Join(s.dir, name) }
+
+// Stop shuts the server down cleanly.
+func (s *Server) Stop() {
+	s.service.Close()
+	s.must(s.process.Process.Signal(syscall.SIGINT))
+	s.must(s.process.Wait())
+}
+
+// Run starts the stopped server with a configuration file on its volume.
+func (s *Server) Run(config string) {
 	var log strings.Builder
-	server := s.command("postgres", "-h", "127.0.0.1", "-p", strconv.Itoa(s.port), "-k", s.dir)
-	server.Stderr = &log
+	server := s.command("postgres", "-h", "127.0.0.1", "-p", strconv.Itoa(s.port), "-k", s.dir, "--config-file="+s.Path(config))
+	server.Stderr, s.process = &log, server
 	s.must(server.Start())
 	s.t.Cleanup(func() {
+		if server.ProcessState != nil {
+			return
+		}
 		s.must(server.Process.Signal(syscall.SIGQUIT))
 		if err := server.Wait(); s.t.Failed() {
 			s.t.Logf("end of the log of %s (exit: %v):\n%s", s.Address(), err, log.String()[max(0, log.Len()-3000):])

@@ -96,7 +96,7 @@ func (c inspector) problems(ctx context.Context, all tables, isSource bool) ([]s
 			problems = append(problems, "table "+t.Name+" "+t.Problem)
 			continue
 		}
-		if !t.Protected {
+		if len(t.Repairs) > 0 {
 			problems = append(problems, "the ownership triggers of table "+t.Name+" are missing or disabled; retry after Tripod has restored them")
 		}
 		keys = append(keys, slices.Repeat([]string{t.Key}, len(t.OIDs))...)

@@ -47,7 +47,8 @@ func syncFollowsTables(r *rig) {
 	const write = "INSERT INTO late VALUES (1)"
 	r.create("", "late/id")
 	r.mentions(r.finish("b", cellcommand.Sync), "does not exist")
-	b.run("CREATE TABLE late (id bigint) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF late DEFAULT").run("BEGIN; " + write)
+	b.run("CREATE TABLE late (id bigint) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF late DEFAULT")
+	b.run("DROP TRIGGER tripod_cell_insert ON late").run("BEGIN; " + write)
 	r.mentions(r.finish("b", cellcommand.Sync), "locked the table")
 	for _, change := range []string{"ROLLBACK", "ALTER TABLE part DISABLE TRIGGER USER", "DROP TRIGGER tripod_cell_insert ON late"} {
 		b.run(change)
@@ -61,4 +62,35 @@ func syncFollowsTables(r *rig) {
 	r.Epoch++
 	r.finish("b", cellcommand.Sync)
 	b.run(write)
+}
+
+func recreatedTables(r *rig) {
+	r.create("CREATE TABLE accounts (id bigint)", "accounts/id")
+	b := r.client("b")
+	for _, ddl := range []string{
+		"CREATE TABLE accounts (id smallint)",
+		"CREATE TABLE accounts AS SELECT 1 AS id WITH NO DATA",
+		"CREATE TABLE staged (id varchar(9)); ALTER TABLE staged RENAME TO accounts",
+		"CREATE TABLE accounts (); ALTER TABLE accounts ADD id bigint",
+		"CREATE TABLE accounts (id integer, wide bigint); ALTER TABLE accounts RENAME id TO narrow; ALTER TABLE accounts RENAME wide TO id",
+		"CREATE TABLE accounts (id bigint) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF accounts DEFAULT",
+		"CREATE TABLE accounts (id bigint) PARTITION BY LIST (id); CREATE TABLE part (id bigint); ALTER TABLE accounts ATTACH PARTITION part DEFAULT",
+	} {
+		b.run("DROP TABLE accounts; "+ddl).fails("TC421", "INSERT INTO accounts (id) VALUES (1)")
+	}
+	b.returns(4, "SELECT count(*) FROM pg_trigger WHERE tgrelid = 'part'::regclass")
+	b.run("CREATE TEMPORARY TABLE accounts (id bigint); INSERT INTO accounts VALUES (1)")
+}
+
+func upgradeTriggers(r *rig) {
+	r.createLedger()
+	const outdated = "SELECT count(*) FROM pg_trigger WHERE pg_get_triggerdef(oid) LIKE '%tripod_cell.enter%'"
+	b := r.superuser("b").run(`UPDATE tripod_cell.state SET document = document - 'tables' || '{"schema": "older"}';
+		DROP DOMAIN tripod_cell.bigint_key CASCADE; DROP FUNCTION tripod_cell.identity, tripod_cell.protect_tables CASCADE;
+		CREATE TRIGGER tripod_cell_insert AFTER INSERT ON entries FOR EACH ROW
+			WHEN (tripod_cell.enter(NEW.account, NEW.account) IS NULL) EXECUTE FUNCTION tripod_cell.check_write()`)
+	b.returns(3, outdated)
+	r.finish("b", cellcommand.Sync)
+	b.returns(0, outdated)
+	b.fails("TC421", "INSERT INTO entries VALUES (1)")
 }

@@ -30,6 +30,12 @@ var cases = map[string]func(*rig){
 	"Inspect names what prevents a move":                         inspectProblems,
 	"Sync follows changes of the tables":                         syncFollowsTables,
 	"a cleanup keeps rows that no move has copied":               keepUncopiedRows,
+	"a re-created table is checked without a Sync":               recreatedTables,
+	"Sync replaces the triggers of an older guard":               upgradeTriggers,
+	"a write to an unrestricted slot calls no function":          fastCheck,
+	"a restored dump waits for the hub":                          restoredDump,
+	"a restored data directory waits for the hub":                restoredDataDirectory,
+	"the target authenticates the source":                        unauthenticatedSource,
 }
 
 var isolationLevels = []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"}
@@ -266,4 +272,16 @@ func keepUncopiedRows(r *rig) {
 	r.client("a").returns("[1]", "SELECT array_agg(id) FROM forgotten")
 	r.superuser("a").run("SET session_replication_role = replica; DELETE FROM forgotten")
 	r.finish("a", cellcommand.Delete)
+}
+
+// A server that trusts every client does not prove that it knows the password of the move.
+func unauthenticatedSource(r *rig) {
+	r.createLedger()
+	r.beginMove(0, 4, "a", "b")
+	r.publish()
+	r.superuser("a").run("GRANT app TO tripod_move")
+	r.expect(r.request("b", cellcommand.Subscribe), cellcommand.Pending, "channel binding")
+	r.superuser("a").run("REVOKE app FROM tripod_move")
+	r.finish("b", cellcommand.Subscribe)
+	r.superuser("b").returns(true, "SELECT subconninfo LIKE '%channel_binding=require%' FROM pg_subscription")
 }

@@ -24,6 +24,8 @@ func refuseForeignWrites(r *rig) {
 		r.Errorf("COPY: got %v with the detail %s", err, e.Detail)
 	}
 	a.run("UPDATE accounts SET balance = 1 WHERE tripod.owns(id)").returns(90, "SELECT sum(balance)::bigint FROM accounts")
+	r.client("a").run("SELECT set_config(name, 'on', false) FROM pg_settings WHERE name IN ('force_parallel_mode', 'debug_parallel_query')").
+		returns(90, "SELECT count(*) FROM accounts WHERE tripod.owns(id) AND tripod.owner(id) = 'a'")
 	a.returns("a b (7,b,2,)", "SELECT concat_ws(' ', tripod.cell(), tripod.owner(17), s) FROM tripod.slots s WHERE slot = 7")
 	a.fails("42501", "DELETE FROM tripod_cell.state", "SELECT setval('tripod_cell.version', 1)")
 }
@@ -129,4 +131,16 @@ func keyFunction(r *rig, hashed bool) {
 			a.returns([]int32{want, want}, "SELECT ARRAY[tripod.slot(k), tripod.enter(k)] FROM CAST($1::text AS "+keyType+") k", key)
 		}
 	}
+}
+
+// A session that kept an outdated domain constraint would still be correct, but would run a query for every row.
+func fastCheck(r *rig) {
+	r.createLedger()
+	a := r.superuser("a").run("INSERT INTO entries VALUES (1); SELECT tripod.enter(1)")
+	r.assign(slots.Set{{First: 7, Last: 7}}, "b", "")
+	r.finish("a", cellcommand.Sync)
+	a.fails("TC421", "INSERT INTO accounts VALUES (-7)")
+	a.run("SELECT tripod.enter(1)").run(`BEGIN; SET LOCAL track_functions = 'all'; SELECT tripod.enter(-1);
+		INSERT INTO accounts VALUES (-1); UPDATE accounts SET balance = 1 WHERE id = 1; DELETE FROM entries`)
+	a.returns("[enter]", "SELECT array_agg(funcname::text) FROM pg_stat_xact_user_functions WHERE calls > 0")
 }

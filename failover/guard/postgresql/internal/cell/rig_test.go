@@ -166,7 +166,8 @@ func (r *rig) endMove() {
 	for cell := range r.servers {
 		r.finish(cell, cellcommand.Sync)
 		r.superuser(cell).returns("[]", `SELECT ARRAY(SELECT slot_name FROM pg_replication_slots UNION SELECT subname FROM pg_subscription
-			UNION SELECT pubname FROM pg_publication UNION SELECT evtname FROM pg_event_trigger UNION SELECT roname FROM pg_replication_origin
+			UNION SELECT pubname FROM pg_publication UNION SELECT roname FROM pg_replication_origin
+			UNION SELECT evtname FROM pg_event_trigger WHERE evtname <> 'tripod_cell_protect_tables'
 			UNION SELECT rolname FROM pg_roles WHERE rolname = 'tripod_move')`)
 	}
 }

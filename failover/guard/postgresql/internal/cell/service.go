@@ -33,8 +33,6 @@ const (
 type Config struct {
 	SocketDirectory string
 	Port            int
-	// SSLMode applies to the connections from the target of a move to its source.
-	SSLMode string
 	// Passfile holds the password of the current move. It must be outside the data directory, so that the subscription
 	// cannot connect from a replica, a clone or a restored backup.
 	Passfile string

@@ -67,6 +67,8 @@ type session struct {
 	tablesMayBeRemoved bool
 	// position is the WAL position for which Close or Seal waits in this epoch.
 	position string
+	// recordedEpoch is what this session has written to the file that holds state.ReleasedEpoch.
+	recordedEpoch int64
 	// scan looks for rows of other cells before the first Sync.
 	scan *task[[]string]
 	moveProgress
@@ -144,27 +146,40 @@ func (s *session) save(ctx context.Context, next state, prepare func() error) er
 	if err != nil {
 		return err
 	}
-	data := struct {
-		state
-		Unrestricted          slots.Set
-		Document, Transaction string
-	}{state: next, Unrestricted: next.unrestricted(), Document: string(document)}
 	err = s.db.transaction(ctx, func() error {
 		if err := prepare(); err != nil {
 			return err
 		}
-		if err := s.db.exec(ctx, render("state.sql", data)); err != nil || next.Version == s.state.Version {
-			return err
+		if next.Version != s.state.Version {
+			if err := s.replaceCheck(ctx, next); err != nil {
+				return err
+			}
 		}
-		if data.Transaction, err = value[string](ctx, s.db, "SELECT pg_current_xact_id()::text"); err != nil {
-			return err
-		}
-		return s.db.exec(ctx, render("access.sql", data))
+		return s.db.exec(ctx, render("state.sql", struct {
+			state
+			Document string
+		}{next, string(document)}))
 	})
 	if err == nil {
 		s.adopt(next)
 	}
 	return err
+}
+
+func (s *session) replaceCheck(ctx context.Context, next state) error {
+	data := struct {
+		state
+		Unrestricted          slots.Set
+		Keys                  []keyExpressions
+		Transaction, Identity string
+		Monitor               uint32
+	}{state: next, Unrestricted: next.unrestricted(), Keys: expressionsForAllTypes(next.Scheme, "VALUE")}
+	err := s.db.QueryRow(ctx, "SELECT pg_current_xact_id()::text, tripod_cell.identity(), coalesce(to_regrole('tripod_monitor')::oid, 0)").
+		Scan(&data.Transaction, &data.Identity, &data.Monitor)
+	if err != nil {
+		return err
+	}
+	return s.db.exec(ctx, render("access.sql", data))
 }
 
 // adopt discards the progress that a new state invalidates.

@@ -26,7 +26,7 @@ const (
 var files embed.FS
 
 var templates = template.Must(template.New("").
-	Funcs(template.FuncMap{"literal": literal, "array": array, "multirange": multirange}).ParseFS(files, "sql/*.sql"))
+	Funcs(template.FuncMap{"literal": literal, "array": array, "multirange": multirange, "remainders": remainders}).ParseFS(files, "sql/*.sql"))
 
 // render returns the statements of an embedded file. A mistake in a template becomes a statement that fails with its
 // description, because a panic of the guard would stop the database.
@@ -57,10 +57,23 @@ func multirange(set slots.Set) string {
 	return "'{" + strings.Join(spans, ",") + "}'::int4multirange"
 }
 
+// remainders returns the values of "number % slots" that belong to a set. Listing the negative ones saves two function calls in each check.
+func remainders(set slots.Set) string {
+	spans := make([]string, len(set))
+	for i, span := range set {
+		spans[i] = fmt.Sprintf("[%d,%d],[%d,%d]", -span.Last, -span.First, span.First, span.Last)
+	}
+	return "'{" + strings.Join(spans, ",") + "}'::int8multirange"
+}
+
 // keyExpressions implement slots.Scheme in SQL. They use only immutable built-in functions, as a row filter requires.
 type keyExpressions struct {
-	// Type is bigint, text or uuid. Text is the key as it is pinned or hashed. Slot ignores pins.
-	Type, Text, Slot string
+	// Type is bigint, text or uuid. Text is the key as it is pinned or hashed. Number is the key or its hash. Slot ignores pins.
+	Type, Text, Number, Slot string
+}
+
+func expressionsForAllTypes(scheme slots.Scheme, key string) []keyExpressions {
+	return []keyExpressions{expressionsFor(scheme, "bigint", key), expressionsFor(scheme, "text", key), expressionsFor(scheme, "uuid", key)}
 }
 
 func expressionsFor(scheme slots.Scheme, keyType, key string) keyExpressions {
@@ -79,7 +92,7 @@ func expressionsFor(scheme slots.Scheme, keyType, key string) keyExpressions {
 		number = "int8in(textout(" + text + "))"
 		text = "textin(int8out(" + number + "))"
 	}
-	return keyExpressions{Type: keyType, Text: text, Slot: fmt.Sprintf("abs(%s %% %d)::integer", number, scheme.Slots)}
+	return keyExpressions{Type: keyType, Text: text, Number: number, Slot: fmt.Sprintf("abs(%s %% %d)::integer", number, scheme.Slots)}
 }
 
 // conn adds shorthands to a connection.

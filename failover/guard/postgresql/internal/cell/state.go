@@ -25,6 +25,13 @@ type state struct {
 	Replication *replication `json:"replication,omitempty"`
 	// Copied holds, by table.id, the slots whose latest move to or from this cell included that table.
 	Copied map[string]slots.Set `json:"copied,omitempty"`
+	// Tables are the tables that the event trigger protects.
+	Tables []cellcommand.Table `json:"tables,omitempty"`
+	// ReleasedEpoch is the epoch of the latest close after which another cell took the slots. Every replica has that close,
+	// so only a restored backup can have an older map.
+	ReleasedEpoch int64 `json:"releasedEpoch,omitempty"`
+	// Restored is true while the ownership check refuses all slots because the database was restored.
+	Restored bool `json:"-"`
 	// Version increases with every change of the ownership check.
 	Version int64 `json:"version"`
 	// Schema is the checksum of the installed schema.sql.
@@ -68,6 +75,7 @@ func (s state) merge(r cellcommand.Request) state {
 		next.Scheme = r.Scheme
 	}
 	owned := next.Ranges.OwnedBy(r.Cell)
+	next.Tables, next.ReleasedEpoch, next.Restored = r.Tables, s.releasedEpochAfter(owned), false
 	initial := next.slotsWhere(func(e slots.Range) bool { return e.Cell == r.Cell && e.Epoch == cellcommand.FirstEpoch })
 	complete := union(s.Complete, initial)
 	next.Copied = maps.Clone(s.Copied)
@@ -92,10 +100,11 @@ func (s state) merge(r cellcommand.Request) state {
 	return next
 }
 
-// hasSameCheck reports whether two states admit the same transactions with the same locks.
+// hasSameCheck reports whether two states admit the same transactions with the same locks. Every close changes the check, because
+// the check compares its own epoch with ReleasedEpoch.
 func (s state) hasSameCheck(other state) bool {
 	return s.Schema == other.Schema && slices.Equal(s.Open, other.Open) && slices.Equal(s.Leaving, other.Leaving) &&
-		slices.Equal(s.Scheme.Pinned, other.Scheme.Pinned)
+		slices.Equal(s.Scheme.Pinned, other.Scheme.Pinned) && s.Restored == other.Restored && s.releasedEpochAfter(nil) == other.releasedEpochAfter(nil)
 }
 
 // withPin adds the slot of a new pinned key to a set that contains the key's former slot.

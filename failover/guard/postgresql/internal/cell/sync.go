@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"reflect"
+	"strings"
 
 	"tripod.dev/tripod/internal/slots/cellcommand"
 )
@@ -30,6 +31,12 @@ func (c *command) mergeRanges(ctx context.Context) error {
 	next := c.state.merge(c.Request)
 	schema := schemaFor(next)
 	next.Schema = fmt.Sprintf("%x", sha256.Sum256([]byte(schema)))
+	if next.Schema == c.state.Schema {
+		var err error
+		if c.state.Restored, err = value[bool](ctx, c.db, "SELECT NOT tripod_cell.confirmed()"); err != nil {
+			return err
+		}
+	}
 	if reflect.DeepEqual(next, c.state) {
 		return c.expireOlderVersions(ctx)
 	}
@@ -54,11 +61,8 @@ func (c *command) mergeRanges(ctx context.Context) error {
 }
 
 func schemaFor(s state) string {
-	var keys []keyExpressions
-	for _, keyType := range []string{"bigint", "text", "uuid"} {
-		keys = append(keys, expressionsFor(s.Scheme, keyType, "key"))
-	}
-	return render("schema.sql", map[string]any{"Cell": s.Cell, "Slots": s.Scheme.Slots, "Keys": keys, "MoveLock": moveLock, "SnapshotLock": snapshotLock})
+	return render("schema.sql", map[string]any{"Cell": s.Cell, "Slots": s.Scheme.Slots, "Hashed": s.Scheme.Hashed,
+		"Keys": expressionsForAllTypes(s.Scheme, "key"), "MoveLock": moveLock, "SnapshotLock": snapshotLock})
 }
 
 func (c *command) sync(ctx context.Context) error {
@@ -68,6 +72,9 @@ func (c *command) sync(ctx context.Context) error {
 	if missing := c.state.Ranges.OwnedBy(c.Cell).Without(c.state.Complete); len(missing) > 0 {
 		c.report("slots %s stay closed because the database has no record of receiving their rows; "+
 			"see \"Slots that stay closed\" in docs/cell-applications.md", missing)
+	}
+	if err := c.recordReleasedEpoch(ctx); err != nil {
+		return fmt.Errorf("cannot record a completed move of key slots on the database's volume: %w", err)
 	}
 	return c.protectTables(ctx)
 }
@@ -85,8 +92,8 @@ func (c *command) protectTables(ctx context.Context) error {
 	for _, t := range all {
 		if t.Problem != "" {
 			c.report("table %s %s", t.Name, t.Problem)
-		} else if !t.Protected {
-			if err := c.db.exec(ctx, render("protect.sql", t)); isBusy(err) {
+		} else if len(t.Repairs) > 0 {
+			if err := c.db.exec(ctx, strings.Join(t.Repairs, ";")); isBusy(err) {
 				c.report("table %s has no ownership check yet because a transaction has locked the table; look for long transactions in pg_stat_activity", t.Name)
 				return nil
 			} else if err != nil {

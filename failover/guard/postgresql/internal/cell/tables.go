@@ -12,12 +12,12 @@ import (
 // table is a row of table.sql. PostgreSQL has quoted all of its names.
 type table struct {
 	Name, Key, KeyType string
-	// OIDs and Tree list the table and then its partitions.
+	// OIDs lists the table and then its partitions.
 	OIDs []uint32
-	Tree []string
 	// Columns are sorted by name.
-	Columns   []string
-	Protected bool
+	Columns []string
+	// Repairs are the statements that replace missing, disabled and outdated triggers.
+	Repairs []string
 	// Problem continues a sentence that begins with the table's name. It is empty if the table can be protected.
 	Problem string
 }
@@ -50,7 +50,7 @@ func (all tables) usable() tables {
 func (c *command) describeTables(ctx context.Context) (all tables, err error) {
 	query := render("table.sql", nil)
 	for _, t := range c.Tables {
-		described, err := records[table](ctx, c.db, query, cmp.Or(t.Schema, "public"), t.Name, t.Key, c.Scheme.Hashed)
+		described, err := records[table](ctx, c.db, query, cmp.Or(t.Schema, "public"), t.Name, t.Key, c.Scheme.Hashed, true)
 		if err != nil {
 			return nil, err
 		}

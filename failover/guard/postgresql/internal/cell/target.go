@@ -108,6 +108,10 @@ func (c target) estimateRows(ctx context.Context, s subscription) error {
 	return nil
 }
 
+// authenticateSource makes the source prove that it knows the move's random password, in a SCRAM exchange that is bound to its
+// TLS certificate. This authenticates a self-signed certificate too.
+const authenticateSource = "sslmode=require channel_binding=require"
+
 // keepalives are understood by libpq, but not by pgx.
 const keepalives = " keepalives_idle=5 keepalives_interval=2 keepalives_count=3 tcp_user_timeout=10000"
 
@@ -118,8 +122,8 @@ func (c target) connectionString() (string, error) {
 		return "", refused("internal error: the hub's command lacks the source's password, or the address %q is not HOST:PORT", c.SourceAddress)
 	}
 	quote := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace
-	return fmt.Sprintf("host='%s' port='%s' dbname='%s' passfile='%s' user=%s sslmode=%s application_name=%s connect_timeout=3 options='%s'",
-		quote(host), quote(port), quote(c.Database), quote(c.cfg.Passfile), MoveUser, c.cfg.SSLMode, objectName(c.Move), sourceOptions), nil
+	return fmt.Sprintf("host='%s' port='%s' dbname='%s' passfile='%s' user=%s %s application_name=%s connect_timeout=3 options='%s'",
+		quote(host), quote(port), quote(c.Database), quote(c.cfg.Passfile), MoveUser, authenticateSource, objectName(c.Move), sourceOptions), nil
 }
 
 func (c target) createSubscription(ctx context.Context, connection string) error {

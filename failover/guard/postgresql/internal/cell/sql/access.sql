@@ -1,8 +1,12 @@
+-- The result can change only with a restore, so the function is IMMUTABLE and a session evaluates it once, when it plans the check.
+CREATE OR REPLACE FUNCTION tripod_cell.confirmed() RETURNS boolean LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+    RETURN NOT tripod_cell.was_restored({{literal .Identity}}, '{{.Monitor}}', {{.Epoch}});
+
 -- These functions hold the open slots as constants. A transaction reads the catalog independently of its snapshot, and the
 -- sequence tells it whether its cached definition is out of date. Reading the sequence also locks it until the transaction
 -- ends, which is how the guard finds the transactions that may have used an older definition.
-CREATE OR REPLACE FUNCTION tripod_cell.unrestricted(slot integer) RETURNS boolean LANGUAGE sql
-    RETURN slot <@ {{multirange .Unrestricted}}
+CREATE OR REPLACE FUNCTION tripod_cell.is_unrestricted(number bigint) RETURNS boolean LANGUAGE sql
+    RETURN tripod_cell.confirmed() AND number % {{.Scheme.Slots}} <@ {{remainders .Unrestricted}}
         AND coalesce(pg_sequence_last_value('tripod_cell.version'), 0) <= {{.Version}}
         AND pg_visible_in_snapshot({{literal .Transaction}}, pg_current_snapshot());
 
@@ -11,4 +15,11 @@ LANGUAGE sql IMMUTABLE
 BEGIN ATOMIC
     SELECT {{.Version}}::bigint, {{multirange .Open}}, {{multirange .Leaving}}, {{array .Scheme.Pinned}};
 END;
-GRANT EXECUTE ON FUNCTION tripod_cell.unrestricted, tripod_cell.latest TO PUBLIC;
+GRANT EXECUTE ON FUNCTION tripod_cell.confirmed, tripod_cell.is_unrestricted, tripod_cell.latest TO PUBLIC;
+
+-- A session caches a domain's constraint with the functions inlined. Only replacing the constraint invalidates that cache.
+{{range .Keys}}
+ALTER DOMAIN tripod_cell.{{.Type}}_key DROP CONSTRAINT IF EXISTS owned;
+ALTER DOMAIN tripod_cell.{{.Type}}_key ADD CONSTRAINT owned
+    CHECK (tripod_cell.is_unrestricted({{.Number}}) OR tripod.enter(VALUE) IS NOT NULL) NOT VALID;
+{{end}}

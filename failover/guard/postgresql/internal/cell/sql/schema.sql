@@ -1,4 +1,4 @@
--- The ownership check. Schema tripod is for applications, and tripod_cell is internal. Every function runs with the
+-- The ownership check. Schema tripod is for applications, and tripod_cell is internal. Every function here runs with the
 -- permissions of its caller. The guard runs this file again whenever its text changes.
 
 -- The columns document and complete are the guard's state. The other columns and the table ranges are derived from them.
@@ -25,6 +25,11 @@ CREATE TABLE IF NOT EXISTS tripod_cell.unlocked ();
 -- The oldest version of access.sql that a transaction may trust. Sequences are read without a snapshot. This one must be
 -- logged, because a promoted standby of PostgreSQL 15.18 cannot read a recently created unlogged sequence.
 CREATE SEQUENCE IF NOT EXISTS tripod_cell.version;
+
+{{template "restore.sql"}}
+{{template "ddl.sql" .}}
+-- An older guard has created these functions.
+DROP FUNCTION IF EXISTS tripod_cell.unrestricted(integer), tripod_cell.change_slot;
 
 CREATE OR REPLACE VIEW tripod.slots AS
     SELECT slot, cell, epoch, moving_to FROM tripod_cell.ranges, generate_series(first, last) AS slot;
@@ -55,7 +60,7 @@ END $$;
 CREATE OR REPLACE FUNCTION tripod_cell.entered() RETURNS int4multirange LANGUAGE sql
     RETURN coalesce(nullif(current_setting('tripod_cell.entered', true), ''), '{}')::int4multirange;
 
--- The full check, for the keys that tripod_cell.unrestricted does not admit.
+-- The full check, for the keys that tripod_cell.is_unrestricted does not admit.
 CREATE OR REPLACE FUNCTION tripod_cell.admit(key text, ordinary_slot integer) RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
     latest record;
@@ -79,6 +84,9 @@ BEGIN
     IF is_current AND slot <@ tripod_cell.entered() THEN
         RETURN slot;
     END IF;
+    IF NOT tripod_cell.confirmed() THEN
+        PERFORM tripod_cell.refuse(slot, 'is unavailable until the Tripod hub confirms that this restored database still owns the slot');
+    END IF;
     -- The slot must also be open in the transaction's snapshot, which otherwise lacks rows that were moved here.
     IF NOT (is_current AND slot <@ latest.open AND EXISTS (
         SELECT FROM tripod_cell.state s WHERE coalesce(array_position(s.pins, key) + {{.Slots}} - 1, ordinary_slot) <@ s.open)) THEN
@@ -90,40 +98,60 @@ BEGIN
     RETURN slot;
 END $$;
 
--- Logical replication turns an update that enters its row filter into an insert, and omits unchanged TOAST values from it.
-CREATE OR REPLACE FUNCTION tripod_cell.change_slot(old_slot integer, new_slot integer) RETURNS integer LANGUAGE plpgsql AS $$
+{{range .Keys}}
+-- A cast to this domain runs the ownership check, which access.sql adds as a constraint. That is cheaper than calling PL/pgSQL.
+DO $$
 BEGIN
-    IF new_slot <@ tripod_cell.entered() AND old_slot <> new_slot THEN
-        PERFORM tripod_cell.refuse(new_slot, 'is being copied to another cell, so an UPDATE cannot move a row into the slot');
+    IF to_regtype('tripod_cell.{{.Type}}_key') IS NULL THEN
+        CREATE DOMAIN tripod_cell.{{.Type}}_key AS {{.Type}};
     END IF;
-    RETURN new_slot;
 END $$;
 
-{{range .Keys}}
--- All triggers and tripod.enter share this function, because PL/pgSQL prepares a function's expressions in every transaction.
-CREATE OR REPLACE FUNCTION tripod_cell.enter(old_key {{.Type}}, key {{.Type}}) RETURNS integer LANGUAGE plpgsql AS $$
+-- PL/pgSQL prepares each expression that it reaches in every transaction, so the full check is a separate statement.
+CREATE OR REPLACE FUNCTION tripod.enter(key {{.Type}}) RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
     slot integer := {{.Slot}};
 BEGIN
-    IF old_key = key AND tripod_cell.unrestricted(slot) THEN
+    IF tripod_cell.is_unrestricted(slot) THEN
         RETURN slot;
-    ELSIF old_key IS DISTINCT FROM key THEN
-        RETURN tripod_cell.change_slot(tripod.enter(old_key), tripod.enter(key));
     END IF;
     RETURN tripod_cell.admit({{.Text}}, slot);
 END $$;
 
-CREATE OR REPLACE FUNCTION tripod.enter(key {{.Type}}) RETURNS integer LANGUAGE sql RETURN tripod_cell.enter(key, key);
+-- Checks a change of a row's key. The triggers of an older guard call this function for every row, until Sync replaces them.
+CREATE OR REPLACE FUNCTION tripod_cell.enter(old_key {{.Type}}, key {{.Type}}) RETURNS integer LANGUAGE plpgsql AS $$
+DECLARE
+    old_slot integer := tripod.enter(old_key);
+    slot integer := tripod.enter(key);
+BEGIN
+    -- Logical replication turns an update that enters its row filter into an insert, and omits unchanged TOAST values from it.
+    IF old_slot <> slot AND slot <@ tripod_cell.entered() THEN
+        PERFORM tripod_cell.refuse(slot, 'is being copied to another cell (shard), so an UPDATE cannot move a row into the slot');
+    END IF;
+    RETURN slot;
+END $$;
 
 CREATE OR REPLACE FUNCTION tripod.slot(key {{.Type}}) RETURNS integer LANGUAGE sql STABLE STRICT PARALLEL SAFE
     RETURN (SELECT coalesce(array_position(pins, {{.Text}}) + {{$.Slots}} - 1, {{.Slot}}) FROM tripod_cell.state);
 
-CREATE OR REPLACE FUNCTION tripod.owns(key {{.Type}}) RETURNS boolean LANGUAGE sql STABLE STRICT PARALLEL SAFE
-    RETURN (SELECT coalesce(array_position(pins, {{.Text}}) + {{$.Slots}} - 1, {{.Slot}}) <@ open FROM tripod_cell.state);
+CREATE OR REPLACE FUNCTION tripod.owns(key {{.Type}}) RETURNS boolean LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE AS $$
+BEGIN
+    IF NOT tripod_cell.confirmed() THEN
+        RETURN false;
+    END IF;
+    RETURN (SELECT coalesce(array_position(s.pins, {{.Text}}) + {{$.Slots}} - 1, {{.Slot}}) <@ s.open FROM tripod_cell.state s);
+END $$;
 
 CREATE OR REPLACE FUNCTION tripod.owner(key {{.Type}}) RETURNS text LANGUAGE sql STABLE STRICT PARALLEL SAFE
     RETURN (tripod_cell.range_of(tripod.slot(key))).cell;
 {{end}}
+
+-- The trigger's argument is the name of the key column.
+CREATE OR REPLACE FUNCTION tripod_cell.check_key_change() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    EXECUTE format('SELECT tripod_cell.enter(($1).%I, ($2).%1$I)', TG_ARGV[0]) USING OLD, NEW;
+    RETURN NULL;
+END $$;
 
 -- Only TRUNCATE reaches this function. The row triggers do their check in their WHEN clause.
 CREATE OR REPLACE FUNCTION tripod_cell.check_write() RETURNS trigger LANGUAGE plpgsql AS $$
