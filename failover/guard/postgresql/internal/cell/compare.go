@@ -24,13 +24,13 @@ type comparer struct{ *command }
 func (c comparer) key() string { return strconv.FormatInt(c.Comparison, 10) }
 
 func (c comparer) lost() error {
-	return refused("the snapshot of cell %s for the comparison was lost in a restart or replaced by a newer one", c.Cell)
+	return refused("the copied rows cannot be verified because cell %s lost its database snapshot in a restart or to a newer comparison", c.Cell)
 }
 
 // checkUnused refuses a comparison whose snapshot can no longer be taken.
 func (c comparer) checkUnused(ctx context.Context) error {
 	if c.Comparison <= 0 {
-		return refused("internal error: the hub's command does not identify the comparison")
+		return invalidCommand("lacks the ID of the checksum comparison")
 	}
 	passed, err := c.hasMarker(ctx, c.Comparison)
 	if passed || slices.Contains(c.compared, c.Comparison) {

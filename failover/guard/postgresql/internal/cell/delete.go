@@ -29,7 +29,7 @@ func (c *command) delete(ctx context.Context) error {
 		obsolete = obsolete.Without(r.Move.Slots)
 	}
 	if needed := c.Slots.Without(obsolete); len(needed) > 0 {
-		return refused("the rows of slots %s cannot be deleted because cell %s owns the slots or is still moving them", needed, c.Cell)
+		return refused("the rows of key slots %s cannot be deleted because cell %s owns the slots or is still moving them", needed, c.Cell)
 	}
 	all, err := c.openRows(ctx)
 	if err != nil {
@@ -52,7 +52,7 @@ func (c *command) delete(ctx context.Context) error {
 				return err
 			}
 			if err := c.deletePages(ctx, heap.Table, scan, pages); err != nil {
-				return fmt.Errorf("delete moved rows from table %s: %w", heap.Table, err)
+				return fmt.Errorf("cannot delete the old copies of moved rows from table %s: %w", heap.Table, err)
 			}
 			if budget -= pages; budget == 0 {
 				return errWorking
@@ -74,8 +74,8 @@ func (c *command) checkCopied(ctx context.Context, t table, pages string) error 
 	}
 	found, err := value[bool](ctx, c.rows, "SELECT EXISTS (SELECT "+pages+" AND "+t.filter(c.state.Scheme, uncopied)+")")
 	if found {
-		return refused("table %s in cell %s has rows of slots %s that no move has copied, so Tripod does not delete them; "+
-			"copy them to the cell that owns them, and delete them here (see docs/cell-applications.md#design-the-tables)", t.Name, c.Cell, uncopied)
+		return refused("table %s in cell %s has rows that belong to other cells (key slots %s). Tripod keeps the rows because no move has copied them. "+
+			"Copy them to their cells, and then delete them here (see docs/cell-applications.md#design-the-tables)", t.Name, c.Cell, uncopied)
 	}
 	return err
 }

@@ -33,7 +33,7 @@ func (c inspector) read(ctx context.Context) error {
 	}
 	scan := c.scan
 	if !scan.finished() {
-		return pending("the database is checking that its tables have no rows of other cells")
+		return pending("Tripod is checking that the database has no rows whose keys belong to other cells (shards)")
 	}
 	c.scan, c.response.Problems = nil, scan.value
 	return scan.err
@@ -56,11 +56,11 @@ func findForeignRows(ctx context.Context, rows conn, all tables, scheme slots.Sc
 	for _, t := range all.usable() {
 		found, err := value[bool](ctx, rows, "SELECT EXISTS (SELECT FROM "+t.Name+" WHERE "+t.filter(scheme, foreign)+")")
 		if err != nil {
-			return nil, fmt.Errorf("read table %s: %w", t.Name, err)
+			return nil, fmt.Errorf("cannot read table %s: %w", t.Name, err)
 		}
 		if found {
-			problems = append(problems, fmt.Sprintf("table %s has rows in slots that other cells would own, so those rows would become unreachable; "+
-				"give this cell their slots with initialSlots, or delete the rows", t.Name))
+			problems = append(problems, fmt.Sprintf("table %s has rows whose keys the KeySpace assigns to other cells (shards), "+
+				"so the rows would become unreachable. Add their key slots to this cell's initialSlots, or delete the rows", t.Name))
 		}
 	}
 	return problems, nil
@@ -77,7 +77,7 @@ func (c inspector) inspect(ctx context.Context) error {
 			continue
 		}
 		if c.response.Tables[i], err = c.facts(ctx, t); err != nil {
-			return fmt.Errorf("inspect table %s: %w", t.Name, err)
+			return fmt.Errorf("cannot inspect table %s: %w", t.Name, err)
 		}
 	}
 	c.response.Problems, err = c.problems(ctx, all, len(c.state.Ranges.OwnedBy(c.Cell).Intersect(c.Slots)) > 0)
@@ -97,7 +97,8 @@ func (c inspector) problems(ctx context.Context, all tables, isSource bool) ([]s
 			continue
 		}
 		if len(t.Repairs) > 0 {
-			problems = append(problems, "the ownership triggers of table "+t.Name+" are missing or disabled; retry after Tripod has restored them")
+			problems = append(problems, "the triggers that keep rows of other cells out of table "+t.Name+" are missing or disabled. "+
+				"Tripod restores them in about 30 s, so retry then")
 		}
 		keys = append(keys, slices.Repeat([]string{t.Key}, len(t.OIDs))...)
 	}

@@ -80,11 +80,11 @@ func (c *command) checkReplication(ctx context.Context) error {
 	case err != nil:
 		return err
 	case r == nil:
-		return refused("the database of cell %s has no record of the copy, so the move must start again", c.Cell)
+		return interrupted("the database of cell %s has no record of the move's logical replication", c.Cell)
 	case r.Timeline != timeline:
-		return refused("the primary of cell %s changed during the copy, so the move must start again", c.Cell)
+		return interrupted("the primary of cell %s changed during the copy", c.Cell)
 	case !slices.Equal(r.Tables, c.Tables) || r.Pins != len(c.state.Scheme.Pinned):
-		return refused("the KeySpace's tables or pinned keys changed during the copy, so the move must start again")
+		return interrupted("the KeySpace's tables or pinned keys changed during the copy")
 	}
 	return nil
 }

@@ -87,7 +87,8 @@ func (s *Service) Do(ctx context.Context, request cellcommand.Request) (cellcomm
 		select {
 		case c.session = <-s.idle:
 		case <-ctx.Done():
-			return cellcommand.Response{}, fmt.Errorf("wait for an earlier command, whose commit may be waiting for a standby: %w", ctx.Err())
+			return cellcommand.Response{}, fmt.Errorf("the database is still busy with an earlier KeySpace command, "+
+				"whose commit may be waiting for a synchronous standby (%w)", ctx.Err())
 		}
 		err := c.conclude(c.attempt(ctx))
 		s.publishing.Store(c.state.Replication != nil && c.state.Replication.Move.From == c.state.Cell)
@@ -141,10 +142,10 @@ func (c *command) attempt(ctx context.Context) error {
 		cellcommand.Hold: comparer{c}.hold, cellcommand.Digest: comparer{c}.digest,
 	}[c.Step]
 	if step == nil {
-		return refused("this version of tripod-guard does not support the step %q; update the guard image in the StatefulSet", c.Step)
+		return refused("tripod-guard in the database pod is too old for the hub's KeySpace command %q. Update its image in the StatefulSet", c.Step)
 	}
 	if c.KeySpace == "" || c.Cell == "" || c.Database == "" || c.Scheme.Slots < 1 {
-		return refused("internal error: the hub's command lacks the KeySpace, the cell, the database or the number of slots")
+		return invalidCommand("lacks the KeySpace, the cell, the database or the number of key slots")
 	}
 	if !c.loaded || !c.connectedTo(c.Database) {
 		if err := c.load(ctx, c.Database); err != nil {
@@ -153,7 +154,8 @@ func (c *command) attempt(ctx context.Context) error {
 		c.loaded = true
 	}
 	if s := c.state; s.Epoch > 0 && (s.KeySpace != c.KeySpace || s.Cell != c.Cell) {
-		return refused("database %s is already cell %s of KeySpace %s, so it cannot be cell %s of KeySpace %s", c.Database, s.Cell, s.KeySpace, c.Cell, c.KeySpace)
+		return refused("database %s is already cell %s of KeySpace %s, so it cannot also be cell %s of KeySpace %s. Give each cell (shard) its own database",
+			c.Database, s.Cell, s.KeySpace, c.Cell, c.KeySpace)
 	}
 	if c.Step != cellcommand.Read && c.Step != cellcommand.Fence && c.Step != cellcommand.Inspect {
 		if err := c.applyMap(ctx); err != nil {
@@ -167,7 +169,7 @@ func (c *command) attempt(ctx context.Context) error {
 func (c *command) conclude(err error) error {
 	c.response.Outcome, c.response.Epoch = cellcommand.Done, c.state.Epoch
 	if isBusy(err) {
-		err = pending("another session holds a lock that the step needs; look for long transactions in pg_stat_activity")
+		err = pending("Tripod is waiting for a lock that another database session holds. Look for long transactions in pg_stat_activity")
 	}
 	if u, ok := errors.AsType[unfinished](err); ok {
 		c.response.Outcome, c.response.Problems = u.outcome, u.problems
@@ -193,6 +195,16 @@ func pending(format string, args ...any) error {
 
 func refused(format string, args ...any) error {
 	return unfinished{cellcommand.Refused, []string{fmt.Sprintf(format, args...)}}
+}
+
+// invalidCommand refuses a command that a correct hub never sends. The format continues "a command that".
+func invalidCommand(format string, args ...any) error {
+	return refused("the hub sent the database a command that %s. This is a bug in Tripod, so please report it", fmt.Sprintf(format, args...))
+}
+
+// interrupted refuses to continue a copy that may have missed changes. The format gives the cause.
+func interrupted(format string, args ...any) error {
+	return refused("%s. The copied rows may be incomplete, so the move must start again", fmt.Sprintf(format, args...))
 }
 
 func isBusy(err error) bool {

@@ -111,7 +111,8 @@ func (s *session) checkSchemaOwners(ctx context.Context) error {
 	foreign, err := column[string](ctx, s.db, `SELECT nspname::text FROM pg_namespace JOIN pg_roles r ON r.oid = nspowner
 		WHERE NOT rolsuper AND (nspname = 'tripod_cell' OR nspname = 'tripod' AND rolname <> 'tripod_monitor')`)
 	if len(foreign) > 0 {
-		return refused("the database has a schema %s that Tripod did not create, so the ownership check cannot be installed; rename or drop the schema", foreign[0])
+		return refused("Tripod cannot set up the database for the KeySpace because another role has created the reserved schema %s. "+
+			"Rename or drop that schema", foreign[0])
 	}
 	return err
 }
@@ -130,7 +131,7 @@ func (s *session) readState(ctx context.Context) error {
 		}
 	}
 	if stored.Complete, err = slots.Parse(complete); err != nil {
-		return fmt.Errorf("read column complete of table tripod_cell.state: %w", err)
+		return fmt.Errorf("the column \"complete\" of table tripod_cell.state must list key slots, such as 0-99,300-399 (%w)", err)
 	}
 	s.adopt(stored)
 	return nil

@@ -12,10 +12,10 @@ type source struct{ *command }
 // ready succeeds when every transaction that uses the moving slots holds the move lock.
 func (c source) ready(ctx context.Context) error {
 	if c.Move == nil || c.Move.From != c.Cell {
-		return refused("cell %s is not the source of a move", c.Cell)
+		return invalidCommand("wrongly treats cell %s as the source of a move", c.Cell)
 	}
 	if missing := c.Move.Slots.Without(c.state.Complete.Intersect(c.state.Leaving)); len(missing) > 0 {
-		return refused("cell %s cannot give away slots %s because it does not own them or lacks their rows", c.Cell, missing)
+		return refused("key slots %s cannot move out of cell %s because its database does not own them or lacks their rows", missing, c.Cell)
 	}
 	return c.awaitHolders(ctx, &c.earlier, anyCheck)
 }
@@ -73,7 +73,8 @@ func (c source) createSlot(ctx context.Context) error {
 	}
 	creation := c.slotCreation
 	if !creation.finished() {
-		return pending("the replication slot is being created, which waits for all open write transactions; see pg_stat_activity and pg_prepared_xacts")
+		return pending("PostgreSQL is creating the move's replication slot, and must wait for all open write transactions to end. " +
+			"Find them in pg_stat_activity and pg_prepared_xacts")
 	}
 	c.slotCreation = nil
 	return creation.err
@@ -108,7 +109,7 @@ func (c source) lag(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	if len(lag) == 0 {
-		return 0, refused("replication slot %s was dropped or exceeded max_slot_wal_keep_size, so the move must start again", objectName(c.Move))
+		return 0, interrupted("the move's replication slot %s was dropped or exceeded max_slot_wal_keep_size", objectName(c.Move))
 	}
 	return lag[0], nil
 }

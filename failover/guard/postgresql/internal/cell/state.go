@@ -58,11 +58,12 @@ func (s state) admit(r cellcommand.Request) error {
 	case r.Since > s.Epoch:
 		return unfinished{outcome: cellcommand.Behind}
 	case r.Epoch < cellcommand.FirstEpoch:
-		return refused("internal error: the hub's command has no epoch")
+		return invalidCommand("lacks the version number of the key slot assignment")
 	case s.Epoch > 0 && (s.Scheme.Hashed != r.Scheme.Hashed || s.Scheme.Slots != r.Scheme.Slots):
-		return refused("the database was set up with another keyType or number of slots (%d); create the KeySpace with the original values", s.Scheme.Slots)
+		return refused("the KeySpace's spec.keyType or spec.slots differs from the values that the database was set up with (%d slots). "+
+			"Re-create the KeySpace with the original values", s.Scheme.Slots)
 	case !slices.Equal(s.Scheme.Pinned[:pins], r.Scheme.Pinned[:pins]):
-		return refused("the database has the pinned keys %q; list them first in spec.pinnedKeys, in this order", s.Scheme.Pinned)
+		return refused("the KeySpace's spec.pinnedKeys conflicts with the keys that the database has already pinned. Begin the list with %q", s.Scheme.Pinned)
 	}
 	return nil
 }
@@ -158,7 +159,7 @@ func (s state) finalMarker(move *cellcommand.Move) (id int64, err error) {
 	for slot := range move.Slots.All() {
 		r, _ := s.Ranges.Find(slot)
 		if r.Cell != move.From || r.MovingTo != move.To {
-			return 0, refused("slot %d is not closed for a move from cell %s to cell %s", slot, move.From, move.To)
+			return 0, invalidCommand("finishes moving key slot %d from cell %s to cell %s, although the slot is not closed to writes", slot, move.From, move.To)
 		}
 		id = min(id, -r.Epoch)
 	}

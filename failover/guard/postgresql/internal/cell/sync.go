@@ -70,8 +70,8 @@ func (c *command) sync(ctx context.Context) error {
 		return err
 	}
 	if missing := c.state.Ranges.OwnedBy(c.Cell).Without(c.state.Complete); len(missing) > 0 {
-		c.report("slots %s stay closed because the database has no record of receiving their rows; "+
-			"see \"Slots that stay closed\" in docs/cell-applications.md", missing)
+		c.report("key slots %s stay closed to transactions because the database has no record of receiving their rows, as after a restore. "+
+			"See \"Slots that stay closed\" in docs/cell-applications.md", missing)
 	}
 	if err := c.recordReleasedEpoch(ctx); err != nil {
 		return fmt.Errorf("cannot record a completed move of key slots on the database's volume: %w", err)
@@ -94,10 +94,11 @@ func (c *command) protectTables(ctx context.Context) error {
 			c.report("table %s %s", t.Name, t.Problem)
 		} else if len(t.Repairs) > 0 {
 			if err := c.db.exec(ctx, strings.Join(t.Repairs, ";")); isBusy(err) {
-				c.report("table %s has no ownership check yet because a transaction has locked the table; look for long transactions in pg_stat_activity", t.Name)
+				c.report("table %s may accept rows of other cells (shards). Tripod cannot install its triggers because a transaction has locked the table. "+
+					"Look for long transactions in pg_stat_activity", t.Name)
 				return nil
 			} else if err != nil {
-				return fmt.Errorf("install the ownership check on table %s: %w", t.Name, err)
+				return fmt.Errorf("cannot install the triggers that keep rows of other cells out of table %s: %w", t.Name, err)
 			}
 		}
 	}

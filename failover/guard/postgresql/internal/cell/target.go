@@ -32,11 +32,11 @@ type subscription struct {
 func (s subscription) waiting() error {
 	switch {
 	case !s.Copied && s.CopyErrors >= maxCopyErrors:
-		return refused("copying the tables failed %d times; the PostgreSQL log of the target's primary has the error", s.CopyErrors)
+		return refused("copying the tables failed %d times. The error is in the PostgreSQL log of this cell's primary", s.CopyErrors)
 	case !s.Copied && s.CopyErrors > 0, !s.Connected && s.ApplyErrors > 0:
-		return pending("logical replication has failed and is being retried; the PostgreSQL log of the target's primary has the error")
+		return pending("logical replication of the moving rows has failed and is being retried. The error is in the PostgreSQL log of this cell's primary")
 	case !s.Connected:
-		return pending("the target's primary is not connected to the source's primary")
+		return pending("the move is waiting for logical replication to connect to the primary that the rows are copied from")
 	}
 	return errWorking
 }
@@ -44,7 +44,7 @@ func (s subscription) waiting() error {
 // sealed reports whether the database already has all rows of the move.
 func (c target) sealed() (bool, error) {
 	if c.Move == nil || c.Move.To != c.Cell {
-		return false, refused("cell %s is not the target of a move", c.Cell)
+		return false, invalidCommand("wrongly treats cell %s as the target of a move", c.Cell)
 	}
 	return len(c.Move.Slots.Without(c.state.Complete)) == 0, nil
 }
@@ -58,7 +58,7 @@ func (c target) subscription(ctx context.Context) (subscription, error) {
 		return subscription{}, err
 	}
 	if len(found) == 0 {
-		return subscription{}, refused("subscription %s was dropped, so the move must start again", objectName(c.Move))
+		return subscription{}, interrupted("the move's logical replication subscription %s was dropped", objectName(c.Move))
 	}
 	return found[0], nil
 }
@@ -68,7 +68,7 @@ func (c target) subscribe(ctx context.Context) error {
 		return err
 	}
 	if foreign := c.Move.Slots.Without(c.state.Ranges.OwnedBy(c.Move.From)); len(foreign) > 0 {
-		return refused("slots %s cannot be copied from cell %s, which does not own them", foreign, c.Move.From)
+		return refused("the rows of key slots %s cannot be copied from cell %s, which does not own those slots", foreign, c.Move.From)
 	}
 	connection, err := c.connectionString()
 	if err != nil {
@@ -86,7 +86,7 @@ func (c target) subscribe(ctx context.Context) error {
 	if password, err := c.cfg.storedPassword(); err != nil {
 		return err
 	} else if password != c.Password || s.Connection != connection+keepalives {
-		return refused("the primary of cell %s changed during the copy, so the move must start again", c.Move.From)
+		return interrupted("the primary of cell %s changed during the copy", c.Move.From)
 	}
 	if err := c.estimateRows(ctx, s); err != nil || s.Copied {
 		return err
@@ -119,7 +119,7 @@ const keepalives = " keepalives_idle=5 keepalives_interval=2 keepalives_count=3 
 func (c target) connectionString() (string, error) {
 	host, port, err := net.SplitHostPort(c.SourceAddress)
 	if err != nil || host == "" || strings.ContainsAny(host, "/@,") || c.Password == "" {
-		return "", refused("internal error: the hub's command lacks the source's password, or the address %q is not HOST:PORT", c.SourceAddress)
+		return "", invalidCommand("lacks the password or a HOST:PORT address (got %q) of the database to copy from", c.SourceAddress)
 	}
 	quote := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace
 	return fmt.Sprintf("host='%s' port='%s' dbname='%s' passfile='%s' user=%s %s application_name=%s connect_timeout=3 options='%s'",
@@ -134,7 +134,7 @@ func (c target) createSubscription(ctx context.Context, connection string) error
 	config.Password = c.Password
 	var remote conn
 	if remote.Conn, err = pgx.ConnectConfig(ctx, config); err != nil {
-		return pending("the primary of cell %s cannot connect to the primary of cell %s at %s (%v)", c.Cell, c.Move.From, c.SourceAddress, err)
+		return pending("the rows cannot be copied yet because the primary cannot connect to the primary of cell %s at %s (%v)", c.Move.From, c.SourceAddress, err)
 	}
 	defer remote.close()
 	if err := c.cfg.storePassword(c.Password); err != nil {

@@ -47,9 +47,10 @@ func (s *session) awaitHolders(ctx context.Context, w *waitList, lock uint32) er
 	case len(holders) == 0:
 		return nil
 	case holders[0].PID == 0:
-		return pending("a prepared transaction may have used the moving slots and must end first; see pg_prepared_xacts")
+		return pending("the move is waiting for a prepared transaction that may have used the moving rows. Find it in pg_prepared_xacts")
 	}
-	return pending("the open transaction of process %d may have used the moving slots and must end first; see pg_stat_activity", holders[0].PID)
+	return pending("the move is waiting for the open transaction of process %d, which may have used the moving rows. Find it in pg_stat_activity",
+		holders[0].PID)
 }
 
 // awaitClosed succeeds when no transaction can use the closed slots any more.
@@ -72,7 +73,8 @@ func (c *command) awaitReplicas(ctx context.Context) (err error) {
 	}
 	lagging, err := column[string](ctx, c.db, render("lagging.sql", nil), c.Replicas, c.position)
 	if len(lagging) > 0 {
-		return pending("the WAL up to %s has not reached the replica in %s", c.position, strings.Join(lagging, " and "))
+		return pending("the move is waiting for the replica in cluster %s to receive the WAL up to %s",
+			strings.Join(lagging, " and the replica in cluster "), c.position)
 	}
 	c.response.Position = c.position
 	return err

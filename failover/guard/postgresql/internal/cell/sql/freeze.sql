@@ -4,8 +4,8 @@ CREATE OR REPLACE FUNCTION tripod_cell.refuse_ddl() RETURNS event_trigger LANGUA
 BEGIN
     IF EXISTS (SELECT FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'relation' AND relation IN (0{{range .}}, {{.}}{{end}})
         AND mode NOT IN ('AccessShareLock', 'RowShareLock', 'RowExclusiveLock', 'SIReadLock')) THEN
-        RAISE '% cannot change a table of the KeySpace while key slots are moving', TG_TAG
-            USING ERRCODE = 'object_in_use', HINT = 'Wait until tripodctl cells shows no move.';
+        RAISE '% cannot change a table of the KeySpace while Tripod is moving rows between cells (shards)', TG_TAG
+            USING ERRCODE = 'object_in_use', HINT = 'Retry when "tripodctl cells" shows no move.';
     END IF;
 END $$;
 CREATE EVENT TRIGGER tripod_cell_refuse_ddl ON ddl_command_end EXECUTE FUNCTION tripod_cell.refuse_ddl();

@@ -48,12 +48,12 @@ DECLARE
     detail text := format('{"slot":%s,"cell":%s,"epoch":%s}', slot, to_json(coalesce(entry.cell, '')), coalesce(entry.epoch, 0));
 BEGIN
     IF entry.moving_to IS NOT NULL THEN
-        reason := format('is moving from cell %s to cell %s', entry.cell, entry.moving_to);
+        reason := format('is briefly unavailable while its rows move from cell (shard) %s to cell %s', entry.cell, entry.moving_to);
     ELSIF entry.cell <> tripod.cell() THEN
-        RAISE 'key slot % belongs to cell %, but this database is cell %', slot, entry.cell, tripod.cell()
+        RAISE 'this key (key slot %) belongs to cell (shard) %, but this database is cell %', slot, entry.cell, tripod.cell()
             USING ERRCODE = 'TC421', DETAIL = detail, HINT = format('Send the request to cell %s.', entry.cell);
     END IF;
-    RAISE 'key slot % %', slot, reason USING ERRCODE = 'TC503', DETAIL = detail, HINT = 'Retry the transaction.';
+    RAISE 'this key (key slot %) %', slot, reason USING ERRCODE = 'TC503', DETAIL = detail, HINT = 'Retry the transaction.';
 END $$;
 
 -- The moving slots that this transaction has entered. A rollback to a savepoint undoes the setting together with the move lock.
@@ -68,7 +68,7 @@ DECLARE
     is_current boolean;
 BEGIN
     IF key IS NULL THEN
-        RAISE 'the key is null, so it belongs to no cell' USING ERRCODE = 'null_value_not_allowed';
+        RAISE 'the sharding key must not be null, because it determines which cell (shard) stores the row' USING ERRCODE = 'null_value_not_allowed';
     END IF;
     FOR attempt IN 1..5 LOOP
         latest := tripod_cell.latest();
@@ -85,12 +85,12 @@ BEGIN
         RETURN slot;
     END IF;
     IF NOT tripod_cell.confirmed() THEN
-        PERFORM tripod_cell.refuse(slot, 'is unavailable until the Tripod hub confirms that this restored database still owns the slot');
+        PERFORM tripod_cell.refuse(slot, 'is unavailable until the Tripod hub confirms that this restored database still owns the key');
     END IF;
     -- The slot must also be open in the transaction's snapshot, which otherwise lacks rows that were moved here.
     IF NOT (is_current AND slot <@ latest.open AND EXISTS (
         SELECT FROM tripod_cell.state s WHERE coalesce(array_position(s.pins, key) + {{.Slots}} - 1, ordinary_slot) <@ s.open)) THEN
-        PERFORM tripod_cell.refuse(slot, 'is not open in cell ' || tripod.cell());
+        PERFORM tripod_cell.refuse(slot, 'is not yet available to this transaction in cell (shard) ' || tripod.cell());
     END IF;
     IF slot <@ latest.leaving THEN
         PERFORM set_config('tripod_cell.entered', (tripod_cell.entered() + int4multirange(int4range(slot, slot + 1)))::text, true);
@@ -126,7 +126,7 @@ DECLARE
 BEGIN
     -- Logical replication turns an update that enters its row filter into an insert, and omits unchanged TOAST values from it.
     IF old_slot <> slot AND slot <@ tripod_cell.entered() THEN
-        PERFORM tripod_cell.refuse(slot, 'is being copied to another cell (shard), so an UPDATE cannot move a row into the slot');
+        PERFORM tripod_cell.refuse(slot, 'is being copied to another cell (shard), so an UPDATE cannot assign the key to an existing row');
     END IF;
     RETURN slot;
 END $$;
@@ -157,8 +157,8 @@ END $$;
 CREATE OR REPLACE FUNCTION tripod_cell.check_write() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     IF to_regproc('tripod_cell.refuse_ddl') IS NOT NULL THEN
-        RAISE 'table % cannot be truncated while key slots are moving', TG_RELID::regclass
-            USING ERRCODE = 'object_in_use', HINT = 'Wait until tripodctl cells shows no move.';
+        RAISE 'table % cannot be truncated while Tripod is moving rows between cells (shards)', TG_RELID::regclass
+            USING ERRCODE = 'object_in_use', HINT = 'Retry when "tripodctl cells" shows no move.';
     END IF;
     RETURN NULL;
 END $$;

@@ -33,16 +33,17 @@ SELECT format('%I.%I', $1, $2), quote_ident($3::text), key_type,
         FROM tree WHERE oid NOT IN (SELECT tgrelid FROM installed WHERE tgname = 'tripod_cell_truncate')
     ) AS repairs,
     CASE
-        WHEN root.oid IS NULL THEN 'does not exist; create the table or remove it from spec.tables'
-        WHEN root.relispartition THEN 'is a partition; list its parent table in spec.tables instead'
+        WHEN root.oid IS NULL THEN 'does not exist. Create the table or remove it from the KeySpace''s spec.tables'
+        WHEN root.relispartition THEN 'is a partition. List its parent table in the KeySpace''s spec.tables instead'
         WHEN EXISTS (SELECT FROM tree JOIN pg_class c USING (oid) WHERE c.relkind NOT IN ('r', 'p') OR depth > 0 AND NOT c.relispartition)
-            THEN 'is a view, or uses foreign tables or inheritance; a KeySpace supports only ordinary and partitioned tables'
-        WHEN a.attnum IS NULL THEN format('has no column %I; correct the key in spec.tables', $3)
+            THEN 'is a view, or uses foreign tables or inheritance. A KeySpace supports only ordinary and partitioned tables'
+        WHEN a.attnum IS NULL THEN format('has no column %I. Correct the key in the KeySpace''s spec.tables', $3)
         WHEN a.atttypid <> ALL ('{int2,int4,int8,text,varchar,uuid}'::regtype[])
-            THEN format('has a key column of type %s; use an integer type, text, varchar or uuid', a.atttypid::regtype)
-        WHEN a.atttypid = 'uuid'::regtype AND NOT $4 THEN 'has a key column of type uuid, which requires keyType Hashed'
-        WHEN a.attcollation >= 16384 THEN 'has a key column with a user-defined collation; use a built-in collation'
-        WHEN $4 AND getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII') THEN 'is in a database whose encoding is not UTF8, which keyType Hashed requires'
+            THEN format('has a key column of type %s, which a KeySpace does not support. Use an integer type, text, varchar or uuid', a.atttypid::regtype)
+        WHEN a.atttypid = 'uuid'::regtype AND NOT $4 THEN 'has a key column of type uuid, which requires a KeySpace with keyType "Hashed"'
+        WHEN a.attcollation >= 16384 THEN 'has a key column with a user-defined collation, which a KeySpace does not support. Use a built-in collation'
+        WHEN $4 AND getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII')
+            THEN 'is in a database whose encoding is not UTF8. A KeySpace with keyType "Hashed" requires UTF8'
         ELSE ''
     END AS problem
 FROM (SELECT) AS one_row
