@@ -323,7 +323,9 @@ groups:
       description: A cell is down or does not enforce the slot map, or the routing is invalid.
       runbook: tripodctl cells {{ $labels.namespace }}/{{ $labels.keyspace }}
   - alert: TripodKeySpaceWouldNotSurviveCenterLoss
-    expr: max by (namespace, keyspace) (tripod_keyspace_survives_center_loss) == 0
+    expr: >-
+      max by (namespace, keyspace) (tripod_keyspace_survives_center_loss) == 0 unless on (namespace, keyspace)
+      (label_replace(tripod_cell_slots, "application", "$1", "cell", "(.+)") and on (namespace, application) tripod_application_not_ready_by_policy == 1)
     for: 15m
     labels: {severity: warning}
     annotations:

@@ -426,6 +426,9 @@ tests:
 - interval: 1m
   input_series:
   - {series: 'tripod_keyspace_survives_center_loss{namespace="bank",keyspace="accounts"}', values: '1+0x9 0+0x15'}
+  - {series: 'tripod_keyspace_survives_center_loss{namespace="bank",keyspace="manual"}', values: '0+0x25'}
+  - {series: 'tripod_cell_slots{namespace="bank",keyspace="manual",cell="a"}', values: '10+0x25'}
+  - {series: 'tripod_application_not_ready_by_policy{namespace="bank",application="a"}', values: '1+0x25'}
   promql_expr_test:
   - {eval_time: 24m, expr: 'ALERTS{alertname="TripodKeySpaceWouldNotSurviveCenterLoss", alertstate="firing"}', exp_samples: []}
   - eval_time: 25m

@@ -115,11 +115,11 @@ func (f *fleet) keySpaceProtectsSlots(t *testing.T) {
 	must(t, f.root.patch(ctx, name, "status: {epoch: 1, ranges: [{first: 0, last: 999, cell: a, epoch: 1}]}", "status"))
 	invalid(team.patch(ctx, name, "spec: {cells: [{name: b}]}"), "tripodctl cells drain slots/users a")
 	invalid(team.create(ctx, manifest(name+"-2", keySpace(twoCells))), "already belongs")
-	refused(t, team.delete(ctx, "Application slots/a"), "owns slots")
-	refused(t, team.patch(ctx, "Application slots/a", "spec: {datasets: []}"), "owns slots")
+	refused(t, team.delete(ctx, "Application slots/a"), "still owns keys")
+	refused(t, team.patch(ctx, "Application slots/a", "spec: {datasets: []}"), "still owns keys")
 	must(t, team.patch(ctx, "Dataset slots/a-db", "metadata: {annotations: {tripod.dev/retire: 'true'}}"))
 	must(t, team.patch(ctx, "Dataset slots/b-db", "metadata: {annotations: {tripod.dev/retire: 'true'}}"))
-	refused(t, team.delete(ctx, "Dataset slots/a-db"), "owns slots")
+	refused(t, team.delete(ctx, "Dataset slots/a-db"), "still owns keys")
 	must(t, team.onTrial().delete(ctx, "Application slots/b"))
 
 	move := func(from, to string) string {
@@ -128,7 +128,7 @@ func (f *fleet) keySpaceProtectsSlots(t *testing.T) {
 	}
 	f.root.creates(t, manifest("RecoveryPlan slots", "spec: {enforcement: Mandatory, applications: {names: [{namespace: slots, name: a}]}}"))
 	must(t, team.onTrial().create(ctx, move("a", "b")))
-	invalid(team.create(ctx, move("b", "a")), "does not own the slots 0-9")
+	invalid(team.create(ctx, move("b", "a")), "does not own the key slots 0-9")
 	must(t, f.root.patch(ctx, "Dataset slots/b-db", "spec: {members: [{cluster: south-1}, {cluster: west-1}]}"))
 	refused(t, team.create(ctx, move("a", "b")), "cluster west-1")
 

@@ -33,7 +33,7 @@ func spreadChecks(s *snapshot.Snapshot, centers []string, cells []cell) (checks 
 		for _, c := range primaries[center] {
 			for _, member := range c.dataset.Spec.Members {
 				if other := s.CenterOf(member.Cluster); other != "" && len(primaries[center]) > len(primaries[other])+1 {
-					warn(&check, fmt.Sprintf("center %s runs more primaries than center %s, so its loss would affect more users than necessary. "+
+					warn(&check, fmt.Sprintf("data center %s runs more primaries than %s, so its loss would affect more users than necessary. "+
 						"Move one with tripodctl switchover %s --to %s", center, other, snapshot.Key(c.app), member.Cluster))
 				}
 			}
@@ -52,7 +52,7 @@ func latencyChecks(s *snapshot.Snapshot, cells []cell) (checks []v1alpha1.Prefli
 		})
 		if i >= 0 && c.dataset.Spec.Protection != v1alpha1.Asynchronous {
 			check := targetchecks.NewCheck("CommitLatency", c.Name)
-			check.Message = fmt.Sprintf("each commit of cell %s waits for a round trip between regions, because its primary is in cluster %s "+
+			check.Message = fmt.Sprintf("each commit of cell (shard) %s waits for a round trip between regions, because its primary is in cluster %s "+
 				"and its synchronous standby is in cluster %s", c.Name, c.primary, c.dataset.Spec.Members[i].Cluster)
 			checks = append(checks, check)
 		}
@@ -75,10 +75,10 @@ func localReadChecks(s *snapshot.Snapshot, centers []string, cells []cell) (chec
 		for _, c := range global {
 			switch {
 			case !slices.ContainsFunc(c.dataset.Spec.Members, func(m v1alpha1.DatasetMember) bool { return s.CenterOf(m.Cluster) == center }):
-				warn(&check, fmt.Sprintf("center %s has no replica of the Global cell %s, so it must read from another center. "+
+				warn(&check, fmt.Sprintf("data center %s has no replica of the shared database (cell %s), so its reads are remote. "+
 					"Add one of its clusters to spec.members of Dataset %s", center, c.Name, c.dataset.Name))
 			case !slices.ContainsFunc(s.ServicesOf(c.app), readsLocally):
-				warn(&check, fmt.Sprintf("no Service routes reads to the replica of the Global cell %s in center %s. "+
+				warn(&check, fmt.Sprintf("no Service routes reads to the replica of the shared database (cell %s) in data center %s. "+
 					"Give the cell a GlobalService with an endpoint there, and with the role Read in spec.clusterServices", c.Name, center))
 			}
 		}

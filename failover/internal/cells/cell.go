@@ -44,7 +44,7 @@ func (x *reconciler) cell(name string) *cell {
 	if i := slices.IndexFunc(x.cells, func(c *cell) bool { return c.name == name && !c.global }); i >= 0 {
 		return x.cells[i]
 	}
-	return &cell{reconciler: x, name: name, status: v1alpha1.CellStatus{Message: "the slot map needs this cell, so add it to spec.cells with the role Keyed"}}
+	return &cell{reconciler: x, name: name, status: v1alpha1.CellStatus{Message: "it owns keys, but spec.cells does not list it. Add it with the role Keyed"}}
 }
 
 // findPrimary sets the cell's dataset, or explains why it has no primary.
@@ -77,7 +77,7 @@ func (c *cell) whyNotReady() string {
 	if c.status.Message == "" {
 		return ""
 	}
-	return fmt.Sprintf("cell %s is not ready: %s", c.name, c.status.Message)
+	return fmt.Sprintf("cell (shard) %s is not ready: %s", c.name, c.status.Message)
 }
 
 // hasPrimaryOf is true while the primary of a Dataset epoch is available.

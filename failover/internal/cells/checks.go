@@ -5,37 +5,12 @@ import (
 	"math/big"
 	"slices"
 
-	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
-	"tripod.dev/tripod/internal/slots"
 	"tripod.dev/tripod/internal/slots/cellcommand"
-	"tripod.dev/tripod/internal/slots/keyspaces"
 )
 
 // spaceFactor is the free space that a target needs per byte of moving rows, because the copy also writes WAL.
 const spaceFactor = 2
-
-// whyInvalid explains why moves cannot be applied to a KeySpace's map one after another, or is empty.
-func whyInvalid(k *v1alpha1.KeySpace, moves ...v1alpha1.SlotMove) string {
-	m := keyspaces.Map(k)
-	for i, move := range moves {
-		set, err := slots.Parse(move.Slots)
-		switch foreign, target := set.Without(m.OwnedBy(move.From)), k.Cell(move.To); {
-		case err != nil:
-			return err.Error()
-		case len(set) == 0 || move.From == move.To:
-			return "a move needs at least one slot and two different cells"
-		case len(foreign) > 0:
-			return fmt.Sprintf("cell %s does not own slots %s; see tripodctl cells %s", move.From, foreign, snapshot.Key(k))
-		case target == nil:
-			return fmt.Sprintf("KeySpace %s has no cell %s; add the cell with tripodctl cells add %[1]s %[2]s", snapshot.Key(k), move.To)
-		case !receivesSlots(target):
-			return fmt.Sprintf("cell %s has the role %s, and only a cell with the role Keyed can receive slots", move.To, target.Role)
-		}
-		m = m.Merge(slots.Assign(set, slots.Range{Cell: move.To, Epoch: k.Status.Epoch + int64(i) + 1}))
-	}
-	return ""
-}
 
 // incompatibilities compares the responses to Inspect, which both describe every table.
 func incompatibilities(tables []v1alpha1.KeyedTable, source, target call) (problems []string) {
@@ -48,7 +23,7 @@ func incompatibilities(tables []v1alpha1.KeyedTable, source, target call) (probl
 		return problems
 	}
 	if len(source.Tables) != len(tables) || len(target.Tables) != len(tables) {
-		return []string{"internal error: a database did not describe every table"}
+		return []string{"a database did not describe all of its sharded tables. This is a bug in Tripod, so please report it"}
 	}
 	var bytes int64
 	for i, table := range tables {
@@ -72,7 +47,7 @@ func incompatibilities(tables []v1alpha1.KeyedTable, source, target call) (probl
 func missingDefinitions(table v1alpha1.KeyedTable, i int, has, lacks call) (problems []string) {
 	for _, line := range has.Tables[i].Definition {
 		if !slices.Contains(lacks.Tables[i].Definition, line) {
-			problems = append(problems, fmt.Sprintf("table %s has %q in cell %s, but not in cell %s", table.Name, line, has.cell.name, lacks.cell.name))
+			problems = append(problems, fmt.Sprintf("the schemas differ: table %s has %q in cell %s, but not in cell %s", table.Name, line, has.cell.name, lacks.cell.name))
 		}
 	}
 	return problems

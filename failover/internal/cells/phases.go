@@ -7,9 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"tripod.dev/tripod/failover/internal/routes"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/slots/cellcommand"
+	"tripod.dev/tripod/internal/slots/keyspaces"
 )
 
 const (
@@ -26,8 +28,8 @@ const (
 // check refuses a move that cannot work, before it changes anything.
 func (x mover) check() {
 	m := x.move
-	if why := whyInvalid(x.committed, m.SlotMove); why != "" {
-		x.rollBack(reasonInvalidMove, why)
+	if invalid := keyspaces.ValidateMoves(x.committed, m.SlotMove); invalid != nil {
+		x.rollBack(reasonInvalidMove, invalid.Detail)
 		return
 	}
 	if why := cmp.Or(x.source.whyCannotMove(), x.target.whyCannotMove()); why != "" {
@@ -93,7 +95,7 @@ func (x mover) compare() {
 	}
 	source, target, tables := calls[0].Tables, calls[1].Tables, x.committed.Spec.Tables
 	if len(source) != len(tables) || len(target) != len(tables) {
-		x.rollBack(reasonRowsDiffer, "internal error: a database did not return the checksum of every table")
+		x.rollBack(reasonRowsDiffer, "a database did not return the checksum of every table. This is a bug in Tripod, so please report it")
 		return
 	}
 	var digests []byte
@@ -109,7 +111,8 @@ func (x mover) compare() {
 	m.Rows, m.CopiedRows, m.Digest = countRows(calls[0]), countRows(calls[1]), fmt.Sprintf("sha256:%x", sha256.Sum256(digests))
 }
 
-// follow closes the slots when the run is approved and the pause is likely to be short.
+// follow closes the slots when the run is approved, the target can serve requests, and the pause is likely to be short.
+// A gateway that does not confirm its route delays the move only until a timeout.
 func (x mover) follow() {
 	m := x.move
 	if needsApproval(&x.run.Status) {
@@ -122,15 +125,20 @@ func (x mover) follow() {
 		return
 	}
 	m.LagBytes = published.LagBytes
-	notReady, lagging := cmp.Or(x.source.whyCannotMove(), x.target.whyCannotMove()), cmp.Or(x.source.whyLagging(), x.target.whyLagging())
+	noBackend, unproven := routes.WhyCellCannotServe(x.Snapshot, x.committed, m.To)
+	notReady, lagging := cmp.Or(x.source.whyCannotMove(), x.target.whyCannotMove(), noBackend), cmp.Or(x.source.whyLagging(), x.target.whyLagging())
 	if m.LagBytes > maxLagBytes {
 		lagging = fmt.Sprintf("cell %s is more than %d MiB behind cell %s", m.To, maxLagBytes>>20, m.From)
 	}
-	switch invalid := whyInvalid(x.committed, m.SlotMove); {
-	case invalid != "":
-		x.rollBack(reasonInvalidMove, invalid)
+	switch invalid := keyspaces.ValidateMoves(x.committed, m.SlotMove); {
+	case invalid != nil:
+		x.rollBack(reasonInvalidMove, invalid.Detail)
 	case notReady != "":
 		m.Reason, m.Message = reasonCellNotReady, notReady
+	case x.committed.Status.Move.Reason == reasonCellNotReady:
+		x.enter(v1alpha1.SlotsFollowing) // The gateways' timeout starts now.
+	case unproven != "" && !x.exceeds(readyTimeout):
+		m.Reason, m.Message = snapshot.ReasonRouteUnproven, unproven
 	case lagging != "":
 		m.Reason, m.Message = reasonReplicationLag, lagging
 	case published.age <= x.Config.Fresh:

@@ -74,7 +74,7 @@ func (x *reconciler) readMap() {
 		x.storeMap(storedMap{ranges: expected, pinned: scheme.Pinned})
 		x.next.Status.Epoch, x.next.Status.Incarnation = cellcommand.FirstEpoch, x.Incarnation
 	}
-	x.setReady(reasonReadingSlotMap, cmp.Or(problem, "the hub is reading the slot map from the database of every cell"))
+	x.setReady(reasonReadingSlotMap, cmp.Or(problem, "the hub is asking the database of every cell (shard) which keys it owns"))
 }
 
 // readInto merges the map of the cell's database, and sets c.responded if that was possible.
@@ -88,8 +88,8 @@ func (c *cell) readInto(stored *storedMap, request cellcommand.Request) {
 	case !read.done():
 		c.status.Message = cmp.Or(read.problem(), messageUnread)
 	case len(read.Ranges) > 0 && (read.Scheme.Hashed != request.Scheme.Hashed || read.Scheme.Slots != request.Scheme.Slots):
-		c.status.Message = fmt.Sprintf("the cell's database belongs to an earlier KeySpace with %d slots; re-create the KeySpace with its previous slots and keyType",
-			read.Scheme.Slots)
+		c.status.Message = fmt.Sprintf("its database was sharded differently, by an earlier KeySpace with %d key slots. "+
+			"Re-create the KeySpace with the previous spec.slots and spec.keyType", read.Scheme.Slots)
 	default:
 		c.status.Message, c.responded = cmp.Or(read.problem(), messageUnconfirmed), true
 		stored.epoch, stored.ranges = max(stored.epoch, read.Epoch), stored.ranges.Merge(read.Ranges)
@@ -162,7 +162,7 @@ func initialMap(k *v1alpha1.KeySpace) (scheme slots.Scheme, m slots.Map, problem
 	shares := []slots.Share{{Owned: unassigned}}
 	for _, c := range k.Spec.Cells {
 		assign(parse(c.InitialSlots).Intersect(unassigned), c.Name)
-		if receivesSlots(&c) {
+		if keyspaces.ReceivesSlots(&c) {
 			shares = append(shares, slots.Share{Cell: c.Name, Weight: max(1, c.Weight)})
 		}
 	}
@@ -172,7 +172,7 @@ func initialMap(k *v1alpha1.KeySpace) (scheme slots.Scheme, m slots.Map, problem
 		}
 	}
 	if len(unassigned) > 0 {
-		return scheme, m, fmt.Sprintf("slots %s have no cell: add them to the initialSlots of a cell with the role Keyed", unassigned)
+		return scheme, m, fmt.Sprintf("no cell (shard) owns the key slots %s. Add them to the initialSlots of a cell with the role Keyed", unassigned)
 	}
 	for i, pin := range k.Spec.PinnedKeys {
 		ordinary, err := scheme.Unpinned().Slot(pin.Key)
@@ -185,8 +185,4 @@ func initialMap(k *v1alpha1.KeySpace) (scheme slots.Scheme, m slots.Map, problem
 		assign(slots.Set{{First: slot, Last: slot}}, cmp.Or(pin.InitialCell, owner.Cell))
 	}
 	return scheme, m, ""
-}
-
-func receivesSlots(c *v1alpha1.Cell) bool {
-	return cmp.Or(c.Role, v1alpha1.CellKeyed) == v1alpha1.CellKeyed
 }

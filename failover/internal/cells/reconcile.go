@@ -133,7 +133,7 @@ func (x *reconciler) reportReadiness() {
 		x.setReady(reasonRoutingInvalid, problem)
 		return
 	}
-	x.setReady(reasonCellsReady, "the database of every cell enforces the slot map")
+	x.setReady(reasonCellsReady, "the database of every cell (shard) accepts writes only for the keys that it owns")
 }
 
 // cellProblems describes the first cell that is not ready and counts the others, or is empty.

@@ -9,21 +9,22 @@ import (
 	"tripod.dev/tripod/failover/internal/runstate"
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
+	"tripod.dev/tripod/internal/slots/keyspaces"
 )
 
 // activities describes the phases in a run's message.
 var activities = map[v1alpha1.SlotMovePhase]string{
 	v1alpha1.SlotsPending:   "the move is waiting to start",
 	v1alpha1.SlotsChecking:  "the hub is checking both databases",
-	v1alpha1.SlotsPreparing: "the target is deleting outdated rows of these slots",
+	v1alpha1.SlotsPreparing: "the target is deleting its outdated copy of the rows",
 	v1alpha1.SlotsCopying:   "the rows are being copied",
 	v1alpha1.SlotsComparing: "the copy is being verified",
-	v1alpha1.SlotsFollowing: "the copy is verified and receives new writes",
-	v1alpha1.SlotsClosing:   "writes to these slots are blocked until every replica has caught up",
-	v1alpha1.SlotsOpening:   "the target is opening the slots, so the move can no longer be rolled back",
-	v1alpha1.SlotsMoved:     "the target owns the slots",
-	v1alpha1.SlotsReturning: "the source is reopening the slots",
-	v1alpha1.SlotsReturned:  "the slots were not moved",
+	v1alpha1.SlotsFollowing: "the copy is verified, and new writes are replicated to it",
+	v1alpha1.SlotsClosing:   "writes to these rows are paused for the cutover, until all replicas of both cells have caught up",
+	v1alpha1.SlotsOpening:   "the target is starting to accept writes, so the move can no longer be rolled back",
+	v1alpha1.SlotsMoved:     "the move is complete",
+	v1alpha1.SlotsReturning: "the move is being rolled back, and the source is resuming writes",
+	v1alpha1.SlotsReturned:  "the move was rolled back",
 }
 
 // recorder is one step of a run that moves slots.
@@ -34,7 +35,8 @@ func NextRun(c *runstate.Case) *runstate.Step {
 	x, run := recorder{runstate.NewStep(c)}, c.Committed.Run
 	k := c.KeySpaceOf(run)
 	if k == nil {
-		x.Abort(snapshot.ReasonNothingToDo, fmt.Sprintf("KeySpace %s/%s does not exist: create it, which also reopens any closed slots, then start another run",
+		x.Abort(snapshot.ReasonNothingToDo, fmt.Sprintf("KeySpace %s/%s does not exist. "+
+			"Create it, which also resumes any writes that the run has paused, and then start another run",
 			run.Spec.Application.Namespace, run.Spec.Slots.KeySpace))
 		return x.Step
 	}
@@ -47,7 +49,7 @@ func NextRun(c *runstate.Case) *runstate.Step {
 		if x.InPhase(v1alpha1.RunPending) {
 			x.Enter(v1alpha1.RunPreflight)
 		}
-		x.Wait(reasonReadingSlotMap, fmt.Sprintf("the hub has not read the slot map from every cell yet; see tripodctl cells %s", snapshot.Key(k)))
+		x.Wait(reasonReadingSlotMap, fmt.Sprintf("the run waits until every cell (shard) has reported its keys. See tripodctl cells %s", snapshot.Key(k)))
 	case len(run.Status.SlotMoves) == 0:
 		x.start(k)
 	}
@@ -81,8 +83,8 @@ func (x recorder) start(k *v1alpha1.KeySpace) {
 			return
 		}
 	}
-	if why := whyInvalid(k, run.Spec.Slots.Moves...); why != "" {
-		x.abort(reasonInvalidMove, why)
+	if invalid := keyspaces.ValidateMoves(k, run.Spec.Slots.Moves...); invalid != nil {
+		x.abort(reasonInvalidMove, invalid.Detail)
 		return
 	}
 	x.RecordRequest()
@@ -110,10 +112,10 @@ func (x recorder) record(m *v1alpha1.SlotMoveStatus) {
 	}
 	switch {
 	case m.Phase == v1alpha1.SlotsReturned:
-		x.abort(m.Reason, fmt.Sprintf("%s. Slots %s were not moved from cell %s to cell %s", m.Message, m.Slots, m.From, m.To))
+		x.abort(m.Reason, fmt.Sprintf("%s. The rows of key slots %s stay in cell (shard) %s instead of moving to %s", m.Message, m.Slots, m.From, m.To))
 	case currentMove(st) < 0:
 		x.Complete()
-		x.Wait("", cmp.Or(m.Message, "all slots have moved to their new cells"))
+		x.Wait("", cmp.Or(m.Message, "all rows have moved to their new cells (shards)"))
 	case needsApproval(st) && (m.Phase == v1alpha1.SlotsFollowing || x.InPhase(v1alpha1.RunAwaitingApproval)):
 		x.awaitApproval(m)
 	case needsApproval(st) || m.Reason != snapshot.ReasonApproval: // otherwise the KeySpace has not seen the approval yet
@@ -135,7 +137,7 @@ func (x recorder) awaitApproval(m *v1alpha1.SlotMoveStatus) {
 		st.Timeline.ApprovedAt = x.Timestamp()
 		return
 	}
-	message := fmt.Sprintf("moving slots %s from cell %s to cell %s needs approval, because writes to these slots will be blocked for up to %v",
+	message := fmt.Sprintf("moving key slots %s from cell (shard) %s to %s needs approval, because writes to their rows will be blocked for up to %v",
 		m.Slots, m.From, m.To, x.Committed.Run.Spec.PauseLimit())
 	if len(st.SlotMoves) > 1 {
 		message += fmt.Sprintf(". The approval covers all %d moves of this run", len(st.SlotMoves))
@@ -160,11 +162,14 @@ func (x recorder) noteChanges(was, m *v1alpha1.SlotMoveStatus) {
 		x.Note(kind, x.Committed.Run.Spec.Application.Namespace+"/"+cell, text, 0)
 	}
 	if m.Digest != "" && m.Digest != was.Digest {
-		note(snapshot.NoteResult, m.To, fmt.Sprintf("cells %s and %s have the same %d rows of slots %s, with digest %s", m.From, m.To, m.Rows, m.Slots, m.Digest))
+		note(snapshot.NoteResult, m.To, fmt.Sprintf("the copy is verified: cells (shards) %s and %s have the same %d rows of key slots %s, with digest %s",
+			m.From, m.To, m.Rows, m.Slots, m.Digest))
 	}
 	if m.SourcePosition != "" && was.SourcePosition == "" {
-		note(snapshot.NoteResult, m.From, fmt.Sprintf("every replica of cell %s has closed slots %s, at WAL position %s", m.From, m.Slots, m.SourcePosition))
-		note(snapshot.NoteResult, m.To, fmt.Sprintf("every replica of cell %s has all writes to slots %s, at WAL position %s", m.To, m.Slots, m.TargetPosition))
+		note(snapshot.NoteResult, m.From, fmt.Sprintf("every replica of the source cell (shard) %s refuses writes to key slots %s, as of WAL position %s",
+			m.From, m.Slots, m.SourcePosition))
+		note(snapshot.NoteResult, m.To, fmt.Sprintf("every replica of the target cell (shard) %s has all writes to key slots %s, as of WAL position %s",
+			m.To, m.Slots, m.TargetPosition))
 	}
 	if m.Phase != was.Phase {
 		note(snapshot.NoteDecision, m.From, describe(m))
@@ -172,5 +177,6 @@ func (x recorder) noteChanges(was, m *v1alpha1.SlotMoveStatus) {
 }
 
 func describe(m *v1alpha1.SlotMoveStatus) string {
-	return strings.TrimSuffix(fmt.Sprintf("slots %s from cell %s to cell %s: %s; %s", m.Slots, m.From, m.To, activities[m.Phase], m.Message), "; ")
+	return strings.TrimSuffix(fmt.Sprintf("moving the rows of key slots %s from cell (shard) %s to %s: %s; %s",
+		m.Slots, m.From, m.To, activities[m.Phase], m.Message), "; ")
 }

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	messageUnread      = "the hub is reading the slot map from the cell's database"
-	messageUnconfirmed = "the cell's primary has not confirmed the slot map yet"
+	messageUnread      = "the hub is asking its database which keys it owns"
+	messageUnconfirmed = "its primary has not confirmed yet which keys it owns"
 )
 
 // syncCells sends each database the changes that it lacks. The cells outside a move are told only about its result.
@@ -44,7 +44,7 @@ func (c *cell) mayJoin() bool {
 	read := c.lookup(cellcommand.Read, c.committed.Status.Epoch, 0)
 	problem := read.problem()
 	if claimed := read.Ranges.Merge(c.slotMap).OwnedBy(c.name).Without(owned); len(claimed) > 0 {
-		problem = fmt.Sprintf("the cell's database owns slots %s of an earlier KeySpace, but they belong to other cells now; use an empty database", claimed)
+		problem = fmt.Sprintf("its database still has key slots %s from an earlier KeySpace, but other cells own them now. Use an empty database", claimed)
 	}
 	if read.done() && problem == "" {
 		return true

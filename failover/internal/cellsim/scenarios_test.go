@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"sigs.k8s.io/yaml"
+
 	"tripod.dev/tripod/failover/internal/snapshot"
 	"tripod.dev/tripod/hub/api/v1alpha1"
 	"tripod.dev/tripod/internal/slots/cellcommand"
@@ -99,7 +101,7 @@ func TestADatabaseWithForeignRowsGetsNoMap(t *testing.T) {
 	w.expectSlots(t, "0-5", "6-11")
 	w.editSpec(func(spec *v1alpha1.KeySpaceSpec) { spec.Cells = append(spec.Cells, v1alpha1.Cell{Name: "c2"}) })
 	w.startRun(v1alpha1.SlotMove{Slots: "0", From: "c0", To: "c2"})
-	w.expectEnd(t, v1alpha1.RunAborted, "cell c2 is not ready: table accounts has rows of other slots")
+	w.expectEnd(t, v1alpha1.RunAborted, "c2 is not ready: table accounts has rows of other slots")
 	w.intercept = nil
 	w.expectSlots(t, "0-5", "6-11", "")
 }
@@ -115,9 +117,9 @@ func TestAnIdleKeySpaceIsCheckedWithoutWrites(t *testing.T) {
 
 func TestMovesThatCannotWorkNeverBlockWrites(t *testing.T) {
 	for message, prepare := range map[string]func(*world){
-		"cell c0 does not own slots 4":  func(w *world) { w.run.Spec.Slots.Moves[0].Slots = "3-4" },
-		"cell c1 has the role Draining": func(w *world) { w.keySpace.Spec.Cells[1].Role = v1alpha1.CellDraining },
-		"pay/other does not exist":      func(w *world) { w.run.Spec.Slots.KeySpace = "other" },
+		"c0 does not own the key slots 4": func(w *world) { w.run.Spec.Slots.Moves[0].Slots = "3-4" },
+		"c1 has the role Draining":        func(w *world) { w.keySpace.Spec.Cells[1].Role = v1alpha1.CellDraining },
+		"pay/other does not exist":        func(w *world) { w.run.Spec.Slots.KeySpace = "other" },
 		"the replica of cell c1 in cluster south-1 is not streaming": func(w *world) {
 			delete(w.observed, snapshot.Copy{Dataset: snapshot.Key(w.databases[1].dataset), Cluster: "south-1"})
 		},
@@ -219,7 +221,7 @@ func TestARestoredHubWaitsForACellThatItsBackupLacks(t *testing.T) {
 	w.startRun(firstMove)
 	w.expectSlots(t, "2-11", "0-1")
 	w.restore(backup)
-	w.await(t, "Ready names the cell", func() bool { return strings.Contains(w.keySpace.Status.Conditions[0].Message, "add it to spec.cells") })
+	w.await(t, "Ready names the cell", func() bool { return strings.Contains(w.keySpace.Status.Conditions[0].Message, "spec.cells does not list it") })
 	w.editSpec(addCell)
 	w.expectSlots(t, "2-11", "0-1")
 }
@@ -232,6 +234,28 @@ func TestARestoredHubDropsTheCleanupOfAPinThatNoDatabaseReceived(t *testing.T) {
 	w.await(t, "the pin has a slot", func() bool { return len(w.keySpace.Status.PinnedKeys) == 1 })
 	w.restore(w.store)
 	w.expectSlots(t, "2-3", "0-1,4-7,12")
+}
+
+func TestAMoveWaitsUntilTheTargetCanServe(t *testing.T) {
+	w := readyWorld(t)
+	err := yaml.UnmarshalStrict([]byte(`
+- metadata: {namespace: pay, name: c1}
+  spec: {host: c1.test, drivers: [Gateway], http: {}, endpoints: [{cluster: north-1}]}
+  status: {active: [north-1], clusters: [{cluster: north-1, state: Pending}]}
+- metadata: {namespace: pay, name: front}
+  spec: {host: api.test, drivers: [Gateway], http: {}}`), &w.services)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.applications[1].Spec.Services = []string{"c1"}
+	w.editSpec(func(spec *v1alpha1.KeySpaceSpec) { spec.Routing = &v1alpha1.KeyRouting{Service: "front"} })
+	w.startRun(firstMove)
+	if w.runUntil(w.runEnded) || !strings.Contains(w.run.Status.Message, "has a ready pod") {
+		t.Fatalf("without a ready backend, the run has the status %+v", w.run.Status)
+	}
+	w.services[0].Status.Clusters[0].BackendReady = true
+	w.await(t, "the move waits for the gateway", func() bool { return w.run.Status.Reason == snapshot.ReasonRouteUnproven })
+	w.expectEnd(t, v1alpha1.RunCompleted, "") // The gateway never confirms the route.
 }
 
 func TestInvalidRoutingIsReportedButDoesNotBlockMoves(t *testing.T) {

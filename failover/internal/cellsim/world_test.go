@@ -39,6 +39,7 @@ type world struct {
 	leaders      []*leader
 	backups      []store
 	applications []*v1alpha1.Application
+	services     []*v1alpha1.GlobalService
 	observed     map[snapshot.Copy]snapshot.Observed
 	databases    []*database
 	// routers holds the map of each router. The first router is frozen.

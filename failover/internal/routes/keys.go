@@ -24,7 +24,7 @@ func KeyRoutingProblem(s *snapshot.Snapshot, k *v1alpha1.KeySpace) string {
 		return problem
 	}
 	if len(front.Spec.HTTP.Rules) > 0 {
-		return fmt.Sprintf("the rules of GlobalService %s can send a request to the wrong cell: remove its spec.http.rules", front.Name)
+		return fmt.Sprintf("the rules of GlobalService %s can send a request to the wrong cell (shard). Remove its spec.http.rules", front.Name)
 	}
 	for _, cell := range k.Spec.Cells {
 		app := s.FindApplication(types.NamespacedName{Namespace: k.Namespace, Name: cell.Name})
@@ -33,8 +33,8 @@ func KeyRoutingProblem(s *snapshot.Snapshot, k *v1alpha1.KeySpace) string {
 		}
 		g := cellService(s, app, front)
 		if g == nil {
-			return fmt.Sprintf("gateways cannot route requests to cell %s: add to its Application an ActiveOnly GlobalService that has its own host, "+
-				"and the same traffic driver, spec.http.gateway and protocol as GlobalService %s", cell.Name, front.Name)
+			return fmt.Sprintf("gateways cannot route requests to cell %s, because its Application has no suitable GlobalService. "+
+				"Add one like GlobalService %s, but with the cell's own host and backend, and with spec.mode ActiveOnly", cell.Name, front.Name)
 		}
 		routed := g.RoutedClusters()
 		if missing := slices.DeleteFunc(front.RoutedClusters(), func(c string) bool { return slices.Contains(routed, c) }); len(missing) > 0 {
@@ -45,18 +45,41 @@ func KeyRoutingProblem(s *snapshot.Snapshot, k *v1alpha1.KeySpace) string {
 	return ""
 }
 
+// WhyCellCannotServe says why requests that gateways route to a cell would fail. It ignores a cluster that cannot apply its route.
+func WhyCellCannotServe(s *snapshot.Snapshot, k *v1alpha1.KeySpace, cell string) (noBackend, unproven string) {
+	var g *v1alpha1.GlobalService
+	app := s.FindApplication(types.NamespacedName{Namespace: k.Namespace, Name: cell})
+	if front, _ := frontService(s, k); front != nil && app != nil {
+		g = cellService(s, app, front)
+	}
+	if g == nil {
+		return "", ""
+	}
+	for _, r := range g.Status.Clusters {
+		if slices.Contains(g.Status.Active, r.Cluster) && !r.BackendReady {
+			noBackend = fmt.Sprintf("the cutover waits until Service %s has a ready pod in cluster %s", g.Spec.HTTP.Backend.Name, r.Cluster)
+		}
+	}
+	for _, cluster := range g.UnprovenClusters() {
+		if g.RouteIn(cluster).State != v1alpha1.RouteFailed {
+			unproven = fmt.Sprintf("the cutover waits until the gateway of cluster %s can route requests to cell %s", cluster, cell)
+		}
+	}
+	return noBackend, unproven
+}
+
 // frontService returns the GlobalService of a KeySpace's shared host, or else why spec.routing cannot work.
 func frontService(s *snapshot.Snapshot, k *v1alpha1.KeySpace) (front *v1alpha1.GlobalService, problem string) {
 	routing := k.Spec.Routing
 	if routing == nil {
 		return nil, ""
 	}
-	const consequence = "gateways do not route requests by key, because "
+	const consequence = "requests are not routed to the cell (shard) that owns their key, because "
 	switch front = s.Index().Services[types.NamespacedName{Namespace: k.Namespace, Name: routing.Service}]; {
 	case front == nil:
 		return nil, fmt.Sprintf(consequence+"GlobalService %s/%s does not exist: create it, or correct spec.routing.service", k.Namespace, routing.Service)
 	case front.Spec.HTTP == nil:
-		return nil, fmt.Sprintf(consequence+"GlobalService %s has no gateway: set its spec.http, with the driver Gateway or Istio", front.Name)
+		return nil, fmt.Sprintf(consequence+"GlobalService %s is not set up for HTTP. Set its spec.http, and add Gateway or Istio to its spec.drivers", front.Name)
 	case routing.PathPrefix != "" && isGRPC(front):
 		return nil, consequence + "the path of a gRPC call cannot contain a key: set spec.routing.header instead of pathPrefix"
 	case strings.EqualFold(routing.Header, "Tripod-Cell"):

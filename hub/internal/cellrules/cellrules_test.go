@@ -43,11 +43,11 @@ func parse[T any](t *testing.T, text string) *T {
 func TestValidateKeySpace(t *testing.T) {
 	for _, test := range []struct{ before, old, next, want string }{
 		{created, "initialSlots", "home: north-1, values: {}, initialSlots", valid},
-		{created, "0-49", "0-48", "no cell owns the slots 49"},
-		{created, "0-49", "0-50", "already lists the slots 50"},
-		{created, "50-99", "50-100", "has only the slots 0-99"},
+		{created, "0-49", "0-48", "owns the key slots 49"},
+		{created, "0-49", "0-50", "already lists the key slots 50"},
+		{created, "50-99", "50-100", "has only the key slots 0-99"},
 		{created, "0-49", "49-0", "spec.cells[0].initialSlots"},
-		{created, "b, role: Keyed", "b, role: Global", "a Global cell owns no slots"},
+		{created, "b, role: Keyed", "b, role: Global", "role Global holds"},
 		{created, "Keyed", "Draining", "at least one cell"},
 		{created, "initialCell: a", "initialCell: x", "spec.pinnedKeys[0].initialCell"},
 		{created, "header: User", "header: User, cookie: user", "exactly one"},
@@ -63,7 +63,7 @@ func TestValidateKeySpace(t *testing.T) {
 		{serving, "Cell: a}", `Cell: a}, {key: "-8"}`, valid},
 		{serving, "Cell: a}", `Cell: a}, {key: "08"}`, "leading zeros"},
 		{serving, "Cell: a}", `Cell: a}, {key: "7"}`, "Duplicate"},
-		{serving, "a, role: Keyed", "a, role: Global", "cell a owns slots"},
+		{serving, "a, role: Keyed", "a, role: Global", "a still owns keys"},
 		{serving, "a, role: Keyed", "a, role: Draining", valid},
 		{serving, "{name: b, role: Keyed, initialSlots: 50-99}, ", "", valid},
 		{serving, "key: id}", "key: id}, {name: orders, key: user}", valid},
@@ -79,6 +79,18 @@ func TestValidateKeySpace(t *testing.T) {
 	}
 }
 
+func TestKeySpacesCannotClaimTheSameRequests(t *testing.T) {
+	k := parse[v1alpha1.KeySpace](t, created)
+	for routing, want := range map[string]string{
+		"service: app, header: user": "KeySpace orders already", "service: app, header: Order": valid, "service: other, header: User": valid,
+	} {
+		n := Namespace{KeySpaces: []v1alpha1.KeySpace{*parse[v1alpha1.KeySpace](t, "{metadata: {name: orders}, spec: {routing: {"+routing+"}}}")}}
+		if got := fmt.Sprint(n.ValidateKeySpace(nil, k).ToAggregate()); !strings.Contains(got, want) {
+			t.Errorf("beside %q, got %s, want %s", routing, got, want)
+		}
+	}
+}
+
 const run = `{application: {namespace: pay, name: a}, slots: {keySpace: users, moves: [{slots: "0-9,100", from: a, to: b}, {slots: 5-6, from: b, to: a}]}}`
 
 func TestValidateRun(t *testing.T) {
@@ -88,13 +100,13 @@ func TestValidateRun(t *testing.T) {
 		{"users", "other", "no such KeySpace"},
 		{"{application", "{plan: lenient, application", "spec.plan"},
 		{"name: a", "name: b", "spec.application.name"},
-		{"100", "101", "does not own the slots 101"},
+		{"100", "101", "does not own the key slots 101"},
 		{"from: b, to: a", "from: a, to: b", "moves[1].from"},
 		{"5-6", "' '", "moves[1].slots: Required"},
 		{"5-6", "all", "moves[1].slots: Invalid"},
 		{"to: b", "to: a", "already owns"},
 		{"to: b", "to: c", "role Keyed"},
-		{"to: b", "to: unknown", "role Keyed"},
+		{"to: b", "to: unknown", "tripodctl cells add"},
 	} {
 		if got := fmt.Sprint(n.ValidateRun(parse[v1alpha1.RecoveryRunSpec](t, strings.ReplaceAll(run, test.old, test.next)))); !strings.Contains(got, test.want) {
 			t.Errorf("after replacing %q with %q, got %s, want %s", test.old, test.next, got, test.want)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -31,7 +32,7 @@ type Namespace struct {
 
 // ValidateKeySpace validates a KeySpace that has passed its schema. before is nil for a new one.
 func (n Namespace) ValidateKeySpace(before, k *v1alpha1.KeySpace) field.ErrorList {
-	errs := slices.Concat(validateTables(k), validatePins(k), validateRouting(k), n.validateCells(k))
+	errs := slices.Concat(validateTables(k), validatePins(k), n.validateRouting(k), n.validateCells(k))
 	if len(k.Name) > validation.LabelValueMaxLength {
 		errs = append(errs, field.TooLong(field.NewPath("metadata", "name"), k.Name, validation.LabelValueMaxLength))
 	}
@@ -79,17 +80,27 @@ func validatePins(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 
 func mayOwnSlots(cell *v1alpha1.Cell) bool { return cell != nil && cell.Role != v1alpha1.CellGlobal }
 
-func validateRouting(k *v1alpha1.KeySpace) field.ErrorList {
-	r := k.Spec.Routing
-	if r == nil || len(slices.DeleteFunc([]string{r.Header, r.Cookie, r.PathPrefix}, func(s string) bool { return s == "" })) == 1 {
+func (n Namespace) validateRouting(k *v1alpha1.KeySpace) field.ErrorList {
+	r, path := k.Spec.Routing, specPath.Child("routing")
+	if r == nil {
 		return nil
 	}
-	return field.ErrorList{field.Invalid(specPath.Child("routing"), field.OmitValueType{}, "set exactly one of header, cookie and pathPrefix")}
+	if len(slices.DeleteFunc([]string{r.Header, r.Cookie, r.PathPrefix}, func(s string) bool { return s == "" })) != 1 {
+		return field.ErrorList{field.Invalid(path, field.OmitValueType{}, "set exactly one of header, cookie and pathPrefix")}
+	}
+	for _, other := range n.KeySpaces {
+		if o := other.Spec.Routing; other.Name != k.Name && o != nil && o.Service == r.Service &&
+			strings.EqualFold(o.Header, r.Header) && o.Cookie == r.Cookie && o.PathPrefix == r.PathPrefix {
+			return field.ErrorList{field.Invalid(path, field.OmitValueType{},
+				fmt.Sprintf("KeySpace %s already routes the same requests. Choose another service, header, cookie or pathPrefix", other.Name))}
+		}
+	}
+	return nil
 }
 
 func (n Namespace) validateCells(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 	if !slices.ContainsFunc(k.Spec.Cells, func(cell v1alpha1.Cell) bool { return cell.Role == v1alpha1.CellKeyed }) {
-		errs = append(errs, field.Required(cellsPath, "at least one cell must have the role Keyed, so that it can receive slots"))
+		errs = append(errs, field.Required(cellsPath, "at least one cell (shard) must have the role Keyed, because only such cells receive keys"))
 	}
 	// A database holds one slot map, so two cells can share neither an Application nor a Dataset.
 	owners := map[string]string{}
@@ -113,7 +124,8 @@ func (n Namespace) validateCells(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 				fmt.Sprintf("%s already belongs to %s. Remove that cell first, or use another Application", object, owner)))
 		}
 		if cell.Origin == v1alpha1.CellFromTemplate && k.Spec.Template == nil {
-			errs = append(errs, field.Invalid(cellsPath.Index(i).Child("origin"), cell.Origin, "add spec.template, or set the origin to Existing"))
+			errs = append(errs, field.Invalid(cellsPath.Index(i).Child("origin"), cell.Origin,
+				"the cell (shard) cannot be created without spec.template. Add a template, or set the origin to Existing to use an existing Application"))
 		}
 	}
 	return errs
@@ -128,11 +140,11 @@ func validateInitialSlots(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 		case err != nil:
 			problem = err.Error()
 		case len(set) > 0 && !mayOwnSlots(&cell):
-			problem = "a Global cell owns no slots. Remove this field, or change the cell's role"
+			problem = "a cell with the role Global holds only unsharded data, and owns no keys. Remove this field, or change the cell's role"
 		case len(set.Without(all)) > 0:
-			problem = fmt.Sprintf("the KeySpace has only the slots %s. Remove %s", all, set.Without(all))
+			problem = fmt.Sprintf("the KeySpace has only the key slots %s. Remove %s", all, set.Without(all))
 		case len(set.Without(unassigned)) > 0:
-			problem = fmt.Sprintf("an earlier cell already lists the slots %s. Give each slot to one cell", set.Without(unassigned))
+			problem = fmt.Sprintf("an earlier cell (shard) already lists the key slots %s. Give each slot to one cell", set.Without(unassigned))
 		default:
 			unassigned = unassigned.Without(set)
 			continue
@@ -141,7 +153,7 @@ func validateInitialSlots(k *v1alpha1.KeySpace) (errs field.ErrorList) {
 	}
 	if len(errs) == 0 && len(unassigned) > 0 && unassigned.Len() < all.Len() {
 		errs = append(errs, field.Required(cellsPath,
-			fmt.Sprintf("no cell owns the slots %s. Add them to one cell's initialSlots, or omit that field in every cell", unassigned)))
+			fmt.Sprintf("no cell (shard) owns the key slots %s. Add them to one cell's initialSlots, or omit that field in every cell", unassigned)))
 	}
 	return errs
 }

@@ -28,7 +28,7 @@ func (n Namespace) validateUpdate(before, after *v1alpha1.KeySpace) (errs field.
 	for i, pin := range was.PinnedKeys {
 		if i >= len(is.PinnedKeys) || is.PinnedKeys[i].Key != pin.Key {
 			errs = append(errs, field.Forbidden(pinsPath.Index(i),
-				fmt.Sprintf("the position of a pinned key determines its slot. Keep key %q here, and append new keys to the end", pin.Key)))
+				fmt.Sprintf("pinned keys cannot be removed or reordered. Keep key %q here, and append new keys to the end", pin.Key)))
 			break
 		}
 	}
@@ -53,7 +53,7 @@ func (n Namespace) WhyBusy(k *v1alpha1.KeySpace) string {
 }
 
 func moveInProgress(k *v1alpha1.KeySpace, run string) string {
-	return fmt.Sprintf("run %s is moving slots of KeySpace %s. Wait for the run to end, or abort it with tripodctl run abort %[1]s", run, k.Name)
+	return fmt.Sprintf("run %s is resharding KeySpace %s. Wait for the run to end, or abort it with tripodctl run abort %[1]s", run, k.Name)
 }
 
 // whyRequired explains why a KeySpace cannot lose a cell, or is empty.
@@ -62,7 +62,7 @@ func whyRequired(k *v1alpha1.KeySpace, cell string) string {
 		return moveInProgress(k, move.Run)
 	}
 	if len(keyspaces.Map(k).OwnedBy(cell)) > 0 || slices.ContainsFunc(k.Status.Ranges, func(r v1alpha1.SlotRange) bool { return r.MovingTo == cell }) {
-		return fmt.Sprintf("cell %s owns slots of KeySpace %s. Move them first with tripodctl cells drain %s/%[2]s %[1]s", cell, k.Name, k.Namespace)
+		return fmt.Sprintf("cell (shard) %s still owns keys of KeySpace %s. Move them with tripodctl cells drain %s/%[2]s %[1]s", cell, k.Name, k.Namespace)
 	}
 	return ""
 }
