@@ -133,7 +133,7 @@ func keyFunction(r *rig, hashed bool) {
 	}
 }
 
-// A session that kept an outdated domain constraint would still be correct, but would run a query for every row.
+// A session that kept an outdated domain constraint would still be correct, but would call PL/pgSQL for every row.
 func fastCheck(r *rig) {
 	r.createLedger()
 	a := r.superuser("a").run("INSERT INTO entries VALUES (1); SELECT tripod.enter(1)")
@@ -142,5 +142,5 @@ func fastCheck(r *rig) {
 	a.fails("TC421", "INSERT INTO accounts VALUES (-7)")
 	a.run("SELECT tripod.enter(1)").run(`BEGIN; SET LOCAL track_functions = 'all'; SELECT tripod.enter(-1);
 		INSERT INTO accounts VALUES (-1); UPDATE accounts SET balance = 1 WHERE id = 1; DELETE FROM entries`)
-	a.returns("[enter]", "SELECT array_agg(funcname::text) FROM pg_stat_xact_user_functions WHERE calls > 0")
+	a.returns("[]", "SELECT ARRAY(SELECT funcname::text FROM pg_stat_xact_user_functions WHERE calls > 0 AND funcname <> 'confirmed')")
 }

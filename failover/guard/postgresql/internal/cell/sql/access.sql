@@ -1,6 +1,8 @@
--- The result can change only with a restore, so the function is IMMUTABLE and a session evaluates it once, when it plans the check.
-CREATE OR REPLACE FUNCTION tripod_cell.confirmed() RETURNS boolean LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
-    RETURN NOT tripod_cell.was_restored({{literal .Identity}}, '{{.Monitor}}', {{.Epoch}});
+-- The result can change only with a restore. PL/pgSQL keeps the result of the IMMUTABLE call in its plan, so a session makes that call once.
+CREATE OR REPLACE FUNCTION tripod_cell.confirmed() RETURNS boolean LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+    RETURN NOT tripod_cell.was_restored('{{.Identity}}', '{{.Monitor}}', {{.Epoch}});
+END $$;
 
 -- These functions hold the open slots as constants. A transaction reads the catalog independently of its snapshot, and the
 -- sequence tells it whether its cached definition is out of date. Reading the sequence also locks it until the transaction
@@ -21,5 +23,5 @@ GRANT EXECUTE ON FUNCTION tripod_cell.confirmed, tripod_cell.is_unrestricted, tr
 {{range .Keys}}
 ALTER DOMAIN tripod_cell.{{.Type}}_key DROP CONSTRAINT IF EXISTS owned;
 ALTER DOMAIN tripod_cell.{{.Type}}_key ADD CONSTRAINT owned
-    CHECK (tripod_cell.is_unrestricted({{.Number}}) OR tripod.enter(VALUE) IS NOT NULL) NOT VALID;
+    CHECK (tripod_cell.is_unrestricted({{.Number}}) OR tripod_cell.check_key(VALUE) IS NOT NULL) NOT VALID;
 {{end}}

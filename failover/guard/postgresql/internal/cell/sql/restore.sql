@@ -12,6 +12,7 @@ CREATE OR REPLACE FUNCTION tripod_cell.released_epoch() RETURNS bigint LANGUAGE 
 
 -- The arguments describe the database at the time when the hub sent the map. A guard re-creates the role tripod_monitor when it
 -- takes a database over, and drops the role when it releases the database.
-CREATE OR REPLACE FUNCTION tripod_cell.was_restored(identity text, monitor oid, epoch bigint) RETURNS boolean LANGUAGE sql STABLE
+CREATE OR REPLACE FUNCTION tripod_cell.was_restored(identity text, monitor oid, epoch bigint) RETURNS boolean
+LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
     RETURN identity <> tripod_cell.identity() OR to_regrole('tripod_monitor') IS NOT NULL
         AND (to_regrole('tripod_monitor') <> monitor OR tripod_cell.epoch_file() IS NULL OR epoch < tripod_cell.released_epoch());

@@ -1,5 +1,5 @@
--- The ownership check. Schema tripod is for applications, and tripod_cell is internal. Every function here runs with the
--- permissions of its caller. The guard runs this file again whenever its text changes.
+-- The ownership check. Schema tripod is for applications, and tripod_cell is internal. Every function except was_restored runs
+-- with the permissions of its caller. The guard runs this file again whenever its text changes.
 
 -- The columns document and complete are the guard's state. The other columns and the table ranges are derived from them.
 CREATE TABLE IF NOT EXISTS tripod_cell.state (
@@ -30,6 +30,9 @@ CREATE SEQUENCE IF NOT EXISTS tripod_cell.version;
 {{template "ddl.sql" .}}
 -- An older guard has created these functions.
 DROP FUNCTION IF EXISTS tripod_cell.unrestricted(integer), tripod_cell.change_slot;
+
+-- access.sql replaces this function in the same transaction.
+CREATE OR REPLACE FUNCTION tripod_cell.is_unrestricted(number bigint) RETURNS boolean LANGUAGE sql RETURN false;
 
 CREATE OR REPLACE VIEW tripod.slots AS
     SELECT slot, cell, epoch, moving_to FROM tripod_cell.ranges, generate_series(first, last) AS slot;
@@ -107,8 +110,8 @@ BEGIN
     END IF;
 END $$;
 
--- PL/pgSQL prepares each expression that it reaches in every transaction, so the full check is a separate statement.
-CREATE OR REPLACE FUNCTION tripod.enter(key {{.Type}}) RETURNS integer LANGUAGE plpgsql AS $$
+-- Most statements refer to this function without calling it. A SET clause makes PostgreSQL postpone its lookup until the first call.
+CREATE OR REPLACE FUNCTION tripod_cell.check_key(key {{.Type}}) RETURNS integer LANGUAGE plpgsql SET jit = off AS $$
 DECLARE
     slot integer := {{.Slot}};
 BEGIN
@@ -117,6 +120,14 @@ BEGIN
     END IF;
     RETURN tripod_cell.admit({{.Text}}, slot);
 END $$;
+
+-- A key that needs no hashing or parsing is checked inside the caller's plan.
+CREATE OR REPLACE FUNCTION tripod.enter(key {{.Type}}) RETURNS integer LANGUAGE sql
+{{- if eq .Number "key"}}
+    RETURN CASE WHEN tripod_cell.is_unrestricted(key) THEN {{.Slot}} ELSE tripod_cell.check_key(key) END;
+{{- else}}
+    RETURN tripod_cell.check_key(key);
+{{- end}}
 
 -- Checks a change of a row's key. The triggers of an older guard call this function for every row, until Sync replaces them.
 CREATE OR REPLACE FUNCTION tripod_cell.enter(old_key {{.Type}}, key {{.Type}}) RETURNS integer LANGUAGE plpgsql AS $$
