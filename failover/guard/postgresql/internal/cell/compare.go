@@ -48,7 +48,9 @@ func (c comparer) hold(ctx context.Context) error {
 		return err
 	}
 	if !s.Copied {
-		return s.waiting()
+		// A crash can undo the last commit of a table's copy after its replication slot was dropped. PostgreSQL then retries
+		// forever, and counts no error.
+		return refused("the copy in cell %s is no longer complete, probably because its primary has crashed", c.Cell)
 	}
 	all, err := c.openRows(ctx)
 	if err != nil {

@@ -156,6 +156,9 @@ func damagedCopy(r *rig) {
 	}
 	r.servers["b"].RestartGuard()
 	r.expect(r.request("b", cellcommand.Hold), cellcommand.Refused, "lost")
+	r.superuser("b").run("UPDATE pg_subscription_rel SET srsubstate = 'f'") // A crash just after the copy leaves this state.
+	r.expect(r.request("b", cellcommand.Hold), cellcommand.Refused, "no longer complete")
+	r.superuser("b").run("UPDATE pg_subscription_rel SET srsubstate = 'r'")
 	r.superuser("a").run("ALTER ROLE tripod_move NOLOGIN").
 		run("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_replication").run("SELECT pg_drop_replication_slot('tripod_move_2')")
 	r.expect(r.request("a", cellcommand.Publish), cellcommand.Refused, "was dropped")
