@@ -47,7 +47,8 @@ func incompatibilities(tables []v1alpha1.KeyedTable, source, target call) (probl
 func missingDefinitions(table v1alpha1.KeyedTable, i int, has, lacks call) (problems []string) {
 	for _, line := range has.Tables[i].Definition {
 		if !slices.Contains(lacks.Tables[i].Definition, line) {
-			problems = append(problems, fmt.Sprintf("the schemas differ: table %s has %q in cell %s, but not in cell %s", table.Name, line, has.cell.name, lacks.cell.name))
+			problems = append(problems, fmt.Sprintf("the schemas differ: table %s has %q in cell %s, but not in cell %s",
+				table.Name, line, has.cell.name, lacks.cell.name))
 		}
 	}
 	return problems

@@ -221,7 +221,9 @@ func TestARestoredHubWaitsForACellThatItsBackupLacks(t *testing.T) {
 	w.startRun(firstMove)
 	w.expectSlots(t, "2-11", "0-1")
 	w.restore(backup)
-	w.await(t, "Ready names the cell", func() bool { return strings.Contains(w.keySpace.Status.Conditions[0].Message, "spec.cells does not list it") })
+	w.await(t, "Ready names the cell", func() bool {
+		return strings.Contains(w.keySpace.Status.Conditions[0].Message, "spec.cells does not list it")
+	})
 	w.editSpec(addCell)
 	w.expectSlots(t, "2-11", "0-1")
 }
