@@ -24,8 +24,14 @@ const (
 	catchingUpBytes = 16 << 20
 )
 
-// prepared is for the queries of every observation, whose system views cost more to plan than to read.
-const prepared = pgx.QueryExecModeCacheStatement
+// pollingMode prepares the queries of every observation, whose system views cost more to plan than to read.
+// A replication connection, which the driver uses when clients hold all the others, accepts only simple queries.
+func (s *session) pollingMode() pgx.QueryExecMode {
+	if s.conn.Config().User == asSender.user {
+		return pgx.QueryExecModeSimpleProtocol
+	}
+	return pgx.QueryExecModeCacheStatement
+}
 
 // Observe asks the guard's status and then the database itself.
 func (d *Driver) Observe(ctx context.Context, set driver.Dataset) (o driver.Observation) {
@@ -205,7 +211,8 @@ func (s standby) holds(marker wal.LSN) bool { return s.sent >= marker && s.flush
 func (s *session) standbys(ctx context.Context) ([]standby, error) {
 	rows, err := s.conn.Query(ctx,
 		`SELECT application_name, state = 'streaming', replay_lsn IS NOT NULL, coalesce(sent_lsn, '0/0')::text, coalesce(flush_lsn, '0/0')::text
-		FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' AND state <> 'backup' AND usename IS DISTINCT FROM 'tripod_move' ORDER BY 1`, prepared)
+		FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' AND state <> 'backup' AND usename IS DISTINCT FROM 'tripod_move' ORDER BY 1`,
+		s.pollingMode())
 	if err != nil {
 		return nil, err
 	}

@@ -30,7 +30,8 @@ func (s *session) observeReplica(ctx context.Context, o *driver.Observation) err
 	var position, replayed, receiver string
 	var timeline int64
 	var paused, ownLog, still bool
-	err := s.conn.QueryRow(ctx, replicaQuery, prepared).Scan(&position, &replayed, &receiver, &timeline, &o.LagBytes, &o.LagSeconds, &paused, &ownLog, &still)
+	err := s.conn.QueryRow(ctx, replicaQuery, s.pollingMode()).
+		Scan(&position, &replayed, &receiver, &timeline, &o.LagBytes, &o.LagSeconds, &paused, &ownLog, &still)
 	if err != nil {
 		return err
 	}
